@@ -25,6 +25,7 @@ naru_library(naru_routing
   SOURCES
     routing/filter_index.cpp
     routing/filter_shapes.cpp
+    routing/filter_table.cpp
     routing/node_routes.cpp
     routing/retained_index.cpp
     routing/route_set.cpp

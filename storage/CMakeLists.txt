@@ -7,6 +7,7 @@ naru_library(naru_base
     base/log.cpp
     base/metrics.cpp
     base/options.cpp
+    base/packed_map.cpp
     base/rate_limit.cpp
     base/rng.cpp
   EXTERNAL spdlog::spdlog Threads::Threads)

@@ -1,13 +1,14 @@
 #include "broker/routing/filter_index.hpp"
 
 #include <algorithm>
-#include <new>
 
 namespace naru::broker {
 
 namespace {
 
-bool has_wildcard(BytesView filter) { return filter.find_first_of("+#") != BytesView::npos; }
+bool has_wildcard(BytesView filter) {
+  return filter.find('+') != BytesView::npos || filter.find('#') != BytesView::npos;
+}
 
 // Takes the first level off `rest`. npos ends the walk: the last level leaves `last` true.
 BytesView take_level(BytesView& rest, bool& last) {
@@ -18,22 +19,13 @@ BytesView take_level(BytesView& rest, bool& last) {
   return level;
 }
 
-void collect(const RouteSet& routes, Matches& matches) {
-  const auto rows = routes.rows();
+void collect(std::span<const Route> rows, Matches& matches) {
   if (rows.empty()) return;
   matches.routes.insert(matches.routes.end(), rows.begin(), rows.end());
   ++matches.filters;
 }
 
 }  // namespace
-
-std::unique_ptr<FilterIndex::Entry> FilterIndex::Entry::make(BytesView text) {
-  void* const memory = ::operator new(sizeof(Entry) + text.size());
-  std::unique_ptr<Entry> made{::new (memory) Entry};
-  text.copy(reinterpret_cast<char*>(made.get() + 1), text.size());
-  made->length = static_cast<std::uint32_t>(text.size());
-  return made;
-}
 
 FilterIndex::Level::Key FilterIndex::Level::key_of_child(BytesView child) const {
   return {hash * 31 + TextHash{}(child), this, child};
@@ -68,7 +60,7 @@ void FilterIndex::drop_unused(Level* level) {
   }
 }
 
-// Where the routes of a filter with wildcards are. Null: nowhere, and `make` is false.
+// Where the routes of a filter are in the tree. Null: nowhere, and `make` is false.
 FilterIndex::Place FilterIndex::place_of(BytesView filter, bool make) {
   Level* level = &root_;
   bool last = false;
@@ -80,58 +72,52 @@ FilterIndex::Place FilterIndex::place_of(BytesView filter, bool make) {
   return {level, level == nullptr ? nullptr : &level->routes};
 }
 
-// A filter stays where it was put first.
-RouteSet& FilterIndex::made_routes(BytesView filter) {
-  if (Entry* const entry = entries_.find(Entry::key_of(filter))) return entry->routes;
-  if (has_wildcard(filter)) {
-    const Place place = place_of(filter, false);
-    const bool is_in_tree = place.routes != nullptr && !place.routes->empty();
-    if (is_in_tree || !shapes_.add(filter)) return *place_of(filter, true).routes;
-  }
-  return entries_.insert(Entry::make(filter)).routes;
+// A filter stays where it was put first. The shape of one that is new to the table is counted.
+bool FilterIndex::admit_to_table(const FilterTable::Key& filter) {
+  if (table_.contains(filter)) return true;
+  if (!table_.has_room(filter) || !rows_in_tree(filter.text).empty()) return false;
+  return !has_wildcard(filter.text) || shapes_.add(filter.text);
 }
 
 bool FilterIndex::add(BytesView filter, const Route& route) {
-  const bool added = made_routes(filter).put(route);
+  const FilterTable::Key key{filter};
+  const bool added =
+      admit_to_table(key) ? table_.put(key, route) : place_of(filter, true).routes->put(route);
   size_ += added ? 1 : 0;
   return added;
 }
 
 bool FilterIndex::remove(BytesView filter, const Route& owner) {
-  bool removed = false;
-  if (Entry* const entry = entries_.find(Entry::key_of(filter))) {
-    removed = entry->routes.take(owner);
-    if (removed && entry->routes.empty()) {
-      entries_.erase(entry->key());
-      if (has_wildcard(filter)) shapes_.remove(filter);
-    }
-  } else if (has_wildcard(filter)) {
+  const FilterTable::Key key{filter};
+  if (table_.take(key, owner)) {
+    if (has_wildcard(filter) && !table_.contains(key)) shapes_.remove(filter);
+  } else {
     const Place place = place_of(filter, false);
-    removed = place.routes != nullptr && place.routes->take(owner);
-    if (removed) drop_unused(place.level);
+    if (place.routes == nullptr || !place.routes->take(owner)) return false;
+    drop_unused(place.level);
   }
-  size_ -= removed ? 1 : 0;
-  return removed;
+  --size_;
+  return true;
 }
 
-// Null: nobody has the filter.
-const RouteSet* FilterIndex::routes_of(BytesView filter) const {
-  if (const Entry* const entry = entries_.find(Entry::key_of(filter))) return &entry->routes;
-  if (!has_wildcard(filter)) return nullptr;
+std::span<const Route> FilterIndex::rows_in_tree(BytesView filter) const {
   const Level* level = &root_;
-  for (bool last = false; !last && level != nullptr;) {
+  for (bool last = false; !last;) {
     const BytesView name = take_level(filter, last);
-    if (name == "#") return &level->hash_routes;
+    if (name == "#") return level->hash_routes.rows();
     level = child_of(*level, name);
+    if (level == nullptr) return {};
   }
-  return level == nullptr ? nullptr : &level->routes;
+  return level->routes.rows();
 }
 
 std::size_t FilterIndex::count(BytesView filter,
                                const std::function<bool(const Route&)>& holds) const {
-  const RouteSet* const routes = routes_of(filter);
-  if (routes == nullptr) return 0;
-  return static_cast<std::size_t>(std::ranges::count_if(routes->rows(), holds));
+  auto found = std::ranges::count_if(rows_in_tree(filter), holds);
+  table_.find(FilterTable::Key{filter}, [&](BytesView, std::span<const Route> rows) {
+    found += std::ranges::count_if(rows, holds);
+  });
+  return static_cast<std::size_t>(found);
 }
 
 // And those below it by '+' alone, which are in no table.
@@ -150,9 +136,9 @@ void FilterIndex::each(const Visitor& visit) const {
 }
 
 void FilterIndex::each_in(std::size_t part, const Visitor& visit) const {
-  static_assert(parts == PartitionedSet<Entry>::parts && parts == PartitionedSet<Level>::parts);
-  entries_.each_in(part, [&](const Entry& entry) {
-    for (const Route& route : entry.routes.rows()) visit(entry.text(), route);
+  static_assert(parts == FilterTable::parts && parts == PartitionedSet<Level>::parts);
+  table_.each_in(part, [&](BytesView filter, std::span<const Route> rows) {
+    for (const Route& route : rows) visit(filter, route);
   });
   if (part == 0) visit_level(root_, visit);
   levels_.each_in(part, [&](const Level& level) { visit_level(level, visit); });
@@ -161,13 +147,13 @@ void FilterIndex::each_in(std::size_t part, const Visitor& visit) const {
 void FilterIndex::walk(const Level& level, BytesView rest, Matches& matches) const {
   // A wildcard in the first level does not see topics that begin with '$'.
   const bool hidden = &level == &root_ && rest.starts_with('$');
-  if (!hidden) collect(level.hash_routes, matches);
+  if (!hidden) collect(level.hash_routes.rows(), matches);
   bool last = false;
   const BytesView name = take_level(rest, last);
   const auto below = [&](const Level& child) {
     if (!last) return walk(child, rest, matches);
-    collect(child.routes, matches);
-    collect(child.hash_routes, matches);  // "a/#" matches "a".
+    collect(child.routes.rows(), matches);
+    collect(child.hash_routes.rows(), matches);  // "a/#" matches "a".
   };
   if (const Level* child = child_of(level, name)) below(*child);
   if (level.plus && !hidden) below(*level.plus);
@@ -177,9 +163,10 @@ void FilterIndex::match(BytesView topic, Matches& matches) const {
   matches.routes.clear();
   matches.filters = 0;
   const auto look_up = [&](BytesView filter) {
-    if (const Entry* entry = entries_.find(Entry::key_of(filter))) collect(entry->routes, matches);
+    table_.find(FilterTable::Key{filter},
+                [&](BytesView, std::span<const Route> rows) { collect(rows, matches); });
   };
-  if (!entries_.empty()) look_up(topic);
+  if (size_ != 0) look_up(topic);
   shapes_.each_match(topic, look_up);
   if (!root_.unused()) walk(root_, topic, matches);
 }

@@ -1,12 +1,12 @@
 // broker/routing/filter_index.hpp
 //
 // FilterIndex is the route table of one thread: filters by their text, those with wildcards too, as
-// long as they have few shapes (filter_shapes.hpp); filters of more shapes in a tree of levels.
+// long as they have few shapes (filter_shapes.hpp) and the table has room; the rest in a tree of
+// levels.
 //
 // Sans-IO. Lives on one thread; not thread-safe. Owned by the composition root or a test.
-// Bounded by: limits on filter depth and subscriptions, which the front enforces. One filter of
-// 30 characters with one row takes 64 bytes and its place in a table, 10 to 21; in the tree it
-// takes 112 and such a place for each level that is its own.
+// Bounded by: limits on filter depth and subscriptions, which the front enforces. In the tree a
+// filter takes about 130 bytes for each level that is its own.
 // Spec: MQTT 5.0 section 4.7. Agrees with mqtt::filter_matches on every input (tested).
 #pragma once
 
@@ -17,6 +17,7 @@
 #include <boost/unordered/unordered_flat_map.hpp>
 
 #include "broker/routing/filter_shapes.hpp"
+#include "broker/routing/filter_table.hpp"
 #include "broker/routing/partitioned_set.hpp"
 #include "broker/routing/route_set.hpp"
 #include "broker/routing/route_table.hpp"
@@ -55,24 +56,6 @@ class FilterIndex final : public RouteTable {
   void each_in(std::size_t part, const Visitor& visit) const;
 
  private:
-  // A filter. Its text lies behind it, in the same piece of memory.
-  struct Entry {
-    struct Key {
-      std::size_t hash;
-      BytesView text;
-    };
-    static Key key_of(BytesView text) { return {TextHash{}(text), text}; }
-    static std::unique_ptr<Entry> make(BytesView text);
-    static void operator delete(void* memory) { ::operator delete(memory); }
-
-    BytesView text() const { return {reinterpret_cast<const char*>(this + 1), length}; }
-    Key key() const { return key_of(text()); }
-    bool is(const Key& key) const { return text() == key.text; }
-
-    [[no_unique_address]] RouteSet routes;
-    std::uint32_t length = 0;  // In the bytes that `routes` leaves free at its end.
-  };
-
   // One level of the filters in the tree that begin alike.
   struct Level {
     struct Key {
@@ -98,17 +81,17 @@ class FilterIndex final : public RouteTable {
     Level* level;
     RouteSet* routes;
   };
-  RouteSet& made_routes(BytesView filter);
+  bool admit_to_table(const FilterTable::Key& filter);
   Place place_of(BytesView filter, bool make);
-  const RouteSet* routes_of(BytesView filter) const;
+  std::span<const Route> rows_in_tree(BytesView filter) const;
   void visit_level(const Level& level, const Visitor& visit) const;
   Level* child_of(const Level& parent, BytesView name) const;
   Level& made_child(Level& parent, BytesView name);
   void drop_unused(Level* level);
   void walk(const Level& level, BytesView rest, Matches& matches) const;
 
-  PartitionedSet<Entry> entries_;
-  FilterShapes shapes_;  // Of the entries with wildcards.
+  FilterTable table_;
+  FilterShapes shapes_;  // Of those in the table with wildcards.
   PartitionedSet<Level> levels_;
   Level root_;
   std::size_t size_ = 0;

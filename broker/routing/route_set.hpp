@@ -3,7 +3,7 @@
 // RouteSet holds the rows of one filter, one for each owner. Most filters have a single one, which
 // needs no memory of its own.
 //
-// Sans-IO. Lives on one thread; not thread-safe. A member of FilterIndex's entries. Bounded by the
+// Sans-IO. Lives on one thread; not thread-safe. Owned by FilterTable or a level. Bounded by the
 // number of clients.
 #pragma once
 

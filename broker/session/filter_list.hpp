@@ -1,20 +1,17 @@
 // broker/session/filter_list.hpp
 //
-// FilterList is what one client subscribes to, each filter once: rows one behind the other in one
-// piece of memory. A few are looked through; where there are many, an index finds them.
+// FilterList is what one client subscribes to, each filter once.
 //
 // Sans-IO. Lives on one shard. Owned by a connection or a session, which does not move.
-// Bounded by: max_client_subscriptions. A filter of 20 characters takes 24 bytes, and among many
+// Bounded by: max_client_subscriptions. A filter of 20 characters takes 25 bytes, and among many
 // its place in the index, 6 to 11.
 #pragma once
 
 #include <cstdint>
 #include <iterator>
-#include <memory>
 #include <vector>
 
-#include <boost/unordered/unordered_flat_set.hpp>
-
+#include "storage/base/packed_map.hpp"
 #include "storage/tables/session_records.hpp"
 
 namespace naru::broker {
@@ -41,9 +38,9 @@ class FilterList {
     using difference_type = std::ptrdiff_t;
 
     Iterator() = default;
-    Iterator(const FilterList* list, std::size_t at) : list_(list), at_(list->first_from(at)) {}
-    FilterView operator*() const { return list_->view(at_); }
-    Iterator& operator++() { return *this = {list_, list_->end_of(at_)}; }
+    explicit Iterator(PackedMap::Iterator at) : at_(at) {}
+    FilterView operator*() const { return view_of(*at_); }
+    Iterator& operator++() { return ++at_, *this; }
     Iterator operator++(int) {
       const Iterator before = *this;
       ++*this;
@@ -52,60 +49,28 @@ class FilterList {
     bool operator==(const Iterator& other) const = default;
 
    private:
-    const FilterList* list_ = nullptr;
-    std::size_t at_ = 0;
+    PackedMap::Iterator at_;
   };
 
-  FilterList() = default;
-  FilterList(const FilterList&) = delete;
-  FilterList& operator=(const FilterList&) = delete;
-
   // All of them, in no order that means anything.
-  Iterator begin() const { return {this, 0}; }
-  Iterator end() const { return {this, packed_.size()}; }
-  std::size_t size() const;
-  bool contains(BytesView filter) const { return place_of(filter) != packed_.size(); }
+  Iterator begin() const { return Iterator{map_.begin()}; }
+  Iterator end() const { return Iterator{map_.end()}; }
+  std::size_t size() const { return map_.size(); }
+  bool contains(BytesView filter) const { return map_.find(PackedMap::Key{filter}).has_value(); }
   // REQUIRES: contains(filter).
-  FilterView at(BytesView filter) const { return view(place_of(filter)); }
+  FilterView at(BytesView filter) const { return view_of(*map_.find(PackedMap::Key{filter})); }
   std::vector<storage::FilterRow> rows() const;
 
   // Adds it, or replaces the one with its filter. True: it is new.
   bool put(const FilterView& row);
   // Says whether it was there.
-  bool erase(BytesView filter);
-  void clear();
+  bool erase(BytesView filter) { return map_.erase(PackedMap::Key{filter}); }
+  void clear() { map_.clear(); }
 
  private:
-  // Of places in packed_, by the filters that lie there.
-  struct Hash {
-    using is_transparent = void;
-    const FilterList* list;
-    std::size_t operator()(std::uint32_t place) const;
-    std::size_t operator()(BytesView filter) const { return std::hash<BytesView>{}(filter); }
-  };
-  struct Equal {
-    using is_transparent = void;
-    const FilterList* list;
-    bool operator()(std::uint32_t a, std::uint32_t b) const { return a == b; }
-    bool operator()(BytesView filter, std::uint32_t place) const;
-    bool operator()(std::uint32_t place, BytesView filter) const { return (*this)(filter, place); }
-  };
-  struct Index {
-    Index(Hash hash, Equal equal) : places(0, hash, equal) {}
-    boost::unordered_flat_set<std::uint32_t, Hash, Equal> places;
-    std::size_t erased_bytes = 0;  // What lies in packed_ and counts no more.
-  };
+  static FilterView view_of(const PackedMap::Row& row);
 
-  FilterView view(std::size_t at) const;
-  std::size_t end_of(std::size_t at) const;      // Where the row there ends.
-  std::size_t first_from(std::size_t at) const;  // The first row there or behind that counts.
-  std::size_t place_of(BytesView filter) const;  // packed_.size(): it is not there.
-  void append(const FilterView& row);
-  void make_index();
-  void pack();  // Leaves out what was erased.
-
-  std::vector<char> packed_;
-  std::unique_ptr<Index> index_;
+  PackedMap map_;
 };
 
 }  // namespace naru::broker

@@ -178,6 +178,27 @@ TEST_CASE("Filters of more shapes than there is room for are found, too", "[rout
   CHECK(matches.filters == 1u << (levels - 1));
 }
 
+TEST_CASE("Filters that are chosen to fill one part of the table are found, too", "[routes]") {
+  constexpr std::size_t length = 60'000;
+  const Route route{1, 0, 0, Route::Kind::session, 0};
+  FilterIndex index;
+  std::vector<Bytes> filters;
+  Bytes filter(length, 'x');
+  for (int n = 1'000'000; filters.size() < FilterTable::part_bytes_max / length + 3; ++n) {
+    filter.replace(0, 7, std::to_string(n));
+    if (FilterTable::Key{filter}.hash % FilterTable::parts != 0) continue;
+    REQUIRE(index.add(filters.emplace_back(filter), route));
+  }
+  Matches matches;
+  for (const Bytes& each : filters) {  // The last ones when there is room again.
+    REQUIRE_FALSE(index.add(each, route));
+    index.match(each, matches);
+    REQUIRE(matches.filters == 1);
+    REQUIRE(index.remove(each, route));
+  }
+  CHECK(index.size() == 0);
+}
+
 TEST_CASE("A filter of many levels is found in a topic of many levels", "[routes]") {
   const std::size_t levels = GENERATE(63u, 64u, 65u, 200u);
   Bytes topic = "a";
