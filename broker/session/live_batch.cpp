@@ -1,5 +1,6 @@
 #include "broker/session/live_batch.hpp"
 
+#include <algorithm>
 #include <array>
 #include <cstring>
 #include <type_traits>
@@ -50,9 +51,20 @@ bool take(BytesView& rest, std::uint32_t size, BytesView& text) {
   return true;
 }
 
+// A run that is full is followed by a larger one: to let it grow would copy all of it again.
+Bytes& run_with_room(std::size_t size, std::vector<Hop>& hops) {
+  constexpr std::size_t run_bytes = 32u << 10;
+  auto* const last = hops.empty() ? nullptr : std::get_if<hop::PublishLive>(&hops.back());
+  const std::size_t before = last == nullptr ? 0 : last->packed.capacity();
+  if (last != nullptr && before - last->packed.size() >= size) return last->packed;
+  Bytes& run = std::get<hop::PublishLive>(hops.emplace_back(hop::PublishLive{})).packed;
+  run.reserve(std::max(size, std::min(8 * before, run_bytes)));
+  return run;
+}
+
 }  // namespace
 
-void pack_live(const MessageView& view, const std::vector<Delivery>& to, Bytes& packed) {
+void pack_live(const MessageView& view, const std::vector<Delivery>& to, std::vector<Hop>& hops) {
   Head head{view.origin, view.stamp, view.expires_at, {}, 0, view.qos, view.retain};
   const std::array<BytesView, 4> texts{view.sender, view.topic, view.properties, view.payload};
   std::size_t size = sizeof head + to.size() * sizeof(Target);
@@ -62,6 +74,7 @@ void pack_live(const MessageView& view, const std::vector<Delivery>& to, Bytes& 
   }
   for (const Delivery& each : to) size += each.subscription_ids.size() * sizeof(std::uint32_t);
   head.targets = static_cast<std::uint32_t>(to.size());
+  Bytes& packed = run_with_room(size, hops);
   const std::size_t start = packed.size();
   packed.resize(start + size);
   char* at = packed.data() + start;

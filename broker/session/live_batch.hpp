@@ -7,12 +7,15 @@
 // Sans-IO; pure. Any thread. Bounded by what one turn of a shard takes in.
 #pragma once
 
+#include "broker/session/hop.hpp"
 #include "broker/session/live_sink.hpp"
 
 namespace naru::broker {
 
-// REQUIRES: all deliveries are to connections.
-void pack_live(const storage::MessageView& view, const std::vector<Delivery>& to, Bytes& packed);
+// Into the hop::PublishLive that `hops` end with, or a new one. REQUIRES: all deliveries are to
+// connections.
+void pack_live(const storage::MessageView& view, const std::vector<Delivery>& to,
+               std::vector<Hop>& hops);
 
 // Gives each to its connections, in order. Ends where the bytes are none of pack_live().
 void unpack_live(BytesView packed, LiveSink& connections);

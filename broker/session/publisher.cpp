@@ -214,6 +214,11 @@ void Publisher::begin_turn(StoreMillis now) {
   rules_.on_time(now);
 }
 
+void Publisher::count_filters(std::size_t changed) {
+  constexpr std::uint64_t matches_of_filter = 10;  // Which take as long as a change of one.
+  matched_ += changed * matches_of_filter;
+}
+
 bool Publisher::has_done_enough() const { return matched_ > limits::matches_of_turn; }
 
 Publisher::Outcome Publisher::publish(const MessageView& view, MessageRef kept, const Route& from,
@@ -243,10 +248,7 @@ void Publisher::pass_live(const MessageView& view) {
   for (std::uint16_t shard = 0; shard < settings_.shards; ++shard) {
     std::vector<Delivery>& to = targets_[shard];
     if (to.empty() || !std::ranges::all_of(to, is_live)) continue;
-    HopBatches::Batch& hops = output_.hops[place_of(settings_.cluster.member, shard)];
-    const bool goes_on = !hops.empty() && std::holds_alternative<hop::PublishLive>(hops.back());
-    if (!goes_on) hops.emplace_back(hop::PublishLive{});
-    pack_live(view, to, std::get<hop::PublishLive>(hops.back()).packed);
+    pack_live(view, to, output_.hops[place_of(settings_.cluster.member, shard)]);
     to.clear();
   }
 }

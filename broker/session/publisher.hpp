@@ -77,13 +77,13 @@ class Publisher {
   void on(hop::Forward& forward, LiveSink& live);  // From another node's Publisher.
   // It cannot be reached any more: what it has not answered has failed.
   void lose(MemberNumber node, LiveSink& live);
-
   storage::Origin next_origin() {
     return {settings_.node, settings_.incarnation, settings_.shard, ++origins_};
   }
   std::size_t open() const { return open_.size(); }
   void begin_turn(StoreMillis now);
-  bool has_done_enough() const;  // In this turn: others are to be served, too.
+  bool has_done_enough() const;             // In this turn: others are to be served, too.
+  void count_filters(std::size_t changed);  // They count for that, as matches do.
 
  private:
   using Open = OpenPublish;

@@ -42,26 +42,33 @@ Delivery to(ConnectionId connection, std::uint8_t options, std::vector<std::uint
   return {Route::Kind::connection, 1, connection, options, std::move(ids)};
 }
 
+Bytes joined(const std::vector<Hop>& hops) {
+  Bytes packed;
+  for (const Hop& each : hops) packed += std::get<hop::PublishLive>(each).packed;
+  return packed;
+}
+
 }  // namespace
 
 TEST_CASE("Live publishes reach the connections of another shard in order", "[session]") {
-  Bytes packed;
+  std::vector<Hop> hops;
   const Bytes large(70'000, 'x');
-  pack_live(view_of("a", "first"), {to(7, 1), to(8, 0, {5, 200})}, packed);
-  pack_live(view_of("b", ""), {to(7, 0)}, packed);
-  pack_live(view_of("c", large), {to(std::uint64_t{3} << 48 | 9, 1, {268'435'455})}, packed);
+  pack_live(view_of("a", "first"), {to(7, 1), to(8, 0, {5, 200})}, hops);
+  pack_live(view_of("b", ""), {to(7, 0)}, hops);
+  pack_live(view_of("c", large), {to(std::uint64_t{3} << 48 | 9, 1, {268'435'455})}, hops);
   Heard heard;
-  unpack_live(packed, heard);
+  for (const Hop& each : hops) unpack_live(std::get<hop::PublishLive>(each).packed, heard);
   CHECK(heard.lines == std::vector<Bytes>{"7 a first 1", "8 a first 0 #5 #200", "7 b  0",
                                           "844424930131977 c " + large + " 1 #268435455"});
   CHECK(heard.messages == 3);
 }
 
 TEST_CASE("Broken bytes of live publishes end them", "[session]") {
-  Bytes packed;
-  pack_live(view_of("a", "first"), {to(7, 1, {5})}, packed);
-  const std::size_t first = packed.size();
-  pack_live(view_of("b", "second"), {to(8, 1, {5})}, packed);
+  std::vector<Hop> hops;
+  pack_live(view_of("a", "first"), {to(7, 1, {5})}, hops);
+  const std::size_t first = joined(hops).size();
+  pack_live(view_of("b", "second"), {to(8, 1, {5})}, hops);
+  const Bytes packed = joined(hops);
   for (std::size_t size = 0; size < packed.size(); ++size) {
     CAPTURE(size);
     Heard heard;
