@@ -4,7 +4,8 @@
 // One core serves both, so what publishing costs beside the changes is what is left of the broker's
 // time when the changes have got what they cost alone:
 //     (time of both - changes * time of a change alone) / messages
-// All three are measured with the broker as busy as the windows make it.
+// All three are measured with the broker as busy as the windows make it, and take turns: a
+// difference of two large times would else show how the machine has changed between them.
 #include <algorithm>
 #include <cmath>
 #include <limits>
@@ -13,6 +14,8 @@
 
 namespace naru::tools {
 namespace {
+
+constexpr int phase_turns = 20;
 
 double per(double sum, std::uint64_t count) {
   return sum / static_cast<double>(std::max<std::uint64_t>(count, 1));
@@ -57,32 +60,39 @@ Result<Json> BenchRun::run_filters() {
 }
 
 Result<Json> BenchRun::run_phases() {
-  const auto publishing = run_phase(true, false);
-  if (!publishing) return publishing.error();
-  const auto changing = run_phase(false, true);
-  if (!changing) return changing.error();
-  const auto both = run_phase(true, true);
-  if (!both) return both.error();
-  Json alone{{"messages", publishing->messages},
-             {"per_s", per_second(publishing->messages, publishing->seconds)}};
-  Json changes{{"changes", changing->changes},
-               {"per_s", per_second(changing->changes, changing->seconds)}};
-  Json together{{"messages", both->messages},
-                {"changes", both->changes},
-                {"messages_per_s", per_second(both->messages, both->seconds)},
-                {"changes_per_s", per_second(both->changes, both->seconds)}};
+  Phase publishing, changing, both;
+  for (int turn = 0; turn < phase_turns; ++turn) {
+    for (Phase* const sum : {&publishing, &changing, &both}) {
+      const auto part = run_phase(sum != &changing, sum != &publishing);
+      if (!part) return part.error();
+      sum->messages += part->messages;
+      sum->changes += part->changes;
+      sum->seconds += part->seconds;
+      sum->cpu_us += part->cpu_us;
+      // Before the first change, and behind the last.
+      if (turn == 0 || sum == &both) sum->memory_bytes = part->memory_bytes;
+    }
+  }
+  Json alone{{"messages", publishing.messages},
+             {"per_s", per_second(publishing.messages, publishing.seconds)}};
+  Json changes{{"changes", changing.changes},
+               {"per_s", per_second(changing.changes, changing.seconds)}};
+  Json together{{"messages", both.messages},
+                {"changes", both.changes},
+                {"messages_per_s", per_second(both.messages, both.seconds)},
+                {"changes_per_s", per_second(both.changes, both.seconds)}};
   if (pid_ != 0) {
-    const double message_us = per(publishing->cpu_us, publishing->messages);
-    const double change_us = per(changing->cpu_us, changing->changes);
-    const double left = both->cpu_us - change_us * static_cast<double>(both->changes);
+    const double message_us = per(publishing.cpu_us, publishing.messages);
+    const double change_us = per(changing.cpu_us, changing.changes);
+    const double left = both.cpu_us - change_us * static_cast<double>(both.changes);
     alone["broker_cpu_us"] = rounded(message_us);
     changes["broker_cpu_us"] = rounded(change_us);
-    together["broker_cpu_us_per_message"] = rounded(per(left, both->messages));
-    together["message_cost_ratio"] = rounded(per(left, both->messages) / message_us);
+    together["broker_cpu_us_per_message"] = rounded(per(left, both.messages));
+    together["message_cost_ratio"] = rounded(per(left, both.messages) / message_us);
     const auto memory = [](const Phase& phase) { return static_cast<double>(phase.memory_bytes); };
-    together["broker_memory_before_bytes"] = publishing->memory_bytes;
-    together["broker_memory_after_bytes"] = both->memory_bytes;
-    together["memory_ratio"] = rounded(memory(*both) / memory(*publishing));
+    together["broker_memory_before_bytes"] = publishing.memory_bytes;
+    together["broker_memory_after_bytes"] = both.memory_bytes;
+    together["memory_ratio"] = rounded(memory(both) / memory(publishing));
   }
   return Json{{"publishing", alone}, {"changing", changes}, {"both", together}};
 }
@@ -91,7 +101,7 @@ Result<BenchRun::Phase> BenchRun::run_phase(bool publishes, bool changes) {
   const std::uint64_t received = board_.received, changed = board_.changes;
   const auto meter = start_meter();
   if (!meter) return meter.error();
-  const Instant until = meter->began + context_.plan.phase;
+  const Instant until = meter->began + context_.plan.phase / phase_turns;
   board_.changing = changes;
   if (changes) {
     for (std::size_t s = 1; s < subscribers_.size(); ++s) subscribers_[s]->change();
