@@ -156,7 +156,9 @@ Result<OptionValue> parse_word(const OptionSpec& spec, std::string_view word) {
 }
 
 // Insertions, deletions, replacements and swaps of neighbours between two words.
-std::size_t edit_distance(std::string_view a, std::string_view b) {
+// Of what is `enough` apart or more, it may say any such number.
+std::size_t edit_distance(std::string_view a, std::string_view b, std::size_t enough) {
+  if (a.size() >= b.size() + enough || b.size() >= a.size() + enough) return enough;
   std::vector<std::size_t> before, last(b.size() + 1), row(b.size() + 1);
   for (std::size_t j = 0; j <= b.size(); ++j) last[j] = j;
   for (std::size_t i = 1; i <= a.size(); ++i) {
@@ -168,6 +170,7 @@ std::size_t edit_distance(std::string_view a, std::string_view b) {
         row[j] = std::min(row[j], before[j - 2] + 1);
       }
     }
+    if (std::ranges::min(row) >= enough) return enough;
     before = last;
     last = row;
   }
@@ -239,7 +242,7 @@ std::string_view find_nearest(std::string_view key, const std::vector<std::strin
   std::string_view best;
   std::size_t best_distance = std::max<std::size_t>(1, key.size() / 4) + 1;
   for (const auto candidate : known) {
-    const std::size_t distance = edit_distance(key, candidate);
+    const std::size_t distance = edit_distance(key, candidate, best_distance);
     if (distance < best_distance) {
       best = candidate;
       best_distance = distance;
