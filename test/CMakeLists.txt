@@ -77,7 +77,11 @@ if(NARU_FUZZ)
     add_dependencies(naru_fuzz ${name})
   endforeach()
   # Hops, without the rest of naru_session.
-  target_sources(record_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/broker/session/hop.cpp)
-  target_sources(http_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/broker/http/target.cpp)
+  target_sources(record_fuzz PRIVATE ../broker/session/hop.cpp)
+  target_sources(mail_fuzz PRIVATE ../broker/session/hop.cpp ../broker/session/node_mail.cpp)
+  target_link_libraries(mail_fuzz PRIVATE naru_lanes naru_routing)
+  target_sources(http_fuzz PRIVATE ../broker/http/command_request.cpp ../broker/http/json_text.cpp
+                                   ../broker/http/stream_cursor.cpp ../broker/http/target.cpp)
+  target_link_libraries(http_fuzz PRIVATE naru_command)
   target_link_libraries(config_fuzz PRIVATE naru_config)
 endif()

@@ -22,7 +22,7 @@ LaneMoves::LaneMoves(MemberNumber self, std::uint32_t incarnation, std::uint64_t
                      const move::Kept& kept, const std::bitset<lane_count>& left_behind)
     : self_(self), incarnation_(incarnation), numbers_(first_number), kept_(kept) {
   if (kept_.given) {
-    giving_.emplace();
+    giving_ = Giving{};
     giving_->number = ++numbers_;
     giving_->cargo = *kept_.given;
     giving_->step = Step::asking;
@@ -68,7 +68,7 @@ void LaneMoves::begin_next() {
   for (const LaneId lane : cargo.lanes) {
     cargo.terms.push_back(incarnation_ + directory_->lanes[lane].term + 1);
   }
-  giving_.emplace();
+  giving_ = Giving{};
   giving_->number = ++numbers_;
   giving_->cargo = std::move(cargo);
   for (const DirectoryMember& member : directory_->members) {

@@ -2,15 +2,15 @@
 """What fuzzing begins with: a file for each target, with a line of base64 for each input.
 
     test/fuzz/corpus.py unpack FILE DIRECTORY    one file for each line, as libFuzzer wants them
-    test/fuzz/corpus.py pack DIRECTORY FILE      short inputs first, up to 24 KB of lines
+    test/fuzz/corpus.py pack DIRECTORY FILE      short inputs first, up to 96 KB of lines
 
-A target's inputs come from fuzzing it, then `TARGET -merge=1 SMALL LARGE`.
+A target's inputs come from fuzzing it: `test/fuzz/run.py --keep TARGET`.
 """
 import base64
 import pathlib
 import sys
 
-MOST = 24_000
+MOST = 96_000
 
 
 def unpack(file, directory):

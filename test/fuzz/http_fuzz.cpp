@@ -1,19 +1,26 @@
 // test/fuzz/http_fuzz.cpp
 //
-// Goal: no target of a request is read out of bounds, and its path means what was encoded. Method:
-// the segments of what was read are encoded anew, and read again.
+// Goal: nothing of a request that we read ourselves is read out of bounds, and it means what was
+// encoded. Method: the input is tried as a target, as the body of a command and as the cursor of a
+// stream; what is taken is encoded anew, and read again.
 
 #include <cstddef>
 #include <cstdint>
 
+#include "broker/http/command_request.hpp"
+#include "broker/http/stream_cursor.hpp"
 #include "broker/http/target.hpp"
+#include "storage/base/base64.hpp"
+#include "storage/base/byte_writer.hpp"
 #include "storage/base/check.hpp"
+#include "storage/base/crc32c.hpp"
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  using namespace naru;          // NOLINT: what it is about.
-  using namespace naru::broker;  // NOLINT
-  const auto target = parse_target({reinterpret_cast<const char*>(data), size});
-  if (!target) return 0;
+namespace naru::broker {
+namespace {
+
+void as_target(BytesView bytes) {
+  const auto target = parse_target(bytes);
+  if (!target) return;
   constexpr char digits[] = "0123456789ABCDEF";
   Bytes text;
   for (const Bytes& segment : target->path) {
@@ -25,5 +32,38 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   const auto again = parse_target(text);
   NARU_CHECK(target->path.empty() || (again && again->path == target->path));
+}
+
+void as_command(BytesView bytes) {
+  const auto command = parse_command(bytes);
+  if (!command) return;
+  NARU_CHECK(command->id.find_first_of("/+#") == Bytes::npos);
+  const auto again = parse_command(R"({"name":"x","payload":)" + command->payload + '}');
+  NARU_CHECK(again && again->payload == command->payload);
+}
+
+void as_cursor(BytesView token) {
+  const auto cursor = decode_cursor("s", token);
+  if (!cursor) return;
+  const auto again = decode_cursor("s", encode_cursor("s", *cursor));
+  NARU_CHECK(again && *again == *cursor);
+}
+
+// No mutation would find the checksum.
+Bytes token_of(Bytes body) {
+  ByteWriter{body}.u32(crc32c(body, crc32c("s")));
+  return encode_base64url(body);
+}
+
+}  // namespace
+}  // namespace naru::broker
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  using namespace naru::broker;
+  const naru::BytesView bytes{reinterpret_cast<const char*>(data), size};
+  as_target(bytes);
+  as_command(bytes);
+  as_cursor(bytes);
+  as_cursor(token_of(naru::Bytes{bytes}));
   return 0;
 }
