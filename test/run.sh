@@ -77,6 +77,15 @@ number_before() {  # number_before WORD TEXT: the number in front of the word, e
   echo "${found:-0}"
 }
 
+run_counting() {  # A command whose last line says how many have passed and failed.
+  local code last
+  "$@" 2>&1 | tee "$LOGS/$NARU_STAGE.out"
+  code=${PIPESTATUS[0]}
+  last=$(tail -n 1 "$LOGS/$NARU_STAGE.out")
+  count "$(number_before passed "$last")" "$(number_before failed "$last")"
+  return "$code"
+}
+
 run_python_tests() {
   local code last failed out=$LOGS/$NARU_STAGE.pytest
   $PYTHON -m pytest -q -p no:cacheprovider --timeout 180 -n "${WORKERS:-4}" \
@@ -181,7 +190,11 @@ part_of_system() {  # part_of_system MARKS: only with --long all of it.
   run_python_tests test/system --ignore-glob "*/64_kafka*" --ignore "$FAULTS" "$@"
 }
 
-stage_faults() { needs $RELEASE/narud && run_python_tests "$FAULTS" --timeout "$(by_mode 120 120 3600)"; }
+stage_faults() {  # A part again as on a machine that permits no network namespaces.
+  set -- "$FAULTS" --timeout "$(by_mode 120 120 3600)"
+  needs $RELEASE/narud && run_python_tests "$@" &&
+    NARU_NETWORK=proxy run_python_tests "$@" -k "$(by_mode 's11 or reset or one-way or s22' test test)"
+}
 
 stage_demo() {
   rm -rf "$LOGS/demo-var" "$LOGS/demo-cluster"
@@ -231,13 +244,7 @@ stage_planted_faults() {
 }
 
 stage_deviations() {
-  local code last
-  needs $RELEASE/naru && test/spec/planted_deviations.py --result "$LOGS/deviations.md" |
-    tee "$LOGS/$NARU_STAGE.out"
-  code=${PIPESTATUS[0]}
-  last=$(tail -n 1 "$LOGS/$NARU_STAGE.out")
-  count "$(number_before passed "$last")" "$(number_before failed "$last")"
-  return "$code"
+  needs $RELEASE/naru && run_counting test/spec/planted_deviations.py --result "$LOGS/deviations.md"
 }
 
 simulate() {  # simulate SEEDS ARGUMENT...: each processor has its share of the seeds.
@@ -272,14 +279,8 @@ stage_core_bench() {
 }
 
 stage_pi() {
-  local arch last code all=0
-  for arch in arm64 armhf; do
-    nice -n 10 deploy/pi/test.sh "$arch" 2>&1 | tee "$LOGS/$NARU_STAGE.out"
-    code=${PIPESTATUS[0]}
-    last=$(tail -n 1 "$LOGS/$NARU_STAGE.out")
-    count "$(number_before passed "$last")" "$(number_before failed "$last")"
-    [ "$code" -eq 0 ] || all=1
-  done
+  local arch all=0
+  for arch in arm64 armhf; do run_counting nice -n 10 deploy/pi/test.sh "$arch" || all=1; done
   return $all
 }
 
@@ -317,24 +318,7 @@ stage_system_tsan() {
 
 stage_build_fuzz() { build fuzz naru_fuzz; }
 
-fuzz() {  # fuzz TARGET
-  local name corpus
-  name=$(basename "$1")
-  corpus=$LOGS/corpus/$name
-  mkdir -p "$corpus"
-  $PYTHON test/fuzz/corpus.py unpack "test/fuzz/corpus/$name.txt" "$corpus" || return
-  if "$1" -max_total_time="$(by_mode 10 10 300)" -rss_limit_mb=2048 -print_final_stats=1 \
-    -artifact_prefix="$LOGS/$name-" "$corpus" \
-    > "$LOGS/$name.log" 2>&1
-  then count 1 0; else count 0 1; tail -n 40 "$LOGS/$name.log"; fi
-}
-
-stage_fuzz() {
-  needs build/fuzz/bin/*_fuzz || return 1
-  export -f fuzz by_mode count
-  LOGS=$LOGS PYTHON=$PYTHON xargs -P "$JOBS" -I{} bash -c 'fuzz {}' < <(ls build/fuzz/bin/*_fuzz)
-  ! grep -q '^0 1' "$LOGS/$NARU_STAGE.counts"
-}
+stage_fuzz() { run_counting $PYTHON test/fuzz/run.py --seconds "$(by_mode 10 10 300)" --jobs "$JOBS"; }
 
 stage_soak() {
   needs $RELEASE/narud $RELEASE/naru &&

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,6 +24,7 @@ inline constexpr std::uint16_t cluster_port = 7883;  // TCP and UDP.
 struct ClusterConfig {
   std::string name;                    // Empty: no cluster, one node on its own.
   HostPort address{{}, cluster_port};  // No host: every address; port 0: any free one.
+  std::optional<HostPort> advertise;   // Where others reach it, if that is not there.
   std::vector<HostPort> seeds;
   std::vector<HostPort> members;  // Who founds the cluster where there is none. Seeds, too.
   bool multicast = false;         // Nodes on one LAN find one another without seeds.
@@ -30,6 +32,7 @@ struct ClusterConfig {
   std::uint64_t spool = 0;  // Bytes.
   KeyPlaces places;         // "cluster" is the line that opens the section.
 
+  const HostPort& reached_at() const { return advertise ? *advertise : address; }
   bool operator==(const ClusterConfig&) const = default;
 };
 

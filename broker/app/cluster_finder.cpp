@@ -85,7 +85,7 @@ std::vector<Address> ClusterFinder::seeds() const {
 }
 
 bool ClusterFinder::find_here(Address& here) {
-  if (!config_.address.host.empty()) return true;
+  if (!config_.reached_at().host.empty()) return true;
   Addresses others = seeds();
   if (found_.empty()) {  // Then they find this one: on the LAN, or as their seed.
     others.push_back(cluster::address_of(asio::ip::make_address_v4(cluster::lan_group_address),
@@ -117,7 +117,7 @@ bool ClusterFinder::find_here(Address& here) {
 bool ClusterFinder::is_listed(const Address& here) const {
   return std::ranges::any_of(config_.members, [&](const HostPort& each) {
     const Addresses& addresses = found_.at(to_string(each));
-    return each == config_.address || addresses.empty() ||
+    return each == config_.reached_at() || addresses.empty() ||
            std::ranges::any_of(addresses, [&](const Address& one) {
              return one.port == here.port && (one == here || cluster::ip_of(one).is_loopback());
            });

@@ -96,14 +96,15 @@ void ClusterMoves::on_peers(std::set<MemberNumber> reachable) {
   carry_out();
 }
 
-void ClusterMoves::on_message(MemberNumber from, BytesView bytes, PeerClock& clock) {
+bool ClusterMoves::on_message(MemberNumber from, BytesView bytes, PeerClock& clock) {
   words::Message message;
-  if (!words::decode_message(bytes, message)) return;
+  if (!words::decode_message(bytes, message)) return false;
   if (auto* const piece = std::get_if<words::Piece>(&message.word)) {
     piece->sent_here = clock.when(piece->sent_at, ways_.store_now());
   }
   moves_.on_message(from, message, clock_.now());
   carry_out();
+  return true;
 }
 
 void ClusterMoves::on_time() {

@@ -48,7 +48,7 @@ class ClusterMoves final : public LaneControl {
   // Before the shards hear of it: what comes here is there when it returns.
   void on_directory(const cluster::Directory& directory);
   void on_peers(std::set<MemberNumber> reachable);
-  void on_message(MemberNumber from, BytesView message, PeerClock& clock);
+  bool on_message(MemberNumber from, BytesView message, PeerClock& clock);  // False: it is none.
   void on_time();
 
   // ---- LaneControl, on any thread ----

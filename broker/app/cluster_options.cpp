@@ -73,6 +73,18 @@ OptionRow<ClusterConfig> own_address(OptionSpec spec) {
           }};
 }
 
+OptionRow<ClusterConfig> advertised_address(OptionSpec spec) {
+  return {spec,
+          [](ClusterConfig& target, const OptionValue& value) {
+            target.advertise = parse_other(std::get<std::string>(value));
+          },
+          [](const ClusterConfig& target) {
+            std::vector<OptionValue> values;
+            if (target.advertise) values.emplace_back(to_string(*target.advertise));
+            return values;
+          }};
+}
+
 template <auto list>
 OptionRow<ClusterConfig> addresses(OptionSpec spec) {
   return {spec,
@@ -116,6 +128,7 @@ const std::vector<OptionRow<ClusterConfig>>& cluster_options() {
   using C = ClusterConfig;
   static const std::vector<OptionRow<ClusterConfig>> rows = {
     own_address({.key = "cluster_address", .default_text = "0.0.0.0:7883", .help = "HOST[:PORT] where this node listens for the others, TCP and UDP, and what it tells them; IPv6 in brackets. 0.0.0.0 is every IPv4 address of the machine, port 0 any free one."}),
+    advertised_address({.key = "cluster_advertise", .help = "HOST[:PORT] that this node tells the others in place of cluster_address, port 7883 else: where a port of a container is published, or a router forwards it, TCP and UDP."}),
     addresses<&C::seeds>({.key = "cluster_seeds", .repeats = true, .help = "HOST[:PORT] of other nodes, port 7883 else, several with spaces between: where this one finds the cluster. They are asked again for as long as it runs, and names are resolved each time; one name may stand for many nodes. One that begins with an underscore is that of a service (SRV records), as in _cluster._tcp.naru.default.svc.cluster.local, and has the ports itself."}),
     addresses<&C::members>({.key = "cluster_members", .repeats = true, .help = "HOST[:PORT] of the first nodes of a cluster that does not exist yet, this one among them: the same list on each. It is founded when more than half of them are there. They are seeds, too."}),
     option<&C::multicast>({.key = "cluster_multicast", .type = OptionType::boolean, .default_text = "false", .help = "Whether nodes on one LAN with the same cluster_key_file find one another without cluster_seeds, by datagrams to 239.255.78.82 port 7884, which only who has the key can read or make. Needs an IPv4 address."}),
@@ -150,6 +163,7 @@ std::vector<ConfigFault> faults_of(const ClusterConfig& cluster) {
 std::string fault_of_cluster_text(std::string_view key, std::string_view text) {
   std::string wrong;
   if (key == "cluster_address" && !parse_node(text)) wrong = text;
+  if (key == "cluster_advertise" && !parse_other(text)) wrong = text;
   if (key == "cluster_seeds" || key == "cluster_members") {
     each_word(text, [&](std::string_view word) {
       if (wrong.empty() && !parse_other(word)) wrong = word;

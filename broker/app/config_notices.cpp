@@ -95,13 +95,14 @@ std::vector<Problem> notices_of_listeners(const Config& config, const std::strin
 }
 
 std::vector<Problem> notices_of_cluster(const ClusterConfig& cluster) {
-  const auto place = cluster.places.by_key.find("cluster_address");
+  const std::string key = cluster.advertise ? "cluster_advertise" : "cluster_address";
+  const HostPort& own = cluster.reached_at();
+  const auto place = cluster.places.by_key.find(key);
   const auto& members = cluster.members;
-  const bool is_known = place != cluster.places.by_key.end() && !cluster.address.host.empty();
-  if (!is_known || members.empty() || std::ranges::find(members, cluster.address) != members.end())
-    return {};
+  const bool is_known = place != cluster.places.by_key.end() && !own.host.empty();
+  if (!is_known || members.empty() || std::ranges::find(members, own) != members.end()) return {};
   return {{Kind::notice, place->second.file, place->second.line,
-           "cluster_address " + to_string(cluster.address) +
+           key + " " + to_string(own) +
                " is not among the cluster_members: this node will join the cluster but not found "
                "it; if it is one of the first, write it there as it stands here, on every node"}};
 }

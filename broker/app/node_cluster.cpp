@@ -89,6 +89,25 @@ std::string awaited_by(const ClusterConfig& config, bool has_data) {
          "refuses this node: another key, or another name of the cluster";
 }
 
+// kept: as far as it could be read.
+Error unreadable(const std::string& path, const cluster::founding::Kept& kept) {
+  if (!kept.joined || kept.joined->feature_level <= cluster::feature_level_max) {
+    return {Errc::corrupt, path + " is damaged; restore a backup"};
+  }
+  return {Errc::newer, path + ": the cluster is at feature level " +
+                           std::to_string(kept.joined->feature_level) +
+                           ", and this release ends at " +
+                           std::to_string(cluster::feature_level_max) + "; start a later one"};
+}
+
+// key: the option that says it. Without a host it is every address.
+Result<Address> resolve(const std::string& key, const HostPort& own) {
+  if (own.host.empty()) return address_of(asio::ip::address_v4::any(), own.port);
+  const auto found = cluster::look_up(own.host, own.port);
+  if (found && !found->empty()) return address_of(cluster::ip_of(found->front()), own.port);
+  return Error{Errc::invalid, key + " " + own.host + " is no name that can be resolved"};
+}
+
 }  // namespace
 
 NodeCluster::NodeCluster(const ClusterConfig& config, Places places, SharedRoutes& routes)
@@ -103,7 +122,8 @@ NodeCluster::NodeCluster(const ClusterConfig& config, Places places, SharedRoute
                 [this](const NodeId& peer, bool held) {
                   peers_->hold(peer, LinkClass::data, held);
                   if (open_.contains(peer)) traffic_.send(peer, encode_mail(mail::Busy{held}));
-                }}),
+                },
+                [this](const NodeId& to) { return peers_->progress(to, LinkClass::data); }}),
       calls_(rng_.next() >> 1, [this](const NodeId& node, BytesView call) {
         return peers_->send(node, LinkClass::bulk, call);
       }) {}
@@ -122,7 +142,7 @@ Result<void> NodeCluster::start(std::uint64_t node, bool has_data) {
   cluster::move::Kept moving;
   if ((!row_.kept.empty() && !cluster::founding::decode_kept(row_.kept, kept_)) ||
       !cluster::move::decode_kept(row_.moving, moving)) {
-    return Error{Errc::corrupt, places_.directory + "/cluster is damaged; restore a backup"};
+    return unreadable(places_.directory + "/cluster", kept_);
   }
   self_ = node_id(node);
   if (kept_.joined && kept_.joined->find(self_) == nullptr) kept_ = {};  // The store is a new one.
@@ -159,25 +179,19 @@ Result<void> NodeCluster::start(std::uint64_t node, bool has_data) {
 }
 
 Result<void> NodeCluster::listen() {
-  asio::ip::address ip = asio::ip::address_v4::any();
-  if (!config_.address.host.empty()) {
-    const auto found = cluster::look_up(config_.address.host, config_.address.port);
-    if (!found || found->empty()) {
-      return Error{Errc::invalid,
-                   "cluster_address " + config_.address.host + " is no name that can be resolved"};
-    }
-    ip = cluster::ip_of(found->front());
-  }
-  here_ = address_of(ip, config_.address.port);
+  const auto own = resolve("cluster_address", config_.address);
+  if (!own) return own.error();
   make_peers();
-  const auto bound = peers_->listen(here_);
+  const auto bound = peers_->listen(*own);
   if (!bound) return bound.error();
-  here_.port = bound->port;
-  listens_at_ = here_;
+  const auto told = config_.advertise ? resolve("cluster_advertise", *config_.advertise) : bound;
+  if (!told) return told.error();
+  listens_at_ = *bound;
+  here_ = *told;
   gossip_.emplace(context_, seal_keys(keys_), [this] { on_gossip(); });
-  const auto heard = gossip_->listen(here_);
+  const auto heard = gossip_->listen(listens_at_);
   if (!heard) return heard.error();
-  return config_.multicast ? gossip_->join_lan(here_) : Result<void>{};
+  return config_.multicast ? gossip_->join_lan(listens_at_) : Result<void>{};
 }
 
 void NodeCluster::make_peers() {

@@ -34,7 +34,6 @@
 #include "broker/http/http_server.hpp"
 #include "broker/http/member_facts.hpp"
 #include "broker/net/shared_routes.hpp"
-#include "broker/session/node_mail.hpp"
 #include "broker/session/peer_states.hpp"
 #include "cluster/lanes/founding.hpp"
 #include "cluster/net/gossip_socket.hpp"
@@ -71,6 +70,7 @@ class NodeCluster final : public cluster::PeersHost {
   void peer_lost(const cluster::NodeId& node, cluster::LinkClass kind) override;
   void peer_message(const cluster::NodeId& node, cluster::LinkClass kind,
                     BytesView message) override;
+  void peer_acknowledged(const cluster::NodeId&) override { tell_on(); }
   void link_reset(const cluster::NodeId& node) override;
 
  private:
@@ -90,7 +90,7 @@ class NodeCluster final : public cluster::PeersHost {
   void follow_service(const cluster::NodeId& node);
   void greeted(MemberNumber peer, std::uint16_t shards);
   void tell_all(MemberNumber peer, MemberNumber of);
-  void tell_on(const Telling& telling);
+  void tell_on();
   void hear(MemberNumber from, const std::vector<RouteNews>& news);
   void forget(const NodeRoutes::Past& past, std::size_t part);
   void use_view(std::function<void()> done = [] {});
@@ -136,7 +136,7 @@ class NodeCluster final : public cluster::PeersHost {
   std::map<Telling, std::size_t> telling_;          // And the part that is next.
   std::map<MemberNumber, Instant> unlinked_;        // Members without one, since when.
   PeerTraffic traffic_;
-  std::size_t slow_ = 0;  // So many of them are slow, as our shards know.
+  std::vector<cluster::NodeId> slow_;  // As our shards know.
   NodeCalls calls_;
   ClusterHost* host_ = nullptr;
   std::uint16_t shards_ = 0;

@@ -111,15 +111,15 @@ void NodeCluster::link_reset(const NodeId& node) {
 void NodeCluster::peer_message(const NodeId& node, LinkClass kind, BytesView message) {
   if (kind == LinkClass::control) {
     cluster::founding::Message heard;
-    const bool is_to_wait = has_data_ && !founding_->directory();
-    if (is_to_wait || !cluster::founding::decode_message(message, heard)) return;
+    if (!cluster::founding::decode_message(message, heard)) return peers_->refuse(node, kind);
+    if (has_data_ && !founding_->directory()) return;
     founding_->on_message(node, heard, clock_.now());
     return carry_out();
   }
   if (kind == LinkClass::bulk) return hear_call(node, message);
   const cluster::DirectoryMember* const known = member(node);
   NodeMail mail;
-  if (!decode_mail(message, mail)) return;
+  if (!decode_mail(message, mail)) return peers_->refuse(node, kind);
   if (std::holds_alternative<mail::Greeting>(mail)) peers_->lend(node, true);
   if (!states_ || known == nullptr || hangs(gossip_->membership(), node)) {
     if (const auto* const greeting = std::get_if<mail::Greeting>(&mail)) {
@@ -150,7 +150,9 @@ void NodeCluster::peer_message(const NodeId& node, LinkClass kind, BytesView mes
     hear_of(node, *others);
   } else if (const auto* const placed = std::get_if<mail::Placed>(&mail)) {
     cluster::founding::Told told;
-    if (!cluster::decode_directory(placed->directory, told.directory)) return;
+    if (!cluster::decode_directory(placed->directory, told.directory)) {
+      return peers_->refuse(node, kind);
+    }
     states_->placed(peer, cluster::homes_of(told.directory));
     founding_->on_message(node, told, clock_.now());
     carry_out();
@@ -158,23 +160,21 @@ void NodeCluster::peer_message(const NodeId& node, LinkClass kind, BytesView mes
     traffic_.said(node, busy->is_busy);
     use_view();
   } else if (const auto* const moving = std::get_if<mail::Moving>(&mail)) {
-    moves_->on_message(peer, moving->message, traffic_.clock_of(node));
+    const bool is_read = moves_->on_message(peer, moving->message, traffic_.clock_of(node));
+    if (!is_read) peers_->refuse(node, kind);
   } else {
     put_far(node, std::move(std::get<mail::Hops>(mail)), message.size());
   }
 }
 
 void NodeCluster::put_far(const NodeId& node, mail::Hops&& mail, std::size_t bytes) {
-  if (mail.shard >= shards_) return;
+  if (mail.shard >= shards_) return peers_->refuse(node, LinkClass::data);
   const StoreMillis sent_at = traffic_.clock_of(node).when(mail.sent_at, host_->store_now());
   const std::size_t open = traffic_.came(node, mail.shard, bytes);
-  std::function<void()> done;
-  if (open != 0) {
-    done = [this, node, open] {
-      asio::post(context_, [this, node, open] { traffic_.worked_off(node, open); });
-    };
-  }
-  host_->put_far(std::move(mail), sent_at, std::move(done));
+  host_->put_far(std::move(mail), sent_at, [this, node, open](bool are_hops) {
+    if (open != 0) asio::post(context_, [this, node, open] { traffic_.worked_off(node, open); });
+    if (!are_hops) asio::post(context_, [this, node] { peers_->refuse(node, LinkClass::data); });
+  });
 }
 
 // First our shards count it in: a fence from then on goes there, too. Then it gets what there is.
@@ -196,18 +196,21 @@ void NodeCluster::tell_all(MemberNumber peer, MemberNumber of) {
     if (of == 0) told_.insert(peer);
   }
   telling_[{peer, of}] = 0;
-  tell_on({peer, of});
+  tell_on();
 }
 
-// The next part, as long as the peer takes them: there may be more than fits anywhere, and a look
-// at all of them would take longer than others wait for a word of this thread. News of what changes
-// meanwhile go between the parts.
-void NodeCluster::tell_on(const Telling& telling) {
-  const auto [peer, of] = telling;
-  const auto next = telling_.find(telling);
+// The next part, as long as the peer takes them: there may be more than fits anywhere, a look at
+// all of them would take longer than others wait for a word of this thread, and on a slow link all
+// else would wait behind them. News of what changes meanwhile go between the parts.
+void NodeCluster::tell_on() {
+  const auto node_of = [&](const auto& telling) {
+    return founding_->directory()->find(telling.first.first)->at.node;
+  };
+  const auto next = std::ranges::find_if(
+      telling_, [&](const auto& each) { return traffic_.is_near_mark(node_of(each)); });
   if (next == telling_.end()) return;
-  // Then it goes on when what waits has gone.
-  if (traffic_.waits(founding_->directory()->find(peer)->at.node)) return;
+  const NodeId node = node_of(*next);
+  const auto [peer, of] = next->first;
   const std::size_t part = next->second++;
   const bool is_last = part + 1 == NodeRoutes::parts;
   if (is_last) telling_.erase(next);
@@ -218,7 +221,9 @@ void NodeCluster::tell_on(const Telling& telling) {
     if (is_last) news.push_back({.kind = RouteNews::Kind::all_told, .filter = {}});
     for (Bytes& mail : encode_routes(std::move(news), of)) put(peer, std::move(mail));
   }
-  if (!is_last) asio::post(context_, [this, telling] { tell_on(telling); });
+  flush();
+  traffic_.mark(node);
+  asio::post(context_, [this] { tell_on(); });
 }
 
 void NodeCluster::hear(MemberNumber from, const std::vector<RouteNews>& news) {
@@ -236,9 +241,8 @@ void NodeCluster::use_view(std::function<void()> done) {
   facts_changed_ = true;
   ClusterView view = states_->view();
   view.losses = losses_;
-  const std::vector<NodeId> slow = traffic_.slow();
-  slow_ = slow.size();
-  for (const NodeId& node : slow) {
+  slow_ = traffic_.slow();
+  for (const NodeId& node : slow_) {
     if (const auto* const known = member(node)) view.slow.push_back(known->number);
   }
   std::set<MemberNumber> reachable;
@@ -303,7 +307,8 @@ void NodeCluster::ask(MemberNumber to, passed::Request request, NodeCalls::Told 
 
 void NodeCluster::hear_call(const NodeId& node, BytesView message) {
   PassedCall call;
-  if (host_ == nullptr || member(node) == nullptr || !decode_variant(message, call)) return;
+  if (!decode_variant(message, call)) return peers_->refuse(node, LinkClass::bulk);
+  if (host_ == nullptr || member(node) == nullptr) return;
   if (auto* const response = std::get_if<passed::Response>(&call)) {
     return calls_.answered(node, std::move(*response));
   }

@@ -66,11 +66,9 @@ void NodeCluster::on_time() {
 
 // What waits goes on, and who is silent is doubted, then given up.
 void NodeCluster::follow_links(Instant now) {
-  const bool has_room = traffic_.go_on();
-  if (traffic_.slow().size() != slow_ && states_) use_view();
-  if (has_room) {
-    for (const auto& [telling, part] : std::map{telling_}) tell_on(telling);
-  }
+  if (traffic_.go_on()) tell_on();
+  for (const NodeId& node : open_) traffic_.time_link(node, now);
+  if (traffic_.slow() != slow_ && states_) use_view();
   Instant good_until = Instant::never();  // Who is quiet already is in the shards' view.
   for (const NodeId& node : std::set{open_}) follow_service(node);
   for (const auto& [node, trusted_until] : std::map{greeted_}) {
@@ -177,9 +175,12 @@ void NodeCluster::note_facts() {
         one.address = to_text(found->second.row.address);
         one.serving = found->second.row.health.serving;
         one.disk_ok = found->second.row.health.disk_ok;
+        one.feature_level_max = found->second.row.health.feature_level;
       } else if (each.at.node == self_) {
         one.refused_datagrams = gossip_->refused().all();
         one.refused_links = peers_->counts().all_refused();
+        one.feature_level = directory->feature_level;
+        one.feature_level_max = cluster::feature_level_max;
         one.wrong_routes = routes_.wrong_sums();
         one.serving = gossip_->membership().own().health.serving;
         one.disk_ok = gossip_->membership().own().health.disk_ok;

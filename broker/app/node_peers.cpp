@@ -67,14 +67,15 @@ void Node::use_view(const ClusterView& view, std::function<void()> done) {
 
 // Behind the views that came before them.
 // The shard decodes them, so that what they are made of comes from its own memory and goes back.
-void Node::put_far(mail::Hops&& hops, StoreMillis sent_at, std::function<void()> done) {
+void Node::put_far(mail::Hops&& hops, StoreMillis sent_at, std::function<void(bool)> done) {
   const std::uint16_t shard = hops.shard;
   const auto mail = std::make_shared<const mail::Hops>(std::move(hops));
   shards_[shard]->post([mail, sent_at, done = std::move(done)](ShardCore& core) {
     std::vector<Hop> came;
-    if (!decode_hops(*mail, sent_at, came)) came.clear();
+    const bool are_hops = decode_hops(*mail, sent_at, came);
+    if (!are_hops) came.clear();
     for (Hop& hop : came) core.on_far_hop(hop);
-    if (done) done();
+    done(are_hops);
   });
 }
 
@@ -84,6 +85,7 @@ cluster::Health Node::health() {
   cluster::Health health;
   health.serving = beat_->silent_rounds() < silent_most;
   health.disk_ok = disk_.room() == DiskRoom{};
+  health.feature_level = cluster::feature_level_max;
   return health;
 }
 

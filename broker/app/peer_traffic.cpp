@@ -35,13 +35,32 @@ bool PeerTraffic::go_on() {
   return waiting_.size() < before;
 }
 
+bool PeerTraffic::is_near_mark(const NodeId& to) {
+  return !waits(to) && ways_.progress(to).acknowledged + under_way_little >= under_way_[to].marked;
+}
+
+void PeerTraffic::time_link(const NodeId& to, Instant now) {
+  const auto [acknowledged, end] = ways_.progress(to);
+  UnderWay& link = under_way_[to];
+  if (acknowledged >= link.timed) {
+    link.timed = end;
+    link.since = now;
+  }
+  if (end - acknowledged <= under_way_little) link.is_behind = false;
+  if (end - acknowledged > 2 * under_way_little && now - link.since >= under_way_long) {
+    link.is_behind = true;
+  }
+}
+
 void PeerTraffic::lost(const NodeId& peer) {
+  under_way_.erase(peer);
   waiting_.erase(peer);
   busy_.erase(peer);
   clocks_.erase(peer);
 }
 
 void PeerTraffic::lose_all() {
+  under_way_.clear();
   waiting_.clear();
   busy_.clear();
   clocks_.clear();
@@ -52,11 +71,14 @@ void PeerTraffic::said(const NodeId& peer, bool is_busy) {
 }
 
 std::vector<cluster::NodeId> PeerTraffic::slow() const {
-  std::vector<NodeId> slow{busy_.begin(), busy_.end()};
+  std::set<NodeId> slow = busy_;
   for (const auto& [node, waiting] : waiting_) {
-    if (waiting.is_much && !busy_.contains(node)) slow.push_back(node);
+    if (waiting.is_much) slow.insert(node);
   }
-  return slow;
+  for (const auto& [node, link] : under_way_) {
+    if (link.is_behind) slow.insert(node);
+  }
+  return {slow.begin(), slow.end()};
 }
 
 std::size_t PeerTraffic::came(const NodeId& from, std::size_t shard, std::size_t bytes) {

@@ -28,8 +28,10 @@ struct MemberFacts {
   bool disk_ok = true;
   // By this node, of itself: what was no datagram of the cluster, and who came without its key.
   std::uint64_t refused_datagrams = 0, refused_links = 0;
-  std::uint64_t wrong_routes = 0;  // The same: what others want was not what it had heard.
-  bool unheard = false;            // It is dead, and no node knows what its sessions want.
+  std::uint64_t wrong_routes = 0;       // The same: what others want was not what it had heard.
+  bool unheard = false;                 // It is dead, and no node knows what its sessions want.
+  std::uint16_t feature_level = 0;      // Of the cluster; in the facts of this node alone.
+  std::uint16_t feature_level_max = 0;  // Of its release; 0: it has not told.
 };
 
 // One sentence for each member that this node cannot work with, and what waits for it.

@@ -24,6 +24,7 @@ Json member_json(const MemberFacts& member) {
   json["lanes"] = member.lanes.size();
   json["serving"] = member.serving;
   json["disk_ok"] = member.disk_ok;
+  if (member.feature_level_max != 0) json["feature_level_max"] = member.feature_level_max;
   return json;
 }
 
@@ -46,6 +47,9 @@ Json nodes_json(const std::vector<MemberFacts>& members) {
   Json json;
   Json& nodes = json["nodes"] = Json::array();
   for (const MemberFacts& member : members) nodes.push_back(member_json(member));
+  for (const MemberFacts& member : members) {
+    if (member.feature_level != 0) json["feature_level"] = member.feature_level;
+  }
   json["problems"] = member_problems(members);
   return json;
 }

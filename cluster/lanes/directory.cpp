@@ -163,7 +163,8 @@ ClaimStanding judge(const Directory& directory, const LaneClaim& claim) {
 
 bool is_valid(const Directory& directory) {
   const std::size_t members = directory.members.size();
-  if (directory.format != 1 || directory.cluster.is_nobody() || directory.number == 0) return false;
+  if (directory.feature_level == 0 || directory.feature_level > feature_level_max) return false;
+  if (directory.cluster.is_nobody() || directory.number == 0) return false;
   if (directory.name.size() > cluster_name_bytes || members == 0 || members > members_most ||
       directory.lanes.size() != lane_count) {
     return false;

@@ -28,6 +28,10 @@ namespace naru::cluster {
 using MemberNumber = std::uint16_t;
 inline constexpr std::size_t members_most = 500;
 inline constexpr std::size_t cluster_name_bytes = 64;
+// The feature level of a cluster says which records and hops its nodes may write; it never falls.
+// This is the highest that this release can read, which each node gossips with its health. A
+// directory of a higher one is refused, so no node leads a lane whose records it would not know.
+inline constexpr std::uint8_t feature_level_max = 1;
 
 struct NodeAt {
   NodeId node;
@@ -68,7 +72,7 @@ struct DirectoryVersion {
 };
 
 struct Directory {
-  std::uint8_t format = 1;
+  std::uint8_t feature_level = 1;  // Comes first: it may change the form of all that follows.
   ClusterId cluster;
   Bytes name;
   std::uint64_t number = 1;              // Rises with each change.
@@ -83,7 +87,7 @@ struct Directory {
   const NodeId& writer() const { return find(lanes[0].home)->at.node; }
   template <class Archive>
   void fields(Archive& a) {
-    a(format, cluster, name, number, members, lanes);
+    a(feature_level, cluster, name, number, members, lanes);
   }
 };
 

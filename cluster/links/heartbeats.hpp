@@ -38,6 +38,7 @@ class Heartbeats {
   // Whatever came.
   void on_bytes(Instant now) { heard_ = now; }
   void take(const Heartbeat& beat, Instant now) {
+    if (!renews_) return;
     peer_sent_ = beat.sent;
     peer_beat_ = now;
     const Instant answered{Duration{static_cast<Duration::rep>(beat.heard)}};
@@ -64,6 +65,8 @@ class Heartbeats {
   }
   // Whether the peer gets answers, and so a lease. At first it gets none.
   void lend(bool lends) { lends_ = lends; }
+  // Whether heartbeats make the leases of both sides longer; else those run out.
+  void renew(bool renews) { renews_ = renews; }
 
   Instant leased_until() const { return leased_until_; }
   void end_lease() { leased_until_ = {}; }
@@ -80,7 +83,7 @@ class Heartbeats {
   Instant started_, heard_, next_;
   std::optional<Instant> due_;
   std::uint64_t peer_sent_ = 0;
-  bool lends_ = false;
+  bool lends_ = false, renews_ = true;
   Instant peer_beat_;  // When the latest one came.
   Instant leased_until_;
 };

@@ -62,6 +62,7 @@ class Link {
   void receive(BytesView bytes, Instant now);
   // False: there is no stream, or no room; or it is longer than message_bytes.
   bool send(BytesView message);
+  LinkProgress progress() const { return sent_.progress(); }
   // The peer is dead or has started anew, or the stream is wanted no more.
   void give_up();
   // While held, the peer may send no more than it has been granted: its receiver is busy.
@@ -78,6 +79,7 @@ class Link {
   // By this node's clock (cluster/links/heartbeats.hpp).
   Instant leased_until() const { return heartbeats_.leased_until(); }
   void lend(bool lends) { heartbeats_.lend(lends); }
+  void renew(bool renews) { heartbeats_.renew(renews); }
   // A peer whose system has closed the transport runs no more, and relies on nothing.
   Instant peer_leased_until() const {
     return is_up() ? heartbeats_.peer_leased_until() : Instant{};

@@ -30,7 +30,7 @@ std::optional<LinkRefusal> ReceiveWindow::take(const Frame& frame, Instant now,
   }
   if (why) return why;
   received_ += frame.size;
-  if (received_ - acknowledged_ >= credit_ / 4) owes_ack_ = true;
+  if (received_ - acknowledged_ >= std::min(credit_ / 4, ack_bytes)) owes_ack_ = true;
   if (ack_due_ == Instant::never()) ack_due_ = now + ack_delay;
   return {};
 }

@@ -18,8 +18,9 @@
 
 namespace naru::cluster {
 
-// An acknowledgement waits this long for more to acknowledge.
+// An acknowledgement waits this long for more to acknowledge, or for so many bytes.
 inline constexpr Duration ack_delay = Millis{100};
+inline constexpr std::uint32_t ack_bytes = 64u << 10;
 
 class ReceiveWindow {
  public:

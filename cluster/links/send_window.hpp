@@ -17,6 +17,10 @@
 
 namespace naru::cluster {
 
+struct LinkProgress {  // Places in the stream.
+  std::uint64_t acknowledged = 0, end = 0;
+};
+
 class SendWindow {
  public:
   explicit SendWindow(std::size_t most) : most_(most) {}
@@ -34,6 +38,7 @@ class SendWindow {
 
   // Appends whole frames until `out` has at least `enough` bytes, or all is sent.
   void send_to(Bytes& out, std::size_t enough);
+  LinkProgress progress() const { return {begin_, end()}; }
 
  private:
   std::uint64_t end() const { return begin_ + kept_.size() - gone_; }

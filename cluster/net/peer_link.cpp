@@ -54,11 +54,13 @@ void PeerLink::transport_ready() {
 
 void PeerLink::transport_bytes(BytesView bytes) {
   const auto self = shared_from_this();  // The host may forget this peer.
+  const std::uint64_t acknowledged = progress().acknowledged;
   link_.receive(bytes, shared_.clock.now());
   if (link_.is_up() && !std::exchange(was_up_, true)) failures_ = 0;
   tell_host();
   if (link_.is_broken()) return reset();
   flush_soon();
+  if (progress().acknowledged > acknowledged) shared_.host.peer_acknowledged(settings_.peer);
 }
 
 void PeerLink::transport_broken(const std::string& why) {
@@ -91,6 +93,15 @@ void PeerLink::give_up() {
   tell_host();
   was_up_ = false;  // No surprise to anybody.
   if (link_.is_broken()) reset();
+}
+
+void PeerLink::refuse() {
+  is_refused_ = true;
+  ++shared_.counts.refused[static_cast<std::size_t>(LinkRefusal::malformed)];
+  shared_.log_refused(
+      address_.address().to_string(),
+      "what it says cannot be read; if its release is a later one, upgrade this node");
+  give_up();
 }
 
 void PeerLink::hold(bool held) {
@@ -128,8 +139,9 @@ void PeerLink::tell_host() {
 void PeerLink::tell(const LinkEvent& event) {
   const NodeId& node = settings_.peer;
   if (const auto* message = std::get_if<LinkMessage>(&event)) {
-    shared_.host.peer_message(node, settings_.kind, message->bytes);
+    if (!is_refused_) shared_.host.peer_message(node, settings_.kind, message->bytes);
   } else if (const auto* opened = std::get_if<LinkOpened>(&event)) {
+    is_refused_ = false;
     shared_.host.peer_opened(node, settings_.kind, opened->incarnation);
   } else if (const auto* refused = std::get_if<LinkRefused>(&event)) {
     ++shared_.counts.refused[static_cast<std::size_t>(refused->why)];

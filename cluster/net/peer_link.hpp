@@ -34,7 +34,10 @@ class PeerLink final : public TransportHost, public std::enable_shared_from_this
   std::optional<LinkRefusal> check(const Hello& hello) const { return link_.check(hello); }
 
   bool send(BytesView message);
+  LinkProgress progress() const { return link_.progress(); }
   void give_up();
+  // The host cannot read a message: it is told of none behind it, and the stream ends.
+  void refuse();
   void hold(bool held);
   // Breaks the transport, not the stream.
   void reset();
@@ -42,6 +45,8 @@ class PeerLink final : public TransportHost, public std::enable_shared_from_this
   void on_time(Instant now);
   Instant next_deadline() const;
   void lend(bool lends) { link_.lend(lends); }
+  void renew(bool renews) { link_.renew(renews); }
+  bool is_up() const { return link_.is_up(); }
   Instant leased_until() const { return link_.leased_until(); }
   Instant peer_leased_until() const { return link_.peer_leased_until(); }
 
@@ -69,6 +74,7 @@ class PeerLink final : public TransportHost, public std::enable_shared_from_this
   bool was_up_ = false;
   bool is_flushing_ = false;
   bool is_telling_ = false;
+  bool is_refused_ = false;  // Until the next stream.
   std::vector<LinkEvent> telling_;
 };
 

@@ -188,6 +188,17 @@ bool Peers::send(const NodeId& node, LinkClass kind, BytesView message) {
   return links != nullptr && (*links)[static_cast<std::size_t>(kind)]->send(message);
 }
 
+LinkProgress Peers::progress(const NodeId& node, LinkClass kind) const {
+  const auto found = links_.find(node);
+  if (found == links_.end()) return {};
+  return found->second[static_cast<std::size_t>(kind)]->progress();
+}
+
+void Peers::refuse(const NodeId& node, LinkClass kind) {
+  if (const Links* const links = find(node)) (*links)[static_cast<std::size_t>(kind)]->refuse();
+  give_up(node);
+}
+
 void Peers::hold(const NodeId& node, LinkClass kind, bool held) {
   if (const Links* const links = find(node)) (*links)[static_cast<std::size_t>(kind)]->hold(held);
 }
@@ -226,6 +237,9 @@ void Peers::on_time() {
   accept();
   std::vector<std::shared_ptr<PeerLink>> links;  // The host may want others meanwhile.
   for (const auto& [node, classes] : links_) {
+    // A lease is for what the data link brings: without that, who waits for it would for ever.
+    const bool has_data = classes[static_cast<std::size_t>(LinkClass::data)]->is_up();
+    classes[static_cast<std::size_t>(LinkClass::control)]->renew(has_data);
     links.insert(links.end(), classes.begin(), classes.end());
   }
   Instant next = now + look_again;

@@ -57,6 +57,9 @@ class Peers {
   void want(const std::vector<PeerAddress>& peers);
   // False: there is no stream, or no room in it.
   bool send(const NodeId& node, LinkClass kind, BytesView message);
+  LinkProgress progress(const NodeId& node, LinkClass kind) const;
+  // A message of it cannot be read: that is counted and logged, and all its streams end.
+  void refuse(const NodeId& node, LinkClass kind);
   // Membership says that it is dead.
   void give_up(const NodeId& node);
   // While held, the peer may send no more than it was granted.

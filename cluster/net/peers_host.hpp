@@ -27,6 +27,8 @@ class PeersHost {
   virtual void peer_lost(const NodeId& node, LinkClass kind) = 0;
   // The bytes are there for the time of the call.
   virtual void peer_message(const NodeId& node, LinkClass kind, BytesView message) = 0;
+  // More of what was sent has come to it.
+  virtual void peer_acknowledged(const NodeId&) {}
   // A transport broke that had been up: the node may be dead, and ought to be probed at once.
   virtual void link_reset(const NodeId& node) = 0;
 };

@@ -76,7 +76,7 @@ void write(ByteWriter& out, const Address& address) {
 void write(ByteWriter& out, const Health& value) {
   out.u32(value.number);
   out.u8(static_cast<std::uint8_t>((value.serving ? 1 : 0) | (value.disk_ok ? 2 : 0)));
-  out.u16(value.release);
+  out.u16(value.feature_level);
   out.u8(value.load);
   out.u16(value.commit_millis);
 }
@@ -131,7 +131,7 @@ Health read_health(ByteReader& in) {
   const std::uint8_t flags = in.u8();
   value.serving = (flags & 1) != 0;
   value.disk_ok = (flags & 2) != 0;
-  value.release = in.u16();
+  value.feature_level = in.u16();
   value.load = in.u8();
   value.commit_millis = in.u16();
   if (flags > 3) in.fail();

@@ -54,7 +54,7 @@ struct Health {
   std::uint32_t number = 0;
   bool serving = false;
   bool disk_ok = true;
-  std::uint16_t release = 0;
+  std::uint16_t feature_level = 0;  // The highest that its release can read; 0: not told.
   std::uint8_t load = 0;            // Percent of its processors; 255: more.
   std::uint16_t commit_millis = 0;  // 99 of 100 commits are faster.
   bool operator==(const Health&) const = default;

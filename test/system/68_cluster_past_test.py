@@ -248,6 +248,24 @@ def test_a_copy_of_a_nodes_data_does_not_run_beside_it(own_cluster, servers):
     assert "another process" not in node.log()
 
 
+def test_a_release_below_the_feature_level_of_its_cluster_does_not_start(own_cluster):
+    """Each node tells which level it can read, and the cluster's is on every disk."""
+    node = own_cluster.nodes[1]
+    wait_until(lambda: [each.get("feature_level_max") for each in node.get("/v1/nodes")["nodes"]]
+               == [1] * NODES, 10, "the word of each")
+    assert node.get("/v1/nodes")["feature_level"] == 1
+    node.terminate()
+    file = node.data / "cluster"
+    raised = bytearray(file.read_bytes())
+    raised[raised.index(b"\4test") - 17] = 2  # In front of the cluster's id and name.
+    file.write_bytes(raised)
+    node.launch()
+    node.expected_to_run = False
+    assert node.process.wait(20) == 1
+    assert "at feature level 2, and this release ends at 1; start a later one" in node.log()
+    assert file.read_bytes() == raised
+
+
 def refused(node, kind):
     done = subprocess.run([naru_binary(), "--socket", node.api_socket, "--json", "metrics"],
                           check=True, capture_output=True, timeout=30)

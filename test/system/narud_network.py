@@ -2,8 +2,10 @@
 
 Nothing of it is seen by the machine the test runs on. Clients come in by Unix sockets, which reach
 into every namespace, so that a fault is between nodes alone. Faults are rules of nftables where
-datagrams and segments come in: whoever sends them does not notice.
+datagrams and segments come in: whoever sends them does not notice. Where namespaces are not
+permitted, or with NARU_NETWORK=proxy, a Lan has fault_proxy.py in their place.
 """
+import contextlib
 import itertools
 import os
 import pathlib
@@ -11,10 +13,9 @@ import shlex
 import socket
 import subprocess
 
-import pytest
-
+from fault_proxy import FaultProxy
 from narud_cluster import KEY
-from narud_server import Server, narud_binary, wait_until
+from narud_server import Server, wait_until
 
 NEEDS = ("these tests make network namespaces, and are not permitted to: run them as root, with "
          "iproute2 and nftables installed")
@@ -33,6 +34,7 @@ class Network:
         stem = f"naru{os.getpid()}-{next(numbers)}"
         self.switch = f"{stem}-switch"
         self.machines = [f"{stem}-{number}" for number in range(1, machines + 1)]
+        self.moved, self.limited = set(), set()
         try:
             run("ip", "netns", "add", self.switch)
             self._inside(self.switch, "ip link add switch type bridge mcast_snooping 0",
@@ -41,7 +43,7 @@ class Network:
                 self._wire(number, machine)
         except OSError as problem:
             self.close()
-            pytest.fail(f"{NEEDS} ({problem})", pytrace=False)
+            raise PermissionError(f"{NEEDS} ({problem})") from None
 
     def _wire(self, number, machine):
         run("ip", "netns", "add", machine)
@@ -62,9 +64,20 @@ class Network:
     def _rules(machine, text):
         run("ip", "netns", "exec", machine, "nft", "-f", "-", given=text)
 
-    @staticmethod
-    def address(number):
-        return f"10.77.0.{number}"
+    def address(self, number):
+        return f"10.77.0.{number + 100 if number in self.moved else number}"
+
+    def own_lines(self, number):
+        """Of the cluster section of its node."""
+        return f"cluster_address {self.address(number)}"
+
+    def house(self, node):
+        """It runs on the machine of its number."""
+        started = node.directory / "narud"
+        started.write_text(f"#!/bin/sh\nexec ip netns exec {self.machines[node.number - 1]} "
+                           f'{shlex.quote(node.binary)} "$@"\n')
+        started.chmod(0o755)
+        node.binary = str(started)
 
     # ---- faults; machines are counted from 1 ----
 
@@ -73,32 +86,43 @@ class Network:
         self._rules(self.machines[listener - 1], "add rule inet faults heard ip saddr "
                                                  f"{self.address(speaker)} {what}")
 
-    def cut(self, one, other):
-        self.deafen(one, other)
-        self.deafen(other, one)
-
-    def split(self, *groups):
-        """Nobody hears anybody of another group."""
-        for group, other in itertools.permutations(groups, 2):
-            for one, two in itertools.product(group, other):
-                self.deafen(one, two)
+    def reset(self, one, other):
+        """Connections between the two, until it is healed."""
+        self.deafen(one, other, "ip protocol tcp reject with tcp reset")
 
     def lose(self, percent):
         for machine in self.machines:
             self._rules(machine, "add rule inet faults heard ip saddr 10.77.0.0/24 "
                                  f"numgen random mod 100 < {percent} drop")
 
+    def limit(self, listener, bits):
+        """So many a second get to it."""
+        self.limited.add(listener)
+        self._inside(self.switch, f"tc qdisc add dev wire{listener} root tbf rate {bits}bit "
+                                  "burst 32kb latency 50ms")
+
     def heal(self):
+        while self.limited:
+            self._inside(self.switch, f"tc qdisc del dev wire{self.limited.pop()} root")
         for machine in self.machines:
             self._rules(machine, "flush chain inet faults heard")
 
-    def move(self, number, address):
+    def move(self, number):
+        """It gets another address."""
+        self.moved.add(number)
         self._inside(self.machines[number - 1], "ip address flush dev eth0",
-                     f"ip address add {address}/24 dev eth0")
+                     f"ip address add {self.address(number)}/24 dev eth0")
 
     def close(self):
         for name in (*self.machines, self.switch):
             subprocess.run(["ip", "netns", "del", name], capture_output=True, check=False)
+
+
+def some_network(machines):
+    if os.environ.get("NARU_NETWORK") != "proxy":
+        with contextlib.suppress(OSError):
+            return Network(machines)
+    return FaultProxy(machines)
 
 
 class Machine(Server):
@@ -113,11 +137,7 @@ class Machine(Server):
         self.key_file.write_text(KEY + "\n")
         self.key_file.chmod(0o600)
         self.join(cluster)
-        started = self.directory / "narud"
-        started.write_text("#!/bin/sh\nexec ip netns exec "
-                           f'{network.machines[number - 1]} {shlex.quote(narud_binary())} "$@"\n')
-        started.chmod(0o755)
-        self.binary = str(started)
+        network.house(self)
         self.own_sections = sections
 
     def join(self, cluster):
@@ -137,12 +157,11 @@ class Machine(Server):
 class Lan:
     """A cluster of machines that was founded by a list of all of them."""
 
-    def __init__(self, machines, spare=0):
-        self.network = Network(machines + spare)
+    def __init__(self, machines, spare=0, network=some_network):
+        self.network = network(machines + spare)
         members = " ".join(self.network.address(number) for number in range(1, machines + 1))
         self.nodes = [Machine(self.network, number,
-                              f"cluster_address {self.network.address(number)}\n"
-                              f"cluster_members {members}")
+                              f"{self.network.own_lines(number)}\ncluster_members {members}")
                       for number in range(1, machines + 1)]
 
     def start(self):
@@ -152,6 +171,19 @@ class Lan:
             node.wait_for_ports()
         self.await_whole()
         return self
+
+    def newcomer(self):
+        """On a spare machine; not started."""
+        number = len(self.nodes) + 1
+        lines = f"{self.network.own_lines(number)}\ncluster_seeds {self.network.address(2)}"
+        self.nodes.append(Machine(self.network, number, lines))
+        return self.nodes[-1]
+
+    def split(self, *groups):
+        """Nobody hears anybody of another group."""
+        for group, other in itertools.permutations(groups, 2):
+            for one, two in itertools.product(group, other):
+                self.network.deafen(one, two)
 
     def await_whole(self, seconds=30):
         others = len(self.nodes) - 1

@@ -83,8 +83,8 @@ TEST_CASE("What is no address of a node is named", "[config][cluster]") {
       GENERATE(as<std::string>{}, "10.0.0.256", "10.0.0", "a:x", "a:", "a:65536", ":1", "fd00::1",
                "[fd00::1", "[fd00::1]7883", "[10.0.0.1]", "[a]", "a,", "-a", "a..b", ".", "#",
                "http://a", "fe80::1%eth0", "[::]:1", "[0::0]", std::string(254, 'a'));
-  const auto key =
-      GENERATE(as<std::string>{}, "cluster_address", "cluster_seeds", "cluster_members");
+  const auto key = GENERATE(as<std::string>{}, "cluster_address", "cluster_advertise",
+                            "cluster_seeds", "cluster_members");
   const ConfigOutcome outcome = parse(whole + key + " " + word + "\n");
   CHECK_FALSE(outcome.ok());
   CHECK(outcome.problems.size() == 1);
@@ -139,6 +139,7 @@ TEST_CASE("A node that is not among the first ones is told so", "[config][cluste
   CHECK(problems_of(parse(members + "cluster_address 0.0.0.0:1\n")).empty());
   CHECK(problems_of(parse(members + "cluster_address 10.0.0.1:7883\n")).empty());
   CHECK(problems_of(parse(whole + "cluster_address c\ncluster_seeds a\n")).empty());
+  CHECK(problems_of(parse(members + "cluster_address c\ncluster_advertise 10.0.0.1\n")).empty());
   const ConfigOutcome outcome = parse(members + "cluster_address B\n");
   CHECK(outcome.ok());
   CHECK_THAT(problems_of(outcome),

@@ -15,6 +15,7 @@ struct Bench {
   std::size_t room = 0;
   std::vector<Bytes> sent;
   bool is_held = false, is_given_up = false;
+  cluster::LinkProgress progress;
   PeerTraffic traffic{{[this](const auto&, BytesView mail) {
                          if (room == 0) return false;
                          --room;
@@ -22,7 +23,8 @@ struct Bench {
                          return true;
                        },
                        [this](const auto&) { is_given_up = true; },
-                       [this](const auto&, bool held) { is_held = held; }}};
+                       [this](const auto&, bool held) { is_held = held; },
+                       [this](const auto&) { return progress; }}};
 };
 
 }  // namespace
@@ -39,6 +41,34 @@ TEST_CASE("What a peer has no room for follows in order", "[cluster]") {
   CHECK(bench.traffic.go_on());
   CHECK(bench.sent == std::vector<Bytes>{"a", "b", "c", "d"});
   CHECK_FALSE(bench.traffic.waits(bench.peer));
+}
+
+TEST_CASE("What has time waits for its own last piece, and not for all else", "[cluster]") {
+  Bench bench;
+  bench.progress.end = PeerTraffic::under_way_little + 1;
+  CHECK(bench.traffic.is_near_mark(bench.peer));
+  bench.traffic.mark(bench.peer);
+  CHECK_FALSE(bench.traffic.is_near_mark(bench.peer));
+  SECTION("it arrives") { bench.progress = {1, 5'000'000}; }
+  SECTION("another stream begins") { bench.traffic.lost(bench.peer); }
+  CHECK(bench.traffic.is_near_mark(bench.peer));
+}
+
+TEST_CASE("A peer is slow while much is under way to it for long", "[cluster]") {
+  Bench bench;
+  const auto is_slow_at = [&](int millis, cluster::LinkProgress progress) {
+    bench.progress = progress;
+    bench.traffic.time_link(bench.peer, Instant{Millis{millis}});
+    return !bench.traffic.slow().empty();
+  };
+  CHECK_FALSE(is_slow_at(0, {0, 100}));
+  CHECK_FALSE(is_slow_at(900, {0, 100}));  // Long, but little.
+  CHECK_FALSE(is_slow_at(1'000, {100, 1'000'000}));
+  CHECK_FALSE(is_slow_at(1'600, {1'000'000, 2'000'000}));  // Much, but it arrives.
+  CHECK_FALSE(is_slow_at(2'099, {1'500'000, 3'000'000}));
+  CHECK(is_slow_at(2'100, {1'500'000, 3'000'000}));
+  CHECK(is_slow_at(2'200, {2'500'000, 3'000'000}));
+  CHECK_FALSE(is_slow_at(2'300, {2'900'000, 3'000'000}));
 }
 
 TEST_CASE("What no link can take is left out, and holds up nothing", "[cluster]") {

@@ -218,7 +218,7 @@ TEST_CASE("A directory's bytes are frozen", "[directory]") {
   REQUIRE(admit(directory, node(3)));
   REQUIRE(move_lane(directory, 1, 3, 299));
   std::string text =
-      "01 c1 00 00 00 00 00 00 00 00 00 00 00 00 00 00 00 "    // Format, cluster,
+      "01 c1 00 00 00 00 00 00 00 00 00 00 00 00 00 00 00 "    // Feature level, cluster,
       "05 'fleet' 05 03 "                                      // name, number, three members:
       "01 00 00 00 00 00 00 00 00 00 00 00 00 00 00 00 01 "    // number, node,
       "00 00 00 00 00 00 00 00 00 00 00 00 00 00 00 01 8a3e "  // its address,
@@ -248,7 +248,8 @@ TEST_CASE("A directory that contradicts itself is refused", "[directory]") {
     void (*spoil)(Directory&);
   };
   const Fault faults[] = {
-      {"a later format", [](Directory& d) { d.format = 2; }},
+      {"no feature level", [](Directory& d) { d.feature_level = 0; }},
+      {"a later feature level", [](Directory& d) { d.feature_level = feature_level_max + 1; }},
       {"no cluster", [](Directory& d) { d.cluster = {}; }},
       {"a long name", [](Directory& d) { d.name.assign(cluster_name_bytes + 1, 'x'); }},
       {"no number", [](Directory& d) { d.number = 0; }},

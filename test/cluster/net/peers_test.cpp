@@ -46,7 +46,8 @@ struct Node final : PeersHost {
   void peer_lost(const NodeId&, LinkClass kind) override {
     story[static_cast<std::size_t>(kind)].emplace_back("lost");
   }
-  void peer_message(const NodeId&, LinkClass kind, BytesView message) override {
+  void peer_message(const NodeId& from, LinkClass kind, BytesView message) override {
+    if (message == "garbage") return peers->refuse(from, kind);
     story[static_cast<std::size_t>(kind)].emplace_back(message);
   }
   void link_reset(const NodeId&) override { ++resets; }
@@ -160,6 +161,21 @@ TEST_CASE("A restart is told before anything new, and a dead peer's stream ends"
   CHECK(two->data() == Story{"opened 1", "lost", "opened 1"});
   one.peers->want({one.address});
   CHECK_FALSE(one.peers->send(two->id, LinkClass::data, "forgotten"));
+}
+
+TEST_CASE("Nothing comes behind a message that cannot be read, and both sides know", "[peers]") {
+  boost::asio::io_context context{1};
+  Node one{context, 1, {key(1, 'a')}}, two{context, 2, {key(1, 'a')}};
+  introduce(one, two);
+  run_until(context, [&] { return one.is_linked() && two.is_linked(); });
+  for (const char* message : {"before", "garbage", "behind"}) {
+    REQUIRE(one.peers->send(two.id, LinkClass::data, message));
+  }
+  run_until(context, [&] { return one.data() == Story{"opened 1", "lost", "opened 1"}; });
+  REQUIRE(one.peers->send(two.id, LinkClass::data, "anew"));
+  run_until(context, [&] { return two.data().back() == "anew"; });
+  CHECK(two.data() == Story{"opened 1", "before", "lost", "opened 1", "anew"});
+  CHECK(two.peers->counts().refused[static_cast<std::size_t>(LinkRefusal::malformed)] == 1);
 }
 
 TEST_CASE("A peer that stands still delays no other", "[peers]") {
