@@ -24,9 +24,9 @@ class ClusterHost {
   virtual ~ClusterHost() = default;
   // Every shard takes it over, in order with what is put behind it; `done` may be called by any.
   virtual void use_view(const ClusterView& view, std::function<void()> done) = 0;
-  // sent_at: by this node's store time. done: called by the shard when it has come behind them,
-  // with whether they could be read. REQUIRES: the node has that shard.
-  virtual void put_far(mail::Hops&& hops, StoreMillis sent_at, std::function<void(bool)> done) = 0;
+  // sent_at: by this node's store time. done: called by the shard when it has come behind them, or
+  // empty. REQUIRES: the node has that shard.
+  virtual void put_far(mail::Hops&& hops, StoreMillis sent_at, std::function<void()> done) = 0;
   // A request that another node has passed on; `told` may be called by any thread.
   virtual void answer_passed(passed::Request request,
                              std::function<void(passed::Response)> told) = 0;

@@ -105,6 +105,8 @@ void Front::drained(ConnectionId id) {
 
 bool Front::resume_paused() {
   if (paused_.empty()) return true;
+  // Who is first has used up this turn, and would the next ones.
+  if (publisher_.has_done_enough()) std::ranges::rotate(paused_, paused_.begin() + 1);
   std::vector<ConnectionId> still;
   for (const ConnectionId id : std::exchange(paused_, {})) {
     Connection* const c = find(id);

@@ -339,6 +339,18 @@ def test_a_flood_of_pings(start_broker, sanitized, join):
                 flooder.socket.sendall(pings)
 
 
+def test_a_flood_of_long_subscribes(start_broker, sanitized, join):
+    """Each of them is as much as a shard does in one turn."""
+    broker = start_broker("shards 1")
+    flooders = [join(broker) for _ in range(3)]
+    packet = subscribe_packet(1, [(f"flood/{number}", 0) for number in range(6_000)])
+    with observed(broker, sanitized, memory_mib=40):
+        for flooder in flooders * (3 if sanitized else 100):
+            flooder.send(packet)
+        for flooder in flooders * (3 if sanitized else 100):
+            flooder.await_kind(Kind.SUBACK)
+
+
 def test_clients_that_reset_while_they_are_answered(start_broker, sanitized):
     """The answer fails while nobody waits for input: the subscription asks other shards first."""
     broker = start_broker("shards 4")
