@@ -5,7 +5,9 @@
 // Interface of an edge. Every call comes on the cluster's thread.
 #pragma once
 
+#include <atomic>
 #include <functional>
+#include <memory>
 
 #include "broker/http/passed_call.hpp"
 #include "broker/session/cluster_view.hpp"
@@ -19,14 +21,21 @@ namespace naru::broker {
 ClusterView first_view(const cluster::Directory& directory, const cluster::NodeId& self,
                        std::uint16_t shards);
 
+struct FarMail {
+  mail::Hops hops;
+  StoreMillis sent_at = 0;  // By this node's store time.
+  // Of their stream. Set by a shard that cannot read hops of it; then it takes none behind them.
+  std::shared_ptr<std::atomic<bool>> is_unreadable;
+};
+
 class ClusterHost {
  public:
   virtual ~ClusterHost() = default;
   // Every shard takes it over, in order with what is put behind it; `done` may be called by any.
   virtual void use_view(const ClusterView& view, std::function<void()> done) = 0;
-  // sent_at: by this node's store time. done: called by the shard when it has come behind them, or
-  // empty. REQUIRES: the node has that shard.
-  virtual void put_far(mail::Hops&& hops, StoreMillis sent_at, std::function<void()> done) = 0;
+  // done: called by the shard when it has come behind them, or empty. REQUIRES: the node has that
+  // shard.
+  virtual void put_far(FarMail&& mail, std::function<void()> done) = 0;
   // A request that another node has passed on; `told` may be called by any thread.
   virtual void answer_passed(passed::Request request,
                              std::function<void(passed::Response)> told) = 0;

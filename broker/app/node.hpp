@@ -79,7 +79,7 @@ class Node : public ShardHost, public BridgeHost, public Control, public Cluster
 
   // ---- ClusterHost ----
   void use_view(const ClusterView& view, std::function<void()> done) override;
-  void put_far(mail::Hops&& hops, StoreMillis sent_at, std::function<void()> done) override;
+  void put_far(FarMail&& mail, std::function<void()> done) override;
   void answer_passed(passed::Request request, std::function<void(passed::Response)> told) override;
   cluster::Health health() override;
 

@@ -111,7 +111,7 @@ void NodeCluster::link_reset(const NodeId& node) {
 void NodeCluster::peer_message(const NodeId& node, LinkClass kind, BytesView message) {
   if (kind == LinkClass::control) {
     cluster::founding::Message heard;
-    if (!cluster::founding::decode_message(message, heard)) return peers_->refuse(node, kind);
+    if (!cluster::founding::decode_message(message, heard)) return peers_->refuse(node);
     if (has_data_ && !founding_->directory()) return;
     founding_->on_message(node, heard, clock_.now());
     return carry_out();
@@ -119,7 +119,7 @@ void NodeCluster::peer_message(const NodeId& node, LinkClass kind, BytesView mes
   if (kind == LinkClass::bulk) return hear_call(node, message);
   const cluster::DirectoryMember* const known = member(node);
   NodeMail mail;
-  if (!decode_mail(message, mail)) return peers_->refuse(node, kind);
+  if (!decode_mail(message, mail)) return peers_->refuse(node);
   if (std::holds_alternative<mail::Greeting>(mail)) peers_->lend(node, true);
   if (!states_ || known == nullptr || hangs(gossip_->membership(), node)) {
     if (const auto* const greeting = std::get_if<mail::Greeting>(&mail)) {
@@ -151,7 +151,7 @@ void NodeCluster::peer_message(const NodeId& node, LinkClass kind, BytesView mes
   } else if (const auto* const placed = std::get_if<mail::Placed>(&mail)) {
     cluster::founding::Told told;
     if (!cluster::decode_directory(placed->directory, told.directory)) {
-      return peers_->refuse(node, kind);
+      return peers_->refuse(node);
     }
     states_->placed(peer, cluster::homes_of(told.directory));
     founding_->on_message(node, told, clock_.now());
@@ -161,20 +161,23 @@ void NodeCluster::peer_message(const NodeId& node, LinkClass kind, BytesView mes
     use_view();
   } else if (const auto* const moving = std::get_if<mail::Moving>(&mail)) {
     const bool is_read = moves_->on_message(peer, moving->message, traffic_.clock_of(node));
-    if (!is_read) peers_->refuse(node, kind);
+    if (!is_read) peers_->refuse(node);
   } else {
     put_far(node, std::move(std::get<mail::Hops>(mail)), message.size());
   }
 }
 
 void NodeCluster::put_far(const NodeId& node, mail::Hops&& mail, std::size_t bytes) {
-  if (mail.shard >= shards_) return peers_->refuse(node, LinkClass::data);
+  if (mail.shard >= shards_) return peers_->refuse(node);
   const StoreMillis sent_at = traffic_.clock_of(node).when(mail.sent_at, host_->store_now());
   const std::size_t open = traffic_.came(node, mail.shard, bytes);
-  host_->put_far(std::move(mail), sent_at, [this, node, open](bool are_hops) {
-    if (open != 0) asio::post(context_, [this, node, open] { traffic_.worked_off(node, open); });
-    if (!are_hops) asio::post(context_, [this, node] { peers_->refuse(node, LinkClass::data); });
-  });
+  std::function<void()> done;
+  if (open != 0) {
+    done = [this, node, open] {
+      asio::post(context_, [this, node, open] { traffic_.worked_off(node, open); });
+    };
+  }
+  host_->put_far({std::move(mail), sent_at, traffic_.unreadable(node)}, std::move(done));
 }
 
 // First our shards count it in: a fence from then on goes there, too. Then it gets what there is.
@@ -214,15 +217,19 @@ void NodeCluster::tell_on() {
   const std::size_t part = next->second++;
   const bool is_last = part + 1 == NodeRoutes::parts;
   if (is_last) telling_.erase(next);
+  std::size_t bytes = 0;
   {
     const std::lock_guard lock{mutex_};
     put_news();
     std::vector<RouteNews> news = routes_.tell_part(part, of);
     if (is_last) news.push_back({.kind = RouteNews::Kind::all_told, .filter = {}});
-    for (Bytes& mail : encode_routes(std::move(news), of)) put(peer, std::move(mail));
+    for (Bytes& mail : encode_routes(std::move(news), of)) {
+      bytes += mail.size();
+      put(peer, std::move(mail));
+    }
   }
   flush();
-  traffic_.mark(node);
+  traffic_.mark(node, bytes);
   asio::post(context_, [this] { tell_on(); });
 }
 
@@ -307,7 +314,7 @@ void NodeCluster::ask(MemberNumber to, passed::Request request, NodeCalls::Told 
 
 void NodeCluster::hear_call(const NodeId& node, BytesView message) {
   PassedCall call;
-  if (!decode_variant(message, call)) return peers_->refuse(node, LinkClass::bulk);
+  if (!decode_variant(message, call)) return peers_->refuse(node);
   if (host_ == nullptr || member(node) == nullptr) return;
   if (auto* const response = std::get_if<passed::Response>(&call)) {
     return calls_.answered(node, std::move(*response));

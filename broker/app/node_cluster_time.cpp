@@ -67,7 +67,10 @@ void NodeCluster::on_time() {
 // What waits goes on, and who is silent is doubted, then given up.
 void NodeCluster::follow_links(Instant now) {
   if (traffic_.go_on()) tell_on();
-  for (const NodeId& node : open_) traffic_.time_link(node, now);
+  for (const NodeId& node : std::set{open_}) {
+    traffic_.time_link(node, now);
+    if (*traffic_.unreadable(node)) peers_->refuse(node);
+  }
   if (traffic_.slow() != slow_ && states_) use_view();
   Instant good_until = Instant::never();  // Who is quiet already is in the shards' view.
   for (const NodeId& node : std::set{open_}) follow_service(node);

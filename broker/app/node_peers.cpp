@@ -67,15 +67,14 @@ void Node::use_view(const ClusterView& view, std::function<void()> done) {
 
 // Behind the views that came before them.
 // The shard decodes them, so that what they are made of comes from its own memory and goes back.
-void Node::put_far(mail::Hops&& hops, StoreMillis sent_at, std::function<void(bool)> done) {
-  const std::uint16_t shard = hops.shard;
-  const auto mail = std::make_shared<const mail::Hops>(std::move(hops));
-  shards_[shard]->post([mail, sent_at, done = std::move(done)](ShardCore& core) {
+void Node::put_far(FarMail&& mail, std::function<void()> done) {
+  const auto far = std::make_shared<const FarMail>(std::move(mail));
+  shards_[far->hops.shard]->post([far, done = std::move(done)](ShardCore& core) {
     std::vector<Hop> came;
-    const bool are_hops = decode_hops(*mail, sent_at, came);
-    if (!are_hops) came.clear();
+    if (!decode_hops(far->hops, far->sent_at, came)) *far->is_unreadable = true;
+    if (*far->is_unreadable) came.clear();
     for (Hop& hop : came) core.on_far_hop(hop);
-    done(are_hops);
+    if (done) done();
   });
 }
 

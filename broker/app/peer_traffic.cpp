@@ -35,6 +35,14 @@ bool PeerTraffic::go_on() {
   return waiting_.size() < before;
 }
 
+void PeerTraffic::mark(const NodeId& to, std::size_t bytes) {
+  UnderWay& link = under_way_[to];
+  link.unmarked += bytes;
+  if (link.unmarked < step) return;
+  link.unmarked = 0;
+  link.marked = ways_.progress(to).end;
+}
+
 bool PeerTraffic::is_near_mark(const NodeId& to) {
   return !waits(to) && ways_.progress(to).acknowledged + under_way_little >= under_way_[to].marked;
 }
@@ -43,6 +51,7 @@ void PeerTraffic::time_link(const NodeId& to, Instant now) {
   const auto [acknowledged, end] = ways_.progress(to);
   UnderWay& link = under_way_[to];
   if (acknowledged >= link.timed) {
+    if (now - link.since < under_way_long / 2) link.is_behind = false;
     link.timed = end;
     link.since = now;
   }
@@ -57,6 +66,7 @@ void PeerTraffic::lost(const NodeId& peer) {
   waiting_.erase(peer);
   busy_.erase(peer);
   clocks_.erase(peer);
+  unreadable_.erase(peer);
 }
 
 void PeerTraffic::lose_all() {
@@ -64,6 +74,7 @@ void PeerTraffic::lose_all() {
   waiting_.clear();
   busy_.clear();
   clocks_.clear();
+  unreadable_.clear();
 }
 
 void PeerTraffic::said(const NodeId& peer, bool is_busy) {
@@ -96,6 +107,12 @@ void PeerTraffic::worked_off(const NodeId& from, std::size_t bytes) {
   Open& open = open_[from];
   open.bytes -= bytes;
   follow(from, open);
+}
+
+const std::shared_ptr<std::atomic<bool>>& PeerTraffic::unreadable(const NodeId& peer) {
+  auto& flag = unreadable_[peer];
+  if (!flag) flag = std::make_shared<std::atomic<bool>>(false);
+  return flag;
 }
 
 void PeerTraffic::follow(const NodeId& peer, Open& open) {

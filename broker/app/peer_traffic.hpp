@@ -10,9 +10,11 @@
 // open_most, what its link grants, and step for each shard.
 #pragma once
 
+#include <atomic>
 #include <deque>
 #include <functional>
 #include <map>
+#include <memory>
 #include <set>
 #include <vector>
 
@@ -45,8 +47,9 @@ class PeerTraffic {
   void send(const NodeId& to, Bytes mail);  // Behind what waits already.
   bool go_on();                             // True: nothing waits any more for one of them.
   bool waits(const NodeId& to) const { return waiting_.contains(to); }
-  // For what has time, piece by piece: whether little of what was sent up to mark() is under way.
-  void mark(const NodeId& to) { under_way_[to].marked = ways_.progress(to).end; }
+  // For what has time, piece by piece: mark() behind each, with its size; the next one may go when
+  // little of what was sent up to there is under way. Small pieces count together.
+  void mark(const NodeId& to, std::size_t bytes);
   bool is_near_mark(const NodeId& to);
   void time_link(const NodeId& to, Instant now);  // Several times a second.
   void lost(const NodeId& peer);
@@ -60,6 +63,8 @@ class PeerTraffic {
   std::size_t came(const NodeId& from, std::size_t shard, std::size_t bytes);
   void worked_off(const NodeId& from, std::size_t bytes);
   PeerClock& clock_of(const NodeId& peer) { return clocks_[peer]; }
+  // Of its stream of now, for all threads: a shard could not read some of it.
+  const std::shared_ptr<std::atomic<bool>>& unreadable(const NodeId& peer);
 
  private:
   struct Waiting {
@@ -70,7 +75,8 @@ class PeerTraffic {
   struct UnderWay {
     std::uint64_t marked = 0, timed = 0;  // Places in the stream.
     Instant since;                        // When it ended at `timed`.
-    bool is_behind = false;               // Until little is under way.
+    bool is_behind = false;               // Until it is little, or takes half as long.
+    std::size_t unmarked = 0;             // Bytes.
   };
   struct Open {
     std::vector<std::size_t> untold;  // By shard.
@@ -85,6 +91,7 @@ class PeerTraffic {
   std::set<NodeId> busy_;
   std::map<NodeId, Open> open_;
   std::map<NodeId, PeerClock> clocks_;
+  std::map<NodeId, std::shared_ptr<std::atomic<bool>>> unreadable_;
 };
 
 }  // namespace naru::broker

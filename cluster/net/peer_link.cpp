@@ -64,7 +64,7 @@ void PeerLink::transport_bytes(BytesView bytes) {
 }
 
 void PeerLink::transport_broken(const std::string& why) {
-  if (!why.empty()) shared_.refuse_tls(address_.address().to_string(), why);
+  if (!why.empty()) shared_.refuse_tls(address(), why);
   reset();
 }
 
@@ -97,11 +97,15 @@ void PeerLink::give_up() {
 
 void PeerLink::refuse() {
   is_refused_ = true;
-  ++shared_.counts.refused[static_cast<std::size_t>(LinkRefusal::malformed)];
-  shared_.log_refused(
-      address_.address().to_string(),
-      "what it says cannot be read; if its release is a later one, upgrade this node");
+  refused_until_ = shared_.clock.now() + (refused_until_ ? refused_for : Duration{0});
   give_up();
+  reset();  // Also one that has not come as far as its hello.
+  call_at_ = std::max(call_at_, *refused_until_);
+}
+
+std::optional<LinkRefusal> PeerLink::check(const Hello& hello) const {
+  if (refused_until_ && shared_.clock.now() < *refused_until_) return LinkRefusal::malformed;
+  return link_.check(hello);
 }
 
 void PeerLink::hold(bool held) {
@@ -145,7 +149,7 @@ void PeerLink::tell(const LinkEvent& event) {
     shared_.host.peer_opened(node, settings_.kind, opened->incarnation);
   } else if (const auto* refused = std::get_if<LinkRefused>(&event)) {
     ++shared_.counts.refused[static_cast<std::size_t>(refused->why)];
-    shared_.log_refused(address_.address().to_string(), to_text(refused->why));
+    shared_.log_refused(address(), to_text(refused->why));
   } else {
     shared_.host.peer_lost(node, settings_.kind);
   }

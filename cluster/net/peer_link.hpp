@@ -7,6 +7,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,7 @@ class PeerLink final : public TransportHost, public std::enable_shared_from_this
   // Between one call and the next: from the first to the last, doubled each time, less up to half.
   static constexpr Duration call_again_first = Millis{100};
   static constexpr Duration call_again_last = Seconds{2};
+  static constexpr Duration refused_for = Seconds{60};
 
   PeerLink(PeersShared& shared, const LinkSettings& settings);
   ~PeerLink() override;
@@ -29,14 +31,16 @@ class PeerLink final : public TransportHost, public std::enable_shared_from_this
 
   // Where the peer is; what is connected stays so.
   void set_address(const boost::asio::ip::tcp::endpoint& address) { address_ = address; }
+  std::string address() const { return address_.address().to_string(); }
   // The peer called, and `heard` is what it has said so far, its hello first.
   void adopt(std::shared_ptr<Transport> transport, BytesView heard);
-  std::optional<LinkRefusal> check(const Hello& hello) const { return link_.check(hello); }
+  std::optional<LinkRefusal> check(const Hello& hello) const;
 
   bool send(BytesView message);
   LinkProgress progress() const { return link_.progress(); }
   void give_up();
-  // The host cannot read a message: it is told of none behind it, and the stream ends.
+  // The host is told of no more messages, and the stream ends. From the second time on there is no
+  // new one for refused_for: the same would come again.
   void refuse();
   void hold(bool held);
   // Breaks the transport, not the stream.
@@ -68,8 +72,9 @@ class PeerLink final : public TransportHost, public std::enable_shared_from_this
   Link link_;
   boost::asio::ip::tcp::endpoint address_;
   std::shared_ptr<Transport> transport_;
-  Instant since_;    // Of transport_.
-  Instant call_at_;  // Without one.
+  Instant since_;                         // Of transport_.
+  Instant call_at_;                       // Without one.
+  std::optional<Instant> refused_until_;  // Empty: it never was.
   unsigned failures_ = 0;
   bool was_up_ = false;
   bool is_flushing_ = false;

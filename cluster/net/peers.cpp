@@ -194,9 +194,13 @@ LinkProgress Peers::progress(const NodeId& node, LinkClass kind) const {
   return found->second[static_cast<std::size_t>(kind)]->progress();
 }
 
-void Peers::refuse(const NodeId& node, LinkClass kind) {
-  if (const Links* const links = find(node)) (*links)[static_cast<std::size_t>(kind)]->refuse();
-  give_up(node);
+void Peers::refuse(const NodeId& node) {
+  if (!find(node)) return;
+  ++shared_.counts.refused[static_cast<std::size_t>(LinkRefusal::malformed)];
+  shared_.log_refused(
+      find(node)->front()->address(),
+      "what it says cannot be read; if its release is a later one, upgrade this node");
+  for (const auto& link : Links{*find(node)}) link->refuse();
 }
 
 void Peers::hold(const NodeId& node, LinkClass kind, bool held) {

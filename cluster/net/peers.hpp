@@ -59,7 +59,7 @@ class Peers {
   bool send(const NodeId& node, LinkClass kind, BytesView message);
   LinkProgress progress(const NodeId& node, LinkClass kind) const;
   // A message of it cannot be read: that is counted and logged, and all its streams end.
-  void refuse(const NodeId& node, LinkClass kind);
+  void refuse(const NodeId& node);
   // Membership says that it is dead.
   void give_up(const NodeId& node);
   // While held, the peer may send no more than it was granted.

@@ -161,15 +161,15 @@ def test_s16_a_node_joins_that_many_filters_take_long_to_reach(lan, travellers, 
     newcomer.launch().wait_for_ports()
     join(newcomer, V5).publish_unanswered(f"{stem}/{filters - 1}", b"found", 1)
     wait_until(lambda: lan.nodes[0].links() == NODES, 10, "its link")
-    print("SUBACK after", [seconds_to_subscribe(bystander) for _ in range(3)])
+    print("SUBACK after", seconds_to_subscribe(bystander))
     assert len(log_lines(newcomer, "peer known")) < NODES, "it has waited for all of them"
     assert reader.take(60).payload == b"found"
     assert log_lines(newcomer, "peer lost") == []
     travellers.go_on()
 
 
-def test_who_subscribes_does_not_wait_behind_more_qos0_than_a_link_takes(lan, join):
-    """Twice as much, and less than there is room for: what would only be late is dropped."""
+def test_more_qos0_than_a_link_takes_does_not_pile_up(lan, join):
+    """Twice as much, and less than there is room for: a SUBACK would wait behind all of it."""
     here, far = lan.nodes[:2]
     join(far, V5).subscribe("flood", 0)
     publisher, bystander = join(here, V5), join(here, V5)

@@ -43,6 +43,11 @@ def files_of(process):
             yield os.readlink(file)
 
 
+def host_of(machine):
+    """Of its own, so that nobody takes its port while its node does not run."""
+    return f"127.77.0.{machine}"
+
+
 class Connection:
     def __init__(self, sockets):
         self.sockets = sockets  # By the machine at their other end.
@@ -64,7 +69,7 @@ class FaultProxy:
         return f"{HOST}:{self.doors[number][0].getsockname()[1]}"
 
     def own_lines(self, number):
-        return (f"cluster_address {HOST}:{self.ports[number]}\n"
+        return (f"cluster_address {host_of(number)}:{self.ports[number]}\n"
                 f"cluster_advertise {self.address(number)}")
 
     def house(self, node):
@@ -113,16 +118,19 @@ class FaultProxy:
 
     # ---- what passes ----
 
+    def _node_at(self, number):
+        return host_of(number), self.ports[number]
+
     def _between(self, one, other):
         return [each for each in set(self.connections) if set(each.sockets) == {one, other}]
 
     def _pass_datagrams(self, listener, door):
         while (heard := door.recvfrom(2_000))[1]:
-            datagram, (_, port) = heard
-            speaker = next((number for number, own in self.ports.items() if own == port), None)
+            datagram, source = heard
+            speaker = next((each for each in self.ports if self._node_at(each) == source), None)
             if speaker and (listener, speaker) not in self.deaf and random.random() >= self.loss:
                 with contextlib.suppress(OSError):
-                    self.doors[speaker][1].sendto(datagram, (HOST, self.ports[listener]))
+                    self.doors[speaker][1].sendto(datagram, self._node_at(listener))
 
     def _caller(self, port):
         """The machine whose process has the socket with this port."""
@@ -141,7 +149,7 @@ class FaultProxy:
             caller = self._caller(port)
             if caller is None or {caller, called} in self.barred:
                 return
-            onward = socket.create_connection((HOST, self.ports[called]))
+            onward = socket.create_connection(self._node_at(called))
             connection = Connection({caller: stream, called: onward})
             self.connections.add(connection)
             beside(self._pass_bytes, connection, caller, called)

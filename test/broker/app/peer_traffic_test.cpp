@@ -46,8 +46,9 @@ TEST_CASE("What a peer has no room for follows in order", "[cluster]") {
 TEST_CASE("What has time waits for its own last piece, and not for all else", "[cluster]") {
   Bench bench;
   bench.progress.end = PeerTraffic::under_way_little + 1;
+  bench.traffic.mark(bench.peer, PeerTraffic::step - 1);
   CHECK(bench.traffic.is_near_mark(bench.peer));
-  bench.traffic.mark(bench.peer);
+  bench.traffic.mark(bench.peer, 1);
   CHECK_FALSE(bench.traffic.is_near_mark(bench.peer));
   SECTION("it arrives") { bench.progress = {1, 5'000'000}; }
   SECTION("another stream begins") { bench.traffic.lost(bench.peer); }
@@ -68,7 +69,8 @@ TEST_CASE("A peer is slow while much is under way to it for long", "[cluster]") 
   CHECK_FALSE(is_slow_at(2'099, {1'500'000, 3'000'000}));
   CHECK(is_slow_at(2'100, {1'500'000, 3'000'000}));
   CHECK(is_slow_at(2'200, {2'500'000, 3'000'000}));
-  CHECK_FALSE(is_slow_at(2'300, {2'900'000, 3'000'000}));
+  SECTION("it is little") { CHECK_FALSE(is_slow_at(2'300, {2'900'000, 3'000'000})); }
+  SECTION("it is fast again") { CHECK_FALSE(is_slow_at(2'300, {3'000'000, 4'000'000})); }
 }
 
 TEST_CASE("What no link can take is left out, and holds up nothing", "[cluster]") {

@@ -47,7 +47,7 @@ struct Node final : PeersHost {
     story[static_cast<std::size_t>(kind)].emplace_back("lost");
   }
   void peer_message(const NodeId& from, LinkClass kind, BytesView message) override {
-    if (message == "garbage") return peers->refuse(from, kind);
+    if (message == "garbage") return peers->refuse(from);
     story[static_cast<std::size_t>(kind)].emplace_back(message);
   }
   void link_reset(const NodeId&) override { ++resets; }
@@ -176,6 +176,9 @@ TEST_CASE("Nothing comes behind a message that cannot be read, and both sides kn
   run_until(context, [&] { return two.data().back() == "anew"; });
   CHECK(two.data() == Story{"opened 1", "before", "lost", "opened 1", "anew"});
   CHECK(two.peers->counts().refused[static_cast<std::size_t>(LinkRefusal::malformed)] == 1);
+  REQUIRE(one.peers->send(two.id, LinkClass::data, "garbage"));  // Then its calls are turned away.
+  run_until(context, [&] { return two.peers->counts().all_refused() >= 2 + link_classes; });
+  CHECK(two.data().back() == "lost");
 }
 
 TEST_CASE("A peer that stands still delays no other", "[peers]") {
