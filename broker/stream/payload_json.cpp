@@ -110,7 +110,7 @@ std::optional<Bytes> plain_cbor(BytesView cbor) {
       }
     }
     if (is_string && value > cbor.size() - size) break;
-    if (is_string) size += value;
+    if (is_string) size += static_cast<std::size_t>(value);
     if (head == undefined) {
       plain.push_back(static_cast<char>(null));
     } else if (kind == negative && value >> 63 != 0) {

@@ -67,7 +67,8 @@ std::uint64_t SinkFeed::add(std::uint64_t offset, const SinkParcel& parcel) {
 }
 
 const SinkFeed::Row* SinkFeed::find(std::uint64_t offset) const {
-  return offset >= done_ && offset < next_ ? &rows_[offset - base_] : nullptr;
+  return offset >= done_ && offset < next_ ? &rows_[static_cast<std::size_t>(offset - base_)]
+                                           : nullptr;
 }
 
 SinkFeed::Row* SinkFeed::find(std::uint64_t offset) {
@@ -99,7 +100,8 @@ void SinkFeed::pass_to(std::uint64_t offset) {
 }
 
 void SinkFeed::settle() {
-  for (; done_ < next_ && rows_[done_ - base_].parts_left == 0; ++done_) --load_.under_way;
+  for (; done_ < next_ && rows_[static_cast<std::size_t>(done_ - base_)].parts_left == 0; ++done_)
+    --load_.under_way;
 }
 
 void SinkFeed::commit(std::uint64_t offset) {
@@ -119,7 +121,7 @@ void SinkFeed::go_back() {
 }
 
 std::optional<WallMillis> SinkFeed::oldest() const {
-  if (done_ < next_) return rows_[done_ - base_].parcel.received_at;
+  if (done_ < next_) return rows_[static_cast<std::size_t>(done_ - base_)].parcel.received_at;
   if (next_ < end_) return since_;
   return std::nullopt;
 }

@@ -83,7 +83,7 @@ void Founding::on_time(Instant now) {
     if (kept_.joined || heard_->find(node) != nullptr) useful.push_back(node);
   }
   if (!useful.empty()) {
-    const NodeId& one = useful[rng_.below(useful.size())];
+    const NodeId& one = useful[static_cast<std::size_t>(rng_.below(useful.size()))];
     if (!kept_.joined) return send(one, founding::JoinAsk{settings_.self});
     untold_.insert(one);
   }

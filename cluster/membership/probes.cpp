@@ -27,7 +27,7 @@ std::optional<NodeId> ProbeRound::next(const std::map<NodeId, Member>& members, 
 void ProbeRound::add(const NodeId& node, Rng& rng) {
   if (std::ranges::count(rest_, node) > 0) return;
   rest_.push_back(node);
-  std::swap(rest_.back(), rest_[rng.below(rest_.size())]);
+  std::swap(rest_.back(), rest_[static_cast<std::size_t>(rng.below(rest_.size()))]);
 }
 
 void ProbeRound::hurry(const NodeId& node) {

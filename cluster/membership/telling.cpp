@@ -97,7 +97,7 @@ Membership::Members Membership::choose_alive(std::size_t count, const NodeId& ex
   }
   const std::size_t chosen = std::min(count, alive.size());
   for (std::size_t i = 1; i < chosen; ++i) {
-    std::swap(alive[i], alive[i + rng_.below(alive.size() - i)]);
+    std::swap(alive[i], alive[i + static_cast<std::size_t>(rng_.below(alive.size() - i))]);
   }
   alive.resize(chosen);
   return alive;

@@ -20,7 +20,10 @@ struct Number {
     std::size_t hash;
     std::uint64_t value;
   };
-  static Key key_of(std::uint64_t value) { return {value % 7'919, value}; }  // Some hash alike.
+  // Some hash alike.
+  static Key key_of(std::uint64_t value) {
+    return {static_cast<std::size_t>(value % 7'919), value};
+  }
   Key key() const { return key_of(value); }
   bool is(const Key& key) const { return value == key.value; }
 

@@ -52,7 +52,8 @@ struct SinkStage {
     under_way.pop_front();
     const std::size_t batch =
         batches.single ? 1
-                       : std::min(under_way.size() + 1, settings.records_max >> batches.halvings);
+                       : std::min<std::uint64_t>(under_way.size() + 1,
+                                                 settings.records_max >> batches.halvings);
     if (refused.contains(place.offset) || batch > batch_max) {
       if (batches.single) return core->on_refused(place, refusal, "too large", now);
       // The whole batch comes back, since the target does not say which of them it was.
