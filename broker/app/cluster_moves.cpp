@@ -274,7 +274,7 @@ void ClusterMoves::drain(bool begins) {
 
 // Lanes first: their clients come back on other nodes. Then whoever is still here.
 void ClusterMoves::go_on_draining() {
-  if (!directory_ || moves_.wanted() != 0 || clock_.now() < drain_at_) return;
+  if (!directory_ || moves_.wanted() != 0 || clock_.now() < drain_at_) return send_clients_away(0);
   if (!moves_.failure().empty() && !std::exchange(is_failure_seen_, true)) {
     drain_at_ = clock_.now() + drain_again_in;  // Until then it is told why.
     return;
@@ -282,11 +282,12 @@ void ClusterMoves::go_on_draining() {
   is_failure_seen_ = false;
   const auto shares = cluster::spread_lanes(*directory_, self_, reachable_);
   for (const auto& [to, lanes] : shares) moves_.want(lanes, to);
-  if (shares.empty()) send_clients_away();
+  send_clients_away(shares.empty() ? sent_away_at_once : 0);
 }
 
-void ClusterMoves::send_clients_away() {
-  carrier_.send_away(sent_away_at_once,
+// And counts who is here.
+void ClusterMoves::send_clients_away(std::size_t most) {
+  carrier_.send_away(most,
                      [this](std::size_t left) { then([this, left] { connections_ = left; }); });
 }
 

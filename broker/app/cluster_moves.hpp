@@ -77,7 +77,7 @@ class ClusterMoves final : public LaneControl {
   void begin_work();
   void end_work();  // On any thread.
   void go_on_draining();
-  void send_clients_away();
+  void send_clients_away(std::size_t most);
   void note_facts();
   // An operator's word: moving() shows the change from now on, the cluster's thread does the work.
   template <class Change, class Work>

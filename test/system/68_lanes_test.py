@@ -77,6 +77,20 @@ def test_who_keeps_no_session_misses_nothing_when_lanes_go(cluster, join, unique
         assert [watcher.take().payload for watcher in watchers] == [b"live"] * len(watchers)
 
 
+def test_a_drain_counts_the_clients_while_lanes_go(servers, join):
+    cluster = Cluster(2)
+    servers.extend(cluster.nodes)
+    try:
+        node = cluster.start().nodes[0]
+        for _ in range(3):
+            join(node, V5)
+        node.api("POST", "/v1/drain")
+        wait_until(lambda: (left := node.get("/v1/drain"))["lanes"] and left["connections"] == 3,
+                   10, "the count of its clients")
+    finally:
+        cluster.close()
+
+
 def test_a_move_that_cannot_be_is_refused(cluster):
     node = cluster.nodes[0]
     for words, why in [(("7", "--to", "9"), "there is no node 9"),
