@@ -99,8 +99,8 @@ def test_nothing_is_lost_when_narud_and_kafka_end_again_and_again(kafka, start_s
     turns, each = 8, 200
     for turn in range(turns):
         numbers = range(turn * each, turn * each + each)
-        kafka.write(topic, [(f"D-{number % 4}", number) for number in numbers])
         before = source(broker)["published"]
+        kafka.write(topic, [(f"D-{number % 4}", number) for number in numbers])
         wait_until(lambda b=before: source(broker)["published"] > b, 60, "a publish")
         if turn == turns // 2:
             kafka.stop()
