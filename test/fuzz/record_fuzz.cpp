@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <iterator>
 
 #include "broker/session/hop.hpp"
 #include "storage/base/check.hpp"
@@ -20,14 +21,14 @@
 namespace naru::storage {
 namespace {
 
-template <class Row>
+template <class Row, auto decode = decode_row<Row>, auto encode = encode_row<Row>>
 void row(BytesView bytes) {
   Row decoded;
-  if (!decode_row(bytes, decoded)) return;
-  const Bytes once = encode_row(decoded);
+  if (!decode(bytes, decoded)) return;
+  const Bytes once = encode(decoded);
   Row again;
-  NARU_CHECK(decode_row(once, again));
-  NARU_CHECK(encode_row(again) == once);
+  NARU_CHECK(decode(once, again));
+  NARU_CHECK(encode(again) == once);
 }
 
 template <class Variant>
@@ -41,24 +42,6 @@ void variant(BytesView bytes) {
   Bytes twice;
   encode_variant(again, twice);
   NARU_CHECK(once == twice);
-}
-
-void outbox(BytesView bytes) {
-  OutboxRow decoded;
-  if (!decode_outbox(bytes, decoded)) return;
-  const Bytes once = encode_outbox(decoded);
-  OutboxRow again;
-  NARU_CHECK(decode_outbox(once, again));
-  NARU_CHECK(encode_outbox(again) == once);
-}
-
-void command(BytesView bytes) {
-  CommandRow decoded;
-  if (!decode_command(bytes, decoded)) return;
-  const Bytes once = encode_command(decoded);
-  CommandRow again;
-  NARU_CHECK(decode_command(once, again));
-  NARU_CHECK(encode_command(again) == once);
 }
 
 void message(BytesView bytes) {
@@ -77,26 +60,44 @@ void journal(BytesView bytes) {
   if (known) NARU_CHECK(alone == entry.message);
 }
 
+void retained(BytesView bytes) {
+  const RetainedRow decoded = read_retained(bytes);
+  NARU_CHECK(!decoded.is_clear || !decoded.message);
+}
+
+// Append only: the corpus names them by their place.
+constexpr void (*decoders[])(BytesView) = {
+    message,
+    journal,
+    retained,
+    row<SessionRow>,
+    row<CursorRow>,
+    row<OutboxRow, decode_outbox, encode_outbox>,
+    row<CommandRow, decode_command, encode_command>,
+    row<StreamRow>,
+    row<StreamMarked>,
+    variant<Body>,
+    variant<broker::Hop>,
+    row<Record, decode_record, encode_record>,
+    row<FilterRow, decode_filter, encode_filter>,
+    row<PaceRow>,
+    row<NodeRow>,
+    row<TimeRow>,
+    row<StopRow>,
+    row<ClockRow>,
+    row<BridgesRow>,
+    row<BridgeFiltersRow>,
+    row<SecretRow>,
+    row<PausedSinksRow>,
+    row<RuleSwitchesRow>,
+};
+
 }  // namespace
 }  // namespace naru::storage
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  using namespace naru;
-  using namespace naru::storage;
-  if (size == 0) return 0;
-  const BytesView bytes{reinterpret_cast<const char*>(data) + 1, size - 1};
-  switch (data[0] % 11) {
-    case 0: message(bytes); break;
-    case 1: journal(bytes); break;
-    case 2: static_cast<void>(read_retained(bytes)); break;
-    case 3: row<SessionRow>(bytes); break;
-    case 4: row<CursorRow>(bytes); break;
-    case 5: outbox(bytes); break;
-    case 6: command(bytes); break;
-    case 7: row<StreamRow>(bytes); break;
-    case 8: row<StreamMarked>(bytes); break;
-    case 9: variant<Body>(bytes); break;
-    default: variant<broker::Hop>(bytes); break;
-  }
+  using naru::storage::decoders;
+  if (size == 0 || data[0] >= std::size(decoders)) return 0;
+  decoders[data[0]]({reinterpret_cast<const char*>(data) + 1, size - 1});
   return 0;
 }

@@ -47,7 +47,7 @@ def fuzz(name, options):
     corpus.unpack(file, learnt)
     began = time.monotonic()
     with log_file.open("w") as log:
-        process = subprocess.Popen([program, f"-max_total_time={options.seconds}",
+        process = subprocess.Popen([program, f"-max_total_time={options.seconds}", "-reload=0",
                                     f"-artifact_prefix={RUNS}/{name}-", learnt],
                                    stdout=log, stderr=log, env=ENVIRONMENT)
         _, status, usage = os.wait4(process.pid, 0)

@@ -2,11 +2,13 @@
 //
 // Goal: no bytes make the decoders between socket and MQTT read out of bounds, and how the wire is
 // cut changes nothing. Method: the first byte chooses a size of pieces; the rest is decoded whole
-// and in such pieces, and must give the same. The same bytes are tried as a request.
+// and in such pieces, and must give the same. The same bytes are tried as a request, to a
+// listener that takes any origin or one alone.
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <vector>
 
 #include "broker/transport/websocket_frames.hpp"
 #include "broker/transport/websocket_upgrade.hpp"
@@ -32,9 +34,9 @@ Outcome decode(BytesView wire, std::size_t piece) {
   return outcome;
 }
 
-void ask(BytesView bytes) {
+void ask(BytesView bytes, const std::vector<Bytes>& origins) {
   UpgradeRequest request;
-  const UpgradeVerdict verdict = decode_upgrade(bytes, {}, request);
+  const UpgradeVerdict verdict = decode_upgrade(bytes, origins, request);
   if (verdict == UpgradeVerdict::incomplete) return;
   if (verdict != UpgradeVerdict::accepted) {
     NARU_CHECK(!upgrade_refusal(verdict).empty());
@@ -54,6 +56,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const Outcome whole = decode(wire, std::max<std::size_t>(wire.size(), 1));
   NARU_CHECK(whole.data.size() <= wire.size());
   NARU_CHECK(decode(wire, 1 + data[0] % 32) == whole);
-  ask(wire);
+  ask(wire, data[0] < 0x80 ? std::vector<naru::Bytes>{} : std::vector<naru::Bytes>{"http://a"});
   return 0;
 }
