@@ -15,8 +15,14 @@ sys.path.insert(0, str(ROOT / "test" / "system"))
 from certificates import Authority  # pylint: disable=wrong-import-position
 
 CONNECT = bytes.fromhex("10110004 4d515454 04020000 00056669 727374".replace(" ", ""))
-START_SECONDS = 20
+START_SECONDS = 60
 SPARE_FILES = 200  # What a broker has open besides connections.
+# Other brokers, and their programs. The last two are set to sync before they acknowledge.
+OTHERS = {"mosquitto": "mosquitto", "nats": "nats-server", "rabbitmq": "rabbitmq-server"}
+
+
+def program_of(other):
+    return shutil.which(OTHERS[other], path=os.environ["PATH"] + ":/usr/sbin")
 
 
 def raise_open_files(connections):
@@ -62,7 +68,7 @@ def wait_for_port(port, process):
             socket.create_connection(("127.0.0.1", port), 1).close()
             return
         except OSError:
-            continue
+            time.sleep(0.005)
     sys.exit(f"nothing listens on {port}: {process.args}")
 
 
@@ -78,6 +84,7 @@ class Brokers:
 
     def __init__(self, directory, relay_source, narud):
         self.directory = pathlib.Path(directory)
+        self.data = self.directory / "data"
         self.narud = narud
         self.relay = None
         self.authority = None
@@ -87,46 +94,82 @@ class Brokers:
                            check=True)
 
     def certificate(self):
-        """Lines for a TLS listener, and arguments of naru bench to trust it."""
+        """The broker's certificate and key, and the authority's certificate."""
         if self.authority is None:
             self.authority = Authority(self.directory / "ca")
             self.authority.issue("broker", "localhost", alternative="DNS:localhost")
         base = self.authority.directory / "broker"
-        return ([f"certfile {base}.crt", f"keyfile {base}.key"],
-                ["-h", "localhost", "--cafile", self.authority.crt])
+        return f"{base}.crt", f"{base}.key", self.authority.crt
 
-    def _command(self, broker, port, row):
-        if broker == "relay":
-            return [self.relay, str(port), row.relay_mode]
-        path = self.directory / f"{broker}.conf"
+    def _file(self, name, lines):
+        path = self.directory / name
+        path.write_text("\n".join(lines) + "\n", encoding="ascii")
+        return path
+
+    def _listener(self, port, row):
         lines = [f"listener {port} 127.0.0.1"]
         if row.tls:
-            lines += self.certificate()[0]
-        lines.append("allow_anonymous true")
-        if broker == "mosquitto":
-            lines += ["set_tcp_nodelay true", "max_queued_messages 0", "max_inflight_messages 0",
-                      "persistence false"]
-            if os.geteuid() == 0:
-                lines.append("user root")  # It gives up its rights before it reads the TLS key.
-            program = [shutil.which("mosquitto") or "/usr/sbin/mosquitto", "-c", path]
-        else:
-            data = self.directory / "data"
-            shutil.rmtree(data, ignore_errors=True)
-            lines += ["shards 1", *row.narud_lines]
-            program = [self.narud, "-c", path, "--data", data]
-        path.write_text("\n".join(lines) + "\n", encoding="ascii")
-        return program
+            crt, key, _ = self.certificate()
+            lines += [f"certfile {crt}", f"keyfile {key}"]
+        return [*lines, "allow_anonymous true"]
+
+    def _relay(self, port, row):
+        return [self.relay, str(port), row.relay_mode]
+
+    def _narud(self, port, row):
+        lines = [*self._listener(port, row), "shards 1", *row.narud_lines]
+        return [self.narud, "-c", self._file("narud.conf", lines), "--data", self.data]
+
+    def _mosquitto(self, port, row):
+        lines = [*self._listener(port, row), "set_tcp_nodelay true", "max_queued_messages 0",
+                 "max_inflight_messages 0", "persistence false"]
+        if os.geteuid() == 0:
+            lines.append("user root")  # It gives up its rights before it reads the TLS key.
+        return [program_of("mosquitto"), "-c", self._file("mosquitto.conf", lines)]
+
+    def _nats(self, port, row):
+        lines = ["server_name: bench", f"listen: 127.0.0.1:{free_port()}",
+                 f'jetstream {{ store_dir: "{self.data}", sync_interval: always }}',
+                 "mqtt {", f"listen: 127.0.0.1:{port}", "max_ack_pending: 30000"]
+        if row.tls:
+            crt, key, _ = self.certificate()
+            lines.append(f'tls {{ cert_file: "{crt}", key_file: "{key}", timeout: 60 }}')
+        return [program_of("nats"), "-c", self._file("nats.conf", [*lines, "}"])]
+
+    def _rabbitmq(self, port, row):
+        lines = ["listeners.tcp = none", "distribution.listener.interface = 127.0.0.1",
+                 "log.console = true", "log.console.level = warning", "log.file = false",
+                 "mqtt.durable_queue_type = quorum", "mqtt.prefetch = 1000",
+                 "mqtt.tcp_listen_options.backlog = 4096", "mqtt.tcp_listen_options.nodelay = true",
+                 f"mqtt.listeners.{'ssl' if row.tls else 'tcp'}.1 = 127.0.0.1:{port}"]
+        tls = ""
+        if row.tls:
+            crt, key, _ = self.certificate()
+            lines.append("mqtt.listeners.tcp = none")
+            tls = f'{{certfile, "{crt}"}}, {{keyfile, "{key}"}}, {{session_tickets, stateless}}'
+        advanced = f"[{{rabbit, [{{ssl_options, [{tls}]}}]}}]."
+        settings = {"CONFIG_FILE": self._file("rabbitmq.conf", lines),
+                    "ADVANCED_CONFIG_FILE": self._file("advanced.config", [advanced]),
+                    "ENABLED_PLUGINS_FILE": self._file("plugins", ["[rabbitmq_mqtt]."]),
+                    "MNESIA_BASE": self.data, "LOG_BASE": self.data,
+                    "NODENAME": f"bench{port}@localhost", "DIST_PORT": free_port()}
+        # As under systemd its script becomes the broker, and so the process that is measured.
+        return ["env", "RUNNING_UNDER_SYSTEMD=true", "ERL_EPMD_ADDRESS=127.0.0.1",
+                f"HOME={self.directory}",
+                *(f"RABBITMQ_{name}={value}" for name, value in settings.items()),
+                program_of("rabbitmq")]
 
     def can(self, broker, row):
         if broker == "relay":
             return bool(self.relay and row.relay_mode)
-        return broker == "narud" or bool(shutil.which("mosquitto", path="/usr/sbin:/usr/bin"))
+        return broker == "narud" or bool(program_of(broker))
 
     @contextlib.contextmanager
     def running(self, broker, row):
         """Gives the port, the process, and when it was started."""
         port = free_port()
-        command = ["taskset", "-c", "0", *self._command(broker, port, row)]
+        shutil.rmtree(self.data, ignore_errors=True)
+        command = ["taskset", "-c", "0", *getattr(self, f"_{broker}")(port, row)]
         with open(self.directory / f"{broker}.log", "w", encoding="utf-8") as log:
             began = time.monotonic()
             process = subprocess.Popen(command, stdout=log, stderr=log)

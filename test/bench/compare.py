@@ -1,16 +1,17 @@
 #!/usr/bin/env python3
-"""Measures narud beside mosquitto and a bare relay, in turn, several rounds, and prints medians.
+"""Measures narud beside other brokers and a bare relay, in turns, and prints medians.
 
     test/bench/compare.py [--rounds 5] [--relay SOURCE.cpp] [--only "PART;PART"]
-                          [--brokers relay,narud,mosquitto] [--json FILE]
+                          [--brokers relay,narud,mosquitto,nats,rabbitmq] [--json FILE]
                           [--history test/bench/HISTORY.csv] [--directory DIR] [--narud PATH]
                           [--small] [--list]
 
 Each broker is pinned to the first processor and the load generator to the second. Machines differ
 and are noisy, so what counts is the ratio to the relay of the same round. The relay (an epoll loop
 that forwards frames and knows no topics, sessions or disks) is compiled from the given source;
-without one its column stays empty. mosquitto gets no limits and TCP_NODELAY. The rows, and what
-each figure is to reach, are in scenarios.py.
+without one its column stays empty. mosquitto gets no limits and TCP_NODELAY. NATS (2.10 or later)
+and RabbitMQ (4) run only when named, from PATH, and sync before they acknowledge. The rows, and
+what each figure is to reach, are in scenarios.py.
 
 Ends with 1 when narud lost, repeated, reordered or refused a message or failed in a run, whatever
 the figures; a target that is not reached is only told.
@@ -73,7 +74,9 @@ def measure(row, broker, all_brokers, small):
                 results[name] = start_figures(port, process, began)
                 continue
             brokers.wait_for_port(port, process)
-            trust = all_brokers.certificate()[1] if row.tls and broker != "relay" else []
+            trust = []
+            if row.tls and broker != "relay":
+                trust = ["-h", "localhost", "--cafile", all_brokers.certificate()[2]]
             results[name] = bench(smaller(arguments) if small else arguments, port, process,
                                   trust)
     return results
@@ -122,9 +125,12 @@ class Measured:
                 value = figure_of(results, figure, broker)
                 if value is not None:
                     self.seen.setdefault((broker, figure), []).append(value)
+            flaws = [f"{name} {count}" for result in results.values()
+                     for name, count in result.get("flaws", {}).items()]
             if broker == "narud":
-                self.flaws += [f"{name} {count}" for result in results.values()
-                               for name, count in result.get("flaws", {}).items()]
+                self.flaws += flaws
+            elif flaws:
+                print(f"{self.row.name}: {broker}: {'; '.join(flaws)}", file=sys.stderr)
 
     def median(self, broker, figure):
         values = self.seen.get((broker, figure))
@@ -140,7 +146,7 @@ class Measured:
                 reached = figure.target.is_reached(narud, relay)
             yield {"scenario": label, "unit": figure.unit, "relay": relay, "narud": narud,
                    "ratio": narud / relay if narud is not None and relay else None,
-                   "mosquitto": self.median("mosquitto", figure),
+                   **{other: self.median(other, figure) for other in brokers.OTHERS},
                    "target": str(figure.target or ""), "reached": reached,
                    "flaws": "; ".join(self.flaws),
                    "rounds": {broker: values for (broker, of), values in self.seen.items()
@@ -153,11 +159,11 @@ def shown(value):
     return f"{value:,.0f}" if abs(value) >= 1000 else f"{value:.2f}"
 
 
-def print_line(line):
+def print_line(line, others):
     reached = {True: "yes", False: "no", None: ""}[line["reached"]]
-    print(f"| {line['scenario']} | {line['unit']} | {shown(line['relay'])} | "
-          f"{shown(line['narud'])} | {shown(line['ratio'])} | {shown(line['mosquitto'])} | "
-          f"{line['target']} | {reached} | {line['flaws'] or 0} |", flush=True)
+    figures = " | ".join(shown(line[name]) for name in ("relay", "narud", "ratio", *others))
+    print(f"| {line['scenario']} | {line['unit']} | {figures} | {line['target']} | {reached} | "
+          f"{line['flaws'] or 0} |", flush=True)
 
 
 def machine():
@@ -185,7 +191,7 @@ def append_history(path, lines):
             writer.writerow(["date", "commit", "machine", "scenario", "broker", "figure", "unit",
                              "ratio"])
         for line in lines:
-            for broker in ("relay", "narud", "mosquitto"):
+            for broker in ("relay", "narud", *brokers.OTHERS):
                 value = line[broker]
                 if value is None:
                     continue
@@ -207,7 +213,12 @@ def parse_arguments():
     parser.add_argument("--small", action="store_true",
                         help="a twentieth of everything: whether the rows work, not what they cost")
     parser.add_argument("--list", action="store_true", help="only say which rows there are")
-    return parser.parse_args()
+    arguments = parser.parse_args()
+    arguments.brokers = arguments.brokers.split(",")
+    for name in arguments.brokers:
+        if name not in ("relay", "narud", *brokers.OTHERS):
+            parser.error(f"'{name}' is none of relay, narud, {', '.join(brokers.OTHERS)}")
+    return arguments
 
 
 def main():
@@ -219,17 +230,18 @@ def main():
         sys.exit(0 if rows else f"no row has '{arguments.only}' in its name")
     brokers.raise_open_files(1100 if arguments.small else max(row.connections for row in rows))
     lines = []
-    print("| scenario | unit | relay | narud | narud / relay | mosquitto | target | reached | "
-          "flaws of narud |")
-    print("|---|---|---|---|---|---|---|---|---|")
+    others = [name for name in arguments.brokers if name in brokers.OTHERS]
+    columns = ["scenario", "unit", "relay", "narud", "narud / relay", *others, "target", "reached",
+               "flaws of narud"]
+    print(f"| {' | '.join(columns)} |\n{'|---' * len(columns)}|")
     with tempfile.TemporaryDirectory(prefix="naru-compare-", dir=arguments.directory) as directory:
         all_brokers = brokers.Brokers(directory, arguments.relay, arguments.narud)
         for row in rows:
             measured = Measured(row)
             for _ in range(arguments.rounds):
-                measured.add_round(arguments.brokers.split(","), all_brokers, arguments.small)
+                measured.add_round(arguments.brokers, all_brokers, arguments.small)
             for line in measured.lines():
-                print_line(line)
+                print_line(line, others)
                 lines.append(line)
     if arguments.json:
         with open(arguments.json, "w", encoding="utf-8") as out:
