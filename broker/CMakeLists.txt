@@ -239,6 +239,7 @@ naru_library(naru_app EDGE TOGETHER PARSED_BY naru_net
     app/connection_door.cpp
     app/disk_watch.cpp
     app/failure_limit.cpp
+    app/journal_keeper.cpp
     app/lane_carrier.cpp
     app/listeners.cpp
     app/memory_watch.cpp

@@ -28,6 +28,7 @@ naru_library(naru_rocks EDGE
     kv/rocks_kv_filter.cpp
     kv/rocks_kv_open.cpp
     kv/rocks_kv_spare.cpp
+    kv/rocks_kv_sweep.cpp
     kv/rocks_look.cpp
   DEPENDS naru_kv
   EXTERNAL ${ROCKSDB_LIBRARY})

@@ -20,6 +20,7 @@
 #include "broker/app/config_file.hpp"
 #include "broker/app/connection_door.hpp"
 #include "broker/app/disk_watch.hpp"
+#include "broker/app/journal_keeper.hpp"
 #include "broker/app/listeners.hpp"
 #include "broker/app/memory_watch.hpp"
 #include "broker/app/node_cluster.hpp"
@@ -121,7 +122,6 @@ class Node : public ShardHost, public BridgeHost, public Control, public Cluster
   void watch_disk(bool (DiskWatch::*look)());
   void watch_memory();
   void tell_room();
-  void trim_journal();
   void flush_store();
 
   Config config_;
@@ -155,12 +155,11 @@ class Node : public ShardHost, public BridgeHost, public Control, public Cluster
   Bridges bridges_{*this};
   Sinks sinks_{clock_, shards_};
   Sources sources_{clock_, shards_};
+  JournalKeeper journal_{clock_, store_, shards_};
   ConnectionDoor door_;
   std::thread housekeeper_;
   std::condition_variable stop_signal_;
   bool stopping_ = false;
-  std::uint64_t journal_floor_ = 0;  // The housekeeper's own: not needed a round ago.
-  std::atomic<std::uint64_t> next_journal_floor_{0};
 };
 
 }  // namespace naru::broker

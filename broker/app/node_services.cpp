@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <limits>
 
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
@@ -78,11 +77,12 @@ void Node::keep_house() {
     if (cluster_ && round % rules_followed_rounds == 1) {
       asio::co_spawn(shards_[0]->context(), follow_rules(this), asio::detached);
     }
+    journal_.sweep();
     const bool pressed = !disk_.room().sessions;
     if (round % (pressed ? pressed_trim_rounds : journal_trim_rounds) != 0) continue;
     // What is still in memory keeps its log on disk; written out, what nobody needs is left out.
     if (pressed) flush_store();
-    trim_journal();
+    journal_.trim(pressed);
   }
 }
 
@@ -123,40 +123,6 @@ void Node::keep_clock() {
 void Node::flush_store() {
   const auto flushed = store_.kv->flush();
   if (!flushed) log(Severity::warning, "store_not_flushed", {{"reason", flushed.error().text}});
-}
-
-// Files of the journal that hold nothing anybody needs go as a whole. The floor is one round old,
-// so that the cursors it rests on have long been synced.
-void Node::trim_journal() {
-  if (store_.horizon.is_held()) {  // Somebody needs entries that no shard knows of.
-    journal_floor_ = 0;
-    return;
-  }
-  if (journal_floor_ > 1) {
-    const auto dropped = store_.kv->drop_files(storage::Family::journal, storage::journal_key(0),
-                                               storage::journal_key(journal_floor_ - 1));
-    if (!dropped) log(Severity::warning, "journal_not_trimmed", {{"reason", dropped.error().text}});
-  }
-  struct Answers {
-    std::atomic<std::size_t> open;
-    std::mutex mutex;
-    std::uint64_t needed = std::numeric_limits<std::uint64_t>::max();
-    std::uint64_t committed = 0;
-  };
-  auto answers = std::make_shared<Answers>();
-  answers->open = shards_.size();
-  for (const auto& shard : shards_) {
-    shard->post([answers, this](ShardCore& core) {
-      const LaneShard::JournalNeed need = core.lanes().journal_need();
-      const std::lock_guard lock{answers->mutex};
-      answers->needed = std::min(answers->needed, need.needed);
-      answers->committed = std::max(answers->committed, need.committed);
-      if (--answers->open == 0) {
-        next_journal_floor_ = std::min(answers->needed, answers->committed + 1);
-      }
-    });
-  }
-  journal_floor_ = next_journal_floor_.exchange(0);
 }
 
 std::string Node::stuck_part(Duration limit) {

@@ -78,6 +78,11 @@ class RocksKv final : public KvStore {
   // Removes the files that hold nothing but keys of the range, from and to included. Rows of the
   // range may remain in other files. Never use on rows that an iterator still needs.
   Result<void> drop_files(Family family, BytesView from, BytesView to);
+  // A step through the tables of the journal that end in [from, to): rewrites the first whose last
+  // row is no longer wanted, without what the filter drops. That row is a sample: the more of a
+  // table is needed, the likelier it is left alone. Gives the `from` of the next step; empty at the
+  // end, and on a disk without room for a table. May run beside commits.
+  Result<Bytes> sweep_journal(BytesView from, BytesView to);
   // A copy of everything committed, by hard links where it can. `directory` must not exist.
   Result<void> checkpoint(const std::string& directory);
 

@@ -77,6 +77,8 @@ rocksdb::ColumnFamilyOptions family_options(const RocksOptions& options, const S
   cf.target_file_size_base = std::max<std::uint64_t>(sizes.write_buffers / 2, mebibyte);
   cf.max_bytes_for_level_base = 4 * cf.target_file_size_base;
   cf.compression = best_compression();
+  // Most tables of the journal are dropped whole, and the others swept.
+  if (family != Family::journal) cf.sst_partitioner_factory = make_first_level_rewriter();
 
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = cache;
@@ -234,6 +236,7 @@ Result<std::unique_ptr<RocksKv>> RocksKv::open(const RocksOptions& options) {
   parts->env = rocksdb::NewCompositeEnv(parts->file_system);
   parts->write_buffers = std::make_shared<rocksdb::WriteBufferManager>(sizes.write_buffers);
   parts->cache = rocksdb::NewLRUCache(options.cache_bytes);
+  parts->filter = options.filter;
 
   rocksdb::DBOptions db = db_options(options, sizes);
   db.env = parts->env.get();

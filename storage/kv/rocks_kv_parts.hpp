@@ -10,6 +10,7 @@
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
 #include <rocksdb/options.h>
+#include <rocksdb/sst_partitioner.h>
 #include <rocksdb/write_batch.h>
 #include <rocksdb/write_buffer_manager.h>
 
@@ -60,6 +61,8 @@ bool lost_its_pointer(const std::string& directory);
 
 std::shared_ptr<rocksdb::CompactionFilterFactory> make_filter_factory(const RowFilter& filter,
                                                                       Family family);
+// Has every table rewritten on its way to level 1, which drops the deletions that cover nothing.
+std::shared_ptr<rocksdb::SstPartitionerFactory> make_first_level_rewriter();
 
 struct RocksKv::Parts {
   ~Parts();
@@ -79,6 +82,7 @@ struct RocksKv::Parts {
   std::unique_ptr<rocksdb::DB> db;
   std::vector<rocksdb::ColumnFamilyHandle*> families;  // By Family, then "default".
   rocksdb::WriteBatch batch;                           // Kept for its memory.
+  const RowFilter* filter = nullptr;
   bool broken = false;  // A commit failed in a way that leaves the log's end in doubt.
 };
 

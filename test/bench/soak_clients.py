@@ -137,8 +137,8 @@ class Talker(Witness):
 class Sleeper(Witness):
     """A session that gets all numbers of one QoS, though its client is often away."""
 
-    def __init__(self, broker, tally, qos, version, unsure):
-        super().__init__(broker, tally, f"sleeper-{qos}-{'v5' if version == V5 else 'v311'}")
+    def __init__(self, broker, tally, qos, version, unsure, name="sleeper"):
+        super().__init__(broker, tally, f"{name}-{qos}-{'v5' if version == V5 else 'v311'}")
         self.qos = qos
         self.version = version
         self.numbers = Numbers(tally, unsure)
@@ -149,7 +149,7 @@ class Sleeper(Witness):
         client.disconnect()
 
     def wake(self):
-        return self.dial(self.name, self.version, **keep(self.version, 3600))
+        return self.dial(self.name, self.version, **keep(self.version, 7 * 86400))
 
     def take_for(self, client, seconds, until=None):
         end = time.monotonic() + seconds
@@ -309,6 +309,8 @@ class Witnesses:
         self.talker = Talker(broker, self.tally)
         self.sleepers = [Sleeper(broker, self.tally, qos, version, self.talker.unsure)
                          for qos in (1, 2) for version in (V311, V5)]
+        # It is away to the end, and so the oldest message of all is always needed.
+        self.parked = Sleeper(broker, self.tally, 1, V5, self.talker.unsure, "parked")
         self.others = [Dying(broker, self.tally), Retainer(broker, self.tally),
                        Commander(broker, self.tally, cars), Follower(broker, self.tally)]
 
@@ -319,7 +321,7 @@ class Witnesses:
     def end(self):
         for each in (self.talker, *self.others, *self.sleepers):
             each.end()
-        for sleeper in self.sleepers:
+        for sleeper in (*self.sleepers, self.parked):
             try:
                 sleeper.finish(self.talker.number)
             except (AssertionError, OSError) as error:

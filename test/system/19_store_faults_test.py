@@ -2,6 +2,7 @@
 what cannot be kept is refused, and what is wrong is said."""
 import hashlib
 import os
+import shutil
 import subprocess
 
 import pytest
@@ -99,6 +100,32 @@ def test_a_full_disk_refuses_and_loses_nothing(full_disk_broker, dial, join, ver
     assert got == kept
     broker.restart()
     wait_until(lambda: publish_again(broker, dial, version, b"after", qos), 100, "room again")
+
+
+@needs_root
+@pytest.mark.parametrize("size", [3000, PAYLOAD], ids=["in tables", "in blob files"])
+def test_one_old_message_does_not_keep_the_disk_full(full_disk_broker, dial, size):
+    broker, _ = full_disk_broker
+    half = DISK_MIB * 1024 * 1024 // 2
+    for client_id, topic in ("parked", "old"), ("sleeper", "a"):
+        client = back(broker, dial, V5, client_id)
+        client.subscribe(topic, 1)
+        client.disconnect()
+    publisher = back(broker, dial, V5, "publisher")
+    publisher.publish("old", b"for the parked one", 1)
+    queued = 0
+    while try_publish(publisher, os.urandom(size)):
+        queued += 1
+    sleeper = back(broker, dial, V5)
+    for _ in range(queued):
+        sleeper.take(30)
+    sleeper.disconnect()
+    # Above that it trims every 2 s, not every 30.
+    broker.settings = "stream_disk_percent 30\nsession_disk_percent 40\n"
+    broker.restart()
+    wait_until(lambda: shutil.disk_usage(broker.data).free > half, 60, "half the disk")
+    broker.crash_and_restart()
+    assert back(broker, dial, V5, "parked").take().payload == b"for the parked one"
 
 
 @needs_root

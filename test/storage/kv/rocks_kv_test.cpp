@@ -11,47 +11,13 @@
 
 #include "storage/base/crc32c.hpp"
 #include "storage/kv/power_loss_fs.hpp"
-#include "test/storage/kv/scratch_directory.hpp"
+#include "test/storage/kv/small_store.hpp"
 
 namespace naru::storage::rocks_kv_test {
 namespace {
 
 using namespace std::string_literals;
 namespace fs = std::filesystem;
-
-RocksOptions small_options(const ScratchDirectory& scratch) {
-  RocksOptions options;
-  options.directory = scratch.path("store");
-  options.write_buffer_bytes = 1 << 20;
-  return options;
-}
-
-std::unique_ptr<RocksKv> open(const RocksOptions& options) {
-  auto opened = RocksKv::open(options);
-  if (!opened) FAIL(opened.error().text);
-  return std::move(*opened);
-}
-
-Bytes key_of(unsigned n) {
-  auto digits = std::to_string(n);
-  return Bytes(6 - digits.size(), '0') + digits;
-}
-
-void put(KvStore& store, unsigned n, Durability durability, Family family = Family::meta,
-         std::size_t size = 100) {
-  Batch batch;
-  batch.put(family, key_of(n), Bytes(size, 'v'));
-  REQUIRE(store.commit(batch, durability).has_value());
-}
-
-// How many rows there are; they must be the first ones.
-unsigned count_prefix(const KvStore& store, Family family = Family::meta) {
-  unsigned n = 0;
-  auto at = store.scan(family, "", "");
-  for (; at->valid(); at->next(), ++n) CHECK(at->key() == key_of(n));
-  CHECK(at->status().has_value());
-  return n;
-}
 
 fs::path newest(const RocksOptions& options, const std::string& extension) {
   fs::path found;
