@@ -11,10 +11,12 @@ from raw_mqtt import V5, Client, Kind, connect_packet, publish_packet, subscribe
 
 pytestmark = pytest.mark.core
 
-ITERATIONS = 400_000  # Some tenths of a second each.
+# Under AddressSanitizer on a busy machine a hash takes ten times as long as it says here.
+COSTLY = 40_000  # Iterations; hundredths of a second, which outlast what a client does next.
+VERY_COSTLY = 400_000  # Tenths, for the tests that are about how long others wait.
 
 
-def line(user, password, iterations=ITERATIONS):
+def line(user, password, iterations):
     salt = b"saltsaltsalt"
     digest = hashlib.pbkdf2_hmac("sha512", password.encode(), salt, iterations)
     parts = [base64.b64encode(part).decode() for part in (salt, digest)]
@@ -22,12 +24,18 @@ def line(user, password, iterations=ITERATIONS):
 
 
 @pytest.fixture
-def passwords(tmp_path):
+def iterations():
+    return COSTLY
+
+
+@pytest.fixture
+def passwords(tmp_path, iterations):
     file = tmp_path / "passwords"
-    file.write_text(line("quick", "q", 101) + line("slow", "s"))
+    file.write_text(line("quick", "q", 101) + line("slow", "s", iterations))
     return file
 
 
+@pytest.mark.parametrize("iterations", [VERY_COSTLY])
 def test_a_slow_password_holds_up_nobody_else(start_broker, join, dial, passwords, version):
     # On a busy machine six of them take longer than a client usually may until it is in.
     broker = start_broker(f"shards 1\nallow_anonymous false\npassword_file {passwords}\n"
@@ -95,6 +103,7 @@ def test_a_reload_while_a_password_is_checked(start_broker, dial, passwords):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("iterations", [VERY_COSTLY])
 def test_too_many_who_wait_are_told_to_come_again(start_broker, passwords):
     """1024 may wait; the rest hears 0x89 at once, and those who wait too long hear it then."""
     broker = start_broker(f"allow_anonymous false\npassword_file {passwords}")
