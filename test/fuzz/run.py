@@ -3,12 +3,14 @@
 
 They are built by `test/run.sh --only build-fuzz`. Logs, what they have learnt and the input that
 made one fail are in build/fuzz/runs; the next run goes on from there. Ends with 1 if one failed.
+Time is that of a processor: beside other work a run takes longer, and does as much.
 """
 import argparse
 import concurrent.futures
 import os
 import pathlib
 import re
+import signal
 import subprocess
 import sys
 import tempfile
@@ -29,7 +31,14 @@ def progress_of(log):
     steps = [(int(number), int(edges))
              for number, edges in re.findall(r"^#(\d+)\s+\w+\s+cov: (\d+)", log, re.MULTILINE)]
     inputs, edges = steps[-1] if steps else (0, 0)
+    if in_all := re.search(r"^stat::number_of_executed_units: (\d+)", log, re.MULTILINE):
+        inputs = int(in_all[1])
     return inputs, edges, next((number for number, then in steps if then == edges), 0)
+
+
+def processor_seconds(pid):
+    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")  # utime, stime: proc(5)
 
 
 def keep(program, learnt, file):
@@ -45,19 +54,21 @@ def fuzz(name, options):
     learnt, log_file = RUNS / name, RUNS / f"{name}.log"
     learnt.mkdir(parents=True, exist_ok=True)
     corpus.unpack(file, learnt)
-    began = time.monotonic()
     with log_file.open("w") as log:
-        process = subprocess.Popen([program, f"-max_total_time={options.seconds}", "-reload=0",
+        process = subprocess.Popen([program, "-reload=0", "-print_final_stats=1",
                                     f"-artifact_prefix={RUNS}/{name}-", learnt],
                                    stdout=log, stderr=log, env=ENVIRONMENT)
-        _, status, usage = os.wait4(process.pid, 0)
-    minutes = (time.monotonic() - began) / 60
+    seconds = 0
+    while process.poll() is None and (seconds := processor_seconds(process.pid)) < options.seconds:
+        time.sleep(0.1)
+    process.send_signal(signal.SIGUSR1)  # libFuzzer ends behind the input it is at.
+    status = process.wait()
     said = log_file.read_text(errors="replace")
     if status != 0:
         print(*said.splitlines()[-40:], sep="\n")
     inputs, edges, last = progress_of(said)
-    print(f"| {name} | {minutes:.1f} | {(usage.ru_utime + usage.ru_stime) / 60:.1f} | {inputs:,} | "
-          f"{edges:,} | {last:,} | {'FAILED' if status else 'passed'} |", flush=True)
+    print(f"| {name} | {seconds / 60:.1f} | {inputs:,} | {edges:,} | {last:,} | "
+          f"{'FAILED' if status else 'passed'} |", flush=True)
     if status == 0 and options.keep:
         keep(program, learnt, file)
     return status == 0
@@ -73,8 +84,8 @@ def main():
     for name in options.targets:
         if not (BUILD / "bin" / f"{name}_fuzz").exists():
             parser.error(f"'{name}' is no target, or not built: test/run.sh --only build-fuzz")
-    print("| target | minutes | of a processor | inputs | edges | the last new one at | result |")
-    print("|---|---|---|---|---|---|---|", flush=True)
+    print("| target | minutes of a processor | inputs | edges | the last new one at | result |")
+    print("|---|---|---|---|---|---|", flush=True)
     with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
         passed = list(pool.map(lambda name: fuzz(name, options), options.targets))
     print(f"{passed.count(True)} passed, {passed.count(False)} failed")
