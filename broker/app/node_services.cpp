@@ -106,14 +106,22 @@ void Node::tell_room() {
   }
 }
 
-// An idle node writes next to nothing: only so much that its sessions do not live for ever where it
-// is switched off day by day. And a clock that was set must not look like time that has passed
+// An idle node writes nothing, unless something stored waits for its time: that would never come
+// where the power goes day by day. And a clock that was set must not look like time that has passed
 // while the node was down.
 void Node::keep_clock() {
   const bool was_set = note_wall(store_.clock, store_now(), wall());
-  const StoreMillis kept = std::max(store_.time_kept.load(), store_.store_base);
-  const bool is_old = store_now() >= kept + idle_time_kept_every;
-  if (!was_set && !is_old) return;
+  const StoreMillis last =
+      std::max({store_.time_kept.load(), store_.time_asked, store_.store_base});
+  if (store_now() >= last + idle_time_kept_every) {
+    store_.time_asked = store_now();
+    for (const auto& shard : shards_) {
+      shard->post([this](ShardCore& core) {
+        if (core.lanes().waits_for_time()) store_.time_needed = true;
+      });
+    }
+  }
+  if (!store_.time_needed.exchange(false) && !was_set) return;
   if (was_set) log(Severity::notice, "clock_set", {{"by_s", seconds_set(store_.clock)}});
   store_.time_kept = 0;  // Goes with the next batch, which is this.
   const Bytes clock = storage::encode_row(store_.clock);

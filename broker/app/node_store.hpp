@@ -40,6 +40,8 @@ struct NodeStore {
   StoreMillis store_base = 0;    // Store time when the process started.
   WallMillis wall_at_start = 0;
   std::atomic<StoreMillis> time_kept{0};  // On disk; 0: not in this run.
+  StoreMillis time_asked = 0;             // When the housekeeper asked whether it is needed.
+  std::atomic<bool> time_needed{false};   // A shard has said so.
   storage::ClockRow clock;                // How the wall clock went; later the housekeeper's.
   std::vector<std::string> problems;      // For `naru status`.
   std::vector<std::string> set_aside;     // Corrupt stores, of this start and of earlier ones.

@@ -1,5 +1,7 @@
 #include "broker/routing/retained_index.hpp"
 
+#include <algorithm>
+
 #include "broker/mqtt/topics.hpp"
 
 namespace naru::broker {
@@ -67,6 +69,12 @@ Bytes RetainedIndex::find_expired(StoreMillis now, std::size_t steps) {
   }
   sweep_from_ = at == topics_.end() ? Bytes{} : at->first;
   return {};
+}
+
+bool RetainedIndex::has_expiring() const {
+  return std::ranges::any_of(topics_, [](const auto& topic) {
+    return topic.second.message && topic.second.message->view().expires_at != 0;
+  });
 }
 
 // What every match begins with: the filter up to its first wildcard. "a/#" also matches "a", so

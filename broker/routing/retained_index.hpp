@@ -73,6 +73,7 @@ class RetainedIndex {
   // The topic of one message that has expired, from a round-robin look at `steps` topics.
   // Empty when none of them has.
   Bytes find_expired(StoreMillis now, std::size_t steps);
+  bool has_expiring() const;  // May look at every topic.
 
  private:
   static BytesView literal_prefix(BytesView filter);

@@ -31,6 +31,7 @@ class LaneDues {
     dues_.set(key_of(kind, lane, name), at);
   }
   void cancel(DueKind kind, LaneId lane, BytesView name) { dues_.cancel(key_of(kind, lane, name)); }
+  bool empty() const { return dues_.empty(); }
   // The next whose time has come.
   std::optional<Due> take(StoreMillis now) {
     const auto key = dues_.take_one_due(now);

@@ -40,6 +40,17 @@ LaneShard::JournalNeed LaneShard::journal_need() const {
   return need;
 }
 
+// When a message on disk expires is not known until it is read, so each of them counts.
+bool LaneShard::waits_for_time() const {
+  bool has_records = false;
+  context_.each_lane([&](LaneState& lane) {
+    for (const auto& [name, stream] : lane.streams()) has_records |= stream.records() != 0;
+  });
+  const bool has_messages = journal_need().needed != std::numeric_limits<std::uint64_t>::max() ||
+                            parts_.spool.size() != 0;
+  return has_records || has_messages || !context_.dues.empty() || retained().has_expiring();
+}
+
 void LaneShard::put_meta(BytesView key, BytesView value, std::uint64_t request) {
   UnitDraft unit{context_.units};
   unit.rows().put(Family::meta, key, value);

@@ -113,6 +113,7 @@ class LaneShard {
     std::uint64_t committed = 0;
   };
   JournalNeed journal_need() const;
+  bool waits_for_time() const;  // Something stored may expire or come due. Looks at all of it.
 
   LaneState& lane(LaneId id) { return *context_.lanes[id]; }
   bool leads(LaneId id) const { return context_.lanes[id] != nullptr; }
