@@ -34,6 +34,7 @@ STAGES=(
   "simulator         | 800  |       | one node's cores from seeds"
   "cluster-simulator | 400  |       | the cores of several nodes, whose links break"
   "core-bench        | 120  |       | what one step costs inside the cores, printed"
+  "card              | 1200 | long  | what profile pi writes to a block device, under load and idle"
   "pi                | 20000 | long | builds for arm64 and armhf, unit tests and a round under qemu-user"
   "build-asan        | 1300 |       | the build with AddressSanitizer and UBSan"
   "unit-asan         | 400  |       | unit tests under it"
@@ -276,6 +277,10 @@ stage_core_bench() {
   needs $RELEASE/naru_core_bench $RELEASE/naru_rule_bench &&
     $RELEASE/naru_core_bench --benchmark_min_time=0.05 &&
     $RELEASE/naru_rule_bench --benchmark_min_time=0.05
+}
+
+stage_card() {
+  needs $RELEASE/narud $RELEASE/naru && run_counting as_root $PYTHON -B test/bench/card.py
 }
 
 stage_pi() {

@@ -1,5 +1,4 @@
 """profile pi: one line for a Raspberry Pi."""
-import pathlib
 import subprocess
 
 from narud_server import naru_binary, narud_binary
@@ -12,11 +11,6 @@ def bench(broker, scenario, *arguments):
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
 
-def peak_kib(broker):
-    status = pathlib.Path(f"/proc/{broker.process.pid}/status").read_text()
-    return next(int(line.split()[1]) for line in status.splitlines() if line.startswith("VmHWM:"))
-
-
 def test_a_thousand_clients_fit_into_64_mib(start_broker):
     """At no moment more, with a kept session that every message is written for."""
     broker = start_broker("profile pi\n")
@@ -24,7 +18,7 @@ def test_a_thousand_clients_fit_into_64_mib(start_broker):
     done = bench(broker, "fan-in", "--publishers", "1000", "--lasting", "-q", "1", "-n", "20000",
                  "--window", "4")
     assert done.returncode == 0, done.stdout
-    assert peak_kib(broker) < 64 * 1024
+    assert broker.memory_kib("VmHWM") < 64 * 1024
 
 
 def test_full_memory_stays_below_64_mib(start_broker, join):
@@ -36,7 +30,7 @@ def test_full_memory_stays_below_64_mib(start_broker, join):
         kept += 1
         assert kept < 500, "no limit"
     assert kept > 100
-    assert peak_kib(broker) < 64 * 1024
+    assert broker.memory_kib("VmHWM") < 64 * 1024
 
 
 def test_one_that_does_not_read_keeps_nobody_out(start_broker, join):

@@ -253,9 +253,10 @@ class Server:
 
     # -------------------------------------------------------------- resources
 
-    def memory_kib(self):
+    def memory_kib(self, figure="VmRSS"):
+        """What is resident now; VmHWM: the most that ever was."""
         status = pathlib.Path(f"/proc/{self.process.pid}/status").read_text()
-        lines = [line for line in status.splitlines() if line.startswith("VmRSS:")]
+        lines = [line for line in status.splitlines() if line.startswith(figure + ":")]
         return int(lines[0].split()[1])
 
     def cpu_seconds(self):
