@@ -56,10 +56,21 @@ std::uint64_t machine_memory() {
   return std::min(pages * static_cast<std::uint64_t>(::getpagesize()), group_memory());
 }
 
+// malloc_trim() does not reach what is free at the top of a thread's arena, and left to itself
+// glibc lets that grow to 64 MiB in each: mallopt(3). What a packet takes is not to be mapped each
+// time.
+void bound_free_memory(std::uint64_t limit) {
+  const auto kept = static_cast<int>(std::clamp(limit / 64, mebibyte / 4, 8 * mebibyte));
+  ::mallopt(M_TRIM_THRESHOLD, kept);
+  ::mallopt(M_MMAP_THRESHOLD, kept / 2);
+}
+
 }  // namespace
 
 MemoryWatch::MemoryWatch(std::uint64_t limit)
-    : MemoryWatch(limit, {used_memory, [] { ::malloc_trim(0); }}) {}
+    : MemoryWatch(limit, {used_memory, [] { ::malloc_trim(0); }}) {
+  bound_free_memory(limit_);
+}
 
 MemoryWatch::MemoryWatch(std::uint64_t limit, Source source)
     : limit_(limit != 0 ? limit : nine_tenths(machine_memory())), source_(std::move(source)) {}

@@ -240,6 +240,7 @@ void SessionQueue::trim() {
     entries_.erase(entries_.begin(), entries_.begin() + static_cast<std::ptrdiff_t>(head_));
     head_ = 0;
   }
+  if (entries_.capacity() > 4 * std::max(entries_.size(), trim_at)) entries_.shrink_to_fit();
 }
 
 storage::CursorRow SessionQueue::take_cursor() {
