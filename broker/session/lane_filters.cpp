@@ -5,6 +5,7 @@
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/filter_quota.hpp"
 #include "broker/session/lane_queues.hpp"
+#include "broker/session/subscription_options.hpp"
 
 namespace naru::broker {
 
@@ -74,19 +75,23 @@ void LaneFilters::settled(LaneState& lane, SessionNumber number) {
 void LaneFilters::subscribe(LaneState& lane, Session& session, hop::Subscribe& subscribe) {
   refuse_beyond_limit(session.filters, subscribe.filters, subscribe.codes,
                       context_.settings.limits.subscriptions);
+  if (!context_.room.sessions) {  // Who comes to make room asks again for the filters it has.
+    const std::size_t asked = subscribe.filters.size();
+    refuse_beyond_limit(session.filters, subscribe.filters, subscribe.codes,
+                        session.filters.size());
+    if (subscribe.filters.size() != asked) ++context_.counters.refused_disk_full;
+  }
   hop::Subscribed done{subscribe.connection, subscribe.packet_id, subscribe.codes, {}};
   hop::Subscribed refused = done;
   for (char& code : refused.codes) {
     if (static_cast<std::uint8_t>(code) < 0x80) code = static_cast<char>(quota_exceeded);
   }
   if (subscribe.filters.empty()) return context_.to_front(subscribe.connection, std::move(done));
-  if (!context_.room.sessions) {
-    ++context_.counters.refused_disk_full;
-    return context_.to_front(subscribe.connection, std::move(refused));
-  }
   for (const FilterRow& row : subscribe.filters) {
-    if (wants_retained(row, !session.filters.contains(row.filter)))
-      done.retained_for.push_back(row);
+    if (!wants_retained(row, !session.filters.contains(row.filter))) continue;
+    FilterRow& asking = done.retained_for.emplace_back(row);
+    if (!context_.room.sessions)
+      asking.options &= std::uint8_t(~qos_bits);  // At QoS 0 they are not queued.
   }
   session.filters_in_flight = true;
   UnitDraft unit{context_.units};

@@ -15,7 +15,6 @@ using namespace storage;  // NOLINT: the records are the vocabulary of this file
 
 namespace {
 
-constexpr std::uint8_t qos_bits = 3;
 constexpr std::uint8_t group_options = 2 | retain_as_published;  // Its members' limit them.
 
 // What a member's subscription makes of a message.

@@ -11,6 +11,7 @@
 
 namespace naru::broker {
 
+inline constexpr std::uint8_t qos_bits = 3;
 inline constexpr std::uint8_t no_local = 4;
 inline constexpr std::uint8_t retain_as_published = 8;
 

@@ -2,7 +2,9 @@
 
 Not for sanitizers, which keep freed memory to themselves.
 """
-from narud_server import wait_until
+import subprocess
+
+from narud_server import naru_binary, wait_until
 from raw_mqtt import V5, keep
 
 
@@ -17,7 +19,7 @@ def test_memory_sheds_new_work_and_takes_it_up_again(start_broker, join, dial):
     sleeper = join(broker, client_id="sleeper", **keep(V5))
     sleeper.subscribe("kept", 1)
     sleeper.disconnect()
-    publisher.publish("kept", b"waits", 1)
+    publisher.publish("kept", b"waits", 1, retain=True)
     payload = bytes(1_000_000)
     kept = 0
     while publisher.publish(f"fill/{kept}", payload, 1, retain=True).code != 0x97:
@@ -27,13 +29,30 @@ def test_memory_sheds_new_work_and_takes_it_up_again(start_broker, join, dial):
     assert any("memory_limit" in each for each in broker.status()["problems"])
     dial(broker).connect("late", 0x89)
     assert broker.counter("turned_away_memory") == 1
-    assert join(broker, client_id="sleeper", **keep(V5)).take().payload == b"waits"
+    sleeper = join(broker, client_id="sleeper", **keep(V5))
+    assert sleeper.take().payload == b"waits"
+    assert sleeper.subscribe_many([("new", 1), ("kept", 1)]) == [0x97, 1]
+    again = sleeper.take()
+    assert (again.payload, again.retain, again.qos) == (b"waits", True, 0)
     other.publish("live", b"x")
     assert subscriber.take().payload == b"x"
     for number in range(kept):
         assert other.publish(f"fill/{number}", b"", 1, retain=True).code in (0, 0x10)
     wait_until(lambda: not broker.status()["problems"], 30, "room")
     assert other.publish("fill/0", payload, 1, retain=True).code in (0, 0x10)
+    dial(broker).connect("late")
+
+
+def test_a_backlog_that_is_fetched_leaves_room(start_broker, dial):
+    """A hundred sessions that fetch at once need more than the limit, for a moment."""
+    broker = start_broker("shards 1\nmemory_limit 64M\n")
+    bench = subprocess.run([naru_binary(), "bench", "offline", "--split", "--publishers", "100",
+                            "--subscribers", "100", "-q", "1", "-n", "300000", "-V", "3.1.1",
+                            "-p", str(broker.port)],
+                           capture_output=True, text=True, timeout=150, check=False)
+    # Its clean starts in the end may come within that moment.
+    assert broker.counter("deliveries_out") == 300_000, bench.stderr
+    wait_until(lambda: not broker.status()["problems"], 30, "room")
     dial(broker).connect("late")
 
 
