@@ -73,6 +73,7 @@ def measure(broker, written, options):
     leave_something(broker)
     before = written()
     told = publish(broker, options.seconds)
+    print(f"idle for {SETTLE_SECONDS} + {options.idle_seconds} s", file=sys.stderr)
     time.sleep(SETTLE_SECONDS)
     settled = written()
     time.sleep(options.idle_seconds)
