@@ -44,11 +44,12 @@ def test_memory_sheds_new_work_and_takes_it_up_again(start_broker, join, dial):
 
 
 def test_a_backlog_that_is_fetched_leaves_room(start_broker, dial):
-    """A hundred sessions that fetch at once need more than the limit, for a moment."""
+    """A hundred sessions that fetch at once need more than the limit, for a moment. They all
+    connect before that, since few are listened to then."""
     broker = start_broker("shards 1\nmemory_limit 64M\n")
     bench = subprocess.run([naru_binary(), "bench", "offline", "--split", "--publishers", "100",
                             "--subscribers", "100", "-q", "1", "-n", "300000", "-V", "3.1.1",
-                            "-p", str(broker.port)],
+                            "--connect-rate", "100000", "-p", str(broker.port)],
                            capture_output=True, text=True, timeout=150, check=False)
     # Its clean starts in the end may come within that moment.
     assert broker.counter("deliveries_out") == 300_000, bench.stderr
