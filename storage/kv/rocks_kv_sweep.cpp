@@ -4,6 +4,7 @@
 // ascend that is every table, and what was erased or is no longer wanted would stay in it for good.
 
 #include <algorithm>
+#include <span>
 
 #include "storage/kv/rocks_kv_parts.hpp"
 
@@ -51,16 +52,32 @@ std::vector<Table> tables_of(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* famil
   return tables;
 }
 
-// With the one before it where that is no larger, or each would leave a table of a few rows.
-Result<void> rewrite(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, const Table& table,
-                     const Table* before) {
-  std::vector<std::string> names{table.name};
-  if (before != nullptr && before->level == table.level && before->bytes <= table.bytes) {
-    names.push_back(before->name);
+// With its neighbours on both sides, as many as are no larger than it together. Else each would
+// leave a table of a few rows, and what is left of those that were swept before it would never
+// meet.
+std::vector<std::string> with_neighbours(std::span<const Table> tables, std::size_t n) {
+  std::vector<std::string> names{tables[n].name};
+  std::uint64_t room = tables[n].bytes;
+  const auto take = [&](const Table& other) {
+    if (other.level != tables[n].level || other.bytes > room) return false;
+    room -= other.bytes;
+    names.push_back(other.name);
+    return true;
+  };
+  for (std::size_t behind = n + 1; behind < tables.size(); ++behind) {
+    if (tables[behind].bytes > room / 2 || !take(tables[behind])) break;  // Its own turn comes.
   }
+  for (std::size_t before = n; before > 0; --before) {
+    if (!take(tables[before - 1])) break;
+  }
+  return names;
+}
+
+Result<void> rewrite(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
+                     const std::vector<std::string>& names, int level) {
   rocksdb::CompactionOptions how;
   how.compression = rocksdb::kDisableCompressionOption;  // As the family has it.
-  const auto status = db.CompactFiles(how, family, names, table.level);
+  const auto status = db.CompactFiles(how, family, names, level);
   // RocksDB is moving one of them, or has just done so; the next sweep finds it there.
   if (status.ok() || status.IsAborted() || status.IsInvalidArgument()) return {};
   return to_error(status, "sweep");
@@ -78,11 +95,12 @@ Result<Bytes> RocksKv::sweep_journal(BytesView from, BytesView to) {
       parts_->write_buffers->memory_usage() + std::uint64_t{parts_->write_buffers->buffer_size()};
   if (parts_->filter == nullptr || parts_->file_system->free_bytes() < needed) return Bytes{};
 
-  const std::vector<Table> tables = tables_of(*parts_->db, journal);
+  std::vector<Table> tables = tables_of(*parts_->db, journal);
+  std::erase_if(tables, [&](const Table& table) { return table.last_key >= to; });
   rocksdb::ReadOptions read;
   read.fill_cache = false;
   std::size_t looked_at = 0;
-  for (std::size_t n = 0; n < tables.size() && tables[n].last_key < to; ++n) {
+  for (std::size_t n = 0; n < tables.size(); ++n) {
     const Table& table = tables[n];
     if (table.level == 0 || table.last_key < from) continue;
     if (++looked_at > tables_a_step) return table.last_key;
@@ -93,7 +111,7 @@ Result<Bytes> RocksKv::sweep_journal(BytesView from, BytesView to) {
         !parts_->filter->droppable(Family::journal, table.last_key, to_view(value))) {
       continue;
     }
-    const auto rewritten = rewrite(*parts_->db, journal, table, n > 0 ? &tables[n - 1] : nullptr);
+    const auto rewritten = rewrite(*parts_->db, journal, with_neighbours(tables, n), table.level);
     if (!rewritten) return rewritten.error();
     return table.last_key + '\0';
   }

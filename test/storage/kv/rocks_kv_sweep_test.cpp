@@ -10,6 +10,7 @@
 #include <set>
 #include <thread>
 
+#include "storage/base/rng.hpp"
 #include "test/storage/kv/small_store.hpp"
 
 namespace naru::storage::rocks_kv_test::sweeping {
@@ -21,12 +22,15 @@ namespace fs = std::filesystem;
 class QueuedRows final : public RowFilter {
  public:
   void deliver() { delivered_ = true; }
+  // Tables of twenty rows: of three, two are fetched late.
+  void hold_some(bool holds) { holds_some_ = holds; }
   bool droppable(Family, BytesView key, BytesView) const override {
-    return delivered_ && std::stoi(Bytes{key}) % 20 != 0;
+    const int number = std::stoi(Bytes{key});
+    return delivered_ && number % 20 != 0 && !(holds_some_ && number / 20 % 3 != 0);
   }
 
  private:
-  std::atomic<bool> delivered_ = false;
+  std::atomic<bool> delivered_ = false, holds_some_ = false;
 };
 
 std::set<fs::path> tables_of(const RocksOptions& options) {
@@ -94,6 +98,35 @@ TEST_CASE("RocksKv sweeps what was delivered from between what is still needed",
   }));
   for (unsigned n = 0; n < rows; ++n) REQUIRE(has(n) == (n % 20 == 0 || n >= rows / 2));
   CHECK(comes_true([&] { return tables_of(options).size() <= tables.size() / 2 + 5; }));
+}
+
+TEST_CASE("RocksKv joins what is left of tables that were swept out of order", "[rocks]") {
+  constexpr unsigned rows = 900;
+  const ScratchDirectory scratch;
+  QueuedRows filter;
+  auto options = small_options(scratch);
+  options.filter = &filter;
+  const auto store = open(options);
+  Rng rng{1};
+  for (unsigned n = 0; n < rows; ++n) {
+    Bytes value(n % 20 == 0 ? 10 : 1'000 - n / 2, '\0');  // Each table is smaller than the last.
+    for (char& byte : value) byte = static_cast<char>(rng.next());
+    Batch batch;
+    batch.put(Family::journal, key_of(n), value);
+    REQUIRE(store->commit(batch, Durability::written).has_value());
+    if (n % 20 == 19) REQUIRE(store->flush().has_value());
+  }
+  filter.hold_some(true);
+  filter.deliver();
+  sweep(*store, rows);
+  filter.hold_some(false);
+  CHECK(comes_true([&] {
+    sweep(*store, rows);
+    return tables_of(options).size() <= 6;  // Up to three stay on level 0.
+  }));
+  for (unsigned n = 0; n < rows; n += 20) {
+    REQUIRE(store->get(Family::journal, key_of(n))->has_value());
+  }
 }
 
 }  // namespace naru::storage::rocks_kv_test::sweeping
