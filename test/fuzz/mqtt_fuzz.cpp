@@ -147,6 +147,11 @@ void check_promises(const Subscribe& subscribe) {
   }
 }
 
+void check_promises(const Unsubscribe& unsubscribe) {
+  NARU_CHECK(!unsubscribe.filters.empty());
+  for (const BytesView filter : unsubscribe.filters) NARU_CHECK(valid_filter(filter));
+}
+
 template <class Packet>
 void check_promises(const Packet&) {}
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs fuzz targets from their corpus, and prints a row of test/fuzz/RESULTS.md for each.
+"""Runs fuzz targets from their corpus and seeds, and prints a row of test/fuzz/RESULTS.md for each.
 
 They are built by `test/run.sh --only build-fuzz`. Logs, what they have learnt and the input that
 made one fail are in build/fuzz/runs; the next run goes on from there. Ends with 1 if one failed.
@@ -17,6 +17,7 @@ import tempfile
 import time
 
 import corpus
+from seeds import SEEDS
 
 HERE = pathlib.Path(__file__).resolve().parent
 BUILD = HERE.parent.parent / "build" / "fuzz"
@@ -48,14 +49,28 @@ def keep(program, learnt, file):
         corpus.pack(least, file)
 
 
+def sow(name, learnt):
+    """Adds the target's seeds, if it has any; gives the function that they have to reach."""
+    make, deepest = SEEDS.get(name, (list, None))
+    for number, each in enumerate(make()):
+        (learnt / f"right{number}").write_bytes(each)
+    return deepest
+
+
+def has_reached(log, function):
+    return any(line.startswith("COVERED_FUNC") and function in line for line in log.splitlines())
+
+
 def fuzz(name, options):
     """Whether it has passed."""
     program, file = BUILD / "bin" / f"{name}_fuzz", HERE / "corpus" / f"{name}_fuzz.txt"
     learnt, log_file = RUNS / name, RUNS / f"{name}.log"
     learnt.mkdir(parents=True, exist_ok=True)
     corpus.unpack(file, learnt)
+    deepest = sow(name, learnt)
     with log_file.open("w") as log:
         process = subprocess.Popen([program, "-reload=0", "-print_final_stats=1",
+                                    f"-print_coverage={deepest is not None:d}",
                                     f"-artifact_prefix={RUNS}/{name}-", learnt],
                                    stdout=log, stderr=log, env=ENVIRONMENT)
     seconds = 0
@@ -66,6 +81,9 @@ def fuzz(name, options):
     said = log_file.read_text(errors="replace")
     if status != 0:
         print(*said.splitlines()[-40:], sep="\n")
+    elif deepest and not has_reached(said, deepest):
+        print(f"{name}: no input has reached {deepest}; mend its seeds in test/fuzz/seeds.py")
+        status = 1
     inputs, edges, last = progress_of(said)
     print(f"| {name} | {seconds / 60:.1f} | {inputs:,} | {edges:,} | {last:,} | "
           f"{'FAILED' if status else 'passed'} |", flush=True)

@@ -1,0 +1,111 @@
+"""Inputs that are right, for the targets whose first right input no mutation finds.
+
+A decoder that only ever sees what it refuses at the door is not fuzzed. SEEDS has, by target, what
+gives them and a function that only a right input gets to; run.py fails if that was not reached.
+"""
+import base64
+import pathlib
+import struct
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
+
+# pylint: disable=wrong-import-position
+from raw_mqtt import (PROPERTIES, V5, V311, Kind, Will, connect_packet, encode_properties, frame,
+                      publish_packet, subscribe_packet, text)
+
+
+def mqtt():
+    """Each property in each place, allowed there or not."""
+    values = {"text": "a/b", "binary": "a/b", "pair": ("a", "b")}
+    packets = []
+    for name, wire in PROPERTIES.values():
+        one = {name: values.get(wire, 1)}
+        block = encode_properties(one)
+        packets += [connect_packet("car", properties=one),
+                    connect_packet("car", will=Will("a/b", qos=1, properties=one)),
+                    publish_packet("a/b", b"x", 1, 7, properties=one),
+                    subscribe_packet(7, [("$share/g/a/+/#", 1)], properties=one),
+                    frame(Kind.CONNACK, b"\0\0" + block),
+                    frame(Kind.PUBACK, b"\0\7\x80" + block),
+                    frame(Kind.SUBACK, b"\0\7" + block + b"\1"),
+                    frame(Kind.UNSUBSCRIBE, b"\0\7" + block + text("a/#")),
+                    frame(Kind.UNSUBACK, b"\0\7" + block + b"\0"),
+                    frame(Kind.DISCONNECT, b"\x80" + block),
+                    frame(Kind.AUTH, b"\x18" + encode_properties({"authentication_method": "m",
+                                                                  **one}))]
+    old = connect_packet("car", V311, will=Will("a/b", qos=2), username="u", password="p")
+    return [bytes([V311 - 3]) + old] + [bytes([V5 - 3]) + each for each in packets]
+
+
+def websocket():
+    request = (b"GET /mqtt HTTP/1.1\r\nHost: a\r\nUpgrade: websocket\r\nOrigin: http://a\r\n"
+               b"Connection: keep-alive, Upgrade\r\nSec-WebSocket-Version: 13\r\n"
+               b"Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n"
+               b"Sec-WebSocket-Protocol: mqttv3.1, mqtt\r\n\r\n")
+    return [b"\0" + request, b"\x80" + request]
+
+
+def http():
+    return [b'{"name":"unlock"}',
+            b'{"name":"x","payload":{"a":[1,2.5,"\\u00e4",null]},"expires_s":60}',
+            b'{"name":"x","id":"a-1","group":"doors"}',
+            b'{"name":"x","payload":' + b"[" * 70 + b"]" * 70 + b"}"]
+
+
+def rule():
+    """Each operator and function on fields of the payload: those are what a device chooses."""
+    payload = ('{"n":12.5,"i":-7,"t":"K\\u00e4MH","at":"2026-01-31T09:00:00.5+09:00","z":"+09:00",'
+               '"p":{"lat":37.5},"s":[{"v":1},{"v":2}]}')
+    expressions = """
+        n + i | n - i | n * i | n / i | i % i | -i | n < i | t >= at | n != null | not (i = 1)
+        | i > 0 or n > 0 and true | i in (1, -7) | t like 'K_M%' | p.lat is null | s[1].v
+        | topic[1] | client_id | username | qos | retain | payload | if(i < 0, t, n)
+        | coalesce(x, i) | received_at() | property(t) | parse_time(at) | iso_time(i, z)
+        | hour(n, z) | weekday(i) | distance(n, i, p.lat, n) | abs(i) | round(n, i) | floor(n)
+        | min(n, i) | max(n, i) | lower(t) | upper(t) | starts_with(t, z) | ends_with(t, z)
+        | contains(t, z) | substring(t, n, i) | concat(t, i, p) | length(s) | number(t)"""
+    rules = [("", f"{each.strip()} as r", "", "${client_id}") for each in expressions.split("|")]
+    rules.append(("n > i", "*, i as t", "s", "${t}-${p.lat}-${topic[2]}"))
+    return ["\n".join(("0" + where, *rest, payload)).encode() for where, *rest in rules]
+
+
+def token():
+    claims = (b'{"sub":"car","exp":1800000000,"nbf":1.5,"aud":["a"],"n":7,'
+              b'"acl":{"read":["a/%c/#"],"write":["b/+"]}}')
+    parts = (b'{"alg":"HS256"}', claims, bytes(32))
+    key = (b"-----BEGIN PUBLIC KEY-----\n"
+           b"MFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAE3i3vEwoDjQ41GRxBqt784MDjQcTs\n"
+           b"vPXZFLBfe097BbsdzxwKRZ0/U7BDVTW6wRX9rTtPgMd4o0ka5t2UkWB3qg==\n"
+           b"-----END PUBLIC KEY-----\n")
+    return [b".".join(base64.urlsafe_b64encode(each).rstrip(b"=") for each in parts), claims, key]
+
+
+def gossip():
+    """News with a row: a member, its links, a tombstone."""
+    node, other, nobody = b"\1" * 16, b"\2" * 16, bytes(16)
+    version, address = struct.pack(">II", 1, 0), bytes(16) + b"\0\1"
+    news = b"\1\5" + node + node + version + address + nobody + b"\1"
+    rows = (node + version + b"\0" + address + nobody + bytes(10),
+            node + version + b"\1" + other,
+            node + version)
+    return [news + struct.pack(">BH", kind, len(row)) + row for kind, row in enumerate(rows, 1)]
+
+
+def srv_answer():
+    """RFC 2782; the names of the answer point into the question."""
+    question = b"\5_naru\4_udp\5fleet\0" + struct.pack(">HH", 33, 1)
+    record = struct.pack(">HHH", 0, 0, 7883) + b"\1a\xc0\x17"
+    answer = b"\xc0\x0c" + struct.pack(">HHIH", 33, 1, 60, len(record)) + record
+    return [struct.pack(">HHHHI", 1, 0x8180, 1, 1, 0) + question + answer]
+
+
+SEEDS = {
+    "gossip": (gossip, "body_size"),
+    "http": (http, "check_command_id"),
+    "mqtt": (mqtt, "write_properties(naru::mqtt::Will"),
+    "rule": (rule, "iso_time"),
+    "srv_answer": (srv_answer, "~SrvTarget"),
+    "token": (token, "values_of"),
+    "websocket": (websocket, "upgrade_reply"),
+}
