@@ -3,7 +3,6 @@
 A decoder that only ever sees what it refuses at the door is not fuzzed. SEEDS has, by target, what
 gives them and a function that only a right input gets to; run.py fails if that was not reached.
 """
-import base64
 import pathlib
 import struct
 import sys
@@ -11,8 +10,10 @@ import sys
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system"))
 
 # pylint: disable=wrong-import-position
+import raw_websocket
 from raw_mqtt import (PROPERTIES, V5, V311, Kind, Will, connect_packet, encode_properties, frame,
                       publish_packet, subscribe_packet, text)
+from tokens import base64url
 
 
 def mqtt():
@@ -39,10 +40,8 @@ def mqtt():
 
 
 def websocket():
-    request = (b"GET /mqtt HTTP/1.1\r\nHost: a\r\nUpgrade: websocket\r\nOrigin: http://a\r\n"
-               b"Connection: keep-alive, Upgrade\r\nSec-WebSocket-Version: 13\r\n"
-               b"Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n"
-               b"Sec-WebSocket-Protocol: mqttv3.1, mqtt\r\n\r\n")
+    request = raw_websocket.request("mqttv3.1, mqtt", Origin="http://a",
+                                    Connection="keep-alive, Upgrade")
     return [b"\0" + request, b"\x80" + request]
 
 
@@ -78,7 +77,7 @@ def token():
            b"MFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAE3i3vEwoDjQ41GRxBqt784MDjQcTs\n"
            b"vPXZFLBfe097BbsdzxwKRZ0/U7BDVTW6wRX9rTtPgMd4o0ka5t2UkWB3qg==\n"
            b"-----END PUBLIC KEY-----\n")
-    return [b".".join(base64.urlsafe_b64encode(each).rstrip(b"=") for each in parts), claims, key]
+    return [".".join(map(base64url, parts)).encode(), claims, key]
 
 
 def gossip():
