@@ -40,7 +40,7 @@ STAGES=(
   "unit-asan         | 400  |       | unit tests under it"
   "system-asan       | 420  |       | the core of the system tests under it: one shard, hops as bytes"
   "build-tsan        | 900  |       | the build with ThreadSanitizer, what has threads"
-  "unit-tsan         | 180  |       | unit tests of shard, mailbox and committer under it"
+  "unit-tsan         | 180  |       | unit tests of shard, mailbox, routes and committer under it"
   "system-tsan       | 300  |       | system tests on two shards under it, a part"
   "build-fuzz        | 600  |       | the fuzz targets"
   "fuzz              | 300  |       | each fuzz target for a while"

@@ -3,7 +3,7 @@
 // SharedRoutes is the route table of all shards: one NodeRoutes behind a lock that readers share.
 //
 // Edge: one shared mutex. match() on any shard at any time; whatever changes the table waits for
-// readers, and gives the news for other nodes their order.
+// those readers that were there before it, and gives the news for other nodes their order.
 // Owned by the composition root; must outlive the shards.
 #pragma once
 
@@ -12,6 +12,7 @@
 #include <optional>
 #include <shared_mutex>
 
+#include "broker/net/fair_shared_mutex.hpp"
 #include "broker/routing/node_routes.hpp"
 
 namespace naru::broker {
@@ -61,7 +62,7 @@ class SharedRoutes final : public RouteTable {
     const std::shared_lock lock{mutex_};
     return routes_.tell_part(part, of);
   }
-  // Walks over all there are: filters that come meanwhile wait.
+  // Walks over all there are: filters that come meanwhile wait, and matches behind them.
   FarRoutes far(const FarQuery& query) const {
     const std::shared_lock lock{mutex_};
     return routes_.far(query);
@@ -93,7 +94,7 @@ class SharedRoutes final : public RouteTable {
   }
 
  private:
-  mutable std::shared_mutex mutex_;
+  mutable FairSharedMutex mutex_;
   NodeRoutes routes_;
   std::atomic<bool> has_news_{false};
   std::atomic<Instant> good_until_{Instant::never()};

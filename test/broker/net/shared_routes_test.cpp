@@ -74,4 +74,24 @@ TEST_CASE("B37 B42: threads that toggle one filter leave other nodes with what i
   CHECK(there.size() == wanted);
 }
 
+TEST_CASE("B42: threads of which one is always matching keep no filter out", "[routes][threads]") {
+  constexpr int readers = 8;
+  SharedRoutes routes;
+  for (std::uint64_t owner = 1; owner <= 1000; ++owner) routes.add("fleet/#", client(owner));
+  const SystemClock clock;
+  const Instant deadline = clock.now() + Seconds{10};  // A client gives up then.
+  std::atomic<int> begun{0};
+  std::atomic<bool> is_done{false};
+  const auto read = [&] {
+    ++begun;
+    for (Matches matches; !is_done && clock.now() < deadline;) routes.match("fleet/1", matches);
+  };
+  std::vector<std::jthread> threads;
+  for (int i = 0; i < readers; ++i) threads.emplace_back(read);
+  while (begun < readers) std::this_thread::yield();
+  routes.add("fleet/+", client(1));
+  is_done = true;
+  CHECK(clock.now() < deadline);
+}
+
 }  // namespace naru::broker::shared_routes_test
