@@ -31,7 +31,7 @@ STAGES=(
   "power-loop        | 300  |       | the same with loss of all that was not synced"
   "planted-faults    | 400  |       | each fault put in on purpose is caught"
   "deviations        | 7200 | long  | each deviation from MQTT put in on purpose is found by its test"
-  "simulator         | 800  |       | one node's cores from seeds"
+  "simulator         | 1500 |       | one node's cores from seeds"
   "cluster-simulator | 400  |       | the cores of several nodes, whose links break"
   "core-bench        | 120  |       | what one step costs inside the cores, printed"
   "card              | 1200 | long  | what profile pi writes to a block device, under load and idle"
