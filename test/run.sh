@@ -186,9 +186,9 @@ stage_kafka() {  # One Kafka for all of them, which is stopped at times: one aft
   WORKERS=0 beside_build run_python_tests "${KAFKA_TESTS[@]}" --timeout "$(by_mode 180 180 3600)"
 }
 
-part_of_system() {  # part_of_system MARKS: only with --long all of it.
-  [ "$NARU_TEST_MODE" = long ] || set -- -m "$1"
-  run_python_tests test/system --ignore-glob "*/64_kafka*" --ignore "$FAULTS" "$@"
+part_of_system() {  # part_of_system MARKS: with --long all that can run under a sanitizer.
+  [ "$NARU_TEST_MODE" != long ] || set -- 'not unsanitized'
+  run_python_tests test/system --ignore-glob "*/64_kafka*" --ignore "$FAULTS" -m "$1"
 }
 
 stage_faults() {  # A part again as on a machine that permits no network namespaces.

@@ -303,6 +303,7 @@ def shifted_broker(servers):
     server.close()
 
 
+@pytest.mark.unsanitized
 @pytest.mark.parametrize("clock", ["@2001-01-01 00:00:00", "+1y"])
 def test_a_wrong_clock_at_the_start_expires_nothing(shifted_broker, join, dial, clock):
     broker = shifted_broker

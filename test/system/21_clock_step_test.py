@@ -15,6 +15,8 @@ import pytest
 from narud_server import Server, let_pass, wait_until
 from raw_mqtt import V5, Will, keep, reconnect
 
+pytestmark = pytest.mark.unsanitized
+
 HOUR = 3600
 LONG, SHORT = 1800, 2  # Seconds: less than a step, and soon over.
 SECTIONS = f"""

@@ -4,7 +4,6 @@ import time
 
 import pytest
 
-from narud_server import narud_binary
 from raw_mqtt import V5, Client, Kind, connect_packet, disconnect_packet
 from raw_mqtt import publish_packet, subscribe_packet
 
@@ -13,8 +12,6 @@ MESSAGES = 100_000
 LIMIT_SECONDS = 2.0
 AT_ONCE = 500
 WINDOW = 500
-
-sanitized = pytest.mark.skipif("san" in narud_binary(), reason="a sanitizer build has no speed")
 
 
 def make_sessions(broker):
@@ -55,7 +52,7 @@ def seconds_to_start(broker):
 
 
 @pytest.mark.slow
-@sanitized
+@pytest.mark.unsanitized
 def test_a_start_with_much_to_remember_is_quick(own_broker):
     make_sessions(own_broker)
     queue_messages(own_broker)

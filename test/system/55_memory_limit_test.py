@@ -4,8 +4,12 @@ Not for sanitizers, which keep freed memory to themselves.
 """
 import subprocess
 
+import pytest
+
 from narud_server import naru_binary, wait_until
 from raw_mqtt import V5, keep
+
+pytestmark = pytest.mark.unsanitized
 
 
 def test_memory_sheds_new_work_and_takes_it_up_again(start_broker, join, dial):

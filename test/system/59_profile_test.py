@@ -1,8 +1,12 @@
 """profile pi: one line for a Raspberry Pi."""
 import subprocess
 
+import pytest
+
 from narud_server import naru_binary, narud_binary
 from raw_mqtt import V5, keep
+
+pytestmark = pytest.mark.unsanitized
 
 
 def bench(broker, scenario, *arguments):

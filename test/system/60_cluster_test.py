@@ -62,6 +62,7 @@ def test_a_subscription_counts_everywhere_once_it_is_answered(cluster, join, uni
             assert {each.payload for each in again.take_until(b"taken over")} <= {b"heard"}
 
 
+@pytest.mark.unsanitized
 @pytest.mark.parametrize("qos", [0, 1])
 def test_a_flood_for_another_node_fills_and_stops_nothing(cluster, qos):
     """B35, B40: each message costs the node of the subscribers a hundred times what it costs the

@@ -114,6 +114,7 @@ def test_what_cannot_be_followed_is_refused(own_broker, path, header, status):
     assert done.stdout.endswith(str(status)) and "error" in done.stdout
 
 
+@pytest.mark.unsanitized
 def test_who_does_not_read_costs_a_page_and_keeps_nobody(own_broker, join):
     car = join(own_broker, client_id="car1")
     for _ in range(40):

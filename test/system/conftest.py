@@ -22,6 +22,7 @@ MARKS = {
     "core": "what fronts and lanes do together; runs again under other options and ASan",
     "threads": "where shards and the committer meet; runs again under TSan",
     "slow": "waits for time that has to pass; once is enough",
+    "unsanitized": "measures memory or speed, or preloads a library; never under a sanitizer",
 }
 
 
