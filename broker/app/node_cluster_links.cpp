@@ -283,7 +283,9 @@ void NodeCluster::send(Place place, std::uint32_t losses, std::vector<Hop>& hops
   std::vector<Bytes> mails = encode_hops(place, now, hops);
   const std::lock_guard lock{mutex_};
   put_news();
-  if (losses != losses_[member_of(place)]) return;
+  // Adds no entry: the cluster's thread, as the only one that writes there, reads without the lock.
+  const auto counted = losses_.find(member_of(place));
+  if (losses != (counted == losses_.end() ? 0 : counted->second)) return;
   for (Bytes& mail : mails) put(member_of(place), std::move(mail));
 }
 
