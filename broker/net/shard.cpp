@@ -117,8 +117,14 @@ bool Shard::begin_turn() {
   return true;
 }
 
+// One flush is posted at most. Sockets end turns as well, and where each turn leaves work for the
+// next, every one of theirs would add a flush that comes before the next look at sockets.
 void Shard::open_turn() {
-  if (begin_turn()) asio::post(context_, [this] { flush(); });
+  if (!begin_turn() || std::exchange(flush_posted_, true)) return;
+  asio::post(context_, [this] {
+    flush_posted_ = false;
+    flush();
+  });
 }
 
 // What takes long goes on in the next turns: clients are served between them.

@@ -127,7 +127,7 @@ class Shard {
   std::size_t next_hop_ = 0, next_work_ = 0;  // In mail_; 0: all of it is done.
   boost::asio::steady_timer timer_;
   Instant timer_at_ = Instant::never();
-  bool turn_open_ = false;
+  bool turn_open_ = false, flush_posted_ = false;
   bool stopping_ = false, goodbye_said_ = false;
   bool knows_low_memory_ = false;
   std::vector<std::unique_ptr<Acceptor>> acceptors_;
