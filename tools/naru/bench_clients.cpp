@@ -10,14 +10,17 @@ BenchClient::BenchClient(BenchContext context, ClientSettings settings)
 
 void BenchClient::open() {
   opened_at_ = context_.loop.now();
+  leaving_ = false;
   connection_.open();
 }
 
+// The answer to a CONNECT for a session is waited for: else the broker might take that CONNECT
+// after the one that is to end the session.
 void BenchClient::leave() {
   leaving_ = true;
   if (connection_.core().online()) {
     connection_.finish();
-  } else {
+  } else if (settings().clean_start) {
     connection_.close();
   }
 }
@@ -36,7 +39,7 @@ void BenchClient::on_event(const ClientEvent& event) {
       if (connection_.is_resumed()) ++context_.board.resumed;
       context_.board.last_event = context_.loop.now();
       context_.board.connecting.add(context_.loop.now() - opened_at_);
-      on_online();
+      leaving_ ? connection_.finish() : on_online();
       break;
     case ClientEvent::Kind::message: on_message(event.message); break;
     case ClientEvent::Kind::acknowledged: on_settled(event); break;
