@@ -395,6 +395,7 @@ def test_a_bench_that_cannot_clean_up_says_what_does(own_broker):
     assert "naru retained clear 'bench/#' --yes" in error
 
 
+@pytest.mark.unsanitized
 def test_memory_that_was_reused_is_not_told_as_none(start_broker):
     """The second bench finds what the first one took."""
     broker = start_broker("shards 1\n")

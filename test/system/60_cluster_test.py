@@ -10,6 +10,7 @@ from observer import Observer
 from raw_mqtt import V5, V311, Kind, Will, keep, let_quiet
 
 
+@pytest.mark.threads
 @pytest.mark.parametrize("qos", [0, 1, 2])
 def test_what_is_published_on_one_node_comes_to_all(cluster, join, unique, version, qos):
     topic = unique("news")

@@ -3,6 +3,7 @@
 NARUD        the binary (default build/release/bin/narud); naru is looked for beside it
 NARU_FRONT_HOP=encode, NARU_SHARDS=N    run every test again under these options
 """
+import contextlib
 import itertools
 import sys
 
@@ -66,8 +67,8 @@ def broker(file_broker, servers):
 def file_cluster(request):
     """One cluster for a file. A file may say CLUSTER_SECTIONS."""
     cluster = Cluster(NODES, sections=getattr(request.module, "CLUSTER_SECTIONS", ""))
-    yield cluster.start()
-    cluster.close()
+    with contextlib.closing(cluster):
+        yield cluster.start()
 
 
 @pytest.fixture

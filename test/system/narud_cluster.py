@@ -3,6 +3,7 @@
 A node is a Server (narud_server.py) and can be ended in every way; its port for the others is free
 on 127.0.0.1 when the cluster is made and stays its own.
 """
+import contextlib
 import os
 import socket
 
@@ -81,5 +82,6 @@ cluster_key_file {key}
                     if each["state"] == "self")
 
     def close(self):
-        for node in self.nodes:
-            node.close()
+        with contextlib.ExitStack() as all_of_them:  # Also where one of them has crashed.
+            for node in reversed(self.nodes):
+                all_of_them.callback(node.close)
