@@ -138,7 +138,8 @@ void Shard::take_mail() {
   mail_.handed.clear();
   while (next_hop_ < mail_.hops.size()) {
     Hop& hop = mail_.hops[next_hop_++];
-    const bool may_be_long = std::holds_alternative<hop::PublishLive>(hop) || next_hop_ % 16 == 0;
+    const bool may_be_long = std::holds_alternative<hop::PublishLive>(hop) ||
+                             std::holds_alternative<hop::RetainedQuery>(hop) || next_hop_ % 16 == 0;
     core_.on_hop(hop);
     if (may_be_long && next_hop_ < mail_.hops.size() && host_.now() >= enough) return wake();
   }

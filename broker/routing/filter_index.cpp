@@ -145,6 +145,7 @@ void FilterIndex::each_in(std::size_t part, const Visitor& visit) const {
 }
 
 void FilterIndex::walk(const Level& level, BytesView rest, Matches& matches) const {
+  ++matches.levels;
   // A wildcard in the first level does not see topics that begin with '$'.
   const bool hidden = &level == &root_ && rest.starts_with('$');
   if (!hidden) collect(level.hash_routes.rows(), matches);
@@ -161,7 +162,7 @@ void FilterIndex::walk(const Level& level, BytesView rest, Matches& matches) con
 
 void FilterIndex::match(BytesView topic, Matches& matches) const {
   matches.routes.clear();
-  matches.filters = 0;
+  matches.filters = matches.levels = 0;
   const auto look_up = [&](BytesView filter) {
     table_.find(FilterTable::Key{filter},
                 [&](BytesView, std::span<const Route> rows) { collect(rows, matches); });

@@ -37,6 +37,7 @@ struct Route {
 struct Matches {
   std::vector<Route> routes;
   std::size_t filters = 0;
+  std::size_t levels = 0;  // Of filters that were looked at, whether they matched or not.
 };
 
 class RouteTable {

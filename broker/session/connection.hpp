@@ -78,7 +78,7 @@ struct Connection {
   bool wants_response_information : 1 = false, wants_reasons : 1 = false, clean_start : 1 = false;
   bool judged : 1 = false;    // By the gate, and `proof` is of its admission.
   bool by_scram : 1 = false;  // It may prove itself again.
-  bool asks_rights : 1 = false;
+  bool asks_rights : 1 = false, is_heavy : 1 = false;  // The latter: see turn_budget.hpp.
   bool review_due : 1 = false;  // It is to be asked whether its filters are still allowed.
   bool in_review : 1 = false;   // That has been asked.
   bool is_bridge : 1 = false;   // Of another broker: it gets nothing back, and retain as published.
@@ -106,6 +106,7 @@ struct Connection {
   std::uint16_t subscribes_open = 0;  // SUBSCRIBEs that do not count yet.
   std::uint16_t repeated_open = 0;  // PUBLISHes that came again; PUBREC follows that of the first.
   std::uint16_t open_qos2 = 0;      // Inbound, until PUBCOMP; at most our Receive Maximum.
+  std::uint16_t release_steps = 0;  // The most one of those took to match; of a lasting session.
   Peer peer;
   Bytes client_id;
   Bytes identity;

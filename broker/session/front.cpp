@@ -107,8 +107,8 @@ bool Front::may_read(const Connection& c) const {
   if (!c.takes_input() || c.rights_open != 0 || c.asks_retained || c.is_held()) {
     return false;
   }
-  if (c.output.size() > settings_.max_output) return false;  // It talks but does not listen.
-  if (publisher_.has_done_enough()) return false;            // Others are to be heard as well.
+  if (c.output.size() > settings_.max_output) return false;     // It talks but does not listen.
+  if (!publisher_.budget().has_room(c.is_heavy)) return false;  // Others are to be heard as well.
   if (c.settles || c.publish_waits || c.presence_open) return false;
   return c.acks.empty() || (c.acks.size() < open_acks_max && !over_pressure);
 }
@@ -118,10 +118,13 @@ std::size_t Front::receive(ConnectionId id, BytesView bytes) {
   if (c == nullptr) return bytes.size();
   c->last_received = now_;
   counters_.bytes_in += bytes.size();
+  TurnBudget::Read read{publisher_.budget(), c->is_heavy};
   std::size_t taken = 0;
   while (taken < bytes.size() && c->state != Connection::State::closing) {
     if (!may_read(*c)) {
-      if (c->takes_input() && !std::exchange(c->paused, true)) paused_.push_back(id);
+      if (c->takes_input() && !std::exchange(c->paused, true)) {
+        (taken == 0 ? paused_ : served_).push_back(id);
+      }
       break;
     }
     const bool known = c->state == Connection::State::live;
@@ -145,7 +148,9 @@ std::size_t Front::receive(ConnectionId id, BytesView bytes) {
     const bool stays = handle(*c, frame, consumed);
     taken += consumed;
     if (!stays) return taken;  // Handed over: the rest belongs to another shard.
+    c->is_heavy = read.count_packet();
   }
+  if (taken != 0 && !c->paused) c->is_heavy = read.took_share();
   counters_.bytes_in -= bytes.size() - taken;
   return c->state == Connection::State::closing ? bytes.size() : taken;
 }

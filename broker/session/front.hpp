@@ -157,9 +157,9 @@ class Front final : public LiveSink {
   Rng rng_;
   ConnectionTable connections_;
   Deadlines<ConnectionId> deadlines_;
-  std::vector<ConnectionId> paused_;
-  bool has_room_ = true;  // As far as is known.
-  Bytes scratch_;         // Properties of the publish at hand.
+  std::vector<ConnectionId> paused_, served_;  // The latter: paused behind some of their packets.
+  bool has_room_ = true;                       // As far as is known.
+  Bytes scratch_;                              // Properties of the publish at hand.
   std::vector<std::pair<ConnectionId, Bytes>> acked_commands_;  // The latest.
   Instant now_;
   StoreMillis store_now_ = 0;

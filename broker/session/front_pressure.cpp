@@ -104,9 +104,9 @@ void Front::drained(ConnectionId id) {
 }
 
 bool Front::resume_paused() {
+  paused_.insert(paused_.end(), served_.begin(), served_.end());  // Round robin.
+  served_.clear();
   if (paused_.empty()) return true;
-  // Who is first has used up this turn, and would the next ones.
-  if (publisher_.has_done_enough()) std::ranges::rotate(paused_, paused_.begin() + 1);
   std::vector<ConnectionId> still;
   for (const ConnectionId id : std::exchange(paused_, {})) {
     Connection* const c = find(id);

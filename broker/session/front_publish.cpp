@@ -1,5 +1,8 @@
 // Front's part that takes publishes from clients.
 
+#include <algorithm>
+#include <limits>
+
 #include <nlohmann/json.hpp>
 
 #include "broker/command/ledger.hpp"
@@ -50,6 +53,14 @@ std::optional<hop::CommandReply> word_of(const Connection& c, BytesView prefix, 
 bool is_beyond_window(const Connection& c, std::size_t most) {
   if (c.acks.size() + c.open_qos2 < most) return false;
   return c.acks.size() >= most || c.acks.ending() + c.receiving.size() + c.open_qos2 >= most;
+}
+
+// Of a QoS 2 publish that is in c.receiving by now.
+void note_match(Connection& c, std::uint64_t steps) {
+  constexpr std::uint64_t most = std::numeric_limits<std::uint16_t>::max();
+  const bool is_alone = c.open_qos2 == 0 && c.receiving.size() == 1;
+  if (is_alone) c.release_steps = 0;
+  c.release_steps = std::max(c.release_steps, static_cast<std::uint16_t>(std::min(steps, most)));
 }
 
 }  // namespace
@@ -200,7 +211,9 @@ void Front::publish_twice(Connection& c, mqtt::PacketId id, const MessageView& v
     // What a device says of a command is a record of the same lane: where the message is one
     // behind it, PUBREC follows both.
     auto word = word_of(c, settings_.command_prefix, view.topic, view.payload);
+    const std::uint64_t before = publisher_.budget().spent();
     const bool durable = word || publisher_.has_durable_target(view);
+    note_match(c, publisher_.budget().spent() - before);
     if (word) hops.emplace_back(std::move(*word));
     hops.emplace_back(hop::Receive{c.lane, c.id, c.session, id, durable, message});
   }
@@ -260,6 +273,7 @@ void Front::on(const hop::Completed& completed) {
 
 void Front::on_pubrel(Connection& c, const mqtt::Ack& ack) {
   if (c.session != 0) {
+    publisher_.budget().spend_on_release(c.release_steps);
     to_leader(c.lane).emplace_back(hop::Release{c.lane, c.id, c.session, ack.packet_id});
     return;
   }

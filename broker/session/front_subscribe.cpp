@@ -89,7 +89,7 @@ void Front::on_subscribe(Connection& c, const mqtt::Frame& frame) {
   }
   if (!joining.groups.empty()) c.joining[packet.packet_id] = std::move(joining);
   ++c.subscribes_open;
-  publisher_.count_filters(rows.size());
+  publisher_.budget().spend_on_filters(rows.size());
   hop::Subscribe wanted{c.lane,          c.id, c.session, packet.packet_id, std::move(rows),
                         std::move(codes)};
   if (c.session == 0) return subscribe_clean(c, std::move(wanted));
@@ -181,7 +181,7 @@ void Front::on_unsubscribe(Connection& c, const mqtt::Frame& frame) {
     }
     filters.emplace_back(filter);
   }
-  publisher_.count_filters(filters.size());
+  publisher_.budget().spend_on_filters(filters.size());
   unsubscribe(c, packet.packet_id, std::move(filters));
 }
 

@@ -172,7 +172,23 @@ void LaneOutboxes::take_up(LaneState& lane, std::uint64_t id, Outbox& outbox, Li
     outbox.message = nullptr;  // The journal has it.
     if (outbox.row.released) delayed_.wait({outbox.row.due_at, lane.lane(), id});
   } else if (outbox.row.released) {
-    publish(lane, id, outbox, live);
+    const bool waits = put_off_.contains(lane.lane()) || !publisher_.budget().has_room(true);
+    waits ? put_off_[lane.lane()].push_back(id) : publish(lane, id, outbox, live);
+  }
+}
+
+// One at least, whatever else took the turn. Lanes take turns; each keeps its order.
+void LaneOutboxes::publish_put_off(LiveSink& live) {
+  while (!put_off_.empty()) {
+    auto next = put_off_.upper_bound(last_served_);
+    if (next == put_off_.end()) next = put_off_.begin();
+    last_served_ = next->first;
+    const std::uint64_t id = next->second.front();
+    next->second.pop_front();
+    if (next->second.empty()) put_off_.erase(next);
+    LaneState& lane = context_.led(last_served_);
+    if (Outbox* const outbox = lane.find_outbox(id)) publish(lane, id, *outbox, live);
+    if (!publisher_.budget().has_room(true)) return;
   }
 }
 
@@ -231,8 +247,9 @@ void LaneOutboxes::on_fetched(const Fetched& fetched, LiveSink& live) {
   publish(lane, id, *outbox, live);
 }
 
-void LaneOutboxes::end_turn(LiveSink& live) {
+bool LaneOutboxes::end_turn(LiveSink& live) {
   publish_released(live);
+  publish_put_off(live);
   while (!retry_.empty()) {
     std::ranges::sort(retry_);  // As they were published.
     for (const auto& [lane_id, id] : std::exchange(retry_, {})) {
@@ -242,12 +259,14 @@ void LaneOutboxes::end_turn(LiveSink& live) {
   }
   take_due();
   publish_taken(live);
+  return !put_off_.empty();
 }
 
 void LaneOutboxes::forget(LaneState& lane) {
   const auto is_its = [&](const auto& each) { return each.first.first == lane.lane(); };
   erase_if(completing_, is_its);
   erase_if(ending_, is_its);
+  put_off_.erase(lane.lane());
   std::erase_if(failed_, [&](const OutboxName& name) { return name.first == lane.lane(); });
   for (const auto& [id, outbox] : lane.outboxes()) {
     if (outbox.row.kind == OutboxKind::delayed) delayed_.discount(outbox.row.client_id);

@@ -13,6 +13,8 @@
 // max_delayed_messages for each client, one will each.
 #pragma once
 
+#include <deque>
+#include <map>
 #include <optional>
 #include <set>
 #include <utility>
@@ -43,7 +45,7 @@ class LaneOutboxes {
   void on_fetched(const Fetched& fetched, LiveSink& live);
   // It is time to try once more.
   void due(LaneId lane, BytesView name);
-  void end_turn(LiveSink& live);
+  bool end_turn(LiveSink& live);  // True: some are put off, for want of time.
   void committed(LaneState& lane, const storage::Record& record, LiveSink& live);
   // A record of an outbox was not written. What its client waits for it does not get; it has to
   // come back and ask again.
@@ -63,6 +65,7 @@ class LaneOutboxes {
                     std::uint16_t id);
   hop::ReceiveResult keep(Session& session, std::uint16_t id, const storage::MessageRef& message);
   void publish_released(LiveSink& live);
+  void publish_put_off(LiveSink& live);
   void take_up(LaneState& lane, std::uint64_t id, Outbox& outbox, LiveSink& live);
   void publish(LaneState& lane, std::uint64_t id, Outbox& outbox, LiveSink& live);
   bool is_behind_failed(const LaneState& lane, std::uint64_t id, BytesView client_id) const;
@@ -87,8 +90,10 @@ class LaneOutboxes {
   // The connection whose PUBREL waits for PUBCOMP. A client that reconnects asks again; before that
   // it is owed nothing.
   boost::unordered_flat_map<OutboxName, std::pair<ConnectionId, std::uint16_t>> completing_;
-  std::set<OutboxName> failed_;    // Found no room; will be published again.
-  std::vector<OutboxName> retry_;  // In this turn.
+  std::set<OutboxName> failed_;                          // Found no room; will be published again.
+  std::vector<OutboxName> retry_;                        // In this turn.
+  std::map<LaneId, std::deque<std::uint64_t>> put_off_;  // Released beyond a turn's budget.
+  LaneId last_served_ = 0;                               // Of those.
   DelayedQueue delayed_;
   boost::unordered_flat_map<OutboxName, EndingDelayed> ending_;  // Until that is on disk.
   std::vector<ReleasedLive> released_;  // QoS 2 publishes nobody stored, now to be published.

@@ -221,8 +221,8 @@ void LaneRetained::on(hop::RetainedPut& put) {
   store(topic, clears ? nullptr : message, put.reply);
 }
 
-hop::RetainedFound LaneRetained::find(const hop::RetainedQuery& query) const {
-  RetainedStep step{context_.settings.retained_step, newest()};
+hop::RetainedFound LaneRetained::find(const hop::RetainedQuery& query, std::size_t topics) const {
+  RetainedStep step{context_.settings.retained_step, newest(), topics};
   hop::RetainedFound found = find_retained(index_, query, context_.store_now, step);
   found.rest.place = context_.settings.place();
   return found;

@@ -39,7 +39,7 @@ class LaneRetained {
   void forget_cleared();
 
   void on(hop::RetainedPut& put);
-  hop::RetainedFound find(const hop::RetainedQuery& query) const;
+  hop::RetainedFound find(const hop::RetainedQuery& query, std::size_t topics) const;
   // For the API; `request` is answered when it is on disk. False: none of these topics has one.
   bool clear(const std::vector<Bytes>& topics, std::uint64_t request);
   void load(BytesView topic, std::uint64_t version, storage::MessageRef message);

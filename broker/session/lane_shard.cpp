@@ -261,10 +261,11 @@ void LaneShard::retry_failed(Instant now) {
   parts_.paces.retry();
 }
 
-void LaneShard::end_turn(LiveSink& live) {
-  parts_.outboxes.end_turn(live);
+bool LaneShard::end_turn(LiveSink& live) {
+  const bool is_left = parts_.outboxes.end_turn(live);
   parts_.queues.end_turn();
   parts_.spool.end_turn();
+  return is_left;
 }
 
 void LaneShard::date_streams(const std::function<StoreMillis(WallMillis)>& store_time) {

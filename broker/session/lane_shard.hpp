@@ -44,8 +44,8 @@ class LaneShard {
   template <class Word>  // Of retained messages.
   requires requires(LaneRetained& retained, Word& word) { retained.on(word); }
   void on(Word& word) { parts_.retained.on(word); }
-  hop::RetainedFound find(const hop::RetainedQuery& query) const {
-    return parts_.retained.find(query);
+  hop::RetainedFound find(const hop::RetainedQuery& query, std::size_t topics) const {
+    return parts_.retained.find(query, topics);
   }
   LaneGroups& groups() { return parts_.groups; }
   void on(hop::GroupMember& member) { parts_.groups.on(member); }
@@ -86,8 +86,8 @@ class LaneShard {
   // Once at the beginning of every turn; expiries are looked at every 50 ms.
   void on_time(Instant now, StoreMillis store_now, WallMillis wall);
   Instant next_deadline() const { return next_sweep_; }
-  // Cursors and queues that this turn touched.
-  void end_turn(LiveSink& live);
+  // Cursors and queues that this turn touched. True: publishes are left for the next.
+  bool end_turn(LiveSink& live);
   // After the lanes were loaded: takes up what the last run left (wills, outboxes, expiries).
   void start(LiveSink& live);
   void date_streams(const std::function<StoreMillis(WallMillis)>& store_time);

@@ -10,7 +10,6 @@
 #include "broker/session/subscription_options.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/check.hpp"
-#include "storage/base/limits.hpp"
 
 namespace naru::broker {
 
@@ -52,14 +51,19 @@ std::uint16_t Publisher::shard_of_topic(BytesView topic) const {
   return settings_.shard_of_lane(cluster::lane_of(topic));
 }
 
-bool Publisher::is_wanted(BytesView topic) {
+void Publisher::match(BytesView topic) {
   routes_.match(topic, matches_);
+  budget_.spend(matches_.levels + matches_.routes.size());
+}
+
+bool Publisher::is_wanted(BytesView topic) {
+  match(topic);
   return !matches_.routes.empty();
 }
 
 bool Publisher::has_durable_target(const MessageView& view) {
   if (view.retain) return true;
-  routes_.match(view.topic, matches_);
+  match(view.topic);
   return std::ranges::any_of(matches_.routes, [](const Route& route) {
     return route.kind == Route::Kind::rule || route.kind == Route::Kind::lane ||
            (route.kind == Route::Kind::session && (route.options & 3) != 0);
@@ -210,21 +214,13 @@ Repeat Publisher::repeat_of(Attempt attempt) {
 }
 
 void Publisher::begin_turn(StoreMillis now) {
-  matched_ = 0;
+  budget_.begin_turn();
   rules_.on_time(now);
 }
 
-void Publisher::count_filters(std::size_t changed) {
-  constexpr std::uint64_t matches_of_filter = 10;  // Which take as long as a change of one.
-  matched_ += changed * matches_of_filter;
-}
-
-bool Publisher::has_done_enough() const { return matched_ > limits::matches_of_turn; }
-
 Publisher::Outcome Publisher::publish(const MessageView& view, MessageRef kept, const Route& from,
                                       Attempt attempt, const Waiter& waiter, LiveSink& live) {
-  routes_.match(view.topic, matches_);
-  matched_ += matches_.routes.size();
+  match(view.topic);
   const bool matched = !matches_.routes.empty() || command_reply_;
   if (!matched) ++counters_.no_match;
   Open open;

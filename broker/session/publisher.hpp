@@ -25,6 +25,7 @@
 #include "broker/session/retained_watch.hpp"
 #include "broker/session/rule_engine.hpp"
 #include "broker/session/shard_output.hpp"
+#include "broker/session/turn_budget.hpp"
 
 namespace naru::broker {
 
@@ -82,8 +83,7 @@ class Publisher {
   }
   std::size_t open() const { return open_.size(); }
   void begin_turn(StoreMillis now);
-  bool has_done_enough() const;             // In this turn: others are to be served, too.
-  void count_filters(std::size_t changed);  // They count for that, as matches do.
+  TurnBudget& budget() { return budget_; }
 
  private:
   using Open = OpenPublish;
@@ -93,6 +93,7 @@ class Publisher {
   static Repeat repeat_of(Attempt attempt);
   Open* find_open(std::uint64_t number);
   void settle(Open& open, LiveSink& live);  // One part of it.
+  void match(BytesView topic);              // Into matches_.
   void merge_owners();
   bool hand_on(const storage::MessageView& view, storage::MessageRef kept, const Route& from,
                Attempt attempt, bool retains, Open open);
@@ -125,7 +126,7 @@ class Publisher {
   RetainedWatch& watch_;
   RuleEngine rules_;
   const Gate* gate_ = nullptr;
-
+  TurnBudget budget_;
   Matches matches_;
   std::vector<std::vector<std::uint32_t>> merged_ids_;  // By place in matches_, where merged.
   std::vector<std::vector<Delivery>> targets_;          // By shard.
@@ -135,10 +136,9 @@ class Publisher {
   std::map<MemberNumber, std::vector<LaneId>> far_;      // Nodes it is to reach, for which lanes.
   std::map<MemberNumber, std::vector<LaneId>> spooled_;  // The same, but for later.
   Spool* spool_ = nullptr;
-  bool away_ = false;                        // Somebody's lane has no leader now.
-  std::deque<Open> open_;                    // open_[0] has number base_.
-  std::uint64_t base_;                       // No answer to an earlier start fits one.
-  std::uint64_t origins_ = 0, matched_ = 0;  // The latter: rows of the route table, in this turn.
+  bool away_ = false;                 // Somebody's lane has no leader now.
+  std::deque<Open> open_;             // open_[0] has number base_.
+  std::uint64_t base_, origins_ = 0;  // The former: no answer to an earlier start fits one.
   HeardFailures heard_;
   FailedPublishers* failed_ = nullptr;
   ForwardedPublishes forwarded_;

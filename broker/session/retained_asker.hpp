@@ -79,7 +79,7 @@ class RetainedAsker {
 struct RetainedStep {
   std::size_t messages;
   std::uint64_t newest;  // The newest version there is.
-  std::size_t topics = 4096;
+  std::size_t topics;
   std::size_t bytes = 64u << 10;
 };
 

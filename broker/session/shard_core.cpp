@@ -37,6 +37,10 @@ void ShardCore::begin_turn(Instant now, StoreMillis store_now, WallMillis wall) 
   front_.on_time(now, store_now, wall);
   lanes_.on_time(now, store_now, wall);
   wall_ = wall;
+  for (walked_ = 0; !walks_.empty() && walked_ < limits::retained_walks_of_turn;) {
+    answer(walks_.front().query, walks_.front().asker);
+    walks_.pop_front();
+  }
 }
 
 void ShardCore::reload(const ShardSettings& settings) {
@@ -68,6 +72,7 @@ void ShardCore::on_committed(const std::vector<storage::CommitOutcome>& outcomes
 
 bool ShardCore::end_turn(unsigned rounds) {
   std::vector<Hop>& waiting = output_.hops[settings_.place()];
+  bool is_left = false;
   do {
     for (; !waiting.empty() && rounds != 0; --rounds) {
       std::swap(local_, waiting);
@@ -84,13 +89,14 @@ bool ShardCore::end_turn(unsigned rounds) {
       }
       HopBatches::clear(local_);
     }
-    lanes_.end_turn(live_);
+    is_left = lanes_.end_turn(live_);
   } while (!waiting.empty() && rounds != 0);
   const std::size_t pending = lanes_.pending_bytes();
   if (pending > limits::uncommitted_bytes_per_shard) front_.over_pressure = true;
   if (pending < limits::uncommitted_bytes_per_shard / 2) front_.over_pressure = false;
   const bool all_read = front_.over_pressure || front_.resume_paused();
-  return !waiting.empty() || (!all_read && publisher_.has_done_enough());
+  if (is_left || !waiting.empty() || !walks_.empty()) return true;
+  return !all_read && publisher_.budget().has_run_out();
 }
 
 Instant ShardCore::next_deadline() const {
@@ -125,12 +131,20 @@ void ShardCore::tell(const std::vector<BrokerTopic>& news) {
   }
 }
 
-void ShardCore::answer(const hop::RetainedQuery& query) {
-  hop::RetainedFound found = lanes_.find(query);
-  if (query.until == 0) broker_topics_.add_to(found, query);
+// A first step keeps its place among the publishes; when a later one is taken, nobody minds.
+void ShardCore::on(hop::RetainedQuery& query) {
   const bool is_asked_by_lane = query.session != 0 && query.until != 0;
   const Place to = is_asked_by_lane ? settings_.leader_of(query.lane) : place_of(query.connection);
-  output_.hops[to].emplace_back(std::move(found));
+  if (query.until == 0 || walked_ < limits::retained_walks_of_turn) return answer(query, to);
+  walks_.push_back({std::move(query), to});
+}
+
+void ShardCore::answer(const hop::RetainedQuery& query, Place asker) {
+  const bool has_time = walked_++ < limits::retained_walks_of_turn;
+  hop::RetainedFound found =
+      lanes_.find(query, has_time ? limits::retained_topics : limits::retained_topics_few);
+  if (query.until == 0) broker_topics_.add_to(found, query);
+  output_.hops[asker].emplace_back(std::move(found));
 }
 
 // For a lasting session it comes by the front that has asked, which may be on another node.
@@ -207,6 +221,7 @@ void ShardCore::set_cluster(ClusterView view) {
   before.each_node([&](MemberNumber node) {
     if (settings_.cluster.reaches(node)) return;
     output_.hops.lose(node);  // Of this turn: what was said to it before them is lost.
+    std::erase_if(walks_, [&](const Walk& walk) { return member_of(walk.asker) == node; });
     publisher_.lose(node, live_);
     for (const std::uint64_t ticket : fences_.lose(node)) pass(ticket);
     lanes_.lose(node);
@@ -268,7 +283,7 @@ void ShardCore::dispatch(Hop& hop) {
     void operator()(hop::PublishLater& h) const { shard.lanes_.on(h); }
     void operator()(hop::StreamAppend& h) const { shard.lanes_.on(h); }
     void operator()(hop::RetainedPut& h) const { shard.lanes_.on(h); }
-    void operator()(hop::RetainedQuery& h) const { shard.answer(h); }
+    void operator()(hop::RetainedQuery& h) const { shard.on(h); }
     void operator()(hop::RetainedCopy& h) const { shard.lanes_.on(h); }
     void operator()(const hop::RetainedWalk& h) const { shard.lanes_.on(h); }
     void operator()(hop::RetainedWalked& h) const { shard.lanes_.on(h); }

@@ -11,6 +11,7 @@
 // Bounded by: over_pressure, which makes the front stop reading.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 
@@ -34,7 +35,7 @@ class ShardCore {
   void on_committed(const std::vector<storage::CommitOutcome>& outcomes);
   void on_fetched(const Fetched& fetched) { lanes_.on_fetched(fetched, live_); }
   // Delivers the local hops until none is left, then lets queues and cursors follow. True: that
-  // took more than `rounds`, or clients wait to be read from, and another turn is to follow soon.
+  // took more than `rounds`, or the turn had no time for some work: another is to follow soon.
   bool end_turn(unsigned rounds = ~0u);
   // What the last run left behind, once the lanes are loaded.
   void start() { lanes_.start(live_); }
@@ -86,9 +87,16 @@ class ShardCore {
     ShardCore& shard_;
   };
 
+  // Over retained topics: its next step is taken in a later turn.
+  struct Walk {
+    hop::RetainedQuery query;
+    Place asker;
+  };
+
   void dispatch(Hop& hop);
   void let_in();  // What waited for closed lanes, ahead of what comes now.
-  void answer(const hop::RetainedQuery& query);
+  void on(hop::RetainedQuery& query);
+  void answer(const hop::RetainedQuery& query, Place asker);
   void on(hop::RoutesAdded& added);
   void on(hop::LentQuery& query);
   void pass(std::uint64_t ticket);  // Of fences_.
@@ -111,6 +119,8 @@ class ShardCore {
   Instant look_at_ = Instant::never();
   Live live_{*this};
   std::vector<Hop> local_;
+  std::deque<Walk> walks_;
+  std::size_t walked_ = 0;  // Steps of this turn.
 };
 
 }  // namespace naru::broker

@@ -89,9 +89,15 @@ inline constexpr std::size_t shards = 64;
 inline constexpr std::size_t commit_bytes = 1024 * 1024;
 // Bytes handed to the committer and not answered, per shard; beyond, its publishers wait.
 inline constexpr std::size_t uncommitted_bytes_per_shard = 32 * 1024 * 1024;
-// Rows of the route table that clients' publishes match in one turn of a shard; then others are
-// served before it reads on. Some milliseconds.
-inline constexpr std::uint64_t matches_of_turn = 50'000;
+// Steps that a shard takes in one turn for light connections, and as many for heavy ones; then it
+// looks at its sockets before it reads on. Some milliseconds. broker/session/turn_budget.hpp.
+inline constexpr std::uint64_t steps_of_turn = 50'000;
+// What makes a connection heavy, in one read: a fiftieth, so that so many light ones fit in a turn.
+inline constexpr std::uint64_t steps_of_share = 1'000;
+// Walks over retained topics that go on in one turn, and the topics each looks at: together some
+// milliseconds. One that begins beyond those cannot wait, and looks at few.
+inline constexpr std::size_t retained_walks_of_turn = 8;
+inline constexpr std::size_t retained_topics = 4'096, retained_topics_few = 64;
 
 // -- Configuration, rules and streams
 // --------------------------------------------------------------

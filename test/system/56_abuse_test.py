@@ -67,6 +67,10 @@ def observed(broker, sanitized, memory_mib):
     assert grown < memory_mib + (600 if sanitized else 0), f"{grown:.0f} MiB more than before"
 
 
+def assert_calm(observer, sanitized):
+    assert sanitized or observer.percentile(0.99) < CALM
+
+
 def note_figures(observer):
     if "NARU_FIGURES" not in os.environ:
         return
@@ -203,32 +207,94 @@ def test_monstrous_topics(start_broker, sanitized, join, version, name):
         everything.ping()
 
 
-def test_overlapping_wildcards(start_broker, sanitized, join):
-    """Each level literal or +: a thousand filters that match the same topic, of ten clients."""
-    broker = start_broker("")
-    levels = "abcdefghij"
-    filters = ["/".join(letter if bits >> at & 1 else "+" for at, letter in enumerate(levels))
+LEVELS = "abcdefghij"
+BOMBED = "/".join(LEVELS)
+# Each level literal or +: a thousand filters that match the same topic.
+OVERLAPPING = [("/".join(letter if bits >> at & 1 else "+" for at, letter in enumerate(LEVELS)), 0)
                for bits in range(1000)]
+
+
+def test_overlapping_wildcards(start_broker, sanitized, join):
+    broker = start_broker("")
     with observed(broker, sanitized, memory_mib=150):
-        bombers = [join(broker) for _ in range(10)]
-        for bomber in bombers:
-            bomber.subscribe_many([(each, 0) for each in filters])
+        for _ in range(10):
+            join(broker).subscribe_many(OVERLAPPING)
         publisher = join(broker)
         for _ in range(20):
-            publisher.publish("/".join(levels), bytes(100), 1)
+            publisher.publish(BOMBED, bytes(100), 1)
         publisher.ping()
 
 
-def retained_for_a_slow_link(broker, sanitized, join, count, **session):
-    """It gets all of it: a session that lasts by way of the disk, some 700 bytes a message; a clean
-    one in steps that it asks for by reading."""
-    publisher = join(broker)
+FLOODS = {  # Topic, clients, and the publishes of each.
+    "all filters match": (BOMBED, 4, 20_000),
+    "all filters match, many clients": (BOMBED, 400, 200),
+    "all filters nearly match": (BOMBED + "/k", 16, 5_000),
+    "tiny publishes": ("x", 200, 50_000),
+}
+
+
+@pytest.mark.parametrize("name", FLOODS)
+def test_a_flood_of_publishes_at_overlapping_wildcards(start_broker, sanitized, join, name):
+    """Of a client that never reads. Both shards have seconds of work, all at once."""
+    topic, clients, count = FLOODS[name]
+    count //= 50 if sanitized else 1
+    broker = start_broker("shards 2")
+    join(broker).subscribe_many(OVERLAPPING)
+    flooders = [join(broker) for _ in range(clients)]
+    with observed(broker, sanitized, memory_mib=100) as observer:
+        for flooder in flooders:
+            flooder.send(publish_packet(topic) * count + frame(Kind.PINGREQ))
+        for flooder in flooders:
+            assert flooder.receive(wait=60).kind == Kind.PINGRESP
+    assert broker.counter("publishes_in") == clients * count + len(observer.trips)
+    assert_calm(observer, sanitized)
+
+
+@pytest.mark.parametrize("retain", [False, True], ids=["unstored", "stored"])
+def test_a_flood_of_releases_at_overlapping_wildcards(start_broker, sanitized, join, retain):
+    """QoS 2 of lasting sessions: a PUBREL is four bytes, and makes a lane match its message."""
+    broker = start_broker("shards 2\nwrite_buffer 8M")
+    join(broker).subscribe_many(OVERLAPPING)
+    flooders = [join(broker, **keep(V5)) for _ in range(30)]
+    ids = range(1, 21 if sanitized else 1_001)
+    publishes = b"".join(publish_packet(BOMBED, b"x", 2, each, retain=retain) for each in ids)
+    releases = b"".join(frame(Kind.PUBREL, each.to_bytes(2, "big")) for each in ids)
+    with observed(broker, sanitized, memory_mib=150) as observer:
+        for packets, answer in (publishes, Kind.PUBREC), (releases, Kind.PUBCOMP):
+            for flooder in flooders:
+                flooder.send(packets)
+            for flooder in flooders:
+                assert all(flooder.receive(wait=60).kind == answer for _ in ids)
+    assert sanitized or observer.worst() < 2 * CALM  # It is one burst: too few waits for a p99.
+
+
+def retain_many(publisher, count):
     for first in range(0, count, 500):
         packets = [publish_packet(f"r/{n}", bytes(200), 1, n - first + 1, retain=True)
                    for n in range(first, first + 500)]
         publisher.send(b"".join(packets))
         for _ in packets:
             publisher.await_kind(Kind.PUBACK)
+
+
+def test_a_flood_of_wildcards_at_retained_topics(start_broker, sanitized, join):
+    """Each filter but the last is tried on every topic, and matches none."""
+    broker = start_broker("shards 2")
+    retain_many(join(broker), 1_000 if sanitized else 20_000)
+    flooders = [join(broker) for _ in range(300)]
+    filters = [(f"+/+/{number}", 0) for number in range(10)] + [("r/1", 0)]
+    with observed(broker, sanitized, memory_mib=60) as observer:
+        for flooder in flooders:
+            flooder.send(subscribe_packet(1, filters))
+        for flooder in flooders:
+            assert flooder.take(wait=60).topic == "r/1"
+    assert_calm(observer, sanitized)
+
+
+def retained_for_a_slow_link(broker, sanitized, join, count, **session):
+    """It gets all of it: a session that lasts by way of the disk, some 700 bytes a message; a clean
+    one in steps that it asks for by reading."""
+    retain_many(join(broker), count)
     with observed(broker, sanitized, memory_mib=60 + (count // 1000 if session else 0)):
         slow = join(broker, **session)
         slow.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
@@ -299,7 +365,7 @@ def test_a_reconnect_storm(start_broker, sanitized):
 
 @pytest.mark.slow
 def test_a_reconnect_storm_of_five_thousand(start_broker, sanitized):
-    assert storm(start_broker(""), sanitized, 5_000).percentile(0.99) < CALM
+    assert_calm(storm(start_broker(""), sanitized, 5_000), sanitized)
 
 
 @pytest.fixture(scope="module")
@@ -324,7 +390,7 @@ def test_a_reconnect_storm_over_tls(start_broker, sanitized, authority):
 
 @pytest.mark.slow
 def test_a_reconnect_storm_of_five_thousand_over_tls(start_broker, sanitized, authority):
-    assert tls_storm(start_broker, sanitized, authority, 5_000).percentile(0.99) < CALM
+    assert_calm(tls_storm(start_broker, sanitized, authority, 5_000), sanitized)
 
 
 def test_a_flood_of_pings(start_broker, sanitized, join):

@@ -76,6 +76,44 @@ TEST_CASE("LaneShard publishes what it owes after a start in the order of its ar
   CHECK(std::ranges::is_sorted(sent));
 }
 
+TEST_CASE("What a turn has no time for is published later, lane by lane and in order",
+          "[session][turn][MQTT-4.6]") {
+  Bench bench;
+  bench.add_subscriber();
+  for (std::uint64_t n = 0; n < limits::steps_of_turn / 10; ++n) {
+    bench.routes.add("t", {1'000 + n, 0, 0, Route::Kind::connection, 0});
+  }
+  const auto owe = [&](const Bytes& client, std::uint64_t id) {
+    LaneState& lane = bench.core.lanes().lane(cluster::lane_of(client));
+    lane.load_outbox(id, {OutboxKind::inbound, client, 5, std::uint16_t(id), true}, id);
+    lane.find_outbox(id)->message = message(id);
+    lane.find_outbox(id)->origin.number = id;
+  };
+  const Bytes polite = test::client_of_shard(0, "polite");
+  REQUIRE(cluster::lane_of(polite) != bench.lane);
+  for (std::uint64_t id = 100; id < 200; ++id) owe(bench.publisher, id);
+  owe(polite, 999);
+  const auto sent = [&] {
+    std::vector<Bytes> payloads;
+    for (const CommitUnit& unit : bench.core.output().units) {
+      if (unit.message) payloads.emplace_back(Message::decode(*unit.message)->view().payload);
+    }
+    return payloads;
+  };
+  constexpr unsigned rounds = 4;  // One goes out in each, also beyond the budget.
+  bench.core.start();
+  CHECK(bench.core.end_turn(rounds));
+  CHECK(sent().size() < 20);
+  CHECK(std::ranges::count(sent(), "999") == 1);
+  do {
+    bench.core.begin_turn(Instant{}, 1, 1);
+  } while (bench.core.end_turn(rounds));
+  std::vector<Bytes> flood = sent();
+  std::erase(flood, "999");
+  CHECK(flood.size() == 100);
+  CHECK(std::ranges::is_sorted(flood));
+}
+
 TEST_CASE("What waits behind a publish that found no room follows it at once", "[session]") {
   Bench bench;
   bench.add_subscriber();

@@ -60,12 +60,15 @@ struct Bench {
   }
   void hear(BytesView bytes) {
     core.front().receive(id, bytes);
-    core.end_turn();
+    end_turn();
     while (commits && !core.output().units.empty()) commit_once();
   }
   void commit_once() {
     core.on_committed(test::outcomes_of(core, journal, {}));
-    core.end_turn();
+    end_turn();
+  }
+  void end_turn() {  // And those that are to follow it.
+    while (core.end_turn()) core.begin_turn(Instant{}, 1'000, 1'000);
   }
   // Takes what the broker has said, and answers the messages in it.
   void take() {

@@ -1,0 +1,167 @@
+// test/broker/session/turn_budget_test.cpp
+//
+// Goal: a turn of a shard is short whatever clients send, who sends little does not wait for those
+// who send much, and these take turns. Method: one core and many connections, whose input is kept
+// and given again as the edge does it.
+
+#include <map>
+
+#include "test/broker/session/front_dialogue.hpp"
+
+namespace naru::broker::turn_budget_test {
+namespace {
+
+using namespace dialogue;
+
+Bytes publishes(BytesView topic, std::size_t count) {
+  Bytes bytes;
+  while (count-- != 0) mqtt::encode_publish(bytes, mqtt::Version::v5, {}, topic, {}, {});
+  return bytes;
+}
+
+Bytes subscribe(const std::vector<Bytes>& filters) {
+  Bytes raw, bytes;
+  for (const Bytes& filter : filters) mqtt::append_entry(raw, {filter, mqtt::Qos::at_most_once});
+  mqtt::encode(mqtt::Subscribe{1, 0, mqtt::SubscribeEntries{raw}}, mqtt::Version::v5, bytes);
+  return bytes;
+}
+
+constexpr BytesView bombed = "a/a/a/a/a/a/a/a/a/a";
+constexpr BytesView nearly = "a/a/a/a/a/a/a/a/a/a/b";  // Every level of every filter, and no match.
+
+std::vector<Bytes> overlapping_filters() {
+  std::vector<Bytes> filters(1'000, Bytes{bombed});
+  for (std::size_t n = 0; n < filters.size(); ++n) {
+    for (std::size_t level = 0; level < 10; ++level) {
+      if ((n >> level & 1) != 0) filters[n][2 * level] = '+';
+    }
+  }
+  return filters;
+}
+
+struct Crowd : Shard {
+  explicit Crowd(ConnectionId clients) {
+    gate.admission = {Verdict::admitted};
+    for (ConnectionId each = 2; each < 2 + clients; ++each) {
+      core.front().opened(each, {"10.0.0.1:5", 0});
+      mqtt::Connect connect;
+      const Bytes name = std::to_string(each);
+      connect.client_id = name;
+      mqtt::encode(connect, unread[each]);
+      serve({each});
+      core.front().output(each)->clear();
+    }
+    hear(connect_packet());
+    hear(subscribe(overlapping_filters()));
+  }
+  // One turn in which the sockets of those are ready, in that order. True: another is to follow.
+  bool serve(std::vector<ConnectionId> ready = {}) {
+    bool is_left = false;
+    begin();
+    do {
+      for (const ConnectionId each : ready) {
+        unread[each].erase(0, core.front().receive(each, unread[each]));
+      }
+      is_left = core.end_turn();
+      ready = std::exchange(core.output().resumed, {});
+    } while (!ready.empty());
+    return is_left;
+  }
+  std::vector<ConnectionId> flood(ConnectionId clients, const Bytes& bytes) {
+    std::vector<ConnectionId> ready;
+    for (ConnectionId each = 2; each < 2 + clients; ++each) {
+      unread[each] = bytes;
+      ready.push_back(each);
+    }
+    return ready;
+  }
+  // Turns until a PINGREQ is read that came right behind the floods of all others.
+  int turns_behind(ConnectionId flooders) {
+    const ConnectionId polite = 2 + flooders;
+    std::vector<ConnectionId> ready = flood(flooders, publishes(bombed, 100));
+    ready.push_back(polite);
+    unread[polite] = ping();
+    CHECK(serve(ready));
+    int turns = 1;
+    for (; !unread[polite].empty(); ++turns) serve();
+    return turns;
+  }
+  std::uint64_t published() const { return core.counters().publishes_in; }
+
+  std::map<ConnectionId, Bytes> unread;
+};
+
+}  // namespace
+
+TEST_CASE("A turn ends though nothing matches", "[session][turn]") {
+  Crowd crowd{1};
+  const auto [topic, steps] = GENERATE(std::pair{nearly, 1'000u}, std::pair{BytesView{"b"}, 1u});
+  const std::size_t most = 2 * limits::steps_of_turn / steps;
+  CHECK(crowd.serve(crowd.flood(1, publishes(topic, 2 * most))));
+  CHECK(crowd.published() < most);
+  while (crowd.serve()) {
+  }
+  CHECK(crowd.published() == 2 * most);
+}
+
+TEST_CASE("A light client is read in the turn that heavy ones have used up", "[session][turn]") {
+  CHECK(Crowd{11}.turns_behind(10) == 1);
+}
+
+TEST_CASE("Newcomers take a share each, not a turn", "[session][turn]") {
+  const int turns = Crowd{101}.turns_behind(100);
+  CHECK(turns > 1);  // Light ones have their limit, too.
+  CHECK(turns < 10);
+}
+
+TEST_CASE("Heavy clients take turns, whatever light ones do", "[session][turn]") {
+  constexpr ConnectionId heavy = 5, light = 100;
+  Crowd crowd{heavy + light};
+  crowd.serve(crowd.flood(heavy, publishes(bombed, 1'000)));
+  const auto before = crowd.unread;
+  for (ConnectionId turn = 0; turn < heavy; ++turn) {
+    std::vector<ConnectionId> ready;
+    for (ConnectionId each = 2 + heavy; each < 2 + heavy + light; ++each) {
+      if (!crowd.unread[each].empty()) continue;
+      crowd.unread[each] = publishes("b", 150);
+      ready.push_back(each);
+    }
+    crowd.serve(ready);
+  }
+  for (ConnectionId each = 2; each < 2 + heavy; ++each) {
+    CHECK(crowd.unread[each].size() < before.at(each).size());
+  }
+}
+
+TEST_CASE("A client that has calmed down is light again", "[session][turn]") {
+  Crowd crowd{1};
+  const Connection& client = *std::as_const(crowd.core.front()).find(2);
+  crowd.serve(crowd.flood(1, publishes(bombed, 2)));
+  CHECK(client.is_heavy);
+  crowd.serve(crowd.flood(1, ping()));
+  CHECK_FALSE(client.is_heavy);
+}
+
+TEST_CASE("Walks over retained topics go on in later turns", "[retained][turn]") {
+  constexpr ConnectionId clients = 3 * limits::retained_walks_of_turn;
+  Crowd crowd{clients};
+  for (std::uint64_t n = 1; n <= 3 * limits::retained_topics; ++n) {
+    const Bytes topic = n == 1 ? "z/last" : "r/" + std::to_string(n);
+    storage::MessageView view;
+    view.topic = topic;
+    crowd.core.lanes().load_retained(topic, n, storage::Message::make(view));
+  }
+  const auto served = [&] {
+    return std::ranges::count_if(crowd.unread, [&](const auto& client) {
+      return crowd.core.front().output(client.first)->find("z/last") != Bytes::npos;
+    });
+  };
+  CHECK(crowd.serve(crowd.flood(clients, subscribe({"+/last"}))));
+  CHECK(served() == 0);
+  int turns = 2;
+  while (crowd.serve()) ++turns;
+  CHECK(turns >= 9);  // Three steps of each, and a third of them a turn.
+  CHECK(served() == clients);
+}
+
+}  // namespace naru::broker::turn_budget_test
