@@ -34,7 +34,7 @@ def many_files():
 
 @pytest.fixture(scope="module")
 def sanitized():
-    """A sanitizer keeps freed memory for a while, and is slow."""
+    """A sanitizer shadows memory, keeps what is freed for a while, and is slow."""
     with open(narud_binary(), "rb") as file:
         content = file.read()
     return b"__asan_init" in content or b"__tsan_init" in content
@@ -64,7 +64,8 @@ def observed(broker, sanitized, memory_mib):
     assert observer.worst() < LONGEST * (3 if sanitized else 1)
     grown = (max(highest) - before) / MIB
     note_figures(observer)
-    assert grown < memory_mib + (600 if sanitized else 0), f"{grown:.0f} MiB more than before"
+    most = 2 * memory_mib + 600 if sanitized else memory_mib
+    assert grown < most, f"{grown:.0f} MiB more than before"
 
 
 def assert_calm(observer, sanitized):

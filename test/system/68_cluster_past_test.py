@@ -146,7 +146,7 @@ def test_who_was_on_a_node_that_stands_still_comes_in_by_another(own_cluster, jo
     wait_until(own_cluster.is_whole, 20, "everybody linked with everybody")
 
 
-def test_a_node_joins_that_more_filters_are_for_than_a_link_holds(own_cluster, join):
+def test_a_node_joins_that_more_filters_are_for_than_a_link_holds(own_cluster, join, dial):
     """B39: 80 MB of them are no slow consumer."""
     keeper, *_ = own_cluster.nodes
     long_name = "x" * 1_000
@@ -157,8 +157,11 @@ def test_a_node_joins_that_more_filters_are_for_than_a_link_holds(own_cluster, j
                                    for number in range(1_600)])
     newcomer = own_cluster.newcomer().start()
     wait_until(own_cluster.is_whole, 60, "everybody linked with everybody")
-    publisher = join(newcomer, V5)
-    publisher.publish(f"many/79999/{long_name}", b"found", 1)
+    publisher = dial(newcomer, V5)  # Its answers may wait until the node has heard of all filters.
+    publisher.send(raw_mqtt.connect_packet("publisher"))
+    assert publisher.expect(raw_mqtt.Kind.CONNACK, wait=60).code == 0
+    publisher.publish_unanswered(f"many/79999/{long_name}", b"found", 1)
+    assert publisher.await_kind(raw_mqtt.Kind.PUBACK, wait=60).code == 0
     assert reader.take(raw_mqtt.WAIT * 3).payload == b"found"
     assert let_quiet(reader) == []
     assert "peer takes nothing" not in keeper.log(10_000_000)
