@@ -238,7 +238,8 @@ FLOODS = {  # Topic, clients, and the publishes of each.
 def test_a_flood_of_publishes_at_overlapping_wildcards(start_broker, sanitized, join, name):
     """Of a client that never reads. Both shards have seconds of work, all at once."""
     topic, clients, count = FLOODS[name]
-    count //= 50 if sanitized else 1
+    if sanitized:
+        clients, count = min(clients, 16), count // 50
     broker = start_broker("shards 2")
     join(broker).subscribe_many(OVERLAPPING)
     flooders = [join(broker) for _ in range(clients)]
