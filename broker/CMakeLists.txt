@@ -152,6 +152,7 @@ naru_library(naru_session TOGETHER
     session/rule_engine.cpp
     session/session_queue.cpp
     session/shard_core.cpp
+    session/shard_routes.cpp
     session/spool.cpp
     session/throttle.cpp
     session/topic_aliases.cpp

@@ -7,6 +7,7 @@
 // Owned by the composition root; must outlive the shards.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <mutex>
 #include <optional>
@@ -30,6 +31,15 @@ class SharedRoutes final : public RouteTable {
     const bool was_there = routes_.remove(filter, owner);
     has_news_ = routes_.has_news();
     return was_there;
+  }
+  // Shards that took the lock for each change would spend most of their time waking one another.
+  void change(std::span<const RouteChange> changes) override {
+    constexpr std::size_t at_once = 128;  // Matches wait that long: 0.2 ms.
+    for (std::size_t done = 0; done < changes.size(); done += at_once) {
+      const std::unique_lock lock{mutex_};
+      routes_.change(changes.subspan(done, std::min(at_once, changes.size() - done)));
+      has_news_ = routes_.has_news();
+    }
   }
   void match(BytesView topic, Matches& matches) const override {
     const std::shared_lock lock{mutex_};

@@ -145,6 +145,7 @@ void FilterIndex::each_in(std::size_t part, const Visitor& visit) const {
 }
 
 void FilterIndex::walk(const Level& level, BytesView rest, Matches& matches) const {
+  if (matches.has_enough()) return;
   ++matches.levels;
   // A wildcard in the first level does not see topics that begin with '$'.
   const bool hidden = &level == &root_ && rest.starts_with('$');

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <vector>
 
 #include "storage/base/bytes.hpp"
@@ -38,6 +39,15 @@ struct Matches {
   std::vector<Route> routes;
   std::size_t filters = 0;
   std::size_t levels = 0;  // Of filters that were looked at, whether they matched or not.
+  std::size_t enough = ~std::size_t{0};  // Of routes and levels: beyond, a match may leave off.
+
+  bool has_enough() const { return levels + routes.size() > enough; }
+};
+
+struct RouteChange {
+  bool add = true;  // Or remove.
+  BytesView filter;
+  Route route;
 };
 
 class RouteTable {
@@ -46,7 +56,13 @@ class RouteTable {
   // Adds the row, or replaces the owner's row of the same filter. True when it is new.
   virtual bool add(BytesView filter, const Route& route) = 0;
   virtual bool remove(BytesView filter, const Route& owner) = 0;
-  // Replaces what `matches` holds.
+  // The same for several, in order.
+  virtual void change(std::span<const RouteChange> changes) {
+    for (const RouteChange& each : changes) {
+      each.add ? add(each.filter, each.route) : remove(each.filter, each.route);
+    }
+  }
+  // Replaces what `matches` has found.
   virtual void match(BytesView topic, Matches& matches) const = 0;
   virtual std::size_t size() const = 0;
   // What other nodes want is known up to then, as long as they do not answer.

@@ -68,7 +68,7 @@ struct Connection {
   mqtt::Version version = mqtt::Version::v3_1_1;
   bool dirty = false;              // Listed as having output.
   bool paused = false;             // Takes no input until it is resumed.
-  bool settles = false;            // One has failed: nothing is read until all are answered.
+  bool settles : 1 = false;        // One has failed: nothing is read until all are answered.
   bool commands_wait = false;      // In the ledger, until the window has room for one.
   bool publish_waits : 1 = false;  // For SUBSCRIBEs that came before it: nothing is read.
   // Whether its client has come in elsewhere, and is published for there: nothing is read.
@@ -79,6 +79,7 @@ struct Connection {
   bool judged : 1 = false;    // By the gate, and `proof` is of its admission.
   bool by_scram : 1 = false;  // It may prove itself again.
   bool asks_rights : 1 = false, is_heavy : 1 = false;  // The latter: see turn_budget.hpp.
+  bool brings_filters : 1 = false;                     // Its next packet has many.
   bool review_due : 1 = false;  // It is to be asked whether its filters are still allowed.
   bool in_review : 1 = false;   // That has been asked.
   bool is_bridge : 1 = false;   // Of another broker: it gets nothing back, and retain as published.
@@ -106,7 +107,6 @@ struct Connection {
   std::uint16_t subscribes_open = 0;  // SUBSCRIBEs that do not count yet.
   std::uint16_t repeated_open = 0;  // PUBLISHes that came again; PUBREC follows that of the first.
   std::uint16_t open_qos2 = 0;      // Inbound, until PUBCOMP; at most our Receive Maximum.
-  std::uint16_t release_steps = 0;  // The most one of those took to match; of a lasting session.
   Peer peer;
   Bytes client_id;
   Bytes identity;

@@ -16,8 +16,7 @@ namespace naru::broker {
 using mqtt::PacketType;
 
 namespace {
-constexpr Seconds turning_away{2};            // For whom a limit keeps out to say CONNECT.
-constexpr std::size_t open_acks_max = 4'096;  // Of a 3.x client, which knows no Receive Maximum.
+constexpr Seconds turning_away{2};  // For whom a limit keeps out to say CONNECT.
 
 constexpr BytesView not_connect = "the first packet has to be CONNECT";
 constexpr BytesView connect_too_large = "it is larger than max_packet_size, or than 256 KB";
@@ -37,7 +36,7 @@ bool would_get_its_id(const ClientIdRule& ids, const Connection& c) {
 
 }  // namespace
 
-Front::Front(const ShardSettings& settings, RouteTable& routes, const Gate& gate,
+Front::Front(const ShardSettings& settings, ShardRoutes& routes, const Gate& gate,
              Publisher& publisher, ShardOutput& output, ShardCounters& counters,
              RetainedAsker& retained, Rng rng)
     : settings_(settings),
@@ -93,32 +92,33 @@ bool is_early(const ClusterView& cluster, const mqtt::Frame& frame) {
   return type == PacketType::pubrel || (type == PacketType::publish && is_owed);
 }
 
-// What a client subscribes to and then publishes comes back to it, however fast it was.
+// What a client subscribes to and then publishes comes back to it, however fast it was. And
+// many filters do not pile up in its lane, where they would pass limits::uncommitted_filters.
 bool waits_for_subscribe(Connection& c, const mqtt::Frame& frame) {
   const bool publishes = mqtt::type_of(frame) == PacketType::publish;
   const bool full = c.subscribes_open == std::numeric_limits<std::uint16_t>::max();
-  if (c.subscribes_open != 0 && (publishes || full)) c.publish_waits = true;
+  const bool piles_up = c.brings_filters && c.session != 0;
+  if (c.subscribes_open != 0 && (publishes || full || piles_up)) c.publish_waits = true;
   return c.publish_waits;
 }
 
-}  // namespace
-
-bool Front::may_read(const Connection& c) const {
-  if (!c.takes_input() || c.rights_open != 0 || c.asks_retained || c.is_held()) {
-    return false;
-  }
-  if (c.output.size() > settings_.max_output) return false;     // It talks but does not listen.
-  if (!publisher_.budget().has_room(c.is_heavy)) return false;  // Others are to be heard as well.
-  if (c.settles || c.publish_waits || c.presence_open) return false;
-  return c.acks.empty() || (c.acks.size() < open_acks_max && !over_pressure);
+// Unlike of a publish, it shows beforehand what many filters will take. True: it is news.
+bool note_many_filters(Connection& c, const mqtt::Frame& frame) {
+  const PacketType type = mqtt::type_of(frame);
+  if (type != PacketType::subscribe && type != PacketType::unsubscribe) return false;
+  if (c.brings_filters || frame.size <= limits::light_filter_packet_bytes) return false;
+  c.brings_filters = c.is_heavy = true;
+  return true;
 }
+
+}  // namespace
 
 std::size_t Front::receive(ConnectionId id, BytesView bytes) {
   Connection* const c = find(id);
   if (c == nullptr) return bytes.size();
   c->last_received = now_;
   counters_.bytes_in += bytes.size();
-  TurnBudget::Read read{publisher_.budget(), c->is_heavy};
+  TurnBudget::Read read{publisher_.budget()};
   std::size_t taken = 0;
   while (taken < bytes.size() && c->state != Connection::State::closing) {
     if (!may_read(*c)) {
@@ -142,13 +142,14 @@ std::size_t Front::receive(ConnectionId id, BytesView bytes) {
       break;
     }
     if (is_early(settings_.cluster, frame)) c->publish_waits = true;
-    if (waits_for_subscribe(*c, frame)) continue;
+    if (waits_for_subscribe(*c, frame) || note_many_filters(*c, frame)) continue;
     if ((c->rate || settings_.low_memory) && waits_for_rate(*c, frame)) break;
     std::size_t consumed = frame.size;
+    const bool was_heavy = c->is_heavy;
     const bool stays = handle(*c, frame, consumed);
     taken += consumed;
     if (!stays) return taken;  // Handed over: the rest belongs to another shard.
-    c->is_heavy = read.count_packet();
+    if (read.count_packet(was_heavy)) c->is_heavy = true;
   }
   if (taken != 0 && !c->paused) c->is_heavy = read.took_share();
   counters_.bytes_in -= bytes.size() - taken;
@@ -158,9 +159,10 @@ std::size_t Front::receive(ConnectionId id, BytesView bytes) {
 // False: the connection is no longer ours.
 bool Front::handle(Connection& c, const mqtt::Frame& frame, std::size_t& consumed) {
   if (c.state == Connection::State::live) {
+    const bool was_heavy = c.is_heavy;
     handle_live(c, frame);
-    if (c.rights_open != 0) {
-      consumed = 0;  // It comes again when they are known.
+    if (c.rights_open != 0 || c.is_heavy != was_heavy) {
+      consumed = 0;  // It comes again when they are known, or in its turn.
     } else if (c.rate) {
       throttle_.charge(*c.rate, frame);
     }

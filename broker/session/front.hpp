@@ -15,6 +15,7 @@
 #include "broker/session/denials.hpp"
 #include "broker/session/publisher.hpp"
 #include "broker/session/retained_asker.hpp"
+#include "broker/session/shard_routes.hpp"
 #include "storage/base/deadlines.hpp"
 #include "storage/base/rng.hpp"
 
@@ -22,7 +23,7 @@ namespace naru::broker {
 
 class Front final : public LiveSink {
  public:
-  Front(const ShardSettings& settings, RouteTable& routes, const Gate& gate, Publisher& publisher,
+  Front(const ShardSettings& settings, ShardRoutes& routes, const Gate& gate, Publisher& publisher,
         ShardOutput& output, ShardCounters& counters, RetainedAsker& retained, Rng rng);
   // ---- from the edge ----
   void opened(ConnectionId id, Peer peer);
@@ -138,15 +139,14 @@ class Front final : public LiveSink {
   void finish_subscribe(Connection& c, hop::Subscribed subscribed);
   void suback(Connection& c, mqtt::PacketId id, BytesView codes);
   void on_disconnect(Connection& c, const mqtt::Frame& frame);
-  void tell_group(Connection& c, MemberState state, const storage::FilterRow& row,
-                  mqtt::PacketId reply);
+  void tell_group(Connection& c, MemberState, const storage::FilterRow& row, mqtt::PacketId reply);
   bool on_lent_ack(Connection& c, mqtt::PacketType type, const mqtt::Ack& ack);
   void answer(ConnectionId by, const GroupPlace& place, AnswerKind kind);
   void drop_subscriptions(Connection& c);
   void write(Connection& c, const storage::MessageView& view, mqtt::PacketId id,
              std::uint8_t options, bool dup, const std::vector<std::uint32_t>& ids);
   const ShardSettings& settings_;
-  RouteTable& routes_;
+  ShardRoutes& routes_;
   const Gate& gate_;
   Publisher& publisher_;
   ShardOutput& output_;

@@ -78,7 +78,7 @@ void Front::drop_subscriptions(Connection& c) {
     if (mqtt::is_shared(row.filter)) {
       tell_group(c, MemberState::left, row.row(), 0);
     } else {
-      routes_.remove(row.filter, route_of(c, settings_.place()));
+      routes_.abandon(row.filter, route_of(c, settings_.place()));
     }
   }
   c.filters.clear();

@@ -10,12 +10,24 @@ namespace naru::broker {
 namespace {
 
 constexpr std::size_t acked_commands_kept = 256;
+constexpr std::size_t open_acks_max = 4'096;  // Of a 3.x client, which knows no Receive Maximum.
 
 Instant silent_until(const Connection& c) {
   return c.last_received + Millis{std::int64_t{c.keep_alive_s} * 1500};
 }
 
 }  // namespace
+
+bool Front::may_read(const Connection& c) const {
+  if (!c.takes_input() || c.rights_open != 0 || c.asks_retained || c.is_held()) {
+    return false;
+  }
+  if (c.output.size() > settings_.max_output) return false;     // It talks but does not listen.
+  if (!publisher_.budget().has_room(c.is_heavy)) return false;  // Others are to be heard as well.
+  if (c.brings_filters && c.session != 0 && routes_.has_many_uncommitted()) return false;
+  if (c.settles || c.publish_waits || c.presence_open) return false;
+  return c.acks.empty() || (c.acks.size() < open_acks_max && !over_pressure);
+}
 
 // It is made to wait, or ended, as the operator has it.
 bool Front::waits_for_rate(Connection& c, const mqtt::Frame& frame) {

@@ -1,8 +1,5 @@
 // Front's part that takes publishes from clients.
 
-#include <algorithm>
-#include <limits>
-
 #include <nlohmann/json.hpp>
 
 #include "broker/command/ledger.hpp"
@@ -55,12 +52,11 @@ bool is_beyond_window(const Connection& c, std::size_t most) {
   return c.acks.size() >= most || c.acks.ending() + c.receiving.size() + c.open_qos2 >= most;
 }
 
-// Of a QoS 2 publish that is in c.receiving by now.
-void note_match(Connection& c, std::uint64_t steps) {
-  constexpr std::uint64_t most = std::numeric_limits<std::uint16_t>::max();
-  const bool is_alone = c.open_qos2 == 0 && c.receiving.size() == 1;
-  if (is_alone) c.release_steps = 0;
-  c.release_steps = std::max(c.release_steps, static_cast<std::uint16_t>(std::min(steps, most)));
+// Else light ones would wait for one heavy publish of each of a crowd. True: it is to come again.
+bool turns_heavy(Connection& c, BytesView topic, const ShardRoutes& routes, TurnBudget& budget) {
+  if (!budget.is_crowded() || c.is_heavy) return false;
+  c.is_heavy = routes.is_heavy(topic, budget);
+  return c.is_heavy;
 }
 
 }  // namespace
@@ -88,6 +84,7 @@ void Front::on_publish(Connection& c, const mqtt::Frame& frame) {
   std::uint32_t delay_s = 0;
   const bool misnamed = is_delayed(p.topic) && !take_delay(p.topic, delay_s);
   if (!misnamed && !knows_right(c, Denial::Kind::publish, p.topic)) return;
+  if (turns_heavy(c, p.topic, routes_, publisher_.budget())) return;
   ++counters_.publishes_in;
   if (p.qos != Qos::at_most_once && c.version == mqtt::Version::v5 &&
       is_beyond_window(c, settings_.receive_maximum)) {
@@ -211,9 +208,7 @@ void Front::publish_twice(Connection& c, mqtt::PacketId id, const MessageView& v
     // What a device says of a command is a record of the same lane: where the message is one
     // behind it, PUBREC follows both.
     auto word = word_of(c, settings_.command_prefix, view.topic, view.payload);
-    const std::uint64_t before = publisher_.budget().spent();
     const bool durable = word || publisher_.has_durable_target(view);
-    note_match(c, publisher_.budget().spent() - before);
     if (word) hops.emplace_back(std::move(*word));
     hops.emplace_back(hop::Receive{c.lane, c.id, c.session, id, durable, message});
   }
@@ -273,7 +268,6 @@ void Front::on(const hop::Completed& completed) {
 
 void Front::on_pubrel(Connection& c, const mqtt::Ack& ack) {
   if (c.session != 0) {
-    publisher_.budget().spend_on_release(c.release_steps);
     to_leader(c.lane).emplace_back(hop::Release{c.lane, c.id, c.session, ack.packet_id});
     return;
   }
@@ -283,6 +277,7 @@ void Front::on_pubrel(Connection& c, const mqtt::Ack& ack) {
     write_ack(c, {ack.packet_id, PacketType::pubcomp, ReasonCode::packet_identifier_not_found});
     return touch(c);
   }
+  if (turns_heavy(c, inbound->second.message->view().topic, routes_, publisher_.budget())) return;
   const auto [message, due_at] = std::move(inbound->second);
   c.inbound.erase(inbound);
   c.inbound_bytes -= message->encoded().size();

@@ -65,6 +65,7 @@ bool Front::knows_rights(Connection& c, const mqtt::Subscribe& packet) {
 }
 
 void Front::on_subscribe(Connection& c, const mqtt::Frame& frame) {
+  c.brings_filters = false;
   mqtt::Subscribe packet;
   const mqtt::DecodeError error = mqtt::decode_subscribe(frame, c.version, packet);
   if (error != mqtt::DecodeError::none) return fail(c, frame, error);
@@ -103,6 +104,7 @@ void Front::subscribe_clean(Connection& c, hop::Subscribe wanted) {
   const Bytes own_commands = command_topic(settings_.command_prefix, c.client_id, "x");
   bool takes_commands = false;
   std::vector<storage::FilterRow> retained_for;
+  std::vector<RouteChange> routes;
   for (const storage::FilterRow& row : wanted.filters) {
     const bool is_new = !c.filters.contains(row.filter);
     const bool shared = mqtt::is_shared(row.filter);  // Its group has the route.
@@ -111,13 +113,14 @@ void Front::subscribe_clean(Connection& c, hop::Subscribe wanted) {
       Route route = route_of(c, settings_.place());
       route.options = row.options;
       route.subscription_id = row.subscription_id;
-      routes_.add(row.filter, route);
+      routes.push_back({true, row.filter, route});
     }
     const int handling = row.options >> 4 & 3;
     if (!shared && (handling == 0 || (handling == 1 && is_new))) retained_for.push_back(row);
     takes_commands = takes_commands || brings_command(row, own_commands);
     c.filters.put(row);
   }
+  routes_.change(routes);
   hop::Subscribed done{c.id, wanted.packet_id, std::move(wanted.codes), std::move(retained_for)};
   if (settings_.cluster.is_alone()) {
     answer_subscribe(c, std::move(done));
@@ -171,6 +174,7 @@ void Front::suback(Connection& c, mqtt::PacketId id, BytesView codes) {
 }
 
 void Front::on_unsubscribe(Connection& c, const mqtt::Frame& frame) {
+  c.brings_filters = false;
   mqtt::Unsubscribe packet;
   const mqtt::DecodeError error = mqtt::decode_unsubscribe(frame, c.version, packet);
   if (error != mqtt::DecodeError::none) return fail(c, frame, error);
@@ -198,6 +202,7 @@ void Front::unsubscribe(Connection& c, mqtt::PacketId reply, std::vector<Bytes> 
     return;
   }
   hop::Unsubscribed done{c.id, reply, {}};
+  std::vector<RouteChange> routes;
   for (const Bytes& filter : filters) {
     const bool known = c.filters.contains(filter);
     retained_.forget(c.id, filter);
@@ -205,11 +210,12 @@ void Front::unsubscribe(Connection& c, mqtt::PacketId reply, std::vector<Bytes> 
     if (known && mqtt::is_shared(filter)) {
       tell_group(c, MemberState::left, c.filters.at(filter).row(), 0);
     } else if (known) {
-      routes_.remove(filter, route_of(c, settings_.place()));
+      routes.push_back({false, filter, route_of(c, settings_.place())});
     }
     done.codes.push_back(
         c.filters.erase(filter) ? '\0' : static_cast<char>(ReasonCode::no_subscription_existed));
   }
+  routes_.change(routes);
   on(done);
 }
 

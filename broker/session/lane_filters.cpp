@@ -1,11 +1,13 @@
 #include "broker/session/lane_filters.hpp"
 
 #include <algorithm>
+#include <functional>
 
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/filter_quota.hpp"
 #include "broker/session/lane_queues.hpp"
 #include "broker/session/subscription_options.hpp"
+#include "storage/base/limits.hpp"
 
 namespace naru::broker {
 
@@ -21,6 +23,15 @@ bool wants_retained(const FilterRow& row, bool is_new) {
   if (mqtt::is_shared(row.filter)) return false;
   const int handling = row.options >> 4 & 3;
   return handling == 0 || (handling == 1 && is_new);
+}
+
+// Only such filters count against limits::uncommitted_filters as this shard's front holds back for
+// it: others could keep those waiting for ever.
+template <class Filters, class Text>
+std::size_t count_if_held_back(const Filters& filters, Text text, bool is_from_here) {
+  std::size_t bytes = 0;
+  for (const auto& each : filters) bytes += 2 + std::invoke(text, each).size();
+  return is_from_here && bytes > limits::light_filter_packet_bytes ? filters.size() : 0;
 }
 
 }  // namespace
@@ -95,8 +106,10 @@ void LaneFilters::subscribe(LaneState& lane, Session& session, hop::Subscribe& s
   }
   session.filters_in_flight = true;
   UnitDraft unit{context_.units};
-  unit.add(lane, FiltersPut{session.number, std::move(subscribe.filters)});
   const Place front = place_of(subscribe.connection);
+  unit.changes_filters(count_if_held_back(subscribe.filters, &FilterRow::filter,
+                                          front == context_.settings.place()));
+  unit.add(lane, FiltersPut{session.number, std::move(subscribe.filters)});
   if (context_.settings.cluster.is_alone()) {
     unit.reply(front, std::move(done), std::move(refused));
   } else {
@@ -119,8 +132,11 @@ void LaneFilters::unsubscribe(LaneState& lane, Session& session, hop::Unsubscrib
   refused.codes.assign(done.codes.size(), static_cast<char>(unspecified_error));
   session.filters_in_flight = true;
   UnitDraft unit{context_.units};
+  const Place front = place_of(unsubscribe.connection);
+  unit.changes_filters(
+      count_if_held_back(body.filters, std::identity{}, front == context_.settings.place()));
   unit.add(lane, std::move(body));
-  unit.reply(place_of(unsubscribe.connection), std::move(done), std::move(refused));
+  unit.reply(front, std::move(done), std::move(refused));
   unit.submit(true);
 }
 

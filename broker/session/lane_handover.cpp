@@ -9,6 +9,16 @@ namespace naru::broker {
 
 using namespace storage;  // NOLINT: the records are the vocabulary of this file.
 
+namespace {
+
+std::vector<RouteChange> changes_of(const LoadedLane& lane, bool add) {
+  std::vector<RouteChange> changes;
+  for (const auto& [filter, route] : lane.routes) changes.push_back({add, filter, route});
+  return changes;
+}
+
+}  // namespace
+
 // ---- going -------------------------------------------------------------------------------------
 
 void LaneHandover::close(const std::vector<LaneId>& lanes) {
@@ -21,6 +31,7 @@ void LaneHandover::close(const std::vector<LaneId>& lanes) {
 bool LaneHandover::is_quiet(LaneState& lane) {
   const auto is_of_lane = [&](const Record& record) { return record.head.lane == lane.lane(); };
   if (context_.units.failing() || context_.units.newest_with(is_of_lane) != nullptr) return false;
+  if (parts_.outboxes.has_put_off(lane.lane())) return false;
   for (const auto& [id, outbox] : lane.outboxes()) {
     if (outbox.publishing || outbox.published || outbox.releasing) return false;
   }
@@ -141,10 +152,11 @@ void LaneHandover::forget(LaneId id) {
     if (!client.session) continue;
     for (const FilterView row : client.session->filters) {
       if (mqtt::is_shared(row.filter)) continue;
-      routes_.remove(row.filter,
-                     {client.session->number, row.subscription_id, id, Route::Kind::session, 0});
+      routes_.abandon(row.filter,
+                      {client.session->number, row.subscription_id, id, Route::Kind::session, 0});
     }
   }
+  routes_.forget(id);
   release_journal(lane);
   parts_.clients.forget(id);
   parts_.outboxes.forget(lane);
@@ -166,9 +178,7 @@ void LaneHandover::set_terms(std::vector<std::uint32_t> terms) {
 void LaneHandover::prepare(LoadedLane lane) {
   const LaneId id = lane.state->lane();
   if (!context_.lanes[id]) return;
-  if (context_.closed.test(id)) {
-    for (const auto& [filter, route] : lane.routes) routes_.add(filter, route);
-  }
+  if (context_.closed.test(id)) routes_.change(changes_of(lane, true));
   prepared_.insert_or_assign(id, std::move(lane));
 }
 
@@ -177,8 +187,7 @@ void LaneHandover::discard(const std::vector<LaneId>& lanes) {
     const auto lane = prepared_.extract(id);
     if (!lane) continue;
     release_journal(*lane.mapped().state);
-    if (!context_.closed.test(id)) continue;
-    for (const auto& [filter, route] : lane.mapped().routes) routes_.remove(filter, route);
+    if (context_.closed.test(id)) routes_.change(changes_of(lane.mapped(), false));
   }
 }
 
@@ -200,7 +209,7 @@ void LaneHandover::adopt(LoadedLane loaded, LiveSink& live) {
   const LaneId id = loaded.state->lane();
   loaded.state->log() = context_.new_log(id);
   context_.lanes[id] = std::move(loaded.state);
-  for (const auto& [filter, route] : loaded.routes) routes_.add(filter, route);
+  routes_.change(changes_of(loaded, true));
   for (const Arrived& each : loaded.arrived) {
     each.stream.empty() ? parts_.queues.load(each) : parts_.streams.load(each);
   }

@@ -19,9 +19,9 @@
 #include <utility>
 #include <vector>
 
-#include "broker/routing/route_table.hpp"
 #include "broker/session/arrived.hpp"
 #include "broker/session/lane_parts.hpp"
+#include "broker/session/shard_routes.hpp"
 
 namespace naru::broker {
 
@@ -34,7 +34,7 @@ struct LoadedLane {
 
 class LaneHandover {
  public:
-  LaneHandover(LaneContext& context, LaneParts& parts, RouteTable& routes)
+  LaneHandover(LaneContext& context, LaneParts& parts, ShardRoutes& routes)
       : context_(context), parts_(parts), routes_(routes) {}
 
   // Lanes that other shards lead are passed over, here and below.
@@ -78,7 +78,7 @@ class LaneHandover {
 
   LaneContext& context_;
   LaneParts& parts_;
-  RouteTable& routes_;
+  ShardRoutes& routes_;
   std::map<LaneId, LoadedLane> prepared_;
   std::vector<Hop> waiting_;
   bool has_given_ = false;

@@ -21,7 +21,7 @@ Session* LaneOutboxes::receiver(LaneState& lane, SessionNumber number, Connectio
   return nullptr;
 }
 
-// Until its PUBREL, or its session's end.
+// Until its PUBREL, or its session's end. Its bytes count until it is published.
 ReceiveResult LaneOutboxes::keep(Session& session, std::uint16_t id, const MessageRef& message) {
   const std::uint64_t bytes = session.volatile_bytes + message->encoded().size();
   if (bytes > context_.settings.max_waiting) return ReceiveResult::unreleased;
@@ -37,9 +37,11 @@ void LaneOutboxes::on(hop::Receive& receive) {
   if (session == nullptr) return;
   const hop::Received done{receive.connection, id, ReceiveResult::taken};
   const hop::Received failed{receive.connection, id, ReceiveResult::no_room};
-  // Behind one that is stored it is stored, too: it would overtake that at its PUBREL.
+  // Behind one that is stored it is stored, too: it would overtake that at its PUBREL. And behind
+  // what an earlier session has left put off, whose bytes count against no bound any more.
   constexpr std::uint64_t newest = std::numeric_limits<std::uint64_t>::max();
-  const bool behind = !session->inbound.empty() || !session->receiving.empty() ||
+  const bool inherits = session->volatile_bytes == 0 && put_off_.has_client(session->client_id);
+  const bool behind = !session->inbound.empty() || !session->receiving.empty() || inherits ||
                       is_behind_failed(lane, newest, session->client_id);
   if (!receive.durable && !behind) {
     return context_.to_front(
@@ -74,17 +76,16 @@ bool LaneOutboxes::save_received(LaneState& lane) {
   return has_some;
 }
 
-void LaneOutboxes::on(const hop::Release& release) {
+void LaneOutboxes::on(const hop::Release& release, LiveSink& live) {
   LaneState& lane = context_.led(release.lane);
   Session* const session = lane.find_session(release.session);
   if (session == nullptr || session->connection != release.connection) return;
   const auto volatile_one = session->volatile_inbound.find(release.packet_id);
   if (volatile_one != session->volatile_inbound.end()) {
-    released_.push_back({release.connection, release.packet_id, volatile_one->second,
-                         session->number, lane.lane()});
-    session->volatile_bytes -= volatile_one->second->encoded().size();
+    ReleasedLive released{release.connection, release.packet_id, std::move(volatile_one->second),
+                          session->number, judged_as(lane, session->client_id)};
     session->volatile_inbound.erase(volatile_one);
-    return;
+    return publish_in_turn(session->client_id, {lane.lane(), std::move(released)}, live);
   }
   const auto inbound = session->inbound.find(release.packet_id);
   if (inbound == session->inbound.end()) {
@@ -101,18 +102,17 @@ void LaneOutboxes::on(const hop::Release& release) {
   unit.submit(true);
 }
 
-// In the order of their PUBRELs.
-void LaneOutboxes::publish_released(LiveSink& live) {
-  for (const ReleasedLive& each : std::exchange(released_, {})) {
-    const Route from{each.session, 0, each.lane, Route::Kind::session, 0};
-    const Waiter waiter{Waiter::Kind::completion, each.connection, each.packet_id};
-    MessageView view = each.message->view();
-    const std::optional<Bytes> user = judged_as(context_.led(each.lane), view.sender);
-    if (user) view.user = *user;
-    const auto outcome =
-        publisher_.publish(view, each.message, from, Publisher::Attempt::only, waiter, live);
-    if (!outcome.waits) live.on_published(waiter, false);
+void LaneOutboxes::publish(LaneState& lane, const ReleasedLive& released, LiveSink& live) {
+  if (Session* const session = lane.find_session(released.session)) {
+    session->volatile_bytes -= released.message->encoded().size();
   }
+  const Waiter waiter{Waiter::Kind::completion, released.connection, released.packet_id};
+  MessageView view = released.message->view();
+  const Route from = parts_.clients.route_of(lane, view.sender);
+  if (released.user) view.user = *released.user;
+  const auto outcome =
+      publisher_.publish(view, released.message, from, Publisher::Attempt::only, waiter, live);
+  if (!outcome.waits) live.on_published(waiter, false);
 }
 
 }  // namespace naru::broker

@@ -172,24 +172,30 @@ void LaneOutboxes::take_up(LaneState& lane, std::uint64_t id, Outbox& outbox, Li
     outbox.message = nullptr;  // The journal has it.
     if (outbox.row.released) delayed_.wait({outbox.row.due_at, lane.lane(), id});
   } else if (outbox.row.released) {
-    const bool waits = put_off_.contains(lane.lane()) || !publisher_.budget().has_room(true);
-    waits ? put_off_[lane.lane()].push_back(id) : publish(lane, id, outbox, live);
+    publish_in_turn(outbox.row.client_id, {lane.lane(), id}, live);
   }
 }
 
-// One at least, whatever else took the turn. Lanes take turns; each keeps its order.
+void LaneOutboxes::publish_in_turn(BytesView client_id, Owed owed, LiveSink& live) {
+  const bool waits = put_off_.has_client(client_id) || !publisher_.budget().has_room_for_owed();
+  waits ? put_off_.push(client_id, std::move(owed)) : publish(owed, live);
+}
+
+// One at least, whatever those took that did not have to wait.
 void LaneOutboxes::publish_put_off(LiveSink& live) {
   while (!put_off_.empty()) {
-    auto next = put_off_.upper_bound(last_served_);
-    if (next == put_off_.end()) next = put_off_.begin();
-    last_served_ = next->first;
-    const std::uint64_t id = next->second.front();
-    next->second.pop_front();
-    if (next->second.empty()) put_off_.erase(next);
-    LaneState& lane = context_.led(last_served_);
-    if (Outbox* const outbox = lane.find_outbox(id)) publish(lane, id, *outbox, live);
-    if (!publisher_.budget().has_room(true)) return;
+    publish(put_off_.pop(), live);
+    if (!publisher_.budget().has_room_for_owed()) return;
   }
+}
+
+void LaneOutboxes::publish(const Owed& owed, LiveSink& live) {
+  LaneState& lane = context_.led(owed.lane);
+  publisher_.budget().spend_on_owed([&] {
+    const auto* const id = std::get_if<std::uint64_t>(&owed.what);
+    if (id == nullptr) return publish(lane, std::get<ReleasedLive>(owed.what), live);
+    if (Outbox* const outbox = lane.find_outbox(*id)) publish(lane, *id, *outbox, live);
+  });
 }
 
 void LaneOutboxes::committed(LaneState& lane, const Record& record, LiveSink& live) {
@@ -248,13 +254,12 @@ void LaneOutboxes::on_fetched(const Fetched& fetched, LiveSink& live) {
 }
 
 bool LaneOutboxes::end_turn(LiveSink& live) {
-  publish_released(live);
   publish_put_off(live);
   while (!retry_.empty()) {
     std::ranges::sort(retry_);  // As they were published.
     for (const auto& [lane_id, id] : std::exchange(retry_, {})) {
       LaneState& lane = context_.led(lane_id);
-      if (Outbox* const outbox = lane.find_outbox(id)) publish(lane, id, *outbox, live);
+      if (Outbox* const outbox = lane.find_outbox(id)) take_up(lane, id, *outbox, live);
     }
   }
   take_due();
@@ -266,7 +271,7 @@ void LaneOutboxes::forget(LaneState& lane) {
   const auto is_its = [&](const auto& each) { return each.first.first == lane.lane(); };
   erase_if(completing_, is_its);
   erase_if(ending_, is_its);
-  put_off_.erase(lane.lane());
+  put_off_.forget(lane.lane());
   std::erase_if(failed_, [&](const OutboxName& name) { return name.first == lane.lane(); });
   for (const auto& [id, outbox] : lane.outboxes()) {
     if (outbox.row.kind == OutboxKind::delayed) delayed_.discount(outbox.row.client_id);

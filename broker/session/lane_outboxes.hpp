@@ -8,13 +8,13 @@
 //                                +-- no room --+   tried again after a second, in order; those of
 //                                                  its client behind it follow at once
 //
+// What is released goes out at once where the turn has time for it, and else by way of OwedQueue.
+//
 // Sans-IO. Lives on one shard. Owned by LaneParts.
 // Bounded by: for each session Receive Maximum, and max_waiting bytes of what nobody stores;
 // max_delayed_messages for each client, one will each.
 #pragma once
 
-#include <deque>
-#include <map>
 #include <optional>
 #include <set>
 #include <utility>
@@ -24,6 +24,7 @@
 
 #include "broker/session/delayed_queue.hpp"
 #include "broker/session/lane_context.hpp"
+#include "broker/session/owed_queue.hpp"
 #include "broker/session/publisher.hpp"
 
 namespace naru::broker {
@@ -36,7 +37,7 @@ class LaneOutboxes {
       : context_(context), parts_(parts), publisher_(publisher) {}
 
   void on(hop::Receive& receive);
-  void on(const hop::Release& release);
+  void on(const hop::Release& release, LiveSink& live);
   void on(hop::PublishLater& later);
   // A message the broker is to publish, from when this unit is committed.
   void owe(LaneState& lane, storage::OutboxRow row, storage::MessageRef message, UnitDraft& unit);
@@ -46,6 +47,7 @@ class LaneOutboxes {
   // It is time to try once more.
   void due(LaneId lane, BytesView name);
   bool end_turn(LiveSink& live);  // True: some are put off, for want of time.
+  bool has_put_off(LaneId lane) const { return put_off_.has_lane(lane); }
   void committed(LaneState& lane, const storage::Record& record, LiveSink& live);
   // A record of an outbox was not written. What its client waits for it does not get; it has to
   // come back and ask again.
@@ -64,9 +66,11 @@ class LaneOutboxes {
   Session* receiver(LaneState& lane, SessionNumber number, ConnectionId connection,
                     std::uint16_t id);
   hop::ReceiveResult keep(Session& session, std::uint16_t id, const storage::MessageRef& message);
-  void publish_released(LiveSink& live);
-  void publish_put_off(LiveSink& live);
   void take_up(LaneState& lane, std::uint64_t id, Outbox& outbox, LiveSink& live);
+  void publish_in_turn(BytesView client_id, Owed owed, LiveSink& live);
+  void publish_put_off(LiveSink& live);
+  void publish(const Owed& owed, LiveSink& live);
+  void publish(LaneState& lane, const ReleasedLive& released, LiveSink& live);
   void publish(LaneState& lane, std::uint64_t id, Outbox& outbox, LiveSink& live);
   bool is_behind_failed(const LaneState& lane, std::uint64_t id, BytesView client_id) const;
   void erase(LaneState& lane, std::uint64_t id, Outbox& outbox);
@@ -90,13 +94,11 @@ class LaneOutboxes {
   // The connection whose PUBREL waits for PUBCOMP. A client that reconnects asks again; before that
   // it is owed nothing.
   boost::unordered_flat_map<OutboxName, std::pair<ConnectionId, std::uint16_t>> completing_;
-  std::set<OutboxName> failed_;                          // Found no room; will be published again.
-  std::vector<OutboxName> retry_;                        // In this turn.
-  std::map<LaneId, std::deque<std::uint64_t>> put_off_;  // Released beyond a turn's budget.
-  LaneId last_served_ = 0;                               // Of those.
+  std::set<OutboxName> failed_;    // Found no room; will be published again.
+  std::vector<OutboxName> retry_;  // In this turn.
+  OwedQueue put_off_;              // Released beyond a turn's budget.
   DelayedQueue delayed_;
   boost::unordered_flat_map<OutboxName, EndingDelayed> ending_;  // Until that is on disk.
-  std::vector<ReleasedLive> released_;  // QoS 2 publishes nobody stored, now to be published.
 };
 
 }  // namespace naru::broker

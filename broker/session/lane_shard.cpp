@@ -15,7 +15,7 @@ namespace {
 constexpr Duration sweep_every{50'000};  // How late an expiry may be noticed.
 }  // namespace
 
-LaneShard::LaneShard(const ShardSettings& settings, RouteTable& routes, Publisher& publisher,
+LaneShard::LaneShard(const ShardSettings& settings, ShardRoutes& routes, Publisher& publisher,
                      ShardOutput& output, ShardCounters& counters, RetainedWatch& watch)
     : context_(settings, output, counters, watch), parts_(context_, publisher), routes_(routes) {
   context_.units.on_failed = [this](PendingUnit& pending) { fail(pending); };
@@ -150,6 +150,7 @@ void LaneShard::fail(const PendingRecord& each) {
 }
 
 void LaneShard::take_effects(LaneState& lane) {
+  std::vector<RouteChange> changes;
   for (const Effects::RouteChange& change : effects_.routes) {
     if (mqtt::is_shared(change.filter)) {
       const Route& route = change.route;
@@ -160,12 +161,13 @@ void LaneShard::take_effects(LaneState& lane) {
       }
       parts_.groups.tell(state, lane.lane(), route.owner,
                          {change.filter, route.options, route.subscription_id});
-    } else if (change.add) {
-      routes_.add(change.filter, change.route);
+    } else if (change.add || effects_.ended.empty()) {
+      changes.push_back({change.add, change.filter, change.route});
     } else {
-      routes_.remove(change.filter, change.route);
+      routes_.abandon(change.filter, change.route);
     }
   }
+  if (!changes.empty()) routes_.change(changes);
   for (const SessionNumber number : effects_.ended) {
     context_.output.horizon.push_back(
         {HorizonChange::Kind::session_ended, lane.lane(), number, 0, {}});
@@ -265,6 +267,7 @@ bool LaneShard::end_turn(LiveSink& live) {
   const bool is_left = parts_.outboxes.end_turn(live);
   parts_.queues.end_turn();
   parts_.spool.end_turn();
+  routes_.set_uncommitted(context_.units.filters());
   return is_left;
 }
 

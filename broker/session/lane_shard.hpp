@@ -18,7 +18,7 @@ namespace naru::broker {
 
 class LaneShard {
  public:
-  LaneShard(const ShardSettings& settings, RouteTable& routes, Publisher& publisher,
+  LaneShard(const ShardSettings& settings, ShardRoutes& routes, Publisher& publisher,
             ShardOutput& output, ShardCounters& counters, RetainedWatch& watch);
 
   // ---- from fronts and from the leaders of other lanes, in order for each ----
@@ -32,7 +32,7 @@ class LaneShard {
   void on(hop::RetainedFound& found) { parts_.queues.on(found); }  // For a lasting session.
   void on(const hop::QueueAck& ack) { parts_.queues.on(ack); }
   void on(hop::Receive& receive) { parts_.outboxes.on(receive); }
-  void on(const hop::Release& release) { parts_.outboxes.on(release); }
+  void on(const hop::Release& release, LiveSink& live) { parts_.outboxes.on(release, live); }
   void on(hop::PublishLater& later) { parts_.outboxes.on(later); }
   void on(const hop::OriginForget& forget) { parts_.origins.forget({forget.origin}); }
   void on(const hop::OriginsForget& forget) { parts_.origins.forget(forget.origins); }
@@ -141,7 +141,7 @@ class LaneShard {
 
   LaneContext context_;
   LaneParts parts_;
-  RouteTable& routes_;
+  ShardRoutes& routes_;
   LaneHandover handover_{context_, parts_, routes_};
   Effects effects_;
   Instant next_sweep_;

@@ -55,6 +55,7 @@ void LaneUnits::submit(PendingUnit pending, CommitUnit unit, bool urgent) {
   pending.bytes =
       unit.rows.size_bytes() + unit.parts.size() + (unit.message ? unit.message->size() : 0);
   bytes_ += pending.bytes;
+  filters_ += pending.filters;
   unit.ticket = ++submitted_;
   unit.urgent = urgent;
   output_.units.push_back(std::move(unit));
@@ -68,6 +69,7 @@ PendingUnit LaneUnits::take(const CommitOutcome& outcome) {
   PendingUnit pending = std::move(pending_.front());
   pending_.pop_front();
   bytes_ -= pending.bytes;
+  filters_ -= pending.filters;
   return pending;
 }
 

@@ -53,6 +53,7 @@ class LaneUnits {
 
   bool empty() const { return pending_.empty(); }
   std::size_t bytes() const { return bytes_; }
+  std::size_t filters() const { return filters_; }  // As changes_filters() has told.
   std::uint64_t journal_committed() const { return journal_committed_; }  // The highest told.
   // The newest on its way with a record that holds(record); nullptr: there is none.
   template <class Holds>
@@ -71,7 +72,7 @@ class LaneUnits {
   ShardOutput& output_;
   std::deque<PendingUnit> pending_;  // Submitted, in order, not committed yet.
   std::uint64_t submitted_ = 0;      // Ticket of the newest.
-  std::size_t bytes_ = 0;
+  std::size_t bytes_ = 0, filters_ = 0;
   std::uint64_t journal_committed_ = 0;
   FailedPublishers failed_;
   bool failing_ = false;
@@ -89,6 +90,7 @@ class UnitDraft {
   void reply(Place place, Hop on_success, Hop on_failure);
   void reply(const ReplyTo& to);  // hop::Committed to who publishes.
   void request(std::uint64_t number) { pending_.request = number; }  // Of the API.
+  void changes_filters(std::size_t count) { pending_.filters = count; }
   void retains(BytesView topic) { pending_.retained = Bytes{topic}; }
   void takes_from_spool(const SpoolPlace& place) { pending_.spooled = place; }
   storage::Batch& rows() { return unit_.rows; }

@@ -33,7 +33,7 @@ struct PendingUnit {
   std::uint64_t request = 0;          // Of the API.
   Bytes retained;                     // The topic whose retained message it stores.
   std::optional<SpoolPlace> spooled;  // What it takes out of the spool.
-  std::size_t bytes = 0;
+  std::size_t bytes = 0, filters = 0;
 };
 struct Leave {
   hop::Detach detach;
@@ -42,14 +42,6 @@ struct Leave {
 struct LatestCommand {
   storage::CommandRow row;
   std::size_t in_flight = 0;
-};
-// A QoS 2 publish that nobody stored, released and to be published at the end of the turn.
-struct ReleasedLive {
-  ConnectionId connection = 0;
-  std::uint16_t packet_id = 0;
-  storage::MessageRef message;
-  SessionNumber session = 0;
-  LaneId lane = 0;
 };
 // A delayed publish whose removal is on its way to the disk.
 struct EndingDelayed {

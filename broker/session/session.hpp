@@ -35,7 +35,7 @@ struct Session {
   bool fetching = false, dirty = false;
   // QoS 2 before PUBREL that only connected clients wanted: the session's, but only in memory.
   boost::unordered_flat_map<std::uint16_t, storage::MessageRef> volatile_inbound;
-  std::uint64_t volatile_bytes = 0;                          // Of them.
+  std::uint64_t volatile_bytes = 0;                          // Of them, until they are out.
   boost::unordered_flat_set<std::uint16_t> receiving;        // Inbound ids being committed.
   boost::unordered_flat_map<std::uint64_t, Bytes> commands;  // Queue number -> command id.
   bool filters_in_flight = false;  // A record of them is on its way; what is asked next waits:

@@ -19,10 +19,11 @@ constexpr Millis look_again{20};  // Whether other nodes have answered.
 ShardCore::ShardCore(ShardSettings settings, RouteTable& routes, const Gate& gate,
                      const RuleSet& rules, Rng rng)
     : settings_(std::move(settings)),
+      table_(routes),
       routes_(routes),
       publisher_(settings_, routes, rules, output_, counters_, watch_),
-      lanes_(settings_, routes, publisher_, output_, counters_, watch_),
-      front_(settings_, routes, gate, publisher_, output_, counters_, retained_, rng) {
+      lanes_(settings_, routes_, publisher_, output_, counters_, watch_),
+      front_(settings_, routes_, gate, publisher_, output_, counters_, retained_, rng) {
   output_.hops.begin(settings_.cluster.member, settings_.shards);
   publisher_.use_gate(gate);
 }
@@ -30,10 +31,11 @@ ShardCore::ShardCore(ShardSettings settings, RouteTable& routes, const Gate& gat
 // What clients have sent while this process stood still is read before anybody else can say that
 // the word of other nodes is overdue. Until they have answered, or are given up, it waits.
 void ShardCore::begin_turn(Instant now, StoreMillis store_now, WallMillis wall) {
-  const bool is_late = now > routes_.good_until();
+  const bool is_late = now > table_.good_until();
   look_at_ = is_late ? now + look_again : Instant::never();
   if (std::exchange(is_late_, is_late) != is_late) set_cluster(settings_.cluster);
   publisher_.begin_turn(store_now);
+  routes_.begin_turn();
   front_.on_time(now, store_now, wall);
   lanes_.on_time(now, store_now, wall);
   wall_ = wall;
@@ -91,11 +93,12 @@ bool ShardCore::end_turn(unsigned rounds) {
     }
     is_left = lanes_.end_turn(live_);
   } while (!waiting.empty() && rounds != 0);
+  routes_.end_turn();
   const std::size_t pending = lanes_.pending_bytes();
   if (pending > limits::uncommitted_bytes_per_shard) front_.over_pressure = true;
   if (pending < limits::uncommitted_bytes_per_shard / 2) front_.over_pressure = false;
   const bool all_read = front_.over_pressure || front_.resume_paused();
-  if (is_left || !waiting.empty() || !walks_.empty()) return true;
+  if (is_left || !waiting.empty() || !walks_.empty() || routes_.has_abandoned()) return true;
   return !all_read && publisher_.budget().has_run_out();
 }
 
@@ -279,7 +282,7 @@ void ShardCore::dispatch(Hop& hop) {
     void operator()(hop::FiltersFound& h) const { shard.front_.on(h); }
     void operator()(hop::QueueAck& h) const { shard.lanes_.on(h); }
     void operator()(hop::Receive& h) const { shard.lanes_.on(h); }
-    void operator()(hop::Release& h) const { shard.lanes_.on(h); }
+    void operator()(hop::Release& h) const { shard.lanes_.on(h, shard.live_); }
     void operator()(hop::PublishLater& h) const { shard.lanes_.on(h); }
     void operator()(hop::StreamAppend& h) const { shard.lanes_.on(h); }
     void operator()(hop::RetainedPut& h) const { shard.lanes_.on(h); }

@@ -103,7 +103,8 @@ class ShardCore {
   void on(hop::RetainedFound& found);
 
   ShardSettings settings_;
-  const RouteTable& routes_;
+  const RouteTable& table_;
+  ShardRoutes routes_;
   ShardCounters counters_;
   ShardOutput output_;
   RetainedWatch watch_;

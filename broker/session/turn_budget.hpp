@@ -4,16 +4,16 @@
 // at all its sockets again. Work is counted in steps of some 20 to 100 ns: a level of the tree of
 // filters, or a row of the route table. A packet is a few.
 //
-// There are two budgets. A connection is heavy when one read of it took more than a share, and
-// light again when all it had took less. Light ones have a budget of their own: they wait for no
-// heavy one, however many of those there are, and cannot starve them either.
+// There are three budgets. A connection is heavy when one read of it took more than a share, or its
+// next packet will, and light again when all it had took less. Light ones have a budget of their
+// own: they wait for no heavy one, however many of those there are, and cannot starve them either.
+// The third is for what lanes owe: what a PUBREL will take there, its front does not know.
 //
 // Sans-IO. Lives on the shard; not thread-safe. Owned by Publisher, where most steps are taken.
 // Bounded by: limits::steps_of_turn for each budget, and the one packet that goes beyond.
 // Source: the new and old flows of FQ-CoDel, RFC 8290 section 4.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <utility>
 
@@ -26,41 +26,49 @@ class TurnBudget {
   // One read of one connection.
   class Read {
    public:
-    Read(TurnBudget& budget, bool is_heavy)
-        : budget_(budget), begun_(budget.spent_), counted_(begun_), is_heavy_(is_heavy) {}
-    // And what was spent on it, against the connection's budget. True: it is heavy, now or before.
-    bool count_packet() {
+    explicit Read(TurnBudget& budget) : budget_(budget), begun_(budget.spent_), counted_(begun_) {}
+    // And what was spent on it, against that budget. True: its connection is heavy from now on.
+    bool count_packet(bool as_heavy) {
       budget_.spend(steps_of_packet);
       const std::uint64_t before = std::exchange(counted_, budget_.spent_);
-      if (is_heavy_) return true;
-      budget_.light_ += counted_ - before;
-      return is_heavy_ = took_share();
+      if (!as_heavy) budget_.light_ += counted_ - before;
+      return took_share();
     }
     bool took_share() const { return counted_ - begun_ > limits::steps_of_share; }
 
    private:
     TurnBudget& budget_;
     std::uint64_t begun_, counted_;
-    bool is_heavy_;
   };
 
-  void begin_turn() { spent_ = light_ = 0; }
+  void begin_turn() {
+    is_crowded_ = !has_room(false);
+    spent_ = light_ = owed_ = 0;
+  }
   void spend(std::uint64_t steps) { spent_ += steps; }
   void spend_on_filters(std::uint64_t changed) { spent_ += changed * steps_of_filter; }
-  // What nobody stores its lane publishes in the turn of its PUBREL, so that is paid ahead: with
-  // what its PUBLISH took to match. That may have changed or be unknown, hence a least price.
-  void spend_on_release(std::uint64_t matched) { spent_ += std::max(matched, steps_of_release); }
-  std::uint64_t spent() const { return spent_; }
   bool has_room(bool is_heavy) const {
-    return (is_heavy ? spent_ - light_ : light_) <= limits::steps_of_turn;
+    return (is_heavy ? spent_ - light_ - owed_ : light_) <= limits::steps_of_turn;
   }
   bool has_run_out() const { return !has_room(true) || !has_room(false); }
+  // Light ones have had to wait. Then it pays to look at what a publish will take before it does.
+  bool is_crowded() const { return is_crowded_; }
+
+  template <class Publish>
+  void spend_on_owed(Publish&& publish) {
+    const std::uint64_t before = spent_;
+    spend(steps_of_packet);
+    publish();
+    owed_ += spent_ - before;
+  }
+  bool has_room_for_owed() const { return owed_ <= limits::steps_of_turn; }
 
  private:
-  static constexpr std::uint64_t steps_of_packet = 4, steps_of_release = 64;
-  static constexpr std::uint64_t steps_of_filter = 10;  // Which take as long as a change of one.
+  static constexpr std::uint64_t steps_of_packet = 4;
+  static constexpr std::uint64_t steps_of_filter = 40;  // Which take as long as a change of one.
 
-  std::uint64_t spent_ = 0, light_ = 0;  // All else counts as heavy, also what lanes publish.
+  std::uint64_t spent_ = 0, light_ = 0, owed_ = 0;  // All else counts as heavy.
+  bool is_crowded_ = false;
 };
 
 }  // namespace naru::broker

@@ -89,11 +89,18 @@ inline constexpr std::size_t shards = 64;
 inline constexpr std::size_t commit_bytes = 1024 * 1024;
 // Bytes handed to the committer and not answered, per shard; beyond, its publishers wait.
 inline constexpr std::size_t uncommitted_bytes_per_shard = 32 * 1024 * 1024;
-// Steps that a shard takes in one turn for light connections, and as many for heavy ones; then it
-// looks at its sockets before it reads on. Some milliseconds. broker/session/turn_budget.hpp.
+// Steps that a shard takes in one turn for light connections, and as many for heavy ones and for
+// what its lanes owe; then it looks at its sockets. Some milliseconds.
+// See broker/session/turn_budget.hpp.
 inline constexpr std::uint64_t steps_of_turn = 50'000;
 // What makes a connection heavy, in one read: a fiftieth, so that so many light ones fit in a turn.
 inline constexpr std::uint64_t steps_of_share = 1'000;
+// A SUBSCRIBE or UNSUBSCRIBE beyond this may well be more than a share, and is heavy beforehand.
+inline constexpr std::size_t light_filter_packet_bytes = 256;
+// Of a shard's lasting sessions; with so many on their way to the disk such packets wait.
+inline constexpr std::size_t uncommitted_filters = 2'000;
+// Routes of those who have gone that a shard removes in one turn: one to five milliseconds.
+inline constexpr std::size_t abandoned_routes_of_turn = 1'000;
 // Walks over retained topics that go on in one turn, and the topics each looks at: together some
 // milliseconds. One that begins beyond those cannot wait, and looks at few.
 inline constexpr std::size_t retained_walks_of_turn = 8;

@@ -252,22 +252,75 @@ def test_a_flood_of_publishes_at_overlapping_wildcards(start_broker, sanitized, 
     assert_calm(observer, sanitized)
 
 
-@pytest.mark.parametrize("retain", [False, True], ids=["unstored", "stored"])
-def test_a_flood_of_releases_at_overlapping_wildcards(start_broker, sanitized, join, retain):
+@pytest.mark.parametrize("qos", [0, 2])
+def test_a_crowd_at_overlapping_wildcards_that_publishes(start_broker, sanitized, join, qos):
+    """One message each, for 100,000 routes: nothing tells them from polite clients beforehand."""
+    broker = start_broker("shards 2")
+    for _ in range(5 if sanitized else 100):
+        join(broker).subscribe_many(OVERLAPPING)
+    crowd = [join(broker) for _ in range(20 if sanitized else 1_000)]
+    packets = publish_packet(BOMBED, b"x", qos, 1 if qos else 0)
+    packets += frame(Kind.PUBREL, bytes([0, 1])) if qos else b""
+    with observed(broker, sanitized, memory_mib=100) as observer:
+        for each in crowd:
+            each.send(packets + frame(Kind.PINGREQ))
+        for each in crowd:
+            while each.receive(wait=60).kind != Kind.PINGRESP:
+                pass
+    assert broker.counter("publishes_in") == len(crowd) + len(observer.trips)
+    assert sanitized or observer.worst() < 2 * CALM
+
+
+RELEASES = {  # Clients, the publishes of each, whether they are stored, and the filters come late.
+    "unstored": (30, 1_000, False, False),
+    "stored": (30, 1_000, True, False),
+    "filters behind the publishes": (100, 500, False, True),
+}
+
+
+@pytest.mark.parametrize("name", RELEASES)
+def test_a_flood_of_releases_at_overlapping_wildcards(start_broker, sanitized, join, name):
     """QoS 2 of lasting sessions: a PUBREL is four bytes, and makes a lane match its message."""
+    clients, count, retain, late = RELEASES[name]
     broker = start_broker("shards 2\nwrite_buffer 8M")
-    join(broker).subscribe_many(OVERLAPPING)
-    flooders = [join(broker, **keep(V5)) for _ in range(30)]
-    ids = range(1, 21 if sanitized else 1_001)
-    publishes = b"".join(publish_packet(BOMBED, b"x", 2, each, retain=retain) for each in ids)
-    releases = b"".join(frame(Kind.PUBREL, each.to_bytes(2, "big")) for each in ids)
+    if not late:
+        join(broker).subscribe_many(OVERLAPPING)
+    flooders = [join(broker, **keep(V5)) for _ in range(30 if sanitized else clients)]
+    ids = range(1, 21 if sanitized else count + 1)
+
+    def flood(packets, answer):
+        for flooder in flooders:
+            flooder.send(packets)
+        for flooder in flooders:
+            assert all(flooder.receive(wait=60).kind == answer for _ in ids)
+
     with observed(broker, sanitized, memory_mib=150) as observer:
-        for packets, answer in (publishes, Kind.PUBREC), (releases, Kind.PUBCOMP):
-            for flooder in flooders:
-                flooder.send(packets)
-            for flooder in flooders:
-                assert all(flooder.receive(wait=60).kind == answer for _ in ids)
+        flood(b"".join(publish_packet(BOMBED, b"x", 2, each, retain=retain) for each in ids),
+              Kind.PUBREC)
+        for _ in range(4 if late else 0):
+            join(broker).subscribe_many(OVERLAPPING)
+        flood(b"".join(frame(Kind.PUBREL, each.to_bytes(2, "big")) for each in ids), Kind.PUBCOMP)
     assert sanitized or observer.worst() < 2 * CALM  # It is one burst: too few waits for a p99.
+
+
+@pytest.mark.parametrize("lasting", [False, True], ids=["clean", "lasting"])
+def test_a_crowd_at_overlapping_wildcards_that_leaves(start_broker, sanitized, join, lasting):
+    """Half a million routes come at once, and go at once."""
+    broker = start_broker("shards 2\nwrite_buffer 8M")
+    crowd = [join(broker, **(keep(V5) if lasting else {})) for _ in range(10 if sanitized else 500)]
+    session_ends = frame(Kind.DISCONNECT, bytes([0, 5, 0x11, 0, 0, 0, 0]))
+    subscribe = subscribe_packet(1, OVERLAPPING)
+    with observed(broker, sanitized, memory_mib=200) as observer:
+        for each in crowd:
+            each.send(subscribe)
+        for each in crowd:
+            assert each.receive(wait=60).kind == Kind.SUBACK
+        assert broker.status()["subscriptions"] == len(crowd) * len(OVERLAPPING) + 1
+        for each in crowd:
+            each.send(session_ends)
+        wait_until(lambda: broker.status()["subscriptions"] == 1, 60, "the end of their routes")
+    assert_calm(observer, sanitized)
+    assert sanitized or observer.worst() < 2 * CALM
 
 
 def retain_many(publisher, count):

@@ -76,7 +76,7 @@ TEST_CASE("LaneShard publishes what it owes after a start in the order of its ar
   CHECK(std::ranges::is_sorted(sent));
 }
 
-TEST_CASE("What a turn has no time for is published later, lane by lane and in order",
+TEST_CASE("What a turn has no time for is published later, client by client and in order",
           "[session][turn][MQTT-4.6]") {
   Bench bench;
   bench.add_subscriber();

@@ -7,6 +7,7 @@
 #include <map>
 
 #include "test/broker/session/front_dialogue.hpp"
+#include "test/broker/session/half_shard.hpp"
 
 namespace naru::broker::turn_budget_test {
 namespace {
@@ -40,15 +41,17 @@ std::vector<Bytes> overlapping_filters() {
 }
 
 struct Crowd : Shard {
-  explicit Crowd(ConnectionId clients) {
+  explicit Crowd(ConnectionId clients, std::uint32_t expiry_s = 0) {
     gate.admission = {Verdict::admitted};
     for (ConnectionId each = 2; each < 2 + clients; ++each) {
       core.front().opened(each, {"10.0.0.1:5", 0});
       mqtt::Connect connect;
       const Bytes name = std::to_string(each);
       connect.client_id = name;
+      connect.session_expiry_interval = expiry_s;
       mqtt::encode(connect, unread[each]);
       serve({each});
+      commit();
       core.front().output(each)->clear();
     }
     hear(connect_packet());
@@ -66,6 +69,9 @@ struct Crowd : Shard {
       ready = std::exchange(core.output().resumed, {});
     } while (!ready.empty());
     return is_left;
+  }
+  void commit() {
+    turn([&] { core.on_committed(test::outcomes_of(core, journal, {})); });
   }
   std::vector<ConnectionId> flood(ConnectionId clients, const Bytes& bytes) {
     std::vector<ConnectionId> ready;
@@ -89,6 +95,7 @@ struct Crowd : Shard {
   std::uint64_t published() const { return core.counters().publishes_in; }
 
   std::map<ConnectionId, Bytes> unread;
+  std::uint64_t journal = 0;
 };
 
 }  // namespace
@@ -112,6 +119,90 @@ TEST_CASE("Newcomers take a share each, not a turn", "[session][turn]") {
   const int turns = Crowd{101}.turns_behind(100);
   CHECK(turns > 1);  // Light ones have their limit, too.
   CHECK(turns < 10);
+}
+
+TEST_CASE("Newcomers whose one publish takes a turn are heavy before it does", "[session][turn]") {
+  constexpr ConnectionId flooders = 100, polite = 2 + flooders;
+  Crowd crowd{flooders + 1};
+  const std::vector<Bytes> overlapping = overlapping_filters();
+  for (std::uint64_t n = 0; n < limits::steps_of_turn; ++n) {
+    crowd.routes.add(overlapping[n % 1'000], {1'000 + n / 1'000, 0, 0, Route::Kind::connection, 0});
+  }
+  Bytes once = publishes(bombed, 1);
+  SECTION("at its PUBLISH") {}
+  SECTION("at its PUBREL") {
+    once.clear();
+    mqtt::encode_publish(once, mqtt::Version::v5, {.qos = mqtt::Qos::exactly_once, .packet_id = 1},
+                         bombed, {}, {});
+    crowd.serve(crowd.flood(flooders, std::exchange(once, {})));
+    mqtt::encode_ack(once, mqtt::Version::v5, PacketType::pubrel, 1, ReasonCode::success);
+  }
+  std::vector<ConnectionId> ready = crowd.flood(flooders, once);
+  ready.push_back(polite);
+  crowd.unread[polite] = publishes("b", 1);
+  crowd.serve(ready);
+  crowd.serve();
+  CHECK(crowd.unread[polite].empty());
+  while (crowd.serve()) {
+  }
+  CHECK(crowd.published() == flooders + 1);
+  CHECK(std::ranges::all_of(crowd.unread, [](const auto& each) { return each.second.empty(); }));
+}
+
+TEST_CASE("Newcomers with many filters are heavy before these are taken", "[session][turn]") {
+  constexpr ConnectionId flooders = 50, polite = 2 + flooders;
+  Crowd crowd{flooders + 1};
+  std::vector<ConnectionId> ready = crowd.flood(flooders, subscribe(overlapping_filters()));
+  ready.push_back(polite);
+  crowd.unread[polite] = subscribe({"polite"});
+  CHECK(crowd.serve(ready));
+  CHECK(crowd.unread[polite].empty());
+  CHECK(crowd.routes.size() < 10'000);
+  while (crowd.serve()) {
+  }
+  CHECK(crowd.routes.size() == (flooders + 1) * 1'000 + 1);
+}
+
+TEST_CASE("Many filters of lasting sessions wait for the commit of others, and few do not",
+          "[session][turn]") {
+  constexpr ConnectionId flooders = 20, polite = 2 + flooders;
+  Crowd crowd{flooders + 1, 60};
+  const Bytes ahead = GENERATE(Bytes{}, subscribe({"a/a/a/a/a/a/a/a/a/+"}));  // One of those.
+  crowd.serve(crowd.flood(flooders, ahead + subscribe(overlapping_filters())));
+  while (crowd.serve()) {  // It ends: no turn is asked for while only the disk can help.
+  }
+  crowd.unread[polite] = subscribe({"polite"});
+  crowd.serve({polite});
+  CHECK(crowd.unread[polite].empty());
+  const std::size_t all = (flooders + 1) * 1'000 + 1;
+  for (ConnectionId commits = 0; commits < flooders; ++commits) {
+    const std::size_t before = crowd.routes.size();
+    crowd.commit();
+    CHECK(crowd.routes.size() - before <= 2 * limits::uncommitted_filters);
+    while (crowd.serve()) {
+    }
+  }
+  CHECK(crowd.routes.size() == all);
+}
+
+TEST_CASE("The routes of a crowd that leaves go in several turns", "[session][turn]") {
+  constexpr ConnectionId clients = 10;
+  Crowd crowd{clients, GENERATE(0u, 60u)};
+  for (const ConnectionId each : crowd.flood(clients, subscribe(overlapping_filters()))) {
+    crowd.serve({each});
+    crowd.commit();
+  }
+  REQUIRE(crowd.routes.size() == (clients + 1) * 1'000);
+  mqtt::Disconnect goodbye;
+  goodbye.session_expiry_interval = 0;
+  Bytes bytes;
+  mqtt::encode(goodbye, mqtt::Version::v5, bytes);
+  crowd.serve(crowd.flood(clients, bytes));
+  crowd.commit();
+  CHECK(crowd.routes.size() > clients * 1'000 / 2);
+  while (crowd.serve()) {
+  }
+  CHECK(crowd.routes.size() == 1'000);
 }
 
 TEST_CASE("Heavy clients take turns, whatever light ones do", "[session][turn]") {
