@@ -68,8 +68,8 @@ struct Connection {
   mqtt::Version version = mqtt::Version::v3_1_1;
   bool dirty = false;              // Listed as having output.
   bool paused = false;             // Takes no input until it is resumed.
-  bool settles : 1 = false;        // One has failed: nothing is read until all are answered.
   bool commands_wait = false;      // In the ledger, until the window has room for one.
+  bool settles : 1 = false;        // One has failed: nothing is read until all are answered.
   bool publish_waits : 1 = false;  // For SUBSCRIBEs that came before it: nothing is read.
   // Whether its client has come in elsewhere, and is published for there: nothing is read.
   bool presence_open : 1 = false;
