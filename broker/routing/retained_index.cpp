@@ -7,14 +7,15 @@
 namespace naru::broker {
 
 bool RetainedIndex::put(BytesView topic, RetainedMessage retained) {
-  const auto found = topics_.find(topic);
-  if (found != topics_.end() && found->second.version >= retained.version) return false;
-  const bool was_cleared = found != topics_.end() && !found->second.message;
+  const auto found = topics_.lower_bound(topic);
+  const bool is_known = found != topics_.end() && found->first == topic;
+  if (is_known && found->second.version >= retained.version) return false;
+  const bool was_cleared = is_known && !found->second.message;
   const bool stays = remembers_ || retained.message;
   cleared_ -= was_cleared ? 1 : 0;
   cleared_ += stays && !retained.message ? 1 : 0;
-  if (found == topics_.end()) {
-    if (stays) topics_.emplace(Bytes{topic}, std::move(retained));
+  if (!is_known) {
+    if (stays) topics_.emplace_hint(found, Bytes{topic}, std::move(retained));
   } else if (stays) {
     found->second = std::move(retained);
   } else {

@@ -310,6 +310,7 @@ void Committer::Loop::count(Duration took, std::optional<Errc> failure) {
 }
 
 void Committer::Loop::drop_consumed() {
+  for (std::size_t n = 0; n < head_; ++n) queue_[n].units.clear();  // Their messages go now.
   const auto consumed = static_cast<std::ptrdiff_t>(head_);
   if (head_ == queue_.size() || head_ >= consumed_max) {
     queue_.erase(queue_.begin(), queue_.begin() + consumed);

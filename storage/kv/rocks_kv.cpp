@@ -3,6 +3,7 @@
 #include "storage/kv/rocks_kv.hpp"
 
 #include <rocksdb/convenience.h>
+#include <rocksdb/perf_level.h>
 #include <rocksdb/utilities/checkpoint.h>
 
 #include <utility>
@@ -28,6 +29,35 @@ rocksdb::ReadOptions read_options(Reach reach) {
   if (reach == Reach::cache) read.read_tier = rocksdb::kBlockCacheTier;
   return read;
 }
+
+// Unless told, RocksDB counts each comparison of two keys for the thread; nobody reads that.
+void stop_counting() { rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable); }
+
+// Finds ascending keys in the write buffers. A step to the next row costs a tenth of a search, and
+// the messages of a backlog often lie side by side.
+class BufferedRows {
+ public:
+  BufferedRows(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, BytesView first) {
+    rocksdb::ReadOptions read;
+    read.read_tier = rocksdb::kMemtableTier;
+    read.background_purge_on_iterator_cleanup = true;  // A shard deletes no files.
+    at_.reset(db.NewIterator(read, family));
+    at_->Seek(to_slice(first));
+  }
+
+  // Nothing: it is in a table or nowhere, or before a key that was asked for earlier.
+  std::optional<Bytes> find(BytesView key) {
+    if (is_before(key)) at_->Next();
+    if (is_before(key)) at_->Seek(to_slice(key));
+    if (!at_->Valid() || to_view(at_->key()) != key) return {};
+    return at_->value().ToString();
+  }
+
+ private:
+  bool is_before(BytesView key) const { return at_->Valid() && to_view(at_->key()) < key; }
+
+  std::unique_ptr<rocksdb::Iterator> at_;
+};
 
 Result<void> to_result(const rocksdb::Status& status, const char* what) {
   if (status.ok()) return {};
@@ -102,6 +132,7 @@ RocksKv::RocksKv(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
 RocksKv::~RocksKv() = default;
 
 Result<std::optional<Bytes>> RocksKv::get(Family family, BytesView key, Reach reach) const {
+  stop_counting();
   rocksdb::PinnableSlice value;
   const auto status =
       parts_->db->Get(read_options(reach), parts_->family(family), to_slice(key), &value);
@@ -112,15 +143,23 @@ Result<std::optional<Bytes>> RocksKv::get(Family family, BytesView key, Reach re
 
 void RocksKv::get_many(Family family, std::span<const Bytes> keys, Reach reach,
                        std::vector<Result<std::optional<Bytes>>>& out) const {
-  // RocksDB 7.8's MultiGet goes to the disk even when told not to.
-  if (reach == Reach::cache) return KvStore::get_many(family, keys, reach, out);
+  stop_counting();
+  if (keys.size() < 2) return KvStore::get_many(family, keys, reach, out);
+  out.clear();
+  out.reserve(keys.size());
+  if (reach == Reach::cache) {  // RocksDB 7.8's MultiGet goes to the disk even when told not to.
+    BufferedRows buffered{*parts_->db, parts_->family(family), keys.front()};
+    for (const Bytes& key : keys) {
+      std::optional<Bytes> row = buffered.find(key);
+      out.push_back(row ? std::move(row) : get(family, key, reach));
+    }
+    return;
+  }
   std::vector<rocksdb::Slice> slices{keys.begin(), keys.end()};
   std::vector<rocksdb::PinnableSlice> values(keys.size());
   std::vector<rocksdb::Status> statuses(keys.size());
   parts_->db->MultiGet(read_options(reach), parts_->family(family), keys.size(), slices.data(),
                        values.data(), statuses.data());
-  out.clear();
-  out.reserve(keys.size());
   for (std::size_t n = 0; n < keys.size(); ++n) {
     out.push_back(to_answer(statuses[n], values[n], to_error));
   }
@@ -150,6 +189,7 @@ Result<void> RocksKv::commit(const Batch& batch, Durability durability) {
 }
 
 Result<void> RocksKv::Parts::write(Durability durability) {
+  stop_counting();
   rocksdb::WriteOptions how;
   how.sync = durability == Durability::synced;
   const std::uint64_t logged = file_system->log_bytes_appended();

@@ -3,6 +3,7 @@
 #include <rocksdb/convenience.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/listener.h>
+#include <rocksdb/memtablerep.h>
 #include <rocksdb/table.h>
 
 #include <algorithm>
@@ -79,6 +80,11 @@ rocksdb::ColumnFamilyOptions family_options(const RocksOptions& options, const S
   cf.compression = best_compression();
   // Most tables of the journal are dropped whole, and the others swept.
   if (family != Family::journal) cf.sst_partitioner_factory = make_first_level_rewriter();
+
+  // Read at the start alone, so it is sorted once, when it is flushed, and not with every row.
+  if (family == Family::retained) {
+    cf.memtable_factory = std::make_shared<rocksdb::VectorRepFactory>();
+  }
 
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = cache;

@@ -18,6 +18,7 @@ inline void write_retained(Batch& rows, BytesView topic, std::uint64_t version,
                            const MessageRef& message, bool remembers_clear = false) {
   if (!message && !remembers_clear) return rows.erase(Family::retained, topic);
   Bytes value;
+  value.reserve(1 + ByteWriter::leb_bytes_max + (message ? message->encoded().size() : 0));
   ByteWriter writer{value};
   writer.u8(1);
   writer.leb(version);

@@ -33,7 +33,7 @@ struct RowWriter {
   void keep_message(const SharedBytes& message, PartKind kind,
                     const std::vector<Reference>& references) const {
     unit.message = message;
-    encode_fields(JournalPart{head, kind, references}, unit.parts);
+    Encoder{unit.parts}(head, kind, references);  // A JournalPart, without a copy of them.
   }
 
   void operator()(const SessionPut& body) const {

@@ -5,8 +5,10 @@
 
 #include "storage/kv/rocks_kv.hpp"
 
+#include <algorithm>
 #include <catch2/catch.hpp>
 #include <fstream>
+#include <random>
 #include <string>
 
 #include "storage/base/crc32c.hpp"
@@ -204,6 +206,31 @@ TEST_CASE("RocksKv answers from memory alone when asked to", "[rocks]") {
   CHECK(out[0].value() == Bytes(size, 'v'));
   CHECK_FALSE(out[1].value().has_value());
   CHECK(store->get(Family::journal, key_of(0), Reach::cache).value() == Bytes(size, 'v'));
+}
+
+TEST_CASE("RocksKv finds many rows in memory as it finds each", "[rocks]") {
+  const ScratchDirectory scratch;
+  const auto store = open(small_options(scratch));
+  std::mt19937 random{GENERATE(1u, 2u, 3u)};
+  const auto any_key = [&] { return key_of(static_cast<unsigned>(random() % 60)); };
+  for (unsigned n = 0; n < 100; ++n) {
+    Batch batch;
+    batch.put(Family::journal, any_key(), std::to_string(n));
+    if (n % 3 == 0) batch.erase(Family::journal, any_key());
+    if (n % 20 == 0) batch.erase_range(Family::journal, key_of(n / 2), key_of(n / 2 + 5));
+    REQUIRE(store->commit(batch, Durability::written).has_value());
+    if (n == 50) REQUIRE(store->flush().has_value());
+
+    std::vector<Bytes> keys(20);
+    std::ranges::generate(keys, any_key);
+    if (n % 2 == 0) std::ranges::sort(keys);
+    std::vector<std::optional<Bytes>> each;  // Brings the table into the cache, too.
+    for (const Bytes& key : keys) each.push_back(store->get(Family::journal, key).value());
+    std::vector<Result<std::optional<Bytes>>> many;
+    store->get_many(Family::journal, keys, Reach::cache, many);
+    REQUIRE(many.size() == keys.size());
+    for (std::size_t i = 0; i < keys.size(); ++i) REQUIRE(many[i].value() == each[i]);
+  }
 }
 
 TEST_CASE("RocksKv takes a row of a table that is not open for one it does not know", "[rocks]") {
