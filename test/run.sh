@@ -99,19 +99,22 @@ run_python_tests() {
   return "$code"
 }
 
-run_catch2() {  # Each processor has its share of the tests.
-  local part code last failed all=0 pids=() out=$LOGS/$NARU_STAGE.catch2
+run_catch2() {  # In many more parts than processors, since a few tests take most of the time.
+  local part parts code last failed all=0 out=$LOGS/$NARU_STAGE.catch2
   "$@" --list-test-names-only > "$out" 2>&1
-  for ((part = 0; part < JOBS; part++)); do
-    awk -v of="$JOBS" -v part="$part" 'NR % of == part' "$out" |
+  parts=$(head -n $((12 * JOBS)) "$out" | wc -l)
+  for ((part = 0; part < parts; part++)); do
+    awk -v of="$parts" -v part="$part" 'NR % of == part' "$out" |
       sed 's/[,"\\]/\\&/g' > "$out.$part.names"  # These mean something there.
-    "$@" --durations no --input-file "$out.$part.names" > "$out.$part" 2>&1 &
-    pids+=($!)
+    [ "$part" -lt "$JOBS" ] || wait -n
+    { "$@" --durations no --input-file "$out.$part.names"; echo $? > "$out.$part.code"; } \
+      > "$out.$part" 2>&1 &
   done
-  for ((part = 0; part < JOBS; part++)); do
-    wait "${pids[part]}"
-    code=$?
-    cat "$out.$part"
+  wait
+  [ "$parts" -gt 0 ] || { echo "$1 names no test"; return 1; }
+  for ((part = 0; part < parts; part++)); do
+    code=$(< "$out.$part.code")
+    grep -v '^Filters: ' "$out.$part"
     last=$(grep -E '^(test cases:|All tests passed)' "$out.$part" | tail -n 1)
     failed=$(number_before failed "${last%%assertions*}")
     [ "$code" -ne 0 ] && [ "$failed" -eq 0 ] && failed=1
@@ -137,18 +140,17 @@ build() {  # build PRESET [TARGET...]
     ${1:+--target "$@"}
 }
 
-# beside_build COMMAND...: a test that mostly waits. Meanwhile the build with ASan, where there is to
-# be one, gets on with the processor time that is left.
-beside_build() {
-  local code build=
-  if [ -n "${NARU_BUILDS_ASAN:-}" ] && cmake --preset asan > /dev/null; then
-    nice -n 19 ninja -C build/asan -j "$JOBS" "${ASAN_TARGETS[@]}" > "$LOGS/build-asan.begun" 2>&1 &
-    build=$!
-  fi
-  "$@"
-  code=$?
-  [ -z "$build" ] || { kill "$build" && wait "$build"; } 2> /dev/null
-  return "$code"
+# The stages from kafka on mostly wait. Meanwhile the build with ASan, where there is to be one, gets
+# on with the processor time that is left.
+begin_build_ahead() {
+  wanted build-asan '' && cmake --preset asan > /dev/null || return 0
+  nice -n 19 ninja -C build/asan -j "$JOBS" "${ASAN_TARGETS[@]}" > "$LOGS/build-asan.begun" 2>&1 &
+  ahead=$!
+}
+
+end_build_ahead() {
+  [ -z "$ahead" ] || { kill "$ahead"; wait "$ahead"; } 2> /dev/null
+  ahead=''
 }
 
 # ------------------------------------------------------------------ stages
@@ -183,7 +185,7 @@ stage_system() {  # What measures how long others wait runs with nothing beside 
 
 stage_kafka() {  # One Kafka for all of them, which is stopped at times: one after another.
   needs $RELEASE/narud $RELEASE/naru || return 1
-  WORKERS=0 beside_build run_python_tests "${KAFKA_TESTS[@]}" --timeout "$(by_mode 180 180 3600)"
+  WORKERS=0 run_python_tests "${KAFKA_TESTS[@]}" --timeout "$(by_mode 180 180 3600)"
 }
 
 part_of_system() {  # part_of_system MARKS: with --long all that can run under a sanitizer.
@@ -438,6 +440,7 @@ report_stage() {
 }
 
 stop() {
+  end_build_ahead
   [ -n "${current:-}" ] && kill "$current" 2> /dev/null && wait "$current"
   exit 130
 }
@@ -454,10 +457,11 @@ wanted() {  # wanted NAME WHEN
 
 run_all() {
   local row name
-  wanted build-asan '' && export NARU_BUILDS_ASAN=1
   for row in "${STAGES[@]}"; do
     name=$(field 1 "$row")
     wanted "$name" "$(field 3 "$row")" || continue
+    [ "$name" != kafka ] || begin_build_ahead
+    [ "$name" != build-asan ] || end_build_ahead
     printf '%s  %s: %s\n' "$(clock $SECONDS)" "$name" "$(field 4 "$row")"
     run_stage "$name" "$(field 2 "$row")"
   done
@@ -479,7 +483,7 @@ finish() {
 
 export NARU_TEST_MODE=${NARU_TEST_MODE:-full} PYTHONDONTWRITEBYTECODE=1
 export NARU_SOAK_MINUTES=${NARU_SOAK_MINUTES:-60}
-only='' install=1 current='' passed=0 failed=0 skipped=0 summary=()
+only='' install=1 current='' ahead='' passed=0 failed=0 skipped=0 summary=()
 while [ $# -gt 0 ]; do
   case $1 in
     --ci | --long | --quick) NARU_TEST_MODE=${1#--} ;;
