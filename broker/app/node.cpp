@@ -248,8 +248,10 @@ Result<void> Node::open_doors() {
 
 // ---- stop --------------------------------------------------------------------------------------
 
+namespace {
+
 // Asks a shard on its own thread. False as well when it does not answer within the limit.
-bool Node::ask(Shard& shard, std::function<bool()> question) {
+bool ask(Shard& shard, std::function<bool()> question) {
   if (!shard.is_running()) return true;
   auto answer = std::make_shared<std::promise<bool>>();
   auto answered = answer->get_future();
@@ -257,6 +259,8 @@ bool Node::ask(Shard& shard, std::function<bool()> question) {
       [answer, question = std::move(question)](ShardCore&) { answer->set_value(question()); });
   return answered.wait_for(stop_limit) == std::future_status::ready && answered.get();
 }
+
+}  // namespace
 
 void Node::stop() {
   {

@@ -4,7 +4,6 @@
 // and taken apart in the right order. Bounded by the configuration.
 //
 // Edge. Made, owned and stopped by main(); shards call its virtual functions on their threads.
-//
 // Start: look at the store, recovery, store, committer, shards, listeners, socket, port file.
 // Stop:  listeners, clients, commits, committer, shards, store.
 #pragma once
@@ -60,6 +59,7 @@ class Node : public ShardHost, public BridgeHost, public Control, public Cluster
   Instant now() const override { return clock_.now(); }
   StoreMillis store_now() const override;
   WallMillis wall() const override { return clock_.wall(); }
+  NodePressure& pressure() override { return pressure_; }
   void deliver(Place place, std::uint32_t losses, std::vector<Hop>& hops) override;
   void hand_over(std::uint16_t shard, Handed handed) override;
   void submit(std::uint16_t shard, std::vector<storage::CommitUnit>&& units) override;
@@ -113,7 +113,6 @@ class Node : public ShardHost, public BridgeHost, public Control, public Cluster
   bool load_files(const Config& next, TlsContexts& contexts, std::vector<std::string>& problems);
   Result<void> open_doors();
   [[noreturn]] static void end_process(Errc why);
-  static bool ask(Shard& shard, std::function<bool()> question);
   void answer(std::uint16_t shard, std::uint64_t connection, const Admission& admission);
   void ask_about(std::uint16_t shard, const Application& application, const AccessService& service);
   void judge(const AdmissionQueue::Waiting& waiting);
@@ -144,6 +143,7 @@ class Node : public ShardHost, public BridgeHost, public Control, public Cluster
   NodeGate gate_;
   std::unique_ptr<storage::Committer> committer_;
   std::unique_ptr<Pulse> pulse_, beat_;  // Of the shards, for the service and for the cluster.
+  NodePressure pressure_{[this] { std::ranges::for_each(shards_, &Shard::give_turn); }};
   std::vector<std::unique_ptr<Shard>> shards_;
   std::unique_ptr<boost::asio::thread_pool> reader_, copier_;  // The second: for backups.
   std::unique_ptr<AdmissionQueue> slow_admissions_;

@@ -4,8 +4,8 @@
 // outcomes of commits, connections handed over, and work to be done on the shard's thread.
 //
 // Edge: one mutex, held for a swap or an append. put() on any thread, take() on the shard's.
-// Owned by Shard. Bounded by what its senders have in flight; their back-pressure bounds that, and
-// for other nodes broker/app/peer_traffic.hpp.
+// Owned by Shard. Bounded by limits::mailbox_bytes of hops, beyond which the gauge holds
+// publishers back; for other nodes by broker/app/peer_traffic.hpp.
 #pragma once
 
 #include <functional>
@@ -13,8 +13,10 @@
 #include <vector>
 
 #include "broker/net/channel.hpp"
+#include "broker/net/pressure_gauge.hpp"
 #include "broker/session/connection.hpp"
 #include "broker/session/shard_output.hpp"
+#include "storage/base/limits.hpp"
 
 namespace naru::broker {
 
@@ -40,6 +42,8 @@ struct Mail {
 
 class Mailbox {
  public:
+  explicit Mailbox(PressureGauge& gauge) : gauge_(gauge) {}
+
   // Calls fill(Mail&) under the lock. True: the shard has to be woken.
   template <class Fill>
   bool put(Fill&& fill) {
@@ -48,20 +52,37 @@ class Mailbox {
     fill(mail_);
     return was_empty;
   }
+  bool put_hops(std::vector<Hop>& hops) {  // The same; moves them.
+    std::size_t bytes = 0;
+    for (const Hop& hop : hops) bytes += bytes_of(hop);
+    return put([&](Mail& mail) {
+      for (Hop& hop : hops) mail.hops.push_back(std::move(hop));
+      const bool was_full = is_full(hop_bytes_);
+      hop_bytes_ += bytes;
+      if (is_full(hop_bytes_) && !was_full) gauge_.rise();
+    });
+  }
   // What has come since; lists keep their room. Where hops of `mail` are not done yet, or work is
   // not, further ones stay here: work comes behind the hops that were there before it.
   void take(Mail& mail) {
-    const std::lock_guard lock{mutex_};
+    std::unique_lock lock{mutex_};
     std::swap(mail_.outcomes, mail.outcomes);
     std::swap(mail_.handed, mail.handed);
     if (!mail.hops.empty()) return;
     std::swap(mail_.hops, mail.hops);
     if (mail.work.empty()) std::swap(mail_.work, mail.work);
+    const bool was_full = is_full(std::exchange(hop_bytes_, 0));
+    lock.unlock();  // The gauge posts to this mailbox, too.
+    if (was_full) gauge_.fall();
   }
 
  private:
+  static bool is_full(std::size_t hop_bytes) { return hop_bytes > limits::mailbox_bytes; }
+
+  PressureGauge& gauge_;
   std::mutex mutex_;
   Mail mail_;
+  std::size_t hop_bytes_ = 0;
 };
 
 }  // namespace naru::broker

@@ -30,6 +30,7 @@ Shard::Shard(ShardHost& host, ShardSettings settings, RouteTable& routes, const 
              const RuleSet& rules, Rng rng)
     : host_(host),
       core_(std::move(settings), routes, gate, rules, rng),
+      mailbox_(host.pressure().mail),
       timer_(context_),
       ready_(
           context_, [this](Socket& socket, Socket::Wait what) { on_ready(socket, what); },
@@ -66,11 +67,12 @@ void Shard::post(std::function<void(ShardCore&)> work) {
   if (mailbox_.put([&](Mail& mail) { mail.work.push_back(std::move(work)); })) wake();
 }
 
+void Shard::give_turn() {
+  post([](ShardCore&) {});
+}
+
 void Shard::put_hops(std::vector<Hop>& hops) {
-  const bool empty = mailbox_.put([&](Mail& mail) {
-    for (Hop& hop : hops) mail.hops.push_back(std::move(hop));
-  });
-  if (empty) wake();
+  if (mailbox_.put_hops(hops)) wake();
 }
 
 void Shard::put_outcomes(std::vector<storage::CommitOutcome>&& outcomes) {
@@ -159,11 +161,16 @@ void Shard::flush() {
   if (!handshakes_.empty()) go_on_with_handshakes();
   take_mail();
   follow_memory();
+  NodePressure& pressure = host_.pressure();
+  core_.set_pressure(pressure.read(pressure_seen_));
+  const bool was_behind = core_.is_disk_behind();
   bool more = true, is_left = false;
   while (more) {
     is_left = core_.end_turn(rounds_most);
     more = carry_out();
   }
+  if (core_.is_disk_behind() && !was_behind) pressure.disk.rise();
+  if (!core_.is_disk_behind() && was_behind) pressure.disk.fall();
   turn_open_ = false;
   gone_.clear();
   goodbye_said_ = stopping_;

@@ -50,6 +50,7 @@ class Shard {
 
   // On any thread.
   void post(std::function<void(ShardCore&)> work);
+  void give_turn();  // One that ends after this call.
   void put_hops(std::vector<Hop>& hops);
   void put_outcomes(std::vector<storage::CommitOutcome>&& outcomes);
   void put_handed(Handed handed);
@@ -130,6 +131,7 @@ class Shard {
   bool turn_open_ = false, flush_posted_ = false;
   bool stopping_ = false, goodbye_said_ = false;
   bool knows_low_memory_ = false;
+  NodePressure::Seen pressure_seen_;
   std::vector<std::unique_ptr<Acceptor>> acceptors_;
   ReadySet ready_;
   KeyedSet<SocketRef, &Socket::id> sockets_;

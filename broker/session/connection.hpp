@@ -20,6 +20,7 @@
 #include "broker/session/filter_list.hpp"
 #include "broker/session/grants.hpp"
 #include "broker/session/hop.hpp"
+#include "broker/session/pressure.hpp"
 #include "broker/session/send_window.hpp"
 #include "broker/session/shard_output.hpp"
 #include "broker/session/throttle.hpp"
@@ -70,7 +71,7 @@ struct Connection {
   bool paused = false;             // Takes no input until it is resumed.
   bool commands_wait = false;      // In the ledger, until the window has room for one.
   bool settles : 1 = false;        // One has failed: nothing is read until all are answered.
-  bool publish_waits : 1 = false;  // For SUBSCRIBEs that came before it: nothing is read.
+  bool publish_waits : 1 = false;  // Or another packet, for earlier ones: nothing is read.
   // Whether its client has come in elsewhere, and is published for there: nothing is read.
   bool presence_open : 1 = false;
   bool asks_retained : 1 = false;  // And has not heard from every shard: the same.
@@ -83,6 +84,7 @@ struct Connection {
   bool review_due : 1 = false;  // It is to be asked whether its filters are still allowed.
   bool in_review : 1 = false;   // That has been asked.
   bool is_bridge : 1 = false;   // Of another broker: it gets nothing back, and retain as published.
+  Pressure waits_on : 2 = 0;    // Its next packet would add to that: nothing is read meanwhile.
   std::uint32_t packet_size_max = 0;      // The client's; 0: none.
   std::uint32_t rights_open = 0;          // Questions without an answer; nothing is read meanwhile.
   Instant held_until = Instant::never();  // Nothing is read or acknowledged, and then it ends.
@@ -104,7 +106,8 @@ struct Connection {
   std::uint16_t receive_maximum = 65'535;
   std::uint32_t granted_expiry_s = 0;
   std::uint32_t requested_expiry_s = 0;
-  std::uint16_t subscribes_open = 0;  // SUBSCRIBEs that do not count yet.
+  std::uint16_t subscribes_open = 0;    // SUBSCRIBEs that do not count yet.
+  std::uint16_t unsubscribes_open = 0;  // Without their UNSUBACK.
   std::uint16_t repeated_open = 0;  // PUBLISHes that came again; PUBREC follows that of the first.
   std::uint16_t open_qos2 = 0;      // Inbound, until PUBCOMP; at most our Receive Maximum.
   Peer peer;

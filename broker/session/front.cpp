@@ -1,13 +1,13 @@
 #include "broker/session/front.hpp"
 
 #include <algorithm>
-#include <limits>
 #include <utility>
 
 #include "broker/mqtt/encoder.hpp"
 #include "broker/mqtt/varint.hpp"
 #include "broker/session/answers.hpp"
 #include "broker/session/connection_values.hpp"
+#include "broker/session/packet_order.hpp"
 #include "storage/base/check.hpp"
 #include "storage/base/limits.hpp"
 
@@ -92,25 +92,6 @@ bool is_early(const ClusterView& cluster, const mqtt::Frame& frame) {
   return type == PacketType::pubrel || (type == PacketType::publish && is_owed);
 }
 
-// What a client subscribes to and then publishes comes back to it, however fast it was. And
-// many filters do not pile up in its lane, where they would pass limits::uncommitted_filters.
-bool waits_for_subscribe(Connection& c, const mqtt::Frame& frame) {
-  const bool publishes = mqtt::type_of(frame) == PacketType::publish;
-  const bool full = c.subscribes_open == std::numeric_limits<std::uint16_t>::max();
-  const bool piles_up = c.brings_filters && c.session != 0;
-  if (c.subscribes_open != 0 && (publishes || full || piles_up)) c.publish_waits = true;
-  return c.publish_waits;
-}
-
-// Unlike of a publish, it shows beforehand what many filters will take. True: it is news.
-bool note_many_filters(Connection& c, const mqtt::Frame& frame) {
-  const PacketType type = mqtt::type_of(frame);
-  if (type != PacketType::subscribe && type != PacketType::unsubscribe) return false;
-  if (c.brings_filters || frame.size <= limits::light_filter_packet_bytes) return false;
-  c.brings_filters = c.is_heavy = true;
-  return true;
-}
-
 }  // namespace
 
 std::size_t Front::receive(ConnectionId id, BytesView bytes) {
@@ -142,14 +123,14 @@ std::size_t Front::receive(ConnectionId id, BytesView bytes) {
       break;
     }
     if (is_early(settings_.cluster, frame)) c->publish_waits = true;
-    if (waits_for_subscribe(*c, frame) || note_many_filters(*c, frame)) continue;
+    if (waits_for_subscribe(*c, frame) || note_long_packet(*c, frame)) continue;
     if ((c->rate || settings_.low_memory) && waits_for_rate(*c, frame)) break;
     std::size_t consumed = frame.size;
     const bool was_heavy = c->is_heavy;
     const bool stays = handle(*c, frame, consumed);
     taken += consumed;
     if (!stays) return taken;  // Handed over: the rest belongs to another shard.
-    if (read.count_packet(was_heavy)) c->is_heavy = true;
+    if (read.count_packet(consumed, was_heavy)) c->is_heavy = true;
   }
   if (taken != 0 && !c->paused) c->is_heavy = read.took_share();
   counters_.bytes_in -= bytes.size() - taken;
@@ -160,9 +141,10 @@ std::size_t Front::receive(ConnectionId id, BytesView bytes) {
 bool Front::handle(Connection& c, const mqtt::Frame& frame, std::size_t& consumed) {
   if (c.state == Connection::State::live) {
     const bool was_heavy = c.is_heavy;
+    c.waits_on = 0;
     handle_live(c, frame);
-    if (c.rights_open != 0 || c.is_heavy != was_heavy) {
-      consumed = 0;  // It comes again when they are known, or in its turn.
+    if (c.rights_open != 0 || c.is_heavy != was_heavy || c.waits_on != 0) {
+      consumed = 0;  // It comes again when they are known, in its turn, or when there is room.
     } else if (c.rate) {
       throttle_.charge(*c.rate, frame);
     }

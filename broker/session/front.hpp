@@ -69,7 +69,7 @@ class Front final : public LiveSink {
   const ConnectionTable& connections() const { return connections_; }
   void refuse_unfinished(ConnectionId id);  // Memory is short, and its packet is long.
   Denials& denials() { return denials_; }
-  bool over_pressure = false;  // Set by ShardCore: too much is waiting for the disk.
+  Pressure pressure = 0;  // Set by ShardCore.
   const Connection* find(ConnectionId id) const { return connections_.find(id); }
 
  private:
@@ -110,6 +110,7 @@ class Front final : public LiveSink {
   void refuse(Connection& c, ReasonCode reason, BytesView text = {});
   void detach(Connection& c, bool will, ReasonCode reason, std::optional<std::uint32_t> expiry_s);
   void on_publish(Connection& c, const mqtt::Frame& frame);
+  bool waits_for_relief(Connection& c, BytesView topic, mqtt::Qos qos, bool is_kept);
   void publish_once(Connection& c, mqtt::PacketId id, const MessageView& view, StoreMillis due_at);
   void publish_twice(Connection& c, mqtt::PacketId id, const MessageView& view, StoreMillis due_at);
   // REQUIRES: c.is_ruled(). A refusal is counted and explained.
@@ -120,7 +121,6 @@ class Front final : public LiveSink {
   void explain(const Connection& c, Denial::Kind kind, BytesView topic, Bytes why);
   void deny(Connection& c, const mqtt::Publish& p, ReasonCode reason, AckText text = {});
   storage::MessageView view_of(Connection& c, const mqtt::Publish& p);
-  // What of a message's properties goes on with it; valid until the next message.
   BytesView passing_properties(BytesView properties, bool clean);
   void acknowledge(Connection& c, mqtt::PacketId id, mqtt::PacketType, ReasonCode, AckText = {});
   void release_acks(Connection& c);

@@ -310,6 +310,9 @@ void Front::on(const hop::Attached& attached) {
   if (c == nullptr || c->state != Connection::State::attaching) return;
   if (attached.result != hop::AttachResult::accepted) {
     ++counters_.refused_connects;
+    if (attached.result == hop::AttachResult::overtaken) {
+      return refuse(*c, ReasonCode::server_busy, "many newer connections have this client id");
+    }
     if (attached.result != hop::AttachResult::wrong_identity) {
       return refuse(*c, ReasonCode::quota_exceeded, not_stored);
     }

@@ -26,7 +26,7 @@ bool Front::may_read(const Connection& c) const {
   if (!publisher_.budget().has_room(c.is_heavy)) return false;  // Others are to be heard as well.
   if (c.brings_filters && c.session != 0 && routes_.has_many_uncommitted()) return false;
   if (c.settles || c.publish_waits || c.presence_open) return false;
-  return c.acks.empty() || (c.acks.size() < open_acks_max && !over_pressure);
+  return c.acks.size() < open_acks_max && (c.waits_on & pressure) == 0;
 }
 
 // It is made to wait, or ended, as the operator has it.

@@ -61,6 +61,18 @@ bool turns_heavy(Connection& c, BytesView topic, const ShardRoutes& routes, Turn
 
 }  // namespace
 
+// Under pressure. is_kept: it is stored whoever wants it. True: it is to come again.
+bool Front::waits_for_relief(Connection& c, BytesView topic, Qos qos, bool is_kept) {
+  BytesView command_id;
+  is_kept = is_kept || topic_kind(topic, settings_.command_prefix, {c.client_id, c.peer.own_bridge},
+                                  command_id) == TopicKind::reply;
+  const Pressure added = is_kept ? on_disk | on_mail
+                                 : routes_.would_add(topic, qos != Qos::at_most_once,
+                                                     settings_.place(), publisher_.budget());
+  c.waits_on = pressure & added & 3u;
+  return c.waits_on != 0;
+}
+
 void Front::on_publish(Connection& c, const mqtt::Frame& frame) {
   mqtt::Publish p;
   const mqtt::DecodeError error = mqtt::decode_publish(frame, c.version, p);
@@ -85,6 +97,7 @@ void Front::on_publish(Connection& c, const mqtt::Frame& frame) {
   const bool misnamed = is_delayed(p.topic) && !take_delay(p.topic, delay_s);
   if (!misnamed && !knows_right(c, Denial::Kind::publish, p.topic)) return;
   if (turns_heavy(c, p.topic, routes_, publisher_.budget())) return;
+  if (pressure != 0 && waits_for_relief(c, p.topic, p.qos, p.retain || delay_s != 0)) return;
   ++counters_.publishes_in;
   if (p.qos != Qos::at_most_once && c.version == mqtt::Version::v5 &&
       is_beyond_window(c, settings_.receive_maximum)) {
@@ -126,6 +139,7 @@ void Front::on_publish(Connection& c, const mqtt::Frame& frame) {
   publish_once(c, p.packet_id, view, due_at);
 }
 
+// What of a message's properties goes on with it; valid until the next message.
 BytesView Front::passing_properties(BytesView properties, bool clean) {
   if (clean) return properties;
   scratch_.clear();
@@ -277,7 +291,10 @@ void Front::on_pubrel(Connection& c, const mqtt::Ack& ack) {
     write_ack(c, {ack.packet_id, PacketType::pubcomp, ReasonCode::packet_identifier_not_found});
     return touch(c);
   }
-  if (turns_heavy(c, inbound->second.message->view().topic, routes_, publisher_.budget())) return;
+  const MessageView& held = inbound->second.message->view();
+  if (turns_heavy(c, held.topic, routes_, publisher_.budget())) return;
+  const bool is_kept = held.retain || inbound->second.due_at != 0;
+  if (pressure != 0 && waits_for_relief(c, held.topic, Qos::exactly_once, is_kept)) return;
   const auto [message, due_at] = std::move(inbound->second);
   c.inbound.erase(inbound);
   c.inbound_bytes -= message->encoded().size();

@@ -186,6 +186,7 @@ void Front::on_unsubscribe(Connection& c, const mqtt::Frame& frame) {
     filters.emplace_back(filter);
   }
   publisher_.budget().spend_on_filters(filters.size());
+  ++c.unsubscribes_open;
   unsubscribe(c, packet.packet_id, std::move(filters));
 }
 
@@ -223,6 +224,8 @@ void Front::on(const hop::Unsubscribed& unsubscribed) {
   if (unsubscribed.packet_id == 0) return;
   Connection* const c = find(unsubscribed.connection);
   if (c == nullptr || c->state != Connection::State::live) return;
+  --c->unsubscribes_open;
+  c->publish_waits = false;  // It is looked at again.
   const bool failed = std::ranges::any_of(
       unsubscribed.codes, [](char code) { return static_cast<std::uint8_t>(code) >= 0x80; });
   // An UNSUBACK of 3.x says yes and nothing else.

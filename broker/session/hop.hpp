@@ -64,6 +64,9 @@ class Hop : public HopKinds {
       : HopKinds(std::in_place_type<std::remove_cvref_t<Kind>>, std::forward<Kind>(kind)) {}
 };
 
+// The memory that it keeps alive, as far as a flood can make that large.
+std::size_t bytes_of(const Hop& hop);
+
 // What waits on disk for a node that is away (broker/session/spool.hpp), with its tag there. Append
 // only.
 using SpooledHop = std::variant<hop::Forward, hop::StreamAppend, hop::CommandReply>;

@@ -9,7 +9,7 @@
 
 namespace naru::broker::hop {
 
-enum class AttachResult : std::uint8_t { accepted, wrong_identity, no_space };
+enum class AttachResult : std::uint8_t { accepted, wrong_identity, no_space, overtaken };
 struct Attached {
   ConnectionId connection = 0;
   AttachResult result = AttachResult::accepted;

@@ -6,18 +6,35 @@
 #include "broker/session/lane_parts.hpp"
 #include "broker/session/planted_fault.hpp"
 #include "cluster/lanes/lane_id.hpp"
+#include "storage/base/limits.hpp"
 
 namespace naru::broker {
 
 void LaneClients::on(hop::Attach& attach) {
   const auto busy = busy_.find(attach.client_id);
-  if (busy != busy_.end()) return busy->second.emplace_back(std::move(attach)), void();
+  if (busy != busy_.end()) return line_up(busy->second, attach);
   if (!waits_for_goodbye(attach)) attach_now(attach);
+}
+
+// The newest is to have the client id in the end, so it is the oldest that makes room.
+void LaneClients::line_up(std::deque<ClientHop>& waiting, hop::Attach& attach) {
+  const auto is_attach = [](const ClientHop& hop) {
+    return std::holds_alternative<hop::Attach>(hop);
+  };
+  waiting.emplace_back(std::move(attach));
+  if (std::cmp_less_equal(std::ranges::count_if(waiting, is_attach), limits::waiting_connections)) {
+    return;
+  }
+  const auto oldest = std::ranges::find_if(waiting, is_attach);
+  const ConnectionId connection = std::get<hop::Attach>(*oldest).connection;
+  waiting.erase(oldest);
+  context_.to_front(connection,
+                    hop::Attached{connection, hop::AttachResult::overtaken, false, 0, 0});
 }
 
 bool LaneClients::waits_for_goodbye(hop::Attach& attach) {
   const auto parting = parting_.find(attach.client_id);
-  if (parting != parting_.end()) return parting->second.emplace_back(std::move(attach)), true;
+  if (parting != parting_.end()) return line_up(parting->second, attach), true;
   const Presence* const there = find(attach.client_id);
   if (there == nullptr || there->identity != attach.identity) return false;
   const Place front = place_of(there->connection);

@@ -7,7 +7,7 @@
 // decision is made on committed state.
 //
 // Sans-IO. Lives on one shard; not thread-safe. Owned by LaneParts.
-// Bounded by: connections, sessions, and what fronts say of a client before its record is back.
+// Bounded by: connections, sessions, and limits::waiting_connections of each client.
 #pragma once
 
 #include <deque>
@@ -68,6 +68,7 @@ class LaneClients {
  private:
   void settle(const Bytes& client_id);
   void go_on(ClientHop& hop);
+  void line_up(std::deque<ClientHop>& waiting, hop::Attach& attach);
   void attach_now(hop::Attach& attach);
   bool waits_for_goodbye(hop::Attach& attach);
   Presence& make_present(const Bytes& client_id);

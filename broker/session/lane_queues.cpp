@@ -94,7 +94,9 @@ void LaneQueues::enqueue_lent(LaneState& lane, const Delivery& delivery, const M
 void LaneQueues::on(hop::PublishTo& publish, LiveSink& live) {
   MessageRef kept = publish.message.message;
   const MessageView& view = kept->view();
-  std::ranges::stable_sort(publish.deliveries, {}, &Delivery::place);
+  if (publish.deliveries.size() > 1) {  // It takes a buffer even for one.
+    std::ranges::stable_sort(publish.deliveries, {}, &Delivery::place);
+  }
   UnitDraft unit{context_.units};
   const bool behind = context_.units.is_behind_failed(publish.reply);
   bool refused = false;
@@ -133,7 +135,7 @@ void LaneQueues::on(hop::PublishTo& publish, LiveSink& live) {
         enqueue_lent(lane, delivery, view, references);
       } else if (!repeated && context_.room.sessions && !behind) {
         enqueue_one(lane, delivery, view, references);
-      } else if (!repeated) {
+      } else if (!repeated && (behind || lane.find_session(delivery.owner) != nullptr)) {
         refused = true;
       }
     }

@@ -11,6 +11,10 @@ namespace naru::broker {
 
 using namespace storage;  // NOLINT: the records are the vocabulary of this file.
 
+namespace {
+constexpr std::size_t unit_bytes = 512;  // What is kept of any besides: its records and replies.
+}  // namespace
+
 // ---- a unit that is being put together ---------------------------------------------------------
 
 cluster::LanePosition UnitDraft::add(LaneState& lane, Body body, MessageRef message) {
@@ -52,8 +56,8 @@ void LaneUnits::submit(PendingUnit pending, CommitUnit unit, bool urgent) {
       return true;
     });
   }
-  pending.bytes =
-      unit.rows.size_bytes() + unit.parts.size() + (unit.message ? unit.message->size() : 0);
+  pending.bytes = unit_bytes + unit.rows.size_bytes() + unit.parts.size() +
+                  (unit.message ? unit.message->size() : 0);
   bytes_ += pending.bytes;
   filters_ += pending.filters;
   unit.ticket = ++submitted_;

@@ -19,7 +19,6 @@ constexpr Millis look_again{20};  // Whether other nodes have answered.
 ShardCore::ShardCore(ShardSettings settings, RouteTable& routes, const Gate& gate,
                      const RuleSet& rules, Rng rng)
     : settings_(std::move(settings)),
-      table_(routes),
       routes_(routes),
       publisher_(settings_, routes, rules, output_, counters_, watch_),
       lanes_(settings_, routes_, publisher_, output_, counters_, watch_),
@@ -31,7 +30,7 @@ ShardCore::ShardCore(ShardSettings settings, RouteTable& routes, const Gate& gat
 // What clients have sent while this process stood still is read before anybody else can say that
 // the word of other nodes is overdue. Until they have answered, or are given up, it waits.
 void ShardCore::begin_turn(Instant now, StoreMillis store_now, WallMillis wall) {
-  const bool is_late = now > table_.good_until();
+  const bool is_late = now > routes_.good_until();
   look_at_ = is_late ? now + look_again : Instant::never();
   if (std::exchange(is_late_, is_late) != is_late) set_cluster(settings_.cluster);
   publisher_.begin_turn(store_now);
@@ -95,9 +94,10 @@ bool ShardCore::end_turn(unsigned rounds) {
   } while (!waiting.empty() && rounds != 0);
   routes_.end_turn();
   const std::size_t pending = lanes_.pending_bytes();
-  if (pending > limits::uncommitted_bytes_per_shard) front_.over_pressure = true;
-  if (pending < limits::uncommitted_bytes_per_shard / 2) front_.over_pressure = false;
-  const bool all_read = front_.over_pressure || front_.resume_paused();
+  if (pending > limits::uncommitted_bytes_per_shard) is_disk_behind_ = true;
+  if (pending < limits::uncommitted_bytes_per_shard / 2) is_disk_behind_ = false;
+  front_.pressure = node_pressure_ | (is_disk_behind_ ? on_disk : 0);
+  const bool all_read = front_.resume_paused();
   if (is_left || !waiting.empty() || !walks_.empty() || routes_.has_abandoned()) return true;
   return !all_read && publisher_.budget().has_run_out();
 }

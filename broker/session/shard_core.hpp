@@ -8,7 +8,7 @@
 // Lives on:   one thread; not thread-safe.
 // Owned by:   broker/net/shard.hpp or the simulator. Settings, routes, gate and rules must outlive
 //             it.
-// Bounded by: over_pressure, which makes the front stop reading.
+// Bounded by: Pressure, which makes the front stop reading those who add to it.
 #pragma once
 
 #include <deque>
@@ -29,6 +29,9 @@ class ShardCore {
 
   // What the disk has room for; low_memory: nothing new is taken on, and clients are read slowly.
   void set_room(DiskRoom room, bool low_memory = false);
+  // Of all shards, this one too; it counts from the next end_turn() on.
+  void set_pressure(Pressure of_node) { node_pressure_ = of_node; }
+  bool is_disk_behind() const { return is_disk_behind_; }  // What this one adds to that.
   void begin_turn(Instant now, StoreMillis store_now, WallMillis wall);
   void on_hop(Hop& hop) { dispatch(hop); }
   void on_far_hop(Hop& hop);  // Of another node: one that is not for this shard is thrown away.
@@ -103,7 +106,6 @@ class ShardCore {
   void on(hop::RetainedFound& found);
 
   ShardSettings settings_;
-  const RouteTable& table_;
   ShardRoutes routes_;
   ShardCounters counters_;
   ShardOutput output_;
@@ -117,6 +119,8 @@ class ShardCore {
   BrokerTopics broker_topics_;
   WallMillis wall_ = 0;
   bool is_late_ = false;  // As ClusterView has it.
+  bool is_disk_behind_ = false;
+  Pressure node_pressure_ = 0;
   Instant look_at_ = Instant::never();
   Live live_{*this};
   std::vector<Hop> local_;

@@ -38,6 +38,21 @@ bool ShardRoutes::is_heavy(BytesView topic, TurnBudget& budget) const {
   return matches.has_enough();
 }
 
+Pressure ShardRoutes::would_add(BytesView topic, bool is_acknowledged, Place front,
+                                TurnBudget& budget) const {
+  Matches matches;
+  table_.match(topic, matches);
+  budget.spend(matches.levels + matches.routes.size());
+  Pressure added = 0;
+  for (const Route& route : matches.routes) {
+    const bool is_queued = route.kind == Route::Kind::lane ||  // Perhaps in the spool.
+                           (route.kind == Route::Kind::session && (route.options & 3) != 0);
+    if (route.kind == Route::Kind::rule || (is_queued && is_acknowledged)) return on_disk | on_mail;
+    if (route.kind != Route::Kind::connection || route.place != front) added = on_mail;
+  }
+  return added;
+}
+
 std::size_t ShardRoutes::remove_abandoned(std::size_t most) {
   std::vector<RouteChange> changes;
   for (auto of = abandoned_.begin(); of != abandoned_.end() && changes.size() < most; ++of) {

@@ -12,6 +12,7 @@
 
 #include "broker/routing/route_table.hpp"
 #include "broker/session/hop_values.hpp"
+#include "broker/session/pressure.hpp"
 #include "broker/session/turn_budget.hpp"
 #include "storage/base/limits.hpp"
 
@@ -28,8 +29,12 @@ class ShardRoutes {
   bool has_abandoned() const { return !abandoned_.empty(); }
   void forget(LaneId lane);  // Another node leads it: what its sessions have abandoned goes now.
 
+  Instant good_until() const { return table_.good_until(); }
+
   // Whether a publish to it would take more than a share. To find out takes a share at most.
   bool is_heavy(BytesView topic, TurnBudget& budget) const;
+  // What a publish to it at that front would add to, for those who want it now.
+  Pressure would_add(BytesView topic, bool is_acknowledged, Place front, TurnBudget& budget) const;
 
   // Filters of lasting sessions change the table when they are committed, all of a commit at once.
   void set_uncommitted(std::size_t filters) { uncommitted_ = filters; }

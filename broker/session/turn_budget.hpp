@@ -2,7 +2,7 @@
 //
 // TurnBudget says how much of what clients send a shard takes on in one turn, so that it soon looks
 // at all its sockets again. Work is counted in steps of some 20 to 100 ns: a level of the tree of
-// filters, or a row of the route table. A packet is a few.
+// filters, or a row of the route table. A packet is a few, and a long one more.
 //
 // There are three budgets. A connection is heavy when one read of it took more than a share, or its
 // next packet will, and light again when all it had took less. Light ones have a budget of their
@@ -28,8 +28,8 @@ class TurnBudget {
    public:
     explicit Read(TurnBudget& budget) : budget_(budget), begun_(budget.spent_), counted_(begun_) {}
     // And what was spent on it, against that budget. True: its connection is heavy from now on.
-    bool count_packet(bool as_heavy) {
-      budget_.spend(steps_of_packet);
+    bool count_packet(std::size_t bytes, bool as_heavy) {
+      budget_.spend(steps_of_packet + bytes / bytes_of_step);
       const std::uint64_t before = std::exchange(counted_, budget_.spent_);
       if (!as_heavy) budget_.light_ += counted_ - before;
       return took_share();
@@ -65,6 +65,7 @@ class TurnBudget {
 
  private:
   static constexpr std::uint64_t steps_of_packet = 4;
+  static constexpr std::size_t bytes_of_step = 256;
   static constexpr std::uint64_t steps_of_filter = 40;  // Which take as long as a change of one.
 
   std::uint64_t spent_ = 0, light_ = 0, owed_ = 0;  // All else counts as heavy.

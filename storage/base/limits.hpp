@@ -87,8 +87,13 @@ inline constexpr std::size_t lanes = 256;
 inline constexpr std::size_t shards = 64;
 // What the committer takes into one commit, so that one sync stays short.
 inline constexpr std::size_t commit_bytes = 1024 * 1024;
-// Bytes handed to the committer and not answered, per shard; beyond, its publishers wait.
-inline constexpr std::size_t uncommitted_bytes_per_shard = 32 * 1024 * 1024;
+// Bytes handed to the committer and not answered, per shard; beyond, publishers wait. Enough to
+// keep the disk busy: whatever is stored next waits behind all of it.
+inline constexpr std::size_t uncommitted_bytes_per_shard = 8 * 1024 * 1024;
+// Hops of other shards that a shard has not taken yet; beyond, publishers of such wait.
+inline constexpr std::size_t mailbox_bytes = 1024 * 1024;
+// Connections of one client id that wait for their turn, one a commit; the oldest is refused.
+inline constexpr std::size_t waiting_connections = 64;
 // Steps that a shard takes in one turn for light connections, and as many for heavy ones and for
 // what its lanes owe; then it looks at its sockets. Some milliseconds.
 // See broker/session/turn_budget.hpp.
@@ -97,8 +102,12 @@ inline constexpr std::uint64_t steps_of_turn = 50'000;
 inline constexpr std::uint64_t steps_of_share = 1'000;
 // A SUBSCRIBE or UNSUBSCRIBE beyond this may well be more than a share, and is heavy beforehand.
 inline constexpr std::size_t light_filter_packet_bytes = 256;
+// So is any packet beyond this, or a few newcomers would fill what the disk has room for.
+inline constexpr std::size_t light_packet_bytes = 16 * 1024;
 // Of a shard's lasting sessions; with so many on their way to the disk such packets wait.
 inline constexpr std::size_t uncommitted_filters = 2'000;
+// Short SUBSCRIBEs and UNSUBSCRIBEs of a connection that wait for commits; the next is not read.
+inline constexpr std::size_t open_filter_packets = 16;
 // Routes of those who have gone that a shard removes in one turn: one to five milliseconds.
 inline constexpr std::size_t abandoned_routes_of_turn = 1'000;
 // Walks over retained topics that go on in one turn, and the topics each looks at: together some

@@ -16,8 +16,8 @@ import pytest
 from certificates import Authority
 from narud_server import narud_binary, wait_until
 from observer import Observer
-from raw_mqtt import (V5, Client, Closed, Kind, connect_packet, frame, keep, publish_packet,
-                      subscribe_packet)
+from raw_mqtt import (V5, V311, Client, Closed, Kind, Will, ack_packet, connect_packet, frame, keep,
+                      publish_packet, subscribe_packet, unsubscribe_packet)
 
 pytestmark = pytest.mark.core
 
@@ -72,13 +72,13 @@ def assert_calm(observer, sanitized):
     assert sanitized or observer.percentile(0.99) < CALM
 
 
-def note_figures(observer):
+def note_figures(observer, who=""):
     if "NARU_FIGURES" not in os.environ:
         return
     name = os.environ["PYTEST_CURRENT_TEST"].split("::")[1].rsplit(" ", 1)[0]
     waits = [observer.percentile(0.5), observer.percentile(0.99), observer.worst()]
     with open(os.environ["NARU_FIGURES"], "a", encoding="utf-8") as figures:
-        print(f"| {name} | {len(observer.trips):,} |",
+        print(f"| {name}{who} | {len(observer.trips):,} |",
               *(f"{wait * 1000:.1f} ms |" for wait in waits), file=figures)
 
 
@@ -470,6 +470,122 @@ def test_a_flood_of_long_subscribes(start_broker, sanitized, join):
             flooder.send(packet)
         for flooder in flooders * (3 if sanitized else 100):
             flooder.await_kind(Kind.SUBACK)
+
+
+def flood(flooder, make, seconds=2):
+    """make(number), again and again, as fast as the broker takes it. Answers are thrown away."""
+    def listen():
+        with contextlib.suppress(OSError):
+            while flooder.socket.recv(1 << 20):
+                pass
+
+    listening = threading.Thread(target=listen)
+    listening.start()
+    end, number = time.monotonic() + seconds, 0
+    while time.monotonic() < end:
+        flooder.socket.sendall(make(number))
+        number += 1
+    flooder.socket.shutdown(socket.SHUT_RDWR)
+    listening.join()
+
+
+LARGE = random.Random(1).randbytes(100_000)
+STORED = {
+    "retained at QoS 0": publish_packet("a", LARGE, 0, 0, V311, True),
+    "into a stream at QoS 0": publish_packet("stream/a", LARGE, 0, 0, V311),
+    "delayed at QoS 0": publish_packet("$delayed/1/a", LARGE, 0, 0, V311),
+    "retained at QoS 2": publish_packet("a", LARGE, 2, 1, V311, True)
+    + ack_packet(Kind.PUBREL, 1, V311),
+    "queued at QoS 1": publish_packet("queue", LARGE, 1, 1, V311),
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", STORED)
+def test_a_flood_that_is_faster_than_the_disk(start_broker, sanitized, join, name):
+    """On four shards, so that what is stored is mostly another's than the flooder's."""
+    broker = start_broker("shards 4\nstream s\nrule r\nfrom stream/+\nto s")
+    sleeper = join(broker, client_id="sleeper", **keep(V5))
+    sleeper.subscribe("queue", 1)
+    sleeper.close()
+    with observed(broker, sanitized, memory_mib=200):
+        with Observer(broker.port, lasting=True) as stored:
+            flood(join(broker, V311, client_id="flooder"), lambda _: STORED[name] * 10)
+    assert stored.worst() < LONGEST * (3 if sanitized else 1)
+    note_figures(stored, ", a lasting session")
+
+
+@pytest.mark.slow
+def test_a_flood_of_newcomers_that_is_faster_than_the_disk(start_broker, sanitized):
+    """Each connection brings one long message."""
+    broker = start_broker("shards 2\nmax_connections 50")
+    message = publish_packet("a", LARGE * 10, retain=True)
+    end = time.monotonic() + 3
+    with observed(broker, sanitized, memory_mib=200):
+        while time.monotonic() < end:
+            with socket.create_connection(("127.0.0.1", broker.port), timeout=8) as stream:
+                with contextlib.suppress(ConnectionError):
+                    stream.sendall(connect_packet(""))
+                    stream.recv(100)
+                    stream.sendall(message)
+
+
+def shard_of(client_id, shards):
+    """Its lane is the low byte of its CRC-32C."""
+    crc = 0xFFFFFFFF
+    for byte in client_id.encode():
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
+    return (~crc & 0xFF) % shards
+
+
+@pytest.mark.threads
+def test_a_flood_that_is_faster_than_another_shard(start_broker, sanitized, join):
+    """Its shard has little to do for it, and the other all."""
+    broker = start_broker("shards 2")
+    names = [name for name in map(str, range(200)) if shard_of(name, 2) != shard_of("flooder", 2)]
+    for name in names[:20]:
+        join(broker, client_id=name).subscribe("a", 0)
+    packets = publish_packet("a", b"x") * 10_000
+    with observed(broker, sanitized, memory_mib=150):  # Of which 80 wait for those who do not read.
+        flood(join(broker, client_id="flooder"), lambda _: packets, seconds=3)
+
+
+def test_a_flood_of_connections_with_one_client_id(start_broker, sanitized, join):
+    """They have their turn one a commit, each with its will."""
+    broker = start_broker("")
+    packet = connect_packet("same", will=Will("w", LARGE[:60_000], 1), **keep(V5))
+    with observed(broker, sanitized, memory_mib=150):
+        for _ in range(5_000):
+            with socket.create_connection(("127.0.0.1", broker.port), timeout=8) as stream:
+                stream.sendall(packet)
+        wait_until(lambda: broker.status()["connections"] == 1, 60, "the end of all of them")
+        join(broker, client_id="same").ping()
+
+
+def test_a_flood_of_joining_and_leaving_a_group(start_broker, sanitized, join):
+    """There is always a SUBSCRIBE without an answer, and what is given up meanwhile is new."""
+    def join_and_leave(number):
+        given_up = [f"{number}/{each}/{'x' * 4000}" for each in range(20)]
+        return (subscribe_packet(number % 65_535 + 1, [("$share/g/a", 1)])
+                + unsubscribe_packet(1, ["$share/g/a", *given_up]))
+
+    broker = start_broker("")
+    with observed(broker, sanitized, memory_mib=40):
+        flood(join(broker), join_and_leave)
+
+
+def test_a_flood_of_short_changes_of_filters(start_broker, sanitized, join):
+    """A lasting session's take a commit each; what is behind them has to wait in the socket."""
+    broker = start_broker("shards 1")
+    flooder = join(broker, **keep(V5))
+    filters = [f"{number}" for number in range(40)]
+    pair = subscribe_packet(1, [(each, 0) for each in filters]) + unsubscribe_packet(2, filters)
+    flooder.socket.settimeout(2)
+    with observed(broker, sanitized, memory_mib=40):
+        with contextlib.suppress(TimeoutError):
+            flooder.socket.sendall(pair * 60_000)
 
 
 def test_clients_that_reset_while_they_are_answered(start_broker, sanitized):

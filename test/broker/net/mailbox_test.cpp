@@ -22,7 +22,8 @@ Hop numbered(std::uint64_t sender, std::uint64_t number) {
 }  // namespace
 
 TEST_CASE("A mailbox keeps each sender's order and loses nothing", "[mailbox]") {
-  Mailbox mailbox;
+  PressureGauge gauge{[] {}};
+  Mailbox mailbox{gauge};
   std::mutex mutex;
   std::condition_variable woken;
   bool called = false;
@@ -65,7 +66,8 @@ TEST_CASE("A mailbox keeps each sender's order and loses nothing", "[mailbox]") 
 }
 
 TEST_CASE("What is not done yet stays in front of what has come since", "[mailbox]") {
-  Mailbox box;
+  PressureGauge gauge{[] {}};
+  Mailbox box{gauge};
   const auto put = [&box] {
     box.put([](Mail& mail) {
       mail.hops.emplace_back(hop::Refused{1});
@@ -89,6 +91,34 @@ TEST_CASE("What is not done yet stays in front of what has come since", "[mailbo
   mail = {};
   box.take(mail);
   CHECK((mail.hops.empty() && mail.outcomes.empty() && mail.work.size() == 2));
+}
+
+TEST_CASE("Pressure lasts until the last full mailbox is emptied, and each sees its end",
+          "[mailbox]") {
+  int reliefs = 0;
+  PressureGauge gauge{[&] { ++reliefs; }};
+  Mailbox one{gauge}, other{gauge};
+  const auto put_half = [](Mailbox& box) {
+    std::vector<Hop> hops{hop::PublishLive{Bytes(limits::mailbox_bytes / 2, 'x')}};
+    box.put_hops(hops);
+  };
+  const auto take = [](Mailbox& box) {
+    Mail mail;
+    box.take(mail);
+  };
+  std::uint32_t seen = 0;
+  put_half(one);
+  put_half(other);
+  CHECK_FALSE(gauge.is_on(seen));
+  for (Mailbox* const box : {&one, &one, &other}) put_half(*box);
+  take(one);
+  CHECK(gauge.is_on(seen));
+  take(other);
+  CHECK(reliefs == 1);
+  put_half(one);
+  put_half(one);
+  CHECK_FALSE(gauge.is_on(seen));
+  CHECK(gauge.is_on(seen));
 }
 
 }  // namespace naru::broker::mailbox_test

@@ -20,10 +20,25 @@ Bytes publishes(BytesView topic, std::size_t count) {
   return bytes;
 }
 
-Bytes subscribe(const std::vector<Bytes>& filters) {
+Bytes subscribe(const std::vector<Bytes>& filters, mqtt::Qos qos = mqtt::Qos::at_most_once) {
   Bytes raw, bytes;
-  for (const Bytes& filter : filters) mqtt::append_entry(raw, {filter, mqtt::Qos::at_most_once});
+  for (const Bytes& filter : filters) mqtt::append_entry(raw, {filter, qos});
   mqtt::encode(mqtt::Subscribe{1, 0, mqtt::SubscribeEntries{raw}}, mqtt::Version::v5, bytes);
+  return bytes;
+}
+
+Bytes unsubscribe(BytesView filter) {
+  Bytes raw, bytes;
+  ByteWriter{raw}.block16(filter);
+  mqtt::encode(mqtt::Unsubscribe{1, mqtt::Filters{raw}}, mqtt::Version::v5, bytes);
+  return bytes;
+}
+
+Bytes end_of_session() {
+  mqtt::Disconnect goodbye;
+  goodbye.session_expiry_interval = 0;
+  Bytes bytes;
+  mqtt::encode(goodbye, mqtt::Version::v5, bytes);
   return bytes;
 }
 
@@ -167,7 +182,10 @@ TEST_CASE("Many filters of lasting sessions wait for the commit of others, and f
           "[session][turn]") {
   constexpr ConnectionId flooders = 20, polite = 2 + flooders;
   Crowd crowd{flooders + 1, 60};
-  const Bytes ahead = GENERATE(Bytes{}, subscribe({"a/a/a/a/a/a/a/a/a/+"}));  // One of those.
+  const Bytes one = "a/a/a/a/a/a/a/a/a/+";  // Of those.
+  const Bytes ahead = GENERATE_COPY(Bytes{}, subscribe({one}), unsubscribe(one));
+  for (const ConnectionId each : crowd.flood(flooders, subscribe({one}))) crowd.serve({each});
+  crowd.commit();
   crowd.serve(crowd.flood(flooders, ahead + subscribe(overlapping_filters())));
   while (crowd.serve()) {  // It ends: no turn is asked for while only the disk can help.
   }
@@ -178,11 +196,88 @@ TEST_CASE("Many filters of lasting sessions wait for the commit of others, and f
   for (ConnectionId commits = 0; commits < flooders; ++commits) {
     const std::size_t before = crowd.routes.size();
     crowd.commit();
-    CHECK(crowd.routes.size() - before <= 2 * limits::uncommitted_filters);
+    CHECK(crowd.routes.size() <= before + 2 * limits::uncommitted_filters);
     while (crowd.serve()) {
     }
   }
   CHECK(crowd.routes.size() == all);
+}
+
+TEST_CASE("A lasting session is not read beyond a few changes of its filters", "[session][turn]") {
+  constexpr std::size_t behind = 100;
+  Crowd crowd{1, 60};
+  crowd.serve(crowd.flood(1, subscribe({"a"})));
+  crowd.commit();
+  const Bytes packet = GENERATE(subscribe({"b"}), unsubscribe("b"));
+  Bytes bytes = GENERATE(subscribe({"a"}), unsubscribe("a"));
+  for (std::size_t n = 1; n < limits::open_filter_packets + behind; ++n) bytes += packet;
+  CHECK_FALSE(crowd.serve(crowd.flood(1, bytes)));
+  CHECK(crowd.unread[2].size() >= behind * packet.size());
+  for (std::size_t commits = 0; commits < 2 * behind; ++commits) {
+    crowd.commit();
+    crowd.serve();
+  }
+  CHECK(crowd.unread[2].empty());
+}
+
+TEST_CASE("Under pressure only a publish that would add to it waits", "[session][turn]") {
+  Crowd crowd{2};
+  const auto [topic, retain] = GENERATE(std::pair{"b", true}, std::pair{"$delayed/9/b", false});
+  const bool is_own = GENERATE(false, true);
+  Bytes packet;
+  mqtt::encode_publish(packet, mqtt::Version::v5, {.retain = retain}, topic, {},
+                       Bytes(is_own ? 1'000'000 : 5'000, 'x'));
+  crowd.core.set_pressure(is_own ? 0 : on_disk);
+  crowd.serve();
+  std::size_t sent = 0;
+  for (; crowd.unread[2].empty(); sent += packet.size()) {
+    REQUIRE(sent < limits::uncommitted_bytes_per_shard + 4 * packet.size());
+    crowd.serve(crowd.flood(1, packet));
+  }
+  CHECK((sent == packet.size()) != is_own);
+  CHECK(crowd.core.is_disk_behind() == is_own);
+  for (int turn = 0; turn < 3; ++turn) {
+    crowd.unread[3] = publishes("b", 1'000) + ping();
+    crowd.serve({3});
+    CHECK(crowd.unread[3].empty());
+  }
+  CHECK_FALSE(crowd.unread[2].empty());
+  crowd.core.set_pressure(0);
+  crowd.commit();
+  crowd.serve();
+  CHECK(crowd.unread[2].empty());
+}
+
+TEST_CASE("Newcomers with long packets are heavy beforehand", "[session][turn]") {
+  constexpr ConnectionId flooders = 40, polite = 2 + flooders;
+  Crowd crowd{flooders + 1};
+  Bytes packet;
+  mqtt::encode_publish(packet, mqtt::Version::v5, {}, "b", {}, Bytes(1'000'000, 'x'));
+  std::vector<ConnectionId> ready = crowd.flood(flooders, packet);
+  ready.push_back(polite);
+  crowd.unread[polite] = ping();
+  CHECK(crowd.serve(ready));
+  CHECK(crowd.published() < flooders / 2);
+  CHECK(crowd.unread[polite].empty());
+}
+
+TEST_CASE("A full disk refuses no publish for a session that has ended", "[session][turn]") {
+  constexpr ConnectionId clients = 10;
+  Crowd crowd{clients + 1, 60};
+  const Bytes bytes = subscribe(overlapping_filters(), mqtt::Qos::at_least_once);
+  for (const ConnectionId each : crowd.flood(clients, bytes)) {
+    crowd.serve({each});
+    crowd.commit();
+  }
+  crowd.serve(crowd.flood(clients, end_of_session()));
+  crowd.commit();
+  crowd.core.set_room({.sessions = false});
+  mqtt::encode_publish(crowd.unread[2 + clients], mqtt::Version::v5,
+                       {.qos = mqtt::Qos::at_least_once, .packet_id = 1}, bombed, {}, {});
+  crowd.serve({2 + clients});
+  REQUIRE(crowd.published() == 1);
+  REQUIRE(crowd.routes.size() > 2'000);
+  CHECK(crowd.core.counters().refused_disk_full == 0);
 }
 
 TEST_CASE("The routes of a crowd that leaves go in several turns", "[session][turn]") {
@@ -193,11 +288,7 @@ TEST_CASE("The routes of a crowd that leaves go in several turns", "[session][tu
     crowd.commit();
   }
   REQUIRE(crowd.routes.size() == (clients + 1) * 1'000);
-  mqtt::Disconnect goodbye;
-  goodbye.session_expiry_interval = 0;
-  Bytes bytes;
-  mqtt::encode(goodbye, mqtt::Version::v5, bytes);
-  crowd.serve(crowd.flood(clients, bytes));
+  crowd.serve(crowd.flood(clients, end_of_session()));
   crowd.commit();
   CHECK(crowd.routes.size() > clients * 1'000 / 2);
   while (crowd.serve()) {
