@@ -113,10 +113,10 @@ void Front::on(hop::QueueDeliver& deliver) {
     return on(lend);
   }
   if (!is_here) return;
-  // On its way from another node for too long. What the client may have got goes on, as in its
-  // queue; but no command is late.
+  // On its way from another node for too long. What its queue takes for sent goes on: were word of
+  // a drop lost, it would come again, behind later ones. But no command is late.
   const bool is_over = deliver.message.message->expired(store_now_) &&
-                       (!deliver.dup || is_command(settings_.command_prefix, view.topic));
+                       (deliver.packet_id == 0 || is_command(settings_.command_prefix, view.topic));
   if (is_over) {
     ++counters_.dropped_expired;
     if (deliver.packet_id == 0) return;

@@ -109,10 +109,12 @@ class TwoNodes {
     node(client.at).input(client.link, bytes);
     turn();
   }
-  void publish(const Client& client, BytesView topic, BytesView payload) {
+  void publish(const Client& client, BytesView topic, BytesView payload,
+               std::optional<std::uint32_t> expiry_s = {}) {
+    mqtt::PublishHead head{.qos = Qos::at_least_once, .packet_id = ++packets_};
+    head.expiry = expiry_s;
     Bytes bytes;
-    encode_publish(bytes, Version::v5, {.qos = Qos::at_least_once, .packet_id = ++packets_}, topic,
-                   {}, payload);
+    encode_publish(bytes, Version::v5, head, topic, {}, payload);
     node(client.at).input(client.link, bytes);
     turn();
   }
@@ -131,7 +133,11 @@ class TwoNodes {
     node(home).home_of(cluster::lane_of(device)).submit(wanted, 1);
     turn();
   }
-  void pass(Duration time) { now_ = now_ + time; }
+  // Each does what it can by itself; no mail arrives meanwhile.
+  void pass(Duration time) {
+    for (int i = 0; i < 10; ++i) turn();
+    now_ = now_ + time;
+  }
   void hang_up(const Client& client) {
     node(client.at).hang_up(client.link);
     turn();
@@ -236,6 +242,32 @@ TEST_CASE("A command that was stuck between two nodes does not come when it has 
   both.pass(stuck);
   both.settle();
   CHECK(has(both.heard(car), "unlock") == (stuck < Seconds{3}));
+}
+
+TEST_CASE("A queued message that expires between two nodes does not come behind a later one",
+          "[sim][cluster]") {
+  TwoNodes both;
+  both.link();
+  both.settle();
+  const Bytes id = client_at(first, "reader");
+  const auto reader = both.connect(second, id, true);
+  const auto writer = both.connect(first, client_at(first, "writer"));
+  both.settle();
+  both.subscribe(reader, "news");
+  both.settle();
+  both.publish(writer, "news", "earlier", 3);
+  both.publish(writer, "news", "later");
+  both.pass(Seconds{5});
+  for (std::size_t stuck = both.waiting(); stuck > 0; --stuck) both.carry();
+  Bytes heard = both.heard(reader);
+  REQUIRE(has(heard, "later"));
+  both.cut();  // The lane hears nothing of what became of them.
+  both.link();
+  both.settle();
+  const auto again = both.connect(second, id, true);
+  both.settle();
+  heard += both.heard(again);
+  CHECK(heard.find("earlier") < heard.find("later"));
 }
 
 TEST_CASE("A command waits for its device, whose node finds the home of the ledger again",
