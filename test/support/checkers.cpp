@@ -24,14 +24,24 @@ Ids live_ids(const Timeline& run, const Session& session) {
   return ids;
 }
 
+// Granted in a split that had not ended when the message was sent: its front may not have known.
+bool was_unheard(const Timeline& run, const Subscription& subscription, const Publish& publish) {
+  if (!run.history.several_nodes) return false;
+  const auto begin = run.history.records().begin();
+  const auto ends_split = [](const Record& each) { return each.event == Event::disk_has_room; };
+  return std::none_of(begin + static_cast<std::ptrdiff_t>(subscription.granted),
+                      begin + static_cast<std::ptrdiff_t>(publish.sent), ends_split) &&
+         disk_full_between(run, subscription.granted, subscription.granted + 1);
+}
+
 // A message that was sent before the session asked for it, and again after, is new to it then.
 bool asked_throughout(const Timeline& run, const Session& session, const Publish& publish,
                       std::size_t until) {
-  return std::any_of(session.subscriptions.begin(), session.subscriptions.end(),
-                     [&](const Subscription& each) {
-                       return each.granted < publish.sent && until < each.dropped &&
-                              wants(run, each, publish, session.client);
-                     });
+  return std::any_of(
+      session.subscriptions.begin(), session.subscriptions.end(), [&](const Subscription& each) {
+        return each.granted < publish.sent && until < each.dropped &&
+               wants(run, each, publish, session.client) && !was_unheard(run, each, publish);
+      });
 }
 
 }  // namespace
@@ -132,15 +142,16 @@ Violations check_order(const Timeline& run) {
       // Sent again, or, with QoS 2, released again after a start: what the session had not asked
       // for, or had let expire, is new to it then.
       const bool again = publish->attempts > 1 || publish->qos == 2;
-      const bool later = (again && !asked_throughout(run, session, *publish, index)) ||
-                         (publish->attempts > 1 && publish->has(flag::may_expire));
+      const auto is_new = [&] {
+        return (again && !asked_throughout(run, session, *publish, index)) ||
+               (publish->attempts > 1 && publish->has(flag::may_expire));
+      };
       const auto behind = [&](std::size_t other) {
         return other != never && at(run, other).message.counter > publish->id.counter;
       };
       const bool same_connection =
           before.copy != never && at(run, before.copy).connection == record.connection;
-      const bool once =
-          !later && publish->attempts == 1 && copies_allowed(run, session, *publish) == 1;
+      const bool once = publish->attempts == 1 && copies_allowed(run, session, *publish) == 1;
       const auto came_elsewhere = [&](std::size_t other) {
         // What waits on one node does not hold up what another takes.
         if (!run.history.several_nodes || publish->qos == 2) return false;
@@ -152,12 +163,12 @@ Violations check_order(const Timeline& run) {
       const auto was_refused = [&] {
         return publish->attempts > 1 && disk_full_between(run, publish->sent, publish->sent_last);
       };
-      if (first && !later && behind(before.index) && !was_refused() &&
+      if (first && behind(before.index) && !is_new() && !was_refused() &&
           !came_elsewhere(before.index))
         findings.add(name_of(run, *publish) + " reached " + name_of(session) + " after a later one",
                      publish, {before.index, index});
       else if (!first && once && same_connection && !record.has(flag::dup) && behind(before.copy) &&
-               !came_elsewhere(before.copy))
+               !is_new() && !came_elsewhere(before.copy))
         findings.add(name_of(run, *publish) + " came again, out of order, to " + name_of(session),
                      publish, {before.copy, index});
       if (first && !behind(before.index)) before.index = index;

@@ -164,6 +164,23 @@ TEST_CASE("order excuses what a full disk refused and its publisher sent again",
   if (!full) refuse(story, "order", "after a later one");
 }
 
+TEST_CASE("order excuses a QoS 2 message from a node that could not know of the subscription",
+          "[checkers]") {
+  const bool met_before = GENERATE(false, true);
+  Story story;
+  story.on_several_nodes();
+  story.connect(alice, flag::persistent, false).connect(bob, flag::persistent, false);
+  story.event(0, Event::disk_full).subscribe(bob, "t", 1);
+  if (met_before) story.event(0, Event::disk_has_room);
+  story.send(1, 2).ack(1, Event::pubrec);
+  if (!met_before) story.event(0, Event::disk_has_room);
+  story.send(2, 2).ack(2, Event::pubrec).receive(2, 1).acknowledge(1);
+  story.receive(1, 2).acknowledge(2).ack(1, Event::pubcomp).ack(2, Event::pubcomp);
+  end(story);
+  if (met_before) refuse(story, "order", "after a later one");
+  if (!met_before) accept(story);
+}
+
 TEST_CASE("order catches redeliveries that come in the wrong order", "[checkers]") {
   Story story = beginning();
   story.send(1).send(2).ack(1).ack(2).receive(1, 1).receive(2, 2).lose(bob);

@@ -100,13 +100,18 @@ class Story {
     record.packet_id = event == Event::received ? ++will_packet_id_ : std::uint16_t{0};
     return say(record);
   }
+  Story& wait(Duration time) {
+    time_ += time.count();
+    return *this;
+  }
+  void on_several_nodes() { history_.several_nodes = true; }
   const History& history() const { return history_; }
 
  private:
   History history_;
   std::map<std::uint32_t, std::uint32_t> connections_;
   std::uint16_t will_packet_id_ = 1000;
-  int time_ = 0;
+  Duration::rep time_ = 0;
 };
 
 // Alice and Bob are connected, both with persistent sessions, and Bob listens.

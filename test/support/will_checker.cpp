@@ -23,11 +23,14 @@ bool moved_between(const Timeline& run, std::size_t from, std::size_t to) {
 
 // After a crash the broker waits ten seconds for a client to return, and where its lane has moved;
 // who returns may keep or lose the will, so nothing is certain then. The crash may have come before
-// it knew of the client's end.
+// it knew of the client's end. Each crash meanwhile begins that wait anew, after the time it is
+// down.
 bool saved_by_return(const Timeline& run, const Publish& will, std::size_t due) {
-  constexpr Seconds noticed{15};
+  constexpr Seconds noticed{15}, down_and_grace{20};
   const auto& records = run.history.records();
-  for (std::size_t i = due; i < records.size() && records[i].at - records[due].at < noticed; ++i) {
+  Instant until = records[due].at + noticed;
+  for (std::size_t i = due; i < records.size() && records[i].at < until; ++i) {
+    if (fault_between(run, i, i + 1)) until = records[i].at + down_and_grace;
     // Between the two a cluster may lose the word that the connection before has ended.
     const bool returns =
         (records[i].event == Event::connect_sent || records[i].event == Event::connack) &&

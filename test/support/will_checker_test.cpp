@@ -38,6 +38,15 @@ TEST_CASE("wills catches a will that fires twice, never, or after a goodbye", "[
     end(story);
     accept(story);
   }
+  SECTION("a late return: each start of the broker waits for it anew") {
+    const bool crashes_again = GENERATE(false, true);
+    story.will(Event::will_due, carol).event(0, Event::broker_crash).wait(Seconds{12});
+    if (crashes_again) story.event(0, Event::broker_crash);
+    story.wait(Seconds{12}).connect(carol, flag::clean_start, false);
+    end(story);
+    if (crashes_again) accept(story);
+    if (!crashes_again) refuse(story, "wills", "was due and never reached");
+  }
 }
 
 TEST_CASE("wills and duplicates both catch a will that fires twice", "[checkers]") {
