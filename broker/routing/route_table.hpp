@@ -32,6 +32,10 @@ struct Route {
   bool same_owner(const Route& other) const {
     return kind == other.kind && owner == other.owner && place == other.place;
   }
+  // What is published with QoS 1 or 2 goes into a queue for it: here, or where its lane is led.
+  bool is_queued() const {
+    return kind == Kind::lane || (kind == Kind::session && (options & 3) != 0);
+  }
 };
 
 // What a publish matched. Owners repeat only where more than one filter matched.

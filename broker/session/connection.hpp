@@ -67,11 +67,11 @@ struct Connection {
   ConnectionId id = 0;
   State state = State::awaiting_connect;
   mqtt::Version version = mqtt::Version::v3_1_1;
-  bool dirty = false;              // Listed as having output.
-  bool paused = false;             // Takes no input until it is resumed.
-  bool commands_wait = false;      // In the ledger, until the window has room for one.
-  bool settles : 1 = false;        // One has failed: nothing is read until all are answered.
-  bool publish_waits : 1 = false;  // Or another packet, for earlier ones: nothing is read.
+  bool dirty = false;             // Listed as having output.
+  bool paused = false;            // Takes no input until it is resumed.
+  bool commands_wait = false;     // In the ledger, until the window has room for one.
+  bool settles : 1 = false;       // One has failed: nothing is read until all are answered.
+  bool packet_waits : 1 = false;  // For earlier ones, or for routes: nothing is read.
   // Whether its client has come in elsewhere, and is published for there: nothing is read.
   bool presence_open : 1 = false;
   bool asks_retained : 1 = false;  // And has not heard from every shard: the same.

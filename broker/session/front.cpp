@@ -122,7 +122,7 @@ std::size_t Front::receive(ConnectionId id, BytesView bytes) {
       refuse_frame(*c, framing, frame, bytes.substr(taken));
       break;
     }
-    if (is_early(settings_.cluster, frame)) c->publish_waits = true;
+    if (is_early(settings_.cluster, frame)) c->packet_waits = true;
     if (waits_for_subscribe(*c, frame) || note_long_packet(*c, frame)) continue;
     if ((c->rate || settings_.low_memory) && waits_for_rate(*c, frame)) break;
     std::size_t consumed = frame.size;

@@ -72,7 +72,7 @@ void Front::leaders_changed(const ClusterView& before) {
   connections_.clear_unled();
   for (const auto& connection : connections_) {
     Connection& c = *connection;
-    if (settings_.cluster.can_publish() && c.subscribes_open == 0) c.publish_waits = false;
+    if (settings_.cluster.can_publish() && c.subscribes_open == 0) c.packet_waits = false;
     if (!c.is_in()) continue;
     if (was(c.lane) != nowhere && settings_.leader_of(c.lane) != was(c.lane)) lose_leader(c);
     // It comes in without the leader, which is back before it is in.

@@ -25,7 +25,7 @@ bool Front::may_read(const Connection& c) const {
   if (c.output.size() > settings_.max_output) return false;     // It talks but does not listen.
   if (!publisher_.budget().has_room(c.is_heavy)) return false;  // Others are to be heard as well.
   if (c.brings_filters && c.session != 0 && routes_.has_many_uncommitted()) return false;
-  if (c.settles || c.publish_waits || c.presence_open) return false;
+  if (c.settles || c.packet_waits || c.presence_open) return false;
   return c.acks.size() < open_acks_max && (c.waits_on & pressure) == 0;
 }
 

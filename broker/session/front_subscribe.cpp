@@ -142,7 +142,7 @@ void Front::on(hop::Subscribed& subscribed) {
 // Nothing is missing any more but what is retained.
 void Front::finish_subscribe(Connection& c, hop::Subscribed subscribed) {
   --c.subscribes_open;
-  c.publish_waits = false;
+  c.packet_waits = false;
   if (c.given_up) {  // By an UNSUBSCRIBE that did not have to wait.
     std::erase_if(subscribed.retained_for,
                   [&](const auto& row) { return c.given_up->contains(row.filter); });
@@ -225,7 +225,7 @@ void Front::on(const hop::Unsubscribed& unsubscribed) {
   Connection* const c = find(unsubscribed.connection);
   if (c == nullptr || c->state != Connection::State::live) return;
   --c->unsubscribes_open;
-  c->publish_waits = false;  // It is looked at again.
+  c->packet_waits = false;  // It is looked at again.
   const bool failed = std::ranges::any_of(
       unsubscribed.codes, [](char code) { return static_cast<std::uint8_t>(code) >= 0x80; });
   // An UNSUBACK of 3.x says yes and nothing else.

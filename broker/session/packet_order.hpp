@@ -30,9 +30,9 @@ inline bool would_pile_up_filters(const Connection& c) {
 inline bool waits_for_subscribe(Connection& c, const mqtt::Frame& frame) {
   const bool publishes = mqtt::type_of(frame) == mqtt::PacketType::publish;
   const bool full = c.subscribes_open == std::numeric_limits<std::uint16_t>::max();
-  if (c.subscribes_open != 0 && (publishes || full)) c.publish_waits = true;
-  if (changes_filters(frame) && would_pile_up_filters(c)) c.publish_waits = true;
-  return c.publish_waits;
+  if (c.subscribes_open != 0 && (publishes || full)) c.packet_waits = true;
+  if (changes_filters(frame) && would_pile_up_filters(c)) c.packet_waits = true;
+  return c.packet_waits;
 }
 
 // It shows beforehand that many filters, or many bytes, are heavy. True: it is news.

@@ -65,8 +65,7 @@ bool Publisher::has_durable_target(const MessageView& view) {
   if (view.retain) return true;
   match(view.topic);
   return std::ranges::any_of(matches_.routes, [](const Route& route) {
-    return route.kind == Route::Kind::rule || route.kind == Route::Kind::lane ||
-           (route.kind == Route::Kind::session && (route.options & 3) != 0);
+    return route.kind == Route::Kind::rule || route.is_queued();
   });
 }
 

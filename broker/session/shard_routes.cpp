@@ -45,9 +45,8 @@ Pressure ShardRoutes::would_add(BytesView topic, bool is_acknowledged, Place fro
   budget.spend(matches.levels + matches.routes.size());
   Pressure added = 0;
   for (const Route& route : matches.routes) {
-    const bool is_queued = route.kind == Route::Kind::lane ||  // Perhaps in the spool.
-                           (route.kind == Route::Kind::session && (route.options & 3) != 0);
-    if (route.kind == Route::Kind::rule || (is_queued && is_acknowledged)) return on_disk | on_mail;
+    const bool is_stored = route.is_queued() && is_acknowledged;  // Perhaps in the spool.
+    if (is_stored || route.kind == Route::Kind::rule) return on_disk | on_mail;
     if (route.kind != Route::Kind::connection || route.place != front) added = on_mail;
   }
   return added;
