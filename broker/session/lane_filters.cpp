@@ -61,9 +61,13 @@ void LaneFilters::on(const hop::FiltersQuery& query) {
 }
 
 void LaneFilters::go_on(LaneState& lane, Session& session) {
+  const bool walks_much =
+      session.walks >= limits::retained_walks_of_session * context_.settings.shards;
   while (!session.filters_in_flight && !session.filter_hops.empty()) {
+    const auto* const first = std::get_if<hop::Subscribe>(&session.filter_hops.front());
+    if (walks_much && first != nullptr && first->connection == session.connection) return;
     auto next = std::move(session.filter_hops.front());
-    session.filter_hops.pop_front();
+    session.filter_hops.erase(session.filter_hops.begin());
     if (auto* subscribe = std::get_if<hop::Subscribe>(&next)) {
       if (subscribe->connection == session.connection) this->subscribe(lane, session, *subscribe);
     } else {
@@ -81,6 +85,16 @@ void LaneFilters::settled(LaneState& lane, SessionNumber number) {
   if (session == nullptr) return;
   session->filters_in_flight = false;
   if (!session->filter_hops.empty()) queues_.touch(lane, *session);
+}
+
+// Which they were nobody knows. To count too few lets some more begin; too many, none for ever.
+void LaneFilters::lose() {
+  context_.each_lane([&](LaneState& lane) {
+    for (const auto& [client_id, client] : lane.clients()) {
+      if (!client.session || std::exchange(client.session->walks, 0) == 0) continue;
+      if (context_.decides(lane.lane())) queues_.touch(lane, *client.session);
+    }
+  });
 }
 
 void LaneFilters::subscribe(LaneState& lane, Session& session, hop::Subscribe& subscribe) {

@@ -156,6 +156,8 @@ void LaneQueues::on(hop::RetainedFound& found) {
   LaneState& home = context_.led(found.lane);
   Session* const session = home.find_session(found.session);
   if (session == nullptr) return;
+  if (!found.first && session->walks != 0) --session->walks;
+  if (!session->filter_hops.empty()) touch(home, *session);  // They may wait for this walk.
   context_.retained_watch.clean({found.lane, found.session}, found, [&](BytesView topic) {
     return std::ranges::any_of(session->filters, [&](const FilterView& row) {
       return mqtt::filter_matches(row.filter, topic);
@@ -168,12 +170,15 @@ void LaneQueues::on(hop::RetainedFound& found) {
     if (is_echo(found.options[i], message->view(), session->client_id)) continue;
     Delivery delivery{Route::Kind::session, home.lane(), found.session, 0, {}};
     if (found.subscription_ids[i] != 0) delivery.subscription_ids = {found.subscription_ids[i]};
-    const auto qos = std::min<std::uint8_t>(found.options[i] & 3, message->view().qos);
+    const auto asked = std::min<std::uint8_t>(found.options[i] & 3, message->view().qos);
+    const std::uint8_t qos = context_.room.sessions ? asked : 0;  // As for who subscribes now.
     delivery.options = static_cast<std::uint8_t>(qos | retain_flag);
     if (qos == 0) {  // Not for a connection that came after.
       if (session->connection == found.connection) {
         deliver_now(*session, found.messages[i], delivery);
         live = true;
+      } else if (asked != 0) {
+        ++context_.counters.refused_disk_full;
       }
       continue;
     }
@@ -189,11 +194,12 @@ void LaneQueues::on(hop::RetainedFound& found) {
 
 // The next step follows when the last message of this one has come back from the disk, and where
 // some of it went to the connection, when that has room for more: its front asks then.
-void LaneQueues::go_on(const Session& session, hop::RetainedRest rest, bool live,
+void LaneQueues::go_on(Session& session, hop::RetainedRest rest, bool live,
                        std::optional<UnitDraft>& last) {
   keep_wanted(rest.query,
               [&](const FilterRow& row) { return session.filters.contains(row.filter); });
   const bool more = !rest.query.filters.empty();
+  if (more) ++session.walks;
   const Place front = place_of(rest.query.connection);
   const Place place = live ? front : rest.place;
   const bool far = front != context_.settings.place();

@@ -6,10 +6,11 @@
 // found of those is not for it any more.
 //
 // Later parts of the answer leave out by themselves what changed before they were looked for
-// (RetainedQuery::until), so nothing is noted for longer than one part is under way.
+// (RetainedQuery::until), so a note is needed only while the parts of its time are under way.
 //
 // Sans-IO. Lives on the shard of its subscribers; not thread-safe. Owned by ShardCore.
-// Bounded by: one topic for each retained publish to a subscriber within a turn or two of shards.
+// Bounded by: for a subscriber the newest 4 to 8 MB of topics, more than reach it while one part is
+// under way; 16 filters given up, beyond which any topic may be of one.
 #pragma once
 
 #include <boost/unordered/unordered_flat_map.hpp>
@@ -58,7 +59,8 @@ class RetainedWatch {
  private:
   struct Open {
     unsigned parts = 0, first_parts = 0;  // Under way; how many of them are first ones.
-    boost::unordered_flat_set<Bytes> topics;
+    boost::unordered_flat_set<Bytes> topics, older_topics;
+    std::size_t topic_bytes = 0;  // Of the former.
     std::vector<Bytes> given_up;
     MemberNumber by = 0;
     bool is_untouched() const { return topics.empty() && given_up.empty(); }

@@ -7,9 +7,9 @@
 // Bounded by: the limits the leader enforces at append.
 #pragma once
 
-#include <deque>
 #include <memory>
 #include <variant>
+#include <vector>
 
 #include <boost/unordered/unordered_flat_set.hpp>
 
@@ -39,7 +39,8 @@ struct Session {
   boost::unordered_flat_set<std::uint16_t> receiving;        // Inbound ids being committed.
   boost::unordered_flat_map<std::uint64_t, Bytes> commands;  // Queue number -> command id.
   bool filters_in_flight = false;  // A record of them is on its way; what is asked next waits:
-  std::deque<std::variant<hop::Subscribe, hop::Unsubscribe>> filter_hops;
+  std::vector<std::variant<hop::Subscribe, hop::Unsubscribe>> filter_hops;
+  std::uint32_t walks = 0;  // Over retained topics, of which a step is still to come.
   boost::unordered_flat_map<std::uint64_t, Lent> lent;  // Queue number -> whose it is.
   // QoS 2 that it gives back: nobody else may have it before.
   AfterCursor<hop::GroupAnswer> returns;

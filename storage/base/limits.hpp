@@ -114,6 +114,8 @@ inline constexpr std::size_t abandoned_routes_of_turn = 1'000;
 // milliseconds. One that begins beyond those cannot wait, and looks at few.
 inline constexpr std::size_t retained_walks_of_turn = 8;
 inline constexpr std::size_t retained_topics = 4'096, retained_topics_few = 64;
+// Walks of one lasting session, for each shard; its next SUBSCRIBE waits until there are fewer.
+inline constexpr std::size_t retained_walks_of_session = 4;
 
 // -- Configuration, rules and streams
 // --------------------------------------------------------------

@@ -588,6 +588,30 @@ def test_a_flood_of_short_changes_of_filters(start_broker, sanitized, join):
             flooder.socket.sendall(pair * 60_000)
 
 
+FUTILE = [(f"+/+/{number}/{'x' * 200}", 1) for number in range(2_000)]  # Tried on every topic.
+
+
+def test_a_flood_of_searches_for_retained_messages(start_broker, sanitized, join):
+    """A lasting session's go on in its lane, each with its filters, whatever its client does."""
+    broker = start_broker("shards 2")
+    retain_many(join(broker), 5_000)
+    flooder = join(broker, **keep(V5))
+    flooder.socket.settimeout(2)
+    with observed(broker, sanitized, memory_mib=60), contextlib.suppress(TimeoutError):
+        for number in range(300):
+            flooder.socket.sendall(subscribe_packet(number + 1, FUTILE))
+
+
+def test_a_flood_of_unsubscribes_during_a_search(start_broker, sanitized, join):
+    broker = start_broker("")
+    retain_many(join(broker), 50_000)
+    flooder = join(broker)
+    flooder.send(subscribe_packet(1, FUTILE))
+    packet = unsubscribe_packet(2, [f"{number}/{'x' * 4000}" for number in range(20)])
+    with observed(broker, sanitized, memory_mib=40):
+        flood(flooder, lambda _: packet)
+
+
 def test_clients_that_reset_while_they_are_answered(start_broker, sanitized):
     """The answer fails while nobody waits for input: the subscription asks other shards first."""
     broker = start_broker("shards 4")

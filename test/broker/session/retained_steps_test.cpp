@@ -9,6 +9,7 @@
 
 #include "broker/mqtt/encoder.hpp"
 #include "cluster/lanes/lane_id.hpp"
+#include "storage/base/limits.hpp"
 #include "test/broker/session/half_shard.hpp"
 
 namespace naru::broker::retained_steps_test {
@@ -191,6 +192,46 @@ TEST_CASE("A session whose client went away between steps has the rest in its qu
   bench.core.front().closed(bench.id);
   bench.hear({});
   CHECK(queue.size() == 50);  // QoS 0 is not for who is away.
+}
+
+TEST_CASE("A walk that finds no room goes on at QoS 0", "[retained]") {
+  Bench bench{lasting, 100};
+  bench.commits = false;
+  bench.hear(subscribe_packet({"t/#"}));
+  bench.commit_once();  // The filter; the first step is on its way.
+  bench.core.set_room({}, true);
+  bench.commits = true;
+  bench.hear({});
+  LaneState& lane = bench.core.lanes().lane(cluster::lane_of("car1"));
+  const SessionQueue& queue = lane.find_client("car1")->session->queue;
+  const bool stays = GENERATE(true, false);
+  if (stays) {
+    bench.take_all();
+    std::ranges::sort(bench.got);
+    CHECK(bench.got == bench.names);
+  } else {
+    bench.core.front().closed(bench.id);
+    bench.hear({});
+    CHECK(bench.core.counters().refused_disk_full > 0);
+  }
+  CHECK(queue.last() == step);
+}
+
+TEST_CASE("A SUBSCRIBE of a lasting session waits while it has many walks", "[retained]") {
+  constexpr std::size_t subscribes = 3 * limits::retained_walks_of_session, topics = 60;
+  Bench bench{lasting, topics};
+  bench.commits = false;
+  Bytes packets;
+  for (std::size_t n = 0; n < subscribes; ++n) packets += subscribe_packet({"t/#"});
+  bench.hear(packets);
+  std::size_t most = 0;
+  for (; !bench.core.output().units.empty(); bench.commit_once()) {
+    most = std::max(most, bench.core.output().units.size());
+  }
+  CHECK(most <= limits::retained_walks_of_session * step + 1);
+  bench.commits = true;
+  bench.take_all();
+  CHECK(bench.got.size() == subscribes * topics);
 }
 
 TEST_CASE("What is unsubscribed is walked no further", "[retained][MQTT-3.10.4]") {

@@ -53,12 +53,27 @@ TEST_CASE("What came live is taken out of a part that was under way", "[retained
   CHECK(left_of(watch, other, {"a", "b", "c"}) == Topics{"a", "b", "c"});
 }
 
+TEST_CASE("Of what came live during a long walk only the newest is noted", "[retained][watch]") {
+  const auto topic = [](int n) { return std::to_string(n) + Bytes(4'000, 'x'); };
+  RetainedWatch watch;
+  watch.asked(car, 1);
+  for (int n = 0; n < 3'000; ++n) watch.came_live(car, topic(n));
+  CHECK(left_of(watch, car, {topic(0), topic(2'000), topic(2'999)}) == Topics{topic(0)});
+}
+
 TEST_CASE("A filter given up takes its topics along, but for those of another",
           "[retained][watch]") {
   RetainedWatch watch;
   watch.asked(car, 1);
   watch.unsubscribed(car, "a/+");
   CHECK(left_of(watch, car, {"a/1", "a/2", "b/1"}, "a/2") == Topics{"a/2", "b/1"});
+}
+
+TEST_CASE("After many filters given up only what is still wanted is left", "[retained][watch]") {
+  RetainedWatch watch;
+  watch.asked(car, 1);
+  for (int n = 0; n < 100; ++n) watch.unsubscribed(car, "a/" + std::to_string(n));
+  CHECK(left_of(watch, car, {"a/1", "a/99", "b/1"}, "b/1") == Topics{"b/1"});
 }
 
 TEST_CASE("The last of the first parts is told, and the last part ends the watch",
