@@ -472,7 +472,7 @@ finish() {
   [ "$NARU_TEST_MODE" != soak ] || cat "$LOGS/soak.log"
   printf '%s\n' "${summary[@]}"
   echo "time: $(clock $SECONDS) on $JOBS cores"
-  [ "$SECONDS" -le "$TOTAL_LIMIT" ] || [ "$NARU_TEST_MODE" = soak ] ||
+  [ "$SECONDS" -le "$TOTAL_LIMIT" ] || [ "$NARU_TEST_MODE" != ci ] ||
     echo "longer than the $(clock $TOTAL_LIMIT) it should take"
   local line="$passed passed, $failed failed"
   [ "$skipped" -eq 0 ] || line+=", $skipped skipped"
