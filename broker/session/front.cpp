@@ -92,6 +92,14 @@ bool is_early(const ClusterView& cluster, const mqtt::Frame& frame) {
   return type == PacketType::pubrel || (type == PacketType::publish && is_owed);
 }
 
+// Of a delivery, and without properties, which could make it long. REQUIRES: !input.empty().
+bool begins_with_ack(BytesView input) {
+  const auto type = static_cast<PacketType>(static_cast<std::uint8_t>(input[0]) >> 4);
+  return (type == PacketType::puback || type == PacketType::pubrec ||
+          type == PacketType::pubcomp) &&
+         (input.size() == 1 || static_cast<std::uint8_t>(input[1]) <= 4);
+}
+
 }  // namespace
 
 std::size_t Front::receive(ConnectionId id, BytesView bytes) {
@@ -99,10 +107,13 @@ std::size_t Front::receive(ConnectionId id, BytesView bytes) {
   if (c == nullptr) return bytes.size();
   c->last_received = now_;
   counters_.bytes_in += bytes.size();
-  TurnBudget::Read read{publisher_.budget()};
+  TurnBudget& budget = publisher_.budget();
+  TurnBudget::Read read{budget};
   std::size_t taken = 0;
   while (taken < bytes.size() && c->state != Connection::State::closing) {
-    if (!may_read(*c)) {
+    const bool is_awaited_ack =
+        begins_with_ack(bytes.substr(taken)) && c->session == 0 && budget.has_room_for_ack();
+    if (!may_read(*c, is_awaited_ack)) {
       if (c->takes_input() && !std::exchange(c->paused, true)) {
         (taken == 0 ? paused_ : served_).push_back(id);
       }
@@ -130,7 +141,11 @@ std::size_t Front::receive(ConnectionId id, BytesView bytes) {
     const bool stays = handle(*c, frame, consumed);
     taken += consumed;
     if (!stays) return taken;  // Handed over: the rest belongs to another shard.
-    if (read.count_packet(consumed, was_heavy)) c->is_heavy = true;
+    if (is_awaited_ack) {
+      budget.spend_on_ack();
+    } else if (read.count_packet(consumed, was_heavy)) {
+      c->is_heavy = true;
+    }
   }
   if (taken != 0 && !c->paused) c->is_heavy = read.took_share();
   counters_.bytes_in -= bytes.size() - taken;

@@ -67,6 +67,7 @@ void Front::deliver(ConnectionId connection, const MessageView& view, MessageRef
     }
     return write(*c, view, 0, options, false, ids);
   }
+  publisher_.budget().expect_acks(options & 3);  // One for QoS 1, two for QoS 2.
   if (c->window.has_room() && c->waiting.empty() && c->output.size() <= settings_.max_output) {
     return write(*c, view, c->window.offer(static_cast<Qos>(options & 3)), options, false, ids);
   }

@@ -9,6 +9,10 @@
 // own: they wait for no heavy one, however many of those there are, and cannot starve them either.
 // The third is for what lanes owe: what a PUBREL will take there, its front does not know.
 //
+// Acknowledgements of clean sessions take from none of them, up to as many as the last turn's
+// deliveries call for and steps_of_turn more: a session loses what it is too far behind with, and
+// is not to be behind because it is not listened to.
+//
 // Sans-IO. Lives on the shard; not thread-safe. Owned by Publisher, where most steps are taken.
 // Bounded by: limits::steps_of_turn for each budget, and the one packet that goes beyond.
 // Source: the new and old flows of FQ-CoDel, RFC 8290 section 4.
@@ -44,6 +48,7 @@ class TurnBudget {
   void begin_turn() {
     is_crowded_ = !has_room(false);
     spent_ = light_ = owed_ = 0;
+    acks_ = limits::steps_of_turn + std::exchange(acks_expected_, 0);
   }
   void spend(std::uint64_t steps) { spent_ += steps; }
   void spend_on_filters(std::uint64_t changed) { spent_ += changed * steps_of_filter; }
@@ -63,12 +68,17 @@ class TurnBudget {
   }
   bool has_room_for_owed() const { return owed_ <= limits::steps_of_turn; }
 
+  void expect_acks(unsigned count) { acks_expected_ += count; }
+  bool has_room_for_ack() const { return acks_ != 0; }
+  void spend_on_ack() { --acks_; }  // REQUIRES: has_room_for_ack().
+
  private:
   static constexpr std::uint64_t steps_of_packet = 4;
   static constexpr std::size_t bytes_of_step = 256;
   static constexpr std::uint64_t steps_of_filter = 40;  // Which take as long as a change of one.
 
   std::uint64_t spent_ = 0, light_ = 0, owed_ = 0;  // All else counts as heavy.
+  std::uint64_t acks_ = 0, acks_expected_ = 0;      // Left of this turn; for the next.
   bool is_crowded_ = false;
 };
 

@@ -1,29 +1,34 @@
 // test/broker/session/turn_budget_test.cpp
 //
 // Goal: a turn of a shard is short whatever clients send, who sends little does not wait for those
-// who send much, and these take turns. Method: one core and many connections, whose input is kept
-// and given again as the edge does it.
+// who send much, and these take turns. Method: one core and many connections (crowd.hpp).
 
-#include <map>
-
-#include "test/broker/session/front_dialogue.hpp"
-#include "test/broker/session/half_shard.hpp"
+#include "broker/session/live_batch.hpp"
+#include "test/broker/session/crowd.hpp"
 
 namespace naru::broker::turn_budget_test {
 namespace {
 
 using namespace dialogue;
 
-Bytes publishes(BytesView topic, std::size_t count) {
+// What a subscriber says to all of it.
+Bytes acknowledgements(BytesView heard) {
   Bytes bytes;
-  while (count-- != 0) mqtt::encode_publish(bytes, mqtt::Version::v5, {}, topic, {}, {});
-  return bytes;
-}
-
-Bytes subscribe(const std::vector<Bytes>& filters, mqtt::Qos qos = mqtt::Qos::at_most_once) {
-  Bytes raw, bytes;
-  for (const Bytes& filter : filters) mqtt::append_entry(raw, {filter, qos});
-  mqtt::encode(mqtt::Subscribe{1, 0, mqtt::SubscribeEntries{raw}}, mqtt::Version::v5, bytes);
+  for (mqtt::Frame frame; mqtt::next_frame(heard, 0, frame) == mqtt::Framing::complete;) {
+    heard.remove_prefix(frame.size);
+    mqtt::Publish publish;
+    mqtt::Ack release;
+    if (mqtt::type_of(frame) == PacketType::publish) {
+      if (decode_publish(frame, mqtt::Version::v5, publish) != mqtt::DecodeError::none) FAIL();
+      const bool once = publish.qos == mqtt::Qos::at_least_once;
+      mqtt::encode_ack(bytes, mqtt::Version::v5, once ? PacketType::puback : PacketType::pubrec,
+                       publish.packet_id, ReasonCode::success);
+    } else if (mqtt::type_of(frame) == PacketType::pubrel) {
+      if (decode_ack(frame, mqtt::Version::v5, release) != mqtt::DecodeError::none) FAIL();
+      mqtt::encode_ack(bytes, mqtt::Version::v5, PacketType::pubcomp, release.packet_id,
+                       ReasonCode::success);
+    }
+  }
   return bytes;
 }
 
@@ -42,76 +47,7 @@ Bytes end_of_session() {
   return bytes;
 }
 
-constexpr BytesView bombed = "a/a/a/a/a/a/a/a/a/a";
 constexpr BytesView nearly = "a/a/a/a/a/a/a/a/a/a/b";  // Every level of every filter, and no match.
-
-std::vector<Bytes> overlapping_filters() {
-  std::vector<Bytes> filters(1'000, Bytes{bombed});
-  for (std::size_t n = 0; n < filters.size(); ++n) {
-    for (std::size_t level = 0; level < 10; ++level) {
-      if ((n >> level & 1) != 0) filters[n][2 * level] = '+';
-    }
-  }
-  return filters;
-}
-
-struct Crowd : Shard {
-  explicit Crowd(ConnectionId clients, std::uint32_t expiry_s = 0) {
-    gate.admission = {Verdict::admitted};
-    for (ConnectionId each = 2; each < 2 + clients; ++each) {
-      core.front().opened(each, {"10.0.0.1:5", 0});
-      mqtt::Connect connect;
-      const Bytes name = std::to_string(each);
-      connect.client_id = name;
-      connect.session_expiry_interval = expiry_s;
-      mqtt::encode(connect, unread[each]);
-      serve({each});
-      commit();
-      core.front().output(each)->clear();
-    }
-    hear(connect_packet());
-    hear(subscribe(overlapping_filters()));
-  }
-  // One turn in which the sockets of those are ready, in that order. True: another is to follow.
-  bool serve(std::vector<ConnectionId> ready = {}) {
-    bool is_left = false;
-    begin();
-    do {
-      for (const ConnectionId each : ready) {
-        unread[each].erase(0, core.front().receive(each, unread[each]));
-      }
-      is_left = core.end_turn();
-      ready = std::exchange(core.output().resumed, {});
-    } while (!ready.empty());
-    return is_left;
-  }
-  void commit() {
-    turn([&] { core.on_committed(test::outcomes_of(core, journal, {})); });
-  }
-  std::vector<ConnectionId> flood(ConnectionId clients, const Bytes& bytes) {
-    std::vector<ConnectionId> ready;
-    for (ConnectionId each = 2; each < 2 + clients; ++each) {
-      unread[each] = bytes;
-      ready.push_back(each);
-    }
-    return ready;
-  }
-  // Turns until a PINGREQ is read that came right behind the floods of all others.
-  int turns_behind(ConnectionId flooders) {
-    const ConnectionId polite = 2 + flooders;
-    std::vector<ConnectionId> ready = flood(flooders, publishes(bombed, 100));
-    ready.push_back(polite);
-    unread[polite] = ping();
-    CHECK(serve(ready));
-    int turns = 1;
-    for (; !unread[polite].empty(); ++turns) serve();
-    return turns;
-  }
-  std::uint64_t published() const { return core.counters().publishes_in; }
-
-  std::map<ConnectionId, Bytes> unread;
-  std::uint64_t journal = 0;
-};
 
 }  // namespace
 
@@ -313,6 +249,55 @@ TEST_CASE("Heavy clients take turns, whatever light ones do", "[session][turn]")
   for (ConnectionId each = 2; each < 2 + heavy; ++each) {
     CHECK(crowd.unread[each].size() < before.at(each).size());
   }
+}
+
+TEST_CASE("Clean sessions that keep up with a flood are heard as fast as it comes",
+          "[session][turn]") {
+  constexpr ConnectionId readers = 100;
+  struct Flood {
+    ConnectionId writers;  // None: it comes from another shard.
+    std::size_t each;
+    mqtt::Qos qos = mqtt::Qos::at_least_once;
+  };
+  const Flood flood = GENERATE(Flood{10, 1'000}, Flood{300, 5}, Flood{0, 2'000},
+                               Flood{0, 2'000, mqtt::Qos::exactly_once});
+  CAPTURE(flood.writers, flood.qos);
+  Crowd crowd{flood.writers + readers};
+  std::vector<Delivery> to;
+  for (ConnectionId each = 2 + flood.writers; to.size() < readers; ++each) {
+    crowd.unread[each] = subscribe({"b"}, flood.qos);
+    crowd.serve({each});
+    to.push_back({Route::Kind::connection, 0, each, static_cast<std::uint8_t>(flood.qos), {}});
+  }
+  storage::MessageView view;
+  view.topic = "b";
+  for (int turn = 0; turn < 5; ++turn) {
+    std::vector<ConnectionId> ready =
+        crowd.flood(flood.writers, publishes("b", flood.each, {.qos = flood.qos, .packet_id = 1}));
+    for (std::size_t n = 0; flood.writers == 0 && n < flood.each; ++n) {
+      pack_live(view, to, crowd.mail);
+    }
+    for (const Delivery& reader : to) {
+      const Bytes heard = std::exchange(*crowd.core.front().output(reader.owner), {});
+      crowd.unread[reader.owner] = acknowledgements(heard);
+      ready.push_back(reader.owner);
+    }
+    crowd.serve(ready);
+    REQUIRE(crowd.unread[to.back().owner].size() == 0);
+  }
+  CHECK(crowd.core.counters().deliveries_out > 4 * limits::steps_of_turn);
+}
+
+TEST_CASE("Acknowledgements of nothing do not make a turn long", "[session][turn]") {
+  Crowd crowd{2};
+  Bytes one, bytes;
+  mqtt::encode_ack(one, mqtt::Version::v5, PacketType::puback, 1, ReasonCode::success);
+  for (std::size_t n = 0; n < 4 * limits::steps_of_turn; ++n) bytes += one;
+  crowd.unread[3] = ping();
+  crowd.flood(1, bytes);
+  CHECK(crowd.serve({2, 3}));
+  CHECK(crowd.unread[2].size() > bytes.size() / 2);
+  CHECK(crowd.unread[3].empty());
 }
 
 TEST_CASE("A client that has calmed down is light again", "[session][turn]") {
