@@ -79,8 +79,8 @@ struct Connection {
   bool wants_response_information : 1 = false, wants_reasons : 1 = false, clean_start : 1 = false;
   bool judged : 1 = false;    // By the gate, and `proof` is of its admission.
   bool by_scram : 1 = false;  // It may prove itself again.
-  bool asks_rights : 1 = false, is_heavy : 1 = false;  // The latter: see turn_budget.hpp.
-  bool brings_filters : 1 = false;                     // Its next packet has many.
+  bool asks_rights : 1 = false, is_heavy : 1 = false;       // The latter: see turn_budget.hpp.
+  bool brings_filters : 1 = false, brings_ack : 1 = false;  // Next: many; one `window` awaits.
   bool review_due : 1 = false;  // It is to be asked whether its filters are still allowed.
   bool in_review : 1 = false;   // That has been asked.
   bool is_bridge : 1 = false;   // Of another broker: it gets nothing back, and retain as published.

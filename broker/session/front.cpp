@@ -92,12 +92,14 @@ bool is_early(const ClusterView& cluster, const mqtt::Frame& frame) {
   return type == PacketType::pubrel || (type == PacketType::publish && is_owed);
 }
 
-// Of a delivery, and without properties, which could make it long. REQUIRES: !input.empty().
-bool begins_with_ack(BytesView input) {
-  const auto type = static_cast<PacketType>(static_cast<std::uint8_t>(input[0]) >> 4);
-  return (type == PacketType::puback || type == PacketType::pubrec ||
-          type == PacketType::pubcomp) &&
-         (input.size() == 1 || static_cast<std::uint8_t>(input[1]) <= 4);
+// With one that the window waits for, and that has no properties to make it long; or with what may
+// become one, which takes no work. REQUIRES: !input.empty().
+bool begins_with_ack(BytesView input, const SendWindow& window) {
+  const auto byte = [&](std::size_t at) { return static_cast<std::uint8_t>(input[at]); };
+  const auto type = static_cast<PacketType>(byte(0) >> 4);
+  if (type == PacketType::publish) return false;
+  if (input.size() < 4) return type >= PacketType::puback && type <= PacketType::pubcomp;
+  return byte(1) <= 4 && window.awaits(type, static_cast<mqtt::PacketId>(byte(2) << 8 | byte(3)));
 }
 
 }  // namespace
@@ -111,11 +113,10 @@ std::size_t Front::receive(ConnectionId id, BytesView bytes) {
   TurnBudget::Read read{budget};
   std::size_t taken = 0;
   while (taken < bytes.size() && c->state != Connection::State::closing) {
-    const bool is_awaited_ack =
-        begins_with_ack(bytes.substr(taken)) && c->session == 0 && budget.has_room_for_ack();
-    if (!may_read(*c, is_awaited_ack)) {
+    c->brings_ack = begins_with_ack(bytes.substr(taken), c->window);
+    if (!may_read(*c)) {
       if (c->takes_input() && !std::exchange(c->paused, true)) {
-        (taken == 0 ? paused_ : served_).push_back(id);
+        (taken != 0 && read.has_counted() ? served_ : paused_).push_back(id);
       }
       break;
     }
@@ -141,13 +142,13 @@ std::size_t Front::receive(ConnectionId id, BytesView bytes) {
     const bool stays = handle(*c, frame, consumed);
     taken += consumed;
     if (!stays) return taken;  // Handed over: the rest belongs to another shard.
-    if (is_awaited_ack) {
+    if (c->brings_ack && budget.has_room_for_ack()) {
       budget.spend_on_ack();
     } else if (read.count_packet(consumed, was_heavy)) {
       c->is_heavy = true;
     }
   }
-  if (taken != 0 && !c->paused) c->is_heavy = read.took_share();
+  if (read.has_counted() && !c->paused) c->is_heavy = read.took_share();
   counters_.bytes_in -= bytes.size() - taken;
   return c->state == Connection::State::closing ? bytes.size() : taken;
 }

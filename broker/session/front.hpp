@@ -79,7 +79,7 @@ class Front final : public LiveSink {
   HopBatches::Batch& to_leader(LaneId lane) { return output_.hops[settings_.leader_of(lane)]; }
   void touch(Connection& c);
   void watch(const Connection& c);
-  bool may_read(const Connection& c, bool is_awaited_ack = false) const;
+  bool may_read(const Connection& c) const;
   bool waits_for_rate(Connection& c, const mqtt::Frame& frame);
   bool handle(Connection& c, const mqtt::Frame& frame, std::size_t& consumed);
   void handle_live(Connection& c, const mqtt::Frame& frame);

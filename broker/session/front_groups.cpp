@@ -83,7 +83,8 @@ void Front::drop_subscriptions(Connection& c) {
   }
   c.filters.clear();
   for (const auto& [id, lent] : c.lent) {
-    const bool may_have_it = c.window.awaits_pubrec(id);  // Then nobody else may (MQTT-4.8.2-5).
+    // Then nobody else may (MQTT-4.8.2-5).
+    const bool may_have_it = c.window.awaits(mqtt::PacketType::pubrec, id);
     if (may_have_it) ++counters_.dropped_group_ended;
     answer(c.id, lent.place, may_have_it ? AnswerKind::done : AnswerKind::returned);
   }

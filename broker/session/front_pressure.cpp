@@ -18,13 +18,13 @@ Instant silent_until(const Connection& c) {
 
 }  // namespace
 
-bool Front::may_read(const Connection& c, bool is_awaited_ack) const {
+bool Front::may_read(const Connection& c) const {
   if (!c.takes_input() || c.rights_open != 0 || c.asks_retained || c.is_held()) {
     return false;
   }
   if (c.output.size() > settings_.max_output) return false;  // It talks but does not listen.
-  // Others are to be heard as well.
-  if (!is_awaited_ack && !publisher_.budget().has_room(c.is_heavy)) return false;
+  const TurnBudget& budget = publisher_.budget();            // Others are to be heard as well.
+  if (!budget.has_room(c.is_heavy) && !(c.brings_ack && budget.has_room_for_ack())) return false;
   if (c.brings_filters && c.session != 0 && routes_.has_many_uncommitted()) return false;
   if (c.settles || c.packet_waits || c.presence_open) return false;
   return c.acks.size() < open_acks_max && (c.waits_on & pressure) == 0;

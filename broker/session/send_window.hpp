@@ -33,10 +33,10 @@ class SendWindow {
     ++in_flight_;
     return id_at(entries_.size() - 1);
   }
-  // A QoS 2 message that has not been acknowledged at all.
-  bool awaits_pubrec(mqtt::PacketId id) const {
+  // Whether the message with this id waits for an acknowledgement of that type next.
+  bool awaits(mqtt::PacketType type, mqtt::PacketId id) const {
     const std::size_t place = place_of(id);
-    return id != 0 && place < entries_.size() && entries_[place] == Awaits::pubrec;
+    return id != 0 && place < entries_.size() && entries_[place] == static_cast<Awaits>(type);
   }
   // Each says whether a message with this id waited for it; if not, nothing changes.
   bool on_puback(mqtt::PacketId id) { return finish(id, Awaits::puback); }
@@ -51,7 +51,8 @@ class SendWindow {
   bool on_refusal(mqtt::PacketId id) { return finish(id, Awaits::pubrec); }
 
  private:
-  enum class Awaits : std::uint8_t { nothing, puback, pubrec, pubcomp };
+  // As mqtt::PacketType numbers them.
+  enum class Awaits : std::uint8_t { puback = 4, pubrec = 5, pubcomp = 7, nothing = 0xff };
   static constexpr std::size_t span_max = 32'768;
 
   mqtt::PacketId id_at(std::size_t place) const {

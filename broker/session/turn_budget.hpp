@@ -9,9 +9,9 @@
 // own: they wait for no heavy one, however many of those there are, and cannot starve them either.
 // The third is for what lanes owe: what a PUBREL will take there, its front does not know.
 //
-// Acknowledgements of clean sessions take from none of them, up to as many as the last turn's
-// deliveries call for and steps_of_turn more: a session loses what it is too far behind with, and
-// is not to be behind because it is not listened to.
+// Acknowledgements that a clean session owes take from none of them, up to as many as the last
+// turn's deliveries call for and acks_spare more: it loses what it is too far behind with, and is
+// not to be behind because it is not listened to.
 //
 // Sans-IO. Lives on the shard; not thread-safe. Owned by Publisher, where most steps are taken.
 // Bounded by: limits::steps_of_turn for each budget, and the one packet that goes beyond.
@@ -38,6 +38,7 @@ class TurnBudget {
       if (!as_heavy) budget_.light_ += counted_ - before;
       return took_share();
     }
+    bool has_counted() const { return counted_ != begun_; }
     bool took_share() const { return counted_ - begun_ > limits::steps_of_share; }
 
    private:
@@ -48,7 +49,7 @@ class TurnBudget {
   void begin_turn() {
     is_crowded_ = !has_room(false);
     spent_ = light_ = owed_ = 0;
-    acks_ = limits::steps_of_turn + std::exchange(acks_expected_, 0);
+    acks_ = acks_spare + std::exchange(acks_expected_, 0);
   }
   void spend(std::uint64_t steps) { spent_ += steps; }
   void spend_on_filters(std::uint64_t changed) { spent_ += changed * steps_of_filter; }
@@ -76,6 +77,8 @@ class TurnBudget {
   static constexpr std::uint64_t steps_of_packet = 4;
   static constexpr std::size_t bytes_of_step = 256;
   static constexpr std::uint64_t steps_of_filter = 40;  // Which take as long as a change of one.
+  // They do not come in step with turns, and a backlog is to shrink.
+  static constexpr std::uint64_t acks_spare = 2 * limits::steps_of_turn;
 
   std::uint64_t spent_ = 0, light_ = 0, owed_ = 0;  // All else counts as heavy.
   std::uint64_t acks_ = 0, acks_expected_ = 0;      // Left of this turn; for the next.

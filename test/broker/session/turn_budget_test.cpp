@@ -288,16 +288,35 @@ TEST_CASE("Clean sessions that keep up with a flood are heard as fast as it come
   CHECK(crowd.core.counters().deliveries_out > 4 * limits::steps_of_turn);
 }
 
-TEST_CASE("Acknowledgements of nothing do not make a turn long", "[session][turn]") {
-  Crowd crowd{2};
-  Bytes one, bytes;
-  mqtt::encode_ack(one, mqtt::Version::v5, PacketType::puback, 1, ReasonCode::success);
-  for (std::size_t n = 0; n < 4 * limits::steps_of_turn; ++n) bytes += one;
-  crowd.unread[3] = ping();
-  crowd.flood(1, bytes);
-  CHECK(crowd.serve({2, 3}));
+TEST_CASE("Acknowledgements that were hoarded do not make a turn long", "[session][turn]") {
+  constexpr ConnectionId readers = 10;
+  constexpr std::size_t each = 30'000;
+  Crowd crowd{readers + 1};
+  const std::vector<ConnectionId> ready =
+      crowd.flood(readers, subscribe({"b"}, mqtt::Qos::at_least_once));
+  crowd.serve(ready);
+  crowd.unread[2 + readers] =
+      publishes("b", each, {.qos = mqtt::Qos::at_least_once, .packet_id = 1});
+  crowd.serve({2 + readers});
+  while (crowd.serve()) {
+  }
+  crowd.serve();
+  crowd.flood(readers, acknowledgements(*crowd.core.front().output(2)));
+  CHECK(crowd.serve(ready));
+  CHECK(crowd.unread[1 + readers].size() > 3 * each);  // Four bytes each.
+  crowd.serve();  // Who had to wait goes on, beyond what the budget of light ones has.
+  crowd.serve();
+  CHECK(crowd.unread[1 + readers].empty());
+}
+
+TEST_CASE("Acknowledgements of nothing are packets like any other", "[session][turn]") {
+  Crowd crowd{1};
+  Bytes bytes;
+  for (std::size_t n = 0; n < limits::steps_of_turn; ++n) {
+    mqtt::encode_ack(bytes, mqtt::Version::v5, PacketType::puback, 1, ReasonCode::success);
+  }
+  CHECK(crowd.serve(crowd.flood(1, bytes)));
   CHECK(crowd.unread[2].size() > bytes.size() / 2);
-  CHECK(crowd.unread[3].empty());
 }
 
 TEST_CASE("A client that has calmed down is light again", "[session][turn]") {
