@@ -67,14 +67,15 @@ void Node::use_view(const ClusterView& view, std::function<void()> done) {
 
 // Behind the views that came before them.
 // The shard decodes them, so that what they are made of comes from its own memory and goes back.
+// They are not done while queues are full that they may have added to: so their node slows down.
 void Node::put_far(FarMail&& mail, std::function<void()> done) {
   const auto far = std::make_shared<const FarMail>(std::move(mail));
-  shards_[far->hops.shard]->post([far, done = std::move(done)](ShardCore& core) {
+  shards_[far->hops.shard]->post([this, far, done = std::move(done)](ShardCore& core) {
     std::vector<Hop> came;
     if (!decode_hops(far->hops, far->sent_at, came)) *far->is_unreadable = true;
     if (*far->is_unreadable) came.clear();
     for (Hop& hop : came) core.on_far_hop(hop);
-    if (done) done();
+    if (done) pressure_.after_relief(done);
   });
 }
 

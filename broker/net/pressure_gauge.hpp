@@ -3,13 +3,16 @@
 // PressureGauge counts the shards of a node that are beyond one bound. Who fills a shard's queue
 // is mostly connected to another, so each has to know of all.
 //
-// Edge: atomics, on any thread. Owned by NodePressure, and that by Node; must outlive the shards.
+// Edge: atomics and one mutex, on any thread. Owned by NodePressure, and that by Node; must outlive
+// the shards. Bounded by: those who wait for a relief, each of whom sends only so much until then.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <mutex>
 #include <utility>
+#include <vector>
 
 #include "broker/session/pressure.hpp"
 
@@ -25,6 +28,17 @@ class PressureGauge {
     if (--beyond_ != 0) return;
     ++reliefs_;
     on_relief_();
+    std::unique_lock lock{mutex_};
+    const auto waiting = std::exchange(waiting_, {});
+    lock.unlock();
+    for (const auto& then : waiting) then();
+  }
+  // At once, or with the next relief and on its thread.
+  void after_relief(std::function<void()> then) {
+    std::unique_lock lock{mutex_};
+    if (beyond_ > 0) return waiting_.push_back(std::move(then));
+    lock.unlock();
+    then();
   }
   // False once for each reader after a relief, however short: else the floods of one shard could
   // keep the clients of another waiting for ever.
@@ -37,6 +51,8 @@ class PressureGauge {
   const std::function<void()> on_relief_;
   std::atomic<int> beyond_{0};
   std::atomic<std::uint32_t> reliefs_{0};
+  std::mutex mutex_;
+  std::vector<std::function<void()>> waiting_;
 };
 
 struct NodePressure {
@@ -48,6 +64,10 @@ struct NodePressure {
       : disk(on_relief), mail(on_relief) {}
   Pressure read(Seen& seen) const {
     return (disk.is_on(seen.disk) ? on_disk : 0) | (mail.is_on(seen.mail) ? on_mail : 0);
+  }
+  // For who adds to the queues through no socket of a client, and goes on when it is told.
+  void after_relief(std::function<void()> then) {
+    mail.after_relief([this, then = std::move(then)] { disk.after_relief(then); });
   }
 
   PressureGauge disk, mail;

@@ -14,7 +14,7 @@ import time
 import pytest
 
 from certificates import Authority
-from narud_server import narud_binary, wait_until
+from narud_server import narud_binary, shard_of, wait_until
 from observer import Observer
 from raw_mqtt import (V5, V311, Client, Closed, Kind, Will, ack_packet, connect_packet, frame, keep,
                       publish_packet, subscribe_packet, unsubscribe_packet)
@@ -528,16 +528,6 @@ def test_a_flood_of_newcomers_that_is_faster_than_the_disk(start_broker, sanitiz
                     stream.sendall(connect_packet(""))
                     stream.recv(100)
                     stream.sendall(message)
-
-
-def shard_of(client_id, shards):
-    """Its lane is the low byte of its CRC-32C."""
-    crc = 0xFFFFFFFF
-    for byte in client_id.encode():
-        crc ^= byte
-        for _ in range(8):
-            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
-    return (~crc & 0xFF) % shards
 
 
 @pytest.mark.threads

@@ -4,6 +4,7 @@ A Server can be ended in every way (SIGTERM, kill -9) and started again on the s
 port is the one the system gave, read from the port file; its log stays for the report.
 """
 import http.client
+import itertools
 import json
 import os
 import pathlib
@@ -39,6 +40,29 @@ def narud_binary():
 
 def naru_binary():
     return os.environ.get("NARU", str(pathlib.Path(narud_binary()).parent / "naru"))
+
+
+def shard_of(client_id, shards):
+    """Its lane is the low byte of its CRC-32C."""
+    crc = 0xFFFFFFFF
+    for byte in client_id.encode():
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
+    return (~crc & 0xFF) % shards
+
+
+def ids_of_shard(shard, count):
+    """Client ids for that one of two shards."""
+    names = (name for name in map(str, itertools.count()) if shard_of(name, 2) == shard)
+    return list(itertools.islice(names, count))
+
+
+def slow_acl(directory):
+    """A setting that allows everything, and makes each delivery take long."""
+    file = directory / "slow.acl"
+    file.write_text("".join(f"topic read {n}/+/#\n" for n in range(50)) + "topic readwrite #\n")
+    return f"acl_file {file}"
 
 
 def wait_until(condition, deadline=10.0, what="the condition"):

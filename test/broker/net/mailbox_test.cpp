@@ -121,4 +121,22 @@ TEST_CASE("Pressure lasts until the last full mailbox is emptied, and each sees 
   CHECK(gauge.is_on(seen));
 }
 
+TEST_CASE("Who waits for the relief goes on when both queues have had theirs", "[mailbox]") {
+  NodePressure pressure{[] {}};
+  int told = 0;
+  const auto wait = [&] { pressure.after_relief([&] { ++told; }); };
+  wait();
+  CHECK(told == 1);
+  for (PressureGauge* const gauge : {&pressure.mail, &pressure.mail, &pressure.disk}) gauge->rise();
+  wait();
+  pressure.mail.fall();
+  pressure.mail.fall();
+  CHECK(told == 1);
+  pressure.mail.rise();  // One relief is enough, or two floods could hold it by turns.
+  pressure.disk.fall();
+  CHECK(told == 2);
+  pressure.mail.fall();
+  CHECK(told == 2);
+}
+
 }  // namespace naru::broker::mailbox_test
