@@ -140,6 +140,10 @@ void Shard::take_mail() {
   mail_.handed.clear();
   while (next_hop_ < mail_.hops.size()) {
     Hop& hop = mail_.hops[next_hop_++];
+    if (std::holds_alternative<hop::RouteFence>(hop) && !mail_.work.empty()) {
+      post([hop](ShardCore& core) mutable { core.on_hop(hop); });  // Behind that of other nodes.
+      continue;
+    }
     const bool may_be_long = std::holds_alternative<hop::PublishLive>(hop) ||
                              std::holds_alternative<hop::RetainedQuery>(hop) || next_hop_ % 16 == 0;
     core_.on_hop(hop);

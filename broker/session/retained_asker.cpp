@@ -8,21 +8,25 @@ namespace naru::broker {
 bool RetainedAsker::ask(hop::RetainedQuery query, const hop::Subscribed& suback) {
   if (query.filters.empty()) return true;
   watch_.asked(RetainedWatch::subscriber_of(query), settings_.shards);
-  return go_on({std::move(query), suback, settings_.cluster.is_alone() ? 1u : 2u});
+  return go_on({std::move(query), suback, settings_.cluster.is_alone() ? 1u : 3u});
 }
 
 // True: every round is over, and the query is out.
 bool RetainedAsker::go_on(Waiting waiting) {
   std::vector<Place> others;
-  for (std::uint16_t shard = 0; shard < settings_.shards; ++shard) {
-    if (shard != settings_.shard) others.push_back(place_of(settings_.cluster.member, shard));
+  for (; others.empty() && waiting.rounds != 0; --waiting.rounds) {
+    if (waiting.rounds > 1) {
+      settings_.cluster.each_away([&](Place place) { others.push_back(place); });
+      continue;
+    }
+    for (std::uint16_t shard = 0; shard < settings_.shards; ++shard) {
+      if (shard != settings_.shard) others.push_back(place_of(settings_.cluster.member, shard));
+    }
   }
-  settings_.cluster.each_away([&](Place place) { others.push_back(place); });
-  if (waiting.rounds == 0 || others.empty()) {
+  if (others.empty()) {
     send(waiting.query);
     return true;
   }
-  --waiting.rounds;
   waiting_.emplace(fences_.raise(others), std::move(waiting));
   return false;
 }

@@ -8,10 +8,11 @@
 //
 // A shard answers a fence behind everything it has matched (ShardOutput::fences); hops of one
 // shard to another arrive in order, so the query comes behind those copies. In a cluster every node
-// has all of them: its publisher's shard gives one to the topic's, and that to the other nodes, so
-// that there is a second round of fences before the own shards are asked. SUBACK waits for the
-// fence, and what its client sends after SUBSCRIBE is read when all shards have given their first
-// answer: so it comes once, and behind what was there before it.
+// has all of them: its publisher's shard gives one to the topic's, and that to the other nodes. So
+// two rounds of fences go to their shards first; the own ones answer theirs behind what has come
+// from other nodes. SUBACK waits for the fence, and what its client sends after SUBSCRIBE is read
+// when all shards have given their first answer: so it comes once, and behind what was there
+// before it.
 //
 // A shard answers in steps, each a part of what there is as of the first: what is put later has
 // found the filter. The next step is asked for when the subscriber has taken the last; of a clean

@@ -61,3 +61,18 @@ def test_a_flood_that_is_faster_than_the_disk_of_another_node(start_pair, join):
     assert far.memory_kib("VmHWM") - before < 120 * MIB
     assert far.counter("stream_records") > 100
     assert_it_goes_on(join, near, far)
+
+
+@pytest.mark.threads
+def test_a_retained_message_behind_a_flood_is_found(start_pair, join, tmp_path):
+    """Its copy waits in the shard that has the flood, which another asks for it."""
+    near, far = start_pair(slow_acl(tmp_path))
+    flooder, *names = ids_of_shard(0, 11)
+    for name in names:
+        join(far, V5, name).subscribe("a", 0)
+    topic, = ids_of_shard(0, 1)  # Topics are dealt out as client ids are.
+    publisher, reader = join(near, V5, flooder), join(far, V5, *ids_of_shard(1, 1))
+    publisher.send(TINY)
+    publisher.publish(topic, "kept", 1, retain=True)
+    reader.subscribe(topic, 1)
+    assert reader.take(30).payload == b"kept"
