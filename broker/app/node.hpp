@@ -154,7 +154,7 @@ class Node : public ShardHost, public BridgeHost, public Control, public Cluster
   Listener bridge_listener_;  // Of their connections to us; no socket has it.
   Bridges bridges_{*this};
   Sinks sinks_{clock_, shards_};
-  Sources sources_{clock_, shards_};
+  Sources sources_{clock_, shards_, pressure_};
   JournalKeeper journal_{clock_, store_, shards_};
   ConnectionDoor door_;
   std::thread housekeeper_;

@@ -133,9 +133,10 @@ void Sources::publish(const SourceRunRef& run, const SourceRecord& record,
   Shard* const edge = shards_[number].get();
   edge->post([this, edge, run, record, publish, then = std::move(then)](ShardCore& core) {
     if (run->has_failed) return then(SourceAnswer::failed, "one before it could not be stored");
-    const std::uint64_t request = edge->expect_answer([run, then](bool failed) {
+    const std::uint64_t request = edge->expect_answer([this, run, then](bool failed) {
       run->has_failed = run->has_failed || failed;
-      then(failed ? SourceAnswer::failed : SourceAnswer::done, "the store has no room for it now");
+      if (failed) return then(SourceAnswer::failed, "the store has no room for it now");
+      pressure_.after_relief([then] { then(SourceAnswer::done, {}); });
     });
     storage::MessageView view;
     view.origin = core.publisher().next_origin();

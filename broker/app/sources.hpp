@@ -2,9 +2,10 @@
 //
 // Sources are all sources of one node, each on a thread of its own, and their way to its shards:
 // what they read is published, or becomes a command, and they hear when it is on disk.
+// Under pressure they hear later, and so read more slowly.
 //
 // Edge. prepare(), start() and stop() by the node's thread, the rest on any.
-// Owned by: Node; the shards must outlive its threads, it must outlive the shards'.
+// Owned by: Node; shards and pressure must outlive its threads, it must outlive the shards'.
 // Bounded by: the configuration.
 #pragma once
 
@@ -24,7 +25,8 @@ class Sources final : public SourceHost {
   // The control interface, on any thread; `told` on shard 0.
   using AskApi = std::function<void(HttpRequest request, std::function<void(HttpResponse)> told)>;
 
-  Sources(const Clock& clock, const Shards& shards) : clock_(clock), shards_(shards) {}
+  Sources(const Clock& clock, const Shards& shards, NodePressure& pressure)
+      : clock_(clock), shards_(shards), pressure_(pressure) {}
 
   // Before facts(). node: its id in the store. store_now: the time that expiry goes by.
   void prepare(const Config& config, std::uint64_t node, std::function<StoreMillis()> store_now,
@@ -45,6 +47,7 @@ class Sources final : public SourceHost {
  private:
   const Clock& clock_;
   const Shards& shards_;
+  NodePressure& pressure_;
   std::function<StoreMillis()> store_now_;
   AskApi ask_;
   std::vector<std::unique_ptr<SourceLink>> links_;

@@ -125,10 +125,11 @@ void SourceLink::on_assignment(bool is_given, rd_kafka_topic_partition_list_s& p
     is_given ? core_.on_assigned(number) : core_.on_revoked(number);
   }
   rd_kafka_assign(client_->get(), is_given ? &partitions : nullptr);
+  if (is_given) perform(SourceCore::Hold{core_.holds()});
 }
 
 void SourceLink::on_events() {
-  while (!is_lost_) {
+  while (!is_lost_ && core_.polls()) {
     rd_kafka_message_t* const message = rd_kafka_consumer_poll(client_->get(), 0);
     if (message == nullptr) break;
     on_message(*message);
@@ -216,6 +217,7 @@ void SourceLink::bury(const SourcePlace& place, const SourceRecord& record, Byte
 }
 
 void SourceLink::end_one(const SourcePlace& place, Outcome outcome, const Bytes& why) {
+  if (!core_.polls()) client_->look_again();  // What waits there wakes nobody.
   core_.on_done(place, outcome, why, host_.now());
   turn();
 }
@@ -259,6 +261,7 @@ void SourceLink::perform(const SourceCore::Hold& hold) {
   const Partitions list = list_of(plan_.from, all);
   if (hold.on) {
     rd_kafka_pause_partitions(client_->get(), list.get());
+    client_->look_again();
   } else {
     rd_kafka_resume_partitions(client_->get(), list.get());
   }

@@ -7,6 +7,7 @@ namespace naru::broker {
 
 namespace {
 constexpr Millis commit_every{100};
+constexpr Seconds hold_after{1};  // Without room for a record.
 constexpr Seconds silent_for{5};  // Longer is a stall.
 }  // namespace
 
@@ -60,6 +61,7 @@ std::optional<SourcePlace> SourceCore::take(std::int32_t partition, std::int64_t
   of.rows.push_back({offset, false});
   ++of.open;
   ++under_way_;
+  taken_at_ = now;
   fault_.clear();
   judge(now);
   return SourcePlace{partition, offset, of.run};
@@ -124,12 +126,12 @@ std::optional<SourceCore::Action> SourceCore::next(Instant now) {
     of.run = ++runs_;
     return Seek{{number, of.done, of.run}};
   }
-  const std::uint64_t most = settings_.records_max;
-  const bool has_room = holds_ ? under_way_ <= most / 2 : under_way_ < most;
-  if (holds_ == has_room) {
-    holds_ = !has_room;
+  if (holds_ ? under_way_ <= settings_.records_max / 2
+             : !polls() && now >= taken_at_ + hold_after) {
+    holds_ = !holds_;
     return Hold{holds_};
   }
+  if (!polls()) wait_until(taken_at_ + hold_after);
   Commit commit{done()};
   std::erase_if(commit.offsets, [this](const SourcePlace& each) {
     return partitions_.at(each.partition).committed == each.offset;

@@ -49,7 +49,7 @@ class SourceCore {
   struct Commit {  // Of partitions, the offset that follows what is done.
     std::vector<SourcePlace> offsets;
   };
-  struct Hold {  // Take no more records for now, or go on.
+  struct Hold {  // Pause all partitions, or go on. That throws away what was read ahead.
     bool on = false;
   };
   using Action = std::variant<Seek, Commit, Hold>;
@@ -65,6 +65,10 @@ class SourceCore {
   void on_revoked(std::int32_t partition) { partitions_.erase(partition); }
   void on_fault(BytesView why, Instant now);  // Of the topic, until a record comes.
   void on_trouble(BytesView why) { trouble_ = why; }
+  // Whether to ask Kafka's client for what it has: else that waits there. Paused partitions bring
+  // no records, and the group still has to hear from us.
+  bool polls() const { return holds_ || under_way_ < settings_.records_max; }
+  bool holds() const { return holds_; }
   // Where it is; nothing: it will come again, and is not to be published now.
   std::optional<SourcePlace> take(std::int32_t partition, std::int64_t offset, Instant now);
   enum class Outcome : std::uint8_t { published, buried, failed };
@@ -103,7 +107,7 @@ class SourceCore {
   Rng rng_;
   BackOff back_off_{Millis{100}, Seconds{5}};
   State state_ = State::connecting;
-  Instant since_{}, reached_at_{}, commit_at_{}, deadline_ = Instant::never();
+  Instant since_{}, reached_at_{}, taken_at_{}, commit_at_{}, deadline_ = Instant::never();
   Bytes last_error_, trouble_, fault_, failure_;
   bool has_answered_ = false, holds_ = false;
   std::map<std::int32_t, Partition> partitions_;

@@ -6,13 +6,15 @@ import pytest
 
 import kafka_server
 from kafka_checks import unsigned_token
-from narud_server import wait_until
+from narud_server import ids_of_shard, slow_acl, wait_until
 from raw_mqtt import V5, Kind, keep
 
+# A group for each topic: Kafka waits ten seconds for the member of a test that is over.
 SOURCE = """
 source kafka orders
 brokers {brokers}
 from {topic}
+group {topic}
 {more}
 """
 TO_CARS = "to cars/${key}/inbox"
@@ -43,6 +45,16 @@ def test_a_record_becomes_a_message_for_its_car(kafka, start_source, join):
     wait_until(lambda: source(broker)["published"] == 3, 10, "three publishes")
     told = source(broker)
     assert (told["state"], told["from"], told["dead_letters"]) == ("receiving", topic, 0)
+
+
+def test_a_source_reads_no_faster_than_another_shard_delivers(kafka, start_source, join, tmp_path):
+    broker, topic = start_source("to a", 1, f"shards 2\n{slow_acl(tmp_path)}")
+    for name in ids_of_shard(1, 50):
+        join(broker, V5, name).subscribe("a", 0)
+    before = broker.memory_kib()
+    kafka.write(topic, [("k", "x")] * 200_000)
+    wait_until(lambda: source(broker)["published"] > 20_000, 60, "a tenth of them")
+    assert broker.memory_kib("VmHWM") - before < 80 * 1024
 
 
 def test_a_record_becomes_a_command_and_its_car_answers(kafka, start_source, join):

@@ -33,7 +33,7 @@ struct Stage {
       return true;
     }
     for (auto& [partition, position] : positions) {
-      if (holds || position == end) continue;
+      if (holds || !core.polls() || position == end) continue;
       const auto place = core.take(partition, position++, now);
       if (place) open.push_back(*place);
       return true;
@@ -118,8 +118,12 @@ TEST_CASE("A source publishes everything in order, whenever the store has no roo
 
 TEST_CASE("A source asks for no more than may be under way", "[source]") {
   Stage stage;
-  while (!stage.holds) REQUIRE(stage.step());
+  while (stage.core.polls()) REQUIRE(stage.step());
   CHECK(stage.core.under_way() == 4);
+  CHECK_FALSE(stage.core.next(stage.now));  // To pause is for when that lasts.
+  stage.now = stage.core.next_deadline();
+  stage.step();
+  CHECK((stage.holds && stage.core.polls()));
   stage.run();
   CHECK_FALSE(stage.holds);
   CHECK(stage.published[0].size() == 20);
