@@ -6,6 +6,7 @@
 #include <atomic>
 
 #include "broker/app/node.hpp"
+#include "broker/session/far_hops.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
@@ -74,12 +75,15 @@ void Node::put_far(FarMail&& mail, std::function<void()> done) {
     std::vector<Hop> came;
     if (!decode_hops(far->hops, far->sent_at, came)) *far->is_unreadable = true;
     if (*far->is_unreadable) came.clear();
+    const bool is_stored = done && std::ranges::any_of(came, adds_to_disk);
     for (Hop& hop : came) core.on_far_hop(hop);
-    if (done) pressure_.after_relief(done);
+    if (done) pressure_.after_relief(is_stored, done);
   });
 }
 
 cluster::Health Node::health() {
+  pressure_.disk
+      .let_go();  // A disk that hangs is not to stop links, and every SUBSCRIBE with them.
   beat_->round(
       [this](std::size_t n) { shards_[n]->post([this, n](ShardCore&) { beat_->on_answer(n); }); });
   cluster::Health health;

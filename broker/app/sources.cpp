@@ -133,11 +133,6 @@ void Sources::publish(const SourceRunRef& run, const SourceRecord& record,
   Shard* const edge = shards_[number].get();
   edge->post([this, edge, run, record, publish, then = std::move(then)](ShardCore& core) {
     if (run->has_failed) return then(SourceAnswer::failed, "one before it could not be stored");
-    const std::uint64_t request = edge->expect_answer([this, run, then](bool failed) {
-      run->has_failed = run->has_failed || failed;
-      if (failed) return then(SourceAnswer::failed, "the store has no room for it now");
-      pressure_.after_relief([then] { then(SourceAnswer::done, {}); });
-    });
     storage::MessageView view;
     view.origin = core.publisher().next_origin();
     view.stamp.received_at = wall();
@@ -148,6 +143,13 @@ void Sources::publish(const SourceRunRef& run, const SourceRecord& record,
     view.retain = publish.retain;
     view.topic = publish.topic;
     view.payload = record.payload;
+    // With another QoS it is done when it is on the disk.
+    const bool adds_to_disk = view.qos == 0 && core.publisher().has_durable_target(view);
+    const std::uint64_t request = edge->expect_answer([this, run, then, adds_to_disk](bool failed) {
+      run->has_failed = run->has_failed || failed;
+      if (failed) return then(SourceAnswer::failed, "the store has no room for it now");
+      pressure_.after_relief(adds_to_disk, [then] { then(SourceAnswer::done, {}); });
+    });
     const auto outcome =
         core.publisher().publish(view, nullptr, route_of(*run), Publisher::Attempt::only,
                                  {Waiter::Kind::request, request, 0}, core.live());

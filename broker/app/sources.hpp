@@ -2,7 +2,7 @@
 //
 // Sources are all sources of one node, each on a thread of its own, and their way to its shards:
 // what they read is published, or becomes a command, and they hear when it is on disk.
-// Under pressure they hear later, and so read more slowly.
+// Under pressure they hear of a publish later, and so read more slowly.
 //
 // Edge. prepare(), start() and stop() by the node's thread, the rest on any.
 // Owned by: Node; shards and pressure must outlive its threads, it must outlive the shards'.

@@ -28,17 +28,20 @@ class PressureGauge {
     if (--beyond_ != 0) return;
     ++reliefs_;
     on_relief_();
-    std::unique_lock lock{mutex_};
-    const auto waiting = std::exchange(waiting_, {});
-    lock.unlock();
-    for (const auto& then : waiting) then();
+    let_go();
   }
-  // At once, or with the next relief and on its thread.
+  // At once, or with the next relief or let_go(), and on the thread of that.
   void after_relief(std::function<void()> then) {
     std::unique_lock lock{mutex_};
     if (beyond_ > 0) return waiting_.push_back(std::move(then));
     lock.unlock();
     then();
+  }
+  void let_go() {
+    std::unique_lock lock{mutex_};
+    const auto waiting = std::exchange(waiting_, {});
+    lock.unlock();
+    for (const auto& then : waiting) then();
   }
   // False once for each reader after a relief, however short: else the floods of one shard could
   // keep the clients of another waiting for ever.
@@ -66,7 +69,8 @@ struct NodePressure {
     return (disk.is_on(seen.disk) ? on_disk : 0) | (mail.is_on(seen.mail) ? on_mail : 0);
   }
   // For who adds to the queues through no socket of a client, and goes on when it is told.
-  void after_relief(std::function<void()> then) {
+  void after_relief(bool adds_to_disk, std::function<void()> then) {
+    if (!adds_to_disk) return mail.after_relief(std::move(then));
     mail.after_relief([this, then = std::move(then)] { disk.after_relief(then); });
   }
 

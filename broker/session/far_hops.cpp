@@ -95,4 +95,14 @@ bool is_for_lane(const Hop& hop, const ShardSettings& settings,
   return !std::visit(IsLedHere{settings, &lanes, nullptr}, hop);
 }
 
+bool adds_to_disk(const Hop& hop) {
+  if (const auto* const forward = std::get_if<hop::Forward>(&hop)) {
+    return !forward->lanes.empty() && forward->message.message->view().qos != 0;
+  }
+  return std::holds_alternative<hop::StreamAppend>(hop) ||
+         std::holds_alternative<hop::RetainedCopy>(hop) ||
+         std::holds_alternative<hop::PublishLater>(hop) ||
+         std::holds_alternative<hop::Receive>(hop);
+}
+
 }  // namespace naru::broker

@@ -22,4 +22,7 @@ bool is_for_shard(const Hop& hop, const ShardSettings& settings,
 bool is_for_lane(const Hop& hop, const ShardSettings& settings,
                  const std::bitset<cluster::lane_count>& lanes);
 
+// Whether it may bring a message that is to be stored.
+bool adds_to_disk(const Hop& hop);
+
 }  // namespace naru::broker

@@ -1,5 +1,4 @@
 """narud as a service: what it tells systemd, and when it tells nothing any more."""
-import ctypes
 import os
 import pathlib
 import re
@@ -12,6 +11,7 @@ import pytest
 
 from raw_mqtt import V311
 from narud_server import ROOT, let_pass, naru_binary, narud_binary, wait_until
+from stopped_thread import Stopped
 
 UNIT = ROOT / "deploy" / "systemd" / "naru.service"
 
@@ -115,32 +115,6 @@ def test_a_start_that_fails_is_never_ready(systemd, own_broker):
 
 
 # ------------------------------------------------------------------- watchdog
-
-PTRACE_SEIZE, PTRACE_INTERRUPT, PTRACE_DETACH = 0x4206, 0x4207, 17
-WALL = 0x40000000
-
-
-class Stopped:
-    """One thread of a process that stands still while all others run."""
-
-    def __init__(self, process, name):
-        tasks = pathlib.Path(f"/proc/{process.pid}/task")
-        self.thread = next(int(task.name) for task in tasks.iterdir()
-                           if (task / "comm").read_text().strip() == name)
-        self.libc = ctypes.CDLL(None, use_errno=True)
-
-    def _ptrace(self, request):
-        done = self.libc.ptrace(ctypes.c_long(request), ctypes.c_long(self.thread), None, None)
-        assert done == 0, os.strerror(ctypes.get_errno())
-
-    def __enter__(self):
-        self._ptrace(PTRACE_SEIZE)
-        self._ptrace(PTRACE_INTERRUPT)
-        os.waitpid(self.thread, WALL)
-        return self
-
-    def __exit__(self, *_):
-        self._ptrace(PTRACE_DETACH)
 
 
 @pytest.fixture

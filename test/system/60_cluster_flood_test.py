@@ -6,11 +6,15 @@ import time
 import pytest
 
 from narud_cluster import Cluster
-from narud_server import ids_of_shard, slow_acl
-from raw_mqtt import V5, publish_packet
+from narud_server import ids_of_shard, slow_acl, wait_until
+from raw_mqtt import V5, Kind, publish_packet, subscribe_packet
+from stopped_thread import Stopped
+
+pytestmark = pytest.mark.unsanitized
 
 MIB = 1024
 TINY = publish_packet("a", b"x") * 10_000
+LONG = random.Random(1).randbytes(10_000)
 
 
 @pytest.fixture
@@ -31,15 +35,19 @@ def flood(flooder, packets, seconds):
         flooder.send(packets)
 
 
+def subscribe_behind_flood(client, topic):
+    client.send(subscribe_packet(1, [(topic, 1)]))
+    client.await_kind(Kind.SUBACK, 30)
+
+
 def assert_it_goes_on(join, near, far):
     reader = join(far, V5)
-    reader.subscribe("after", 1)
+    subscribe_behind_flood(reader, "after")
     join(near, V5).publish("after", "the flood", 1)
     assert reader.take(30).payload == b"the flood"
     assert "hangs" not in near.log()
 
 
-@pytest.mark.unsanitized
 def test_a_flood_that_one_shard_passes_on_to_a_slower_one(start_pair, join, tmp_path):
     near, far = start_pair(slow_acl(tmp_path))
     for name in ids_of_shard(1, 10):
@@ -50,20 +58,42 @@ def test_a_flood_that_one_shard_passes_on_to_a_slower_one(start_pair, join, tmp_
     assert_it_goes_on(join, near, far)
 
 
-@pytest.mark.unsanitized
-def test_a_flood_that_is_faster_than_the_disk_of_another_node(start_pair, join):
+@pytest.fixture
+def streaming(start_pair, join):
+    """A flooder, its node, and the other, which stores what it publishes to stream/a."""
     nodes = start_pair("write_buffer 8M", "stream s\nrule r\nfrom stream/+\nto s")
-    join(nodes[0], V5, "flooder").publish("stream/a", "which of them stores it?", 1)
+    with contextlib.closing(join(nodes[0], V5, "flooder")) as first:
+        first.publish("stream/a", "which of them stores it?", 1)
     near, far = sorted(nodes, key=lambda node: node.counter("stream_records"))
+    return join(near, V5, "flooder"), near, far
+
+
+def test_a_flood_that_is_faster_than_the_disk_of_another_node(streaming, join):
+    flooder, near, far = streaming
     before = far.memory_kib()
-    packets = publish_packet("stream/a", random.Random(1).randbytes(10_000)) * 100
-    flood(join(near, V5, "flooder"), packets, 3)
+    flood(flooder, publish_packet("stream/a", LONG) * 100, 3)
     assert far.memory_kib("VmHWM") - before < 120 * MIB
     assert far.counter("stream_records") > 100
     assert_it_goes_on(join, near, far)
 
 
-@pytest.mark.threads
+def test_a_disk_that_hangs_stops_nothing_that_is_not_stored(streaming, join):
+    flooder, near, far = streaming
+    reader, publisher = join(far, V5), join(near, V5)
+    reader.subscribe("live", 1)
+    with Stopped(far.process, "naru-commit"):
+        def is_behind():
+            flooder.send(publish_packet("stream/a", LONG) * 100)
+            return far.memory_kib() > before + 40 * MIB
+
+        before = far.memory_kib()
+        wait_until(is_behind, 30, "more than the disk has room for")
+        for _ in range(200):  # More than a link has room for.
+            publisher.publish("live", LONG * 10, 1)
+            assert reader.take().payload == LONG * 10
+        subscribe_behind_flood(publisher, "another")
+
+
 def test_a_retained_message_behind_a_flood_is_found(start_pair, join, tmp_path):
     """Its copy waits in the shard that has the flood, which another asks for it."""
     near, far = start_pair(slow_acl(tmp_path))
@@ -74,5 +104,5 @@ def test_a_retained_message_behind_a_flood_is_found(start_pair, join, tmp_path):
     publisher, reader = join(near, V5, flooder), join(far, V5, *ids_of_shard(1, 1))
     publisher.send(TINY)
     publisher.publish(topic, "kept", 1, retain=True)
-    reader.subscribe(topic, 1)
+    subscribe_behind_flood(reader, topic)
     assert reader.take(30).payload == b"kept"

@@ -124,7 +124,7 @@ TEST_CASE("Pressure lasts until the last full mailbox is emptied, and each sees 
 TEST_CASE("Who waits for the relief goes on when both queues have had theirs", "[mailbox]") {
   NodePressure pressure{[] {}};
   int told = 0;
-  const auto wait = [&] { pressure.after_relief([&] { ++told; }); };
+  const auto wait = [&] { pressure.after_relief(true, [&] { ++told; }); };
   wait();
   CHECK(told == 1);
   for (PressureGauge* const gauge : {&pressure.mail, &pressure.mail, &pressure.disk}) gauge->rise();
@@ -137,6 +137,12 @@ TEST_CASE("Who waits for the relief goes on when both queues have had theirs", "
   CHECK(told == 2);
   pressure.mail.fall();
   CHECK(told == 2);
+  pressure.disk.rise();
+  wait();
+  pressure.after_relief(false, [&] { ++told; });
+  CHECK(told == 3);
+  pressure.disk.let_go();
+  CHECK(told == 4);
 }
 
 }  // namespace naru::broker::mailbox_test
