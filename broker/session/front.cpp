@@ -94,12 +94,15 @@ bool is_early(const ClusterView& cluster, const mqtt::Frame& frame) {
 
 // With one that the window waits for, and that has no properties to make it long; or with what may
 // become one, which takes no work. REQUIRES: !input.empty().
-bool begins_with_ack(BytesView input, const SendWindow& window) {
+bool begins_with_ack(BytesView input, const Connection& c) {
   const auto byte = [&](std::size_t at) { return static_cast<std::uint8_t>(input[at]); };
   const auto type = static_cast<PacketType>(byte(0) >> 4);
   if (type == PacketType::publish) return false;
   if (input.size() < 4) return type >= PacketType::puback && type <= PacketType::pubcomp;
-  return byte(1) <= 4 && window.awaits(type, static_cast<mqtt::PacketId>(byte(2) << 8 | byte(3)));
+  const auto id = static_cast<mqtt::PacketId>(byte(2) << 8 | byte(3));
+  // The window awaits the PUBREC of what a group has lent until that has answered, however often.
+  if (type == PacketType::pubrec && c.lent.contains(id)) return false;
+  return byte(1) <= 4 && c.window.awaits(type, id);
 }
 
 }  // namespace
@@ -113,7 +116,7 @@ std::size_t Front::receive(ConnectionId id, BytesView bytes) {
   TurnBudget::Read read{budget};
   std::size_t taken = 0;
   while (taken < bytes.size() && c->state != Connection::State::closing) {
-    c->brings_ack = begins_with_ack(bytes.substr(taken), c->window);
+    c->brings_ack = begins_with_ack(bytes.substr(taken), *c);
     if (!may_read(*c)) {
       if (c->takes_input() && !std::exchange(c->paused, true)) {
         (taken != 0 && read.has_counted() ? served_ : paused_).push_back(id);
