@@ -140,7 +140,8 @@ void Shard::take_mail() {
   mail_.handed.clear();
   while (next_hop_ < mail_.hops.size()) {
     Hop& hop = mail_.hops[next_hop_++];
-    if (std::holds_alternative<hop::RouteFence>(hop) && !mail_.work.empty()) {
+    if (std::holds_alternative<hop::RouteFence>(hop) && !mail_.work.empty() &&
+        !core_.settings().cluster.is_alone()) {
       post([hop](ShardCore& core) mutable { core.on_hop(hop); });  // Behind that of other nodes.
       continue;
     }
