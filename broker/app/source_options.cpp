@@ -18,7 +18,7 @@ const std::vector<OptionRow<SourceConfig>>& source_options() {
     option<&S::retain>({.key = "retain", .type = boolean, .default_text = "false", .help = "Whether the newest of each topic is kept for who subscribes later. A record without a value clears it."}),
     option<&S::expires_after>({.key = "expires_after", .type = duration, .default_text = "0ms", .max = 366LL * 24 * 3600 * 1000, .help = "How long after a record was made its message is of use; an older one becomes a dead letter. 0ms: for ever. Commands have expires_s."}),
     option<&S::group>({.key = "group", .help = "The consumer group, which remembers there how far it is; not set: naru-NAME. The nodes of a cluster share it, and the partitions."}),
-    option<&S::in_flight_records>({.key = "in_flight_records", .type = integer, .default_text = "1000", .min = 1, .max = 100'000, .unit = "records", .help = "Published and not stored yet."}),
+    option<&S::in_flight_records>({.key = "in_flight_records", .type = integer, .default_text = "1000", .min = 1, .max = 100'000, .unit = "records", .help = "Read and not done with yet."}),
   });
   // clang-format on
   return rows;

@@ -120,12 +120,13 @@ void SourceLink::on_fatal(int, BytesView why) {
 
 void SourceLink::on_assignment(bool is_given, rd_kafka_topic_partition_list_s& partitions) {
   if (!is_given) commit_now();
+  if (!is_given && core_.holds()) perform(SourceCore::Hold{false});  // Or they come back paused.
   for (int i = 0; i < partitions.cnt; ++i) {
     const std::int32_t number = partitions.elems[i].partition;
     is_given ? core_.on_assigned(number) : core_.on_revoked(number);
   }
   rd_kafka_assign(client_->get(), is_given ? &partitions : nullptr);
-  if (is_given) perform(SourceCore::Hold{core_.holds()});
+  if (is_given && core_.holds()) perform(SourceCore::Hold{true});
 }
 
 void SourceLink::on_events() {

@@ -5,8 +5,8 @@
 //
 // Edge. Its own thread; facts() and stop() on any.
 // Owned by:   Sources (broker/app/sources.hpp); the host must outlive it.
-// Bounded by: SourceSettings, and 4 MiB that librdkafka has read ahead. Its one lock guards the
-//             facts.
+// Bounded by: SourceSettings, and what librdkafka has read ahead: 4 MiB or 100,000 records, and a
+//             fetch. Its one lock guards the facts.
 #pragma once
 
 #include <functional>
