@@ -85,7 +85,7 @@ def test_ready_comes_when_it_listens_and_stopping_before_the_end(systemd, start_
     assert ready == [True]
     assert f"listening on 127.0.0.1:{port}" in systemd.last("STATUS")
     assert broker.terminate() == 0
-    assert systemd.keys() == ["READY", "STOPPING"]
+    wait_until(lambda: systemd.keys() == ["READY", "STOPPING"], what="STOPPING")
     assert systemd.count("WATCHDOG") == 0  # Nobody has asked for it.
 
 
@@ -110,8 +110,8 @@ def test_a_start_that_fails_is_never_ready(systemd, own_broker):
                           stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True, timeout=60, check=False)
     assert done.returncode == 1, done
+    wait_until(lambda: systemd.last("STATUS").startswith("cannot start: "), what="the reason")
     assert systemd.keys() == ["READY"]
-    assert systemd.last("STATUS").startswith("cannot start: ")
 
 
 # ------------------------------------------------------------------- watchdog
