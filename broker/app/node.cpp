@@ -308,7 +308,8 @@ void Node::stop() {
     const auto kept = store_.kv->commit(batch, storage::Durability::synced);
     if (!kept) log(Severity::error, "store_time_not_kept", {{"reason", kept.error().text}});
   }
-  shards_.clear();
+  // The first is the last: what the others have not done holds coroutines that end in its context.
+  while (!shards_.empty()) shards_.pop_back();
   for (const OpenListener& each : listeners_) each.remove_path();
   sinks_.end();
 }
