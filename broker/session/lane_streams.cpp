@@ -102,7 +102,10 @@ void LaneStreams::on(hop::StreamAppend& append) {
   const std::optional<LanePaces::Rest> rest = paces_.take_first(append);
   const StreamLane::Place place = lane.stream(append.stream).reserve(append.key);
   const storage::Origin& origin = message->view().origin;
-  const bool may_break_off = append.reply.number != 0 && origin.node != context_.settings.node;
+  // Our own come from another node where their publisher's lane is led there.
+  const bool is_far = origin.node != context_.settings.node ||
+                      member_of(append.reply.place) != context_.settings.cluster.member;
+  const bool may_break_off = append.reply.number != 0 && is_far;
   if (may_break_off) {
     arrived_.put(name_of(origin, lane.lane(), append.stream, rule)) = place.offset;
   }

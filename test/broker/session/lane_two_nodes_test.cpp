@@ -365,6 +365,17 @@ TEST_CASE("Two rules may put one message into one stream, however often it comes
   CHECK(records() == 2);
 }
 
+TEST_CASE("A record of this node's that another owes is stored once", "[session][cluster]") {
+  Node node;
+  MessageView view;
+  view.origin.node = node.core.settings().node;  // Its publisher's lane has moved there.
+  const hop::StreamAppend append{
+      4, "s", "key", 0, "a", Carried{Message::make(view)}, Repeat::owed, {there, 1, {there, 1}, 0}};
+  for (int link = 0; link < 2; ++link) node.take(append);
+  node.commit();
+  CHECK(node.core.lanes().lane(4).stream("s").end() - 1 == 1);
+}
+
 TEST_CASE("A start knows what another node has sent here, by whichever connection it came",
           "[session][cluster]") {
   LaneState state;
