@@ -82,8 +82,8 @@ void Node::put_far(FarMail&& mail, std::function<void()> done) {
 }
 
 cluster::Health Node::health() {
-  pressure_.disk
-      .let_go();  // A disk that hangs is not to stop links, and every SUBSCRIBE with them.
+  // This is asked once a second: a disk that hangs is not to stop links, and every SUBSCRIBE.
+  pressure_.disk.let_go();
   beat_->round(
       [this](std::size_t n) { shards_[n]->post([this, n](ShardCore&) { beat_->on_answer(n); }); });
   cluster::Health health;
