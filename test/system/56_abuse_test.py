@@ -14,7 +14,7 @@ import time
 import pytest
 
 from certificates import Authority
-from narud_server import narud_binary, shard_of, wait_until
+from narud_server import ids_of_shard, narud_binary, shard_of, wait_until
 from observer import Observer
 from raw_mqtt import (V5, V311, Client, Closed, Kind, Will, ack_packet, connect_packet, frame, keep,
                       publish_packet, subscribe_packet, unsubscribe_packet)
@@ -534,8 +534,7 @@ def test_a_flood_of_newcomers_that_is_faster_than_the_disk(start_broker, sanitiz
 def test_a_flood_that_is_faster_than_another_shard(start_broker, sanitized, join):
     """Its shard has little to do for it, and the other all."""
     broker = start_broker("shards 2")
-    names = [name for name in map(str, range(200)) if shard_of(name, 2) != shard_of("flooder", 2)]
-    for name in names[:20]:
+    for name in ids_of_shard(1 - shard_of("flooder", 2), 20):
         join(broker, client_id=name).subscribe("a", 0)
     packets = publish_packet("a", b"x") * 10_000
     with observed(broker, sanitized, memory_mib=150):  # Of which 80 wait for those who do not read.

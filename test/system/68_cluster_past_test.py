@@ -1,9 +1,7 @@
 """What other clusters did not survive: nodes that come, go and stand still in an unlucky order, and
 more at once than anybody had thought of. The ids are those of test/spec/catalogue.csv."""
-import ctypes
 import json
 import os
-import pathlib
 import shutil
 import signal
 import socket
@@ -15,6 +13,7 @@ import raw_mqtt
 from narud_cluster import NODES, Cluster
 from narud_server import naru_binary, wait_until
 from raw_mqtt import V5, keep, let_quiet
+from stopped_thread import Stopped
 
 
 @pytest.fixture
@@ -169,31 +168,6 @@ def test_a_node_joins_that_more_filters_are_for_than_a_link_holds(own_cluster, j
     assert keeper.log(10_000_000).count("peer lost") == 0
 
 
-class StillThread:
-    """A thread of a process that stands still, while its others go on."""
-
-    SEIZE, INTERRUPT, DETACH, ANY_CHILD = 0x4206, 0x4207, 17, 0x40000000
-
-    def __init__(self, process, name):
-        tasks = pathlib.Path(f"/proc/{process}/task")
-        self.thread = next(int(task.name) for task in tasks.iterdir()
-                           if (task / "comm").read_text().strip() == name)
-        self.libc = ctypes.CDLL(None, use_errno=True)
-
-    def _trace(self, request):
-        answer = self.libc.ptrace(request, self.thread, None, None)
-        assert answer == 0, f"ptrace {request:#x}: {os.strerror(ctypes.get_errno())}"
-
-    def __enter__(self):
-        self._trace(self.SEIZE)
-        self._trace(self.INTERRUPT)
-        os.waitpid(self.thread, self.ANY_CHILD)
-        return self
-
-    def __exit__(self, *_):
-        self._trace(self.DETACH)
-
-
 def test_a_node_whose_threads_hang_is_done_without(own_cluster, join, unique):
     """B03: it still answers whoever asks whether it lives, and keeps nobody else from working."""
     here, other, hanging = own_cluster.nodes
@@ -204,7 +178,7 @@ def test_a_node_whose_threads_hang_is_done_without(own_cluster, join, unique):
         return next(each for each in node.get("/v1/nodes")["nodes"] if each["number"] == number)
 
     wait_until(lambda: as_seen_by(here)["serving"], 10, "the word that it serves")
-    with StillThread(hanging.process.pid, "naru-shard-0"):
+    with Stopped(hanging.process, "naru-shard-0"):
         for node in here, other:
             wait_until(lambda node=node: not as_seen_by(node)["linked"], 15, "the end of its links")
         assert not as_seen_by(here)["serving"]
