@@ -42,29 +42,29 @@ naru_library(naru_bridge
 naru_library(naru_stream
   SOURCES
     stream/age_tally.cpp
-    stream/expansion.cpp
-    stream/expression.cpp
-    stream/expression_parser.cpp
-    stream/functions.cpp
-    stream/json_scan.cpp
-    stream/key_template.cpp
-    stream/lookup_table.cpp
-    stream/payload_json.cpp
-    stream/rule.cpp
-    stream/selection.cpp
-    stream/sink_core.cpp
-    stream/sink_facts.cpp
-    stream/sink_feed.cpp
-    stream/sink_format.cpp
-    stream/sink_marks.cpp
-    stream/sink_record.cpp
-    stream/source_core.cpp
-    stream/source_facts.cpp
-    stream/source_record.cpp
+    rules/expansion.cpp
+    rules/expression.cpp
+    rules/expression_parser.cpp
+    rules/functions.cpp
+    rules/json_scan.cpp
+    rules/key_template.cpp
+    rules/lookup_table.cpp
+    rules/payload_json.cpp
+    rules/rule.cpp
+    rules/selection.cpp
+    connector/sink_core.cpp
+    connector/sink_facts.cpp
+    connector/sink_feed.cpp
+    connector/sink_format.cpp
+    connector/sink_marks.cpp
+    connector/sink_record.cpp
+    connector/source_core.cpp
+    connector/source_facts.cpp
+    connector/source_record.cpp
     stream/stream_lane.cpp
-    stream/stream_note.cpp
-    stream/time_text.cpp
-    stream/value.cpp
+    rules/stream_note.cpp
+    rules/time_text.cpp
+    rules/value.cpp
   DEPENDS naru_routing nlohmann_json::nlohmann_json)
 
 naru_library(naru_command

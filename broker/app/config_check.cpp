@@ -14,7 +14,7 @@
 #include "broker/app/rule_book.hpp"
 #include "broker/app/sinks.hpp"
 #include "broker/app/sources.hpp"
-#include "broker/stream/rule.hpp"
+#include "broker/rules/rule.hpp"
 #include "storage/base/clock.hpp"
 
 namespace naru::broker {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "broker/app/config_file.hpp"
-#include "broker/stream/text_fault.hpp"
+#include "broker/rules/text_fault.hpp"
 
 namespace naru::broker {
 

@@ -13,7 +13,7 @@
 
 #include "broker/app/access_config.hpp"
 #include "broker/app/access_options.hpp"
-#include "broker/stream/text_fault.hpp"
+#include "broker/rules/text_fault.hpp"
 
 namespace naru::broker {
 

@@ -16,7 +16,7 @@
 
 #include "broker/app/config.hpp"
 #include "broker/routing/route_table.hpp"
-#include "broker/stream/rule.hpp"
+#include "broker/rules/rule.hpp"
 #include "storage/tables/switch_rows.hpp"
 
 namespace naru::broker {

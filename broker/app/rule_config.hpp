@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "broker/app/access_config.hpp"
-#include "broker/stream/payload_json.hpp"
-#include "broker/stream/text_fault.hpp"
+#include "broker/rules/payload_json.hpp"
+#include "broker/rules/text_fault.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/base/options.hpp"
 

@@ -8,7 +8,7 @@
 #include "broker/app/config.hpp"
 #include "broker/app/config_line.hpp"
 #include "broker/mqtt/topics.hpp"
-#include "broker/stream/rule.hpp"
+#include "broker/rules/rule.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {

@@ -14,8 +14,8 @@
 
 #include "broker/app/kafka_options.hpp"
 #include "broker/app/rule_config.hpp"
+#include "broker/connector/sink_format.hpp"
 #include "broker/net/compressed_file.hpp"
-#include "broker/stream/sink_format.hpp"
 
 namespace naru::broker {
 

@@ -6,7 +6,7 @@
 #include <array>
 
 #include "broker/app/config.hpp"
-#include "broker/stream/sink_record.hpp"
+#include "broker/connector/sink_record.hpp"
 
 namespace naru::broker {
 

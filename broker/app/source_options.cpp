@@ -1,7 +1,7 @@
 // The table of sources.
 
 #include "broker/app/source_config.hpp"
-#include "broker/stream/source_record.hpp"
+#include "broker/connector/source_record.hpp"
 
 namespace naru::broker {
 

@@ -7,9 +7,9 @@
 
 #include <vector>
 
+#include "broker/connector/sink_facts.hpp"
 #include "broker/http/control.hpp"
 #include "broker/http/json_text.hpp"
-#include "broker/stream/sink_facts.hpp"
 #include "storage/base/clock.hpp"
 
 namespace naru::broker {

@@ -6,8 +6,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/stream/expansion.hpp"
-#include "broker/stream/stream_note.hpp"
+#include "broker/rules/expansion.hpp"
+#include "broker/rules/stream_note.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/base/byte_reader.hpp"
 #include "storage/tables/message.hpp"

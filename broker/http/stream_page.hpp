@@ -3,7 +3,7 @@
 // Reads one page of a stream from the store: the lanes' logs merged by the time of receipt, so
 // that people read them as they came. Within a lane, and so for each key, offsets only ascend.
 //
-// An envelope (broker/stream/expansion.hpp) is told as its parts, and a page does not end inside
+// An envelope (broker/rules/expansion.hpp) is told as its parts, and a page does not end inside
 // one: it ends behind it, with more records than its limit where it must. So no part is lost or
 // repeated.
 //

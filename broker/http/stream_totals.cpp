@@ -4,7 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/stream/rule.hpp"
+#include "broker/rules/rule.hpp"
 
 namespace naru::broker {
 

@@ -21,9 +21,9 @@
 
 #include <boost/asio/steady_timer.hpp>
 
+#include "broker/connector/sink_format.hpp"
 #include "broker/net/compressed_file.hpp"
 #include "broker/net/sink_target.hpp"
-#include "broker/stream/sink_format.hpp"
 #include "storage/base/clock.hpp"
 
 namespace naru::broker {

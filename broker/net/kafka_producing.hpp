@@ -7,10 +7,10 @@
 
 #include <optional>
 
+#include "broker/connector/sink_core.hpp"
+#include "broker/connector/sink_record.hpp"
 #include "broker/net/kafka_client.hpp"
 #include "broker/net/sink_target.hpp"
-#include "broker/stream/sink_core.hpp"
-#include "broker/stream/sink_record.hpp"
 
 namespace naru::broker {
 

@@ -19,8 +19,8 @@
 
 #include <deque>
 
+#include "broker/connector/sink_marks.hpp"
 #include "broker/net/kafka_producing.hpp"
-#include "broker/stream/sink_marks.hpp"
 
 struct rd_kafka_error_s;
 struct rd_kafka_queue_s;

@@ -18,9 +18,9 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 
+#include "broker/connector/sink_facts.hpp"
 #include "broker/net/letter_log.hpp"
 #include "broker/net/sink_target.hpp"
-#include "broker/stream/sink_facts.hpp"
 #include "storage/kv/kv_store.hpp"
 
 namespace naru::broker {

@@ -7,8 +7,8 @@
 // never from within send(). Owned by SinkLink.
 #pragma once
 
-#include "broker/stream/sink_core.hpp"
-#include "broker/stream/sink_record.hpp"
+#include "broker/connector/sink_core.hpp"
+#include "broker/connector/sink_record.hpp"
 
 namespace naru::broker {
 

@@ -17,10 +17,10 @@
 
 #include <boost/asio/io_context.hpp>
 
+#include "broker/connector/source_facts.hpp"
+#include "broker/connector/source_record.hpp"
 #include "broker/net/kafka_client.hpp"
 #include "broker/net/letter_log.hpp"
-#include "broker/stream/source_facts.hpp"
-#include "broker/stream/source_record.hpp"
 
 namespace naru::broker {
 

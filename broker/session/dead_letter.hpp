@@ -5,7 +5,7 @@
 // Sans-IO values.
 #pragma once
 
-#include "broker/stream/stream_note.hpp"
+#include "broker/rules/stream_note.hpp"
 #include "storage/tables/message.hpp"
 
 namespace naru::broker {

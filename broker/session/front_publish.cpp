@@ -5,12 +5,12 @@
 #include "broker/command/ledger.hpp"
 #include "broker/mqtt/bridge_path.hpp"
 #include "broker/mqtt/encoder.hpp"
+#include "broker/rules/json_scan.hpp"
 #include "broker/session/answers.hpp"
 #include "broker/session/connection_values.hpp"
 #include "broker/session/delayed_topic.hpp"
 #include "broker/session/front.hpp"
 #include "broker/session/topic_kind.hpp"
-#include "broker/stream/json_scan.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
 namespace naru::broker {

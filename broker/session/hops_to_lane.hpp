@@ -107,7 +107,7 @@ struct StreamAppend {
   LaneId lane = 0;
   Bytes stream, key;
   std::uint8_t note = 0;
-  Bytes note_text;  // The rule, and more where there is a note: broker/stream/stream_note.hpp.
+  Bytes note_text;  // The rule, and more where there is a note: broker/rules/stream_note.hpp.
   Carried message;
   Repeat repeat = Repeat::none;
   ReplyTo reply;

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/stream/expansion.hpp"
-#include "broker/stream/stream_note.hpp"
+#include "broker/rules/expansion.hpp"
+#include "broker/rules/stream_note.hpp"
 
 namespace naru::broker {
 

@@ -4,7 +4,7 @@
 #include <map>
 #include <tuple>
 
-#include "broker/stream/stream_note.hpp"
+#include "broker/rules/stream_note.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/check.hpp"
 #include "storage/tables/schema.hpp"

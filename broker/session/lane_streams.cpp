@@ -4,8 +4,8 @@
 #include <charconv>
 #include <utility>
 
+#include "broker/rules/rule.hpp"
 #include "broker/session/lane_origins.hpp"
-#include "broker/stream/rule.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
 namespace naru::broker {

@@ -9,10 +9,10 @@
 
 #include <tuple>
 
+#include "broker/connector/sink_feed.hpp"
 #include "broker/session/arrived.hpp"
 #include "broker/session/lane_context.hpp"
 #include "broker/session/lane_paces.hpp"
-#include "broker/stream/sink_feed.hpp"
 #include "storage/base/recent_map.hpp"
 
 namespace naru::broker {

@@ -9,11 +9,11 @@
 #include <optional>
 #include <vector>
 
+#include "broker/rules/rule.hpp"
 #include "broker/session/dead_letter.hpp"
 #include "broker/session/hops_to_lane.hpp"
 #include "broker/session/shard_counters.hpp"
 #include "broker/session/shard_settings.hpp"
-#include "broker/stream/rule.hpp"
 
 namespace naru::broker {
 

@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "broker/routing/filter_index.hpp"
+#include "broker/rules/lookup_table.hpp"
 #include "broker/session/client_limits.hpp"
 #include "broker/session/cluster_view.hpp"
-#include "broker/stream/lookup_table.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/clock.hpp"
 

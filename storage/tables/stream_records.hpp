@@ -18,7 +18,7 @@ namespace naru::storage {
 struct StreamRow {
   Bytes key;
   std::uint64_t sequence = 0;  // Per (stream, key), without gaps; from 1, or above forgotten keys.
-  std::uint8_t note = 0;       // broker/stream/stream_note.hpp; 0 = none.
+  std::uint8_t note = 0;       // broker/rules/stream_note.hpp; 0 = none.
   Bytes note_text;
   SharedBytes message;
   template <class Archive>

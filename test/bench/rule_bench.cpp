@@ -5,8 +5,8 @@
 
 #include <benchmark/benchmark.h>
 
-#include "broker/stream/expansion.hpp"
-#include "broker/stream/rule.hpp"
+#include "broker/rules/expansion.hpp"
+#include "broker/rules/rule.hpp"
 
 namespace naru::broker {
 namespace {

@@ -7,8 +7,8 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "broker/stream/expansion.hpp"
-#include "broker/stream/rule.hpp"
+#include "broker/rules/expansion.hpp"
+#include "broker/rules/rule.hpp"
 #include "storage/base/check.hpp"
 
 namespace naru::broker {

@@ -6,7 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "broker/stream/sink_format.hpp"
+#include "broker/connector/sink_format.hpp"
 #include "storage/base/check.hpp"
 
 namespace naru::broker {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "broker/stream/rule.hpp"
-#include "broker/stream/stream_note.hpp"
+#include "broker/rules/rule.hpp"
+#include "broker/rules/stream_note.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/check.hpp"
 

@@ -8,8 +8,8 @@
 #include <cstdint>
 #include <vector>
 
+#include "broker/rules/rule.hpp"
 #include "broker/session/shard_settings.hpp"
-#include "broker/stream/rule.hpp"
 
 namespace naru::test {
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/stream/rule.hpp"
+#include "broker/rules/rule.hpp"
 #include "storage/kv/kv_store.hpp"
 #include "test/support/claims.hpp"
 

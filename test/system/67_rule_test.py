@@ -347,8 +347,8 @@ def test_the_guide_does_what_it_says(start_broker, join, tmp_path):
 
 
 def test_the_guide_has_every_function():
-    """As the rows of broker/stream/functions.cpp have them."""
-    text = (ROOT / "broker" / "stream" / "functions.cpp").read_text()
+    """As the rows of broker/rules/functions.cpp have them."""
+    text = (ROOT / "broker" / "rules" / "functions.cpp").read_text()
     rows = re.findall(r'^  \{"\w+", "([^"]+)", "([^"]+)"', text, re.M)
     assert len(rows) > 20
     for usage, meaning in rows:

@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "broker/stream/time_text.hpp"
+#include "broker/rules/time_text.hpp"
 
 namespace naru::tools {
 namespace {

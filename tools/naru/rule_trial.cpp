@@ -5,8 +5,8 @@
 
 #include "broker/app/rule_book.hpp"
 #include "broker/mqtt/topics.hpp"
-#include "broker/stream/expansion.hpp"
-#include "broker/stream/rule.hpp"
+#include "broker/rules/expansion.hpp"
+#include "broker/rules/rule.hpp"
 
 namespace naru::tools {
 

@@ -1,10 +1,10 @@
 #include "tools/naru/store_row.hpp"
 
 #include "broker/command/ledger.hpp"
+#include "broker/connector/sink_feed.hpp"
 #include "broker/mqtt/topics.hpp"
+#include "broker/rules/rule.hpp"
 #include "broker/session/spool.hpp"
-#include "broker/stream/rule.hpp"
-#include "broker/stream/sink_feed.hpp"
 #include "storage/base/byte_reader.hpp"
 #include "storage/tables/journal.hpp"
 #include "storage/tables/meta.hpp"

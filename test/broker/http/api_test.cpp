@@ -12,8 +12,8 @@
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 
+#include "broker/rules/rule.hpp"
 #include "broker/session/shard_core.hpp"
-#include "broker/stream/rule.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/kv/mem_kv.hpp"
 

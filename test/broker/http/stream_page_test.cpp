@@ -8,7 +8,7 @@
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 
-#include "broker/stream/rule.hpp"
+#include "broker/rules/rule.hpp"
 #include "storage/kv/mem_kv.hpp"
 #include "storage/tables/message.hpp"
 #include "storage/tables/schema.hpp"

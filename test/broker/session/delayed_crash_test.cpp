@@ -6,7 +6,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "broker/stream/rule.hpp"
+#include "broker/rules/rule.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/check.hpp"
 #include "test/sim/sim_node.hpp"

@@ -7,7 +7,7 @@
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 
-#include "broker/stream/stream_note.hpp"
+#include "broker/rules/stream_note.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/tables/schema.hpp"
 #include "test/sim/sim_node.hpp"

@@ -1,0 +1,336 @@
+#include "broker/connector/sink_core.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace naru::broker {
+
+namespace {
+
+constexpr Seconds stalled_after{5};  // Nothing moves, though something is under way.
+constexpr Seconds given_up_after{300};
+constexpr Millis look_every{10};  // While there is news all the time.
+constexpr Millis commit_every{50};
+constexpr Seconds commit_again{1};  // When the store had no room.
+constexpr std::uint8_t halvings_max = 10;
+
+// What the lane never had the target has of a store that was lost.
+void pass_to(SinkFeed& feed, std::uint64_t held) {
+  if (held <= feed.end()) feed.pass_to(held);
+}
+
+}  // namespace
+
+// ---- state -------------------------------------------------------------------------------------
+
+void SinkCore::enter(State state, Instant now) {
+  if (state_ == state) return;
+  state_ = state;
+  since_ = now;
+  lost_before_ = counters_.lost;
+}
+
+// What only time says.
+void SinkCore::judge(Instant now) {
+  if (state_ == State::paused) return;
+  if (ready_ && load_.under_way == 0) {
+    if (state_ == State::stalled && lag().records == 0) moved(now);
+    return;
+  }
+  if (now - moved_at_ < stalled_after) return wait_until(moved_at_ + stalled_after);
+  if (last_error_.empty()) last_error_ = ready_ ? "it does not answer" : "it cannot be reached";
+  enter(State::stalled, now);
+  if (!open_) return;
+  if (now - moved_at_ < given_up_after) return wait_until(moved_at_ + given_up_after);
+  fail("it has not answered for 5 minutes", now);
+}
+
+void SinkCore::moved(Instant now) {
+  moved_at_ = now;
+  if (state_ == State::paused) return;
+  enter(State::delivering, now);
+  last_error_.clear();
+  back_off_.reset();
+}
+
+void SinkCore::drop_target() {
+  for (auto& [lane, feed] : feeds_) feed.go_back();
+  burials_.clear();
+  closing_ = closing_ || open_;
+  open_ = ready_ = false;
+}
+
+void SinkCore::fail(BytesView why, Instant now) {
+  last_error_ = why;
+  batches_.halvings = 0;
+  drop_target();
+  retry_at_ = now + back_off_.next(rng_);
+  if (state_ != State::paused) enter(State::stalled, now);
+}
+
+void SinkCore::begin(bool paused, Instant now) {
+  state_ = paused ? State::paused : State::connecting;
+  since_ = moved_at_ = retry_at_ = look_at_ = commit_at_ = now;
+}
+
+void SinkCore::set_paused(bool paused, Instant now) {
+  if (paused == (state_ == State::paused)) return;
+  const State resumed = ready_ ? State::delivering : State::connecting;
+  enter(paused ? State::paused : resumed, now);
+  moved_at_ = retry_at_ = now;
+}
+
+bool SinkCore::is_at_rest() const {
+  return state_ == State::paused && !open_ && !closing_ && !committing_ &&
+         std::ranges::none_of(feeds_, [](const auto& feed) { return feed.second.wants_commit(); });
+}
+
+void SinkCore::on_ready(const std::vector<SinkPlace>& held, Instant now) {
+  if (!open_ || std::exchange(ready_, true)) return;
+  for (const SinkPlace& each : held) {
+    const auto feed = feeds_.find(each.lane);
+    if (feed == feeds_.end()) {
+      held_[each.lane] = each.offset;
+    } else {
+      pass_to(feed->second, each.offset);
+    }
+  }
+  moved_at_ = now;
+  // Whether one that has failed is well shows when something arrives.
+  if (state_ == State::connecting) moved(now);
+}
+
+void SinkCore::on_away(Instant now) {
+  if (load_.under_way != 0 || !std::exchange(ready_, false)) return;
+  moved_at_ = now;
+  if (state_ == State::delivering) enter(State::connecting, now);
+}
+
+void SinkCore::on_trouble(BytesView why) {
+  // An idle connection may end.
+  if (state_ != State::delivering || load_.under_way != 0) last_error_ = why;
+}
+
+void SinkCore::on_failed(BytesView why, Instant now) {
+  if (open_) fail(why, now);
+}
+
+// ---- what there is -----------------------------------------------------------------------------
+
+void SinkCore::on_looked(const std::vector<SinkLane>& lanes, Instant now) {
+  looking_ = false;
+  look_at_ = now + look_every;
+  // A lane that another node leads now is that node's; ours must not come behind its records.
+  const auto is_gone = [&](const auto& feed) {
+    return std::ranges::find(lanes, feed.first, &SinkLane::lane) == lanes.end();
+  };
+  const bool overlaps = std::ranges::any_of(feeds_, [&](const auto& feed) {
+    return feed.second.next() != feed.second.done() && is_gone(feed);
+  });
+  if (overlaps) drop_target();
+  std::erase_if(feeds_, is_gone);
+  for (const SinkLane& each : lanes) {
+    auto feed = feeds_.find(each.lane);
+    if (feed == feeds_.end()) {
+      if (each.end <= 1) {  // Nothing was ever there.
+        empty_.set(each.lane);
+        continue;
+      }
+      SinkLane known = each;
+      if (known.next == 0 && empty_.test(each.lane)) known.next = 1;  // All of it was for us.
+      feed = feeds_.try_emplace(each.lane, known, load_).first;
+      const auto held = held_.extract(each.lane);
+      if (!held.empty()) pass_to(feed->second, held.mapped());
+    }
+    counters_.lost += feed->second.update(each);
+  }
+}
+
+SinkLag SinkCore::lag() const {
+  SinkLag lag;
+  for (const auto& [lane, feed] : feeds_) {
+    lag.records += feed.behind();
+    const auto oldest = feed.oldest();
+    if (oldest && (!lag.oldest || *oldest < *lag.oldest)) lag.oldest = oldest;
+  }
+  return lag;
+}
+
+// ---- records -----------------------------------------------------------------------------------
+
+bool SinkCore::has_room() const {
+  return load_.parts == 0 ||
+         (load_.parts < settings_.records_max && load_.bytes < settings_.bytes_max);
+}
+
+bool SinkCore::take(SinkPlace place, const SinkParcel& parcel, Instant now) {
+  const auto feed = feeds_.find(place.lane);
+  if (!ready_ || !has_room() || feed == feeds_.end()) return false;
+  if (!feed->second.can_add(place.offset)) {
+    feed->second.wait_at_gap();
+    return false;
+  }
+  if (load_.under_way == 0) moved_at_ = now;
+  counters_.lost += feed->second.add(place.offset, parcel);
+  return true;
+}
+
+void SinkCore::on_read(const Read& read, bool to_its_end) {
+  const auto feed = feeds_.find(read.lane);
+  if (feed == feeds_.end() || !to_its_end || feed->second.next() >= read.end) return;
+  feed->second.end_here();
+  has_news_ = true;
+}
+
+void SinkCore::on_delivered(SinkPlace place, Instant now) {
+  const auto feed = feeds_.find(place.lane);
+  if (feed == feeds_.end() || !feed->second.arrive(place.offset)) return;
+  ++counters_.delivered;
+  moved(now);
+}
+
+void SinkCore::on_refused(SinkPlace place, Refusal refusal, BytesView why, Instant now) {
+  const auto feed = feeds_.find(place.lane);
+  if (feed == feeds_.end() || !feed->second.is_under_way(place.offset)) return;
+  const bool is_certain = refusal != Refusal::together || batches_.single;
+  const bool buries =
+      refusal == Refusal::homeless ? settings_.buries_homeless : settings_.buries_unfit;
+  if (is_certain && buries) {
+    if (feed->second.bury(place.offset)) burials_.push_back({place, refusal, Bytes{why}});
+    feed->second.arrive(place.offset);
+    return;
+  }
+  std::uint64_t& last = suspects_[place.lane];
+  last = std::max(last, place.offset);
+  if (is_certain) return fail(why, now);
+  last_error_ = why;  // More of the same batch are to be told; next() goes on with them.
+}
+
+void SinkCore::on_buried(SinkPlace place, bool ok, Instant now) {
+  const auto feed = feeds_.find(place.lane);
+  if (feed == feeds_.end() || !feed->second.is_buried(place.offset)) return;
+  if (!ok) {  // It goes alone when this begins again, so that what is before it arrives.
+    std::uint64_t& suspect = suspects_[place.lane];
+    suspect = std::max(suspect, place.offset);
+    return fail("the store has no room for a dead letter", now);
+  }
+  ++counters_.buried;
+  feed->second.arrive(place.offset);
+  moved(now);
+}
+
+void SinkCore::on_committed(const std::vector<SinkPlace>& offsets, bool ok, Instant now) {
+  committing_ = false;
+  commit_at_ = now + (ok ? Duration{commit_every} : Duration{commit_again});
+  if (!ok) {
+    last_error_ = "the store has no room for its offsets";
+    return;
+  }
+  for (const SinkPlace& each : offsets) {
+    const auto feed = feeds_.find(each.lane);
+    if (feed != feeds_.end()) feed->second.commit(each.offset);
+  }
+  // Its target waits to hear that from the lanes.
+  has_news_ = has_news_ || settings_.is_atomic;
+}
+
+// ---- what to do --------------------------------------------------------------------------------
+
+std::optional<SinkCore::Action> SinkCore::next(Instant now) {
+  deadline_ = Instant::never();
+  judge(now);
+  if (batches_.single) clear_suspects();
+  // From one target to the other kind.
+  if (open_ && batches_.single == suspects_.empty()) drop_target();
+  if (open_ && state_ == State::paused && load_.under_way == 0) drop_target();
+  if (std::exchange(closing_, false)) return Close{};
+  if (has_news_ && !looking_) {
+    if (now >= look_at_) {
+      has_news_ = false;
+      looking_ = true;
+      return Look{};
+    }
+    wait_until(look_at_);
+  }
+  if (auto commit = next_commit(now)) return commit;
+  if (auto bury = next_burial()) return bury;
+  return state_ == State::paused ? std::nullopt : next_of_target(now);
+}
+
+std::optional<SinkCore::Action> SinkCore::next_commit(Instant now) {
+  if (committing_) return std::nullopt;
+  Commit commit;
+  for (const auto& [lane, feed] : feeds_) {
+    if (feed.wants_commit()) commit.offsets.push_back({lane, feed.done()});
+  }
+  if (commit.offsets.empty()) return std::nullopt;
+  if (now < commit_at_) {
+    wait_until(commit_at_);
+    return std::nullopt;
+  }
+  committing_ = true;
+  return commit;
+}
+
+std::optional<SinkCore::Action> SinkCore::next_burial() {
+  if (burials_.empty()) return std::nullopt;
+  Bury bury = std::move(burials_.front());
+  burials_.pop_front();
+  return bury;
+}
+
+std::optional<SinkCore::Action> SinkCore::next_of_target(Instant now) {
+  if (!open_) {
+    if (now < retry_at_) {
+      wait_until(retry_at_);
+      return std::nullopt;
+    }
+    open_ = has_news_ = true;  // It wants to know the lanes.
+    moved_at_ = now;
+    choose_batches();
+    ++counters_.targets;
+    return Open{batches_};
+  }
+  if (!ready_ || !has_room()) return std::nullopt;
+  return batches_.single ? next_suspect() : next_read();
+}
+
+// The next refusal concerns half as many.
+void SinkCore::choose_batches() {
+  const bool was_single = std::exchange(batches_.single, !suspects_.empty());
+  const bool was_refused = batches_.single && !was_single;
+  if (was_refused && batches_.halvings < halvings_max) ++batches_.halvings;
+}
+
+void SinkCore::clear_suspects() {
+  std::erase_if(suspects_, [&](const auto& suspect) {
+    const auto feed = feeds_.find(suspect.first);
+    return feed == feeds_.end() || feed->second.done() > suspect.second;
+  });
+}
+
+std::optional<SinkCore::Action> SinkCore::next_suspect() {
+  for (const auto& [lane, last] : suspects_) {
+    const SinkFeed& feed = feeds_.at(lane);
+    const bool is_free = settings_.is_atomic ? feed.next() <= last : feed.next() == feed.done();
+    if (!is_free || !feed.has_more()) continue;
+    const std::uint64_t end =
+        settings_.is_atomic ? std::min(last + 1, feed.end()) : feed.next() + 1;
+    return Read{lane, feed.next(), end};
+  }
+  return std::nullopt;
+}
+
+// The lanes take turns.
+std::optional<SinkCore::Action> SinkCore::next_read() {
+  auto feed = feeds_.upper_bound(last_read_);
+  for (std::size_t looked = 0; looked < feeds_.size(); ++looked, ++feed) {
+    if (feed == feeds_.end()) feed = feeds_.begin();
+    if (!feed->second.has_more()) continue;
+    last_read_ = feed->first;
+    return Read{feed->first, feed->second.next(), feed->second.end()};
+  }
+  return std::nullopt;
+}
+
+}  // namespace naru::broker

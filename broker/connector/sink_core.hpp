@@ -1,0 +1,128 @@
+// broker/connector/sink_core.hpp
+//
+// SinkCore leads one sink of this node: what of its stream is read next, what is under way, how far
+// the target has it, and what follows when the target refuses a record or does not answer.
+//
+// Sans-IO:    outcomes and time go in; next() says what to do, until it says nothing.
+// Lives on:   the sink's thread. Not thread-safe.
+// Owned by:   its edge (broker/net/sink_link.hpp) or a test.
+// Bounded by: records_max and bytes_max, sent and not yet behind the committed offset.
+//
+//   connecting --on_ready()--> delivering --nothing moves, or a failure--> stalled
+//   stalled --the target takes something--> delivering
+//   any --set_paused()--> paused, where what is under way may still arrive --> connecting
+//
+// Each lane has an offset of its own, committed in that lane and never before the target has
+// everything in front of it. A target that fails is dropped with all that was under way, and a new
+// one begins behind the last record that was delivered without a gap: what comes twice was under
+// way, and the order of a key never turns round. A batch that was refused goes again as single
+// records, one of each lane at a time: that finds the one that is at fault, and trying it again
+// repeats little else. Each refusal halves the batches that follow, until the target fails.
+#pragma once
+
+#include <bitset>
+#include <deque>
+#include <map>
+#include <optional>
+#include <variant>
+
+#include "broker/connector/sink_values.hpp"
+#include "storage/base/back_off.hpp"
+#include "storage/base/result.hpp"
+
+namespace naru::broker {
+
+class SinkCore {
+ public:
+  enum class State : std::uint8_t { connecting, delivering, stalled, paused };
+
+  struct Look {};  // Ask the lanes what there is: on_looked().
+  struct Open {    // Make the target: on_ready(), or on_failed().
+    SinkBatches batches;
+  };
+  struct Close {};  // Drop the target with all that is under way: nothing of it comes in any more.
+  struct Read {     // Send these records while take() says so, then on_read().
+    LaneId lane = 0;
+    std::uint64_t from = 1, end = 1;
+  };
+  struct Commit {  // Of each lane the offset that follows: on_committed().
+    std::vector<SinkPlace> offsets;
+  };
+  struct Bury {  // Make it a dead letter: on_buried().
+    SinkPlace place;
+    Refusal refusal = Refusal::unfit;
+    Bytes text;
+  };
+  using Action = std::variant<Look, Open, Close, Read, Commit, Bury>;
+
+  SinkCore(SinkSettings settings, Rng rng) : settings_(settings), rng_(rng) {}
+
+  void begin(bool paused, Instant now);
+  std::optional<Action> next(Instant now);
+  Instant next_deadline() const { return deadline_; }
+
+  void on_news() { has_news_ = true; }  // Something was committed, perhaps to the stream.
+  void on_looked(const std::vector<SinkLane>& lanes, Instant now);
+  // held: as SinkTargetOwner has it; those records are delivered.
+  void on_ready(const std::vector<SinkPlace>& held, Instant now);
+  void on_failed(BytesView why, Instant now);
+  // Nobody answers, and nothing is under way: on_ready() follows.
+  void on_away(Instant now);
+  // The next record of a Read. False: not now, the Read is over.
+  bool take(SinkPlace place, const SinkParcel& parcel, Instant now);
+  void on_read(const Read& read, bool to_its_end);
+  // Of one part of a record.
+  void on_delivered(SinkPlace place, Instant now);
+  void on_refused(SinkPlace place, Refusal refusal, BytesView why, Instant now);
+  void on_buried(SinkPlace place, bool ok, Instant now);
+  void on_committed(const std::vector<SinkPlace>& offsets, bool ok, Instant now);
+  void on_trouble(BytesView why);  // The target goes on trying.
+  void set_paused(bool paused, Instant now);
+  // Paused, with nothing under way and all that has arrived committed.
+  bool is_at_rest() const;
+
+  State state() const { return state_; }
+  Instant since() const { return since_; }
+  const Bytes& last_error() const { return last_error_; }
+  const SinkCounters& counters() const { return counters_; }
+  std::uint64_t lost_in_state() const { return counters_.lost - lost_before_; }
+  SinkLag lag() const;
+
+ private:
+  void enter(State state, Instant now);
+  void judge(Instant now);
+  void drop_target();
+  void fail(BytesView why, Instant now);
+  void moved(Instant now);
+  bool has_room() const;
+  void choose_batches();
+  void clear_suspects();
+  std::optional<Action> next_burial();
+  std::optional<Action> next_of_target(Instant now);
+  std::optional<Action> next_read();
+  std::optional<Action> next_suspect();
+  std::optional<Action> next_commit(Instant now);
+  void wait_until(Instant at) { deadline_ = std::min(deadline_, at); }
+
+  const SinkSettings settings_;
+  Rng rng_;
+  BackOff back_off_{Millis{500}, Seconds{15}};
+  State state_ = State::connecting;
+  Instant since_{}, moved_at_{}, retry_at_{}, look_at_{}, commit_at_{}, deadline_{};
+  Bytes last_error_;
+  std::map<LaneId, SinkFeed> feeds_;
+  std::bitset<cluster::lane_count> empty_;  // Lanes that had never had a record when we looked.
+  std::map<LaneId, std::uint64_t> held_;    // Of lanes that are not known yet.
+  LaneId last_read_ = 0;
+  std::deque<Bury> burials_;
+  SinkLoad load_;  // Of all feeds.
+  SinkCounters counters_;
+  std::uint64_t lost_before_ = 0;  // When it came into its state.
+  // Of lanes, the last record that was refused, or came with one. Up to there each goes alone.
+  std::map<LaneId, std::uint64_t> suspects_;
+  bool has_news_ = true, looking_ = false, committing_ = false;
+  bool open_ = false, ready_ = false, closing_ = false;
+  SinkBatches batches_;  // Of the target that is open.
+};
+
+}  // namespace naru::broker

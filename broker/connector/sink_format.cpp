@@ -1,0 +1,215 @@
+#include "broker/connector/sink_format.hpp"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+
+#include <nlohmann/json.hpp>
+
+#include "broker/mqtt/topics.hpp"
+#include "broker/rules/expression_parser.hpp"
+#include "storage/base/base64.hpp"
+
+namespace naru::broker {
+
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+constexpr BytesView own_columns =
+    "lane,offset,part,parts,key,sequence,received_at,client_id,epoch,publish,topic";
+constexpr BytesView payload_columns = ",payload,payload_base64";
+
+bool has_own(BytesView name) {
+  const Bytes all = "," + Bytes{own_columns} + Bytes{payload_columns} + ",";
+  return all.find("," + Bytes{name} + ",") != Bytes::npos;
+}
+
+// The parser takes a zero for the end of its input, and a byte order mark for nothing.
+bool is_json_text(BytesView payload) {
+  constexpr BytesView byte_order_mark = "\xef\xbb\xbf";
+  const bool is_plain =
+      !payload.starts_with(byte_order_mark) && payload.find('\0') == BytesView::npos;
+  return is_plain && Json::accept(payload);
+}
+
+// Every byte of it stays, but for line breaks, which cannot stand in its strings.
+Bytes on_one_line(BytesView json) {
+  Bytes text{json};
+  std::ranges::replace(text, '\n', ' ');
+  std::ranges::replace(text, '\r', ' ');
+  return text;
+}
+
+Bytes payload_member(BytesView payload) {
+  if (is_json_text(payload)) return ",\"payload\":" + on_one_line(payload);
+  if (mqtt::is_utf8(payload)) return ",\"payload\":" + Json(payload).dump();
+  return ",\"payload_base64\":\"" + encode_base64(payload) + "\"";
+}
+
+// ---- CSV ---------------------------------------------------------------------------------------
+
+bool is_text(BytesView text) { return mqtt::is_utf8(text) && text.find('\0') == BytesView::npos; }
+
+// A text that is empty has quotes: without them there is none.
+void add_text(Bytes& line, BytesView text) {
+  line.push_back(',');
+  if (!text.empty() && text.find_first_of(",\"\r\n ") == BytesView::npos) {
+    line += text;
+    return;
+  }
+  line.push_back('"');
+  for (const char c : text) line.append(c == '"' ? 2 : 1, c);
+  line.push_back('"');
+}
+
+// A name in which a file could break.
+void add_name(Bytes& line, BytesView name) {
+  add_text(line, is_text(name) ? Bytes{name} : "base64:" + encode_base64(name));
+}
+
+void add_number(Bytes& line, std::uint64_t number) {
+  if (!line.empty()) line.push_back(',');
+  line += std::to_string(number);
+}
+
+void add_value(Bytes& line, const JsonSpan& value) {
+  Bytes scratch;
+  switch (value.kind) {
+    case JsonSpan::Kind::missing:
+    case JsonSpan::Kind::null: return line.push_back(',');
+    case JsonSpan::Kind::text: return add_name(line, said(value, scratch));
+    default: return add_text(line, on_one_line(value.raw));
+  }
+}
+
+// Takes `NUMBER,` off the front.
+bool take_cell(BytesView& text, std::uint64_t& number) {
+  const auto [stop, failure] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (failure != std::errc{} || stop == text.data() + text.size() || *stop != ',') return false;
+  text.remove_prefix(static_cast<std::size_t>(stop - text.data()) + 1);
+  return true;
+}
+
+// Takes `"NAME":NUMBER,` off the front.
+bool take_number(BytesView& text, BytesView name, std::uint64_t& number) {
+  if (!text.starts_with(name)) return false;
+  text.remove_prefix(name.size());
+  return take_cell(text, number);
+}
+
+Bytes json_line(SinkPlace place, const SinkRecord& record) {
+  const storage::MessageView& view = record.message->view();
+  Json line;
+  line["lane"] = place.lane;
+  line["offset"] = place.offset;
+  if (record.parts > 1) {
+    line["part"] = record.part;
+    line["parts"] = record.parts;
+  }
+  line["key"] = record.key;
+  line["sequence"] = record.sequence;
+  line["received_at"] = view.stamp.received_at;
+  line["client_id"] = view.sender;
+  line["epoch"] = view.stamp.epoch;
+  line["publish"] = view.stamp.publish;
+  line["topic"] = view.topic;
+  Bytes text = line.dump(-1, ' ', false, Json::error_handler_t::replace);
+  text.pop_back();
+  return text + payload_member(view.payload) + "}\n";
+}
+
+}  // namespace
+
+Result<SinkFormat> SinkFormat::make(Kind kind, const std::vector<Bytes>& columns) {
+  SinkFormat format;
+  format.kind_ = kind;
+  if (kind != Kind::csv) return format;
+  for (const Bytes& line : columns) {
+    const auto fault = format.columns_.add(line, format.fields_);
+    if (fault) return Error{Errc::invalid, "columns: " + fault->text};
+  }
+  format.head_ = own_columns;
+  for (const Bytes& name : format.columns_.names()) add_name(format.head_, name);
+  format.head_.append(payload_columns).append("\n");
+  return format;
+}
+
+std::optional<TextFault> SinkFormat::fault_in_columns(BytesView line) {
+  FieldList fields;
+  Selection columns;
+  if (auto fault = columns.add(line, fields)) return fault;
+  if (columns.takes_all()) return TextFault{0, "'*' is no column: name them"};
+  for (const Bytes& name : columns.names()) {
+    if (!has_own(name)) continue;
+    return TextFault{std::min(line.find(name), line.size()),
+                     "every file has a column " + name + ": write 'as NAME' behind it"};
+  }
+  return fields.fault_in_sink();
+}
+
+Bytes SinkFormat::line_of(SinkPlace place, const SinkRecord& record) const {
+  if (kind_ == Kind::ndjson) return json_line(place, record);
+  const storage::MessageView& view = record.message->view();
+  Bytes line;
+  for (const std::uint64_t number : {std::uint64_t{place.lane}, place.offset,
+                                     std::uint64_t{record.part}, std::uint64_t{record.parts}}) {
+    add_number(line, number);
+  }
+  add_name(line, record.key);
+  add_number(line, record.sequence);
+  add_number(line, view.stamp.received_at);
+  add_name(line, view.sender);
+  add_number(line, view.stamp.epoch);
+  add_number(line, view.stamp.publish);
+  add_name(line, view.topic);
+  add_payload(line, view);
+  return line + "\n";
+}
+
+// What does not fit into its columns stands whole behind them.
+void SinkFormat::add_payload(Bytes& line, const storage::MessageView& message) const {
+  const BytesView payload = message.payload;
+  if (!columns_.empty()) {
+    if (add_columns(line, message)) return void(line += ",,");
+    line.append(columns_.size(), ',');
+  }
+  if (!is_text(payload)) return void(line.append(",,").append(encode_base64(payload)));
+  add_text(line, is_json_text(payload) ? on_one_line(payload) : Bytes{payload});
+  line.push_back(',');
+}
+
+bool SinkFormat::add_columns(Bytes& line, const storage::MessageView& message) const {
+  std::vector<JsonSpan> found(fields_.paths().size());
+  if (!scan_json(message.payload, fields_.paths(), found)) return false;
+  Texts texts;
+  Scope scope{message, found, texts};
+  const Bytes made = columns_.make(scope);
+  if (scope.fault) return false;
+  JsonWalk::Entry cell;
+  for (JsonWalk walk{made}; walk.next(cell);) add_value(line, cell.value);
+  return true;
+}
+
+bool SinkFormat::is_whole(BytesView line) const {
+  return kind_ == Kind::ndjson || std::ranges::count(line, '"') % 2 == 0;
+}
+
+std::optional<LinePlace> SinkFormat::place_of(BytesView line) const {
+  std::uint64_t lane = 0;
+  std::uint64_t offset = 0;
+  std::uint64_t part = 1;
+  std::uint64_t parts = 1;
+  bool is_good = false;
+  if (kind_ == Kind::csv) {
+    is_good = take_cell(line, lane) && take_cell(line, offset) && take_cell(line, part) &&
+              take_cell(line, parts);
+  } else {
+    is_good = take_number(line, R"({"lane":)", lane) && take_number(line, R"("offset":)", offset) &&
+              (!take_number(line, R"("part":)", part) || take_number(line, R"("parts":)", parts));
+  }
+  if (!is_good || lane >= cluster::lane_count) return std::nullopt;
+  return LinePlace{{static_cast<LaneId>(lane), offset}, part == parts};
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,25 @@
+// broker/connector/sink_marks.hpp
+//
+// SinkMarks are how far a target has come in each lane, as a text that the target keeps beside the
+// records: both are there, or neither.
+//
+// Sans-IO; pure. Lives on any thread. Bounded by the lanes: 3,839 bytes while offsets are below
+// 2^44, where Kafka takes 4,096 (offset.metadata.max.bytes).
+#pragma once
+
+#include <map>
+#include <optional>
+
+#include "broker/connector/sink_feed.hpp"
+#include "storage/base/bytes.hpp"
+
+namespace naru::broker {
+
+using SinkMarks = std::map<LaneId, std::uint64_t>;  // The offset behind the last that is there.
+
+// LANE:OFFSET, separated by commas, in hexadecimal digits.
+Bytes text_of(const SinkMarks& marks);
+// Nothing where text_of() could not have made it.
+std::optional<SinkMarks> parse_marks(BytesView text);
+
+}  // namespace naru::broker

@@ -1,0 +1,271 @@
+#include "broker/rules/expression.hpp"
+
+#include <algorithm>
+
+#include <boost/container/small_vector.hpp>
+
+#include "broker/rules/functions.hpp"
+
+namespace naru::broker {
+
+namespace {
+
+using Node = Expression::Node;
+using Op = Expression::Op;
+using Kind = Value::Kind;
+
+// % stands for any characters, _ for one.
+bool is_like(BytesView text, BytesView pattern) {
+  std::size_t at = 0, in = 0;
+  std::size_t retry_at = BytesView::npos, retry_in = 0;  // Behind the last %.
+  const auto behind_character = [&](std::size_t from) {
+    do ++from;
+    while (from < text.size() && (text[from] & 0xc0) == 0x80);
+    return from;
+  };
+  while (at < text.size()) {
+    if (in < pattern.size() && pattern[in] == '%') {
+      retry_at = at;
+      retry_in = ++in;
+    } else if (in < pattern.size() && pattern[in] == '_') {
+      at = behind_character(at);
+      ++in;
+    } else if (in < pattern.size() && pattern[in] == text[at]) {
+      ++at;
+      ++in;
+    } else if (retry_at != BytesView::npos) {
+      retry_at = at = behind_character(retry_at);
+      in = retry_in;
+    } else {
+      return false;
+    }
+  }
+  return pattern.find_first_not_of('%', in) == BytesView::npos;
+}
+
+std::optional<BytesView> topic_level(BytesView topic, std::size_t level) {
+  for (; level > 0; --level) {
+    const std::size_t slash = topic.find('/');
+    if (slash == BytesView::npos) return std::nullopt;
+    topic.remove_prefix(slash + 1);
+  }
+  return topic.substr(0, topic.find('/'));
+}
+
+// Integers stay integers, but for a division and for what is too large for them.
+Value calculate(Op op, const Value& a, const Value& b) {
+  if (a.kind == Kind::integer && b.kind == Kind::integer) {
+    std::int64_t exact = 0;
+    if (op == Op::plus && !__builtin_add_overflow(a.integer, b.integer, &exact)) {
+      return Value::of(exact);
+    }
+    if (op == Op::less && !__builtin_sub_overflow(a.integer, b.integer, &exact)) {
+      return Value::of(exact);
+    }
+    if (op == Op::times && !__builtin_mul_overflow(a.integer, b.integer, &exact)) {
+      return Value::of(exact);
+    }
+    if (op == Op::rest && b.integer == -1) return Value::of(std::int64_t{0});
+    if (op == Op::rest && b.integer != 0) return Value::of(a.integer % b.integer);
+  }
+  switch (op) {
+    case Op::plus: return Value::of(a.number() + b.number());
+    case Op::less: return Value::of(a.number() - b.number());
+    case Op::times: return Value::of(a.number() * b.number());
+    case Op::over: return Value::of(a.number() / b.number());  // By zero: null.
+    default: return Value::of(std::fmod(a.number(), b.number()));
+  }
+}
+
+bool holds(Op op, int order) {
+  switch (op) {
+    case Op::below: return order < 0;
+    case Op::at_most: return order <= 0;
+    case Op::above: return order > 0;
+    default: return order >= 0;
+  }
+}
+
+class Evaluation {
+ public:
+  Evaluation(BytesView text, Scope& scope) : text_(text), scope_(scope) {}
+
+  Value value(const Node& node) {
+    if (scope_.fault) return {};
+    switch (node.op) {
+      case Op::constant:
+        return node.value.kind == Kind::text ? Value::of(BytesView{node.text}) : node.value;
+      case Op::field: return value_of(scope_.fields[node.place], scope_.texts);
+      case Op::topic: return Value::of(scope_.message.topic);
+      case Op::topic_level: {
+        const auto level = topic_level(scope_.message.topic, node.place);
+        return level ? Value::of(*level) : Value{};
+      }
+      case Op::client_id: return Value::of(scope_.message.sender);
+      case Op::username:
+        return scope_.message.user.empty() ? Value{} : Value::of(scope_.message.user);
+      case Op::qos: return Value::of(std::int64_t{scope_.message.qos});
+      case Op::retain: return Value::of(scope_.message.retain);
+      case Op::no:
+      case Op::both:
+      case Op::either: return logic(node);
+      case Op::minus: return minus(node);
+      case Op::plus:
+      case Op::less:
+      case Op::times:
+      case Op::over:
+      case Op::rest: return arithmetic(node);
+      case Op::like: return like(node);
+      case Op::choose: return choose(node);
+      case Op::first: return first(node);
+      case Op::call: return call(node);
+      default: return comparison(node);
+    }
+  }
+
+ private:
+  void misfit(const Node& node, const Value& value, BytesView wanted) {
+    const BytesView source = text_.substr(node.begin, node.end - node.begin);
+    scope_.fail(Bytes{source} + " is " + Bytes{name(value.kind)} + ", not " + Bytes{wanted});
+  }
+
+  // What a condition says; nothing: it is not known.
+  std::optional<bool> truth(const Node& node) {
+    const Value said = value(node);
+    if (said.kind == Kind::boolean) return said.truth;
+    if (!said.is_null()) misfit(node, said, name(Kind::boolean));
+    return std::nullopt;
+  }
+
+  Value logic(const Node& node) {
+    if (node.op == Op::no) {
+      const auto inner = truth(node.operands[0]);
+      return inner ? Value::of(!*inner) : Value{};
+    }
+    const bool decides = node.op == Op::either;  // One such part is enough.
+    bool is_known = true;
+    for (const Node& each : node.operands) {
+      const auto part = truth(each);
+      if (scope_.fault) return {};
+      if (part == decides) return Value::of(decides);
+      is_known = is_known && part;
+    }
+    return is_known ? Value::of(!decides) : Value{};
+  }
+
+  Value number(const Node& node) {
+    const Value said = value(node);
+    if (!said.is_number() && !said.is_null()) misfit(node, said, name(Kind::real));
+    return said;
+  }
+
+  Value minus(const Node& node) {
+    const Value inner = number(node.operands[0]);
+    return inner.is_number() ? calculate(Op::less, Value::of(std::int64_t{0}), inner) : Value{};
+  }
+
+  Value arithmetic(const Node& node) {
+    const Value a = number(node.operands[0]), b = number(node.operands[1]);
+    return a.is_number() && b.is_number() && !scope_.fault ? calculate(node.op, a, b) : Value{};
+  }
+
+  Value comparison(const Node& node) {
+    const Value a = value(node.operands[0]);
+    if (node.op == Op::in) {
+      const auto is_it = [&](const Node& each) { return is_equal(a, value(each)); };
+      return Value::of(std::any_of(node.operands.begin() + 1, node.operands.end(), is_it));
+    }
+    const Value b = value(node.operands[1]);
+    if (node.op == Op::equal) return Value::of(is_equal(a, b));
+    if (node.op == Op::unequal) return Value::of(!is_equal(a, b));
+    if (a.is_null() || b.is_null()) return {};
+    const auto order = order_of(a, b);
+    if (order) return Value::of(holds(node.op, *order));
+    const std::size_t blamed = node.operands[0].op == Op::constant ? 1 : 0;
+    const Value& other = blamed == 0 ? b : a;
+    const bool is_ordered = other.is_number() || other.kind == Kind::text;
+    misfit(node.operands[blamed], blamed == 0 ? a : b,
+           is_ordered ? name(other.kind) : "a number or text");
+    return {};
+  }
+
+  Value like(const Node& node) {
+    const Value text = value(node.operands[0]);
+    if (text.is_null()) return {};
+    if (text.kind == Kind::text) return Value::of(is_like(text.text, node.operands[1].text));
+    misfit(node.operands[0], text, name(Kind::text));
+    return {};
+  }
+
+  Value choose(const Node& node) {
+    const bool chosen = truth(node.operands[0]).value_or(false);
+    return value(node.operands[chosen ? 1 : 2]);
+  }
+
+  Value first(const Node& node) {
+    for (const Node& each : node.operands) {
+      const Value found = value(each);
+      if (!found.is_null()) return found;
+    }
+    return {};
+  }
+
+  Value call(const Node& node) {
+    boost::container::small_vector<Value, 4> arguments;
+    bool has_null = false;
+    for (std::size_t i = 0; i < node.operands.size(); ++i) {
+      const Value& argument = arguments.emplace_back(value(node.operands[i]));
+      const char wanted = node.function->kind_of(i);
+      if (wanted == 'a') continue;
+      has_null = has_null || argument.is_null();
+      const bool fits = wanted == 'n' ? argument.is_number() : argument.kind == Kind::text;
+      if (!fits && !argument.is_null()) {
+        misfit(node.operands[i], argument, name(wanted == 'n' ? Kind::real : Kind::text));
+      }
+    }
+    if (has_null || scope_.fault) return {};
+    return node.function->call(scope_, {arguments.data(), arguments.size()});
+  }
+
+  BytesView text_;
+  Scope& scope_;
+};
+
+// The row of a table is found by the payload, too.
+bool reads_payload(const Node& node) {
+  return node.op == Op::field || (node.function != nullptr && node.function->name == "lookup") ||
+         std::ranges::any_of(node.operands, reads_payload);
+}
+
+}  // namespace
+
+void FieldList::ask_property(BytesView name) {
+  if (name == expiry_name) of_publisher_ = name;
+}
+
+std::optional<TextFault> FieldList::fault_in_sink() const {
+  if (columns_.empty() && of_publisher_.empty()) return std::nullopt;
+  return TextFault{0, (columns_.empty() ? of_publisher_ : Bytes{"lookup()"}) +
+                          " is for rules: let select store it"};
+}
+
+std::size_t FieldList::place_of(JsonPath path) {
+  const auto found = std::ranges::find(paths_, path);
+  const auto place = static_cast<std::size_t>(found - paths_.begin());
+  if (found == paths_.end()) paths_.push_back(std::move(path));
+  return place;
+}
+
+std::vector<Expression> Expression::parts_without_payload() const {
+  std::vector<Expression> parts;
+  const std::span<const Node> all =
+      root_.op == Op::both ? std::span{root_.operands} : std::span{&root_, 1};
+  for (const Node& each : all) {
+    if (!reads_payload(each)) parts.emplace_back(text_, each);
+  }
+  return parts;
+}
+
+Value Expression::evaluate(Scope& scope) const { return Evaluation{text_, scope}.value(root_); }
+
+}  // namespace naru::broker

@@ -1,0 +1,99 @@
+// broker/rules/expression.hpp
+//
+// Expression computes a value from a message: `speed > 80 and topic[0] = 'vehicles'`. What it may
+// name is in deploy/guide/rules.md, what null means in value.hpp, its functions in functions.hpp.
+//
+// Sans-IO. Made once from text (expression_parser.hpp) and never changed; any thread may evaluate
+// it. It allocates only where it makes new text.
+// Bounded by: expression_depth_max, and the line it stands in.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "broker/rules/scope.hpp"
+#include "broker/rules/text_fault.hpp"
+
+namespace naru::broker {
+
+struct FunctionRow;
+
+inline constexpr std::size_t expression_depth_max = 32;   // Brackets in brackets.
+inline constexpr std::size_t expression_nodes_max = 500;  // Evaluating recurses.
+
+// The fields of the payload that the expressions of a rule or sink ask for, each once, and what
+// only a rule knows: the columns of its table, and more of the publisher.
+class FieldList {
+ public:
+  std::size_t place_of(JsonPath path);  // Adds it where it is new.
+  const std::vector<JsonPath>& paths() const { return paths_; }
+  void ask_column(Bytes name) { columns_.push_back(std::move(name)); }
+  void ask_username() { of_publisher_ = "username"; }
+  void ask_property(BytesView name);
+  std::optional<TextFault> fault_in_sink() const;  // Nothing: it can tell all of it.
+  const std::vector<Bytes>& columns() const { return columns_; }
+
+ private:
+  std::vector<JsonPath> paths_;
+  std::vector<Bytes> columns_;
+  Bytes of_publisher_;  // What was asked last; empty: nothing.
+};
+
+class Expression {
+ public:
+  enum class Op : std::uint8_t {
+    constant,
+    field,
+    topic,
+    topic_level,
+    client_id,
+    username,
+    qos,
+    retain,
+    minus,
+    no,
+    both,
+    either,
+    plus,
+    less,
+    times,
+    over,
+    rest,
+    equal,
+    unequal,
+    below,
+    at_most,
+    above,
+    at_least,
+    like,
+    in,
+    choose,
+    first,
+    call,
+  };
+  struct Node {
+    Op op = Op::constant;
+    std::size_t begin = 0, end = 0;  // In the text.
+    Value value;                     // Of a constant that is no text.
+    Bytes text;                      // Of one that is.
+    std::size_t place = 0;           // Of a field in the FieldList; a level of the topic.
+    const FunctionRow* function = nullptr;
+    std::vector<Node> operands;
+  };
+
+  Expression() = default;  // null
+  Expression(BytesView text, Node root) : text_(text), root_(std::move(root)) {}
+
+  // Those parts that have to be true for the whole to be, and ask nothing of the payload.
+  std::vector<Expression> parts_without_payload() const;
+  // Where it finds what does not fit, scope.fault says so and the value means nothing.
+  Value evaluate(Scope& scope) const;
+  const Node& root() const { return root_; }
+  BytesView text() const { return BytesView{text_}.substr(root_.begin, root_.end - root_.begin); }
+
+ private:
+  Bytes text_;
+  Node root_;
+};
+
+}  // namespace naru::broker

@@ -1,0 +1,237 @@
+#include "broker/rules/functions.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cmath>
+#include <numbers>
+
+#include "broker/mqtt/properties.hpp"
+#include "broker/rules/time_text.hpp"
+#include "storage/base/base64.hpp"
+
+namespace naru::broker {
+
+namespace {
+
+using Arguments = std::span<const Value>;
+using Kind = Value::Kind;
+
+constexpr std::size_t arguments_max = 32;
+
+char lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; }
+char upper(char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 32) : c; }
+
+Value mapped(Scope& scope, BytesView text, char (*map)(char)) {
+  Bytes& made = scope.texts.make();
+  std::ranges::transform(text, std::back_inserter(made), map);
+  return Value::of(BytesView{made});
+}
+
+std::int64_t characters(BytesView text) {
+  return std::ranges::count_if(text, [](char c) { return (c & 0xc0) != 0x80; });
+}
+
+// ---- text --------------------------------------------------------------------------------------
+
+Value length(Scope& scope, Arguments a) {
+  if (a[0].kind == Kind::text) return Value::of(characters(a[0].text));
+  if (a[0].is_null()) return {};
+  if (a[0].kind != Kind::json || a[0].text.front() != '[') {
+    scope.fail("length() takes a text or an array");
+    return {};
+  }
+  std::int64_t count = 0;
+  JsonWalk::Entry entry;
+  for (JsonWalk walk{a[0].text}; walk.next(entry);) ++count;
+  return Value::of(count);
+}
+
+Value substring(Scope&, Arguments a) {  // By characters, from 0.
+  const BytesView text = a[0].text;
+  const double first = std::max(0.0, a[1].number());
+  const double last = a.size() > 2 ? first + std::max(0.0, a[2].number()) : 1e18;
+  double place = -1;
+  std::size_t begin = text.size(), end = text.size();
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    if ((text[i] & 0xc0) == 0x80) continue;
+    ++place;
+    if (place >= first) begin = std::min(begin, i);
+    if (place >= last) end = std::min(end, i);
+  }
+  return Value::of(text.substr(begin, end - std::min(begin, end)));
+}
+
+Value concat(Scope& scope, Arguments a) {
+  Bytes& made = scope.texts.make();
+  for (const Value& each : a) {
+    if (each.is_null()) return {};
+    append_plain(made, each);
+  }
+  return Value::of(BytesView{made});
+}
+
+Value as_number(Scope& scope, Arguments a) {
+  if (a[0].is_number()) return a[0];
+  if (a[0].kind != Kind::text) return {};
+  JsonSpan whole;
+  const JsonPath path;
+  const bool good = scan_json(a[0].text, {&path, 1}, {&whole, 1});
+  return good && whole.kind == JsonSpan::Kind::number ? value_of(whole, scope.texts) : Value{};
+}
+
+// ---- numbers -----------------------------------------------------------------------------------
+
+Value whole(double number) {  // An integer where it is one that can be told exactly.
+  constexpr double exact = 9'007'199'254'740'992;
+  if (std::abs(number) > exact || number != std::floor(number)) return Value::of(number);
+  return Value::of(static_cast<std::int64_t>(number));
+}
+
+Value rounded(Scope&, Arguments a) {
+  if (a.size() == 1) return a[0].kind == Kind::integer ? a[0] : whole(std::round(a[0].number()));
+  const double scale = std::pow(10.0, std::clamp(std::round(a[1].number()), -15.0, 15.0));
+  return whole(std::round(a[0].number() * scale) / scale);
+}
+
+Value extreme(Arguments a, int wanted) {
+  const Value* best = &a[0];
+  for (const Value& each : a) {
+    if (order_of(each, *best) == wanted) best = &each;
+  }
+  return *best;
+}
+
+// On a sphere: at most 0.5 % from the way on the real earth.
+Value distance(Scope&, Arguments a) {
+  constexpr double earth_radius = 6'371'008.8, degree = std::numbers::pi / 180;
+  const double lat1 = a[0].number() * degree, lat2 = a[2].number() * degree;
+  const double across = std::sin((lat2 - lat1) / 2);
+  const double along = std::sin((a[3].number() - a[1].number()) * degree / 2);
+  const double part = across * across + std::cos(lat1) * std::cos(lat2) * along * along;
+  return Value::of(2 * earth_radius * std::asin(std::sqrt(std::clamp(part, 0.0, 1.0))));
+}
+
+// ---- times -------------------------------------------------------------------------------------
+
+// Of a time and a zone; nothing where one of them is none.
+template <class Make>
+Value at_zone(Arguments a, Make&& make) {
+  constexpr double farthest = 300'000'000'000'000;  // In milliseconds; beyond any calendar here.
+  const auto zone = a.size() > 1 ? parse_zone(a[1].text) : std::optional<std::int64_t>{0};
+  if (!zone || std::abs(a[0].number()) > farthest) return {};
+  return make(static_cast<std::int64_t>(a[0].number()), *zone);
+}
+
+Value iso_time(Scope& scope, Arguments a) {
+  return at_zone(a, [&](std::int64_t millis, std::int64_t zone) {
+    Bytes& made = scope.texts.make();
+    append_iso_time(made, millis, zone);
+    return made.empty() ? Value{} : Value::of(BytesView{made});
+  });
+}
+
+Value parse_time(Scope&, Arguments a) {
+  const auto millis = parse_iso_time(a[0].text);
+  return millis ? Value::of(*millis) : Value{};
+}
+
+// ---- the message and its table -----------------------------------------------------------------
+
+Value property(Scope& scope, Arguments a) {
+  for (const mqtt::Property& each : mqtt::PropertyRange{scope.message.properties}) {
+    if (each.id == mqtt::property::user_property) {
+      if (each.bytes == a[0].text) return Value::of(each.value);
+      continue;
+    }
+    const auto row = std::ranges::find(mqtt::property_rows(), each.id, &mqtt::PropertyRow::id);
+    if (row->name != a[0].text) continue;
+    if (row->wire == mqtt::Wire::binary) {
+      Bytes& text = scope.texts.make();
+      text = encode_base64(each.bytes);
+      return Value::of(BytesView{text});
+    }
+    if (row->wire == mqtt::Wire::utf8) return Value::of(each.bytes);
+    return Value::of(std::int64_t{each.number});
+  }
+  const bool asks_time = a[0].text == expiry_name && scope.message.expires_in;
+  return asks_time ? Value::of(std::int64_t{*scope.message.expires_in}) : Value{};
+}
+
+Value lookup(Scope& scope, Arguments a) {
+  if (scope.table == nullptr || scope.table_key.empty()) return {};
+  return value_of(scope.table->find(scope.table_key, a[0].text), scope.texts);
+}
+
+// clang-format off
+constexpr FunctionRow rows[] = {
+  {"received_at", "received_at()", "when the broker got it, in Unix milliseconds", "",
+   [](Scope& s, Arguments) { return Value::of(static_cast<std::int64_t>(s.message.stamp.received_at)); }},
+  {"property", "property(NAME)", "a property of MQTT 5: a user property, content_type, response_topic, correlation_data (in base64), payload_format_indicator (0 or 1), or message_expiry_interval (the seconds that are left)", "t", property},
+  {"lookup", "lookup(COLUMN)", "from the rule's table, of the message's row", "t", lookup},
+  {"parse_time", "parse_time(TEXT)", "ISO 8601 in Unix milliseconds; without a zone it is UTC", "t", parse_time},
+  {"iso_time", "iso_time(MILLIS[, ZONE])", "Unix milliseconds as ISO 8601; a zone is such as '+09:00'", "n[t]", iso_time},
+  {"hour", "hour(MILLIS[, ZONE])", "0 to 23", "n[t]",
+   [](Scope&, Arguments a) { return at_zone(a, [](auto t, auto zone) { return Value::of(civil_time(t, zone).hour()); }); }},
+  {"weekday", "weekday(MILLIS[, ZONE])", "1, Monday, to 7", "n[t]",
+   [](Scope&, Arguments a) { return at_zone(a, [](auto t, auto zone) { return Value::of(civil_time(t, zone).weekday()); }); }},
+  {"distance", "distance(LAT1, LON1, LAT2, LON2)", "metres between two places", "nnnn", distance},
+  {"abs", "abs(NUMBER)", "without its sign", "n",
+   [](Scope&, Arguments a) { return a[0].number() >= 0 ? a[0] : whole(-a[0].number()); }},
+  {"round", "round(NUMBER[, DIGITS])", "to so many digits behind the point", "n[n]", rounded},
+  {"floor", "floor(NUMBER)", "the next integer below", "n",
+   [](Scope&, Arguments a) { return a[0].kind == Kind::integer ? a[0] : whole(std::floor(a[0].number())); }},
+  {"min", "min(NUMBER, ...)", "the least", "n*", [](Scope&, Arguments a) { return extreme(a, -1); }},
+  {"max", "max(NUMBER, ...)", "the greatest", "n*", [](Scope&, Arguments a) { return extreme(a, 1); }},
+  {"lower", "lower(TEXT)", "A to Z in lower case", "t", [](Scope& s, Arguments a) { return mapped(s, a[0].text, lower); }},
+  {"upper", "upper(TEXT)", "a to z in upper case", "t", [](Scope& s, Arguments a) { return mapped(s, a[0].text, upper); }},
+  {"starts_with", "starts_with(TEXT, START)", "whether it does", "tt",
+   [](Scope&, Arguments a) { return Value::of(a[0].text.starts_with(a[1].text)); }},
+  {"ends_with", "ends_with(TEXT, END)", "whether it does", "tt",
+   [](Scope&, Arguments a) { return Value::of(a[0].text.ends_with(a[1].text)); }},
+  {"contains", "contains(TEXT, PART)", "whether it does", "tt",
+   [](Scope&, Arguments a) { return Value::of(a[0].text.find(a[1].text) != BytesView::npos); }},
+  {"substring", "substring(TEXT, FROM[, COUNT])", "characters, from 0", "tn[n]", substring},
+  {"concat", "concat(VALUE, ...)", "one text of all of them", "a*", concat},
+  {"length", "length(VALUE)", "characters of a text, elements of an array", "a", length},
+  {"number", "number(VALUE)", "the number that a text is; null where it is none", "a", as_number},
+};
+// clang-format on
+
+}  // namespace
+
+std::size_t FunctionRow::least() const {
+  const BytesView needed = kinds.substr(0, kinds.find('['));
+  return needed.size() - (needed.ends_with('*') ? 1 : 0);
+}
+
+std::size_t FunctionRow::most() const {
+  if (kinds.ends_with('*')) return arguments_max;
+  return kinds.size() - (kinds.ends_with(']') ? 2 : 0);
+}
+
+char FunctionRow::kind_of(std::size_t argument) const {
+  if (kinds.ends_with('*')) return kinds[std::min(argument, kinds.size() - 2)];
+  return kinds[argument + (argument >= least() ? 1 : 0)];
+}
+
+Bytes fault_of_last(BytesView function, const Bytes* last) {
+  constexpr std::array<BytesView, 2> not_kept = {"subscription_identifier", "topic_alias"};
+  if (last == nullptr) {
+    return function == "lookup" ? "write lookup('COLUMN'): double quotes name a field" : "";
+  }
+  if (function == "property" && std::ranges::find(not_kept, *last) != not_kept.end()) {
+    return "no message has its " + *last + " here";
+  }
+  const bool has_zone = function == "iso_time" || function == "hour" || function == "weekday";
+  if (!has_zone || parse_zone(*last)) return {};
+  return "'" + *last + "' is no zone: write one such as '+09:00'";
+}
+
+std::span<const FunctionRow> functions() { return rows; }
+
+const FunctionRow* find_function(BytesView name) {
+  const auto* const found = std::ranges::find(rows, name, &FunctionRow::name);
+  return found == std::end(rows) ? nullptr : found;
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,73 @@
+// broker/rules/rule.hpp
+//
+// Rules put publishes into streams: `from` filters choose by topic and `where` by what is in the
+// message, `select` says what is stored, `key` whose record it is, and `split` makes many of one.
+// A publish that does not fit goes to the dead-letter stream with the reason.
+//
+// Sans-IO. A RuleSet is made at start and never changed; any thread may evaluate it.
+// Bounded by: rules in the configuration; a key by key_size_max.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "broker/rules/key_template.hpp"
+#include "broker/rules/payload_json.hpp"
+#include "broker/rules/selection.hpp"
+
+namespace naru::broker {
+
+struct Rule {
+  Bytes name;
+  std::vector<Bytes> from;
+  Bytes stream;
+  KeyTemplate key;
+  std::optional<Expression> where = {};
+  std::vector<Expression> where_at_first = {};  // Parts of it that ask nothing of the payload.
+  Selection select = {};
+  Bytes split = {};        // A member of the payload; empty: none.
+  std::uint64_t pace = 0;  // Milliseconds between the records that it makes; 0: none.
+  PayloadKind payload = PayloadKind::json;
+  std::optional<Expression> table_key = {};  // Whose row of the rule's table.
+  FieldList fields = {};  // That all of these ask for, the key's first. None: only the key's.
+
+  struct Outcome {
+    bool is_taken = true;  // False: `where` does not hold, and nothing else is said.
+    Bytes key;             // Of a dead letter: whose it is.
+    StreamNote note = StreamNote::none;
+    Bytes note_text;               // "RULE", or "RULE: TEXT" where there is a note.
+    std::optional<Bytes> payload;  // Where it is another than the message's.
+  };
+  Outcome judge(const storage::MessageView& message, const LookupTable* table) const;
+  // A column that it looks up and these leave out; null: none.
+  const Bytes* missing_column(const std::vector<Bytes>& columns) const;
+  // For a message that was judged already and has found no room under its key.
+  Outcome put_under(Bytes own_key, const storage::MessageView& message) const;
+
+ private:
+  bool is_out_at_first(const storage::MessageView& message) const;
+  Outcome dead(const storage::MessageView& message, StreamNote why, BytesView text) const;
+  void note_envelope(Outcome& outcome) const;
+  // All that `where` has let pass.
+  Outcome make(const storage::MessageView& message, Scope& scope, const Bytes& json) const;
+};
+
+using RuleSet = std::vector<Rule>;
+
+// A rule as its operator has written it.
+struct RuleText {
+  Bytes name;
+  std::vector<Bytes> from;
+  Bytes stream, key, where, split;
+  std::vector<Bytes> select;
+  PayloadKind payload = PayloadKind::json;
+  bool has_table = false;
+  std::vector<Bytes> columns;  // Of its table; the first says by what it is joined. None: unknown.
+  std::uint64_t pace = 0;      // Milliseconds.
+};
+// at: its option that is wrong, where that is one by itself.
+Result<Rule> make_rule(const RuleText& text, BytesView* at = nullptr);
+// What is wrong with one line of it, by its option's name.
+std::optional<TextFault> fault_in_rule(BytesView option, BytesView line);
+
+}  // namespace naru::broker

@@ -1,0 +1,31 @@
+// broker/rules/scope.hpp
+//
+// Scope is what an expression of a rule sees: one message, the fields of its payload that the rule
+// asks for, the rule's table, and the first thing that does not fit.
+//
+// Sans-IO. Lives as long as one evaluation, on one thread. Everything it points at outlives it.
+#pragma once
+
+#include <optional>
+#include <span>
+
+#include "broker/rules/lookup_table.hpp"
+#include "broker/rules/value.hpp"
+#include "storage/tables/message.hpp"
+
+namespace naru::broker {
+
+struct Scope {
+  const storage::MessageView& message;
+  std::span<const JsonSpan> fields;  // By their place in the rule's FieldList.
+  Texts& texts;
+  const LookupTable* table = nullptr;
+  BytesView table_key = {};      // Whose row of it; empty: none.
+  std::optional<Bytes> fault{};  // Once there is one, results mean nothing.
+
+  void fail(Bytes text) {
+    if (!fault) fault = std::move(text);
+  }
+};
+
+}  // namespace naru::broker

@@ -1,0 +1,59 @@
+// broker/rules/stream_note.hpp
+//
+// StreamNote is what a record says of itself: why it is a dead letter, or that it is an envelope
+// and stands for many. Its text begins with the rule's name.
+//
+// Sans-IO values. Stored and sent between nodes, so append only.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "storage/base/bytes.hpp"
+
+namespace naru::broker {
+
+inline constexpr std::string_view dead_letter_stream = "dead-letter";
+
+enum class StreamNote : std::uint8_t {
+  none,
+  key_missing,
+  not_json,  // Or not what `payload` says it is.
+  key_too_long,
+  too_many_keys,
+  wrong_type,  // An operation found a value of another kind than it takes.
+  not_split,   // There is no array at `split`, or one that would make too much of it.
+  envelope,    // No dead letter: broker/rules/expansion.hpp.
+  refused,     // By the target of a sink: too large, for instance.
+  no_topic,    // The target has no such topic, or not for us.
+  paced,       // An envelope on its way to its lane, which appends its parts one after another.
+};
+std::string_view name(StreamNote note);
+constexpr bool is_dead(StreamNote note) {
+  return note != StreamNote::none && note != StreamNote::envelope && note != StreamNote::paced;
+}
+
+struct NoteText {
+  BytesView rule;
+  BytesView text;
+};
+// "RULE: TEXT" as note_text has it; names of rules hold no colon.
+NoteText parse_note_text(BytesView note_text);
+
+// What an envelope's note says: which array makes records, and how long after one another.
+struct SplitNote {
+  BytesView split;
+  std::uint64_t every = 0;  // Milliseconds; 0: all at once.
+};
+Bytes text_of(BytesView rule, const SplitNote& note);
+SplitNote parse_split_note(StreamNote note, BytesView note_text);
+
+// In the place of a rule's name: which sink could not deliver it, and what it was in its stream.
+struct SinkNote {
+  BytesView sink, stream;
+  BytesView split;  // Of an envelope the array's name; else empty.
+};
+Bytes text_of(const SinkNote& note);
+std::optional<SinkNote> parse_sink_note(BytesView rule);
+
+}  // namespace naru::broker

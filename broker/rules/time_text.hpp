@@ -1,0 +1,30 @@
+// broker/rules/time_text.hpp
+//
+// Times as devices write them: ISO 8601, to and from Unix milliseconds.
+//
+// Sans-IO; pure. Lives on any thread. Bounded by the years 0 to 9999.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "storage/base/bytes.hpp"
+
+namespace naru::broker {
+
+// "2026-11-22", "2026-11-22T09:00:00.250+09:00" and what lies between; without a zone it is UTC.
+std::optional<std::int64_t> parse_iso_time(BytesView text);
+// "+09:00", "-0330" or "Z", in minutes.
+std::optional<std::int64_t> parse_zone(BytesView text);
+
+struct CivilTime {
+  std::int64_t days = 0;    // Since 1970-01-01, where the zone is.
+  std::int64_t millis = 0;  // Since midnight.
+  std::int64_t hour() const { return millis / 3'600'000; }
+  std::int64_t weekday() const { return (days % 7 + 10) % 7 + 1; }  // 1 Monday to 7 Sunday.
+};
+CivilTime civil_time(std::int64_t millis, std::int64_t zone_minutes);
+// "2026-11-22T09:00:00.250Z". Nothing outside the years it can write.
+void append_iso_time(Bytes& out, std::int64_t millis, std::int64_t zone_minutes);
+
+}  // namespace naru::broker
