@@ -25,8 +25,8 @@ set(GOLDEN_FOLDER ${CMAKE_CURRENT_SOURCE_DIR}/storage/tables)
 set_source_files_properties(storage/tables/golden_test.cpp PROPERTIES COMPILE_DEFINITIONS
   "NARU_GOLDEN_FILE=\"${GOLDEN_FOLDER}/golden.txt\";\
 NARU_SCHEMA_HEADER=\"${PROJECT_SOURCE_DIR}/storage/tables/schema.hpp\"")
-set_source_files_properties(broker/session/hop_golden_test.cpp PROPERTIES COMPILE_DEFINITIONS
-  NARU_HOP_GOLDEN_FILE="${CMAKE_CURRENT_SOURCE_DIR}/broker/session/hop_golden.txt")
+set_source_files_properties(broker/session/hop/hop_golden_test.cpp PROPERTIES COMPILE_DEFINITIONS
+  NARU_HOP_GOLDEN_FILE="${CMAKE_CURRENT_SOURCE_DIR}/broker/session/hop/hop_golden.txt")
 set_source_files_properties(cluster/wire/link_frame_test.cpp PROPERTIES COMPILE_DEFINITIONS
   NARU_LINK_GOLDEN_FILE="${CMAKE_CURRENT_SOURCE_DIR}/cluster/wire/link_golden.txt")
 set_source_files_properties(broker/http/metrics_test.cpp PROPERTIES COMPILE_DEFINITIONS
@@ -78,8 +78,8 @@ if(NARU_FUZZ)
     add_dependencies(naru_fuzz ${name})
   endforeach()
   # Hops, without the rest of naru_session.
-  target_sources(record_fuzz PRIVATE ../broker/session/hop.cpp)
-  target_sources(mail_fuzz PRIVATE ../broker/session/hop.cpp ../broker/session/node_mail.cpp)
+  target_sources(record_fuzz PRIVATE ../broker/session/hop/hop.cpp)
+  target_sources(mail_fuzz PRIVATE ../broker/session/hop/hop.cpp ../broker/session/hop/node_mail.cpp)
   target_link_libraries(mail_fuzz PRIVATE naru_lanes naru_routing)
   target_sources(http_fuzz PRIVATE ../broker/http/command_request.cpp ../broker/http/json_text.cpp
                                    ../broker/http/stream_cursor.cpp ../broker/http/target.cpp)

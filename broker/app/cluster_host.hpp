@@ -10,8 +10,8 @@
 #include <memory>
 
 #include "broker/http/passed_call.hpp"
-#include "broker/session/cluster_view.hpp"
-#include "broker/session/node_mail.hpp"
+#include "broker/session/context/cluster_view.hpp"
+#include "broker/session/hop/node_mail.hpp"
 #include "cluster/lanes/directory.hpp"
 #include "storage/base/clock.hpp"
 

@@ -5,7 +5,7 @@
 
 #include <boost/asio/post.hpp>
 
-#include "broker/session/node_mail.hpp"
+#include "broker/session/hop/node_mail.hpp"
 #include "cluster/lanes/lane_places.hpp"
 #include "storage/base/log.hpp"
 

@@ -18,8 +18,8 @@
 
 #include "broker/app/lane_carrier.hpp"
 #include "broker/http/lane_control.hpp"
-#include "broker/session/peer_clock.hpp"
-#include "broker/session/recovery.hpp"
+#include "broker/session/peer/peer_clock.hpp"
+#include "broker/session/state/recovery.hpp"
 #include "cluster/lanes/lane_moves.hpp"
 
 namespace naru::broker {

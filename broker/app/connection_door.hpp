@@ -1,7 +1,7 @@
 // broker/app/connection_door.hpp
 //
 // ConnectionDoor counts the connections of all shards and turns away those beyond a limit
-// (broker/session/connection_quota.hpp decides); failed handshakes are logged here.
+// (broker/session/front/connection_quota.hpp decides); failed handshakes are logged here.
 //
 // Edge: one lock, held for a look into two tables as a connection comes and goes. Any thread.
 // Owned by Node; the listeners must outlive their connections.
@@ -13,7 +13,7 @@
 #include "broker/app/failure_limit.hpp"
 #include "broker/app/limit_config.hpp"
 #include "broker/net/listener.hpp"
-#include "broker/session/connection_quota.hpp"
+#include "broker/session/front/connection_quota.hpp"
 
 namespace naru::broker {
 

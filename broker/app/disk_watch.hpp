@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "broker/app/config.hpp"
-#include "broker/session/shard_output.hpp"
+#include "broker/session/context/shard_output.hpp"
 
 namespace naru::broker {
 

@@ -6,7 +6,7 @@
 
 #include <boost/asio/post.hpp>
 
-#include "broker/session/lane_loading.hpp"
+#include "broker/session/leader/lane_loading.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {

@@ -9,7 +9,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "broker/session/client_limits.hpp"
+#include "broker/session/context/client_limits.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/base/options.hpp"
 

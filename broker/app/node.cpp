@@ -8,7 +8,7 @@
 #include "broker/app/stream_keeper.hpp"
 #include "broker/http/api.hpp"
 #include "broker/http/sys_topics.hpp"
-#include "broker/session/recovery.hpp"
+#include "broker/session/state/recovery.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "cluster/lanes/lane_places.hpp"
 #include "storage/base/log.hpp"

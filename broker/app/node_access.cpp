@@ -2,7 +2,7 @@
 // operator's service.
 
 #include "broker/app/node.hpp"
-#include "broker/session/denials.hpp"
+#include "broker/session/front/denials.hpp"
 
 namespace naru::broker {
 

@@ -34,7 +34,7 @@
 #include "broker/http/http_server.hpp"
 #include "broker/http/member_facts.hpp"
 #include "broker/net/shared_routes.hpp"
-#include "broker/session/peer_states.hpp"
+#include "broker/session/peer/peer_states.hpp"
 #include "cluster/lanes/founding.hpp"
 #include "cluster/net/gossip_socket.hpp"
 #include "cluster/net/peers.hpp"

@@ -6,7 +6,7 @@
 #include <atomic>
 
 #include "broker/app/node.hpp"
-#include "broker/session/far_hops.hpp"
+#include "broker/session/peer/far_hops.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {

@@ -10,7 +10,7 @@
 
 namespace naru::broker {
 
-enum class PlantedFault : std::uint8_t;  // broker/session/planted_fault.hpp
+enum class PlantedFault : std::uint8_t;  // broker/session/context/planted_fault.hpp
 
 struct NodeVariation {
   std::shared_ptr<void> file_system;  // Loses what was not synced; empty: the machine's.

@@ -18,7 +18,7 @@
 #include <set>
 #include <vector>
 
-#include "broker/session/peer_clock.hpp"
+#include "broker/session/peer/peer_clock.hpp"
 #include "cluster/links/link.hpp"
 #include "storage/base/bytes.hpp"
 

@@ -5,8 +5,8 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/mqtt/topics.hpp"
-#include "broker/session/command_topic.hpp"
-#include "broker/session/connection_values.hpp"
+#include "broker/session/context/command_topic.hpp"
+#include "broker/session/front/connection_values.hpp"
 #include "broker/session/shard_core.hpp"
 #include "cluster/lanes/lane_id.hpp"
 

@@ -7,7 +7,7 @@
 
 #include <span>
 
-#include "broker/session/shard_output.hpp"
+#include "broker/session/context/shard_output.hpp"
 #include "storage/base/metrics.hpp"
 
 namespace naru::broker {

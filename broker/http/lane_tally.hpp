@@ -13,7 +13,7 @@
 #include "broker/command/ledger.hpp"
 #include "broker/http/ask.hpp"
 #include "broker/http/stream_totals.hpp"
-#include "broker/session/hop.hpp"
+#include "broker/session/hop/hop.hpp"
 #include "storage/base/metrics.hpp"
 
 namespace naru::broker {

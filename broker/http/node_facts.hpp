@@ -11,7 +11,7 @@
 
 #include "broker/connector/sink_facts.hpp"
 #include "broker/connector/source_facts.hpp"
-#include "broker/session/shard_output.hpp"
+#include "broker/session/context/shard_output.hpp"
 #include "storage/base/bytes.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/base/metrics.hpp"

@@ -8,7 +8,7 @@
 
 #include <vector>
 
-#include "broker/session/shard_counters.hpp"
+#include "broker/session/context/shard_counters.hpp"
 #include "storage/base/bytes.hpp"
 
 namespace naru::broker {

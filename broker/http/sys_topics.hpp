@@ -13,7 +13,7 @@
 #include <boost/asio/io_context.hpp>
 
 #include "broker/http/metrics.hpp"
-#include "broker/session/broker_topics.hpp"
+#include "broker/session/front/broker_topics.hpp"
 
 namespace naru::broker {
 

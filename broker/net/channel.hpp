@@ -16,7 +16,7 @@
 
 #include "broker/net/listener.hpp"
 #include "broker/net/tls_stream.hpp"
-#include "broker/session/shard_output.hpp"
+#include "broker/session/context/shard_output.hpp"
 #include "broker/transport/packet_frames.hpp"
 #include "broker/transport/websocket_frames.hpp"
 #include "broker/transport/websocket_upgrade.hpp"

@@ -7,7 +7,7 @@
 
 #include <vector>
 
-#include "broker/session/connection_change.hpp"
+#include "broker/session/context/connection_change.hpp"
 
 namespace naru::broker {
 

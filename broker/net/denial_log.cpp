@@ -1,6 +1,6 @@
 #include "broker/net/denial_log.hpp"
 
-#include "broker/session/denials.hpp"
+#include "broker/session/front/denials.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {

@@ -8,7 +8,7 @@
 
 #include <vector>
 
-#include "broker/session/shard_output.hpp"
+#include "broker/session/context/shard_output.hpp"
 
 namespace naru::broker {
 

@@ -14,8 +14,8 @@
 
 #include "broker/net/channel.hpp"
 #include "broker/net/pressure_gauge.hpp"
-#include "broker/session/connection.hpp"
-#include "broker/session/shard_output.hpp"
+#include "broker/session/context/shard_output.hpp"
+#include "broker/session/front/connection.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {

@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/session/pressure.hpp"
+#include "broker/session/context/pressure.hpp"
 
 namespace naru::broker {
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "broker/net/mailbox.hpp"
-#include "broker/session/connection_quota.hpp"
+#include "broker/session/front/connection_quota.hpp"
 #include "broker/session/shard_core.hpp"
 
 namespace naru::broker {

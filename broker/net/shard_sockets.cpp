@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "broker/net/shard.hpp"
-#include "broker/session/connection_id.hpp"
+#include "broker/session/context/connection_id.hpp"
 
 namespace naru::broker {
 

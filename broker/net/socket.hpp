@@ -15,7 +15,7 @@
 #include <boost/asio/posix/stream_descriptor.hpp>
 
 #include "broker/net/channel.hpp"
-#include "broker/session/connection.hpp"
+#include "broker/session/front/connection.hpp"
 
 namespace naru::broker {
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/session/far_hops.hpp"
-#include "broker/session/live_batch.hpp"
-#include "broker/session/planted_fault.hpp"
+#include "broker/session/context/planted_fault.hpp"
+#include "broker/session/hop/live_batch.hpp"
+#include "broker/session/peer/far_hops.hpp"
 #include "storage/base/check.hpp"
 #include "storage/base/limits.hpp"
 #include "storage/base/tagged.hpp"

@@ -15,10 +15,10 @@
 #include <functional>
 #include <map>
 
-#include "broker/session/broker_topics.hpp"
-#include "broker/session/fences.hpp"
-#include "broker/session/front.hpp"
-#include "broker/session/lane_shard.hpp"
+#include "broker/session/context/fences.hpp"
+#include "broker/session/front/broker_topics.hpp"
+#include "broker/session/front/front.hpp"
+#include "broker/session/leader/lane_shard.hpp"
 
 namespace naru::broker {
 

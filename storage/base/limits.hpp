@@ -96,7 +96,7 @@ inline constexpr std::size_t mailbox_bytes = 1024 * 1024;
 inline constexpr std::size_t waiting_connections = 64;
 // Steps that a shard takes in one turn for light connections, and as many for heavy ones and for
 // what its lanes owe; then it looks at its sockets. Some milliseconds.
-// See broker/session/turn_budget.hpp.
+// See broker/session/context/turn_budget.hpp.
 inline constexpr std::uint64_t steps_of_turn = 50'000;
 // What makes a connection heavy, in one read: a fiftieth, so that so many light ones fit in a turn.
 inline constexpr std::uint64_t steps_of_share = 1'000;

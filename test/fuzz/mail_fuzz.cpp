@@ -8,7 +8,7 @@
 #include <cstdint>
 
 #include "broker/http/passed_call.hpp"
-#include "broker/session/node_mail.hpp"
+#include "broker/session/hop/node_mail.hpp"
 #include "cluster/lanes/founding_messages.hpp"
 #include "cluster/lanes/move_messages.hpp"
 #include "storage/base/check.hpp"

@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <iterator>
 
-#include "broker/session/hop.hpp"
+#include "broker/session/hop/hop.hpp"
 #include "storage/base/check.hpp"
 #include "storage/base/tagged.hpp"
 #include "storage/tables/journal.hpp"

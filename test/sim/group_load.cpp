@@ -4,7 +4,7 @@
 #include <array>
 #include <map>
 
-#include "broker/session/group.hpp"
+#include "broker/session/state/group.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
 namespace naru::test {

@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "broker/session/lane_state.hpp"
-#include "broker/session/recovery.hpp"
+#include "broker/session/state/lane_state.hpp"
+#include "broker/session/state/recovery.hpp"
 #include "storage/kv/mem_kv.hpp"
 
 namespace naru::test {

@@ -21,7 +21,7 @@
 #include <string>
 #include <string_view>
 
-#include "broker/session/planted_fault.hpp"
+#include "broker/session/context/planted_fault.hpp"
 #include "test/sim/cluster_simulation.hpp"
 #include "test/sim/member_sim.hpp"
 

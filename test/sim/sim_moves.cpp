@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/session/lane_loading.hpp"
-#include "broker/session/node_mail.hpp"
+#include "broker/session/hop/node_mail.hpp"
+#include "broker/session/leader/lane_loading.hpp"
 #include "cluster/lanes/lane_places.hpp"
 #include "storage/base/check.hpp"
 #include "test/sim/sim_node.hpp"

@@ -13,7 +13,7 @@
 #include <set>
 #include <vector>
 
-#include "broker/session/peer_clock.hpp"
+#include "broker/session/peer/peer_clock.hpp"
 #include "broker/session/shard_core.hpp"
 #include "cluster/lanes/lane_moves.hpp"
 #include "storage/base/rng.hpp"

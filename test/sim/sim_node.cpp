@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "broker/session/connection_id.hpp"
+#include "broker/session/context/connection_id.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/check.hpp"
 #include "storage/base/tagged.hpp"

@@ -16,11 +16,11 @@
 #include <vector>
 
 #include "broker/routing/node_routes.hpp"
-#include "broker/session/node_mail.hpp"
-#include "broker/session/peer_clock.hpp"
-#include "broker/session/peer_states.hpp"
-#include "broker/session/recovery.hpp"
+#include "broker/session/hop/node_mail.hpp"
+#include "broker/session/peer/peer_clock.hpp"
+#include "broker/session/peer/peer_states.hpp"
 #include "broker/session/shard_core.hpp"
+#include "broker/session/state/recovery.hpp"
 #include "storage/tables/horizon.hpp"
 #include "test/sim/model_committer.hpp"
 #include "test/sim/sim_mail.hpp"

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "broker/rules/rule.hpp"
-#include "broker/session/shard_settings.hpp"
+#include "broker/session/context/shard_settings.hpp"
 
 namespace naru::test {
 

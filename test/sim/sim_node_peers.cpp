@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "broker/session/planted_fault.hpp"
+#include "broker/session/context/planted_fault.hpp"
 #include "cluster/lanes/lane_places.hpp"
 #include "storage/base/check.hpp"
 #include "test/sim/sim_node.hpp"

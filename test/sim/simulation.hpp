@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/session/planted_fault.hpp"
+#include "broker/session/context/planted_fault.hpp"
 #include "test/sim/command_load.hpp"
 #include "test/sim/group_load.hpp"
 #include "test/sim/sim_clients.hpp"

@@ -8,7 +8,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "broker/session/session_queue.hpp"
+#include "broker/session/state/session_queue.hpp"
 
 namespace naru::tools::mosquitto_queue_test {
 namespace {

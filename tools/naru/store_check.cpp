@@ -4,7 +4,7 @@
 #include <filesystem>
 #include <map>
 
-#include "broker/session/recovery.hpp"
+#include "broker/session/state/recovery.hpp"
 #include "storage/kv/rocks_look.hpp"
 #include "storage/tables/meta.hpp"
 #include "storage/tables/schema.hpp"

@@ -4,7 +4,7 @@
 #include "broker/connector/sink_feed.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/rules/rule.hpp"
-#include "broker/session/spool.hpp"
+#include "broker/session/leader/spool.hpp"
 #include "storage/base/byte_reader.hpp"
 #include "storage/tables/journal.hpp"
 #include "storage/tables/meta.hpp"

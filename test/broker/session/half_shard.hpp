@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "broker/routing/filter_index.hpp"
-#include "broker/session/live_batch.hpp"
+#include "broker/session/hop/live_batch.hpp"
 #include "broker/session/shard_core.hpp"
 #include "cluster/lanes/lane_id.hpp"
 

@@ -1,0 +1,66 @@
+// broker/session/context/cluster_view.hpp
+//
+// ClusterView is what a shard knows of the other nodes: who leads which lane, and who can be
+// reached. A node on its own has an empty one.
+//
+// Sans-IO values. Made by the edge from the directory and the links that are open; each shard has
+// its own copy, which changes between two turns. Bounded by members_max.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <map>
+#include <vector>
+
+#include "broker/routing/place.hpp"
+
+namespace naru::broker {
+
+struct ClusterView {
+  MemberNumber member = 0;            // This node.
+  std::vector<Place> leaders;         // By lane; empty: this node leads all of them.
+  std::vector<MemberNumber> homes;    // By lane, also of nodes that are away; empty: the same.
+  std::vector<std::uint16_t> shards;  // Of other members: how many; 0: it cannot be reached.
+  // Every member has told what it wants, or is dead. Until then nobody could say whom a message
+  // would be missed by, and no publish is read.
+  bool knows_all = true;
+  bool is_late = false;            // This process stood still: what it knows may be old.
+  bool is_whole = true;            // Every member can be reached.
+  std::vector<MemberNumber> slow;  // Other nodes that take less than this one has for them.
+  // Of other members: how often the link was lost, and with it what had been said on it.
+  std::map<MemberNumber, std::uint32_t> losses;
+
+  bool can_publish() const { return knows_all && !is_late; }
+  bool reaches(MemberNumber node) const { return node < shards.size() && shards[node] != 0; }
+  bool is_slow(MemberNumber node) const {
+    return !slow.empty() && std::ranges::find(slow, node) != slow.end();
+  }
+  bool is_alone() const {
+    return std::ranges::all_of(shards, [](std::uint16_t count) { return count == 0; });
+  }
+  std::uint32_t losses_of(MemberNumber node) const {
+    const auto found = losses.find(node);
+    return found == losses.end() ? 0 : found->second;
+  }
+  MemberNumber home_of(std::size_t lane) const { return homes.empty() ? member : homes[lane]; }
+  // Where the publishes of one of our shards go on another node: always to the same of its shards,
+  // so that they keep their order. REQUIRES: reaches(node).
+  Place counterpart(MemberNumber node, std::uint16_t shard) const {
+    return place_of(node, static_cast<std::uint16_t>(shard % shards[node]));
+  }
+  // Every other node that can be reached, and every shard of them.
+  template <class Visitor>
+  void each_node(Visitor&& visit) const {
+    for (std::size_t node = 0; node < shards.size(); ++node) {
+      if (shards[node] != 0) visit(static_cast<MemberNumber>(node));
+    }
+  }
+  template <class Visitor>
+  void each_away(Visitor&& visit) const {
+    each_node([&](MemberNumber node) {
+      for (std::uint16_t shard = 0; shard < shards[node]; ++shard) visit(place_of(node, shard));
+    });
+  }
+};
+
+}  // namespace naru::broker

@@ -1,0 +1,37 @@
+// broker/session/context/command_topic.hpp
+//
+// Where a device gets its commands, and which of its subscriptions bring them.
+//
+// Sans-IO; pure. Any thread.
+#pragma once
+
+#include <algorithm>
+
+#include "broker/mqtt/topics.hpp"
+#include "broker/session/context/filter_list.hpp"
+
+namespace naru::broker {
+
+// prefix: command_prefix; id: of the command, or '+' for the filter of all of them.
+inline Bytes command_topic(BytesView prefix, BytesView device, BytesView id) {
+  return Bytes{prefix} + '/' + Bytes{device} + "/commands/" + Bytes{id};
+}
+
+// Or its reply, which nobody delivers from a queue of its device.
+inline bool is_command(BytesView prefix, BytesView topic) {
+  return topic.size() > prefix.size() && topic.starts_with(prefix) && topic[prefix.size()] == '/' &&
+         topic.find("/commands/", prefix.size()) != BytesView::npos;
+}
+
+// With QoS 1 or 2, and not shared: a command is for one device, and has to be acknowledged.
+inline bool brings_command(const FilterView& row, BytesView topic) {
+  return (row.options & 3) != 0 && !mqtt::is_shared(row.filter) &&
+         mqtt::filter_matches(row.filter, topic);
+}
+template <class Filters>
+bool any_brings_command(const Filters& filters, BytesView topic) {
+  return std::ranges::any_of(filters,
+                             [&](const FilterView& row) { return brings_command(row, topic); });
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,43 @@
+// broker/session/context/planted_fault.hpp
+//
+// PlantedFault names a fault that a test build has on purpose, so that the tests which are to find
+// such faults can be seen to find them. narud has none; each is asked for in exactly one place.
+//
+// Sans-IO. A constant of the shard's settings.
+#pragma once
+
+#include <cstdint>
+
+namespace naru::broker {
+
+enum class PlantedFault : std::uint8_t {
+  none,
+  ack_before_commit,   // Who waits for a commit is told before it is tried.
+  forget_dedup,        // A QoS 2 publish that is taken up again after a crash counts twice.
+  reuse_packet_id,     // A queue number, and so its packet id, is given out while it is in use.
+  clear_before_write,  // A QoS 2 publish leaves its sender's lane before it is in its targets'.
+  forget_given_back,   // What a member of a group leaves goes to no other one.
+  lend_twice,          // A group gives a message to one member, and to the next as well.
+
+  // Of a node in a cluster.
+  ack_spooled_early,      // A publish for a node that is away is acknowledged before it is on disk.
+  overtake_spooled,       // What is new for such a node does not wait behind what it is owed.
+  drop_unanswered,        // What it was sent then and has not stored is not kept for it.
+  forget_under_way,       // What was on its way to a node that is lost counts as stored there.
+  ignore_other_nodes,     // A publish does not wait for what other nodes are to store.
+  skip_barrier,           // SUBACK does not wait until other nodes know of the filter.
+  keep_older_connection,  // Who takes over a client id leaves the older connection as it is.
+  end_by_name,            // A goodbye ends whatever connection its client id has by now.
+  keep_lost_clients,     // Who was connected on a lost node stays so, and keeps its id from others.
+  last_heard_wins,       // Of two retained messages the one heard last, not the newest, stays.
+  forget_clears,         // Nobody remembers that a retained message was cleared.
+  fire_called_off_will,  // A will is published although its client said goodbye.
+
+  // Of what joins nodes together; SimNode plays that part.
+  forget_lost_lanes,  // What the lanes of a lost node want is forgotten with it.
+  reorder_news,       // News of routes reach other nodes in another order.
+  keep_unwanted,      // Nobody tells other nodes that a filter is wanted no more.
+  publish_unasked,    // A publish is taken though it is not known what every node wants.
+};
+
+}  // namespace naru::broker

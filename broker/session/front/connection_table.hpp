@@ -1,0 +1,60 @@
+// broker/session/front/connection_table.hpp
+//
+// ConnectionTable owns the connections of a front and finds them by id. A packet asks for its
+// connection several times in a row, so the one found last is remembered. It also knows, by client
+// id, who is here without a leader: nobody else says that a client id is connected twice.
+//
+// Sans-IO. Lives on one shard; not thread-safe. Owned by Front, by value.
+// Bounded by: max_connections.
+#pragma once
+
+#include <memory>
+#include <utility>
+
+#include "broker/session/front/connection.hpp"
+#include "storage/base/keyed_set.hpp"
+
+namespace naru::broker {
+
+class ConnectionTable {
+ public:
+  void add(std::unique_ptr<Connection> connection) { by_id_.insert(std::move(connection)); }
+  // nullptr: there is none. Valid until it is erased.
+  Connection* find(ConnectionId id) const {
+    if (last_ != nullptr && last_->id == id) return last_;
+    const auto found = by_id_.find(id);
+    if (found == by_id_.end()) return nullptr;
+    return last_ = found->get();
+  }
+  void erase(ConnectionId id) {
+    last_ = nullptr;
+    const auto found = by_id_.find(id);
+    if (found == by_id_.end()) return;
+    if (find_unled((*found)->client_id) == found->get()) unled_.erase(found->get());
+    by_id_.erase(found);
+  }
+  std::size_t size() const { return by_id_.size(); }
+
+  Connection* find_unled(BytesView client_id) const {
+    const auto found = unled_.find(client_id);
+    return found == unled_.end() ? nullptr : *found;
+  }
+  // In place of another connection of its client id.
+  void add_unled(Connection& c) {
+    unled_.erase(&c);
+    unled_.insert(&c);
+  }
+  void clear_unled() { unled_.clear(); }
+
+  auto begin() const { return by_id_.begin(); }
+  auto end() const { return by_id_.end(); }
+  using ById = KeyedSet<std::unique_ptr<Connection>, &Connection::id>;
+  const ById& by_id() const { return by_id_; }
+
+ private:
+  ById by_id_;
+  KeyedSet<Connection*, &Connection::client_id> unled_;
+  mutable Connection* last_ = nullptr;
+};
+
+}  // namespace naru::broker

@@ -1,0 +1,127 @@
+// LaneClients' part that gives connections their turn: one client id is connected once.
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/session/context/planted_fault.hpp"
+#include "broker/session/leader/lane_parts.hpp"
+#include "cluster/lanes/lane_id.hpp"
+#include "storage/base/limits.hpp"
+
+namespace naru::broker {
+
+void LaneClients::on(hop::Attach& attach) {
+  const auto busy = busy_.find(attach.client_id);
+  if (busy != busy_.end()) return line_up(busy->second, attach);
+  if (!waits_for_goodbye(attach)) attach_now(attach);
+}
+
+// The newest is to have the client id in the end, so it is the oldest that makes room.
+void LaneClients::line_up(std::deque<ClientHop>& waiting, hop::Attach& attach) {
+  const auto is_attach = [](const ClientHop& hop) {
+    return std::holds_alternative<hop::Attach>(hop);
+  };
+  waiting.emplace_back(std::move(attach));
+  if (std::cmp_less_equal(std::ranges::count_if(waiting, is_attach), limits::waiting_connections)) {
+    return;
+  }
+  const auto oldest = std::ranges::find_if(waiting, is_attach);
+  const ConnectionId connection = std::get<hop::Attach>(*oldest).connection;
+  waiting.erase(oldest);
+  context_.to_front(connection,
+                    hop::Attached{connection, hop::AttachResult::overtaken, false, 0, 0});
+}
+
+bool LaneClients::waits_for_goodbye(hop::Attach& attach) {
+  const auto parting = parting_.find(attach.client_id);
+  if (parting != parting_.end()) return line_up(parting->second, attach), true;
+  const Presence* const there = find(attach.client_id);
+  if (there == nullptr || there->identity != attach.identity) return false;
+  const Place front = place_of(there->connection);
+  if (member_of(front) == context_.settings.cluster.member) return false;
+  ++context_.counters.takeovers;
+  context_.to_front(there->connection, hop::Evict{there->connection, taken_over});
+  const Bytes client_id = attach.client_id;
+  parting_[client_id].emplace_back(std::move(attach));
+  return true;
+}
+
+void LaneClients::on(hop::Detach& detach) {
+  const auto busy = busy_.find(detach.client_id);
+  if (busy != busy_.end()) return busy->second.emplace_back(std::move(detach)), void();
+  const auto parting = parting_.find(detach.client_id);
+  const Presence* const there = find(detach.client_id);
+  const bool parts = there != nullptr && there->connection == detach.connection;
+  if (parting != parting_.end() && !parts) {  // It has come in behind the one that parts.
+    return parting->second.emplace_back(std::move(detach)), void();
+  }
+  detach_now(detach);
+}
+
+// Whoever came in here meanwhile has the client id.
+void LaneClients::on(hop::Present& present) {
+  hop::Attach& attach = present.as;
+  const Presence* const known = find(attach.client_id);
+  if (known != nullptr && known->connection == attach.connection) {
+    const auto accepted = hop::AttachResult::accepted;
+    return context_.to_front(attach.connection,
+                             hop::Attached{attach.connection, accepted, false, 0, known->epoch});
+  }
+  if (known == nullptr && !is_busy(attach.client_id)) return attach_now(attach);
+  ++context_.counters.takeovers;
+  context_.to_front(attach.connection, hop::Evict{attach.connection, taken_over});
+}
+
+void LaneClients::lose(MemberNumber node) {
+  if (context_.settings.planted == PlantedFault::keep_lost_clients) return;
+  // Who waited to come in there has been turned away meanwhile.
+  const auto is_gone = [&](const ClientHop& hop) {
+    const auto* const attach = std::get_if<hop::Attach>(&hop);
+    return attach != nullptr && member_of(place_of(attach->connection)) == node;
+  };
+  for (auto& [client_id, waiting] : busy_) std::erase_if(waiting, is_gone);
+  for (auto& [client_id, waiting] : parting_) std::erase_if(waiting, is_gone);
+  std::vector<hop::Detach> lost;
+  for (const auto& presence : present_) {
+    if (member_of(place_of(presence->connection)) != node) continue;
+    lost.push_back({presence->connection, presence->client_id, true, node_stopped, std::nullopt});
+  }
+  std::ranges::sort(lost, {}, &hop::Detach::connection);
+  for (hop::Detach& each : lost) {
+    if (context_.closed.test(cluster::lane_of(each.client_id))) {  // It waits there.
+      context_.output.hops[context_.settings.place()].emplace_back(std::move(each));
+    } else {
+      on(each);
+    }
+  }
+}
+
+void LaneClients::forget(LaneId lane) {
+  const auto is_of_lane = [&](BytesView client_id) { return cluster::lane_of(client_id) == lane; };
+  const auto is_its = [&](const auto& each) { return is_of_lane(each.first); };
+  erase_if(present_, [&](const auto& each) { return is_of_lane(each->client_id); });
+  erase_if(busy_, is_its);
+  erase_if(leaving_, is_its);
+  erase_if(parting_, is_its);
+}
+
+// The record of this client is committed, or has failed: what waited for it goes on.
+void LaneClients::settle(const Bytes& client_id) {
+  auto busy = busy_.find(client_id);
+  if (busy == busy_.end()) return;
+  std::deque<ClientHop> waiting = std::move(busy->second);
+  busy_.erase(busy);
+  while (!waiting.empty()) {
+    ClientHop next = std::move(waiting.front());
+    waiting.pop_front();
+    go_on(next);
+  }
+}
+
+void LaneClients::go_on(ClientHop& hop) {
+  if (auto* const attach = std::get_if<hop::Attach>(&hop)) return on(*attach);
+  if (auto* const detach = std::get_if<hop::Detach>(&hop)) return on(*detach);
+  parts_.groups.on(std::get<hop::GroupMember>(hop));
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,249 @@
+// LaneGroups' part that lives with nodes and lanes that come and go.
+//
+// With a link goes what it carried: what was lent, and what became of it. So whoever leads groups
+// asks, when a node can be reached again and when lanes have moved, what members have of them:
+//
+//   LentQuery --(what is on its way to the disk there has come to it)--> LentFound
+//
+// What a member was lent before the question, and does not have, is another member's.
+
+#include <algorithm>
+
+#include "broker/mqtt/topics.hpp"
+#include "broker/session/leader/lane_parts.hpp"
+
+namespace naru::broker {
+
+namespace {
+
+constexpr StoreMillis members_wait = 60'000;  // Longer than a view takes to get everywhere.
+constexpr std::uint64_t any_question = ~std::uint64_t{0};
+
+bool is_unknown(const Group::Holder& holder) { return holder.kind == Route::Kind::rule; }
+
+bool is_twice(const Session& session, std::uint64_t number) {
+  return session.queue.is_open(number) && (session.queue.at(number).options & 3) == 2;
+}
+
+}  // namespace
+
+void LaneGroups::each_group(const std::function<void(LaneState&, Session&)>& visit) {
+  context_.each_lane([&](LaneState& lane) {
+    if (context_.closed.test(lane.lane())) return;
+    std::vector<SessionNumber> groups;
+    for (const auto& [client_id, client] : lane.clients()) {
+      if (client.session && client.session->group) groups.push_back(client.session->number);
+    }
+    std::ranges::sort(groups);
+    for (const SessionNumber number : groups) visit(lane, *lane.find_session(number));
+  });
+}
+
+// ---- who is gone -------------------------------------------------------------------------------
+
+Place LaneGroups::place_of_holder(const Group::Holder& holder) const {
+  const bool is_connection = holder.kind == Route::Kind::connection;
+  return is_connection ? holder.place : context_.settings.leader_of(holder.place);
+}
+
+bool LaneGroups::can_reach(Place place) const {
+  const ClusterView& cluster = context_.settings.cluster;
+  return place != nowhere &&
+         (member_of(place) == cluster.member || cluster.reaches(member_of(place)));
+}
+
+void LaneGroups::lose(MemberNumber node) {
+  std::erase_if(asked_, [&](const auto& each) { return member_of(each.first) == node; });
+  lose_unreachable();
+}
+
+void LaneGroups::lose_unreachable() {
+  lose([&](const Group::Holder& holder) { return !can_reach(place_of_holder(holder)); });
+}
+
+void LaneGroups::wait_for_members() { doubts_until_ = context_.store_now + members_wait; }
+
+void LaneGroups::lose(const IsHolder& is_gone) {
+  const auto is_lost = [&](const Group::Holder& each) {
+    return !is_unknown(each) && is_gone(each);
+  };
+  each_group([&](LaneState& lane, Session& session) {
+    for (const std::uint64_t number : session.group->held_by(is_lost, any_question)) {
+      if (is_twice(session, number)) continue;
+      on(answer_of({lane.lane(), session.number, number}, AnswerKind::returned));
+    }
+    session.group->lose(is_lost);
+    if (session.group->empty()) wait_for_members();
+  });
+}
+
+// ---- who has what ------------------------------------------------------------------------------
+
+void LaneGroups::ask(Place place) {
+  hop::LentQuery query{context_.settings.place(), questions_, {}, false};
+  for (LaneId lane = 0; lane < cluster::lane_count; ++lane) {
+    if (context_.settings.leader_of(lane) == query.to) query.lanes.push_back(lane);
+  }
+  if (query.lanes.empty()) return void(asked_.erase(place));
+  asked_[place] = questions_;
+  context_.output.hops[place].emplace_back(std::move(query));
+}
+
+void LaneGroups::ask_everybody() {
+  const ClusterView& cluster = context_.settings.cluster;
+  ++questions_;
+  for (std::uint16_t shard = 0; shard < context_.settings.shards; ++shard) {
+    ask(place_of(cluster.member, shard));
+  }
+  cluster.each_away([&](Place place) { ask(place); });
+}
+
+bool LaneGroups::find_lent(hop::LentQuery& query, hop::LentFound& found) {
+  if (!std::exchange(query.has_waited, true)) {
+    UnitDraft after{context_.units};
+    after.reply(context_.settings.place(), query, query);
+    after.join(context_.units.newest_with([](const storage::Record&) { return true; }));
+    return false;
+  }
+  context_.each_lane([&](LaneState& lane) {
+    if (!context_.decides(lane.lane())) return;
+    found.lanes.push_back(lane.lane());
+    for (const auto& [client_id, client] : lane.clients()) {
+      if (!client.session) continue;
+      const Session& session = *client.session;
+      const auto add = [&](AnswerKind kind, const GroupPlace& place, std::uint64_t number) {
+        if (!std::ranges::binary_search(query.lanes, place.lane)) return;
+        found.held.push_back({place, kind, 0, 0, lane.lane(), session.number, number});
+      };
+      for (const auto& [number, lent] : session.lent) {
+        add(lent.is_received ? AnswerKind::received : AnswerKind::held, lent.place, number);
+      }
+      std::vector<hop::GroupAnswer> returning;  // Nobody else may have it yet.
+      session.returns.append_to(returning);
+      for (const hop::GroupAnswer& each : returning) add(AnswerKind::held, each.place, 0);
+    }
+  });
+  return true;
+}
+
+void LaneGroups::on(const hop::LentFound& found) {
+  for (const hop::GroupAnswer& each : found.held) {
+    const GroupPlace& place = each.place;
+    if (!context_.decides(place.lane)) continue;
+    Session* const session = context_.led(place.lane).find_session(place.group);
+    if (session != nullptr && session->group && session->queue.is_open(place.number)) {
+      session->group->hold(place.number, holder_of(each), found.number);
+    }
+    if (each.kind == AnswerKind::received) on(each);
+  }
+  const auto speaks_for = [&](const Group::Holder& holder) {
+    if (is_unknown(holder) || place_of_holder(holder) != found.by) return false;
+    return holder.kind == Route::Kind::connection ||
+           std::ranges::binary_search(found.lanes, holder.place);
+  };
+  each_group([&](LaneState& lane, Session& session) {
+    for (const std::uint64_t number : session.group->held_by(speaks_for, found.number)) {
+      on(answer_of({lane.lane(), session.number, number}, AnswerKind::returned));
+    }
+  });
+  const auto asked = asked_.find(found.by);
+  if (asked == asked_.end() || asked->second != found.number) return;
+  // A lane may still be on its way to there.
+  bool is_all = true;
+  for (LaneId lane = 0; lane < cluster::lane_count; ++lane) {
+    const bool is_there = context_.settings.leader_of(lane) == found.by;
+    if (is_there && !std::ranges::binary_search(found.lanes, lane)) is_all = false;
+  }
+  if (!is_all) return void(asked->second = 0);
+  asked_.erase(asked);
+  settle();
+}
+
+// A lane begins, and somebody may have what its group had lent. What lies further behind was not.
+void LaneGroups::doubt(LaneState& lane, Session& session) {
+  const SessionQueue& queue = session.queue;
+  const std::uint64_t last = std::min(queue.last(), queue.acked_through() + queue_packet_ids);
+  for (std::uint64_t number = queue.acked_through() + 1; number <= last; ++number) {
+    if (queue.is_open(number)) session.group->hold(number, {}, questions_);
+  }
+  wait_for_members();
+  parts_.queues.touch(lane, session);
+}
+
+// Everybody has spoken who can: what nobody has is for the members there are. QoS 2 waits for nodes
+// that are away, for a while.
+void LaneGroups::settle() {
+  if (doubts_until_ == 0) return;
+  const ClusterView& cluster = context_.settings.cluster;
+  const bool is_late = context_.store_now >= doubts_until_;
+  if (!asked_.empty() && !is_late) return;
+  const bool is_all = cluster.is_whole || is_late;
+  const auto is_nobody = [&](const Group::Holder& holder) {
+    const bool was_removed =
+        cluster.is_whole && holder.kind == Route::Kind::connection && !can_reach(holder.place);
+    return is_unknown(holder) || was_removed;
+  };
+  each_group([&](LaneState& lane, Session& session) {
+    for (const std::uint64_t number : session.group->held_by(is_nobody, any_question)) {
+      if (!is_all && is_twice(session, number)) continue;
+      on(answer_of({lane.lane(), session.number, number}, AnswerKind::returned));
+    }
+    const bool ends = is_all && session.group->empty();
+    if (ends && !parts_.clients.is_busy(session.client_id)) end(lane, session);
+  });
+  if (is_all) doubts_until_ = 0;
+}
+
+// ---- who comes ---------------------------------------------------------------------------------
+
+void LaneGroups::started() {
+  if (doubts_until_ != 0) ask_everybody();
+}
+
+void LaneGroups::reopened() {
+  lose_unreachable();
+  wait_for_members();
+  ask_everybody();
+}
+
+void LaneGroups::find(MemberNumber node) {
+  tell_groups([&](LaneId lane) { return member_of(context_.settings.leader_of(lane)) == node; });
+  const auto is_there = [&](const Group::Holder& each) {
+    return member_of(place_of_holder(each)) == node;
+  };
+  each_group([&](LaneState&, Session& session) { session.group->forget(is_there); });
+  wait_for_members();
+  ++questions_;
+  for (std::uint16_t shard = 0; shard < context_.settings.cluster.shards[node]; ++shard) {
+    ask(place_of(node, shard));
+  }
+}
+
+void LaneGroups::tell_groups(const std::function<bool(LaneId)>& is_led_anew) {
+  context_.each_lane([&](LaneState& lane) {
+    for (const auto& [client_id, client] : lane.clients()) {
+      if (!client.session) continue;
+      const bool is_member =
+          std::ranges::any_of(client.session->filters, [&](const FilterView& row) {
+            return mqtt::is_shared(row.filter) && is_led_anew(lane_of_group(row.filter));
+          });
+      if (is_member) tell_all(lane, *client.session);
+    }
+  });
+}
+
+void LaneGroups::leaders_changed(const ClusterView& before) {
+  const ClusterView& now = context_.settings.cluster;
+  if (now.is_whole && !before.is_whole) wait_for_members();
+  if (before.homes != now.homes) {
+    const auto has_moved = [&](LaneId lane) { return before.home_of(lane) != now.home_of(lane); };
+    lose([&](const Group::Holder& holder) {
+      return holder.kind == Route::Kind::session && has_moved(holder.place);
+    });
+    tell_groups(has_moved);
+    ask_everybody();
+  }
+  settle();
+}
+
+}  // namespace naru::broker

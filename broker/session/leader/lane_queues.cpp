@@ -1,0 +1,261 @@
+#include "broker/session/leader/lane_queues.hpp"
+
+#include <algorithm>
+
+#include "broker/mqtt/topics.hpp"
+#include "broker/session/context/planted_fault.hpp"
+#include "broker/session/front/retained_asker.hpp"
+#include "broker/session/hop/subscription_options.hpp"
+#include "broker/session/leader/lane_parts.hpp"
+
+namespace naru::broker {
+
+using namespace storage;  // NOLINT: the records are the vocabulary of this file.
+
+namespace {
+
+// To who sent it in an earlier session and does not want its own.
+bool goes_back(LaneState& lane, Delivery& delivery, const MessageView& view) {
+  if ((delivery.options & not_to_sender) == 0) return false;
+  delivery.options = static_cast<std::uint8_t>(delivery.options & ~not_to_sender);
+  const Session* const session = lane.find_session(delivery.owner);
+  return session != nullptr && session->client_id == view.sender;
+}
+
+}  // namespace
+
+// Whether a limit of the session keeps a new message out; the drop is counted here. Where the
+// oldest have to go instead, drop_oldest() follows when it is on disk.
+bool LaneQueues::over_limit(const Session& session, std::size_t size) {
+  const ShardSettings& settings = context_.settings;
+  if (settings.drop_oldest) return false;
+  const std::size_t waiting = session.queue.waiting();
+  const bool many = settings.max_queued_messages != 0 &&
+                    waiting >= settings.max_queued_messages + session.queue.in_flight();
+  const bool large = settings.max_queued_bytes != 0 && waiting > 0 &&
+                     session.queue.promised_bytes() + size > settings.max_queued_bytes;
+  if (many || large) ++context_.counters.dropped_queue_full;
+  return many || large;
+}
+
+void LaneQueues::drop_oldest(Session& session) {
+  const ShardSettings& settings = context_.settings;
+  const SessionQueue& queue = session.queue;
+  const auto is_over = [&] {
+    const bool many = settings.max_queued_messages != 0 &&
+                      queue.stored() > settings.max_queued_messages + queue.in_flight();
+    return many || (settings.max_queued_bytes != 0 && queue.stored() > 1 &&
+                    queue.bytes() > settings.max_queued_bytes);
+  };
+  while (is_over() && session.queue.drop_oldest_waiting() != 0) {
+    ++context_.counters.dropped_queue_full;
+  }
+}
+
+void LaneQueues::deliver_now(Session& session, const Carried& message, const Delivery& delivery) {
+  if (session.group) return parts_.groups.pass_on(*session.group, message, delivery.options);
+  if (session.connection == 0) return;  // QoS 0 is not kept for who is away.
+  if ((delivery.options & member_flag) != 0 &&
+      !shares(session.filters, message.message->view().topic))
+    return;
+  context_.to_front(session.connection,
+                    hop::QueueDeliver{session.connection, session.epoch, 0, delivery.options, false,
+                                      message, delivery.subscription_ids});
+}
+
+// True when the delivery became a reference in a queue.
+bool LaneQueues::enqueue_one(LaneState& lane, const Delivery& delivery, const MessageView& view,
+                             std::vector<Reference>& references) {
+  Session* const session = lane.find_session(delivery.owner);
+  if (session == nullptr) return false;
+  const bool lent = (delivery.options & lent_flag) != 0;  // A window of them at most.
+  const std::size_t size = view.payload.size() + view.topic.size();
+  if (!lent && over_limit(*session, size)) return false;
+  const bool reuse = context_.settings.planted == PlantedFault::reuse_packet_id;
+  const std::uint64_t number = reuse ? session->queue.last() + 1 : session->queue.reserve(size);
+  references.push_back({session->number, number, delivery.options, delivery.subscription_ids});
+  return true;
+}
+
+// From a group: where it cannot be taken, the group hears of it.
+void LaneQueues::enqueue_lent(LaneState& lane, const Delivery& delivery, const MessageView& view,
+                              std::vector<Reference>& references) {
+  const Session* const session = lane.find_session(delivery.owner);
+  const bool is_here =
+      session != nullptr && session->connection != 0 && shares(session->filters, view.topic);
+  if (is_here && context_.room.sessions) {
+    enqueue_one(lane, delivery, view, references);
+  } else {
+    const AnswerKind why = is_here ? AnswerKind::failed : AnswerKind::absent;
+    parts_.groups.answer(answer_of(place_of(view.origin), why, delivery.place, delivery.owner));
+  }
+}
+
+void LaneQueues::on(hop::PublishTo& publish, LiveSink& live) {
+  MessageRef kept = publish.message.message;
+  const MessageView& view = kept->view();
+  if (publish.deliveries.size() > 1) {  // It takes a buffer even for one.
+    std::ranges::stable_sort(publish.deliveries, {}, &Delivery::place);
+  }
+  UnitDraft unit{context_.units};
+  const bool behind = context_.units.is_behind_failed(publish.reply);
+  bool refused = false;
+  std::size_t at = 0;
+  while (at < publish.deliveries.size()) {
+    const Delivery& first = publish.deliveries[at];
+    if (first.kind == Route::Kind::connection) {
+      if (view.retain) context_.retained_watch.came_live({first.place, first.owner}, view.topic);
+      live.deliver(first.owner, view, kept, first.options, first.subscription_ids);
+      ++at;
+      continue;
+    }
+    LaneState& lane = context_.led(first.place);
+    const bool repeated = publish.repeat != Repeat::none &&
+                          context_.settings.planted != PlantedFault::forget_dedup &&
+                          (lane.has_seen({view.origin, {}, {}}) ||
+                           arrived_.find({view.origin, lane.lane()}) != nullptr);
+    if (repeated) ++context_.counters.repeated;
+    std::vector<Reference> references;
+    for (; at < publish.deliveries.size() && publish.deliveries[at].place == lane.lane() &&
+           publish.deliveries[at].kind == Route::Kind::session;
+         ++at) {
+      Delivery& delivery = publish.deliveries[at];
+      if (goes_back(lane, delivery, view)) continue;
+      if (view.retain) context_.retained_watch.came_live({lane.lane(), delivery.owner}, view.topic);
+      if ((delivery.options & 3) == 0) {
+        Session* const session = lane.find_session(delivery.owner);
+        const bool lent = (delivery.options & lent_flag) != 0;
+        const bool is_here = session != nullptr && (session->group || session->connection != 0) &&
+                             (!lent || shares(session->filters, view.topic));
+        if (is_here) deliver_now(*session, publish.message, delivery);
+        if (!is_here && lent)
+          parts_.groups.answer(
+              answer_of(place_of(view.origin), AnswerKind::absent, delivery.place, delivery.owner));
+      } else if ((delivery.options & lent_flag) != 0) {
+        enqueue_lent(lane, delivery, view, references);
+      } else if (!repeated && context_.room.sessions && !behind) {
+        enqueue_one(lane, delivery, view, references);
+      } else if (!repeated && (behind || lane.find_session(delivery.owner) != nullptr)) {
+        refused = true;
+      }
+    }
+    if (references.empty()) continue;
+    const bool is_owed = publish.repeat == Repeat::owed;
+    if (is_owed) parts_.origins.note(view, lane.lane());
+    unit.add(lane, Enqueued{Message::encoded_of(kept), std::move(references), is_owed}, kept);
+  }
+  if (refused && !context_.room.sessions) ++context_.counters.refused_disk_full;
+  if (publish.reply.number == 0) return unit.submit(view.qos != 0);
+  if (unit.empty() && !refused) return context_.units.accept(publish.reply);
+  if (refused) context_.units.refuse(publish.reply);
+  if (!refused) unit.reply(publish.reply);
+  unit.submit(true);
+}
+
+void LaneQueues::on(hop::RetainedFound& found) {
+  LaneState& home = context_.led(found.lane);
+  Session* const session = home.find_session(found.session);
+  if (session == nullptr) return;
+  if (!found.first && session->walks != 0) --session->walks;
+  if (!session->filter_hops.empty()) touch(home, *session);  // They may wait for this walk.
+  context_.retained_watch.clean({found.lane, found.session}, found, [&](BytesView topic) {
+    return std::ranges::any_of(session->filters, [&](const FilterView& row) {
+      return mqtt::filter_matches(row.filter, topic);
+    });
+  });
+  std::optional<UnitDraft> last;  // Each has one message.
+  bool live = false;
+  for (std::size_t i = 0; i < found.messages.size(); ++i) {
+    const MessageRef& message = found.messages[i].message;
+    if (is_echo(found.options[i], message->view(), session->client_id)) continue;
+    Delivery delivery{Route::Kind::session, home.lane(), found.session, 0, {}};
+    if (found.subscription_ids[i] != 0) delivery.subscription_ids = {found.subscription_ids[i]};
+    const auto asked = std::min<std::uint8_t>(found.options[i] & 3, message->view().qos);
+    const std::uint8_t qos = context_.room.sessions ? asked : 0;  // As for who subscribes now.
+    delivery.options = static_cast<std::uint8_t>(qos | retain_flag);
+    if (qos == 0) {  // Not for a connection that came after.
+      if (session->connection == found.connection) {
+        deliver_now(*session, found.messages[i], delivery);
+        live = true;
+      } else if (asked != 0) {
+        ++context_.counters.refused_disk_full;
+      }
+      continue;
+    }
+    delivery.options |= copy_flag;
+    std::vector<Reference> references;
+    if (!enqueue_one(home, delivery, message->view(), references)) continue;
+    if (last) last->submit(true);
+    last.emplace(context_.units);
+    last->add(home, Enqueued{Message::encoded_of(message), std::move(references), false}, message);
+  }
+  go_on(*session, std::move(found.rest), live, last);
+}
+
+// The next step follows when the last message of this one has come back from the disk, and where
+// some of it went to the connection, when that has room for more: its front asks then.
+void LaneQueues::go_on(Session& session, hop::RetainedRest rest, bool live,
+                       std::optional<UnitDraft>& last) {
+  keep_wanted(rest.query,
+              [&](const FilterRow& row) { return session.filters.contains(row.filter); });
+  const bool more = !rest.query.filters.empty();
+  if (more) ++session.walks;
+  const Place front = place_of(rest.query.connection);
+  const Place place = live ? front : rest.place;
+  const bool far = front != context_.settings.place();
+  if (more && (!live || far)) {  // Else its front notes it here.
+    context_.retained_watch.asked_on(RetainedWatch::subscriber_of(rest.query), member_of(front));
+  }
+  const Hop next = live ? Hop{std::move(rest)} : Hop{std::move(rest.query)};
+  if (more && !last) context_.output.hops[place].emplace_back(next);
+  if (more && last) last->reply(place, next, next);
+  if (last) last->submit(true);
+}
+
+void LaneQueues::on(const hop::QueueAck& ack) {
+  LaneState& lane = context_.led(ack.lane);
+  Session* const session = lane.find_session(ack.session);
+  if (session == nullptr || session->epoch != ack.epoch || session->connection == 0) return;
+  const std::uint64_t number = session->queue.find(ack.packet_id);
+  if (number == 0) {
+    // A client that still asks for a release gets one: its message has long been let go.
+    if (ack.kind != hop::AckKind::pubrec) return;
+    return context_.to_front(session->connection,
+                             hop::QueueRelease{session->connection, ack.packet_id});
+  }
+  touch(lane, *session);
+  switch (ack.kind) {
+    case hop::AckKind::puback: {
+      if (!session->queue.on_puback(number)) return;
+      const auto command = session->commands.find(number);
+      if (command == session->commands.end()) return;
+      parts_.commands.step(lane, session->client_id, command->second, CommandState::delivered,
+                           true);
+      session->commands.erase(command);
+      return;
+    }
+    case hop::AckKind::pubrec: return on_pubrec(lane, *session, number);
+    case hop::AckKind::pubrec_refused: session->queue.drop(number); return;
+    case hop::AckKind::too_large:
+    case hop::AckKind::unfit:
+      if (parts_.groups.refuse_lent(lane, *session, number)) return;
+      if (ack.kind == hop::AckKind::too_large) ++context_.counters.dropped_too_large;
+      session->queue.drop(number);
+      return;
+    case hop::AckKind::pubcomp: session->queue.on_pubcomp(number); return;
+  }
+}
+
+void LaneQueues::on_pubrec(LaneState& lane, Session& session, std::uint64_t number) {
+  const auto lent = session.lent.find(number);
+  if (lent != session.lent.end() && session.queue.at(number).state == SessionQueue::State::sent) {
+    // PUBREL follows when the group has it on disk.
+    lent->second.is_received = true;
+    const GroupPlace& place = lent->second.place;
+    return context_.to_leader_of(place.lane, hop::GroupAnswer{place, AnswerKind::received, 0, 0,
+                                                              lane.lane(), session.number, number});
+  }
+  if (session.queue.on_pubrec(number)) send_releases(session);
+}
+
+}  // namespace naru::broker

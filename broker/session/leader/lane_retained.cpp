@@ -1,0 +1,251 @@
+#include "broker/session/leader/lane_retained.hpp"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "broker/session/context/planted_fault.hpp"
+#include "broker/session/front/retained_asker.hpp"
+#include "cluster/lanes/lane_id.hpp"
+#include "storage/tables/retained.hpp"
+
+namespace naru::broker {
+
+using namespace storage;  // NOLINT: the records are the vocabulary of this file.
+
+namespace {
+constexpr std::size_t sweep_steps = 64;  // Topics looked at for expiry, each time.
+constexpr unsigned count_bits = 12;      // Changes in one millisecond.
+// How far another node's clock may push ours: one that is wrong must not push it for ever.
+constexpr WallMillis ahead_most = 60'000;
+constexpr std::size_t walk_topics = 256, walk_bytes = 64u << 10;  // Of one step.
+}  // namespace
+
+LaneRetained::LaneRetained(LaneContext& context) : context_(context) {
+  const bool forgets = context.settings.planted == PlantedFault::forget_clears;
+  if (context.settings.cluster.member != 0 && !forgets) index_.remember_clears();
+}
+
+std::uint64_t LaneRetained::next_version() {
+  clock_ = std::max(clock_ + 1, context_.wall << count_bits);
+  return clock_ << node_bits | context_.settings.cluster.member;
+}
+
+void LaneRetained::see(std::uint64_t version) {
+  seen_ = std::max(seen_, version >> node_bits);
+  const std::uint64_t most = std::max(clock_, (context_.wall + ahead_most) << count_bits);
+  clock_ = std::max(clock_, std::min(version >> node_bits, most));
+}
+
+// One unit a topic, then one more that stands for all: where one of them fails, so does what is
+// behind it.
+bool LaneRetained::clear(const std::vector<Bytes>& topics, std::uint64_t request) {
+  BytesView last;
+  for (const Bytes& topic : topics) {
+    if (index_.find(topic) == nullptr) continue;
+    store(topic, nullptr, {});
+    last = topic;
+  }
+  if (last.empty()) return false;
+  UnitDraft unit{context_.units};
+  write_retained(unit.rows(), last, index_.version_of(last), nullptr,
+                 context_.settings.cluster.member != 0);
+  unit.request(request);
+  unit.submit(true);
+  return true;
+}
+
+void LaneRetained::store(BytesView topic, const MessageRef& message, ReplyTo reply) {
+  clock_ = std::max(clock_, index_.version_of(topic) >> node_bits);
+  const std::uint64_t version = next_version();
+  index_.put(topic, {version, message});
+  write(topic, version, message, reply);
+  tell(topic, version, message);
+}
+
+void LaneRetained::write(BytesView topic, std::uint64_t version, const MessageRef& message,
+                         ReplyTo reply) {
+  UnitDraft unit{context_.units};
+  write_retained(unit.rows(), topic, version, message, context_.settings.cluster.member != 0);
+  unit.reply(reply);
+  unit.retains(topic);
+  unit.submit(reply.number != 0);
+}
+
+// ---- with other nodes --------------------------------------------------------------------------
+
+void LaneRetained::tell(BytesView topic, std::uint64_t version, const MessageRef& message) {
+  const ClusterView& cluster = context_.settings.cluster;
+  const LaneId lane = cluster::lane_of(topic);
+  cluster.each_node([&](MemberNumber node) {
+    context_.output.hops[cluster.counterpart(node, lane)].emplace_back(
+        hop::RetainedCopy{version, Bytes{topic}, message});
+  });
+}
+
+void LaneRetained::on(hop::RetainedCopy& copy) {
+  see(copy.version);
+  const std::uint64_t maker = copy.version & ((std::uint64_t{1} << node_bits) - 1);
+  if (context_.settings.planted == PlantedFault::last_heard_wins) copy.version = next_version();
+  if (!index_.put(copy.topic, {copy.version, copy.message.message})) return;
+  write(copy.topic, copy.version, copy.message.message, {});
+  // Made here, and lost with the power while others were being told: some of them have it not.
+  if (maker == context_.settings.cluster.member) {
+    tell(copy.topic, copy.version, copy.message.message);
+  }
+}
+
+// Each shard of the other node is asked by one of ours.
+void LaneRetained::find(MemberNumber node) {
+  const ShardSettings& settings = context_.settings;
+  for (const auto& [to, walk] : std::exchange(early_, {})) on(walk);
+  for (std::uint16_t shard = 0; shard < settings.cluster.shards[node]; ++shard) {
+    if (shard % settings.shards != settings.shard) continue;
+    context_.output.hops[place_of(node, shard)].emplace_back(
+        hop::RetainedWalk{settings.place(), {}});
+  }
+}
+
+void LaneRetained::on(const hop::RetainedWalk& walk) {
+  // It is not told yet of what is published here, and would miss that.
+  if (!context_.settings.cluster.reaches(member_of(walk.to))) return void(early_[walk.to] = walk);
+  hop::RetainedWalked step{{}, context_.settings.place(), {}};
+  std::size_t bytes = 0;
+  index_.each_behind(walk.after, [&](const Bytes& topic, const RetainedMessage& retained) {
+    if (step.copies.size() == walk_topics || bytes > walk_bytes) {
+      step.after = step.copies.back().topic;
+      return false;
+    }
+    bytes += topic.size() + (retained.message ? retained.message->encoded().size() : 0);
+    step.copies.push_back({retained.version, topic, retained.message});
+    return true;
+  });
+  context_.output.hops[walk.to].emplace_back(std::move(step));
+}
+
+void LaneRetained::on(hop::RetainedWalked& walked) {
+  const ShardSettings& settings = context_.settings;
+  for (hop::RetainedCopy& copy : walked.copies) {
+    const std::uint16_t shard = settings.shard_of_lane(cluster::lane_of(copy.topic));
+    if (shard == settings.shard) {
+      on(copy);
+    } else {
+      context_.output.hops.here()[shard].emplace_back(std::move(copy));
+    }
+  }
+  if (walked.after.empty()) return;
+  context_.output.hops[walked.of].emplace_back(
+      hop::RetainedWalk{settings.place(), std::move(walked.after)});
+}
+
+void LaneRetained::forget_cleared() {
+  const ClusterView& cluster = context_.settings.cluster;
+  const WallMillis kept = context_.settings.clears_kept;
+  if (!cluster.is_whole || asked_.open != 0 || context_.wall < kept) return;
+  const std::uint64_t long_ago = (context_.wall - kept) << count_bits << node_bits;
+  const std::vector<Bytes> topics = index_.find_cleared(long_ago, sweep_steps);
+  if (topics.empty()) return;
+  std::map<Place, std::vector<hop::RetainedCopy>> told;
+  asked_ = {++questions_, 0, {}};
+  for (const Bytes& topic : topics) {
+    const std::uint64_t version = index_.version_of(topic);
+    asked_.cleared.emplace_back(topic, version);
+    cluster.each_node([&](MemberNumber node) {
+      told[cluster.counterpart(node, cluster::lane_of(topic))].push_back({version, topic, {}});
+    });
+  }
+  asked_.open = told.size();
+  for (auto& [place, copies] : told) {
+    context_.output.hops[place].emplace_back(
+        hop::RetainedCleared{context_.settings.place(), asked_.number, std::move(copies)});
+  }
+  if (asked_.open == 0) end_clears();
+}
+
+// A topic that is not known here has no older message, either.
+void LaneRetained::on(hop::RetainedCleared& cleared) {
+  BytesView last;
+  for (hop::RetainedCopy& copy : cleared.copies) {
+    if (index_.version_of(copy.topic) == 0) continue;
+    on(copy);
+    last = copy.topic;
+  }
+  const hop::RetainedHeard stored{cleared.number, true}, failed{cleared.number, false};
+  if (last.empty() || !failed_.empty()) {
+    context_.output.hops[cleared.to].emplace_back(failed_.empty() ? stored : failed);
+    return;
+  }
+  UnitDraft unit{context_.units};  // Behind all of them.
+  const auto* const entry = index_.find(last);
+  write_retained(unit.rows(), last, index_.version_of(last),
+                 entry == nullptr ? nullptr : entry->message, true);
+  unit.reply(cleared.to, stored, failed);
+  unit.retains(last);
+  unit.submit(false);
+}
+
+void LaneRetained::on(const hop::RetainedHeard& heard) {
+  if (asked_.open == 0 || heard.number != asked_.number) return;
+  if (!heard.is_stored) return lose();
+  if (--asked_.open == 0) end_clears();
+}
+
+// What is not written of that comes back with the next start, and is asked about again.
+void LaneRetained::end_clears() {
+  UnitDraft unit{context_.units};
+  for (const auto& [topic, version] : std::exchange(asked_.cleared, {})) {
+    if (index_.find(topic) != nullptr || index_.version_of(topic) != version) continue;
+    index_.forget_clear(topic);
+    write_retained(unit.rows(), topic, version, nullptr);
+  }
+  unit.submit(false);
+}
+
+void LaneRetained::on(hop::RetainedPut& put) {
+  const MessageRef& message = put.message.message;
+  const BytesView topic = message->view().topic;
+  if (context_.units.is_behind_failed(put.reply)) return context_.units.refuse(put.reply);
+  // A topic that has none is cleared on disk all the same: what cleared it in memory may still be
+  // on its way there.
+  const bool clears = message->view().payload.empty();
+  if (!clears && !context_.room.sessions) {
+    ++context_.counters.refused_disk_full;
+    return context_.units.refuse(put.reply);
+  }
+  if (put.repeat != Repeat::none && std::exchange(made_.put(message->view().origin), true)) {
+    // Something newer may have come since: what there is now has to be on disk.
+    const RetainedMessage* const known = index_.find(topic);
+    return write(topic, index_.version_of(topic), known == nullptr ? nullptr : known->message,
+                 put.reply);
+  }
+  store(topic, clears ? nullptr : message, put.reply);
+}
+
+hop::RetainedFound LaneRetained::find(const hop::RetainedQuery& query, std::size_t topics) const {
+  RetainedStep step{context_.settings.retained_step, newest(), topics};
+  hop::RetainedFound found = find_retained(index_, query, context_.store_now, step);
+  found.rest.place = context_.settings.place();
+  return found;
+}
+
+void LaneRetained::load(BytesView topic, std::uint64_t version, MessageRef message) {
+  clock_ = std::max(clock_, version >> node_bits);
+  index_.put(topic, {version, std::move(message)});
+}
+
+void LaneRetained::expire() {
+  const Bytes topic = index_.find_expired(context_.store_now, sweep_steps);
+  if (topic.empty()) return;
+  index_.expire(topic);
+  write(topic, index_.version_of(topic), nullptr, {});
+}
+
+// What was visible and found no room is tried again, so that a start finds what readers saw.
+void LaneRetained::retry() {
+  for (const Bytes& topic : std::exchange(failed_, {})) {
+    const auto* const entry = index_.find(topic);
+    write(topic, index_.version_of(topic), entry == nullptr ? nullptr : entry->message, {});
+  }
+}
+
+}  // namespace naru::broker

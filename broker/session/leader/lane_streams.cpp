@@ -1,0 +1,262 @@
+#include "broker/session/leader/lane_streams.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+
+#include "broker/rules/rule.hpp"
+#include "broker/session/leader/lane_origins.hpp"
+#include "cluster/lanes/lane_id.hpp"
+
+namespace naru::broker {
+
+using namespace storage;  // NOLINT: the records are the vocabulary of this file.
+
+namespace {
+constexpr std::uint64_t mark_every = 4'096;  // Records of a stream between two marks.
+
+// A sink is a consumer of each lane by itself, with a name that no other consumer can have.
+Bytes consumer_of(BytesView sink) { return Bytes(1, sink_consumer_mark).append(sink); }
+}  // namespace
+
+LaneStreams::Name LaneStreams::name_of(const storage::Origin& origin, LaneId lane, BytesView stream,
+                                       BytesView rule) {
+  Bytes name{stream};
+  name.append(1, '\0').append(rule);
+  const auto next = static_cast<std::uint32_t>(names_.size());
+  return {origin, lane, names_.try_emplace(std::move(name), next).first->second};
+}
+
+// Answers it, too.
+bool LaneStreams::has_arrived(LaneState& lane, const hop::StreamAppend& append) {
+  const BytesView rule = parse_note_text(append.note_text).rule;
+  const std::uint64_t* const offset = arrived_.find(
+      name_of(append.message.message->view().origin, lane.lane(), append.stream, rule));
+  if (offset == nullptr) return false;
+  if (*offset < lane.stream(append.stream).end()) {
+    context_.units.accept(append.reply);
+  } else {
+    context_.units.refuse(append.reply);  // Not yet: it comes again.
+  }
+  return true;
+}
+
+// It may come again, and its offset is given to another one.
+void LaneStreams::failed(const storage::Record& record, const MessageRef& message) {
+  const auto& body = std::get<StreamAppended>(record.body);
+  const BytesView rule = parse_note_text(body.row.note_text).rule;
+  arrived_.erase(name_of(message->view().origin, record.head.lane, body.stream, rule));
+}
+
+// Where there are too many, those without a record make room.
+bool LaneStreams::has_no_key_left(LaneState& lane, const hop::StreamAppend& append) {
+  const auto most = context_.settings.stream_keys.find(append.stream);
+  if (most == context_.settings.stream_keys.end()) return false;
+  StreamLane& stream = lane.stream(append.stream);
+  const bool has_room = stream.keys() < most->second || stream.is_forgetting();
+  if (has_room || stream.knows(append.key)) return false;
+  auto mark = stream.forget_keys(append.stream, lane.markable(append.stream));
+  if (!mark) return true;
+  UnitDraft unit{context_.units};
+  unit.add(lane, std::move(*mark));
+  unit.submit(false);
+  return false;
+}
+
+void LaneStreams::to_dead_letters(hop::StreamAppend append) {
+  const Bytes rule{parse_note_text(append.note_text).rule};
+  append.note = static_cast<std::uint8_t>(StreamNote::too_many_keys);
+  append.note_text = rule + ": " + append.stream + ": " + append.key;
+  append.stream = dead_letter_stream;
+  append.key = Bytes{append.message.message->view().sender};
+  ++context_.counters.dead_letters;
+  // Another node must not get it: the sender's waits for an answer of this one.
+  const LaneId home = cluster::lane_of(append.key);
+  const Place leader = context_.settings.leader_of(home);
+  if (member_of(leader) == context_.settings.cluster.member) append.lane = home;
+  context_.to_leader_of(append.lane, std::move(append));
+}
+
+void LaneStreams::on(hop::StreamAppend& append) {
+  LaneState& lane = context_.led(append.lane);
+  const MessageRef& message = append.message.message;
+  const BytesView rule = parse_note_text(append.note_text).rule;
+  const bool is_owed = append.repeat == Repeat::owed;
+  if (is_owed && lane.has_seen({message->view().origin, append.stream, Bytes{rule}})) {
+    ++context_.counters.repeated;
+    return context_.units.accept(append.reply);
+  }
+  if (append.repeat != Repeat::none && has_arrived(lane, append)) return;
+  if (!context_.room.streams) ++context_.counters.refused_disk_full;
+  if (!context_.room.streams || (context_.units.is_behind_failed(append.reply))) {
+    return context_.units.refuse(append.reply);
+  }
+  const bool is_full = has_no_key_left(lane, append);
+  if (is_full && append.stream == dead_letter_stream) {
+    append.key.clear();  // One for all that are too many.
+  } else if (is_full) {
+    return to_dead_letters(std::move(append));
+  }
+  UnitDraft unit{context_.units};
+  paces_.let_out(lane, append.stream, append.key, unit);
+  const std::optional<LanePaces::Rest> rest = paces_.take_first(append);
+  const StreamLane::Place place = lane.stream(append.stream).reserve(append.key);
+  const storage::Origin& origin = message->view().origin;
+  // Our own come from another node where their publisher's lane is led there.
+  const bool is_far = origin.node != context_.settings.node ||
+                      member_of(append.reply.place) != context_.settings.cluster.member;
+  const bool may_break_off = append.reply.number != 0 && is_far;
+  if (may_break_off) {
+    arrived_.put(name_of(origin, lane.lane(), append.stream, rule)) = place.offset;
+  }
+  StreamAppended body;
+  body.stream = std::move(append.stream);
+  body.offset = place.offset;
+  // What may come again is told from others by its rule.
+  const bool is_plain = static_cast<StreamNote>(append.note) == StreamNote::none;
+  if (is_plain && !is_owed && !may_break_off) append.note_text.clear();
+  body.row = {std::move(append.key), place.sequence, append.note, std::move(append.note_text),
+              Message::encoded_of(message)};
+  body.once = is_owed;
+  if (is_owed) origins_.note(message->view(), lane.lane());
+  unit.add(lane, std::move(body), message);
+  if (rest) paces_.begin(lane, *rest, unit);
+  unit.reply(append.reply);
+  unit.submit(append.reply.number != 0);
+}
+
+void LaneStreams::appended(LaneState& lane, const StreamAppended& record) {
+  ++context_.counters.stream_records;
+  StreamLane& stream = lane.stream(record.stream);
+  stream.date(record.offset, context_.store_now);
+  const std::uint64_t enough = stream.marked() + mark_every;
+  if (record.offset < enough || lane.markable(record.stream) < enough) return;
+  UnitDraft unit{context_.units};
+  unit.add(lane, stream.mark(record.stream, lane.markable(record.stream)));
+  unit.submit(false);
+}
+
+void LaneStreams::tally_ages(BytesView stream, AgeTally& tally) const {
+  context_.each_lane([&](const LaneState& lane) {
+    const auto found = lane.streams().find(stream);
+    if (found != lane.streams().end()) found->second.tally_ages(context_.store_now, tally);
+  });
+}
+
+void LaneStreams::enforce_retention(BytesView stream, KeepSince since) {
+  context_.each_lane([&](LaneState& lane) {
+    if (!context_.decides(lane.lane())) return;
+    const auto found = lane.streams().find(stream);
+    if (found == lane.streams().end()) return;
+    UnitDraft unit{context_.units};
+    trim(lane, stream,
+         std::max(found->second.trim_point(since.by_time),
+                  found->second.point_at(since.by_bytes, context_.store_now)),
+         unit);
+    unit.submit(false);
+  });
+}
+
+void LaneStreams::trim(LaneState& lane, BytesView stream, std::uint64_t point, UnitDraft& unit) {
+  const StreamLane& known = lane.stream(stream);
+  const std::uint64_t most = lane.markable(stream);
+  point = std::min(point, most + 1);
+  if (point <= known.first()) return;
+  unit.add(lane, StreamTrimmed{Bytes{stream}, point});
+  storage::StreamMarked mark = known.mark(stream, most);
+  mark.first_offset = point;
+  unit.add(lane, std::move(mark));
+}
+
+bool LaneStreams::clear(BytesView stream, std::uint64_t request) {
+  UnitDraft unit{context_.units};
+  context_.each_lane([&](LaneState& lane) {
+    if (!context_.decides(lane.lane()) || !lane.streams().contains(stream)) return;
+    trim(lane, stream, lane.stream(stream).end(), unit);
+  });
+  if (unit.empty()) return false;
+  unit.request(request);
+  unit.submit(true);
+  return true;
+}
+
+void LaneStreams::mark_all() {
+  context_.each_lane([&](LaneState& lane) {
+    if (!context_.decides(lane.lane())) return;
+    UnitDraft unit{context_.units};
+    for (const auto& [name, stream] : lane.streams()) {
+      const std::uint64_t most = lane.markable(name);
+      if (most > stream.marked()) unit.add(lane, stream.mark(name, most));
+    }
+    unit.submit(true);
+  });
+}
+
+void LaneStreams::put_consumer(BytesView stream, BytesView consumer, BytesView cursor,
+                               std::uint64_t request) {
+  LaneState& lane = context_.led(cluster::lane_of(consumer));
+  if (!context_.decides(lane.lane())) return context_.output.answered.push_back({request, true});
+  UnitDraft unit{context_.units};
+  unit.add(lane, ConsumerPut{Bytes{stream}, Bytes{consumer}, Bytes{cursor}});
+  unit.request(request);
+  unit.submit(true);
+}
+
+// ---- sinks -------------------------------------------------------------------------------------
+
+std::vector<SinkLane> LaneStreams::sink_lanes(BytesView stream, BytesView sink) const {
+  const Bytes consumer = consumer_of(sink);
+  std::vector<SinkLane> lanes;
+  context_.each_lane([&](const LaneState& lane) {
+    if (!context_.decides(lane.lane())) return;
+    SinkLane told{lane.lane()};
+    if (const Bytes* const text = lane.consumer(stream, consumer)) {
+      std::from_chars(text->data(), text->data() + text->size(), told.next);
+    }
+    const auto found = lane.streams().find(stream);
+    if (found != lane.streams().end()) {
+      told.first = found->second.first();
+      told.end = found->second.end();
+      told.since = found->second.received_at(std::max(told.first, told.next));
+    }
+    lanes.push_back(told);
+  });
+  return lanes;
+}
+
+bool LaneStreams::put_offsets(BytesView stream, BytesView sink,
+                              const std::vector<SinkPlace>& offsets, std::uint64_t request) {
+  const Bytes consumer = consumer_of(sink);
+  UnitDraft unit{context_.units};
+  for (const SinkPlace& each : offsets) {
+    if (!context_.decides(each.lane)) continue;
+    unit.add(context_.led(each.lane),
+             ConsumerPut{Bytes{stream}, consumer, std::to_string(each.offset)});
+  }
+  if (unit.empty()) return false;
+  unit.request(request);
+  unit.submit(false);
+  return true;
+}
+
+bool LaneStreams::bury(LaneId lane_id, StreamRow row, std::uint64_t request) {
+  const MessageRef message = row.message ? Message::decode(*row.message) : nullptr;
+  // A record that is there already, where the others behind it would wait for room.
+  if (!context_.room.sessions || !message || !context_.decides(lane_id)) return false;
+  LaneState& lane = context_.led(lane_id);
+  const StreamLane::Place place = lane.stream(dead_letter_stream).reserve(row.key);
+  StreamAppended body;
+  body.stream = dead_letter_stream;
+  body.offset = place.offset;
+  body.row = std::move(row);
+  body.row.sequence = place.sequence;
+  body.row.message = Message::encoded_of(message);
+  ++context_.counters.dead_letters;
+  UnitDraft unit{context_.units};
+  unit.add(lane, std::move(body), message);
+  unit.request(request);
+  unit.submit(true);
+  return true;
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,74 @@
+// broker/session/leader/lane_streams.hpp
+//
+// LaneStreams appends to the streams in the lanes of this shard, marks how far they are, trims them
+// and keeps the cursors of named consumers and the offsets of sinks.
+//
+// Sans-IO. Lives on one shard. Owned by LaneParts.
+// Bounded by: the retention of each stream, and what the disk has room for.
+#pragma once
+
+#include <tuple>
+
+#include "broker/connector/sink_feed.hpp"
+#include "broker/session/leader/lane_context.hpp"
+#include "broker/session/leader/lane_paces.hpp"
+#include "broker/session/state/arrived.hpp"
+#include "storage/base/recent_map.hpp"
+
+namespace naru::broker {
+
+class LaneOrigins;
+
+class LaneStreams {
+ public:
+  LaneStreams(LaneContext& context, LaneOrigins& origins, LanePaces& paces)
+      : context_(context), origins_(origins), paces_(paces) {}
+
+  void on(hop::StreamAppend& append);
+  void appended(LaneState& lane, const storage::StreamAppended& record);  // Committed.
+  void load(const Arrived& arrived) {
+    arrived_.put(name_of(arrived.origin, arrived.lane, arrived.stream, arrived.rule)) =
+        arrived.offset;
+  }
+  void failed(const storage::Record& record, const storage::MessageRef& message);
+  // What was appended earlier goes: by the limit of time, where every record that is younger stays,
+  // and by that of bytes.
+  struct KeepSince {
+    StoreMillis by_time = 0, by_bytes = 0;
+  };
+  void enforce_retention(BytesView stream, KeepSince since);
+  void tally_ages(BytesView stream, AgeTally& tally) const;
+  // All records that are on disk go. False: there are none.
+  bool clear(BytesView stream, std::uint64_t request);
+  // So that the next start reads little; then nothing more is appended.
+  void mark_all();
+  void put_consumer(BytesView stream, BytesView consumer, BytesView cursor, std::uint64_t request);
+
+  // What this shard leads of a stream, and where a sink of it stands.
+  std::vector<SinkLane> sink_lanes(BytesView stream, BytesView sink) const;
+  // Each in its own lane. False: none of them is led here any more.
+  bool put_offsets(BytesView stream, BytesView sink, const std::vector<SinkPlace>& offsets,
+                   std::uint64_t request);
+  // A record of that lane becomes a dead letter under its own key. False: there is no room.
+  bool bury(LaneId lane, storage::StreamRow row, std::uint64_t request);
+
+ private:
+  // Where it lies what another node has sent: it comes again where the link broke before that node
+  // could hear that it is on disk. Two rules may put one message into one stream.
+  using Name = std::tuple<storage::Origin, LaneId, std::uint32_t>;
+  using Arrivals = RecentMap<Name, std::uint64_t>;
+  static constexpr std::size_t arrived_most = 32'768;
+  Name name_of(const storage::Origin& origin, LaneId lane, BytesView stream, BytesView rule);
+  static void trim(LaneState& lane, BytesView stream, std::uint64_t point, UnitDraft& unit);
+  bool has_arrived(LaneState& lane, const hop::StreamAppend& append);
+  bool has_no_key_left(LaneState& lane, const hop::StreamAppend& append);
+  void to_dead_letters(hop::StreamAppend append);
+
+  LaneContext& context_;
+  LaneOrigins& origins_;
+  LanePaces& paces_;
+  Arrivals arrived_{arrived_most};
+  TextMap<std::uint32_t> names_;  // Of stream and rule.
+};
+
+}  // namespace naru::broker

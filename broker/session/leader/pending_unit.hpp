@@ -1,0 +1,57 @@
+// broker/session/leader/pending_unit.hpp
+//
+// What a lane's leader remembers of a unit on its way to the disk: the records to apply, and what
+// to say when it has come back; and what it has to come back to itself.
+//
+// Sans-IO values. Owned by LaneUnits. Bounded by the fronts' back-pressure.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "broker/session/hop/hop.hpp"
+#include "storage/tables/records.hpp"
+
+namespace naru::broker {
+
+struct PendingRecord {
+  storage::Record record;
+  storage::MessageRef message;
+};
+struct PendingReply {
+  Place place = 0;
+  Hop on_success;
+  Hop on_failure;
+};
+struct SpoolPlace {  // Of a row in the spool.
+  MemberNumber home = 0;
+  std::uint64_t number = 0;
+};
+struct PendingUnit {
+  std::vector<PendingRecord> records;
+  std::vector<PendingReply> replies;
+  std::uint64_t request = 0;          // Of the API.
+  Bytes retained;                     // The topic whose retained message it stores.
+  std::optional<SpoolPlace> spooled;  // What it takes out of the spool.
+  std::size_t bytes = 0, filters = 0;
+};
+struct Leave {
+  hop::Detach detach;
+  std::uint64_t epoch = 0;  // Of the connection that ended.
+};
+struct LatestCommand {
+  storage::CommandRow row;
+  std::size_t in_flight = 0;
+};
+// A delayed publish whose removal is on its way to the disk.
+struct EndingDelayed {
+  Bytes client_id;
+  storage::MessageRef message;  // QoS 0: goes out behind it, at most once.
+};
+// A step of a command that found no room.
+struct FailedCommand {
+  LaneId lane = 0;
+  Bytes device, id;
+  storage::CommandState state{};
+};
+}  // namespace naru::broker

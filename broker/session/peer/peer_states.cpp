@@ -1,0 +1,81 @@
+#include "broker/session/peer/peer_states.hpp"
+
+#include <algorithm>
+
+namespace naru::broker {
+
+void PeerStates::place(std::vector<MemberNumber> homes, const std::vector<MemberNumber>& members) {
+  // Who gets lanes tells what they want before anybody publishes again.
+  for (std::size_t lane = 0; lane < homes_.size(); ++lane) {
+    const auto peer = peers_.find(homes[lane]);
+    const bool is_new = homes[lane] != homes_[lane] && peer != peers_.end();
+    if (is_new) peer->second.known = peer->second.heard_of = false;
+  }
+  homes_ = std::move(homes);
+  for (const MemberNumber member : members) {
+    if (member != self_) peers_.try_emplace(member);
+  }
+  std::erase_if(peers_, [&](const auto& each) {
+    return std::ranges::find(members, each.first) == members.end();
+  });
+}
+
+// Where lanes go to it one move after another, it may speak of the ones before: of the newest it
+// will tell when it knows that it has them.
+void PeerStates::told(MemberNumber number) {
+  Peer& peer = peers_[number];
+  for (std::size_t lane = 0; lane < peer.homes.size() && lane < homes_.size(); ++lane) {
+    if (homes_[lane] == number && peer.homes[lane] != number) return;
+  }
+  peer.known = peer.heard_of = true;
+}
+
+bool PeerStates::is_dead(MemberNumber peer) const {
+  const auto found = peers_.find(peer);
+  return found != peers_.end() && found->second.dead;
+}
+
+// Nobody is connected to a dead one: all that it may want is for its lanes.
+bool PeerStates::is_settled(MemberNumber number, const Peer& peer) const {
+  return peer.dead && (peer.heard_of || std::ranges::find(homes_, number) == homes_.end());
+}
+
+MemberNumber PeerStates::unheard() const {
+  const auto found = std::ranges::find_if(peers_, [&](const auto& each) {
+    return each.second.dead && !is_settled(each.first, each.second);
+  });
+  return found == peers_.end() ? MemberNumber{0} : found->first;
+}
+
+bool PeerStates::can_tell_of(MemberNumber peer) const {
+  const auto found = peers_.find(peer);
+  if (found == peers_.end() || !found->second.heard_of) return false;
+  return found->second.shards == 0 || found->second.known;
+}
+
+ClusterView PeerStates::view() const {
+  ClusterView view;
+  view.member = self_;
+  view.homes = homes_;
+  view.knows_all = !held_ && std::ranges::all_of(peers_, [&](const auto& each) {
+    const Peer& peer = each.second;
+    return (peer.known && !peer.quiet) || is_settled(each.first, peer);
+  });
+  view.is_whole =
+      std::ranges::all_of(peers_, [](const auto& each) { return each.second.shards != 0; });
+  for (const auto& [number, peer] : peers_) {
+    if (view.shards.size() <= number) view.shards.resize(number + 1u);
+    view.shards[number] = peer.shards;
+  }
+  for (std::size_t lane = 0; lane < homes_.size(); ++lane) {
+    const MemberNumber home = homes_[lane];
+    const std::uint16_t shards = home == self_        ? shards_
+                                 : view.reaches(home) ? view.shards[home]
+                                                      : 0;
+    view.leaders.push_back(shards == 0 ? nowhere
+                                       : place_of(home, static_cast<std::uint16_t>(lane % shards)));
+  }
+  return view;
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,80 @@
+// broker/session/peer/peer_states.hpp
+//
+// PeerStates follows how far this node is with each other member, and makes the ClusterView of its
+// shards out of that and of where the lanes are.
+//
+//   away --greeted--> greeted --told--> known <--heard, quiet--> doubted
+//     ^                                   |                         |
+//     +---------------- lost -------------+-------------------------+
+//
+// Unless it is known, or known to be dead, this node cannot tell who wants a message there, and
+// takes no QoS 1 or 2 publish (ClusterView::knows_all). Of a dead one it has to have heard what the
+// lanes want that it is home to, since this node is up: from itself, or from another that has.
+// A peer that waits for our word on its new
+// filters gives us up later than we come to doubt it: so none of them is missed.
+//
+// Sans-IO. One thread. Owned by the edge. Bounded by the members of the cluster.
+#pragma once
+
+#include <map>
+#include <utility>
+
+#include "broker/session/context/cluster_view.hpp"
+
+namespace naru::broker {
+
+class PeerStates {
+ public:
+  PeerStates(MemberNumber self, std::uint16_t shards) : self_(self), shards_(shards) {}
+
+  // Lanes change their home: nobody publishes meanwhile.
+  void hold(bool is_held) { held_ = is_held; }
+  // homes: by lane. A member that is new is away, and not known to be dead.
+  void place(std::vector<MemberNumber> homes, const std::vector<MemberNumber>& members);
+  void greeted(MemberNumber peer, std::uint16_t shards) {
+    peers_[peer] = {shards, false, false, false, peers_[peer].heard_of, {}};
+  }
+  // Where the lanes are, as that peer says. Ahead of what it tells of those it has got.
+  void placed(MemberNumber peer, std::vector<MemberNumber> homes) {
+    peers_[peer].homes = std::move(homes);
+  }
+  void told(MemberNumber peer);
+  void quiet(MemberNumber peer, bool is_quiet) { peers_[peer].quiet = is_quiet; }
+  void lost(MemberNumber peer) {
+    const Peer& it = peers_[peer];
+    peers_[peer] = {0, false, it.dead, false, it.heard_of, {}};
+  }
+  // By the word of the other nodes, or for having been out of reach for long; until it greets
+  // again.
+  void died(MemberNumber peer) { peers_[peer].dead = true; }
+  // Another node has told what its lanes want.
+  void heard_of(MemberNumber peer) { peers_[peer].heard_of = true; }
+
+  const std::vector<MemberNumber>& homes() const { return homes_; }
+  bool is_dead(MemberNumber peer) const;
+  // A dead one of which nobody has told that; 0: there is none.
+  MemberNumber unheard() const;
+  // What its lanes want is known here.
+  bool can_tell_of(MemberNumber peer) const;
+
+  ClusterView view() const;
+
+ private:
+  struct Peer {
+    std::uint16_t shards = 0;  // 0: it is away.
+    bool known = false;        // It has told all it wants.
+    bool dead = false;
+    bool quiet = false;
+    bool heard_of = false;            // What its lanes want, once since this node is up.
+    std::vector<MemberNumber> homes;  // As it has said since it greeted; empty: nothing.
+  };
+  bool is_settled(MemberNumber number, const Peer& peer) const;
+
+  MemberNumber self_;
+  std::uint16_t shards_;
+  std::vector<MemberNumber> homes_;
+  std::map<MemberNumber, Peer> peers_;
+  bool held_ = false;
+};
+
+}  // namespace naru::broker

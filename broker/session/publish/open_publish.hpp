@@ -1,0 +1,62 @@
+// broker/session/publish/open_publish.hpp
+//
+// OpenPublish is a publish of which something has yet to be stored: who waits for it, and which
+// other nodes are to answer.
+//
+// Sans-IO data. Lives on the shard. Owned by Publisher, for as long as a part is open.
+#pragma once
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "broker/session/hop/hop.hpp"
+#include "broker/session/hop/live_sink.hpp"
+
+namespace naru::broker {
+
+struct OpenPublish {
+  struct FarPart {
+    MemberNumber node = 0;
+    std::optional<SpooledHop> hop;  // To wait for that node, if it is lost before it answers.
+    bool answered = false;          // As many as it has answered; which of them nobody knows.
+    std::uint64_t number = 0;       // Its place in the spool, then.
+    bool is_live = false;  // Nothing of it is stored there: who would get it is gone with the node.
+  };
+
+  Waiter waiter;
+  std::uint32_t parts = 0;
+  std::vector<Place> failed_by;  // One for each part.
+  PublisherId publisher;
+  bool refused = false;
+  bool away = false;         // Somebody who was to store it could not be reached.
+  ReplyTo forwarded;         // Who waits, where that is another node.
+  storage::Origin origin;    // Of what that node has forwarded.
+  std::vector<FarPart> far;  // Of other nodes.
+
+  void wait_for(Place place, MemberNumber self) {
+    ++parts;
+    if (member_of(place) != self) far.push_back({member_of(place), {}, false, 0});
+  }
+  bool answered_by(MemberNumber node) {  // False: nothing of it is open.
+    const auto part = std::ranges::find_if(
+        far, [&](const FarPart& each) { return each.node == node && !each.answered; });
+    if (part == far.end()) return false;
+    part->answered = true;
+    return true;
+  }
+  // None where it has answered all.
+  std::vector<FarPart> take_parts_of(MemberNumber node) {
+    const auto is_open = [&](const FarPart& each) { return each.node == node && !each.answered; };
+    std::vector<FarPart> taken;
+    if (std::ranges::none_of(far, is_open)) return taken;
+    const auto others =
+        std::ranges::stable_partition(far, [&](const FarPart& each) { return each.node != node; });
+    taken.assign(std::move_iterator{others.begin()}, std::move_iterator{others.end()});
+    far.erase(others.begin(), others.end());
+    return taken;
+  }
+};
+
+}  // namespace naru::broker

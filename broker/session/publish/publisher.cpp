@@ -1,0 +1,391 @@
+#include "broker/session/publish/publisher.hpp"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "broker/mqtt/types.hpp"
+#include "broker/session/hop/live_batch.hpp"
+#include "broker/session/hop/subscription_options.hpp"
+#include "broker/session/leader/spool.hpp"
+#include "cluster/lanes/lane_id.hpp"
+#include "storage/base/check.hpp"
+
+namespace naru::broker {
+
+using storage::MessageRef;
+using storage::MessageView;
+
+namespace {
+
+BytesView no_more(Late what) {
+  switch (what) {
+    case Late::will: return "its will may not be published any more";
+    case Late::delayed: return "its delayed publish may not go out any more";
+  }
+  return {};
+}
+
+// What a subscription makes of a message: its QoS, and the retain flag where it asked for that.
+std::uint8_t delivery_options(const MessageView& view, std::uint8_t subscription) {
+  const std::uint8_t qos = std::min<std::uint8_t>(view.qos, subscription & 3);
+  const bool retain = view.retain && (subscription & retain_as_published) != 0;
+  return static_cast<std::uint8_t>(qos | (retain ? retain_flag : 0));
+}
+
+}  // namespace
+
+Publisher::Publisher(const ShardSettings& settings, const RouteTable& routes, const RuleSet& rules,
+                     ShardOutput& output, ShardCounters& counters, RetainedWatch& watch)
+    : settings_(settings),
+      routes_(routes),
+      output_(output),
+      counters_(counters),
+      watch_(watch),
+      rules_(settings, rules, counters),
+      targets_(settings.shards),
+      durable_(settings.shards),
+      base_(std::uint64_t{settings.incarnation} << 32 | 1) {}
+
+std::uint16_t Publisher::shard_of_topic(BytesView topic) const {
+  return settings_.shard_of_lane(cluster::lane_of(topic));
+}
+
+void Publisher::match(BytesView topic) {
+  routes_.match(topic, matches_);
+  budget_.spend(matches_.levels + matches_.routes.size());
+}
+
+bool Publisher::is_wanted(BytesView topic) {
+  match(topic);
+  return !matches_.routes.empty();
+}
+
+bool Publisher::has_durable_target(const MessageView& view) {
+  if (view.retain) return true;
+  match(view.topic);
+  return std::ranges::any_of(matches_.routes, [](const Route& route) {
+    return route.kind == Route::Kind::rule || route.is_queued();
+  });
+}
+
+// A client with several matching filters gets one message with the best QoS and all ids.
+void Publisher::merge_owners() {
+  auto& routes = matches_.routes;
+  const auto order = [](const Route& a, const Route& b) {
+    return std::tie(a.kind, a.place, a.owner) < std::tie(b.kind, b.place, b.owner);
+  };
+  std::ranges::stable_sort(routes, order);
+  merged_ids_.clear();
+  std::size_t kept = 0;
+  for (const Route& route : routes) {
+    const bool same = kept > 0 && routes[kept - 1].same_owner(route);
+    if (!same) {
+      routes[kept++] = route;
+      merged_ids_.emplace_back();
+    } else {
+      Route& best = routes[kept - 1];
+      const std::uint8_t flags = (best.options | route.options) & retain_as_published;
+      // No local counts only when every one of the filters says so.
+      const std::uint8_t local = best.options & route.options & no_local;
+      best.options =
+          static_cast<std::uint8_t>(std::max(best.options & 3, route.options & 3) | flags | local);
+    }
+    if (route.subscription_id != 0) merged_ids_[kept - 1].push_back(route.subscription_id);
+  }
+  routes.resize(kept);
+}
+
+void Publisher::add_target(const MessageView& view, const Route& route, std::uint8_t options) {
+  const std::uint16_t shard = route.kind == Route::Kind::connection
+                                  ? shard_in(route.place)
+                                  : settings_.shard_of_lane(route.place);
+  Delivery delivery{route.kind, route.place, route.owner, options, {}};
+  const auto place = static_cast<std::size_t>(&route - matches_.routes.data());
+  if (place < merged_ids_.size()) {
+    delivery.subscription_ids = merged_ids_[place];
+  } else if (route.subscription_id != 0) {
+    delivery.subscription_ids = {route.subscription_id};
+  }
+  targets_[shard].push_back(std::move(delivery));
+  // A sender of QoS 0 waits for nothing.
+  if (route.kind == Route::Kind::session && (options & 3) != 0 && view.qos != 0) {
+    durable_[shard] = true;
+  }
+}
+
+void Publisher::sort_out(const MessageView& view, MessageRef& kept, const Route& from,
+                         Attempt attempt, LiveSink& live) {
+  merged_ids_.clear();
+  if (matches_.filters > 1) merge_owners();
+  std::vector<std::uint32_t> ids;
+  for (const Route& route : matches_.routes) {
+    if (route.kind == Route::Kind::rule) {
+      rule_hits_.push_back(static_cast<std::size_t>(route.owner));
+      continue;
+    }
+    if (route.kind == Route::Kind::node || route.kind == Route::Kind::lane) {
+      add_far(view, route, attempt);
+      continue;
+    }
+    if ((route.options & no_local) != 0 && route.same_owner(from)) continue;
+    const std::uint8_t options = delivery_options(view, route.options);
+    const bool stored = route.kind == Route::Kind::session && (options & 3) != 0;
+    if (!goes_live(attempt) && !stored) continue;
+    if (route.kind != Route::Kind::connection || route.place != settings_.place()) {
+      const bool is_late = attempt != Attempt::only && route.kind == Route::Kind::session &&
+                           (route.options & no_local) != 0;
+      add_target(view, route, static_cast<std::uint8_t>(options | (is_late ? not_to_sender : 0)));
+      continue;
+    }
+    if (view.retain) watch_.came_live({route.place, route.owner}, view.topic);
+    const auto place = static_cast<std::size_t>(&route - matches_.routes.data());
+    if (place < merged_ids_.size()) {
+      live.deliver(route.owner, view, kept, options, merged_ids_[place]);
+    } else {
+      ids.clear();
+      if (route.subscription_id != 0) ids.push_back(route.subscription_id);
+      live.deliver(route.owner, view, kept, options, ids);
+    }
+  }
+}
+
+void Publisher::send(const MessageView& view, const MessageRef& kept, Repeat repeat, bool retains,
+                     const ReplyTo& reply, Open& open) {
+  const auto to_place = [&](Place place) {
+    return ReplyTo{reply.place, reply.number, reply.publisher, heard_.tell(reply.publisher, place)};
+  };
+  const auto put_in_lane = [&](LaneId lane, auto hop) {
+    const MemberNumber node = waits_for(view, repeat, lane);
+    const Place place = node != 0 ? settings_.place() : settings_.leader_of(lane);
+    if (place == nowhere) {
+      away_ = away_ || view.qos != 0;
+      return;
+    }
+    if (view.qos == 0 && settings_.cluster.is_slow(member_of(place))) {
+      ++counters_.dropped_node_slow;
+      return;
+    }
+    if (view.qos != 0) {
+      hop.reply = to_place(place);
+      open.wait_for(place, settings_.cluster.member);
+      if (keeps(place, repeat)) keep(hop, open);
+    }
+    if (node != 0) return spool(node, spool_->reserve(), std::move(hop));
+    output_.hops[place].emplace_back(std::move(hop));
+  };
+  for (std::uint16_t shard = 0; shard < settings_.shards; ++shard) {
+    if (targets_[shard].empty()) continue;
+    const Place place = place_of(settings_.cluster.member, shard);
+    const ReplyTo to = durable_[shard] ? to_place(place) : ReplyTo{};
+    if (durable_[shard]) ++open.parts;
+    output_.hops[place].emplace_back(
+        hop::PublishTo{Carried{kept}, std::move(targets_[shard]), repeat, to});
+    targets_[shard].clear();
+    durable_[shard] = false;
+  }
+  for (const std::size_t hit : rule_hits_) {
+    auto append = rules_.ask(hit, kept, view.user, repeat);
+    if (append) put_in_lane(append->lane, std::move(*append));
+  }
+  rule_hits_.clear();
+  if (command_reply_) {
+    const LaneId lane = cluster::lane_of(command_reply_->device);
+    put_in_lane(lane, std::move(*command_reply_));
+    command_reply_.reset();
+  }
+  if (retains) {
+    const Place place = place_of(settings_.cluster.member, shard_of_topic(view.topic));
+    if (view.qos != 0) ++open.parts;
+    output_.hops[place].emplace_back(
+        hop::RetainedPut{Carried{kept}, view.qos != 0 ? to_place(place) : ReplyTo{}, repeat});
+  }
+}
+
+Repeat Publisher::repeat_of(Attempt attempt) {
+  switch (attempt) {
+    case Attempt::only: return Repeat::none;
+    case Attempt::first:
+    case Attempt::repeat: return Repeat::owed;
+    case Attempt::in_doubt: return Repeat::in_doubt;
+  }
+  return Repeat::none;
+}
+
+void Publisher::begin_turn(StoreMillis now) {
+  budget_.begin_turn();
+  rules_.on_time(now);
+}
+
+Publisher::Outcome Publisher::publish(const MessageView& view, MessageRef kept, const Route& from,
+                                      Attempt attempt, const Waiter& waiter, LiveSink& live) {
+  match(view.topic);
+  const bool matched = !matches_.routes.empty() || command_reply_;
+  if (!matched) ++counters_.no_match;
+  Open open;
+  open.waiter = waiter;
+  const bool overtakes =
+      view.qos != 0 && !missed_.empty() && missed_.contains({from.place, from.owner});
+  if (overtakes) {
+    command_reply_.reset();
+    away_ = true;
+  } else {
+    join_what_waits(view, attempt);
+    sort_out(view, kept, from, attempt, live);
+  }
+  const bool retains = view.retain && !overtakes;
+  return {matched, hand_on(view, std::move(kept), from, attempt, retains, std::move(open))};
+}
+
+// To connections of other shards, where nobody has to store it and no retained copy races it.
+void Publisher::pass_live(const MessageView& view) {
+  const auto is_live = [](const Delivery& each) { return each.kind == Route::Kind::connection; };
+  for (std::uint16_t shard = 0; shard < settings_.shards; ++shard) {
+    std::vector<Delivery>& to = targets_[shard];
+    if (to.empty() || !std::ranges::all_of(to, is_live)) continue;
+    pack_live(view, to, output_.hops[place_of(settings_.cluster.member, shard)]);
+    to.clear();
+  }
+}
+
+// What is not done at once goes to other shards and nodes. True: something has to be committed.
+bool Publisher::hand_on(const MessageView& view, MessageRef kept, const Route& from,
+                        Attempt attempt, bool retains, Open open) {
+  if (!view.retain) pass_live(view);
+  const bool hops = retains || !rule_hits_.empty() || command_reply_ || away_ || !far_.empty() ||
+                    !spooled_.empty() ||
+                    std::ranges::any_of(targets_, [](const auto& list) { return !list.empty(); });
+  if (!hops) return false;
+  if (!kept) kept = storage::Message::make(view);
+  const Repeat repeat = repeat_of(attempt);
+  const ReplyTo reply{settings_.place(), base_ + open_.size(), {from.place, from.owner}, 0};
+  send(view, kept, repeat, retains, reply, open);
+  if (!far_.empty()) send_far(view, kept, from, attempt, reply, open);
+  if (!spooled_.empty()) spool(kept, from, reply, open);
+  open.publisher = reply.publisher;
+  if (std::exchange(away_, false)) {
+    ++open.parts;
+    miss(open);
+    output_.hops[settings_.place()].emplace_back(hop::Refused{reply.number});
+  }
+  if (open.parts == 0) return false;
+  open_.push_back(std::move(open));
+  return true;
+}
+
+void Publisher::publish_later(hop::PublishLater later, const Waiter& waiter) {
+  const Place place = settings_.leader_of(later.lane);
+  if (waiter.kind == Waiter::Kind::nobody) {
+    if (place != nowhere) output_.hops[place].emplace_back(std::move(later));
+  } else {
+    const PublisherId publisher = later.session != 0
+                                      ? PublisherId{later.lane, later.session}
+                                      : PublisherId{settings_.place(), later.connection};
+    later.reply = {settings_.place(), base_ + open_.size(), publisher,
+                   heard_.tell(publisher, place)};
+    Open& open = open_.emplace_back();
+    open.waiter = waiter;
+    open.publisher = publisher;
+    if (place == nowhere) {
+      ++open.parts;
+      output_.hops[settings_.place()].emplace_back(hop::Refused{later.reply.number});
+    } else {
+      open.wait_for(place, settings_.cluster.member);
+      output_.hops[place].emplace_back(std::move(later));
+    }
+  }
+}
+
+bool Publisher::admits_late(Late what, const AclSubject& subject, BytesView topic) {
+  if (gate_ == nullptr || gate_->admits_late(what, subject, topic)) return true;
+  ++counters_.denied_publishes;
+  output_.denials.push_back({Denial::Kind::publish,
+                             Bytes{subject.client_id},
+                             Bytes{subject.user},
+                             {},
+                             Bytes{topic},
+                             Bytes{no_more(what)},
+                             0});
+  return false;
+}
+
+Redriven Publisher::redrive(const std::vector<DeadLetter>& letters, const Waiter& waiter) {
+  Redriven done;
+  std::vector<hop::StreamAppend> appends;
+  for (const DeadLetter& letter : letters) {
+    if (auto append = rules_.ask_again(letter)) {
+      ++(is_dead(static_cast<StreamNote>(append->note)) ? done.dead : done.taken);
+      appends.push_back(std::move(*append));
+    } else {
+      ++done.left_out;
+    }
+  }
+  if (appends.empty()) return done;
+  Open open;
+  open.waiter = waiter;
+  const ReplyTo reply{settings_.place(), base_ + open_.size(), {}, 0};
+  const auto is_away = [&](const hop::StreamAppend& append) {
+    return settings_.leader_of(append.lane) == nowhere;
+  };
+  if (std::ranges::any_of(appends, is_away)) {  // Then none, so that none is stored twice.
+    ++open.parts;
+    output_.hops[settings_.place()].emplace_back(hop::Refused{reply.number});
+    appends.clear();
+  }
+  for (hop::StreamAppend& append : appends) {
+    const Place place = settings_.leader_of(append.lane);
+    append.reply = reply;
+    open.wait_for(place, settings_.cluster.member);
+    output_.hops[place].emplace_back(std::move(append));
+  }
+  open_.push_back(std::move(open));
+  return done;
+}
+
+Publisher::Open* Publisher::find_open(std::uint64_t number) {
+  if (number < base_ || number - base_ >= open_.size()) return nullptr;
+  return &open_[static_cast<std::size_t>(number - base_)];
+}
+
+void Publisher::on(const hop::Committed& committed, LiveSink& live) {
+  Open* const open = find_open(committed.number);
+  if (open == nullptr) return;
+  if (member_of(committed.by) != settings_.cluster.member) {
+    if (!open->answered_by(member_of(committed.by))) return;  // Given up with its node already.
+  }
+  if (committed.failure != 0) {
+    heard_.hear(committed.publisher, committed.by, committed.failure);
+    open->failed_by.push_back(committed.by);
+  }
+  settle(*open, live);
+}
+
+void Publisher::on(const hop::Refused& refused, LiveSink& live) {
+  Open* const open = find_open(refused.number);
+  if (open == nullptr) return;
+  open->refused = true;
+  settle(*open, live);
+}
+
+void Publisher::settle(Open& open, LiveSink& live) {
+  NARU_CHECK(open.parts > 0);
+  if (--open.parts > 0) return;
+  const Open done = std::move(open);
+  for (const Place place : done.failed_by) heard_.pass_on(done.publisher, place);
+  while (!open_.empty() && open_.front().parts == 0) {
+    open_.pop_front();
+    ++base_;
+  }
+  const bool failed = done.refused || !done.failed_by.empty();
+  if (done.away) {
+    const auto missed = missed_.find(done.publisher);
+    if (missed != missed_.end() && --missed->second == 0) missed_.erase(missed);
+  }
+  if (done.forwarded.number != 0) {
+    note_stored(done);
+    return answer(done.forwarded, failed);
+  }
+  if (done.waiter.kind != Waiter::Kind::nobody) live.on_published(done.waiter, failed);
+}
+
+}  // namespace naru::broker

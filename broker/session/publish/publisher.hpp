@@ -1,0 +1,150 @@
+// broker/session/publish/publisher.hpp
+//
+// Publisher takes one publish to everybody who wants it: it matches the topic once, hands the
+// message to connected clean sessions of its own shard, sends one hop to each other shard, one to
+// each node where somebody wants it, one to each rule's stream and one for the retained copy, and
+// counts what has to be committed before the publish is done.
+//
+// Sans-IO. Lives on the shard; not thread-safe. Owned by ShardCore; the route table, the rules
+// and the output must outlive it.
+// Bounded by: the publishes that wait for a commit, which back-pressure bounds.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <optional>
+
+#include <boost/unordered/unordered_flat_map.hpp>
+
+#include "broker/auth/gate.hpp"
+#include "broker/routing/route_table.hpp"
+#include "broker/session/context/failed_publishes.hpp"
+#include "broker/session/context/retained_watch.hpp"
+#include "broker/session/context/shard_output.hpp"
+#include "broker/session/context/turn_budget.hpp"
+#include "broker/session/hop/live_sink.hpp"
+#include "broker/session/publish/forwarded_publishes.hpp"
+#include "broker/session/publish/open_publish.hpp"
+#include "broker/session/publish/rule_engine.hpp"
+
+namespace naru::broker {
+
+class Spool;
+
+class Publisher {
+ public:
+  enum class Attempt : std::uint8_t {
+    only,      // There will not be another.
+    first,     // It may come again, with the same origin, and lanes count it once.
+    repeat,    // Whoever took it at once has it: only what is stored is tried again.
+    in_doubt,  // The same, from the spool of another node.
+  };
+  struct Outcome {
+    bool matched = false;  // Somebody wants it.
+    bool waits = false;    // on_published() will follow; false: done already.
+  };
+
+  Publisher(const ShardSettings& settings, const RouteTable& routes, const RuleSet& rules,
+            ShardOutput& output, ShardCounters& counters, RetainedWatch& watch);
+
+  // `kept` is the message where the caller has it already. from: the publisher's own route row,
+  // for no-local.
+  Outcome publish(const storage::MessageView& view, storage::MessageRef kept, const Route& from,
+                  Attempt attempt, const Waiter& waiter, LiveSink& live);
+  // Into its sender's lane, which publishes it when it is due. A waiter hears when it is there.
+  void publish_later(hop::PublishLater later, const Waiter& waiter);
+  // What the next publish also says of a command; it is done when that is on disk, too.
+  void add_command_reply(hop::CommandReply reply) { command_reply_ = std::move(reply); }
+  bool is_wanted(BytesView topic);  // By anybody.
+  // Whether a publish of this topic would be stored for anybody.
+  bool has_durable_target(const storage::MessageView& view);
+
+  // Wills and delayed publishes go out from lanes: whether their clients still may. A refusal is
+  // counted and explained. Before use_gate() everybody may.
+  void use_gate(const Gate& gate) { gate_ = &gate; }
+  // What cannot reach its node waits there; before use_lanes() it fails. Failures are the lanes'.
+  void use_lanes(Spool& spool, FailedPublishers& failed) { spool_ = &spool, failed_ = &failed; }
+  bool can_send(const SpooledHop& hop) const;  // All its lanes have a leader.
+  void send_spooled(const SpooledHop& hop, const Waiter& waiter);
+  bool admits_late(Late what, const AclSubject& subject, BytesView topic);
+
+  // Puts dead letters through their rules, as those are now. The waiter hears when all are stored
+  // that are to be; where none is, never.
+  Redriven redrive(const std::vector<DeadLetter>& letters, const Waiter& waiter);
+  const RuleEngine& rules() const { return rules_; }
+
+  void on(const hop::Committed& committed, LiveSink& live);
+  void on(const hop::Refused& refused, LiveSink& live);
+  void on(hop::Forward& forward, LiveSink& live);  // From another node's Publisher.
+  // It cannot be reached any more: what it has not answered has failed.
+  void lose(MemberNumber node, LiveSink& live);
+  storage::Origin next_origin() {
+    return {settings_.node, settings_.incarnation, settings_.shard, ++origins_};
+  }
+  std::size_t open() const { return open_.size(); }
+  void begin_turn(StoreMillis now);
+  TurnBudget& budget() { return budget_; }
+
+ private:
+  using Open = OpenPublish;
+  static bool goes_live(Attempt attempt) {
+    return attempt == Attempt::only || attempt == Attempt::first;
+  }
+  static Repeat repeat_of(Attempt attempt);
+  Open* find_open(std::uint64_t number);
+  void settle(Open& open, LiveSink& live);  // One part of it.
+  void match(BytesView topic);              // Into matches_.
+  void merge_owners();
+  bool hand_on(const storage::MessageView& view, storage::MessageRef kept, const Route& from,
+               Attempt attempt, bool retains, Open open);
+  void sort_out(const storage::MessageView& view, storage::MessageRef& kept, const Route& from,
+                Attempt attempt, LiveSink& live);
+  void add_far(const storage::MessageView& view, const Route& route, Attempt attempt);
+  void pass_live(const storage::MessageView& view);
+  void add_target(const storage::MessageView& view, const Route& route, std::uint8_t options);
+  void send(const storage::MessageView& view, const storage::MessageRef& kept, Repeat repeat,
+            bool retains, const ReplyTo& reply, Open& open);
+  void send_far(const storage::MessageView& view, const storage::MessageRef& kept,
+                const Route& from, Attempt attempt, const ReplyTo& reply, Open& open);
+  void answer(const ReplyTo& forwarded, bool failed);
+  void note_stored(const Open& done);  // Of a publish that another node has forwarded.
+  void join_what_waits(const storage::MessageView& view, Attempt attempt);
+  MemberNumber waits_for(const storage::MessageView& view, Repeat repeat, LaneId lane) const;
+  void spool(const storage::MessageRef& kept, const Route& from, const ReplyTo& reply, Open& open);
+  // Its reply knows who waits. number: its place there.
+  void spool(MemberNumber node, std::uint64_t number, SpooledHop hop);
+  void keep(const SpooledHop& hop, Open& open);
+  bool keeps(Place place, Repeat repeat) const;  // What goes there, until it is stored.
+  std::map<Place, SpooledHop> ways_of(const SpooledHop& hop) const;
+  void miss(Open& open);  // Somebody who was to store it cannot be reached.
+  std::uint16_t shard_of_topic(BytesView topic) const;
+
+  const ShardSettings& settings_;
+  const RouteTable& routes_;
+  ShardOutput& output_;
+  ShardCounters& counters_;
+  RetainedWatch& watch_;
+  RuleEngine rules_;
+  const Gate* gate_ = nullptr;
+  TurnBudget budget_;
+  Matches matches_;
+  std::vector<std::vector<std::uint32_t>> merged_ids_;  // By place in matches_, where merged.
+  std::vector<std::vector<Delivery>> targets_;          // By shard.
+  std::vector<bool> durable_;                           // By shard: its hop has to be committed.
+  std::vector<std::size_t> rule_hits_;
+  std::optional<hop::CommandReply> command_reply_;
+  std::map<MemberNumber, std::vector<LaneId>> far_;      // Nodes it is to reach, for which lanes.
+  std::map<MemberNumber, std::vector<LaneId>> spooled_;  // The same, but for later.
+  Spool* spool_ = nullptr;
+  bool away_ = false;                 // Somebody's lane has no leader now.
+  std::deque<Open> open_;             // open_[0] has number base_.
+  std::uint64_t base_, origins_ = 0;  // The former: no answer to an earlier start fits one.
+  HeardFailures heard_;
+  FailedPublishers* failed_ = nullptr;
+  ForwardedPublishes forwarded_;
+  // Who has not been told yet that somebody could not be reached, and how often that was: what it
+  // sent behind that must not overtake it where the way is open again.
+  boost::unordered_flat_map<PublisherId, std::uint32_t> missed_;
+};
+
+}  // namespace naru::broker

@@ -1,0 +1,92 @@
+#include "broker/session/publish/rule_engine.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/session/front/publish_head.hpp"
+#include "cluster/lanes/lane_id.hpp"
+
+namespace naru::broker {
+
+using storage::MessageRef;
+using storage::MessageView;
+
+// What is on its way to a stream. Its note_text has the rule's name in any case, for the lane that
+// may find too many keys.
+hop::StreamAppend RuleEngine::append_of(const Rule& rule, Rule::Outcome outcome,
+                                        const MessageRef& kept, Repeat repeat) const {
+  const bool dead = is_dead(outcome.note);
+  MessageRef message = kept;
+  if (outcome.payload) {
+    MessageView made = kept->view();
+    made.payload = *outcome.payload;
+    message = storage::Message::make(made);
+  }
+  const LaneId lane = cluster::lane_of(outcome.key);
+  return {lane,
+          dead ? Bytes{dead_letter_stream} : rule.stream,
+          std::move(outcome.key),
+          static_cast<std::uint8_t>(outcome.note),
+          std::move(outcome.note_text),
+          Carried{std::move(message)},
+          repeat,
+          ReplyTo{}};
+}
+
+std::optional<hop::StreamAppend> RuleEngine::ask(std::size_t place, const MessageRef& kept,
+                                                 BytesView user, Repeat repeat) {
+  RuleCounts& counts = counts_[place];
+  if (is_disabled(place)) return ++counts.passed_over, std::nullopt;
+  const Rule& rule = rules_[place];
+  const LookupTable* const table =
+      place < settings_.tables.size() ? settings_.tables[place].get() : nullptr;
+  MessageView view = kept->view();
+  view.user = user;
+  view.expires_in = seconds_left(view, store_now_);
+  Rule::Outcome outcome = rule.judge(view, table);
+  ++counts.matched;
+  if (!outcome.is_taken) return std::nullopt;
+  ++(is_dead(outcome.note) ? counts.dead_letters : counts.taken);
+  if (is_dead(outcome.note)) ++counters_.dead_letters;
+  return append_of(rule, std::move(outcome), kept, repeat);
+}
+
+// All sinks of the stream get it, and whoever reads it.
+hop::StreamAppend RuleEngine::back_to_stream(const DeadLetter& letter, const SinkNote& was) const {
+  Rule::Outcome outcome;
+  outcome.key = letter.key;
+  outcome.note_text = "sink " + Bytes{was.sink};
+  if (!was.split.empty()) {
+    outcome.note = StreamNote::envelope;
+    outcome.note_text.append(": ").append(was.split);
+  }
+  Rule rule;
+  rule.stream = was.stream;
+  return append_of(rule, std::move(outcome), letter.message, Repeat::none);
+}
+
+std::optional<hop::StreamAppend> RuleEngine::ask_again(const DeadLetter& letter) {
+  const BytesView from = parse_note_text(letter.note_text).rule;
+  const auto sink = parse_sink_note(from);
+  if (sink && settings_.stream_keys.contains(sink->stream)) return back_to_stream(letter, *sink);
+  const auto rule = std::ranges::find(rules_, from, &Rule::name);
+  const auto place = static_cast<std::size_t>(rule - rules_.begin());
+  // Without a rule that takes it, it stays what it is.
+  if (rule == rules_.end() || is_disabled(place)) {
+    Rule::Outcome same;
+    same.key = Bytes{letter.message->view().sender};
+    same.note = letter.note;
+    same.note_text = letter.note_text;
+    return append_of({}, std::move(same), letter.message, Repeat::none);
+  }
+  // What had too many keys was made already; its text is "RULE: STREAM: KEY".
+  if (letter.note == StreamNote::too_many_keys) {
+    const BytesView missed = parse_note_text(letter.note_text).text;
+    Bytes key{parse_note_text(missed).text};
+    return append_of(*rule, rule->put_under(std::move(key), letter.message->view()), letter.message,
+                     Repeat::none);
+  }
+  return ask(place, letter.message, {}, Repeat::none);
+}
+
+}  // namespace naru::broker

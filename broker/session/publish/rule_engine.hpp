@@ -1,0 +1,49 @@
+// broker/session/publish/rule_engine.hpp
+//
+// RuleEngine asks the rules about messages, and says what is to be appended to which stream.
+//
+// Sans-IO. Lives on one shard. Owned by Publisher; settings, rules and counters must outlive it.
+// Bounded by: one message at a time.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "broker/rules/rule.hpp"
+#include "broker/session/context/shard_counters.hpp"
+#include "broker/session/context/shard_settings.hpp"
+#include "broker/session/hop/hops_to_lane.hpp"
+#include "broker/session/publish/dead_letter.hpp"
+
+namespace naru::broker {
+
+class RuleEngine {
+ public:
+  RuleEngine(const ShardSettings& settings, const RuleSet& rules, ShardCounters& counters)
+      : settings_(settings), rules_(rules), counters_(counters), counts_(rules.size()) {}
+
+  void on_time(StoreMillis now) { store_now_ = now; }
+  // place: of the rule; user: of the message's sender. Nothing: it does not want the message.
+  std::optional<hop::StreamAppend> ask(std::size_t place, const storage::MessageRef& kept,
+                                       BytesView user, Repeat repeat);
+  std::optional<hop::StreamAppend> ask_again(const DeadLetter& letter);
+
+  const RuleSet& rules() const { return rules_; }
+  bool is_disabled(std::size_t place) const {
+    return place < settings_.disabled_rules.size() && settings_.disabled_rules[place];
+  }
+  const std::vector<RuleCounts>& counts() const { return counts_; }  // By rule.
+
+ private:
+  hop::StreamAppend append_of(const Rule& rule, Rule::Outcome outcome,
+                              const storage::MessageRef& kept, Repeat repeat) const;
+  hop::StreamAppend back_to_stream(const DeadLetter& letter, const SinkNote& was) const;
+
+  const ShardSettings& settings_;
+  const RuleSet& rules_;
+  ShardCounters& counters_;
+  std::vector<RuleCounts> counts_;
+  StoreMillis store_now_ = 0;
+};
+
+}  // namespace naru::broker

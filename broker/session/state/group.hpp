@@ -1,0 +1,135 @@
+// broker/session/state/group.hpp
+//
+// Group is what the leader of a group's lane knows of a shared subscription beyond its queue: who
+// its members are, who holds which message, and whose turn it is.
+//
+// A group is a session of its own, in the lane of its name: it has one filter and a queue, and is
+// kept, read back and copied like any other. A message waits in that queue until a member has it:
+//
+//   waiting --lend--> held by a member --PUBACK, or PUBREC--> done --commit--> (PUBREL)
+//      ^                    |
+//      +--- given back -----+   its connection or session ended first
+//
+// Sans-IO. Lives on the shard that owns the lane; not thread-safe. Owned by its Session.
+// Bounded by: lent_at_once messages a member; members by the connections and sessions there are.
+// Spec: MQTT 5.0 section 4.8.2.
+#pragma once
+
+#include <compare>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <set>
+#include <vector>
+
+#include <boost/unordered/unordered_flat_map.hpp>
+
+#include "broker/session/context/filter_list.hpp"
+#include "broker/session/hop/hops_of_groups.hpp"
+#include "broker/session/state/after_cursor.hpp"
+#include "broker/session/state/session_queue.hpp"
+
+namespace naru::broker {
+
+// Of Reference::options and Delivery::options: a group lends the message; it has the name below.
+inline constexpr std::uint8_t lent_flag = 8;
+// Of Delivery::options, with QoS 0: for a member, if it still is one.
+inline constexpr std::uint8_t member_flag = 64;
+
+// A group's session has this client id, which no client can have.
+Bytes group_client_id(BytesView shared_filter);
+bool is_group(BytesView client_id);
+LaneId lane_of_group(BytesView shared_filter);
+// Whether who subscribes to these is a member of a group that gets such a topic.
+bool shares(const FilterList& filters, BytesView topic);
+
+// The name of a message that a group has lent, instead of the one its publisher gave it: whoever
+// holds it knows by it, also after a start, which place of which queue it answers for.
+storage::Origin origin_of(const GroupPlace& place);
+GroupPlace place_of(const storage::Origin& origin);
+
+class Group {
+ public:
+  struct Member {
+    hop::GroupMember says;
+    std::uint32_t holds = 0;
+    bool connected() const { return says.state == MemberState::connected; }
+  };
+
+  struct Holder {
+    Route::Kind kind = Route::Kind::rule;  // A rule: nobody knows yet.
+    std::uint64_t owner = 0;
+    std::uint16_t place = 0;
+    auto operator<=>(const Holder&) const = default;
+  };
+
+  // Takes over what a member says of itself.
+  void put(hop::GroupMember member);
+  bool empty() const { return members_.empty(); }
+  std::size_t size() const { return members_.size(); }
+  bool has_taker() const;  // With room.
+  // Of QoS 0: the next in turn among those who are connected. Null: there is none.
+  Member* next_connected();
+
+  // A message that nobody holds and who is to have it, the next in turn of those with room for it.
+  struct Turn {
+    std::uint64_t number = 0;  // 0: nothing can be lent now.
+    Member* to = nullptr;      // Null: none of the members can take this message, now or later.
+  };
+  Turn next_turn(const SessionQueue& queue);
+  void pass_turn(const Member& had);
+  // question: the number of the last one that members were asked before.
+  void lend(std::uint64_t number, Member& to, std::uint64_t question);
+  // Held, and not by whoever says so.
+  bool is_anothers(std::uint64_t number, const Holder& holder) const;
+  // Whoever says so holds it; nothing changes where another member does.
+  void hold(std::uint64_t number, const Holder& holder, std::uint64_t question);
+  // What such holders have, in order; without what they were lent or have said to hold since that
+  // question.
+  std::vector<std::uint64_t> held_by(const std::function<bool(const Holder&)>& is_one,
+                                     std::uint64_t question) const;
+  bool is_held(std::uint64_t number) const { return held_.contains(number); }
+  // Nobody holds it any more. False: nobody did.
+  bool take_back(std::uint64_t number);
+  // Whoever holds it is not connected. Before take_back().
+  void miss_holder(std::uint64_t number);
+  void give_back(std::uint64_t number);
+  // Whoever holds it cannot take it: it is for the others. Before take_back().
+  void refuse(std::uint64_t number);
+  void forget(std::uint64_t number);
+
+  // Members that cannot be reached any more: a connection is one no longer, a session is away.
+  void lose(const std::function<bool(const Holder&)>& is_gone);
+  // Members that will say anew whether they are that.
+  void forget(const std::function<bool(const Holder&)>& is_one);
+
+  bool stalled = false;                    // A member's lane found no room: to be tried again.
+  AfterCursor<hop::GroupAnswer> receipts;  // PUBRECs whose PUBREL waits for a cursor.
+
+ private:
+  struct Holding {
+    Holder by;
+    std::uint64_t question = 0;
+  };
+  using Holders = std::vector<Holder>;  // In order.
+  static Holder holder_of(const Member& member);
+  Member* find(const Holder& holder);
+  template <class Fits>
+  Member* next_member(const Fits& fits);
+  const Holders& refused_by(std::uint64_t number) const;
+  void forget_returned(std::uint64_t number);
+  void may_fit_again(const Holder& member);
+
+  std::vector<Member> members_;
+  std::size_t turn_ = 0;
+  std::uint64_t next_ = 1;  // All before it was lent, or is done.
+  // What was lent and came back, by who cannot take it.
+  std::map<Holders, std::set<std::uint64_t>> returned_;
+  boost::unordered_flat_map<std::uint64_t, Holding> held_;
+  boost::unordered_flat_map<std::uint64_t, Holders> unfit_;  // Who cannot take a message.
+};
+
+// Who says so. Of the kind of a rule: it has not said.
+Group::Holder holder_of(const hop::GroupAnswer& answer);
+
+}  // namespace naru::broker

@@ -1,0 +1,320 @@
+#include "broker/session/state/lane_state.hpp"
+
+#include <algorithm>
+#include <map>
+#include <tuple>
+
+#include "broker/rules/stream_note.hpp"
+#include "cluster/lanes/lane_id.hpp"
+#include "storage/base/check.hpp"
+#include "storage/tables/schema.hpp"
+
+namespace naru::broker {
+
+using namespace storage;  // NOLINT: the records are the vocabulary of this file.
+
+bool OriginLess::operator()(const Origin& a, const Origin& b) const {
+  return std::tie(a.node, a.incarnation, a.shard, a.number) <
+         std::tie(b.node, b.incarnation, b.shard, b.number);
+}
+
+Origin origin_of(const OriginForgotten& record) {
+  return {record.node, record.incarnation, record.shard, record.number};
+}
+
+Bytes rule_of(const StreamRow& row) { return Bytes{parse_note_text(row.note_text).rule}; }
+
+bool Seen::operator<(const Seen& other) const {
+  if (!(origin == other.origin)) return OriginLess{}(origin, other.origin);
+  return std::tie(stream, rule) < std::tie(other.stream, other.rule);
+}
+
+Bytes name_in(BytesView stream, BytesView name) {
+  Bytes whole{stream};
+  whole.push_back('\0');
+  return whole.append(name);
+}
+
+namespace {
+
+Route route_of(LaneId lane, SessionNumber session, const FilterRow& row) {
+  return {session, row.subscription_id, lane, Route::Kind::session, row.options};
+}
+
+}  // namespace
+
+// One overload a record body: what it changes, and what that asks for.
+struct LaneState::Applier {
+  LaneState& lane;
+  const RecordHead& head;
+  std::uint64_t journal_number;
+  const MessageRef& message;
+  Effects& effects;
+
+  std::uint64_t id() const { return cluster::LanePosition{head.term, head.index}.packed(); }
+
+  void operator()(const SessionPut& body) const {
+    Client& client = lane.clients_[body.client_id];
+    if (body.replaced != 0) lane.end_session(client, effects);
+    client.row = body.row;
+    if (body.row.number == 0 || client.session) return;
+    client.session = std::make_unique<Session>();
+    client.session->number = body.row.number;
+    client.session->client_id = body.client_id;
+    if (is_group(body.client_id)) client.session->group = std::make_unique<Group>();
+    lane.sessions_[body.row.number] = client.session.get();
+  }
+  void operator()(const SessionErased& body) const {
+    const auto found = lane.clients_.find(body.client_id);
+    if (found == lane.clients_.end()) return;
+    lane.end_session(found->second, effects);
+    lane.clients_.erase(found);
+  }
+  void operator()(const FiltersPut& body) const {
+    Session* const session = lane.find_session(body.session);
+    if (session == nullptr) return;
+    for (const FilterRow& row : body.filters) {
+      session->filters.put(row);
+      effects.routes.push_back({true, row.filter, route_of(lane.lane_, body.session, row)});
+    }
+  }
+  void operator()(const FiltersErased& body) const {
+    Session* const session = lane.find_session(body.session);
+    if (session == nullptr) return;
+    for (const Bytes& filter : body.filters) {
+      if (session->filters.erase(filter)) {
+        effects.routes.push_back({false, filter, route_of(lane.lane_, body.session, {})});
+      }
+    }
+  }
+  void operator()(const Enqueued& body) const {
+    const MessageView& view = message->view();
+    if (body.once) lane.seen_.insert(Seen{view.origin, {}, {}, 0, cluster::lane_of(view.sender)});
+    for (const Reference& reference : body.references) {
+      Session* const session = lane.find_session(reference.session);
+      if (session == nullptr) continue;
+      SessionQueue::Entry entry;
+      entry.journal_number = journal_number;
+      entry.size = static_cast<std::uint32_t>(view.payload.size() + view.topic.size());
+      entry.options = reference.options;
+      const bool taken = session->group ? session->group->has_taker() : session->connection != 0;
+      const bool soon = session->queue.bytes() < in_flight_bytes_max;
+      if (taken && soon) entry.message = message;
+      if ((reference.options & lent_flag) != 0) {
+        session->lent[reference.number] = {place_of(view.origin)};
+      }
+      session->queue.enqueue(reference.number, std::move(entry), reference.subscription_ids);
+      effects.sendable.push_back(reference.session);
+    }
+  }
+  void operator()(const CursorPut& body) const {
+    Session* const session = lane.find_session(body.session);
+    if (session == nullptr) return;
+    session->queue.apply(body.cursor);
+    effects.sendable.push_back(body.session);
+  }
+  void owe(const OutboxRow& row) const {
+    lane.load_outbox(id(), row, journal_number);
+    Outbox& outbox = lane.outboxes_[id()];
+    outbox.message = message;
+    outbox.origin = message->view().origin;
+  }
+  void operator()(const OutboxPut& body) const { owe(body.row); }
+  void operator()(const DelayedPut& body) const { owe(body.row); }
+  void operator()(const DelayedPutAs& body) const { owe(body.row); }
+  void operator()(const OutboxReleased& body) const { lane.release_outbox(body.id); }
+  void operator()(const OutboxErased& body) const {
+    const auto found = lane.outboxes_.find(body.id);
+    if (found == lane.outboxes_.end()) return;
+    lane.free_packet_id(body.id, found->second.row);
+    lane.outboxes_.erase(found);
+  }
+  void operator()(const OriginForgotten& body) const {
+    const Origin origin = origin_of(body);
+    auto at = lane.seen_.lower_bound(Seen{origin, {}, {}});
+    while (at != lane.seen_.end() && at->origin == origin) at = lane.seen_.erase(at);
+  }
+  void operator()(const CommandPut& body) const { lane.ledger_.put(body.row); }
+  void operator()(const CommandPutIn& body) const { lane.ledger_.put(body.row); }
+  void operator()(const CommandErased& body) const { lane.ledger_.erase(body.device, body.id); }
+  void operator()(const StreamAppended& body) const {
+    lane.stream(body.stream).apply(body, message ? message->view().stamp.received_at : 0);
+    if (!body.once || !message) return;
+    const MessageView& view = message->view();
+    lane.seen_.insert(Seen{view.origin, body.stream, rule_of(body.row), body.offset,
+                           cluster::lane_of(view.sender)});
+  }
+  void operator()(const StreamTrimmed& body) const { lane.stream(body.stream).apply(body); }
+  void operator()(const StreamMarked& body) const { lane.stream(body.stream).apply(body); }
+  void operator()(const ConsumerPut& body) const {
+    Bytes name = name_in(body.stream, body.consumer);
+    if (body.cursor.empty()) return void(lane.consumers_.erase(name));
+    lane.consumers_[std::move(name)] = body.cursor;
+  }
+  void operator()(const PacePut& body) const {
+    lane.paces_[name_in(body.stream, body.key)].applied = body.row;
+  }
+  void operator()(const PacePassed& body) const {
+    const auto found = lane.paces_.find(name_in(body.stream, body.key));
+    if (found == lane.paces_.end() || !found->second.applied) return;
+    if (body.next != 0) return void(found->second.applied->next = body.next);
+    found->second.applied.reset();
+    if (!found->second.reserved) lane.paces_.erase(found);
+  }
+};
+
+void LaneState::apply(const Record& record, std::uint64_t journal_number, const MessageRef& message,
+                      Effects& effects) {
+  if (!log_.advance({record.head.term, record.head.index})) return;
+  std::visit(Applier{*this, record.head, journal_number, message, effects}, record.body);
+}
+
+void LaneState::end_session(Client& client, Effects& effects) {
+  if (!client.session) return;
+  const SessionNumber number = client.session->number;
+  for (const FilterView& row : client.session->filters) {
+    effects.routes.push_back({false, Bytes{row.filter}, route_of(lane_, number, {})});
+  }
+  const SessionQueue& queue = client.session->queue;
+  for (const auto& [entry, lent] : client.session->lent) {
+    const bool known = queue.sent_before(entry) && entry > queue.acked_through() &&
+                       (queue.at(entry).options & 3) == 2;
+    if (known) {
+      effects.forfeited.push_back(lent.place);
+    } else {
+      effects.returned.push_back(answer_of(lent.place, AnswerKind::returned, lane_, number));
+    }
+  }
+  client.session->returns.append_to(effects.returned);
+  if (client.session->group) client.session->group->receipts.append_to(effects.received);
+  effects.ended.push_back(number);
+  sessions_.erase(number);
+  client.session.reset();
+}
+
+Client* LaneState::find_client(BytesView client_id) {
+  const auto found = clients_.find(client_id);
+  return found == clients_.end() ? nullptr : &found->second;
+}
+
+Session* LaneState::find_session(SessionNumber number) {
+  if (number == 0) return nullptr;
+  const auto found = sessions_.find(number);
+  return found == sessions_.end() ? nullptr : found->second;
+}
+
+Outbox* LaneState::find_outbox(std::uint64_t id) {
+  return const_cast<Outbox*>(std::as_const(*this).find_outbox(id));
+}
+
+const Outbox* LaneState::find_outbox(std::uint64_t id) const {
+  const auto found = outboxes_.find(id);
+  return found == outboxes_.end() ? nullptr : &found->second;
+}
+
+StreamLane& LaneState::stream(BytesView name) {
+  const auto found = streams_.find(name);
+  return found != streams_.end() ? found->second : streams_[Bytes{name}];
+}
+
+// A start reads what lies behind the mark; a step that may come again has to be there.
+std::uint64_t LaneState::markable(BytesView stream) const {
+  const auto found = streams_.find(stream);
+  if (found == streams_.end()) return 0;
+  std::uint64_t most = found->second.end() - 1;
+  for (const Seen& step : seen_) {
+    if (step.stream == stream) most = std::min(most, step.offset - 1);
+  }
+  return most;
+}
+
+const Bytes* LaneState::consumer(BytesView stream, BytesView consumer) const {
+  const auto found = consumers_.find(name_in(stream, consumer));
+  return found == consumers_.end() ? nullptr : &found->second;
+}
+
+void LaneState::rewind() {
+  log_.rewind();
+  for (auto& [number, session] : sessions_) session->queue.rewind();
+  for (auto& [name, stream] : streams_) stream.rewind();
+  for (auto& [name, pace] : paces_) pace.reserved = pace.applied;
+  erase_if(paces_, [](const auto& each) { return !each.second.applied; });
+}
+
+void LaneState::load_client(Bytes client_id, SessionRow row) {
+  Effects ignored;
+  SessionPut body{std::move(client_id), std::move(row), 0};
+  Applier{*this, RecordHead{lane_, 0, 0}, 0, nullptr, ignored}(body);
+}
+
+void LaneState::load_outbox(std::uint64_t id, const OutboxRow& row, std::uint64_t journal_number) {
+  Outbox& outbox = outboxes_[id];
+  outbox.row = row;
+  outbox.journal_number = journal_number;
+  if (!row.holds_packet_id()) return;
+  Session* const session = find_session(row.session);
+  if (session != nullptr) session->inbound[row.packet_id] = id;
+}
+
+// Of one that waits for its time nobody asks any more: its PUBCOMP does not wait, too.
+void LaneState::release_outbox(std::uint64_t id) {
+  Outbox* const outbox = find_outbox(id);
+  if (outbox == nullptr) return;
+  outbox->row.released = true;
+  if (!outbox->row.holds_packet_id()) free_packet_id(id, outbox->row);
+}
+
+void LaneState::free_packet_id(std::uint64_t id, const OutboxRow& row) {
+  Session* const session = find_session(row.session);
+  if (session == nullptr) return;
+  const auto inbound = session->inbound.find(row.packet_id);
+  if (inbound != session->inbound.end() && inbound->second == id) session->inbound.erase(inbound);
+}
+
+void LaneState::load_consumer(BytesView stream, BytesView consumer, BytesView cursor) {
+  consumers_[name_in(stream, consumer)] = Bytes{cursor};
+}
+
+void LaneState::load_pace(BytesView stream, BytesView key, PaceRow row) {
+  paces_[name_in(stream, key)] = {row, row};
+}
+
+Bytes LaneState::digest() const {
+  Bytes out;
+  Encoder encode{out};
+  std::map<BytesView, const Client*> clients;
+  for (const auto& [id, client] : clients_) clients[id] = &client;
+  for (const auto& [id, client] : clients) {
+    encode(Bytes{id}, client->row);
+    if (!client->session) continue;
+    std::vector<FilterRow> filters = client->session->filters.rows();
+    std::ranges::sort(filters, {}, &FilterRow::filter);
+    encode(filters);
+    client->session->queue.encode_durable(out);
+  }
+  std::map<std::uint64_t, const Outbox*> outboxes;
+  for (const auto& [id, outbox] : outboxes_) outboxes[id] = &outbox;
+  for (const auto& [id, outbox] : outboxes) encode(id, outbox->row, outbox->row.due_at);
+  for (const Seen& step : seen_) {
+    const Origin& origin = step.origin;
+    encode(origin.node, origin.incarnation, origin.shard, origin.number, step.stream, step.rule);
+  }
+  ledger_.each([&](const CommandRow& row) { encode(row, row.group); });
+  std::map<BytesView, const StreamLane*> streams;
+  for (const auto& [name, stream] : streams_) streams[name] = &stream;
+  for (const auto& [name, stream] : streams) {
+    StreamMarked mark = stream->mark(name);
+    if (mark.offset != 0) encode(mark);
+  }
+  std::map<BytesView, BytesView> consumers;
+  for (const auto& [name, cursor] : consumers_) consumers[name] = cursor;
+  for (const auto& [name, cursor] : consumers) encode(Bytes{name}, Bytes{cursor});
+  std::map<BytesView, PaceRow> paces;
+  for (const auto& [name, pace] : paces_) {
+    if (pace.applied) paces[name] = *pace.applied;
+  }
+  for (const auto& [name, row] : paces) encode(Bytes{name}, row);
+  return out;
+}
+
+}  // namespace naru::broker
