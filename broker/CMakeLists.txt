@@ -161,29 +161,29 @@ naru_library(naru_session TOGETHER
 
 naru_library(naru_net EDGE
   SOURCES
-    net/bridge_link.cpp
-    net/bridge_stream.cpp
-    net/channel.cpp
-    net/compressed_file.cpp
-    net/connection_log.cpp
-    net/denial_log.cpp
-    net/file_target.cpp
-    net/http_caller.cpp
-    net/kafka_client.cpp
-    net/kafka_producing.cpp
-    net/kafka_target.cpp
-    net/kafka_token.cpp
-    net/kafka_transactions.cpp
-    net/ready_set.cpp
-    net/shard.cpp
-    net/shard_channels.cpp
-    net/shard_sockets.cpp
-    net/sink_link.cpp
-    net/source_link.cpp
-    net/tls_client_context.cpp
-    net/tls_context.cpp
-    net/tls_stream.cpp
-    net/tls_terms.cpp
+    net/bridge/bridge_link.cpp
+    net/bridge/bridge_stream.cpp
+    net/socket/channel.cpp
+    net/sink/file/compressed_file.cpp
+    net/shard/connection_log.cpp
+    net/shard/denial_log.cpp
+    net/sink/file/file_target.cpp
+    net/http_client/http_caller.cpp
+    net/sink/kafka/kafka_client.cpp
+    net/sink/kafka/kafka_producing.cpp
+    net/sink/kafka/kafka_target.cpp
+    net/sink/kafka/kafka_token.cpp
+    net/sink/kafka/kafka_transactions.cpp
+    net/socket/ready_set.cpp
+    net/shard/shard.cpp
+    net/shard/shard_channels.cpp
+    net/shard/shard_sockets.cpp
+    net/sink/sink_link.cpp
+    net/sink/kafka/source_link.cpp
+    net/tls/tls_client_context.cpp
+    net/tls/tls_context.cpp
+    net/tls/tls_stream.cpp
+    net/tls/tls_terms.cpp
   DEPENDS naru_session naru_bridge naru_transport naru_peers OpenSSL::SSL Threads::Threads
   EXTERNAL CURL::libcurl ZLIB::ZLIB ${RDKAFKA_LIBRARY} ${ZSTD_LIBRARY}
   PARSE ${PARSED_ONCE} <boost/asio/awaitable.hpp> <boost/asio/io_context.hpp>

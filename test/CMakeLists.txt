@@ -38,8 +38,8 @@ add_test(NAME tidy COMMAND ${PROJECT_SOURCE_DIR}/tools/tidy --root ${PROJECT_SOU
 add_test(NAME tidy_test COMMAND python3 ${PROJECT_SOURCE_DIR}/test/tidy_test.py)
 
 # What has threads, small enough to be built with ThreadSanitizer in a minute.
-add_executable(naru_unit_tsan EXCLUDE_FROM_ALL catch_main.cpp broker/net/mailbox_test.cpp
-                                               broker/net/shared_routes_test.cpp
+add_executable(naru_unit_tsan EXCLUDE_FROM_ALL catch_main.cpp broker/net/shard/mailbox_test.cpp
+                                               broker/net/shard/shared_routes_test.cpp
                                                storage/kv/committer_test.cpp)
 target_link_libraries(naru_unit_tsan PRIVATE naru_net Catch2::Catch2)
 

@@ -18,7 +18,7 @@
 
 #include "broker/auth/acl.hpp"
 #include "broker/auth/digest.hpp"
-#include "broker/net/http_caller.hpp"
+#include "broker/net/http_client/http_caller.hpp"
 #include "storage/base/clock.hpp"
 
 namespace naru::broker {

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "broker/app/config_file.hpp"
-#include "broker/net/bridge_link.hpp"
+#include "broker/net/bridge/bridge_link.hpp"
 
 namespace naru::broker {
 

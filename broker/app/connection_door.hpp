@@ -12,7 +12,7 @@
 
 #include "broker/app/failure_limit.hpp"
 #include "broker/app/limit_config.hpp"
-#include "broker/net/listener.hpp"
+#include "broker/net/socket/listener.hpp"
 #include "broker/session/front/connection_quota.hpp"
 
 namespace naru::broker {

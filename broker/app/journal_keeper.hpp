@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "broker/app/node_store.hpp"
-#include "broker/net/shard.hpp"
+#include "broker/net/shard/shard.hpp"
 
 namespace naru::broker {
 

@@ -19,7 +19,7 @@
 #include <boost/asio/thread_pool.hpp>
 
 #include "broker/app/node_store.hpp"
-#include "broker/net/shard.hpp"
+#include "broker/net/shard/shard.hpp"
 #include "cluster/lanes/move_messages.hpp"
 #include "storage/kv/committer.hpp"
 #include "storage/tables/lane_reader.hpp"

@@ -14,7 +14,7 @@
 #include <utility>
 
 #include "broker/app/cluster_keys.hpp"
-#include "broker/net/tls_context.hpp"
+#include "broker/net/tls/tls_context.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {

@@ -12,7 +12,7 @@
 
 #include "broker/app/config.hpp"
 #include "broker/app/config_file.hpp"
-#include "broker/net/listener.hpp"
+#include "broker/net/socket/listener.hpp"
 #include "storage/base/result.hpp"
 
 namespace naru::broker {

@@ -32,8 +32,8 @@
 #include "broker/app/sources.hpp"
 #include "broker/http/control.hpp"
 #include "broker/http/http_server.hpp"
-#include "broker/net/shard.hpp"
-#include "broker/net/shared_routes.hpp"
+#include "broker/net/shard/shard.hpp"
+#include "broker/net/shard/shared_routes.hpp"
 #include "storage/kv/committer.hpp"
 
 namespace naru::broker {

@@ -33,7 +33,7 @@
 #include "broker/app/peer_traffic.hpp"
 #include "broker/http/http_server.hpp"
 #include "broker/http/member_facts.hpp"
-#include "broker/net/shared_routes.hpp"
+#include "broker/net/shard/shared_routes.hpp"
 #include "broker/session/peer/peer_states.hpp"
 #include "cluster/lanes/founding.hpp"
 #include "cluster/net/gossip_socket.hpp"

@@ -15,7 +15,7 @@
 #include "broker/app/kafka_options.hpp"
 #include "broker/app/rule_config.hpp"
 #include "broker/connector/sink_format.hpp"
-#include "broker/net/compressed_file.hpp"
+#include "broker/net/sink/file/compressed_file.hpp"
 
 namespace naru::broker {
 

@@ -9,9 +9,9 @@
 #include <utility>
 
 #include "broker/mqtt/bridge_path.hpp"
-#include "broker/net/file_target.hpp"
-#include "broker/net/kafka_target.hpp"
-#include "broker/net/kafka_transactions.hpp"
+#include "broker/net/sink/file/file_target.hpp"
+#include "broker/net/sink/kafka/kafka_target.hpp"
+#include "broker/net/sink/kafka/kafka_transactions.hpp"
 #include "broker/session/shard_core.hpp"
 #include "storage/base/log.hpp"
 #include "storage/tables/meta.hpp"

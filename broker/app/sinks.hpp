@@ -13,8 +13,8 @@
 
 #include "broker/app/config.hpp"
 #include "broker/app/config_file.hpp"
-#include "broker/net/shard.hpp"
-#include "broker/net/sink_link.hpp"
+#include "broker/net/shard/shard.hpp"
+#include "broker/net/sink/sink_link.hpp"
 
 namespace naru::broker {
 

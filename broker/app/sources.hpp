@@ -14,8 +14,8 @@
 
 #include "broker/app/config.hpp"
 #include "broker/http/http_message.hpp"
-#include "broker/net/shard.hpp"
-#include "broker/net/source_link.hpp"
+#include "broker/net/shard/shard.hpp"
+#include "broker/net/sink/kafka/source_link.hpp"
 
 namespace naru::broker {
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "broker/app/rule_config.hpp"
-#include "broker/net/shard.hpp"
+#include "broker/net/shard/shard.hpp"
 
 namespace naru::broker {
 

@@ -5,7 +5,7 @@
 //
 // Sans-IO:    records, outcomes and time go in; next() says what to do, until it says nothing.
 // Lives on:   the source's thread. Not thread-safe.
-// Owned by:   its edge (broker/net/source_link.hpp) or a test.
+// Owned by:   its edge (broker/net/sink/kafka/source_link.hpp) or a test.
 // Bounded by: records_max under way; beyond it asks for no more.
 //
 // A record that could not be stored is read again, with all that was behind it in its partition,

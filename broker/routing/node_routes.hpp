@@ -14,8 +14,8 @@
 // Who has heard everything compares it with the sum that its writer sends behind some news: where
 // the two are not the same, something is wrong here or there, and it is all told anew.
 //
-// Sans-IO. One thread, or a lock around it (broker/net/shared_routes.hpp), which also gives the
-// news their order. Bounded by: filters of this node and of the others.
+// Sans-IO. One thread, or a lock around it (broker/net/shard/shared_routes.hpp), which also gives
+// the news their order. Bounded by: filters of this node and of the others.
 #pragma once
 
 #include <string>

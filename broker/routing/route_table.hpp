@@ -5,8 +5,8 @@
 // shards of a node.
 //
 // Interface of a core. match() may be called by any shard at any time; add() and remove() by any
-// shard. FilterIndex is the table of one thread, broker/net/shared_routes.hpp the one for many.
-// A row is visible to every match() that begins after add() returned.
+// shard. FilterIndex is the table of one thread, broker/net/shard/shared_routes.hpp the one for
+// many. A row is visible to every match() that begins after add() returned.
 #pragma once
 
 #include <cstdint>

@@ -6,7 +6,8 @@
 //
 // Sans-IO. One turn: begin_turn(), any inputs, end_turn(), then the edge empties output().
 // Lives on:   one thread; not thread-safe.
-// Owned by:   broker/net/shard.hpp or the simulator. Settings, routes, gate and rules must outlive
+// Owned by:   broker/net/shard/shard.hpp or the simulator. Settings, routes, gate and rules must
+// outlive
 //             it.
 // Bounded by: Pressure, which makes the front stop reading those who add to it.
 #pragma once

@@ -7,7 +7,7 @@
 // over the caller's buffer for the time of a call, so one recv serves any number of records, and
 // nothing of it stays behind but the part of a record that is not whole.
 // Lives on one thread at a time. Owned by the stream that knows what the handshake has to prove:
-// cluster/net/psk_tls.hpp, broker/net/tls_stream.hpp. Bounded by one record.
+// cluster/net/psk_tls.hpp, broker/net/tls/tls_stream.hpp. Bounded by one record.
 #pragma once
 
 #include <openssl/ssl.h>

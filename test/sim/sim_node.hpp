@@ -4,8 +4,9 @@
 // committer and a model of the sockets. It is thrown away at a crash; the disk stays.
 //
 // Sans-IO: bytes, time and randomness go in. Lives on one thread. Owned by Simulation or a test;
-// the disk must outlive it. Bounded by its clients. A turn of a shard is what broker/net/shard.cpp
-// makes of it: mail, input, end of turn, and what the core asks for, in ShardOutput's order.
+// the disk must outlive it. Bounded by its clients. A turn of a shard is what
+// broker/net/shard/shard.cpp makes of it: mail, input, end of turn, and what the core asks for, in
+// ShardOutput's order.
 #pragma once
 
 #include <map>

@@ -3,8 +3,8 @@
 // What the cores of one shard ask of the world outside, gathered over one turn of its loop, and
 // what they are told once about it.
 //
-// Sans-IO values. Filled by the shard's cores, emptied by its edge (broker/net/shard.hpp, or the
-// simulator). Lives on the shard. Bounded by what one turn of input can cause.
+// Sans-IO values. Filled by the shard's cores, emptied by its edge (broker/net/shard/shard.hpp, or
+// the simulator). Lives on the shard. Bounded by what one turn of input can cause.
 //
 // ORDER, once for all: the edge takes `horizon` first, then `resume_commits`, then hands `units` to
 // the committer, then `hops` to the other shards, then answers `fences`, then sends output. Nothing

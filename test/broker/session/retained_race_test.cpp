@@ -64,7 +64,7 @@ class Shards {
     cores_[shard]->begin_turn(Instant{Duration{1}}, 1, 1);
     REQUIRE(cores_[shard]->front().receive(connection_of(shard), bytes) == bytes.size());
   }
-  // The rest of the turn, as broker/net/shard.cpp has it.
+  // The rest of the turn, as broker/net/shard/shard.cpp has it.
   void turn(std::uint16_t shard) {
     ShardCore& core = *cores_[shard];
     core.begin_turn(Instant{Duration{1}}, 1, 1);

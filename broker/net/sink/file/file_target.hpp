@@ -1,0 +1,88 @@
+// broker/net/sink/file/file_target.hpp
+//
+// FileTarget writes records as lines into files that are finished from time to time:
+//
+//   DIRECTORY/dt=2026-11-22/hour=09/.main-NODE-1795338000123-1.ndjson.part    being written
+//   DIRECTORY/dt=2026-11-22/hour=09/main-NODE-1795338000123-1.ndjson          finished; or .csv,
+//                                                                             and .gz or .zst
+//
+// Edge: files. Lives on the sink's thread. Owned by SinkLink.
+// Bounded by: parts_max parts at a time; a part by rotate_size and what may be under way.
+//
+// Nothing is missing and nothing is there twice, whenever the process ends, since two things hold:
+//   - a record is told as delivered when its line is synced, and each lane goes on behind the lines
+//     that parts hold, whether that was committed or not;
+//   - a part is finished only when the lanes have committed all that is in it.
+#pragma once
+
+#include <array>
+#include <filesystem>
+#include <string>
+
+#include <boost/asio/steady_timer.hpp>
+
+#include "broker/connector/sink_format.hpp"
+#include "broker/net/sink/file/compressed_file.hpp"
+#include "broker/net/sink/sink_target.hpp"
+#include "storage/base/clock.hpp"
+
+namespace naru::broker {
+
+struct FileSettings {
+  std::filesystem::path directory;
+  std::string partition;  // As strftime() has it, in UTC, of the time of receipt.
+  std::string stem;       // What the names of its files begin with: nobody else's do.
+  Millis rotate_after{0};
+  std::uint64_t rotate_size = 0;
+  FileCompression compression = FileCompression::none;
+  SinkFormat format = {};
+};
+
+class FileTarget final : public SinkTarget {
+ public:
+  static constexpr std::size_t parts_max = 16;
+
+  // Takes up the parts that an earlier one has left.
+  FileTarget(boost::asio::io_context& context, SinkTargetOwner& owner, FileSettings settings);
+  ~FileTarget() override;
+
+  void send(SinkPlace place, const SinkRecord& record) override;
+  void on_lanes(const std::vector<SinkLane>& lanes) override;
+
+ private:
+  struct Part;
+  using PartRef = std::unique_ptr<Part>;
+
+  void take_up_all();
+  void take_up(const std::filesystem::path& path);
+  bool read_lines(Part& part) const;
+  // Its last name.
+  static std::filesystem::path finished(const std::filesystem::path& part,
+                                        FileCompression compression);
+  Part* part_for(WallMillis received_at);
+  Part* open_part(const std::string& partition);
+  void sync();
+  bool write_out(Part& part);
+  void rotate();
+  bool is_committed(const Part& part) const;
+  bool finish(const Part& part);
+  void tell();
+  void arm(Duration wait);
+  bool fail(std::string_view what, const std::filesystem::path& path);
+
+  SinkTargetOwner& owner_;
+  const FileSettings settings_;
+  const SystemClock clock_;
+  boost::asio::steady_timer timer_;
+  std::vector<PartRef> parts_;
+  Part* writing_ = nullptr;  // The only one that has lines which are not on disk.
+  std::array<std::uint64_t, cluster::lane_count> held_{};  // The offset behind what parts hold.
+  std::array<std::uint64_t, cluster::lane_count> committed_{};  // 0: another node leads it.
+  std::vector<SinkPlace> unsynced_;                             // One for each part of a record.
+  std::uint64_t files_ = 0;
+  bool is_ready_ = false, knows_lanes_ = false;
+  Bytes failure_;
+  const std::shared_ptr<int> alive_ = std::make_shared<int>();  // For handlers that come late.
+};
+
+}  // namespace naru::broker

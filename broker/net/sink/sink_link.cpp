@@ -1,0 +1,227 @@
+#include "broker/net/sink/sink_link.hpp"
+
+#include <pthread.h>
+
+#include <utility>
+
+#include <boost/asio/executor_work_guard.hpp>
+#include <boost/asio/post.hpp>
+
+#include "storage/base/byte_reader.hpp"
+#include "storage/base/log.hpp"
+#include "storage/tables/schema.hpp"
+
+namespace naru::broker {
+
+namespace asio = boost::asio;
+
+namespace {
+constexpr Seconds stop_limit{1};
+constexpr Seconds beat_every{1};
+constexpr Seconds hangs_after{5};
+}  // namespace
+
+SinkLink::SinkLink(SinkHost& host, Plan plan, Rng rng)
+    : host_(host),
+      plan_(std::move(plan)),
+      core_(plan_.settings, rng),
+      letters_("sink_dead_letter", "sink", plan_.identity.name) {
+  facts_.name = plan_.identity.name;
+  facts_.kind = plan_.kind;
+  facts_.stream = plan_.identity.stream;
+  facts_.target = plan_.target;
+}
+
+void SinkLink::start() {
+  core_.begin(plan_.paused, host_.now());
+  told_state_ = core_.state();
+  keep_facts();
+  beat_ = host_.now();
+  thread_ = std::thread([this] {
+    const auto work = asio::make_work_guard(context_);
+    asio::post(context_, [this] {
+      beat();
+      turn();
+    });
+    context_.run();
+    target_.reset();
+    ended_.set_value();
+  });
+  pthread_setname_np(thread_.native_handle(),
+                     ("sink-" + plan_.identity.name).substr(0, 15).c_str());
+}
+
+void SinkLink::beat() {
+  beat_ = host_.now();
+  beat_timer_.expires_after(beat_every);
+  beat_timer_.async_wait([this](const boost::system::error_code& error) {
+    if (!error) beat();
+  });
+}
+
+void SinkLink::begin_stop() {
+  asio::post(context_, [this] {
+    if (std::exchange(stopping_, true)) return;
+    stop_timer_.expires_after(stop_limit);
+    stop_timer_.async_wait([this](const boost::system::error_code&) { context_.stop(); });
+    core_.set_paused(true, host_.now());
+    turn();
+  });
+}
+
+void SinkLink::end_if_at_rest() {
+  if (stopping_ && core_.is_at_rest()) context_.stop();
+}
+
+bool SinkLink::stop() {
+  if (!thread_.joinable()) return true;
+  begin_stop();
+  const bool has_ended =
+      ended_.get_future().wait_for(Seconds{2 * stop_limit}) == std::future_status::ready;
+  has_ended ? thread_.join() : thread_.detach();
+  return has_ended;
+}
+
+void SinkLink::wake() {
+  if (awake_.exchange(true)) return;
+  asio::post(context_, [this] {
+    awake_ = false;
+    core_.on_news();
+    turn();
+  });
+}
+
+void SinkLink::set_paused(bool paused) {
+  asio::post(context_, [this, paused] {
+    core_.set_paused(paused, host_.now());
+    turn();
+  });
+}
+
+// ---- what the core asks for --------------------------------------------------------------------
+
+void SinkLink::turn() {
+  while (auto action = core_.next(host_.now())) {
+    std::visit([this](auto& each) { perform(each); }, *action);
+  }
+  if (!stopping_) tell_state();
+  keep_facts();
+  arm_timer();
+  end_if_at_rest();
+}
+
+void SinkLink::perform(SinkCore::Look) {
+  host_.look_at_lanes(plan_.identity, [this](std::vector<SinkLane> lanes) {
+    asio::post(context_, [this, lanes = std::move(lanes)] {
+      core_.on_looked(lanes, host_.now());
+      if (target_) target_->on_lanes(lanes);
+      turn();
+    });
+  });
+}
+
+void SinkLink::perform(const SinkCore::Open& open) {
+  target_ = plan_.make_target(context_, *this, open.batches);
+}
+
+void SinkLink::perform(const SinkCore::Read& read) {
+  const BytesView stream = plan_.identity.stream;
+  const auto at =
+      host_.store().scan(storage::Family::stream, storage::stream_key(read.lane, stream, read.from),
+                         storage::stream_key(read.lane, stream, read.end));
+  for (; at->valid(); at->next()) {
+    const BytesView key = at->key();
+    ByteReader number{key.substr(key.size() - std::min<std::size_t>(key.size(), 8))};
+    const SinkPlace place{read.lane, number.u64()};
+    storage::StreamRow row;
+    std::vector<SinkRecord> records;
+    if (storage::decode_row(at->value(), row)) records = plan_.records.of(row);
+    if (!core_.take(place, parcel_of(records), host_.now())) break;
+    for (const SinkRecord& each : records) target_->send(place, each);
+  }
+  if (!at->status()) return core_.on_failed("the store cannot be read", host_.now());
+  core_.on_read(read, !at->valid());
+}
+
+void SinkLink::perform(SinkCore::Commit& commit) {
+  const auto told = [this, offsets = commit.offsets](bool ok) {
+    asio::post(context_, [this, offsets, ok] {
+      core_.on_committed(offsets, ok, host_.now());
+      turn();
+    });
+  };
+  host_.commit_offsets(plan_.identity, std::move(commit.offsets), told);
+}
+
+void SinkLink::perform(const SinkCore::Bury& bury) {
+  const SinkPlace place = bury.place;
+  const auto stored =
+      host_.store().get(storage::Family::stream,
+                        storage::stream_key(place.lane, plan_.identity.stream, place.offset));
+  storage::StreamRow row;
+  // Retention may have ended meanwhile.
+  if (!stored || !*stored || !storage::decode_row(**stored, row)) {
+    return core_.on_buried(place, stored.has_value(), host_.now());
+  }
+  letters_.add(row.key, bury.text, host_.now());
+  host_.bury(plan_.identity, row, bury, [this, place](bool ok) {
+    asio::post(context_, [this, place, ok] {
+      core_.on_buried(place, ok, host_.now());
+      turn();
+    });
+  });
+}
+
+// ---- what others see ---------------------------------------------------------------------------
+
+void SinkLink::tell_state() {
+  const std::uint64_t lost = core_.counters().lost;
+  if (lost != told_lost_) {
+    log(Severity::error, "sink_lost",
+        {{"sink", plan_.identity.name},
+         {"records", lost - std::exchange(told_lost_, lost)},
+         {"why", "the retention of the stream ended before the target had them"}});
+  }
+  const SinkCore::State state = core_.state();
+  if (state == std::exchange(told_state_, state)) return;
+  const bool is_stalled = state == SinkCore::State::stalled;
+  log(is_stalled ? Severity::warning : Severity::notice, "sink_" + std::string{name(state)},
+      {{"sink", plan_.identity.name},
+       {"target", plan_.target},
+       {"why", is_stalled ? BytesView{core_.last_error()} : BytesView{}}});
+}
+
+void SinkLink::keep_facts() {
+  const std::lock_guard lock{facts_mutex_};
+  facts_.state = core_.state();
+  state_since_ = core_.since();
+  facts_.last_error = core_.last_error();
+  facts_.lag = core_.lag();
+  facts_.counters = core_.counters();
+  facts_.lost_in_state = core_.lost_in_state();
+}
+
+SinkFacts SinkLink::facts() const {
+  const std::lock_guard lock{facts_mutex_};
+  SinkFacts facts = facts_;
+  const Instant now = host_.now(), beat = beat_;
+  Instant since = state_since_;
+  if (now - beat > hangs_after) {  // A file system that is away does that.
+    facts.state = SinkCore::State::stalled;
+    facts.last_error = "it hangs";
+    since = beat;
+  }
+  facts.since = std::chrono::duration_cast<Seconds>(now - since);
+  return facts;
+}
+
+void SinkLink::arm_timer() {
+  const Instant at = core_.next_deadline();
+  if (at == Instant::never()) return;
+  timer_.expires_after(std::max(Duration{0}, at - host_.now()));
+  timer_.async_wait([this](const boost::system::error_code& error) {
+    if (!error) turn();
+  });
+}
+
+}  // namespace naru::broker
