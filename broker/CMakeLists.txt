@@ -189,12 +189,12 @@ naru_library(naru_net EDGE
   PARSE ${PARSED_ONCE} <boost/asio/awaitable.hpp> <boost/asio/io_context.hpp>
         <boost/asio/ip/tcp.hpp> <boost/asio/steady_timer.hpp>)
 
-file(GLOB HTTP_SOURCES CONFIGURE_DEPENDS http/*.cpp)
+file(GLOB HTTP_SOURCES CONFIGURE_DEPENDS http/*.cpp api/*/*.cpp)
 naru_library(naru_http EDGE TOGETHER PARSED_BY naru_net
   SOURCES ${HTTP_SOURCES}
-  APART http/api.cpp http/counters.cpp http/http_server.cpp http/lane_tally.cpp
-        http/member_facts.cpp http/metrics.cpp http/scrape.cpp http/stream_reading.cpp
-        http/sys_topics.cpp
+  APART api/v1/api.cpp api/query/counters.cpp http/http_server.cpp api/query/lane_tally.cpp
+        api/query/member_facts.cpp api/metrics/metrics.cpp api/metrics/scrape.cpp api/query/stream_reading.cpp
+        api/metrics/sys_topics.cpp
   DEPENDS naru_net)
 
 naru_library(naru_config

@@ -29,7 +29,7 @@ set_source_files_properties(broker/session/hop/hop_golden_test.cpp PROPERTIES CO
   NARU_HOP_GOLDEN_FILE="${CMAKE_CURRENT_SOURCE_DIR}/broker/session/hop/hop_golden.txt")
 set_source_files_properties(cluster/wire/link_frame_test.cpp PROPERTIES COMPILE_DEFINITIONS
   NARU_LINK_GOLDEN_FILE="${CMAKE_CURRENT_SOURCE_DIR}/cluster/wire/link_golden.txt")
-set_source_files_properties(broker/http/metrics_test.cpp PROPERTIES COMPILE_DEFINITIONS
+set_source_files_properties(broker/api/metrics/metrics_test.cpp PROPERTIES COMPILE_DEFINITIONS
   NARU_METRICS_PAGE="${PROJECT_SOURCE_DIR}/deploy/guide/metrics.md")
 set_source_files_properties(broker/app/reference_test.cpp PROPERTIES COMPILE_DEFINITIONS
   NARU_CONFIGURATION_PAGE="${PROJECT_SOURCE_DIR}/deploy/guide/configuration.md")
@@ -81,8 +81,8 @@ if(NARU_FUZZ)
   target_sources(record_fuzz PRIVATE ../broker/session/hop/hop.cpp)
   target_sources(mail_fuzz PRIVATE ../broker/session/hop/hop.cpp ../broker/session/hop/node_mail.cpp)
   target_link_libraries(mail_fuzz PRIVATE naru_lanes naru_routing)
-  target_sources(http_fuzz PRIVATE ../broker/http/command_request.cpp ../broker/http/json_text.cpp
-                                   ../broker/http/stream_cursor.cpp ../broker/http/target.cpp)
+  target_sources(http_fuzz PRIVATE ../broker/api/query/command_request.cpp ../broker/http/json_text.cpp
+                                   ../broker/api/query/stream_cursor.cpp ../broker/http/target.cpp)
   target_link_libraries(http_fuzz PRIVATE naru_command)
   target_link_libraries(config_fuzz PRIVATE naru_config)
 endif()

@@ -16,8 +16,8 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 
+#include "broker/api/query/lane_control.hpp"
 #include "broker/app/lane_carrier.hpp"
-#include "broker/http/lane_control.hpp"
 #include "broker/session/peer/peer_clock.hpp"
 #include "broker/session/state/recovery.hpp"
 #include "cluster/lanes/lane_moves.hpp"

@@ -7,10 +7,10 @@
 
 #include <CLI/CLI.hpp>
 
+#include "broker/api/metrics/metrics.hpp"
 #include "broker/app/config_check.hpp"
 #include "broker/app/config_notices.hpp"
 #include "broker/app/written_files.hpp"
-#include "broker/http/metrics.hpp"
 #include "storage/base/limits.hpp"
 #include "storage/base/log.hpp"
 

@@ -5,9 +5,9 @@
 #include <future>
 #include <random>
 
+#include "broker/api/metrics/sys_topics.hpp"
+#include "broker/api/v1/api.hpp"
 #include "broker/app/stream_keeper.hpp"
-#include "broker/http/api.hpp"
-#include "broker/http/sys_topics.hpp"
 #include "broker/session/state/recovery.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "cluster/lanes/lane_places.hpp"

@@ -13,6 +13,7 @@
 #include <memory>
 #include <mutex>
 
+#include "broker/api/query/control.hpp"
 #include "broker/app/access_caller.hpp"
 #include "broker/app/admission_queue.hpp"
 #include "broker/app/bridges.hpp"
@@ -30,7 +31,6 @@
 #include "broker/app/rule_book.hpp"
 #include "broker/app/sinks.hpp"
 #include "broker/app/sources.hpp"
-#include "broker/http/control.hpp"
 #include "broker/http/http_server.hpp"
 #include "broker/net/shard/shard.hpp"
 #include "broker/net/shard/shared_routes.hpp"

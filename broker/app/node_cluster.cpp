@@ -6,8 +6,8 @@
 
 #include <boost/asio/post.hpp>
 
+#include "broker/api/v1/waiting_api.hpp"
 #include "broker/app/cluster_keys.hpp"
-#include "broker/http/waiting_api.hpp"
 #include "cluster/net/addresses.hpp"
 #include "cluster/net/name_lookup.hpp"
 #include "cluster/net/who_is_at.hpp"

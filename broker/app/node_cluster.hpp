@@ -2,7 +2,7 @@
 //
 // NodeCluster is a node's part in its cluster: it finds the others, founds a cluster with them or
 // joins theirs, and carries hops, news of routes and requests to the HTTP interface between them.
-// Before it belongs to one it answers at the API's socket itself (broker/http/waiting_api.hpp).
+// Before it belongs to one it answers at the API's socket itself (broker/api/v1/waiting_api.hpp).
 //
 // Edge. A thread of its own; send(), ask() and members() on any thread. Made and destroyed by Node.
 // Bounded by PeerTraffic.
@@ -25,6 +25,7 @@
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/steady_timer.hpp>
 
+#include "broker/api/query/member_facts.hpp"
 #include "broker/app/cluster_file.hpp"
 #include "broker/app/cluster_finder.hpp"
 #include "broker/app/cluster_host.hpp"
@@ -32,7 +33,6 @@
 #include "broker/app/node_calls.hpp"
 #include "broker/app/peer_traffic.hpp"
 #include "broker/http/http_server.hpp"
-#include "broker/http/member_facts.hpp"
 #include "broker/net/shard/shared_routes.hpp"
 #include "broker/session/peer/peer_states.hpp"
 #include "cluster/lanes/founding.hpp"

@@ -10,9 +10,9 @@
 #include <boost/asio/detached.hpp>
 #include <boost/asio/post.hpp>
 
+#include "broker/api/v1/routes.hpp"
 #include "broker/app/node.hpp"
 #include "broker/app/stream_keeper.hpp"
-#include "broker/http/routes.hpp"
 #include "storage/base/log.hpp"
 #include "storage/tables/journal.hpp"
 #include "storage/tables/schema.hpp"

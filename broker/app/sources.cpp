@@ -7,7 +7,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/http/command_request.hpp"
+#include "broker/api/query/command_request.hpp"
 #include "broker/mqtt/bridge_path.hpp"
 #include "broker/session/shard_core.hpp"
 #include "cluster/lanes/lane_id.hpp"

@@ -7,8 +7,8 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "broker/http/command_request.hpp"
-#include "broker/http/stream_cursor.hpp"
+#include "broker/api/query/command_request.hpp"
+#include "broker/api/query/stream_cursor.hpp"
 #include "broker/http/target.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/base/byte_writer.hpp"

@@ -5,7 +5,7 @@
 // is true any more.
 //
 // Sans-IO. Lives on shard 0; not thread-safe. Owned by ShardCore, by value.
-// Bounded by: the topics that broker/http/sys_topics.cpp knows.
+// Bounded by: the topics that broker/api/metrics/sys_topics.cpp knows.
 #pragma once
 
 #include "broker/session/front/retained_asker.hpp"

@@ -1,0 +1,15 @@
+// broker/api/metrics/scrape.hpp
+//
+// gather_scrape() asks all shards, lanes and the store for what they have counted.
+//
+// Edge: a coroutine on shard 0. Bounded as LaneTally is.
+#pragma once
+
+#include "broker/api/metrics/metrics.hpp"
+#include "broker/api/query/control.hpp"
+
+namespace naru::broker {
+
+awaitable<Scrape> gather_scrape(Control* control);
+
+}  // namespace naru::broker

@@ -1,0 +1,76 @@
+// broker/api/query/control.hpp
+//
+// Control is all that the HTTP interface knows of the node behind it: its shards, its store, its
+// clock, and the facts nobody but the node as a whole can tell.
+//
+// Interface of an edge. Called on shard 0 alone; every answer comes back on shard 0's executor.
+// Owned by:   the composition root. Must outlive the HttpServer, and every shard must have ended
+//             before shard 0's io_context is destroyed.
+// Bounded by: one function of ours on each shard at a time per request.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "broker/api/query/lane_control.hpp"
+#include "broker/api/query/member_facts.hpp"
+#include "broker/api/query/node_facts.hpp"
+#include "broker/http/http_message.hpp"
+#include "broker/routing/far_routes.hpp"
+#include "storage/base/bytes.hpp"
+#include "storage/base/result.hpp"
+#include "storage/tables/switch_rows.hpp"
+
+namespace naru::storage {
+class KvStore;
+}
+
+namespace naru::broker {
+
+class ShardCore;
+
+class Control {
+ public:
+  virtual ~Control() = default;
+  virtual std::vector<MemberFacts> members() const { return {}; }  // Of no cluster: none.
+  // It will not come back, and what it kept is lost: its lanes begin anew on other nodes.
+  virtual void give_up_member(std::uint16_t) {}
+  virtual LaneControl* lanes() { return nullptr; }                    // Of no cluster: none.
+  virtual FarRoutes far_routes(const FarQuery&) const { return {}; }  // Of other nodes.
+  virtual std::uint16_t shards() const = 0;
+  virtual std::uint16_t shard_of(BytesView device_or_key) const = 0;  // Of its lane.
+  // The number of another node that is home to the lane of this key; 0: this one is.
+  virtual std::uint16_t home_elsewhere(BytesView) const { return 0; }
+  // What that node answers. Empty: it cannot be reached, or was lost before it had answered.
+  virtual awaitable<std::optional<HttpResponse>> pass_on(std::uint16_t, HttpRequest) {
+    co_return std::nullopt;
+  }
+  // Runs f on that shard's thread, then resumes the caller on its own executor (shard 0).
+  virtual awaitable<void> run(std::uint16_t shard, std::function<void(ShardCore&)> f) = 0;
+  // The same for something that is committed: f gets a request number to hand to LaneShard;
+  // resumes when LaneShard answered it. False: the commit failed. f returns false when nothing
+  // was submitted (then resumes at once with true).
+  virtual awaitable<bool> commit(std::uint16_t shard,
+                                 std::function<bool(ShardCore&, std::uint64_t request)> f) = 0;
+  // Reads of the store, on the reader thread; resumes on shard 0.
+  virtual awaitable<void> read(std::function<void(const storage::KvStore&)> f) = 0;
+  virtual bool pause_sink(std::string_view, bool) { return false; }  // Or resume it. False: none.
+  // Enables a rule or disables it. Every shard goes by it, and it is on disk, when this resumes; a
+  // change that is older than the last is none. changed_at 0: now. Nothing: it could not be stored.
+  virtual awaitable<std::optional<storage::RuleSwitch>> switch_rule(storage::RuleSwitch) {
+    co_return std::nullopt;
+  }
+  virtual NodeFacts facts() const = 0;
+  virtual awaitable<StoreFacts> store_facts() = 0;
+  // On a thread of its own; resumes on shard 0 when the copy is on disk.
+  virtual awaitable<Result<BackupTold>> backup(std::string directory) = 0;
+  // Reads the configuration and its files again.
+  virtual awaitable<ReloadOutcome> reload() = 0;
+  virtual WallMillis wall() const = 0;
+  virtual StoreMillis store_now() const = 0;
+};
+
+}  // namespace naru::broker

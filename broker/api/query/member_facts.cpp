@@ -1,0 +1,107 @@
+#include "broker/api/query/member_facts.hpp"
+
+#include <algorithm>
+#include <array>
+
+namespace naru::broker {
+
+namespace {
+
+using T = MemberTally;
+constexpr auto gauge = MetricKind::gauge;
+constexpr std::string_view members_help =
+    "Nodes of the cluster, by the state this node knows them in; all 0 without a cluster.";
+
+constexpr auto counter = MetricKind::counter;
+constexpr std::string_view refused_help =
+    "What came to the ports for nodes and was refused: with another key, forged, repeated, or "
+    "nonsense.";
+
+constexpr auto rows = std::to_array<MetricRow<MemberTally>>({
+    {&T::alive, "naru_members", gauge, members_help, {"state", "alive"}},
+    {&T::suspect, "naru_members", gauge, members_help, {"state", "suspect"}},
+    {&T::dead, "naru_members", gauge, members_help, {"state", "dead"}},
+    {&T::left, "naru_members", gauge, members_help, {"state", "left"}},
+    {&T::unknown, "naru_members", gauge, members_help, {"state", "unknown"}},
+    {&T::refused_datagrams,
+     "naru_peers_refused_total",
+     counter,
+     refused_help,
+     {"kind", "datagram"}},
+    {&T::refused_links, "naru_peers_refused_total", counter, refused_help, {"kind", "link"}},
+    {&T::wrong_routes,
+     "naru_routes_repaired_total",
+     counter,
+     "How often the routes heard of another node were not what it wants, and were asked for anew: "
+     "a fault of Naru that is worth a report.",
+     {}},
+});
+
+std::string lanes_of(const MemberFacts& member) {
+  return "the sessions, streams and commands of its " + std::to_string(member.lanes.size()) +
+         (member.lanes.size() == 1 ? " lane" : " lanes");
+}
+
+// Empty where all is well.
+std::string problem_of(const MemberFacts& member) {
+  const bool is_gone = member.state == "dead" || member.state == "left";
+  if (member.state == "self" || (member.linked && !is_gone)) return {};
+  std::string text = "node " + std::to_string(member.number) + " (" + member.address + ") ";
+  if (is_gone) {
+    text += member.state == "dead" ? "is dead" : "has left";
+    if (member.unheard) {
+      text +=
+          ", and no node that runs knows what its sessions want: publishes with QoS 1 and 2 "
+          "wait for it";
+    } else if (!member.lanes.empty()) {
+      text += ": " + lanes_of(member) + " wait for it";
+    }
+    return text + ". Start it; if it is lost for good: naru nodes --forget " +
+           std::to_string(member.number);
+  }
+  // Who wants a message there cannot be known.
+  text += member.state == "unknown" ? "has not been heard of since this node started"
+                                    : "has no link to this node";
+  text += ": publishes here with QoS 1 and 2 wait for it";
+  return member.lanes.empty() ? text : text + ", as do " + lanes_of(member);
+}
+
+}  // namespace
+
+std::vector<std::string> member_problems(const std::vector<MemberFacts>& members) {
+  std::vector<std::string> problems;
+  const auto all = std::ranges::count_if(
+      members, [](const MemberFacts& each) { return each.number != 0 && each.state != "left"; });
+  const auto seen = std::ranges::count_if(
+      members, [](const MemberFacts& each) { return each.state == "self" || each.linked; });
+  for (const MemberFacts& member : members) {
+    if (member.number == 0) continue;  // Nothing waits for it.
+    std::string problem = problem_of(member);
+    if (problem.empty()) continue;
+    if (2 * seen < all) {
+      problem += ". This node reaches " + std::to_string(seen) + " of " + std::to_string(all) +
+                 ", so it may be the one that is cut off";
+    }
+    problems.push_back(std::move(problem));
+  }
+  return problems;
+}
+
+std::span<const MetricRow<MemberTally>> member_rows() { return rows; }
+
+MemberTally tally_members(const std::vector<MemberFacts>& members) {
+  MemberTally tally;
+  for (const MemberFacts& member : members) {
+    const std::string_view state =
+        member.state == "self" ? std::string_view{"alive"} : member.state;
+    tally.refused_datagrams += member.refused_datagrams;
+    tally.refused_links += member.refused_links;
+    tally.wrong_routes += member.wrong_routes;
+    for (const auto& row : rows) {
+      if (row.label.value == state) ++(tally.*row.member);
+    }
+  }
+  return tally;
+}
+
+}  // namespace naru::broker

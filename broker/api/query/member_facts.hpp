@@ -1,0 +1,47 @@
+// broker/api/query/member_facts.hpp
+//
+// MemberFacts is what the node knows of one member of its cluster: how the others say it is, and
+// whether a link to it is open.
+//
+// Sans-IO: values in, sentences and numbers out. Lives on any thread.
+// Bounded by: the members of the cluster.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "storage/base/metrics.hpp"
+
+namespace naru::broker {
+
+struct MemberFacts {
+  std::uint16_t number = 0;  // 0: it belongs to none yet.
+  std::string node;          // Its id.
+  std::string address;
+  std::string state;  // self, alive, suspect, dead, left or unknown.
+  bool linked = false;
+  std::vector<std::uint16_t> lanes;  // That it is home to.
+  bool serving = false;
+  bool disk_ok = true;
+  // By this node, of itself: what was no datagram of the cluster, and who came without its key.
+  std::uint64_t refused_datagrams = 0, refused_links = 0;
+  std::uint64_t wrong_routes = 0;       // The same: what others want was not what it had heard.
+  bool unheard = false;                 // It is dead, and no node knows what its sessions want.
+  std::uint16_t feature_level = 0;      // Of the cluster; in the facts of this node alone.
+  std::uint16_t feature_level_max = 0;  // Of its release; 0: it has not told.
+};
+
+// One sentence for each member that this node cannot work with, and what waits for it.
+std::vector<std::string> member_problems(const std::vector<MemberFacts>& members);
+
+struct MemberTally {  // By state; this node is alive.
+  std::uint64_t alive = 0, suspect = 0, dead = 0, left = 0, unknown = 0;
+  std::uint64_t refused_datagrams = 0, refused_links = 0, wrong_routes = 0;
+};
+std::span<const MetricRow<MemberTally>> member_rows();
+MemberTally tally_members(const std::vector<MemberFacts>& members);
+
+}  // namespace naru::broker

@@ -1,0 +1,177 @@
+#include "broker/api/v1/api.hpp"
+
+#include <algorithm>
+#include <array>
+
+#include "broker/api/query/stream_events.hpp"
+
+namespace naru::broker {
+
+namespace {
+
+// What a request is about lies in the lane of this key, on the node that is home to it.
+BytesView no_key(const HttpRequest&) { return {}; }
+BytesView owner(const HttpRequest& request) { return request.path[2]; }
+BytesView consumer(const HttpRequest& request) { return request.path[4]; }
+BytesView in_query(const HttpRequest& request, BytesView name) {
+  const auto found = request.query.find(name);
+  return found != request.query.end() ? BytesView{found->second} : BytesView{};
+}
+BytesView client_asked(const HttpRequest& request) { return in_query(request, "client"); }
+BytesView redriving(const HttpRequest&) { return redriver; }
+// Events come from the node that is asked.
+BytesView reader(const HttpRequest& request) {
+  return wants_events(request) ? BytesView{} : in_query(request, "consumer");
+}
+
+struct RouteRow {
+  BytesView method;
+  BytesView pattern;  // '*' stands for one segment that is not empty.
+  Answer (*route)(Call);
+  BytesView (*key)(const HttpRequest&) = no_key;
+  Merge merge = nullptr;  // Of a list that every node has a part of.
+};
+
+// clang-format off
+constexpr auto rows = std::to_array<RouteRow>({
+  {"GET",    "v1/status",                  get_status},
+  {"GET",    "v1/health/live",             get_live},
+  {"GET",    "v1/health/ready",            get_ready},
+  {"GET",    "v1/metrics",                 get_metrics},
+  {"GET",    "v1/nodes",                   list_nodes},
+  {"DELETE", "v1/nodes/*",                 forget_node},
+  {"GET",    "v1/lanes",                   list_lanes},
+  {"GET",    "v1/lanes/moves",             get_moves},
+  {"POST",   "v1/lanes/moves",             move_lanes},
+  {"GET",    "v1/drain",                   get_drain},
+  {"POST",   "v1/drain",                   begin_drain},
+  {"DELETE", "v1/drain",                   end_drain},
+  {"GET",    "v1/routes",                  list_routes},
+  {"POST",   "v1/cluster",                 found_cluster},
+  {"GET",    "v1/clients",                 list_clients, no_key, merge_clients},
+  {"GET",    "v1/clients/*",               get_client, owner},
+  {"DELETE", "v1/clients/*/connection",    kick_client, owner},
+  {"DELETE", "v1/clients/*/session",       end_session, owner},
+  {"GET",    "v1/subscriptions",           list_subscriptions, client_asked, merge_subscriptions},
+  {"GET",    "v1/retained",                list_retained},
+  {"DELETE", "v1/retained",                clear_retained},
+  {"GET",    "v1/store",                   get_store},
+  {"POST",   "v1/store/backup",            post_backup},
+  {"POST",   "v1/devices/*/commands",      post_command, owner},
+  {"GET",    "v1/devices/*/commands",      list_commands, owner},
+  {"GET",    "v1/devices/*/commands/*",    get_command, owner},
+  {"DELETE", "v1/devices/*/commands/*",    cancel_command, owner},
+  {"POST",   "v1/config/reload",           reload_configuration},
+  {"GET",    "v1/rules",                   list_rules, no_key, merge_rules},
+  {"POST",   "v1/rules/*/enable",          enable_rule},
+  {"POST",   "v1/rules/*/disable",         disable_rule},
+  {"GET",    "v1/streams",                 list_streams, no_key, merge_streams},
+  {"GET",    "v1/streams/*/lanes",         list_stream_lanes},
+  {"GET",    "v1/streams/*/records",       read_records, reader},
+  {"DELETE", "v1/streams/*/records",       clear_stream},
+  {"POST",   "v1/streams/*/redrive",       redrive_letters, redriving},
+  {"GET",    "v1/streams/*/consumers",     list_consumers},
+  {"PUT",    "v1/streams/*/consumers/*",   put_consumer, consumer},
+  {"DELETE", "v1/streams/*/consumers/*",   forget_consumer, consumer},
+  {"GET",    "v1/sinks",                   list_sinks, no_key, merge_sinks},
+  {"POST",   "v1/sinks/*/pause",           pause_sink},
+  {"POST",   "v1/sinks/*/resume",          resume_sink},
+});
+// clang-format on
+
+bool fits(BytesView pattern, const std::vector<Bytes>& path) {
+  for (std::size_t i = 0; i < path.size(); ++i) {
+    const std::size_t slash = pattern.find('/');
+    const BytesView wanted = pattern.substr(0, slash);
+    if (wanted == "*" ? path[i].empty() : path[i] != wanted) return false;
+    if (slash == BytesView::npos) return i + 1 == path.size();
+    pattern.remove_prefix(slash + 1);
+  }
+  return false;
+}
+
+Bytes written(const std::vector<Bytes>& path) {
+  Bytes text;
+  for (const Bytes& segment : path) text.append("/").append(segment);
+  return text.empty() ? "/" : text;
+}
+
+HttpResponse no_answer(const Control& control, std::uint16_t home) {
+  const std::vector<MemberFacts> members = control.members();
+  const auto member = std::ranges::find(members, home, &MemberFacts::number);
+  const Bytes address = member != members.end() ? " (" + member->address + ")" : "";
+  return refuse(503, "node " + std::to_string(home) + address +
+                         " keeps what this is about and does not answer; see that it runs and "
+                         "can be reached, then ask again");
+}
+
+Answer pass_on(Call call, std::uint16_t home) {
+  if (call.request.passed_on) {
+    co_return refuse(421, "node " + std::to_string(home) +
+                              " keeps what this is about, not the node that was asked for it; "
+                              "ask again when the nodes agree about their lanes");
+  }
+  auto passing = call.control->pass_on(home, std::move(call.request));
+  std::optional<HttpResponse> response = co_await std::move(passing);
+  co_return response ? std::move(*response) : no_answer(*call.control, home);
+}
+
+// A list of this node alone, or of the cluster.
+Answer answer_here(Call call, RouteChoice choice) {
+  const bool is_list = choice.merge != nullptr && !is_local(call.request);
+  Control* const control = call.control;
+  Bytes target = call.request.target;
+  Query query = call.request.query;
+  Answer answering = choice.route(std::move(call));
+  HttpResponse own = co_await std::move(answering);
+  if (!is_list || own.status != 200) co_return own;
+  Answer completing =
+      complete(control, std::move(target), std::move(query), choice.merge, std::move(own));
+  HttpResponse whole = co_await std::move(completing);
+  co_return whole;
+}
+
+Answer dispatch(Call call) {
+  RouteChoice choice = choose_route(call.request.method, call.request.path);
+  if (choice.route != nullptr) {
+    const bool is_guest = call.request.query.contains(of_guest);  // It is known here.
+    const BytesView key = is_guest ? BytesView{} : choice.key(call.request);
+    const std::uint16_t home = key.empty() ? 0 : call.control->home_elsewhere(key);
+    if (!key.empty() || is_guest) choice.merge = nullptr;
+    Answer answering =
+        home != 0 ? pass_on(std::move(call), home) : answer_here(std::move(call), choice);
+    HttpResponse response = co_await std::move(answering);
+    co_return response;
+  }
+  const Bytes path = written(call.request.path);
+  if (choice.allow.empty()) {
+    co_return refuse(404, "there is no " + path +
+                              "; the paths are in the guide of the control interface, "
+                              "and GET /v1/status is the first of them");
+  }
+  HttpResponse response =
+      refuse(405, call.request.method + " is not for " + path + "; use " + choice.allow);
+  response.allow = std::move(choice.allow);
+  co_return response;
+}
+
+}  // namespace
+
+RouteChoice choose_route(BytesView method, const std::vector<Bytes>& path) {
+  RouteChoice choice;
+  for (const RouteRow& row : rows) {
+    if (!fits(row.pattern, path)) continue;
+    if (row.method == method) return {row.route, {}, row.key, row.merge};
+    if (!choice.allow.empty()) choice.allow += ", ";
+    choice.allow += row.method;
+  }
+  return choice;
+}
+
+Handler make_api(Control& control) {
+  return [control = &control](HttpRequest request) {
+    return dispatch(Call{control, std::move(request)});
+  };
+}
+
+}  // namespace naru::broker

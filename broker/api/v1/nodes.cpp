@@ -1,0 +1,130 @@
+// /v1/nodes: the members of the node's cluster, as this node sees them.
+
+#include "broker/api/v1/nodes.hpp"
+
+#include <algorithm>
+
+#include <nlohmann/json.hpp>
+
+#include "broker/api/query/control.hpp"
+#include "broker/api/v1/routes.hpp"
+#include "cluster/lanes/lane_id.hpp"
+
+namespace naru::broker {
+
+namespace {
+
+Json member_json(const MemberFacts& member) {
+  Json json;
+  json["number"] = member.number;
+  json["node"] = member.node;
+  json["address"] = member.address;
+  json["state"] = member.state;
+  json["linked"] = member.linked;
+  json["lanes"] = member.lanes.size();
+  json["serving"] = member.serving;
+  json["disk_ok"] = member.disk_ok;
+  if (member.feature_level_max != 0) json["feature_level_max"] = member.feature_level_max;
+  return json;
+}
+
+constexpr std::uint64_t gone_seconds = 5;
+
+// Until this node does not count it among the members: whoever asks next is to see that.
+awaitable<bool> await_gone(Control* control, std::uint16_t number, Patience patience) {
+  while (true) {
+    const std::vector<MemberFacts> members = control->members();
+    if (std::ranges::find(members, number, &MemberFacts::number) == members.end()) co_return true;
+    if (patience.over()) co_return false;
+    auto moment = Patience::pause();
+    co_await std::move(moment);
+  }
+}
+
+}  // namespace
+
+Json nodes_json(const std::vector<MemberFacts>& members) {
+  Json json;
+  Json& nodes = json["nodes"] = Json::array();
+  for (const MemberFacts& member : members) nodes.push_back(member_json(member));
+  for (const MemberFacts& member : members) {
+    if (member.feature_level != 0) json["feature_level"] = member.feature_level;
+  }
+  json["problems"] = member_problems(members);
+  return json;
+}
+
+// For a member that is lost for good. The home of lane 0 writes the directory, or whoever is asked
+// where that is the lost one.
+Answer forget_node(Call call) {
+  const Bytes& number = call.request.path[2];
+  const std::vector<MemberFacts> members = call.control->members();
+  const auto lost = std::ranges::find_if(
+      members, [&](const MemberFacts& each) { return std::to_string(each.number) == number; });
+  if (lost == members.end()) co_return refuse(404, "there is no node " + number + " here");
+  if (lost->state == "self" || lost->linked) {
+    co_return refuse(
+        409, "node " + number + " is there; only one that is lost for good can be given up");
+  }
+  const auto forced = flag_parameter(call.request.query, "force");
+  if (!forced) co_return refuse(forced.error());
+  const auto seen = std::ranges::count_if(
+      members, [](const MemberFacts& each) { return each.state == "self" || each.linked; });
+  const auto away = std::ranges::count(members, "left", &MemberFacts::state);  // In good order.
+  if (!*forced && 2 * seen <= std::ssize(members) - away) {
+    co_return refuse(
+        409, "this node sees " + std::to_string(seen) + " of " + std::to_string(members.size()) +
+                 " nodes, so it may be the one that is cut off, and the others go on "
+                 "without it; if node " +
+                 number + " is lost for good all the same, force it: `naru nodes --forget " +
+                 number + " --force`");
+  }
+  const auto writer = std::ranges::find_if(members, [](const MemberFacts& each) {
+    return !each.lanes.empty() && each.lanes.front() == 0;
+  });
+  if (writer != members.end() && writer->state != "self" && writer != lost) {
+    auto passing = call.control->pass_on(writer->number, call.request);
+    std::optional<HttpResponse> response = co_await std::move(passing);
+    if (response && response->status == 200) {
+      auto waiting = await_gone(call.control, lost->number, Patience{call.request, gone_seconds});
+      co_await std::move(waiting);
+    }
+    if (response) co_return std::move(*response);
+    co_return refuse(503, "node " + std::to_string(writer->number) +
+                              ", which decides about lanes, does not answer");
+  }
+  const std::size_t lanes = lost->lanes.size();
+  call.control->give_up_member(lost->number);
+  auto waiting = await_gone(call.control, lost->number, Patience{call.request, gone_seconds});
+  const bool is_gone = co_await std::move(waiting);
+  if (!is_gone) co_return refuse(503, "node " + number + " is a member still; the log says why");
+  co_return reply(Json{{"forgotten", lost->number}, {"lanes", lanes}});
+}
+
+// GET /v1/lanes?of=KEY: where everything durable of a client, device or stream key is.
+Answer list_lanes(Call call) {
+  const Bytes key = text_parameter(call.request.query, "of");
+  std::vector<std::uint16_t> homes(cluster::lane_count);  // 0: this node belongs to no cluster.
+  for (const MemberFacts& member : call.control->members()) {
+    for (const std::uint16_t lane : member.lanes) homes.at(lane) = member.number;
+  }
+  Json json;
+  Json& lanes = json["lanes"] = Json::array();
+  for (std::size_t lane = 0; lane < homes.size(); ++lane) {
+    if (!key.empty() && cluster::lane_of(key) != lane) continue;
+    lanes.push_back({{"lane", lane}, {"node", homes[lane]}});
+  }
+  co_return reply(json);
+}
+
+Answer list_nodes(Call call) { co_return reply(nodes_json(call.control->members())); }
+
+// A node that belongs to none yet answers by broker/api/v1/waiting_api.cpp.
+Answer found_cluster(Call call) {
+  co_return refuse(409, call.control->members().empty()
+                            ? "this node is to belong to no cluster; add 'cluster NAME' and a "
+                              "cluster_key_file to its configuration, and start it again"
+                            : "this node belongs to a cluster already; see naru nodes");
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,17 @@
+// broker/api/v1/nodes.hpp
+//
+// The members of a cluster as GET /v1/nodes tells them.
+//
+// Sans-IO; pure. Any thread.
+#pragma once
+
+#include <vector>
+
+#include "broker/api/query/member_facts.hpp"
+#include "broker/http/json_text.hpp"
+
+namespace naru::broker {
+
+Json nodes_json(const std::vector<MemberFacts>& members);
+
+}  // namespace naru::broker

@@ -1,0 +1,89 @@
+// broker/api/v1/routes.hpp
+//
+// One function for each line of the contract (deploy/guide/api.md), one file for each noun.
+//
+// Edge: coroutines on shard 0. What they answer is finished when they return; a Call is theirs.
+#pragma once
+
+#include "broker/http/reply.hpp"
+
+namespace naru::broker {
+
+using Answer = awaitable<HttpResponse>;
+
+// status.cpp
+Answer get_status(Call call);
+
+// scrape.cpp
+Answer get_metrics(Call call);
+
+// health.cpp
+Answer get_live(Call call);
+Answer get_ready(Call call);
+
+// nodes.cpp
+Answer list_nodes(Call call);
+Answer list_lanes(Call call);
+Answer forget_node(Call call);
+Answer found_cluster(Call call);
+
+// moves.cpp
+Answer move_lanes(Call call);
+Answer get_moves(Call call);
+Answer get_drain(Call call);
+Answer begin_drain(Call call);
+Answer end_drain(Call call);
+
+// wanted.cpp
+Answer list_routes(Call call);
+
+// clients.cpp
+// In a query between nodes: of a client that is connected there, whoever is home to its lane.
+inline constexpr BytesView of_guest = "guest";
+Answer list_clients(Call call);
+Answer get_client(Call call);
+Answer kick_client(Call call);
+Answer end_session(Call call);
+Answer list_subscriptions(Call call);
+
+// retained.cpp
+Answer list_retained(Call call);
+Answer clear_retained(Call call);
+
+// store.cpp
+Answer get_store(Call call);
+Answer post_backup(Call call);
+
+// commands.cpp
+Answer post_command(Call call);
+Answer list_commands(Call call);
+Answer get_command(Call call);
+Answer cancel_command(Call call);
+
+// streams.cpp
+Answer list_streams(Call call);
+Answer list_stream_lanes(Call call);
+Answer read_records(Call call);
+Answer clear_stream(Call call);
+Answer put_consumer(Call call);
+Answer forget_consumer(Call call);
+Answer list_consumers(Call call);
+
+// rules.cpp
+Answer list_rules(Call call);
+Answer enable_rule(Call call);
+Answer disable_rule(Call call);
+// Takes over what other nodes have been told of rules while this one could not be reached.
+awaitable<void> follow_rules(Control* control);
+Answer redrive_letters(Call call);
+inline constexpr BytesView redriver = "redrive";  // The consumer that remembers how far it is.
+
+// sinks.cpp
+Answer list_sinks(Call call);
+Answer pause_sink(Call call);
+Answer resume_sink(Call call);
+
+// configuration.cpp
+Answer reload_configuration(Call call);
+
+}  // namespace naru::broker

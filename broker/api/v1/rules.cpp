@@ -1,0 +1,186 @@
+// /v1/rules and the way back from the dead letters: what rules make of messages.
+
+#include <algorithm>
+
+#include <nlohmann/json.hpp>
+
+#include "broker/api/query/all_nodes.hpp"
+#include "broker/api/query/ask.hpp"
+#include "broker/api/query/rule_totals.hpp"
+#include "broker/api/query/stream_reading.hpp"
+#include "broker/api/v1/routes.hpp"
+#include "broker/session/shard_core.hpp"
+#include "storage/base/base64.hpp"
+
+namespace naru::broker {
+
+namespace {
+
+constexpr std::size_t letters_at_once = 100;  // In one step, which counts whole or not at all.
+
+// Where everything ends that is there now.
+StreamCursor end_of(const StreamSpans& spans) {
+  StreamCursor cursor;
+  for (std::size_t lane = 0; lane < spans.size(); ++lane) {
+    if (spans[lane].end != 0) cursor.next[lane] = spans[lane].end;
+  }
+  return cursor;
+}
+
+std::vector<DeadLetter> letters_of(const Page& page) {
+  std::vector<DeadLetter> letters;
+  for (const Bytes& text : page.records) {
+    const auto record = parse_json(text);
+    const auto bytes = decode_base64(record->at("message").get<Bytes>());
+    DeadLetter letter{
+        record->value("key", Bytes{}), static_cast<StreamNote>(record->value("note_number", 0)),
+        record->value("note_text", Bytes{}), bytes ? storage::Message::decode(*bytes) : nullptr};
+    if (letter.message) letters.push_back(std::move(letter));
+  }
+  return letters;
+}
+
+// Nothing: the store did not take all of them, and they stay where they are.
+awaitable<std::optional<Redriven>> redrive(Control* control, std::vector<DeadLetter> letters) {
+  auto done = std::make_shared<Redriven>();
+  std::function<bool(ShardCore&, std::uint64_t)> run = [done, letters = std::move(letters)](
+                                                           ShardCore& core, std::uint64_t request) {
+    *done = core.publisher().redrive(letters, {Waiter::Kind::request, request, 0});
+    return done->taken + done->dead != 0;
+  };
+  auto committing = control->commit(control->shard_of(redriver), std::move(run));
+  const bool committed = co_await std::move(committing);
+  co_return committed ? std::optional{*done} : std::nullopt;
+}
+
+// Where to end: what the body says, else nothing.
+Result<std::optional<StreamCursor>> parse_until(BytesView stream, BytesView body) {
+  if (body.empty()) return std::optional<StreamCursor>{};
+  const auto json = parse_json(body);
+  const bool is_good =
+      json && json->is_object() && (!json->contains("until") || json->at("until").is_string());
+  if (!is_good) return Error{Errc::invalid, R"(the body must be a JSON object: {"until":"TOKEN"})"};
+  if (!json->contains("until")) return std::optional<StreamCursor>{};
+  const auto cursor = decode_cursor(stream, json->at("until").get<Bytes>());
+  if (!cursor) return cursor.error();
+  return std::optional{*cursor};
+}
+
+// On every node, since each asks the rules about what is published to it.
+Answer turn_rule(Call call, bool enabled) {
+  const Bytes& rule = call.request.path[2];
+  const auto changed_at =
+      number_parameter(call.request.query, "changed_at", {0, ~std::uint64_t{0}, 0});
+  if (!changed_at) co_return refuse(changed_at.error());
+  Question<bool> question = [rule](ShardCore& core) {
+    const RuleSet& rules = core.publisher().rules().rules();
+    return std::ranges::find(rules, rule, &Rule::name) != rules.end();
+  };
+  auto asking = ask<bool>(call.control, 0, std::move(question));
+  const bool is_there = co_await std::move(asking);
+  if (!is_there) co_return refuse(404, "there is no rule '" + rule + "'");
+  auto turning = call.control->switch_rule({rule, enabled, *changed_at});
+  const std::optional<storage::RuleSwitch> turned = co_await std::move(turning);
+  if (!turned) co_return not_committed();
+  Json answer{{"name", rule}, {"enabled", enabled}, {"changed_at", turned->changed_at}};
+  if (!is_local(call.request)) {
+    Bytes target = call.request.target.substr(0, call.request.target.find('?')) +
+                   "?changed_at=" + std::to_string(turned->changed_at);
+    auto telling = ask_others(call.control, std::move(target), "POST");
+    const OtherNodes others = co_await std::move(telling);
+    if (!others.silent.empty()) answer["missing"] = others.silent;
+  }
+  co_return reply(answer);
+}
+
+}  // namespace
+
+// POST /v1/rules/NAME/enable
+Answer enable_rule(Call call) { return turn_rule(std::move(call), true); }
+// POST /v1/rules/NAME/disable
+Answer disable_rule(Call call) { return turn_rule(std::move(call), false); }
+
+awaitable<void> follow_rules(Control* control) {
+  auto asking = ask_others(control, "/v1/rules");
+  const OtherNodes others = co_await std::move(asking);
+  for (const OtherNodes::Told& each : others.told) {
+    const auto body = parse_json(each.body);
+    if (!body) continue;
+    for (const Json& rule : body->at("rules")) {
+      if (!rule.at("changed_at").is_number()) continue;
+      storage::RuleSwitch told{rule.at("name").get<Bytes>(), rule.at("enabled").get<bool>(),
+                               rule.at("changed_at").get<WallMillis>()};
+      auto turning = control->switch_rule(std::move(told));
+      co_await std::move(turning);
+    }
+  }
+}
+
+// GET /v1/rules
+Answer list_rules(Call call) {
+  auto asking = ask_all<std::vector<RuleTotals>>(call.control, rules_on);
+  const std::vector<std::vector<RuleTotals>> parts = co_await std::move(asking);
+  std::vector<RuleTotals> rules;
+  for (const std::vector<RuleTotals>& part : parts) add_counts(rules, part);
+  const std::vector<storage::RuleSwitch> switches = call.control->facts().rule_switches;
+  Json body;
+  Json& list = body["rules"] = Json::array();
+  for (const RuleTotals& each : rules) {
+    const auto turned = std::ranges::find(switches, each.name, &storage::RuleSwitch::rule);
+    Json& json = list.emplace_back();
+    json["name"] = each.name;
+    json["from"] = each.from;
+    json["to"] = each.stream;
+    json["matched"] = each.counts.matched;
+    json["taken"] = each.counts.taken;
+    json["dead_letters"] = each.counts.dead_letters;
+    json["passed_over"] = each.counts.passed_over;
+    json["enabled"] = each.enabled;
+    json["changed_at"] = turned != switches.end() ? Json(turned->changed_at) : Json(nullptr);
+  }
+  co_return reply(body);
+}
+
+// POST /v1/streams/dead-letter/redrive: one step. Its consumer's position follows what is on disk,
+// so whoever is interrupted goes on with the next call and loses nothing.
+Answer redrive_letters(Call call) {
+  StreamWish wish = wish_of(call.request);
+  if (wish.name != dead_letter_stream) {
+    co_return refuse(400, "only the stream " + Bytes{dead_letter_stream} + " can be redriven");
+  }
+  const auto wanted = parse_until(wish.name, call.request.body);
+  if (!wanted) co_return refuse(wanted.error());
+  auto asking = ask_committed(call.control, wish.name, Bytes{redriver});
+  const Bytes token = co_await std::move(asking);
+  auto looking = ask_state(call.control, wish, 0);
+  StreamState state = co_await std::move(looking);
+  const StreamCursor until = *wanted ? **wanted : end_of(state.spans);
+  const auto begin =
+      token.empty() ? Result<StreamCursor>{StreamCursor{}} : decode_cursor(wish.name, token);
+  PageRequest request;
+  request.stream = wish.name;
+  request.until = until;
+  request.with_messages = true;
+  request.limit = letters_at_once;
+  request.from = clamp(begin ? *begin : StreamCursor{}, state.spans);
+  Patience patience{call.request, 0};
+  auto reading = await_page(call.control, wish, std::move(state), request, std::move(patience));
+  const Page page = co_await std::move(reading);
+  if (page.failure) co_return refuse(*page.failure);
+  auto redriving = redrive(call.control, letters_of(page));
+  const std::optional<Redriven> done = co_await std::move(redriving);
+  if (!done) co_return not_committed();
+  auto committing = commit_position(call.control, wish.name, Bytes{redriver},
+                                    encode_cursor(wish.name, page.next));
+  const bool committed = co_await std::move(committing);
+  if (!committed) co_return not_committed();
+  Json body;
+  body["taken"] = done->taken;
+  body["dead_letters"] = done->dead;
+  body["left_out"] = done->left_out;
+  body["until"] = encode_cursor(wish.name, until);
+  body["more"] = page.more;
+  co_return reply(body);
+}
+
+}  // namespace naru::broker

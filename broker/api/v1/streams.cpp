@@ -1,0 +1,297 @@
+// /v1/streams: what streams hold, their records, and how far consumers have come.
+
+#include <algorithm>
+
+#include <nlohmann/json.hpp>
+
+#include "broker/api/query/ask.hpp"
+#include "broker/api/query/lane_tally.hpp"
+#include "broker/api/query/stream_events.hpp"
+#include "broker/api/query/stream_reading.hpp"
+#include "broker/api/query/stream_totals.hpp"
+#include "broker/api/v1/routes.hpp"
+#include "broker/mqtt/topics.hpp"
+#include "broker/session/shard_core.hpp"
+
+namespace naru::broker {
+
+namespace {
+
+constexpr std::uint64_t page_records_max = 10'000;
+constexpr std::size_t consumer_name_max = 256;
+
+HttpResponse no_such_stream(BytesView stream) {
+  return refuse(404, "there is no stream '" + Bytes{stream} + "'");
+}
+
+// Configured, or with records of an earlier configuration.
+bool exists(const Control& control, BytesView stream, const StreamState& state) {
+  if (state.has_records()) return true;
+  const auto known = all_streams(control.facts(), {});
+  return std::ranges::find(known, stream, &NodeFacts::Stream::name) != known.end();
+}
+
+// ---- where reading begins ----------------------------------------------------------------------
+
+struct Start {
+  enum class Kind { earliest, latest, time, cursor };
+  Kind kind = Kind::earliest;
+  WallMillis since = 0;  // time
+  StreamCursor cursor;   // cursor
+};
+
+Result<Start> parse_start(BytesView stream, BytesView from) {
+  if (from == "earliest") return Start{};
+  if (from == "latest") return Start{Start::Kind::latest, 0, {}};
+  if (const auto since = parse_number(from)) return Start{Start::Kind::time, *since, {}};
+  const auto cursor = decode_cursor(stream, from);
+  if (!cursor) return cursor.error();
+  return Start{Start::Kind::cursor, 0, *cursor};
+}
+
+StreamCursor begin_at(const Start& start, const StreamSpans& spans) {
+  if (start.kind == Start::Kind::cursor) return start.cursor;
+  StreamCursor cursor;
+  for (std::size_t lane = 0; lane < spans.size(); ++lane) {
+    const LaneSpan& span = spans[lane];
+    if (span.end == 0) continue;
+    cursor.next[lane] = start.kind == Start::Kind::latest ? span.end
+                        : start.kind == Start::Kind::time ? span.since
+                                                          : span.first;
+  }
+  return cursor;
+}
+
+Bytes page_json(BytesView stream, const Page& page, const std::vector<std::uint16_t>& missing) {
+  Bytes text = "{\"records\":[";
+  for (std::size_t i = 0; i < page.records.size(); ++i) {
+    if (i != 0) text.push_back(',');
+    text += page.records[i];
+  }
+  text += "],\"cursor\":\"" + encode_cursor(stream, page.next) + "\",\"more\":";
+  text += page.more ? "true" : "false";
+  if (page.lost != 0) text += ",\"lost\":" + std::to_string(page.lost);
+  if (!missing.empty()) text += ",\"missing\":" + dump(Json(missing));
+  return text + "}";
+}
+
+bool is_consumer_name(BytesView name) {
+  return !name.empty() && name.size() <= consumer_name_max && mqtt::valid_utf8(name);
+}
+
+HttpResponse bad_consumer_name() {
+  return refuse(400, "a consumer's name must have 1 to " + std::to_string(consumer_name_max) +
+                         " bytes of UTF-8");
+}
+
+using Consumers = std::vector<std::pair<Bytes, Bytes>>;  // By name: where it stands.
+
+void add_consumers(BytesView answer, Consumers& consumers) {
+  const auto body = parse_json(answer);
+  if (!body) return;
+  for (const Json& each : body->at("consumers")) {
+    consumers.emplace_back(each.at("name").get<Bytes>(), each.at("cursor").get<Bytes>());
+  }
+}
+
+Consumers consumers_on(ShardCore& core, BytesView stream) {
+  const Bytes prefix = Bytes{stream} + '\0';
+  Consumers consumers;
+  core.lanes().each_lane([&](const LaneState& lane) {
+    for (const auto& [name, token] : lane.consumers()) {
+      if (!name.starts_with(prefix) || name[prefix.size()] == sink_consumer_mark) continue;
+      consumers.emplace_back(name.substr(prefix.size()), token);
+    }
+  });
+  return consumers;
+}
+
+}  // namespace
+
+// GET /v1/streams
+Answer list_streams(Call call) {
+  auto counting = tally_lanes(call.control);
+  const LaneTally lanes = co_await std::move(counting);
+  const StreamTotalsByName& totals = lanes.streams;
+  Json body;
+  Json& list = body["streams"] = Json::array();
+  for (const NodeFacts::Stream& stream : all_streams(call.control->facts(), totals)) {
+    Json json = stream_json(stream.name, totals);
+    json["retention_s"] = stream.retention_s;
+    json["retention_bytes"] = stream.retention_bytes;
+    list.push_back(std::move(json));
+  }
+  co_return reply(body);
+}
+
+// GET /v1/streams/NAME/lanes?since=TIME: of the node that is asked, for the others.
+Answer list_stream_lanes(Call call) {
+  const auto since = number_parameter(call.request.query, "since", {0, ~std::uint64_t{0}, 0});
+  if (!since) co_return refuse(since.error());
+  StreamWish wish = wish_of(call.request);
+  wish.is_local = true;
+  auto asking = ask_state(call.control, std::move(wish), *since);
+  const StreamState state = co_await std::move(asking);
+  Json body;
+  Json& lanes = body["lanes"] = Json::array();
+  for (std::size_t lane = 0; lane < state.spans.size(); ++lane) {
+    const LaneSpan& span = state.spans[lane];
+    if (span.end == 0) continue;
+    lanes.push_back(
+        {{"lane", lane}, {"first", span.first}, {"end", span.end}, {"since", span.since}});
+  }
+  co_return reply(body);
+}
+
+// GET /v1/streams/NAME/records?from=F&limit=N&wait=S&consumer=C, or as events
+Answer read_records(Call call) {
+  const StreamWish wish = wish_of(call.request);
+  const bool as_events = wants_events(call.request);
+  PageRequest request;
+  request.stream = wish.name;
+  const Query query = std::move(call.request.query);
+  const auto limit = number_parameter(query, "limit", {1, page_records_max, 100});
+  if (!limit) co_return refuse(limit.error());
+  const auto wait = number_parameter(query, "wait", {0, wait_seconds_max, 0});
+  if (!wait) co_return refuse(wait.error());
+  Bytes from = text_parameter(query, "from");
+  const Bytes consumer = text_parameter(query, "consumer");
+  if (!consumer.empty() && !is_consumer_name(consumer)) co_return bad_consumer_name();
+  if (as_events && !consumer.empty()) {
+    co_return refuse(400, "a reader of events has its place in their ids: leave consumer out");
+  }
+  if (as_events && !call.request.last_event_id.empty()) from = call.request.last_event_id;
+  if (from.empty() && !consumer.empty()) {
+    auto asking = ask_committed(call.control, wish.name, consumer);
+    from = co_await std::move(asking);
+  }
+  if (from.empty()) from = "earliest";
+  auto asking = ask_state(call.control, wish, parse_number(from).value_or(0));
+  StreamState state = co_await std::move(asking);
+  if (!exists(*call.control, wish.name, state)) co_return no_such_stream(wish.name);
+  const auto start = parse_start(wish.name, from);
+  if (!start) co_return refuse(start.error());
+  const Bytes until = text_parameter(query, "until");
+  if (!until.empty()) {
+    const auto end = decode_cursor(wish.name, until);
+    if (!end) co_return refuse(end.error());
+    request.until = *end;
+  }
+  const auto with_messages = flag_parameter(query, "messages");
+  if (!with_messages) co_return refuse(with_messages.error());
+  request.with_messages = *with_messages;
+  request.since = start->since;
+  request.limit = static_cast<std::size_t>(*limit);
+  request.from = begin_at(*start, state.spans);
+  if (as_events) {
+    co_return follow_stream(call.control, wish, std::move(request), call.request.abandoned);
+  }
+  const std::vector<std::uint16_t> missing = state.missing;
+  Patience patience{call.request, *wait};
+  auto reading =
+      await_page(call.control, wish, std::move(state), std::move(request), std::move(patience));
+  const Page page = co_await std::move(reading);
+  if (page.failure) co_return refuse(*page.failure);
+  co_return HttpResponse{200, page_json(wish.name, page, missing), {}};
+}
+
+// DELETE /v1/streams/NAME/records: all that are there now.
+Answer clear_stream(Call call) {
+  const StreamWish wish = wish_of(call.request);
+  auto asking = ask_state(call.control, wish, 0);
+  const StreamState state = co_await std::move(asking);
+  if (!wish.is_local && !exists(*call.control, wish.name, state)) {
+    co_return no_such_stream(wish.name);
+  }
+  for (std::uint16_t shard = 0; shard < call.control->shards(); ++shard) {
+    std::function<bool(ShardCore&, std::uint64_t)> clear = [stream = wish.name](ShardCore& core,
+                                                                                std::uint64_t id) {
+      return core.lanes().streams().clear(stream, id);
+    };
+    auto clearing = call.control->commit(shard, std::move(clear));
+    const bool is_cleared = co_await std::move(clearing);
+    if (!is_cleared) co_return not_committed();
+  }
+  Json answer{{"name", wish.name}, {"records", records_behind(StreamCursor{}, state.spans)}};
+  if (!wish.is_local) {
+    auto telling = ask_others(call.control, wish.path + "/records", "DELETE");
+    const OtherNodes others = co_await std::move(telling);
+    if (!others.silent.empty()) answer["missing"] = others.silent;
+  }
+  co_return reply(answer);
+}
+
+// DELETE /v1/streams/NAME/consumers/C
+Answer forget_consumer(Call call) {
+  const Bytes stream = call.request.path[2], consumer = call.request.path[4];
+  if (!is_consumer_name(consumer)) co_return bad_consumer_name();
+  auto asking = ask_committed(call.control, stream, consumer);
+  const Bytes token = co_await std::move(asking);
+  if (token.empty()) {
+    co_return refuse(404, "stream '" + stream + "' has no consumer '" + consumer + "'");
+  }
+  auto committing = commit_position(call.control, stream, consumer, {});
+  const bool is_committed = co_await std::move(committing);
+  if (!is_committed) co_return not_committed();
+  co_return reply(Json{{"name", consumer}});
+}
+
+// PUT /v1/streams/NAME/consumers/C
+Answer put_consumer(Call call) {
+  const StreamWish wish = wish_of(call.request);
+  const Bytes consumer = call.request.path[4];
+  if (!is_consumer_name(consumer)) co_return bad_consumer_name();
+  const auto body = parse_json(call.request.body);
+  const bool has_cursor =
+      body && body->is_object() && body->contains("cursor") && body->at("cursor").is_string();
+  if (!has_cursor) co_return refuse(400, R"(the body must be a JSON object: {"cursor":"TOKEN"})");
+  const Bytes token = body->at("cursor").get<Bytes>();
+  auto asking = ask_state(call.control, wish, 0);
+  const StreamState state = co_await std::move(asking);
+  if (!exists(*call.control, wish.name, state)) co_return no_such_stream(wish.name);
+  const auto cursor = decode_cursor(wish.name, token);
+  if (!cursor) co_return refuse(cursor.error());
+  auto committing = commit_position(call.control, wish.name, consumer, token);
+  const bool committed = co_await std::move(committing);
+  if (!committed) co_return not_committed();
+  Json answer;
+  answer["name"] = consumer;
+  answer["cursor"] = token;
+  answer["lag"] = records_behind(*cursor, state.spans);
+  answer["lost"] = records_lost(*cursor, state.spans);
+  co_return reply(answer);
+}
+
+// GET /v1/streams/NAME/consumers
+Answer list_consumers(Call call) {
+  const StreamWish wish = wish_of(call.request);
+  auto asking = ask_state(call.control, wish, 0);
+  const StreamState state = co_await std::move(asking);
+  if (!exists(*call.control, wish.name, state)) co_return no_such_stream(wish.name);
+  Question<Consumers> question = [stream = wish.name](ShardCore& core) {
+    return consumers_on(core, stream);
+  };
+  auto listing = ask_all<Consumers>(call.control, std::move(question));
+  const std::vector<Consumers> parts = co_await std::move(listing);
+  Consumers consumers;
+  for (const Consumers& part : parts) std::ranges::copy(part, std::back_inserter(consumers));
+  if (!wish.is_local) {
+    auto asking_others = ask_others(call.control, wish.path + "/consumers");
+    const OtherNodes others = co_await std::move(asking_others);
+    for (const OtherNodes::Told& each : others.told) add_consumers(each.body, consumers);
+  }
+  std::ranges::sort(consumers);
+  Json body;
+  Json& list = body["consumers"] = Json::array();
+  for (const auto& [name, token] : consumers) {
+    const auto cursor = decode_cursor(wish.name, token);
+    Json& json = list.emplace_back();
+    json["name"] = name;
+    json["cursor"] = token;
+    json["lag"] = records_behind(cursor ? *cursor : StreamCursor{}, state.spans);
+    json["lost"] = cursor ? records_lost(*cursor, state.spans) : 0;
+  }
+  co_return reply(body);
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,44 @@
+#include "broker/api/v1/waiting_api.hpp"
+
+#include <memory>
+#include <utility>
+
+#include <nlohmann/json.hpp>
+
+#include "broker/api/v1/nodes.hpp"
+#include "broker/http/reply.hpp"
+
+namespace naru::broker {
+
+namespace {
+
+using Path = std::vector<Bytes>;
+
+awaitable<HttpResponse> answer(std::shared_ptr<const WaitingNode> node, HttpRequest request) {
+  const std::string& awaited = node->awaited;
+  if (request.path == Path{"v1", "cluster"} && request.method == "POST") {
+    const auto founded = node->found();
+    if (!founded) co_return refuse(founded.error());
+    co_return reply(Json{{"cluster", *founded}}, 201);
+  }
+  if (request.method != "GET") co_return refuse(503, awaited);
+  if (request.path == Path{"v1", "nodes"}) {
+    Json json = nodes_json(node->seen());
+    json["problems"].push_back(awaited);
+    co_return reply(json);
+  }
+  if (request.path == Path{"v1", "health", "live"}) co_return reply(Json{{"live", true}});
+  if (request.path == Path{"v1", "health", "ready"}) {
+    co_return reply(Json{{"ready", false}, {"reasons", Json::array({awaited})}}, 503);
+  }
+  co_return refuse(503, awaited);
+}
+
+}  // namespace
+
+Handler make_waiting_api(WaitingNode node) {
+  const auto shared = std::make_shared<const WaitingNode>(std::move(node));
+  return [shared](HttpRequest request) { return answer(shared, std::move(request)); };
+}
+
+}  // namespace naru::broker
