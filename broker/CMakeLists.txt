@@ -199,74 +199,74 @@ naru_library(naru_http EDGE TOGETHER PARSED_BY naru_net
 
 naru_library(naru_config
   SOURCES
-    app/access_config.cpp
-    app/bridge_options.cpp
-    app/cluster_options.cpp
-    app/config.cpp
-    app/config_default_listener.cpp
-    app/config_file.cpp
-    app/config_line.cpp
-    app/config_notices.cpp
-    app/config_sources.cpp
-    app/host_port.cpp
-    app/kafka_options.cpp
-    app/limit_options.cpp
-    app/listener_options.cpp
-    app/log_config.cpp
-    app/profile.cpp
-    app/rule_options.cpp
-    app/sink_options.cpp
-    app/source_options.cpp
+    config/access_config.cpp
+    config/bridge_options.cpp
+    config/cluster_options.cpp
+    config/config.cpp
+    config/config_default_listener.cpp
+    config/config_file.cpp
+    config/config_line.cpp
+    config/config_notices.cpp
+    config/config_sources.cpp
+    config/host_port.cpp
+    config/kafka_options.cpp
+    config/limit_options.cpp
+    config/listener_options.cpp
+    config/log_config.cpp
+    config/profile.cpp
+    config/rule_options.cpp
+    config/sink_options.cpp
+    config/source_options.cpp
   DEPENDS naru_bridge naru_stream naru_kv)
 
 naru_library(naru_backup EDGE
-  SOURCES app/backup.cpp
+  SOURCES app/store/backup.cpp
   DEPENDS naru_tables naru_rocks nlohmann_json::nlohmann_json)
 
 naru_library(naru_app EDGE TOGETHER PARSED_BY naru_net
-  APART app/access_caller.cpp app/listeners.cpp app/node_cluster_time.cpp app/node_passing.cpp
+  APART app/access/access_caller.cpp app/access/listeners.cpp app/cluster/node_cluster_time.cpp app/node/node_passing.cpp
         app/written_files.cpp
   SOURCES
-    app/access_caller.cpp
-    app/admission_queue.cpp
-    app/bridges.cpp
-    app/cluster_file.cpp
-    app/cluster_finder.cpp
-    app/cluster_keys.cpp
-    app/cluster_moves.cpp
+    app/access/access_caller.cpp
+    app/access/admission_queue.cpp
+    app/pipeline/bridges.cpp
+    app/cluster/cluster_file.cpp
+    app/cluster/cluster_finder.cpp
+    config/cluster_keys.cpp
+    app/cluster/cluster_moves.cpp
     app/code_pages.cpp
     app/command_line.cpp
-    app/config_check.cpp
-    app/connection_door.cpp
-    app/disk_watch.cpp
-    app/failure_limit.cpp
-    app/journal_keeper.cpp
-    app/lane_carrier.cpp
-    app/listeners.cpp
-    app/memory_watch.cpp
-    app/node.cpp
-    app/node_access.cpp
-    app/node_calls.cpp
-    app/node_cluster.cpp
-    app/node_cluster_directory.cpp
-    app/node_cluster_links.cpp
-    app/node_cluster_time.cpp
-    app/node_passing.cpp
-    app/node_control.cpp
-    app/node_gate.cpp
-    app/node_peers.cpp
-    app/node_reload.cpp
-    app/node_services.cpp
-    app/node_store.cpp
-    app/peer_traffic.cpp
+    app/node/config_check.cpp
+    app/access/connection_door.cpp
+    app/store/disk_watch.cpp
+    app/access/failure_limit.cpp
+    app/store/journal_keeper.cpp
+    app/cluster/lane_carrier.cpp
+    app/access/listeners.cpp
+    app/store/memory_watch.cpp
+    app/node/node.cpp
+    app/node/node_access.cpp
+    app/cluster/node_calls.cpp
+    app/cluster/node_cluster.cpp
+    app/cluster/node_cluster_directory.cpp
+    app/cluster/node_cluster_links.cpp
+    app/cluster/node_cluster_time.cpp
+    app/node/node_passing.cpp
+    app/node/node_control.cpp
+    app/access/node_gate.cpp
+    app/node/node_peers.cpp
+    app/node/node_reload.cpp
+    app/node/node_services.cpp
+    app/store/node_store.cpp
+    app/cluster/peer_traffic.cpp
     app/pid_file.cpp
-    app/pulse.cpp
-    app/rule_book.cpp
+    app/node/pulse.cpp
+    app/pipeline/rule_book.cpp
     app/run_narud.cpp
     app/service_socket.cpp
-    app/sinks.cpp
-    app/sources.cpp
-    app/stream_keeper.cpp
+    app/pipeline/sinks.cpp
+    app/pipeline/sources.cpp
+    app/store/stream_keeper.cpp
     app/written_files.cpp
   DEPENDS naru_config naru_auth naru_http naru_backup naru_rocks
   EXTERNAL CLI11::CLI11)

@@ -31,7 +31,7 @@ set_source_files_properties(cluster/wire/link_frame_test.cpp PROPERTIES COMPILE_
   NARU_LINK_GOLDEN_FILE="${CMAKE_CURRENT_SOURCE_DIR}/cluster/wire/link_golden.txt")
 set_source_files_properties(broker/api/metrics/metrics_test.cpp PROPERTIES COMPILE_DEFINITIONS
   NARU_METRICS_PAGE="${PROJECT_SOURCE_DIR}/deploy/guide/metrics.md")
-set_source_files_properties(broker/app/reference_test.cpp PROPERTIES COMPILE_DEFINITIONS
+set_source_files_properties(broker/config/reference_test.cpp PROPERTIES COMPILE_DEFINITIONS
   NARU_CONFIGURATION_PAGE="${PROJECT_SOURCE_DIR}/deploy/guide/configuration.md")
 add_test(NAME unit COMMAND naru_unit)
 add_test(NAME tidy COMMAND ${PROJECT_SOURCE_DIR}/tools/tidy --root ${PROJECT_SOURCE_DIR})

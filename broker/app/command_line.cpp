@@ -8,9 +8,9 @@
 #include <CLI/CLI.hpp>
 
 #include "broker/api/metrics/metrics.hpp"
-#include "broker/app/config_check.hpp"
-#include "broker/app/config_notices.hpp"
+#include "broker/app/node/config_check.hpp"
 #include "broker/app/written_files.hpp"
+#include "broker/config/config_notices.hpp"
 #include "storage/base/limits.hpp"
 #include "storage/base/log.hpp"
 

@@ -8,7 +8,7 @@
 #include <functional>
 #include <optional>
 
-#include "broker/app/config_file.hpp"
+#include "broker/config/config_file.hpp"
 
 namespace naru::broker {
 

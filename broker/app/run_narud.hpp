@@ -7,8 +7,8 @@
 
 #include <functional>
 
-#include "broker/app/config.hpp"
-#include "broker/app/node.hpp"
+#include "broker/app/node/node.hpp"
+#include "broker/config/config.hpp"
 
 namespace naru::broker {
 

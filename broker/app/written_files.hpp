@@ -9,7 +9,7 @@
 
 #include <vector>
 
-#include "broker/app/config_file.hpp"
+#include "broker/config/config_file.hpp"
 
 namespace naru::broker {
 

@@ -2,10 +2,10 @@
 //
 // Gate is what a front asks about clients: who may come in, under which id, and with which rights.
 //
-// Interface of a core; implemented over the operator's files (broker/app/node_gate.hpp). Called by
-// every shard on its own thread, at CONNECT and after a reload; answers at once, if only that the
-// answer takes its time. What it answers may change between two calls: a reload is that, and
-// Front::reload() follows it.
+// Interface of a core; implemented over the operator's files (broker/app/access/node_gate.hpp).
+// Called by every shard on its own thread, at CONNECT and after a reload; answers at once, if only
+// that the answer takes its time. What it answers may change between two calls: a reload is that,
+// and Front::reload() follows it.
 #pragma once
 
 #include <memory>

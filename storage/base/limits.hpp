@@ -1,7 +1,7 @@
 // storage/base/limits.hpp
 //
 // Every hard upper bound of the program, each with its reason. What an operator may choose is an
-// option (broker/app/config.hpp); these hold whatever the configuration says.
+// option (broker/config/config.hpp); these hold whatever the configuration says.
 //
 // Sans-IO constants.
 #pragma once

@@ -7,7 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "broker/app/config_file.hpp"
+#include "broker/config/config_file.hpp"
 #include "storage/base/check.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -1,7 +1,7 @@
 // test/sim/sim_moves.hpp
 //
-// SimMoves does for a simulated node what broker/app/cluster_moves.hpp does for a real one, while
-// lanes change their home; what takes time there takes some steps here.
+// SimMoves does for a simulated node what broker/app/cluster/cluster_moves.hpp does for a real one,
+// while lanes change their home; what takes time there takes some steps here.
 //
 // Sans-IO: time goes in, a seed decides. Lives on one thread. Owned by SimNode; what it works on
 // must outlive it. Bounded by one move each way.

@@ -7,7 +7,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "broker/app/config_file.hpp"
+#include "broker/config/config_file.hpp"
 
 namespace naru::tools::rule_trial_test {
 namespace {

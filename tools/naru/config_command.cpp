@@ -4,7 +4,7 @@
 
 #include <CLI/CLI.hpp>
 
-#include "broker/app/config_check.hpp"
+#include "broker/app/node/config_check.hpp"
 #include "tools/naru/argument_checks.hpp"
 #include "tools/naru/commands.hpp"
 #include "tools/naru/config_values.hpp"

@@ -6,8 +6,8 @@
 // Sans-IO but for what prints. Lives on any thread; pure.
 #pragma once
 
-#include "broker/app/config.hpp"
-#include "broker/app/config_file.hpp"
+#include "broker/config/config.hpp"
+#include "broker/config/config_file.hpp"
 #include "tools/naru/output.hpp"
 
 namespace naru::tools {

@@ -6,8 +6,8 @@
 
 #include <CLI/CLI.hpp>
 
-#include "broker/app/config_check.hpp"
-#include "broker/app/config_file.hpp"
+#include "broker/app/node/config_check.hpp"
+#include "broker/config/config_file.hpp"
 #include "storage/base/clock.hpp"
 #include "tools/naru/argument_checks.hpp"
 #include "tools/naru/commands.hpp"

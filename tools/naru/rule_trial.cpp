@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "broker/app/rule_book.hpp"
+#include "broker/app/pipeline/rule_book.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/rules/expansion.hpp"
 #include "broker/rules/rule.hpp"

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/app/config.hpp"
+#include "broker/config/config.hpp"
 #include "storage/base/result.hpp"
 #include "storage/tables/message.hpp"
 

@@ -4,7 +4,7 @@
 
 #include <CLI/CLI.hpp>
 
-#include "broker/app/backup.hpp"
+#include "broker/app/store/backup.hpp"
 #include "tools/naru/argument_checks.hpp"
 #include "tools/naru/commands.hpp"
 #include "tools/naru/control_client.hpp"

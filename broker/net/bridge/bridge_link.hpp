@@ -4,7 +4,7 @@
 // wishes for, moves bytes, keeps its time and logs its events.
 //
 // Edge. Lives on the thread of the bridges; facts() on any.
-// Owned by:   Bridges (broker/app/bridges.hpp); the host must outlive it.
+// Owned by:   Bridges (broker/app/pipeline/bridges.hpp); the host must outlive it.
 // Bounded by: one connection each side, one attempt at a time. Its one lock guards the facts.
 #pragma once
 

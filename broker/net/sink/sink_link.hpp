@@ -4,7 +4,7 @@
 // records to the target, and has the lanes commit how far it came.
 //
 // Edge. Its own thread; wake(), set_paused(), facts() and stop() on any.
-// Owned by:   Sinks (broker/app/sinks.hpp); the host must outlive it.
+// Owned by:   Sinks (broker/app/pipeline/sinks.hpp); the host must outlive it.
 // Bounded by: SinkSettings. Its one lock guards the facts.
 #pragma once
 

@@ -3,7 +3,7 @@
 // ClientLimits are how much one client may ask of its front, as the operator has it.
 //
 // Sans-IO values, part of ShardSettings; a reload exchanges them. Bounds and defaults:
-// broker/app/limit_options.cpp.
+// broker/config/limit_options.cpp.
 #pragma once
 
 #include "storage/base/clock.hpp"

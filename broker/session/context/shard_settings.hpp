@@ -2,9 +2,9 @@
 //
 // ShardSettings are what the configuration says to the cores of one shard.
 //
-// Sans-IO values. Made by broker/app/node.cpp (or the simulator), owned by ShardCore, which every
-// core of the shard reads them from. Lives on the shard. Bounds and defaults:
-// broker/app/config.cpp.
+// Sans-IO values. Made by broker/app/node/node.cpp (or the simulator), owned by ShardCore, which
+// every core of the shard reads them from. Lives on the shard. Bounds and defaults:
+// broker/config/config.cpp.
 #pragma once
 
 #include <cstdint>
@@ -52,7 +52,7 @@ struct ShardSettings {
   std::vector<Bytes> bridge_clients;  // Client ids that belong to our own bridges.
   Bytes response_information;         // For a client that asks; %c is its id. Empty: none.
   ClientLimits limits;
-  bool low_memory = false;  // Nothing new is taken on (broker/app/memory_watch.hpp).
+  bool low_memory = false;  // Nothing new is taken on (broker/app/store/memory_watch.hpp).
   // A cleared topic is known for so long at least: longer than anything that was said before can be
   // on its way from node to node.
   WallMillis clears_kept = 60'000;

@@ -3,10 +3,9 @@
 // ConnectionQuota decides which new connections come in: how many in all, how many from one
 // address, and how many a second of either.
 //
-// Sans-IO. Lives behind its owner's lock (broker/app/connection_door.hpp); not thread-safe itself.
-// Owned by: ConnectionDoor.
-// Bounded by: one place for each address that has connections or had one in the last second or
-// two; without a limit for addresses nothing is kept.
+// Sans-IO. Lives behind its owner's lock (broker/app/access/connection_door.hpp); not thread-safe
+// itself. Owned by: ConnectionDoor. Bounded by: one place for each address that has connections or
+// had one in the last second or two; without a limit for addresses nothing is kept.
 #pragma once
 
 #include <cstdint>

@@ -4,7 +4,7 @@
 // a consumer group, and has the node publish what it reads.
 //
 // Edge. Its own thread; facts() and stop() on any.
-// Owned by:   Sources (broker/app/sources.hpp); the host must outlive it.
+// Owned by:   Sources (broker/app/pipeline/sources.hpp); the host must outlive it.
 // Bounded by: SourceSettings, and what librdkafka has read ahead: 4 MiB or 100,000 records, and a
 //             fetch. Its one lock guards the facts.
 #pragma once

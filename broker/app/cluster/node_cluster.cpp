@@ -1,0 +1,367 @@
+#include "broker/app/cluster/node_cluster.hpp"
+
+#include <algorithm>
+#include <random>
+#include <utility>
+
+#include <boost/asio/post.hpp>
+
+#include "broker/api/v1/waiting_api.hpp"
+#include "broker/config/cluster_keys.hpp"
+#include "cluster/net/addresses.hpp"
+#include "cluster/net/name_lookup.hpp"
+#include "cluster/net/who_is_at.hpp"
+#include "storage/base/check.hpp"
+#include "storage/base/crc32c.hpp"
+#include "storage/base/log.hpp"
+
+namespace naru::broker {
+
+namespace asio = boost::asio;
+using cluster::Address, cluster::address_of, cluster::LinkClass, cluster::NodeId;
+
+namespace {
+
+constexpr Seconds tell_every{10};  // What it waits for, where it belongs to no cluster yet.
+constexpr Millis ask_every{200};
+constexpr Millis answer_most{300};  // Of who may run with a copy of this node's data.
+constexpr BytesView given_up_remedy =
+    "its lanes begin anew on other nodes; keep a copy of its persistence_location if what is in it "
+    "matters, and empty it to join again";
+constexpr Seconds find_again{3};  // A way to the others, while there is none.
+
+std::uint64_t random_number() {
+  std::random_device device;
+  return std::uint64_t{device()} << 32 | device();
+}
+
+// One for each data directory, as its store names it.
+NodeId node_id(std::uint64_t node) {
+  NodeId id;
+  for (std::size_t i = 0; i < 8; ++i) {
+    id.bytes[i] = static_cast<std::uint8_t>(node >> (56 - 8 * i));
+    id.bytes[15 - i] = static_cast<std::uint8_t>(id.bytes[i] ^ 0xa5);
+  }
+  return id;
+}
+
+std::vector<cluster::SealKey> seal_keys(const std::vector<Bytes>& secrets) {
+  std::vector<cluster::SealKey> keys;
+  for (const Bytes& secret : secrets) keys.push_back({crc32c(secret), secret});
+  return keys;
+}
+
+// The same on every node that has the same list.
+std::uint64_t digest_of(const ClusterConfig& config) {
+  std::vector<std::string> members;
+  for (const HostPort& each : config.members) members.push_back(to_string(each));
+  std::ranges::sort(members);
+  Bytes text = config.name;
+  for (const std::string& each : members) text += '\n' + each;
+  return std::uint64_t{crc32c(text)} << 32 | crc32c(text + '\n');
+}
+
+Error has_data_of_its_own() {
+  return {
+      Errc::invalid,
+      "this node has sessions or streams of its own, and most lanes of a new cluster would have "
+      "their home elsewhere. To keep them, start it once with its own address alone in "
+      "cluster_members, and let the others join it by cluster_seeds; else give it an empty "
+      "persistence_location"};
+}
+
+// For what a node waits that belongs to no cluster.
+std::string awaited_by(const ClusterConfig& config, bool has_data) {
+  const std::string text = "this node belongs to no cluster yet: ";
+  if (has_data) {
+    return text +
+           "it has sessions or streams of its own, and joins nobody; 'naru cluster init' founds "
+           "a cluster that keeps them";
+  }
+  if (config.members.size() > 1) {
+    return text + "it waits until " + std::to_string(config.members.size() / 2 + 1) +
+           " of its cluster_members see one another, or, where the cluster is there already, for "
+           "the home of lane 0, which takes in who comes";
+  }
+  return text +
+         "it looks for one, which takes it in while the home of lane 0 runs; where there is none "
+         "yet, 'naru cluster init' on one node founds it. Where there is one, its log says why it "
+         "refuses this node: another key, or another name of the cluster";
+}
+
+// kept: as far as it could be read.
+Error unreadable(const std::string& path, const cluster::founding::Kept& kept) {
+  if (!kept.joined || kept.joined->feature_level <= cluster::feature_level_max) {
+    return {Errc::corrupt, path + " is damaged; restore a backup"};
+  }
+  return {Errc::newer, path + ": the cluster is at feature level " +
+                           std::to_string(kept.joined->feature_level) +
+                           ", and this release ends at " +
+                           std::to_string(cluster::feature_level_max) + "; start a later one"};
+}
+
+// key: the option that says it. Without a host it is every address.
+Result<Address> resolve(const std::string& key, const HostPort& own) {
+  if (own.host.empty()) return address_of(asio::ip::address_v4::any(), own.port);
+  const auto found = cluster::look_up(own.host, own.port);
+  if (found && !found->empty()) return address_of(cluster::ip_of(found->front()), own.port);
+  return Error{Errc::invalid, key + " " + own.host + " is no name that can be resolved"};
+}
+
+}  // namespace
+
+NodeCluster::NodeCluster(const ClusterConfig& config, Places places, SharedRoutes& routes)
+    : config_(config),
+      places_(std::move(places)),
+      routes_(routes),
+      rng_(random_number()),
+      traffic_({[this](const NodeId& to, BytesView mail) {
+                  return peers_->send(to, LinkClass::data, mail);
+                },
+                [this](const NodeId& peer) { peers_->give_up(peer); },
+                [this](const NodeId& peer, bool held) {
+                  peers_->hold(peer, LinkClass::data, held);
+                  if (open_.contains(peer)) traffic_.send(peer, encode_mail(mail::Busy{held}));
+                },
+                [this](const NodeId& to) { return peers_->progress(to, LinkClass::data); }}),
+      calls_(rng_.next() >> 1, [this](const NodeId& node, BytesView call) {
+        return peers_->send(node, LinkClass::bulk, call);
+      }) {}
+
+NodeCluster::~NodeCluster() { stop(); }
+
+// ---- start -------------------------------------------------------------------------------------
+
+Result<void> NodeCluster::start(std::uint64_t node, bool has_data) {
+  auto keys = read_cluster_keys(config_.key_file);
+  if (!keys) return keys.error();
+  keys_ = std::move(*keys);
+  auto row = read_cluster_row(places_.directory);
+  if (!row) return row.error();
+  row_ = std::move(*row);
+  cluster::move::Kept moving;
+  if ((!row_.kept.empty() && !cluster::founding::decode_kept(row_.kept, kept_)) ||
+      !cluster::move::decode_kept(row_.moving, moving)) {
+    return unreadable(places_.directory + "/cluster", kept_);
+  }
+  self_ = node_id(node);
+  if (kept_.joined && kept_.joined->find(self_) == nullptr) kept_ = {};  // The store is a new one.
+  if (kept_.joined && kept_.joined->find(self_)->removed) {
+    return Error{Errc::refused, "the cluster has given this node up: " + Bytes{given_up_remedy}};
+  }
+  if (kept_.joined) {
+    const Address was = kept_.joined->find(self_)->at.address;
+    if (cluster::who_is_at(was, seal_keys(keys_), rng_, answer_most) == self_) {
+      return Error{Errc::refused, "the node at " + to_text(was) +
+                                      " runs with a copy of this data: stop it, or give this one "
+                                      "an empty persistence_location"};
+    }
+  }
+  has_data_ = has_data && !kept_.joined;
+  awaited_ = awaited_by(config_, has_data_);
+  const bool is_to_join = config_.members.size() > 1 || !config_.seeds.empty();
+  if (has_data_ && is_to_join && config_.members.size() != 1) return has_data_of_its_own();
+  // By the clock, since a node that was restored from a backup has lost count.
+  const auto seconds = static_cast<std::uint32_t>(clock_.wall() / 1'000);
+  row_.incarnation = std::max(row_.incarnation + 1, seconds);
+  const auto written = write_cluster_row(places_.directory, row_);  // Before it seals anything.
+  if (!written) return written;
+  const auto listening = listen();
+  if (!listening) return listening;
+  thread_ = std::thread([this] {
+    begin();
+    context_.run();
+    door_.reset();
+    gossip_.reset();
+    peers_.reset();
+  });
+  return {};
+}
+
+Result<void> NodeCluster::listen() {
+  const auto own = resolve("cluster_address", config_.address);
+  if (!own) return own.error();
+  make_peers();
+  const auto bound = peers_->listen(*own);
+  if (!bound) return bound.error();
+  const auto told = config_.advertise ? resolve("cluster_advertise", *config_.advertise) : bound;
+  if (!told) return told.error();
+  listens_at_ = *bound;
+  here_ = *told;
+  gossip_.emplace(context_, seal_keys(keys_), [this] { on_gossip(); });
+  const auto heard = gossip_->listen(listens_at_);
+  if (!heard) return heard.error();
+  return config_.multicast ? gossip_->join_lan(listens_at_) : Result<void>{};
+}
+
+void NodeCluster::make_peers() {
+  peers_ = std::make_unique<cluster::Peers>(
+      context_, *this, cluster::PeersSettings{cluster_, self_, row_.incarnation, seal_keys(keys_)},
+      rng_.fork());
+}
+
+void NodeCluster::begin() {
+  if (kept_.joined) finder_.know(*kept_.joined, self_);
+  finder_.look_up(stopping_);
+  if (stopping_) return;
+  if (!finder_.find_here(here_)) {
+    log(Severity::warning, "no way to the other nodes",
+        {{"remedy", "see that their names resolve, or set cluster_address"}});
+    timer_.expires_after(find_again);
+    return timer_.async_wait([this](const boost::system::error_code& error) {
+      if (!error) begin();
+    });
+  }
+  if (kept_.joined) cluster_ = kept_.joined->cluster;
+  const std::size_t places = finder_.is_listed(here_) ? config_.members.size() : 0;
+  gossip_->start(cluster_, self_, row_.incarnation, here_, rng_.fork());
+  const cluster::Founding::Settings settings{
+      {self_, here_}, config_.name, digest_of(config_), static_cast<std::uint16_t>(places)};
+  founding_ =
+      std::make_unique<cluster::Founding>(settings, std::move(kept_), rng_.fork(), clock_.now());
+  if (places == 1) founding_->found_alone();
+  log(Severity::notice, "cluster",
+      {{"name", config_.name}, {"node", to_text(self_)}, {"address", to_text(here_)}});
+  if (!cluster_.is_nobody()) join(cluster_);
+  carry_out();
+  if (!founding_->directory()) {
+    door_ =
+        std::make_unique<HttpServer>(context_, places_.api_socket,
+                                     make_waiting_api({[this] { return found_alone(); },
+                                                       [this] { return members(); }, awaited_}));
+    const auto opened = door_->start();
+    if (!opened) log(Severity::warning, "cannot be asked", {{"why", opened.error().text}});
+  }
+  on_time();
+}
+
+std::optional<cluster::Directory> NodeCluster::wait_until_member(
+    const std::function<bool()>& gives_up) {
+  std::unique_lock lock{mutex_};
+  Instant tell_at = clock_.now() + tell_every;
+  while (!joined_ && !gives_up()) {
+    changed_.wait_for(lock, ask_every);
+    if (joined_ || clock_.now() < tell_at) continue;
+    tell_at = clock_.now() + tell_every;
+    log(Severity::notice, "waiting for the cluster",
+        {{"name", config_.name}, {"nodes_seen", facts_.size()}, {"why", awaited_}});
+  }
+  return joined_;
+}
+
+// ---- while it belongs to none ------------------------------------------------------------------
+
+Result<std::string> NodeCluster::found_alone() {
+  if (config_.members.size() > 1) {
+    return Error{Errc::busy, awaited_ + ". To found one with this node alone, remove the list"};
+  }
+  const bool is_joining = gossip_->membership().cluster_heard() || !cluster_.is_nobody();
+  if (is_joining || !founding_->found_alone()) {
+    const std::string way =
+        has_data_ ? "; a node with data of its own joins none. To keep that data, stop the "
+                    "nodes that founded the other one, empty their persistence_location, and "
+                    "restart this node; to join, empty this node's"
+                  : ", which this node is joining";
+    return Error{Errc::busy, "there is a cluster already" + way};
+  }
+  carry_out();
+  return config_.name;
+}
+
+void NodeCluster::stop() {
+  if (!thread_.joinable()) return;
+  stopping_ = true;
+  asio::post(context_, [this] {
+    const auto leave = [](cluster::Membership& membership, Instant now) { membership.leave(now); };
+    if (founding_) gossip_->with(leave);
+    context_.stop();
+  });
+  thread_.join();
+}
+
+void NodeCluster::set_keys(std::vector<Bytes> keys) {
+  asio::post(context_, [this, keys = std::move(keys)] {
+    keys_ = keys;
+    peers_->set_keys(seal_keys(keys_));
+    gossip_->set_keys(seal_keys(keys_));
+  });
+}
+
+// ---- who is there ------------------------------------------------------------------------------
+
+void NodeCluster::on_gossip() {
+  if (!peers_ || !founding_) return;
+  const auto& heard = gossip_->membership().cluster_heard();
+  if (!founding_->directory() && !has_data_ && heard && *heard != cluster_) {
+    asio::post(context_, [this, id = *heard] { join(id); });  // To ask whether it may.
+    return;
+  }
+  for (const cluster::MemberChange& change : gossip_->take_changes()) {
+    facts_changed_ = true;
+    if (change.before == change.now && !change.restarted) continue;
+    const auto& members = gossip_->membership().members();
+    const auto found = members.find(change.node);
+    if (found == members.end()) continue;  // This node has come into the cluster and asks anew.
+    const cluster::DirectoryMember* const known = member(change.node);
+    log(Severity::notice, "member",
+        {{"number", known == nullptr ? 0 : known->number},
+         {"address", to_text(found->second.row.address)},
+         {"node", to_text(change.node)},
+         {"state", to_text(change.now)}});
+  }
+  follow_members();
+}
+
+// Whom others call dead may only stand still, and go on with what it has been told. So until it
+// cannot rely on that any more it stays a peer, and who waits for its answer goes on waiting.
+void NodeCluster::follow_members() {
+  const std::set<NodeId> gone_before = std::exchange(gone_, {});
+  std::vector<cluster::PeerAddress> wanted;
+  follow_at_ = Instant::never();
+  for (const auto& [node, each] : gossip_->membership().members()) {
+    const Instant relies_until = peers_->peer_leased_until(node);
+    const bool is_doubtful =
+        each.row.state == cluster::MemberState::dead && clock_.now() < relies_until;
+    if (is_doubtful) follow_at_ = std::min(follow_at_, relies_until);
+    if (is_doubtful || each.row.state <= cluster::MemberState::suspect) {
+      wanted.push_back({node, each.row.address});
+      continue;
+    }
+    gone_.insert(node);
+    const cluster::DirectoryMember* const known = member(node);
+    if (!states_ || known == nullptr || gone_before.contains(node)) continue;
+    states_->died(known->number);
+    use_view();
+  }
+  peers_->want(wanted);
+}
+
+// Speaks to the nodes of that cluster from now on; links are made anew.
+void NodeCluster::join(const cluster::ClusterId& id) {
+  cluster_ = id;
+  for (const NodeId& node : std::exchange(talking_, {})) founding_->on_peer_gone(node);
+  open_.clear();
+  greeted_.clear();
+  early_.clear();
+  traffic_.lose_all();
+  calls_.lose_all();
+  peers_.reset();
+  make_peers();
+  const auto bound = peers_->listen(listens_at_);
+  if (!bound) log(Severity::error, "cannot listen for nodes", {{"why", bound.error().text}});
+  gossip_->with([&](cluster::Membership& membership, Instant) { membership.set_cluster(id); });
+  tell_seeds();
+}
+
+void NodeCluster::tell_seeds() {
+  std::vector<Address> seeds = finder_.seeds();
+  std::erase(seeds, here_);
+  if (gossip_->lan() != nullptr) {
+    gossip_->lan()->look_for_interfaces();
+    seeds.insert(seeds.begin(), gossip_->lan()->address());
+  }
+  gossip_->with(
+      [&](cluster::Membership& membership, Instant) { membership.set_seeds(std::move(seeds)); });
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,160 @@
+// broker/app/cluster/node_cluster.hpp
+//
+// NodeCluster is a node's part in its cluster: it finds the others, founds a cluster with them or
+// joins theirs, and carries hops, news of routes and requests to the HTTP interface between them.
+// Before it belongs to one it answers at the API's socket itself (broker/api/v1/waiting_api.hpp).
+//
+// Edge. A thread of its own; send(), ask() and members() on any thread. Made and destroyed by Node.
+// Bounded by PeerTraffic.
+//
+//   start() --belongs to a cluster--> wait_until_member() --shards are there--> serve()
+//
+// Order: what is sent to one shard of a peer arrives in order, behind the news of all routes that
+// were there before it. A peer that was lost is greeted anew, and gets everything again.
+#pragma once
+
+#include <atomic>
+#include <condition_variable>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <set>
+#include <thread>
+
+#include <boost/asio/executor_work_guard.hpp>
+#include <boost/asio/steady_timer.hpp>
+
+#include "broker/api/query/member_facts.hpp"
+#include "broker/app/cluster/cluster_file.hpp"
+#include "broker/app/cluster/cluster_finder.hpp"
+#include "broker/app/cluster/cluster_host.hpp"
+#include "broker/app/cluster/cluster_moves.hpp"
+#include "broker/app/cluster/node_calls.hpp"
+#include "broker/app/cluster/peer_traffic.hpp"
+#include "broker/http/http_server.hpp"
+#include "broker/net/shard/shared_routes.hpp"
+#include "broker/session/peer/peer_states.hpp"
+#include "cluster/lanes/founding.hpp"
+#include "cluster/net/gossip_socket.hpp"
+#include "cluster/net/peers.hpp"
+
+namespace naru::broker {
+
+class NodeCluster final : public cluster::PeersHost {
+ public:
+  struct Places {
+    std::string directory, api_socket;
+  };
+  NodeCluster(const ClusterConfig& config, Places places, SharedRoutes& routes);
+  ~NodeCluster() override;
+
+  Result<void> start(std::uint64_t node, bool has_data);  // Then it joins nobody.
+  // Empty: gives_up() said so, which is asked a few times a second.
+  std::optional<cluster::Directory> wait_until_member(const std::function<bool()>& gives_up);
+  const cluster::NodeId& self() const { return self_; }
+  cluster::move::Kept moving() const;  // Lanes, when the last run ended. Before serve().
+  void serve(ClusterHost& host, LaneCarrier& carrier, const ClusterMoves::Start& start);
+  LaneControl* lanes() { return moves_.get(); }  // Behind serve().
+  void stop();
+
+  void send(Place place, std::uint32_t losses, std::vector<Hop>& hops, StoreMillis now);
+  void ask(MemberNumber member, passed::Request request, NodeCalls::Told told);
+  std::vector<MemberFacts> members() const;
+  void give_up(MemberNumber member);  // It will not come back: its lanes begin anew elsewhere.
+  MemberNumber home_of(LaneId lane) const;
+  void set_keys(std::vector<Bytes> keys);
+
+  void peer_opened(const cluster::NodeId& node, cluster::LinkClass kind,
+                   std::uint32_t incarnation) override;
+  void peer_lost(const cluster::NodeId& node, cluster::LinkClass kind) override;
+  void peer_message(const cluster::NodeId& node, cluster::LinkClass kind,
+                    BytesView message) override;
+  void peer_acknowledged(const cluster::NodeId&) override { tell_on(); }
+  void link_reset(const cluster::NodeId& node) override;
+
+ private:
+  using Telling = std::pair<MemberNumber, MemberNumber>;  // Whom, of whose wishes; 0: of ours.
+  Result<void> listen();
+  void begin();
+  Result<std::string> found_alone();
+  void make_peers();
+  void join(const cluster::ClusterId& cluster);
+  void tell_seeds();
+  void on_gossip();
+  void follow_members();
+  void carry_out();
+  void on_directory(const cluster::Directory& directory);
+  void tell_what_is_wanted();
+  void greet(const cluster::NodeId& node);
+  void follow_service(const cluster::NodeId& node);
+  void greeted(MemberNumber peer, std::uint16_t shards);
+  void tell_all(MemberNumber peer, MemberNumber of);
+  void tell_on();
+  void hear(MemberNumber from, const std::vector<RouteNews>& news);
+  void forget(const NodeRoutes::Past& past, std::size_t part);
+  void use_view(std::function<void()> done = [] {});
+  void put(MemberNumber to, Bytes mail);
+  void put_news(bool with_sum = false);
+  void flush();
+  void put_far(const cluster::NodeId& node, mail::Hops&& mail, std::size_t bytes);
+  void on_time();
+  void follow_links(Instant now);
+  void miss_unlinked(Instant now);
+  void look_around();
+  void ask_for_unheard(Instant now);
+  void hear_of(const cluster::NodeId& from, const mail::RoutesOf& routes);
+  void note_facts();
+  void hear_call(const cluster::NodeId& node, BytesView message);
+  const cluster::DirectoryMember* member(const cluster::NodeId& node) const;
+
+  const ClusterConfig config_;
+  const Places places_;
+  SharedRoutes& routes_;
+  boost::asio::io_context context_;
+  boost::asio::executor_work_guard<boost::asio::io_context::executor_type> work_{
+      context_.get_executor()};
+  boost::asio::steady_timer timer_{context_};
+  ClusterFinder finder_{context_, config_};
+  SystemClock clock_;
+  Rng rng_;
+  std::vector<Bytes> keys_;
+  ClusterRow row_;
+  cluster::founding::Kept kept_;  // Until founding_ has it.
+  cluster::NodeId self_, asked_;  // The latter for the routes of a dead member.
+  cluster::ClusterId cluster_;
+  cluster::Address listens_at_, here_;  // The latter is where the others reach it.
+  std::unique_ptr<HttpServer> door_;    // While it belongs to no cluster.
+  bool has_data_ = false;               // Then it joins nobody: most of it would be out of reach.
+  std::string awaited_;
+  std::optional<cluster::GossipSocket> gossip_;
+  std::unique_ptr<cluster::Peers> peers_;
+  std::unique_ptr<cluster::Founding> founding_;
+  std::set<cluster::NodeId> talking_, open_, quiet_, gone_;  // Linked: control, data; silent; dead.
+  std::map<cluster::NodeId, Instant> greeted_;      // On its data link; trusted at least until.
+  std::map<cluster::NodeId, std::uint16_t> early_;  // Greetings of who is no member yet, or hangs.
+  std::map<Telling, std::size_t> telling_;          // And the part that is next.
+  std::map<MemberNumber, Instant> unlinked_;        // Members without one, since when.
+  PeerTraffic traffic_;
+  std::vector<cluster::NodeId> slow_;  // As our shards know.
+  NodeCalls calls_;
+  ClusterHost* host_ = nullptr;
+  std::uint16_t shards_ = 0;
+  std::optional<PeerStates> states_;
+  std::unique_ptr<ClusterMoves> moves_;
+  bool facts_changed_ = true;  // Since note_facts().
+  Instant look_at_, ask_at_, health_at_, leave_at_ = Instant::never(), follow_at_ = leave_at_;
+  // Of several threads.
+  std::atomic<bool> stopping_ = false;
+  std::atomic<int> views_open_ = 0;  // That not every shard has taken over yet.
+  mutable std::mutex mutex_;
+  std::condition_variable changed_;
+  std::optional<cluster::Directory> joined_;
+  std::vector<std::pair<MemberNumber, Bytes>> outbox_;
+  std::set<MemberNumber> told_;                   // Who has all routes or gets them, and the news.
+  std::map<MemberNumber, std::uint32_t> losses_;  // As ClusterView has them.
+  std::vector<MemberFacts> facts_;
+  std::thread thread_;
+};
+
+}  // namespace naru::broker

@@ -1,0 +1,203 @@
+// NodeCluster's part that keeps the directory: who is a member, and where the lanes are.
+
+#include <unistd.h>
+
+#include <csignal>
+#include <utility>
+
+#include <boost/asio/post.hpp>
+
+#include "broker/app/cluster/node_cluster.hpp"
+#include "cluster/lanes/lane_places.hpp"
+#include "storage/base/log.hpp"
+
+namespace naru::broker {
+
+namespace asio = boost::asio;
+using cluster::LinkClass, cluster::NodeId;
+
+namespace {
+
+constexpr Seconds leave_after{10};  // A cluster that does not take this node.
+
+// Who leads a lane rests on it, and votes do.
+void write_row(const std::string& directory, const ClusterRow& row) {
+  const auto written = write_cluster_row(directory, row);
+  if (written) return;
+  log(Severity::error, "cannot keep the directory", {{"why", written.error().text}});
+  std::abort();
+}
+
+// Takes over who is a member and where the lanes are.
+void place_all(PeerStates& states, const cluster::Directory& directory) {
+  std::vector<MemberNumber> members;
+  for (const cluster::DirectoryMember& each : directory.members) {
+    if (!each.removed) members.push_back(each.number);
+  }
+  states.place(cluster::homes_of(directory), members);
+}
+
+}  // namespace
+
+ClusterView first_view(const cluster::Directory& directory, const NodeId& self,
+                       std::uint16_t shards) {
+  PeerStates states{directory.find(self)->number, shards};
+  place_all(states, directory);
+  return states.view();
+}
+
+void NodeCluster::carry_out() {
+  std::vector<cluster::Founding::Output> outputs = founding_->take_outputs();
+  while (!outputs.empty()) {
+    for (cluster::Founding::Output& output : outputs) {
+      if (auto* const send = std::get_if<cluster::Founding::Send>(&output)) {
+        peers_->send(send->to, LinkClass::control,
+                     cluster::founding::encode_message(send->message));
+      } else if (auto* const store = std::get_if<cluster::Founding::Store>(&output)) {
+        row_.kept = std::move(store->bytes);
+        write_row(places_.directory, row_);
+        founding_->on_stored();
+      } else if (auto* const belongs = std::get_if<cluster::Founding::Belongs>(&output)) {
+        on_directory(belongs->directory);
+      } else {
+        const auto& refused = std::get<cluster::Founding::Refused>(output);
+        log(Severity::warning, "another cluster",
+            {{"node", to_text(refused.peer)}, {"why", refused.reason}});
+        const bool waits_in_vain = !founding_->directory() && !cluster_.is_nobody();
+        if (waits_in_vain) leave_at_ = std::min(leave_at_, clock_.now() + leave_after);
+      }
+    }
+    outputs = founding_->take_outputs();
+  }
+}
+
+const cluster::DirectoryMember* NodeCluster::member(const NodeId& node) const {
+  const auto& directory = founding_->directory();
+  if (!directory) return nullptr;
+  const cluster::DirectoryMember* const found = directory->find(node);
+  return found == nullptr || found->removed ? nullptr : found;
+}
+
+void NodeCluster::on_directory(const cluster::Directory& directory) {
+  if (cluster_ != directory.cluster) {
+    asio::post(context_, [this, id = directory.cluster] { join(id); });
+  }
+  door_.reset();  // Its path is the node's from now on.
+  {
+    const std::lock_guard lock{mutex_};
+    joined_ = directory;
+  }
+  changed_.notify_all();
+  facts_changed_ = true;
+  finder_.know(directory, self_);
+  if (!states_) return;
+  if (member(self_) == nullptr) {
+    log(Severity::error, "given up by the cluster", {{"why", "its lanes are elsewhere now"}});
+    ::kill(::getpid(), SIGTERM);
+    return;
+  }
+  const std::vector<MemberNumber> homes = states_->homes();
+  place_all(*states_, directory);
+  const bool has_moved = !homes.empty() && homes != states_->homes();
+  if (has_moved) {  // Others hear of it ahead of whatever rests on it.
+    const Bytes placed = encode_mail(mail::Placed{cluster::encode_directory(directory)});
+    for (const NodeId& node : std::set{open_}) traffic_.send(node, placed);
+  }
+  moves_->on_directory(directory);
+  const std::vector<RouteNews> nothing_wanted{{.kind = RouteNews::Kind::all, .filter = {}},
+                                              {.kind = RouteNews::Kind::all_told, .filter = {}}};
+  for (const cluster::DirectoryMember& each : directory.members) {
+    if (each.removed) hear(each.number, nothing_wanted);
+  }
+  for (const NodeId& node : gone_) {
+    if (member(node) != nullptr) states_->died(member(node)->number);
+  }
+  const MemberNumber self = member(self_)->number;
+  const auto has_come = [&](std::size_t lane) {
+    return states_->homes()[lane] == self && homes[lane] != self;
+  };
+  bool gains = false;
+  for (std::size_t lane = 0; has_moved && lane < homes.size(); ++lane) {
+    gains = gains || has_come(lane);
+  }
+  use_view([this, gains] {
+    if (gains) asio::post(context_, [this] { tell_what_is_wanted(); });
+  });
+  for (const NodeId& node : std::set{open_}) greet(node);
+  note_facts();  // Whoever has seen lanes arrive may ask for the next move at once.
+}
+
+// ---- lanes that change their home --------------------------------------------------------------
+
+cluster::move::Kept NodeCluster::moving() const {
+  cluster::move::Kept kept;
+  cluster::move::decode_kept(row_.moving, kept);  // start() has seen that it can be read.
+  return kept;
+}
+
+void NodeCluster::serve(ClusterHost& host, LaneCarrier& carrier, const ClusterMoves::Start& start) {
+  ClusterMoves::Ways ways;
+  ways.send = [this](MemberNumber to, Bytes mail) {
+    const cluster::DirectoryMember* const known = founding_->directory()->find(to);
+    if (known != nullptr && open_.contains(known->at.node)) {
+      traffic_.send(known->at.node, std::move(mail));
+    }
+  };
+  ways.keep = [this](const Bytes& kept) {
+    row_.moving = kept;
+    row_.format = kept.empty() ? 1 : 2;
+    write_row(places_.directory, row_);
+  };
+  ways.change = [this](const cluster::Directory& next) {
+    if (founding_->change(next)) asio::post(context_, [this] { carry_out(); });
+  };
+  ways.hold = [this](bool is_held, std::function<void()> done) {
+    states_->hold(is_held);
+    use_view(std::move(done));
+  };
+  ways.store_now = [&host] { return host.store_now(); };
+  moves_ =
+      std::make_unique<ClusterMoves>(context_, clock_, carrier, std::move(ways), start, moving());
+  asio::post(context_, [this, &host, start] {
+    host_ = &host;
+    shards_ = start.shards;
+    states_.emplace(start.self, shards_);
+    on_directory(start.directory);
+    on_directory(*founding_->directory());  // It may be a newer one.
+  });
+}
+
+// By lanes that have come, too: nobody publishes before it knows that. Who is still being told of
+// everything hears it in the end.
+void NodeCluster::tell_what_is_wanted() {
+  const std::lock_guard lock{mutex_};
+  put_news();
+  for (const MemberNumber peer : told_) {
+    if (!telling_.contains({peer, 0})) put(peer, encode_mail(mail::Routes{}));
+  }
+}
+
+void NodeCluster::give_up(MemberNumber number) {
+  asio::post(context_, [this, number] {
+    cluster::Directory next = *founding_->directory();
+    std::vector<MemberNumber> heirs;
+    for (const cluster::DirectoryMember& each : next.members) {
+      const bool is_there = each.at.node == self_ || open_.contains(each.at.node);
+      if (is_there && !each.removed && each.number != number) heirs.push_back(each.number);
+    }
+    // Who writes the directory has lane 0.
+    const cluster::LanePlace first = next.lanes[0];
+    if (first.home == number) cluster::move_lane(next, 0, next.find(self_)->number, first.term);
+    const bool given_up = cluster::give_up_member(next, number, heirs) && founding_->change(next);
+    log(given_up ? Severity::notice : Severity::error,
+        given_up ? "member given up" : "member cannot be given up", {{"number", number}});
+    carry_out();
+  });
+}
+
+MemberNumber NodeCluster::home_of(LaneId lane) const {
+  const std::lock_guard lock{mutex_};
+  return joined_->lanes[lane].home;
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,331 @@
+// NodeCluster's part that speaks with its peers.
+
+#include "broker/app/cluster/node_cluster.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <boost/asio/post.hpp>
+
+#include "cluster/lanes/lane_places.hpp"
+#include "storage/base/log.hpp"
+#include "storage/base/tagged.hpp"
+
+namespace naru::broker {
+
+namespace asio = boost::asio;
+using cluster::Address, cluster::LinkClass, cluster::NodeId;
+
+namespace {
+
+constexpr Seconds greeting_lease{1};  // Until heartbeats have come, which give more.
+
+// Its shards have stopped answering, though it is alive.
+bool hangs(const cluster::Membership& membership, const NodeId& node) {
+  const auto found = membership.members().find(node);
+  if (found == membership.members().end()) return false;
+  const cluster::Health& health = found->second.row.health;
+  return health.number != 0 && !health.serving;
+}
+
+}  // namespace
+
+// ---- peers -------------------------------------------------------------------------------------
+
+void NodeCluster::peer_opened(const NodeId& node, LinkClass kind, std::uint32_t) {
+  if (kind == LinkClass::control) {
+    talking_.insert(node);
+    const auto& members = gossip_->membership().members();
+    const auto found = members.find(node);
+    const Address address = found == members.end() ? Address{} : found->second.row.address;
+    founding_->on_peer({{node, address}, finder_.place_in_list(address)}, clock_.now());
+    carry_out();
+  } else if (kind == LinkClass::data) {
+    open_.insert(node);
+    facts_changed_ = true;
+    greet(node);
+  } else {
+    calls_.opened(node, clock_.now());
+  }
+}
+
+// What it had said before it was a member, or while it hung, counts now.
+void NodeCluster::greet(const NodeId& node) {
+  const cluster::DirectoryMember* const known = member(node);
+  if (!states_ || known == nullptr || hangs(gossip_->membership(), node)) return;
+  if (greeted_.try_emplace(node, clock_.now() + greeting_lease).second) {
+    routes_.set_good_until(std::min(routes_.good_until(), greeted_[node]));
+    traffic_.send(node, encode_mail(mail::Greeting{shards_}));
+  }
+  facts_changed_ = true;
+  const auto early = early_.find(node);
+  if (early != early_.end()) greeted(known->number, early_.extract(early).mapped());
+}
+
+// Whoever hangs is done without, like a dead one, until it answers again.
+void NodeCluster::follow_service(const NodeId& node) {
+  const cluster::DirectoryMember* const known = member(node);
+  const bool is_stuck = hangs(gossip_->membership(), node);
+  if (!states_ || known == nullptr || is_stuck != greeted_.contains(node)) return;
+  if (!is_stuck) return greet(node);
+  log(Severity::warning, "member hangs", {{"number", known->number}, {"node", to_text(node)}});
+  peers_->give_up(node);
+  states_->died(known->number);
+  use_view();
+}
+
+void NodeCluster::peer_lost(const NodeId& node, LinkClass kind) {
+  if (kind == LinkClass::control) {
+    talking_.erase(node);
+    founding_->on_peer_gone(node);
+    return carry_out();
+  }
+  if (kind == LinkClass::bulk) return calls_.lost(node);
+  if (open_.erase(node) == 0) return;
+  facts_changed_ = true;
+  peers_->lend(node, false);
+  traffic_.lost(node);
+  quiet_.erase(node);
+  greeted_.erase(node);
+  early_.erase(node);
+  const cluster::DirectoryMember* const known = member(node);
+  if (!states_ || known == nullptr) return;
+  std::erase_if(telling_, [&](const auto& each) { return each.first.first == known->number; });
+  {
+    const std::lock_guard lock{mutex_};
+    ++losses_[known->number];
+    told_.erase(known->number);
+    std::erase_if(outbox_, [&](const auto& each) { return each.first == known->number; });
+  }
+  log(Severity::notice, "peer lost", {{"number", known->number}, {"node", to_text(node)}});
+  states_->lost(known->number);
+  forget(routes_.past_of_lost(known->number), 0);
+  use_view();
+}
+
+void NodeCluster::link_reset(const NodeId& node) {
+  gossip_->with(
+      [&](cluster::Membership& membership, Instant now) { membership.suspect_link(node, now); });
+}
+
+void NodeCluster::peer_message(const NodeId& node, LinkClass kind, BytesView message) {
+  if (kind == LinkClass::control) {
+    cluster::founding::Message heard;
+    if (!cluster::founding::decode_message(message, heard)) return peers_->refuse(node);
+    if (has_data_ && !founding_->directory()) return;
+    founding_->on_message(node, heard, clock_.now());
+    return carry_out();
+  }
+  if (kind == LinkClass::bulk) return hear_call(node, message);
+  const cluster::DirectoryMember* const known = member(node);
+  NodeMail mail;
+  if (!decode_mail(message, mail)) return peers_->refuse(node);
+  if (std::holds_alternative<mail::Greeting>(mail)) peers_->lend(node, true);
+  if (!states_ || known == nullptr || hangs(gossip_->membership(), node)) {
+    if (const auto* const greeting = std::get_if<mail::Greeting>(&mail)) {
+      early_[node] = greeting->shards;
+    }
+    return;
+  }
+  const MemberNumber peer = known->number;
+  if (const auto* const greeting = std::get_if<mail::Greeting>(&mail)) {
+    greeted(peer, greeting->shards);
+  } else if (const auto* const routes = std::get_if<mail::Routes>(&mail)) {
+    hear(peer, routes->news);
+    if (routes_.take_wrong(peer)) {
+      log(Severity::error, "routes of a node are not what it wants, and are asked for anew",
+          {{"number", peer}, {"node", to_text(node)}});
+      traffic_.send(node, encode_mail(mail::RoutesAsk{0}));
+    }
+    const bool has_new_lanes = routes->news.empty();
+    if (!has_new_lanes) {
+      if (routes->news.back().kind != RouteNews::Kind::all_told) return;
+      log(Severity::notice, "peer known", {{"number", peer}, {"node", to_text(node)}});
+    }
+    states_->told(peer);
+    use_view();
+  } else if (const auto* const ask = std::get_if<mail::RoutesAsk>(&mail)) {
+    if (ask->of == 0 || states_->can_tell_of(ask->of)) tell_all(peer, ask->of);
+  } else if (const auto* const others = std::get_if<mail::RoutesOf>(&mail)) {
+    hear_of(node, *others);
+  } else if (const auto* const placed = std::get_if<mail::Placed>(&mail)) {
+    cluster::founding::Told told;
+    if (!cluster::decode_directory(placed->directory, told.directory)) {
+      return peers_->refuse(node);
+    }
+    states_->placed(peer, cluster::homes_of(told.directory));
+    founding_->on_message(node, told, clock_.now());
+    carry_out();
+  } else if (const auto* const busy = std::get_if<mail::Busy>(&mail)) {
+    traffic_.said(node, busy->is_busy);
+    use_view();
+  } else if (const auto* const moving = std::get_if<mail::Moving>(&mail)) {
+    const bool is_read = moves_->on_message(peer, moving->message, traffic_.clock_of(node));
+    if (!is_read) peers_->refuse(node);
+  } else {
+    put_far(node, std::move(std::get<mail::Hops>(mail)), message.size());
+  }
+}
+
+void NodeCluster::put_far(const NodeId& node, mail::Hops&& mail, std::size_t bytes) {
+  if (mail.shard >= shards_) return peers_->refuse(node);
+  const StoreMillis sent_at = traffic_.clock_of(node).when(mail.sent_at, host_->store_now());
+  const std::size_t open = traffic_.came(node, mail.shard, bytes);
+  std::function<void()> done;
+  if (open != 0) {
+    done = [this, node, open] {
+      asio::post(context_, [this, node, open] { traffic_.worked_off(node, open); });
+    };
+  }
+  host_->put_far({std::move(mail), sent_at, traffic_.unreadable(node)}, std::move(done));
+}
+
+// First our shards count it in: a fence from then on goes there, too. Then it gets what there is.
+void NodeCluster::greeted(MemberNumber peer, std::uint16_t shards) {
+  if (shards == 0 || shards > limits::shards) return;
+  states_->greeted(peer, shards);
+  use_view([this, peer] { asio::post(context_, [this, peer] { tell_all(peer, 0); }); });
+}
+
+void NodeCluster::tell_all(MemberNumber peer, MemberNumber of) {
+  {
+    const std::lock_guard lock{mutex_};
+    put_news();
+    // Whether that has what lanes want which are on their way here, the other has to know.
+    if (of == 0) {
+      put(peer, encode_mail(mail::Placed{cluster::encode_directory(*founding_->directory())}));
+    }
+    put(peer, std::move(encode_routes({{.kind = RouteNews::Kind::all, .filter = {}}}, of).front()));
+    if (of == 0) told_.insert(peer);
+  }
+  telling_[{peer, of}] = 0;
+  tell_on();
+}
+
+// The next part, as long as the peer takes them: there may be more than fits anywhere, a look at
+// all of them would take longer than others wait for a word of this thread, and on a slow link all
+// else would wait behind them. News of what changes meanwhile go between the parts.
+void NodeCluster::tell_on() {
+  const auto node_of = [&](const auto& telling) {
+    return founding_->directory()->find(telling.first.first)->at.node;
+  };
+  const auto next = std::ranges::find_if(
+      telling_, [&](const auto& each) { return traffic_.is_near_mark(node_of(each)); });
+  if (next == telling_.end()) return;
+  const NodeId node = node_of(*next);
+  const auto [peer, of] = next->first;
+  const std::size_t part = next->second++;
+  const bool is_last = part + 1 == NodeRoutes::parts;
+  if (is_last) telling_.erase(next);
+  std::size_t bytes = 0;
+  {
+    const std::lock_guard lock{mutex_};
+    put_news();
+    std::vector<RouteNews> news = routes_.tell_part(part, of);
+    if (is_last) news.push_back({.kind = RouteNews::Kind::all_told, .filter = {}});
+    for (Bytes& mail : encode_routes(std::move(news), of)) {
+      bytes += mail.size();
+      put(peer, std::move(mail));
+    }
+  }
+  flush();
+  traffic_.mark(node, bytes);
+  asio::post(context_, [this] { tell_on(); });
+}
+
+void NodeCluster::hear(MemberNumber from, const std::vector<RouteNews>& news) {
+  if (const auto past = routes_.hear(from, news)) forget(*past, 0);
+}
+
+// In steps, for the same reason.
+void NodeCluster::forget(const NodeRoutes::Past& past, std::size_t part) {
+  routes_.forget(past, part);
+  if (part + 1 == NodeRoutes::parts) return;
+  asio::post(context_, [this, past, part] { forget(past, part + 1); });
+}
+
+void NodeCluster::use_view(std::function<void()> done) {
+  facts_changed_ = true;
+  ClusterView view = states_->view();
+  view.losses = losses_;
+  slow_ = traffic_.slow();
+  for (const NodeId& node : slow_) {
+    if (const auto* const known = member(node)) view.slow.push_back(known->number);
+  }
+  std::set<MemberNumber> reachable;
+  view.each_node([&](MemberNumber member) { reachable.insert(member); });
+  ++views_open_;
+  host_->use_view(view, [this, done = std::move(done)] {
+    --views_open_;
+    done();
+  });
+  moves_->on_peers(std::move(reachable));
+}
+
+// ---- what is sent ------------------------------------------------------------------------------
+
+// REQUIRES: mutex_ is held, here and in put_news(): what is in the outbox is in order.
+void NodeCluster::put(MemberNumber to, Bytes mail) {
+  if (outbox_.empty()) asio::post(context_, [this] { flush(); });
+  outbox_.emplace_back(to, std::move(mail));
+}
+
+void NodeCluster::put_news(bool with_sum) {
+  std::vector<RouteNews> news = with_sum ? routes_.take_news_and_sum() : routes_.take_news();
+  if (news.empty()) return;
+  for (const Bytes& mail : encode_routes(std::move(news))) {
+    for (const MemberNumber peer : told_) put(peer, mail);
+  }
+}
+
+// A shard that has not heard yet that the link was lost may go on behind what was lost with it.
+void NodeCluster::send(Place place, std::uint32_t losses, std::vector<Hop>& hops, StoreMillis now) {
+  std::vector<Bytes> mails = encode_hops(place, now, hops);
+  const std::lock_guard lock{mutex_};
+  put_news();
+  // Adds no entry: the cluster's thread, as the only one that writes there, reads without the lock.
+  const auto counted = losses_.find(member_of(place));
+  if (losses != (counted == losses_.end() ? 0 : counted->second)) return;
+  for (Bytes& mail : mails) put(member_of(place), std::move(mail));
+}
+
+void NodeCluster::flush() {
+  std::vector<std::pair<MemberNumber, Bytes>> mails;
+  {
+    const std::lock_guard lock{mutex_};
+    std::swap(mails, outbox_);
+  }
+  const auto& directory = founding_->directory();
+  for (auto& [to, mail] : mails) {
+    const cluster::DirectoryMember* const known = directory->find(to);
+    if (known == nullptr || !open_.contains(known->at.node)) continue;
+    traffic_.send(known->at.node, std::move(mail));
+  }
+}
+
+// ---- requests of the HTTP interface ------------------------------------------------------------
+
+void NodeCluster::ask(MemberNumber to, passed::Request request, NodeCalls::Told told) {
+  asio::post(context_, [this, to, request = std::move(request), told = std::move(told)]() mutable {
+    const cluster::DirectoryMember* const known = founding_->directory()->find(to);
+    if (known == nullptr) return told(std::nullopt);
+    calls_.ask(known->at.node, open_.contains(known->at.node), std::move(request), std::move(told),
+               clock_.now());
+  });
+}
+
+void NodeCluster::hear_call(const NodeId& node, BytesView message) {
+  PassedCall call;
+  if (!decode_variant(message, call)) return peers_->refuse(node);
+  if (host_ == nullptr || member(node) == nullptr) return;
+  if (auto* const response = std::get_if<passed::Response>(&call)) {
+    return calls_.answered(node, std::move(*response));
+  }
+  host_->answer_passed(std::get<passed::Request>(std::move(call)), [this, node](auto response) {
+    asio::post(context_, [this, node, response = std::move(response)]() mutable {
+      calls_.answer(node, std::move(response));
+    });
+  });
+}
+
+}  // namespace naru::broker

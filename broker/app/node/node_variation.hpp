@@ -1,0 +1,20 @@
+// broker/app/node/node_variation.hpp
+//
+// NodeVariation is how a test build of the node differs from narud.
+//
+// A value, given to Node's constructor. Lives on any thread.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+
+namespace naru::broker {
+
+enum class PlantedFault : std::uint8_t;  // broker/session/context/planted_fault.hpp
+
+struct NodeVariation {
+  std::shared_ptr<void> file_system;  // Loses what was not synced; empty: the machine's.
+  PlantedFault planted{};
+};
+
+}  // namespace naru::broker

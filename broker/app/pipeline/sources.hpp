@@ -1,0 +1,59 @@
+// broker/app/pipeline/sources.hpp
+//
+// Sources are all sources of one node, each on a thread of its own, and their way to its shards:
+// what they read is published, or becomes a command, and they hear when it is on disk.
+// Under pressure they hear of a publish later, and so read more slowly.
+//
+// Edge. prepare(), start() and stop() by the node's thread, the rest on any.
+// Owned by: Node; shards and pressure must outlive its threads, it must outlive the shards'.
+// Bounded by: the configuration.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "broker/config/config.hpp"
+#include "broker/http/http_message.hpp"
+#include "broker/net/shard/shard.hpp"
+#include "broker/net/sink/kafka/source_link.hpp"
+
+namespace naru::broker {
+
+class Sources final : public SourceHost {
+ public:
+  using Shards = std::vector<std::unique_ptr<Shard>>;
+  // The control interface, on any thread; `told` on shard 0.
+  using AskApi = std::function<void(HttpRequest request, std::function<void(HttpResponse)> told)>;
+
+  Sources(const Clock& clock, const Shards& shards, NodePressure& pressure)
+      : clock_(clock), shards_(shards), pressure_(pressure) {}
+
+  // Before facts(). node: its id in the store. store_now: the time that expiry goes by.
+  void prepare(const Config& config, std::uint64_t node, std::function<StoreMillis()> store_now,
+               AskApi ask);
+  void start();
+  void stop();
+  std::vector<SourceFacts> facts() const;
+
+  // ---- SourceHost ----
+  Instant now() const override { return clock_.now(); }
+  WallMillis wall() const override { return clock_.wall(); }
+  void publish(const SourceRunRef& run, const SourceRecord& record, const SourcePublish& publish,
+               Told then) override;
+  void command(const SourceRecord& record, Told then) override;
+  void bury(const std::string& source, const SourceRecord& record, BytesView why,
+            Told then) override;
+
+ private:
+  const Clock& clock_;
+  const Shards& shards_;
+  NodePressure& pressure_;
+  std::function<StoreMillis()> store_now_;
+  AskApi ask_;
+  std::vector<std::unique_ptr<SourceLink>> links_;
+};
+
+// What is wrong with what the configuration says of sources, and only Kafka's client knows.
+std::vector<std::string> faults_of_sources(const Config& config);
+
+}  // namespace naru::broker

@@ -1,0 +1,75 @@
+#include "broker/app/store/journal_keeper.hpp"
+
+#include <algorithm>
+#include <limits>
+#include <mutex>
+
+#include "storage/base/log.hpp"
+#include "storage/tables/journal.hpp"
+#include "storage/tables/schema.hpp"
+
+namespace naru::broker {
+
+namespace {
+
+constexpr Millis sweep_time{100};
+
+void log_not_trimmed(const Error& error) {
+  log(Severity::warning, "journal_not_trimmed", {{"reason", error.text}});
+}
+
+}  // namespace
+
+void JournalKeeper::trim(bool pressed) {
+  using storage::journal_key;
+  if (store_.horizon.is_held()) {  // Somebody needs entries that no shard knows of.
+    floor_ = 0;
+    return;
+  }
+  if (floor_ > 1) {
+    const auto dropped =
+        store_.kv->drop_files(storage::Family::journal, journal_key(0), journal_key(floor_ - 1));
+    if (!dropped) log_not_trimmed(dropped.error());
+  }
+  if (sweep_from_.empty()) {
+    sweep_from_ = journal_key(0);
+    sweep_to_ = journal_key(pressed ? std::numeric_limits<std::uint64_t>::max() : committed_ + 1);
+  }
+  ask_shards();
+  floor_ = next_floor_.exchange(0);
+  committed_ = next_committed_;
+}
+
+void JournalKeeper::sweep() {
+  const Instant until = clock_.now() + sweep_time;
+  while (!sweep_from_.empty() && clock_.now() < until) {
+    auto next = store_.kv->sweep_journal(sweep_from_, sweep_to_);
+    if (!next) log_not_trimmed(next.error());
+    sweep_from_ = next ? std::move(*next) : Bytes{};
+  }
+}
+
+void JournalKeeper::ask_shards() {
+  struct Answers {
+    std::atomic<std::size_t> open;
+    std::mutex mutex;
+    std::uint64_t needed = std::numeric_limits<std::uint64_t>::max();
+    std::uint64_t committed = 0;
+  };
+  auto answers = std::make_shared<Answers>();
+  answers->open = shards_.size();
+  for (const auto& shard : shards_) {
+    shard->post([answers, this](ShardCore& core) {
+      const LaneShard::JournalNeed need = core.lanes().journal_need();
+      const std::lock_guard lock{answers->mutex};
+      answers->needed = std::min(answers->needed, need.needed);
+      answers->committed = std::max(answers->committed, need.committed);
+      if (--answers->open == 0) {
+        next_floor_ = std::min(answers->needed, answers->committed + 1);
+        next_committed_ = answers->committed;
+      }
+    });
+  }
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,62 @@
+#include "broker/config/cluster_keys.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <optional>
+
+#include "broker/auth/text_file.hpp"
+#include "cluster/wire/seal.hpp"
+#include "storage/base/options.hpp"
+
+namespace naru::broker {
+namespace {
+
+constexpr std::size_t file_bytes_most = 4096;
+constexpr std::size_t keys_most = 2;
+constexpr const char* remedy = "'openssl rand -hex 32' makes one, and every node gets the same";
+
+std::optional<Bytes> from_hex(std::string_view digits) {
+  if (digits.size() != 2 * cluster::seal_key_bytes) return std::nullopt;
+  Bytes key;
+  for (std::size_t i = 0; i < digits.size(); i += 2) {
+    unsigned char byte = 0;
+    const char* const end = digits.data() + i + 2;
+    const auto [stop, failure] = std::from_chars(digits.data() + i, end, byte, 16);
+    if (failure != std::errc{} || stop != end) return std::nullopt;
+    key.push_back(static_cast<char>(byte));
+  }
+  return key;
+}
+
+std::string no_key() {
+  std::string text{"this is no key of 64 hexadecimal digits; "};
+  return text.append(remedy);
+}
+
+}  // namespace
+
+Result<std::vector<Bytes>> read_cluster_keys(const std::string& path) {
+  const auto text = read_text(path, file_bytes_most);
+  if (!text) return Error{text.error().code, path + ": " + text.error().text + "; " + remedy};
+  std::vector<Bytes> keys;
+  const std::string faults =
+      faults_of_lines(*text, path, [&](std::string_view line, unsigned) -> std::string {
+        const std::string_view digits = trim(line);
+        if (digits.empty()) return {};
+        auto key = from_hex(digits);
+        if (!key) return no_key();
+        if (std::ranges::find(keys, *key) != keys.end()) {
+          return "this key stands there already: remove the line";
+        }
+        if (keys.size() == keys_most) {
+          return "this is a third key: remove the one that no node uses any more";
+        }
+        keys.push_back(std::move(*key));
+        return {};
+      });
+  if (!faults.empty()) return Error{Errc::invalid, faults};
+  if (keys.empty()) return Error{Errc::invalid, path + ":1: there is no key; " + remedy};
+  return keys;
+}
+
+}  // namespace naru::broker

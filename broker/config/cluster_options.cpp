@@ -1,0 +1,178 @@
+// The table of the cluster's options, and what only several of them show to be wrong.
+
+#include <arpa/inet.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "broker/config/cluster_config.hpp"
+#include "cluster/lanes/directory.hpp"
+
+namespace naru::broker {
+namespace {
+
+constexpr std::size_t host_name_bytes = 253;  // RFC 1035, 2.3.4, without what DNS adds.
+constexpr std::string_view every_address = "0.0.0.0";
+
+// In the one way in which the system writes it; empty: it is no address of this family.
+std::string canonical(int family, const std::string& text) {
+  in6_addr address{};  // Large enough for both.
+  char written[INET6_ADDRSTRLEN] = {};
+  if (::inet_pton(family, text.c_str(), &address) != 1) return {};
+  return ::inet_ntop(family, &address, written, sizeof written);
+}
+
+// In lower case; empty: it is none. One that ends in a number would be a mistyped IPv4 address.
+std::string host_name(std::string text) {
+  for (char& c : text) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  constexpr std::string_view digits = "0123456789";
+  constexpr std::string_view allowed = "abcdefghijklmnopqrstuvwxyz0123456789-_.";
+  const std::string_view last = std::string_view{text}.substr(text.rfind('.') + 1);
+  const bool good = text.size() <= host_name_bytes && text.find_first_of("-.") != 0 &&
+                    text.find_first_not_of(allowed) == text.npos && text.find("..") == text.npos &&
+                    (last.empty() || last.find_first_not_of(digits) != last.npos);
+  return good ? text : std::string{};
+}
+
+// Written alike where it is the same, so that one node is not taken for two.
+std::optional<HostPort> parse_node(std::string_view word) {
+  auto one = parse_host_port(word, cluster_port);
+  if (!one) return std::nullopt;
+  const bool in_brackets = word.starts_with('[');
+  std::string host = canonical(in_brackets ? AF_INET6 : AF_INET, one->host);
+  if (host.empty() && !in_brackets) host = host_name(one->host);
+  if (host.empty()) return std::nullopt;
+  if (host == "::") return std::nullopt;  // IPv4 alone is asked for the way to the others.
+  one->host = host == every_address ? std::string{} : host;
+  return one;
+}
+
+// One that others can be called at.
+std::optional<HostPort> parse_other(std::string_view word) {
+  auto one = parse_node(word);
+  return one && !one->host.empty() && one->port != 0 ? one : std::nullopt;
+}
+
+template <class Visit>
+void each_word(std::string_view text, Visit&& visit) {
+  for (text = trim(text); !text.empty(); text = trim(text)) {
+    const std::string_view word = text.substr(0, text.find_first_of(" \t"));
+    visit(word);
+    text.remove_prefix(word.size());
+  }
+}
+
+OptionRow<ClusterConfig> own_address(OptionSpec spec) {
+  return {spec,
+          [](ClusterConfig& target, const OptionValue& value) {
+            if (auto one = parse_node(std::get<std::string>(value))) target.address = *one;
+          },
+          [](const ClusterConfig& target) {
+            return std::vector<OptionValue>{to_string(target.address)};
+          }};
+}
+
+OptionRow<ClusterConfig> advertised_address(OptionSpec spec) {
+  return {spec,
+          [](ClusterConfig& target, const OptionValue& value) {
+            target.advertise = parse_other(std::get<std::string>(value));
+          },
+          [](const ClusterConfig& target) {
+            std::vector<OptionValue> values;
+            if (target.advertise) values.emplace_back(to_string(*target.advertise));
+            return values;
+          }};
+}
+
+template <auto list>
+OptionRow<ClusterConfig> addresses(OptionSpec spec) {
+  return {spec,
+          [](ClusterConfig& target, const OptionValue& value) {
+            each_word(std::get<std::string>(value), [&](std::string_view word) {
+              if (auto one = parse_other(word)) (target.*list).push_back(std::move(*one));
+            });
+          },
+          [](const ClusterConfig& target) {
+            std::vector<OptionValue> values;
+            for (const HostPort& one : target.*list) values.emplace_back(to_string(one));
+            return values;
+          }};
+}
+
+std::string fault_of_list(const std::vector<HostPort>& list) {
+  if (list.size() > cluster::members_most) {
+    return "has more than " + std::to_string(cluster::members_most) +
+           " addresses, and no cluster has more nodes: a few that are always there are enough";
+  }
+  std::set<std::string> seen;
+  for (const HostPort& one : list) {
+    if (!seen.insert(to_string(one)).second) {
+      return "has " + to_string(one) + " twice: remove one, or correct it";
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+std::string to_string(const HostPort& node) {
+  const bool is_v6 = node.host.find(':') != node.host.npos;
+  std::string host = is_v6 ? "[" + node.host + "]" : node.host;
+  if (host.empty()) host = every_address;
+  return host + ":" + std::to_string(node.port);
+}
+
+// clang-format off
+const std::vector<OptionRow<ClusterConfig>>& cluster_options() {
+  using C = ClusterConfig;
+  static const std::vector<OptionRow<ClusterConfig>> rows = {
+    own_address({.key = "cluster_address", .default_text = "0.0.0.0:7883", .help = "HOST[:PORT] where this node listens for the others, TCP and UDP, and what it tells them; IPv6 in brackets. 0.0.0.0 is every IPv4 address of the machine, port 0 any free one."}),
+    advertised_address({.key = "cluster_advertise", .help = "HOST[:PORT] that this node tells the others in place of cluster_address, port 7883 else: where a port of a container is published, or a router forwards it, TCP and UDP."}),
+    addresses<&C::seeds>({.key = "cluster_seeds", .repeats = true, .help = "HOST[:PORT] of other nodes, port 7883 else, several with spaces between: where this one finds the cluster. They are asked again for as long as it runs, and names are resolved each time; one name may stand for many nodes. One that begins with an underscore is that of a service (SRV records), as in _cluster._tcp.naru.default.svc.cluster.local, and has the ports itself."}),
+    addresses<&C::members>({.key = "cluster_members", .repeats = true, .help = "HOST[:PORT] of the first nodes of a cluster that does not exist yet, this one among them: the same list on each. It is founded when more than half of them are there. They are seeds, too."}),
+    option<&C::multicast>({.key = "cluster_multicast", .type = OptionType::boolean, .default_text = "false", .help = "Whether nodes on one LAN with the same cluster_key_file find one another without cluster_seeds, by datagrams to 239.255.78.82 port 7884, which only who has the key can read or make. Needs an IPv4 address."}),
+    option<&C::key_file>({.key = "cluster_key_file", .help = "A file with the key that all nodes share, 64 hexadecimal digits: 'openssl rand -hex 32' makes one. It may have two lines: the first is used, both are understood. To change it while the cluster runs, give every node old and new, then new and old, then new alone, each time with a reload."}),
+    option<&C::spool>({.key = "cluster_spool", .type = OptionType::bytes, .default_text = "256M", .max = 1024ll << 30, .help = "What this node keeps, on disk and in memory, of publishes for nodes that are away, so that their senders go on. Beyond it they are refused as on a full disk. 0: nothing."}),
+  };
+  return rows;
+}
+// clang-format on
+
+std::vector<ConfigFault> faults_of(const ClusterConfig& cluster) {
+  std::vector<ConfigFault> faults;
+  if (cluster.key_file.empty()) {
+    faults.push_back({"cluster",
+                      "cluster needs a cluster_key_file: 'openssl rand -hex 32 > FILE' makes one, "
+                      "and every node gets the same"});
+  }
+  if (cluster.multicast && cluster.address.host.find(':') != std::string::npos) {
+    faults.push_back({"cluster_multicast",
+                      "cluster_multicast needs an IPv4 address as cluster_address; with IPv6, name "
+                      "a node in cluster_seeds"});
+  }
+  const std::pair<const char*, const std::vector<HostPort>*> lists[] = {
+      {"cluster_seeds", &cluster.seeds}, {"cluster_members", &cluster.members}};
+  for (const auto& [key, list] : lists) {
+    const std::string fault = fault_of_list(*list);
+    if (!fault.empty()) faults.push_back({key, std::string{key} + " " + fault});
+  }
+  return faults;
+}
+
+std::string fault_of_cluster_text(std::string_view key, std::string_view text) {
+  std::string wrong;
+  if (key == "cluster_address" && !parse_node(text)) wrong = text;
+  if (key == "cluster_advertise" && !parse_other(text)) wrong = text;
+  if (key == "cluster_seeds" || key == "cluster_members") {
+    each_word(text, [&](std::string_view word) {
+      if (wrong.empty() && !parse_other(word)) wrong = word;
+    });
+  }
+  if (wrong.empty()) return {};
+  return "'" + wrong +
+         "' is no address of a node; expected a name, an IPv4 address, or an IPv6 address in "
+         "brackets, and :PORT behind it where that is not 7883";
+}
+
+}  // namespace naru::broker

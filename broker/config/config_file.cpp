@@ -1,0 +1,297 @@
+// broker/config/config_file.cpp: lines, sections, includes and the checks that need several values.
+
+#include "broker/config/config_file.hpp"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "broker/config/config_notices.hpp"
+#include "broker/config/config_reader.hpp"
+#include "storage/base/limits.hpp"
+
+namespace naru::broker {
+
+void ConfigReader::read(const SourceFile& file) {
+  OpenSection outer = std::exchange(section_, {});
+  ++depth_;
+  files_.push_back(file.name);
+  for (const Line& line : lines_of(file)) on_line(line);
+  --depth_;
+  section_ = std::move(outer);
+  if (depth_ == 0) file_ = {file.name, 0};
+}
+
+void ConfigReader::on_line(const Line& line) {
+  const std::string fault = fault_of_line(line);
+  if (!fault.empty()) return error(line.place, fault);
+  if (open_section(line)) return;
+  if (line.key == "include_dir") return on_include(line);
+  if (set_in_section(line)) return;
+  if (set(line, config(), global_options(), seen_)) {
+    auto& places = config().places.by_key;
+    places[std::string{line.key}] = line.place;
+    // The last file is the one that counts, whatever stands behind it.
+    if (line.key == "log_dest" && trim(line.value).starts_with("file ")) {
+      places["log_dest file"] = line.place;
+    }
+    return;
+  }
+  const auto foreign = find_foreign_key(line.key);
+  if (section_.kind == Section::unknown_kind && !(foreign && foreign->section.empty())) return;
+  if (on_old_listener_key(line)) return;
+  return foreign ? on_foreign(line, *foreign) : on_unknown(line);
+}
+
+bool ConfigReader::open_section(const Line& line) {
+  if (line.key == "listener") {
+    open_listener(line);
+  } else if (line.key == "rule") {
+    open_named(line, Section::rule, config().rules, rule_options());
+  } else if (line.key == "stream") {
+    open_named(line, Section::stream, config().streams, stream_options());
+  } else if (line.key == "connection") {
+    open_named(line, Section::bridge, config().bridges, bridge_options());
+    config().bridges.back().places.by_key["connection"] = line.place;
+  } else if (line.key == "cluster") {
+    open_named(line, Section::cluster, clusters_, cluster_options());
+    clusters_.back().places.by_key["cluster"] = line.place;
+  } else if (line.key == "sink") {
+    open_sink(line);
+  } else if (line.key == "source") {
+    open_source(line);
+  } else {
+    return false;
+  }
+  return true;
+}
+
+void ConfigReader::open_listener(const Line& line) {
+  std::string_view rest = line.value;
+  const std::string_view port_word = take_word(rest);
+  const std::string_view address = take_word(rest);
+  const auto port = port_word == "auto" ? std::optional<std::uint16_t>{0} : parse_port(port_word);
+  section_ = {Section::listener, config().listeners.size(), {}};
+  ListenerConfig& one = config().listeners.emplace_back(default_listener());
+  if (!address.starts_with('#')) one.address = address;
+  if (!port) {
+    error(line.place, "the port of a listener cannot be " + in_quotes(port_word) +
+                          "; expected 1 to 65535, auto for any free one, or 0 and a path");
+  }
+  one.port = port.value_or(0);
+  one.is_unix = port_word == "0";
+  one.places.by_key["listener"] = line.place;
+  const auto [before, added] = sections_.emplace("listener " + name_of(one), line.place);
+  if (!added && (one.port != 0 || one.is_unix)) {
+    error(line.place, "there is such a listener already in " + in_words(before->second));
+  }
+}
+
+template <class Named, class Rows>
+void ConfigReader::open_named(const Line& line, Section section, std::vector<Named>& list,
+                              const Rows& rows) {
+  const std::string_view name = trim(line.value);
+  section_ = {section, list.size(), {}};
+  Named& one = list.emplace_back();
+  set_defaults(one, rows);
+  one.name = name;
+  if (std::string fault = fault_of_text(line.key, name); !fault.empty()) {
+    return error(line.place, std::move(fault));
+  }
+  std::string title{line.key};
+  if (section != Section::cluster) title.append(" ").append(name);  // There is one.
+  const auto [before, added] = sections_.emplace(title, line.place);
+  if (!added) {
+    error(line.place, in_quotes(title) + " stands already in " + in_words(before->second));
+  }
+}
+
+void ConfigReader::open_sink(Line line) {
+  const SourceLine place = line.place;
+  const std::string_view word = take_word(line.value);
+  const auto kind = std::ranges::find(sink_kinds, word, [](SinkKind each) { return name(each); });
+  if (kind == std::end(sink_kinds)) {
+    section_ = {Section::unknown_kind, 0, {}};
+    return error(place, "there is no kind of sink " + in_quotes(word) +
+                            "; expected 'sink kafka NAME' or 'sink file NAME'");
+  }
+  open_named(line, Section::sink, config().sinks, sink_options(*kind));
+  config().sinks.back().kind = *kind;
+  auto& places = config().sinks.back().places.by_key;
+  places["sink"] = places["kind"] = place;
+}
+
+void ConfigReader::open_source(Line line) {
+  const SourceLine place = line.place;
+  const std::string_view word = take_word(line.value);
+  if (word != "kafka") {
+    section_ = {Section::unknown_kind, 0, {}};
+    return error(
+        place, "there is no kind of source " + in_quotes(word) + "; expected 'source kafka NAME'");
+  }
+  open_named(line, Section::source, config().sources, source_options());
+  config().sources.back().places.by_key["source"] = place;
+}
+
+// mosquitto's older way to say where to listen.
+bool ConfigReader::on_old_listener_key(const Line& line) {
+  std::string_view rest = line.value;
+  if (line.key == "port") {
+    const auto port = parse_port(take_word(rest));
+    if (!port || *port == 0) error(line.place, "port must be 1 to 65535");
+    default_listener_.port = port.value_or(0);
+  } else if (line.key == "bind_address") {
+    default_listener_.address = trim(rest);
+    if (default_listener_.address.empty()) error(line.place, "bind_address has no value");
+  } else {
+    return false;
+  }
+  default_seen_[std::string{line.key}] = line.place;
+  default_listener_.places.by_key["listener"] = line.place;
+  return true;
+}
+
+void ConfigReader::on_include(const Line& line) {
+  if (depth_ > 1) {
+    return notice(line.place, "include_dir counts only in the main file; ignored, as in mosquitto");
+  }
+  const std::string directory{trim(line.value)};
+  if (directory.empty()) return error(line.place, "include_dir has no value; expected a directory");
+  const auto files = read_(directory);
+  if (!files) return error(line.place, "include_dir: " + files.error().text);
+  for (const SourceFile& file : *files) read(file);
+}
+
+template <class Target, class Rows>
+bool ConfigReader::set(const Line& line, Target& target, const Rows& rows,
+                       std::map<std::string, Place>& seen) {
+  const auto* const row = find_option(rows, line.key);
+  if (row == nullptr) return false;
+  constexpr bool tells_columns = requires { fault_in_text(target, line.key, line.value); };
+  const auto value = parse_option(row->spec, line.value);
+  if (!value) {
+    const std::string& text = value.error().text;  // "KEY cannot be ...".
+    error(line.place, tells_columns
+                          ? at_column(line.key, line.place, {0, text.substr(line.key.size() + 1)})
+                          : text);
+    return true;
+  }
+  const std::string key{line.key};
+  const auto [before, first] = seen.emplace(key, line.place);
+  if (!first && !row->spec.repeats && row->spec.type == OptionType::text) {
+    error(line.place, key + " is already set in " + in_words(before->second));
+    return true;
+  }
+  if (const auto* const text = std::get_if<std::string>(&*value)) {
+    if constexpr (tells_columns) {
+      const auto fault = fault_in_text(target, line.key, *text);
+      if (fault) error(line.place, at_column(line.key, line.place, *fault));
+    } else {
+      const std::string fault = fault_of_text(line.key, *text);
+      if (!fault.empty()) error(line.place, key + " " + in_quotes(*text) + ": " + fault);
+    }
+    if (line.key == "log_dest" && !goes_as_said(*text)) {
+      notice(line.place, key + " " + in_quotes(*text) + " is not supported: it goes to stderr");
+    }
+  }
+  before->second = line.place;
+  row->set(target, *value);
+  return true;
+}
+
+bool ConfigReader::set_in_listener(const Line& line, ListenerConfig& one,
+                                   std::map<std::string, Place>& seen) {
+  const bool own = config().per_listener_settings && set(line, one, own_options(), seen);
+  if (!own && !set(line, one, listener_options(), seen)) return false;
+  one.places.by_key[std::string{line.key}] = line.place;
+  return true;
+}
+
+template <class Named, class Rows>
+bool ConfigReader::set_in_named(const Line& line, Named& one, const Rows& rows) {
+  if (!set(line, one, rows, section_.seen)) return false;
+  one.places.by_key[std::string{line.key}] = line.place;
+  return true;
+}
+
+bool ConfigReader::set_in_section(const Line& line) {
+  switch (section_.kind) {
+    case Section::none: return set_in_listener(line, default_listener_, default_seen_);
+    case Section::listener:
+      return set_in_listener(line, config().listeners[section_.index], section_.seen);
+    case Section::rule: return set_in_named(line, config().rules[section_.index], rule_options());
+    case Section::stream:
+      return set_in_named(line, config().streams[section_.index], stream_options());
+    case Section::bridge:
+      return set_in_named(line, config().bridges[section_.index], bridge_options());
+    case Section::cluster: return set_in_named(line, clusters_[section_.index], cluster_options());
+    case Section::sink: {
+      SinkConfig& one = config().sinks[section_.index];
+      return set_in_named(line, one, sink_options(one.kind));
+    }
+    case Section::source:
+      return set_in_named(line, config().sources[section_.index], source_options());
+    case Section::unknown_kind: return false;
+  }
+  return false;
+}
+
+void ConfigReader::on_foreign(const Line& line, const ForeignKey& foreign) {
+  if (is_accepted(foreign, line.value)) return;
+  const std::string text = in_quotes(line.key) + fate_of(foreign);
+  foreign.protective ? error(line.place, text) : notice(line.place, text);
+}
+
+void ConfigReader::on_unknown(const Line& line) {
+  if (const std::string_view home = home_of_key(line.key); !home.empty()) {
+    return error(line.place, in_quotes(line.key) + " belongs below a line " + in_quotes(home));
+  }
+  std::string text = "unknown key " + in_quotes(line.key);
+  const std::string_view near = find_nearest(line.key, known_keys());
+  if (!near.empty()) text += "; did you mean " + in_quotes(near) + "?";
+  error(line.place, text);
+}
+
+// The place of a global key or of a section's opening line.
+SourceLine ConfigReader::place_of(const std::string& title) const {
+  if (const auto key = seen_.find(title); key != seen_.end()) return key->second;
+  const auto section = sections_.find(title);
+  return section == sections_.end() ? file_ : section->second;
+}
+
+ConfigOutcome ConfigReader::finish() && {
+  finish_listeners();
+  const auto add_faults = [this](const auto& one, const char* opening) {
+    const auto& places = one.places.by_key;
+    for (const ConfigFault& fault : faults_of(one)) {
+      const auto found = places.find(places.contains(fault.at) ? fault.at : opening);
+      error(found == places.end() ? file_ : found->second, fault.text);
+    }
+  };
+  for (const ListenerConfig& one : config().listeners) add_faults(one, "listener");
+  for (const BridgeConfig& one : config().bridges) add_faults(one, "connection");
+  for (const SinkConfig& one : config().sinks) add_faults(one, "sink");
+  for (const SourceConfig& one : config().sources) add_faults(one, "source");
+  if (!clusters_.empty()) {
+    add_faults(clusters_.front(), "cluster");
+    std::ranges::move(notices_of_cluster(clusters_.front()), std::back_inserter(outcome_.problems));
+    config().cluster = std::move(clusters_.front());
+  }
+  for (const ConfigFault& fault : complete(config())) {
+    error(fault.place.line != 0 ? fault.place : place_of(fault.at), fault.text);
+  }
+  const std::string by_profile = describe_profile(config());
+  if (!by_profile.empty()) notice(place_of("profile"), by_profile);
+  std::ranges::stable_sort(outcome_.problems, {}, [this](const Problem& each) {
+    return rank_of({each.file, each.line});
+  });
+  return std::move(outcome_);
+}
+
+ConfigOutcome parse_config(const SourceFile& file, const ReadDirectory& read) {
+  ConfigReader reader{read};
+  reader.read(file);
+  return std::move(reader).finish();
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,61 @@
+#include "broker/config/config_line.hpp"
+
+#include <algorithm>
+
+#include "broker/config/config.hpp"
+#include "storage/base/options.hpp"
+
+namespace naru::broker {
+
+std::vector<ConfigLine> lines_of(const SourceFile& file) {
+  std::vector<ConfigLine> lines;
+  std::string_view rest = file.text;
+  for (unsigned number = 1; !rest.empty(); ++number) {
+    std::string_view text = rest.substr(0, rest.find('\n'));
+    rest.remove_prefix(std::min(text.size() + 1, rest.size()));
+    while (text.ends_with('\r')) text.remove_suffix(1);
+    if (text.starts_with('#') || trim(text).empty()) continue;
+    const char* const begin = text.data();
+    const std::string_view key = take_word(text);
+    const std::size_t blanks = std::min(text.find_first_not_of(' '), text.size());
+    const auto column =
+        static_cast<unsigned>(text.data() - begin) + static_cast<unsigned>(blanks) + 1;
+    lines.push_back({{file.name, number, column}, key, text});
+  }
+  return lines;
+}
+
+std::string fault_of_line(const ConfigLine& line) {
+  const auto is_upper = [](char c) { return c >= 'A' && c <= 'Z'; };
+  const auto is_control = [](char c) { return c >= 0 && c < ' ' && c != '\t'; };
+  const std::string_view key = line.key;
+  if (key.starts_with('#')) return "a comment must start in the first column";
+  if (key.find('\t') != key.npos) return "there is a tab before or behind the key: use a space";
+  if (std::any_of(key.begin(), key.end(), is_upper)) {
+    return "unknown key " + in_quotes(key) + ": keys are in lower case";
+  }
+  if (std::any_of(line.value.begin(), line.value.end(), is_control)) {
+    return "there is a control character";
+  }
+  return {};
+}
+
+std::string at_column(std::string_view key, const SourceLine& place, const TextFault& fault) {
+  return std::string{key} + ", column " + std::to_string(place.column + fault.at) + ": " +
+         fault.text;
+}
+
+std::string_view take_word(std::string_view& text) {
+  text.remove_prefix(std::min(text.find_first_not_of(' '), text.size()));
+  const std::string_view word = text.substr(0, text.find(' '));
+  text.remove_prefix(word.size());
+  return word;
+}
+
+std::string in_quotes(std::string_view text) { return "'" + std::string{text} + "'"; }
+
+std::string in_words(const SourceLine& place) {
+  return "line " + std::to_string(place.line) + " of " + place.file;
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,110 @@
+#include "broker/config/config_notices.hpp"
+
+#include <algorithm>
+
+namespace naru::broker {
+namespace {
+
+using Kind = Problem::Kind;
+
+bool names_by_certificate(const ListenerConfig& one) {
+  return one.use_identity_as_username || one.use_subject_as_username;
+}
+
+// Whoever comes in there with a user name has shown that it is his.
+bool proves_names(const Config& config, const ListenerConfig& one) {
+  return names_by_certificate(one) || proves_users(config, one);
+}
+
+SourceLine place_of(const ListenerConfig& one, const std::string& file) {
+  const auto found = one.places.by_key.find("listener");
+  return found == one.places.by_key.end() ? SourceLine{file, 0} : found->second;
+}
+
+std::string in_words(const ListenerConfig& one, const SourceLine& place) {
+  const std::string name = "listener " + name_of(one);
+  if (place.line == 0) return name;
+  return name + " (" + place.file + ":" + std::to_string(place.line) + ")";
+}
+
+// Its clients' ids are proved and its clients' names are not: sessions made there belong to nobody
+// in particular.
+bool proves_ids_alone(const Config& config, const ListenerConfig& one) {
+  return one.clientid_from == ClientIdFrom::cn && !names_by_certificate(one) &&
+         allows_anonymous(config, one);
+}
+
+// Anybody comes in there with the user name he likes.
+bool takes_any_name(const Config& config, const ListenerConfig& one) {
+  return !proves_names(config, one) && allows_anonymous(config, one);
+}
+
+// Anybody comes in there with the client id he likes.
+bool takes_any_id(const Config& config, const ListenerConfig& one) {
+  if (names_by_certificate(one) || !allows_anonymous(config, one)) return false;
+  if (one.clientid_from == ClientIdFrom::username) return !proves_names(config, one);
+  return one.clientid_from == ClientIdFrom::none;
+}
+
+// What one listener proves and another takes from anybody.
+struct Unproved {
+  bool (*proves)(const Config&, const ListenerConfig&);
+  bool (*takes)(const Config&, const ListenerConfig&);
+  const char* what;
+  const char* but;  // Behind the name of the listener that proves it.
+};
+
+constexpr Unproved unproved[] = {
+    {proves_names, takes_any_name, "user name",
+     " asks for a proof: a session made there can be taken here by anyone who gives its user's "
+     "name; set a password_file here, too, or forbid anonymous clients here"},
+    {proves_ids_alone, takes_any_id, "client id",
+     " takes it from the certificate (clientid_from cn) but no user name: a session made there can "
+     "be taken here by anyone who gives its client id; forbid anonymous clients here, or set "
+     "use_identity_as_username there and a password_file here"},
+};
+
+void notice_unproved(const Config& config, const std::string& file, const Unproved& row,
+                     std::vector<Problem>& notices) {
+  const auto proving = std::ranges::find_if(
+      config.listeners, [&](const ListenerConfig& one) { return row.proves(config, one); });
+  if (proving == config.listeners.end()) return;
+  const std::string there = in_words(*proving, place_of(*proving, file));
+  for (const ListenerConfig& one : config.listeners) {
+    if (!row.takes(config, one)) continue;
+    const SourceLine at = place_of(one, file);
+    notices.push_back({Kind::notice, at.file, at.line,
+                       "listener " + name_of(one) + " takes any " + row.what + " unproved, and " +
+                           there + row.but});
+  }
+}
+
+}  // namespace
+
+std::vector<Problem> notices_of_listeners(const Config& config, const std::string& file) {
+  std::vector<Problem> notices;
+  const bool open = std::ranges::any_of(config.listeners, [&](const ListenerConfig& one) {
+    return proves_names(config, one) || allows_anonymous(config, one);
+  });
+  if (!open) {
+    notices.push_back({Kind::notice, file, 0,
+                       "no client can connect: set a password_file, or allow_anonymous true"});
+  }
+  for (const Unproved& row : unproved) notice_unproved(config, file, row, notices);
+  return notices;
+}
+
+std::vector<Problem> notices_of_cluster(const ClusterConfig& cluster) {
+  const std::string key = cluster.advertise ? "cluster_advertise" : "cluster_address";
+  const HostPort& own = cluster.reached_at();
+  const auto place = cluster.places.by_key.find(key);
+  const auto& members = cluster.members;
+  const bool is_known = place != cluster.places.by_key.end() && !own.host.empty();
+  if (!is_known || members.empty() || std::ranges::find(members, own) != members.end()) return {};
+  return {{Kind::notice, place->second.file, place->second.line,
+           key + " " + to_string(own) +
+               " is not among the cluster_members: this node will join the cluster but not found "
+               "it; if it is one of the first, write it there as it stands here, on every node"}};
+}
+
+}  // namespace naru::broker

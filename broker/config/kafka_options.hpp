@@ -1,0 +1,61 @@
+// broker/config/kafka_options.hpp
+//
+// KafkaAccess is how a Kafka cluster is reached, as each section that has to do with one says it:
+// its rows for their tables, and what they are for Kafka's client.
+//
+// Sans-IO. A value, part of the section's own.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/config/access_config.hpp"
+#include "broker/config/access_options.hpp"
+#include "broker/rules/text_fault.hpp"
+
+namespace naru::broker {
+
+// In the order of their words.
+enum class SaslMechanism : std::uint8_t { plain, scram_sha_256, scram_sha_512, oauthbearer };
+inline constexpr std::string_view mechanism_words = "plain scram-sha-256 scram-sha-512 oauthbearer";
+
+struct KafkaAccess {
+  std::string brokers;  // HOST:PORT, separated by spaces.
+  bool tls = false;
+  std::string cafile, certfile, keyfile;
+  SaslMechanism sasl_mechanism = SaslMechanism::plain;
+  std::string sasl_username, sasl_password, sasl_token_file;
+  bool operator==(const KafkaAccess&) const = default;
+};
+
+// clang-format off
+template <class Target>
+std::vector<OptionRow<Target>> with_kafka_access(std::vector<OptionRow<Target>> rows) {
+  using K = KafkaAccess;
+  std::vector<OptionRow<Target>> more = {
+    access_option<&K::brokers, Target>({.key = "brokers", .help = "Where the Kafka cluster is: HOST:PORT of one broker or more, separated by spaces."}),
+    access_option<&K::tls, Target>({.key = "tls", .type = OptionType::boolean, .default_text = "false", .help = "Whether the brokers speak TLS."}),
+    access_option<&K::cafile, Target>({.key = "cafile", .help = "Who signed their certificates; not set: whom this machine trusts."}),
+    access_option<&K::certfile, Target>({.key = "certfile", .help = "Our certificate, where they ask for one."}),
+    access_option<&K::keyfile, Target>({.key = "keyfile", .help = "Its key."}),
+    access_option<&K::sasl_mechanism, Target>({.key = "sasl_mechanism", .type = OptionType::word, .default_text = "plain", .words = mechanism_words, .help = "How the password is shown to them; with oauthbearer it is a token."}),
+    access_option<&K::sasl_username, Target>({.key = "sasl_username", .help = "The user there; not set: they ask for none."}),
+    access_option<&K::sasl_password, Target>({.key = "sasl_password", .secret = true, .help = "Its password."}),
+    access_option<&K::sasl_token_file, Target>({.key = "sasl_token_file", .help = "For oauthbearer: a file with a JSON Web Token that somebody keeps fresh. It is read anew when four fifths of the token's time are over."}),
+  };
+  for (OptionRow<Target>& row : more) rows.push_back(std::move(row));
+  return rows;
+}
+// clang-format on
+
+// What is wrong with their texts alone, and together. `at` is one of the keys.
+std::optional<TextFault> fault_in_brokers(std::string_view text);
+std::vector<ConfigFault> faults_of_access(const KafkaAccess& access);
+// As librdkafka names them.
+std::vector<std::pair<std::string, std::string>> access_properties(const KafkaAccess& access);
+// The word of that number, of those separated by spaces.
+std::string word_of(std::string_view words, std::size_t number);
+
+}  // namespace naru::broker

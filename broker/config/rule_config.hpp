@@ -1,0 +1,66 @@
+// broker/config/rule_config.hpp
+//
+// RuleConfig and StreamConfig are one `rule` and one `stream` section of a configuration. Their
+// tables, and what is wrong with several of them together, are in rule_options.cpp.
+//
+// Sans-IO. Values, part of Config.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/config/access_config.hpp"
+#include "broker/rules/payload_json.hpp"
+#include "broker/rules/text_fault.hpp"
+#include "storage/base/clock.hpp"
+#include "storage/base/options.hpp"
+
+namespace naru::broker {
+
+class LookupTable;
+struct RuleText;
+
+struct RuleConfig {
+  std::string name;
+  std::vector<std::string> from;    // Filters; at least one.
+  std::string where;                // An expression; empty: all of them.
+  std::vector<std::string> select;  // What a record has; none: the payload as it is.
+  std::string split;                // A member whose elements become records; empty: none.
+  Millis pace{0};                   // Between those records; 0: none.
+  PayloadKind payload = PayloadKind::json;
+  std::string lookup;  // A file with a table; empty: none.
+  std::string to;      // The name of a stream.
+  std::string key;     // A template such as ${topic[1]}.
+  KeyPlaces places;
+
+  bool operator==(const RuleConfig&) const = default;
+};
+
+struct StreamConfig {
+  std::string name;
+  Millis retention{0};
+  std::uint64_t retention_bytes = 0;  // 0: only time ends it.
+  std::uint64_t keys_max = 0;
+  KeyPlaces places;
+
+  bool operator==(const StreamConfig&) const = default;
+};
+
+const std::vector<OptionRow<RuleConfig>>& rule_options();
+const std::vector<OptionRow<StreamConfig>>& stream_options();
+
+// What is wrong with one text of a rule.
+std::optional<TextFault> fault_in_text(const RuleConfig& rule, std::string_view key,
+                                       std::string_view text);
+// table: what its file holds, where that has been read.
+RuleText text_of(const RuleConfig& rule, const LookupTable* table = nullptr);
+// Rules need a stream for dead letters: one like the others where it has no section.
+void add_dead_letters(std::vector<StreamConfig>& streams);
+// `at` is "rule NAME".
+std::vector<ConfigFault> faults_between(const std::vector<RuleConfig>& rules,
+                                        const std::vector<StreamConfig>& streams);
+
+}  // namespace naru::broker

@@ -1,0 +1,117 @@
+// The tables of rules and streams.
+
+#include "broker/config/rule_config.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/config/config.hpp"
+#include "broker/config/config_line.hpp"
+#include "broker/mqtt/topics.hpp"
+#include "broker/rules/rule.hpp"
+#include "storage/base/limits.hpp"
+
+namespace naru::broker {
+
+using enum OptionType;
+
+namespace {
+
+constexpr std::int64_t year_millis = 365 * 24 * 3600 * 1000LL;
+
+bool has_wrong_line(const RuleConfig& rule) {
+  return fault_in_rule("key", rule.key) ||
+         (!rule.where.empty() && fault_in_rule("where", rule.where)) ||
+         std::ranges::any_of(rule.select, [](const std::string& line) {
+           return fault_in_rule("select", line).has_value();
+         });
+}
+
+}  // namespace
+
+// clang-format off
+const std::vector<OptionRow<RuleConfig>>& rule_options() {
+  static const std::vector<OptionRow<RuleConfig>> rows = {
+    option<&RuleConfig::from>({.key = "from", .repeats = true, .help = "A filter; messages whose topic matches are taken."}),
+    option<&RuleConfig::where>({.key = "where", .help = "An expression; messages are taken for which it is true. The page on rules has what it may say."}),
+    option<&RuleConfig::select>({.key = "select", .repeats = true, .help = "What a record has, as a JSON object: '*' for all of the payload, and 'EXPRESSION as NAME', with commas between. Without it a record is the payload as it came."}),
+    option<&RuleConfig::split>({.key = "split", .help = "The name of an array in what is stored. Whoever reads the stream gets a record for each of its elements, with all else repeated."}),
+    option<&RuleConfig::pace>({.key = "pace", .type = duration, .default_text = "0", .max = 3'600'000, .help = "How long after one another those records come into the stream, such as 1s for samples of a second. 0: they are there at once."}),
+    option<&RuleConfig::payload>({.key = "payload", .type = word, .default_text = "json", .words = "json cbor msgpack raw", .help = "What the payloads are. raw: a text, which expressions call 'payload'."}),
+    option<&RuleConfig::lookup>({.key = "lookup", .help = "A CSV or JSON file with a table; lookup('COLUMN') is what it says of a message. The name of its first column says by what a row is found. A file that changes is read again."}),
+    option<&RuleConfig::to>({.key = "to", .help = "The stream that gets them."}),
+    option<&RuleConfig::key>({.key = "key", .default_text = "${client_id}", .help = "What orders them: text with ${client_id}, ${topic[N]} (level N, from 0), ${field} or ${field.sub} of the payload, or another expression in ${}. What no client has sent, but a source or the broker itself, has its topic as ${client_id}."}),
+  };
+  return rows;
+}
+
+const std::vector<OptionRow<StreamConfig>>& stream_options() {
+  static const std::vector<OptionRow<StreamConfig>> rows = {
+    option<&StreamConfig::retention>({.key = "retention", .type = duration, .default_text = "48h", .min = 1000, .max = 100 * year_millis, .help = "How long a record is kept. A system clock that is set ends nothing."}),
+    option<&StreamConfig::retention_bytes>({.key = "retention_bytes", .type = bytes, .default_text = "0", .max = 1LL << 50, .help = "How much the stream may hold, besides; what is oldest goes first. Keys and messages count as they are stored, before the disk compresses them. 0: there is no such limit."}),
+    option<&StreamConfig::keys_max>({.key = "keys_max", .type = integer, .default_text = "1000000", .min = 1, .max = 1'000'000'000, .unit = "keys", .help = "Different keys, about: each of the 256 lanes has its share of them, and two at least. A key whose records are all gone makes room for another where it is needed; records with still further ones go to the dead letters."}),
+  };
+  return rows;
+}
+// clang-format on
+
+std::optional<TextFault> fault_in_text(const RuleConfig&, std::string_view key,
+                                       std::string_view text) {
+  if (key != "from") return fault_in_rule(key, text);
+  if (!mqtt::valid_filter(text)) return TextFault{0, "this is no filter of MQTT"};
+  if (!mqtt::is_shared(text)) return std::nullopt;
+  return TextFault{0, "a rule cannot be a member of a shared subscription"};
+}
+
+RuleText text_of(const RuleConfig& rule, const LookupTable* table) {
+  return {rule.name,
+          rule.from,
+          rule.to,
+          rule.key,
+          rule.where,
+          rule.split,
+          rule.select,
+          rule.payload,
+          !rule.lookup.empty(),
+          table != nullptr ? table->columns() : std::vector<Bytes>{},
+          static_cast<std::uint64_t>(rule.pace.count())};
+}
+
+void add_dead_letters(std::vector<StreamConfig>& streams) {
+  const auto is_there = std::ranges::find(streams, dead_letter_stream, &StreamConfig::name);
+  if (is_there != streams.end()) return;
+  StreamConfig& one = streams.emplace_back();
+  set_defaults(one, stream_options());
+  one.name = dead_letter_stream;
+}
+
+std::vector<ConfigFault> faults_between(const std::vector<RuleConfig>& rules,
+                                        const std::vector<StreamConfig>& streams) {
+  std::vector<ConfigFault> faults;
+  for (const RuleConfig& one : rules) {
+    const std::string title = "rule " + one.name;
+    // key: its option that is wrong; none: what is missing.
+    const auto add = [&](std::string_view key, const std::string& text) {
+      const auto at = one.places.by_key.find(key);
+      if (at == one.places.by_key.end()) return faults.push_back({title, text});
+      faults.push_back({title, at_column(key, at->second, {0, text}), at->second});
+    };
+    const auto is_target = [&](const StreamConfig& stream) { return stream.name == one.to; };
+    if (one.from.empty()) add("", title + " has no 'from FILTER'");
+    if (one.to.empty()) {
+      add("", title + " has no 'to STREAM'");
+    } else if (one.to == dead_letter_stream) {
+      add("to", "'" + one.to + "' gets what rules cannot take: name another stream");
+    } else if (std::none_of(streams.begin(), streams.end(), is_target)) {
+      add("to", "'" + one.to + "' is no stream: add 'stream " + one.to + "'");
+    }
+    // What no single line shows; a line that is wrong was told with its column.
+    BytesView key;
+    if (const auto made = make_rule(text_of(one), &key); !made && !has_wrong_line(one)) {
+      add(key, made.error().text);
+    }
+  }
+  return faults;
+}
+
+}  // namespace naru::broker
