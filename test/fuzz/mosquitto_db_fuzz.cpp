@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <cstdlib>
 
-#include "tools/naru/mosquitto_db.hpp"
+#include "tools/naru/import/mosquitto_db.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const naru::BytesView file{reinterpret_cast<const char*>(data), size};

@@ -9,11 +9,11 @@
 #include <CLI/CLI.hpp>
 
 #include "storage/base/options.hpp"
-#include "tools/naru/argument_checks.hpp"
-#include "tools/naru/commands.hpp"
-#include "tools/naru/drill_command.hpp"
-#include "tools/naru/lane_commands.hpp"
-#include "tools/naru/output.hpp"
+#include "tools/naru/admin/drill_command.hpp"
+#include "tools/naru/admin/lane_commands.hpp"
+#include "tools/naru/cli/argument_checks.hpp"
+#include "tools/naru/cli/commands.hpp"
+#include "tools/naru/cli/output.hpp"
 
 namespace naru::tools {
 namespace {

@@ -1,0 +1,160 @@
+// tools/naru/admin/drill_command.cpp: `naru drill`, what a cluster makes of faults.
+#include <spawn.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <charconv>
+#include <filesystem>
+#include <memory>
+#include <optional>
+#include <random>
+#include <sstream>
+
+#include <CLI/CLI.hpp>
+
+#include "tools/naru/admin/drill_command.hpp"
+#include "tools/naru/cli/output.hpp"
+
+namespace naru::tools {
+namespace {
+
+constexpr std::size_t nodes_most = 300;
+constexpr std::uint32_t minutes_most = 24 * 60;
+
+constexpr const char* explanation =
+    "The simulator has the code that narud runs, for as many nodes as you say, in one process and "
+    "in virtual time: nodes crash and lose what was not synced, links stand still and break, the "
+    "network splits, and clients go on. Then all faults stop, and everything acknowledged has to "
+    "have arrived, once and in order.\n\n"
+    "Nothing of it touches a running broker, its data or the network. The same seed, nodes and "
+    "minutes give the same events, so a failure can be shown to somebody else: report the line "
+    "that it ends with. Ten nodes for ten minutes take some seconds, a hundred some minutes.\n\n"
+    "Example: naru drill sim --seed 7 --nodes 100 --minutes 10";
+
+struct Drill {
+  std::optional<std::uint64_t> seed;
+  std::size_t nodes = 10;
+  std::uint32_t minutes = 10;
+  bool twice = false;
+};
+
+// Beside naru in a build, in a directory of its own where it is installed.
+Result<std::string> find_simulator() {
+  std::error_code error;
+  const auto here = std::filesystem::read_symlink("/proc/self/exe", error).parent_path();
+  for (const char* const place : {"naru-drill", "../lib/naru/naru-drill"}) {
+    const std::filesystem::path path = here / place;
+    if (::access(path.c_str(), X_OK) == 0) return path.string();
+  }
+  return Error{Errc::not_found, "there is no naru-drill beside naru, nor in " +
+                                    (here / "../lib/naru").lexically_normal().string() +
+                                    "; the package naru installs it, and a build makes it"};
+}
+
+// What it prints, and whether it ended with 0.
+struct Said {
+  std::string text;
+  bool passed = false;
+};
+
+Result<Said> run_program(const std::vector<std::string>& words) {
+  std::vector<char*> arguments;
+  for (const std::string& word : words) arguments.push_back(const_cast<char*>(word.c_str()));
+  arguments.push_back(nullptr);
+  int ends[2];
+  if (::pipe(ends) != 0) return Error{Errc::io, "no pipe could be made"};
+  posix_spawn_file_actions_t actions;
+  ::posix_spawn_file_actions_init(&actions);
+  ::posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
+  ::posix_spawn_file_actions_addclose(&actions, ends[0]);
+  ::posix_spawn_file_actions_addclose(&actions, ends[1]);
+  pid_t child = 0;
+  const int failure =
+      ::posix_spawn(&child, arguments[0], &actions, nullptr, arguments.data(), environ);
+  ::posix_spawn_file_actions_destroy(&actions);
+  ::close(ends[1]);
+  Said said;
+  char buffer[4096];
+  for (ssize_t size = 0; failure == 0 && (size = ::read(ends[0], buffer, sizeof buffer)) > 0;) {
+    said.text.append(buffer, static_cast<std::size_t>(size));
+  }
+  ::close(ends[0]);
+  if (failure != 0) return Error{Errc::io, "the simulator could not be started: " + words[0]};
+  int status = 0;
+  ::waitpid(child, &status, 0);
+  said.passed = WIFEXITED(status) && WEXITSTATUS(status) == 0;
+  return said;
+}
+
+Json value_of(const std::string& text) {
+  std::uint64_t number = 0;
+  const auto [rest, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  return error == std::errc{} && rest == text.data() + text.size() ? Json(number) : Json(text);
+}
+
+void print_result(const std::string& text, Shape shape) {
+  Json all = Json::object();
+  Table table{{"", ""}};
+  std::istringstream lines{text};
+  for (std::string line; std::getline(lines, line);) {
+    const std::size_t tab = line.find('\t');
+    if (tab == std::string::npos) continue;
+    const std::string name = line.substr(0, tab), value = line.substr(tab + 1);
+    table.add({name, value});
+    if (name == "failure") {
+      all["failures"].push_back(value);
+    } else {
+      all[name] = name == "events" ? Json(value) : value_of(value);
+    }
+  }
+  if (shape == Shape::json) {
+    print_json(all);
+  } else {
+    print(table.text(shape));
+  }
+}
+
+Outcome run_sim(const Invocation& invocation, const Drill& drill) {
+  const auto program = find_simulator();
+  if (!program) return program.error();
+  std::random_device device;
+  const std::string seed = std::to_string(drill.seed ? *drill.seed : device());
+  const std::string nodes = std::to_string(drill.nodes), minutes = std::to_string(drill.minutes);
+  std::vector<std::string> words{*program, seed, nodes, minutes};
+  if (drill.twice) words.emplace_back("--twice");
+  const auto said = run_program(words);
+  if (!said) return said.error();
+  print_result(said->text, output_shape(invocation.json));
+  if (said->passed) return ExitCode::done;
+  return Error{Errc::refused, "the drill failed; the same again: naru drill sim --seed " + seed +
+                                  " --nodes " + nodes + " --minutes " + minutes};
+}
+
+}  // namespace
+
+void add_drill_command(CLI::App& app, Invocation& invocation) {
+  CLI::App* drill = app.add_subcommand("drill", "See what a cluster makes of faults");
+  drill->require_subcommand(1);
+  drill->fallthrough();
+  drill->footer("Example: naru drill sim --nodes 100 --minutes 10");
+  const auto wanted = std::make_shared<Drill>();
+  CLI::App* sim =
+      drill->add_subcommand("sim", "Let a simulated cluster live through faults, and judge it");
+  sim->add_option("--seed", wanted->seed, "Which run (else any, which is named in the result)")
+      ->type_name("N");
+  sim->add_option("--nodes", wanted->nodes, "Nodes of the cluster")
+      ->type_name("N")
+      ->check(CLI::Range(std::size_t{2}, nodes_most))
+      ->capture_default_str();
+  sim->add_option("--minutes", wanted->minutes, "Virtual minutes with faults")
+      ->type_name("N")
+      ->check(CLI::Range(std::uint32_t{1}, minutes_most))
+      ->capture_default_str();
+  sim->add_flag("--twice", wanted->twice, "Run it twice, and fail unless the events are the same");
+  sim->footer(explanation);
+  sim->callback([&invocation, wanted] {
+    invocation.run = [&invocation, wanted] { return run_sim(invocation, *wanted); };
+  });
+}
+
+}  // namespace naru::tools

@@ -1,0 +1,83 @@
+// tools/naru/admin/health_command.cpp: `naru health` and `naru metrics`, for probes and collectors.
+#include <algorithm>
+#include <memory>
+
+#include <CLI/CLI.hpp>
+
+#include "tools/naru/cli/commands.hpp"
+#include "tools/naru/cli/control_client.hpp"
+#include "tools/naru/cli/output.hpp"
+
+namespace naru::tools {
+namespace {
+
+constexpr Millis probe_time{5'000};
+constexpr long service_unavailable = 503;
+
+Outcome run_health(const Invocation& invocation, bool live) {
+  auto broker = ControlClient::open(invocation.socket);
+  if (!broker) return broker.error();
+  const auto health = broker->call({.path = live ? "/v1/health/live" : "/v1/health/ready",
+                                    .limit = probe_time,
+                                    .also_good = service_unavailable});
+  if (!health) return health.error();
+  const bool good = find_member(*health, live ? "live" : "ready") == Json(true);
+  if (invocation.json) {
+    print_json(*health);
+  } else if (good) {
+    print(live ? "live\n" : "ready\n");
+  } else {
+    for (const Json& reason : find_member(*health, "reasons")) print(cell(reason) + "\n");
+  }
+  return good ? ExitCode::done : ExitCode::not_done;
+}
+
+// Of lines "NAME{LABELS} VALUE": an object with the value of each name. What is no number is null.
+Json metrics_json(std::string_view text) {
+  Json values = Json::object();
+  while (!text.empty()) {
+    const std::string_view line = text.substr(0, text.find('\n'));
+    text.remove_prefix(std::min(line.size() + 1, text.size()));
+    const std::size_t space = line.rfind(' ');
+    if (line.starts_with('#') || space == line.npos) continue;
+    const Json value = Json::parse(line.substr(space + 1), nullptr, false);
+    values[std::string{line.substr(0, space)}] = value.is_number() ? value : Json{};
+  }
+  return values;
+}
+
+Outcome run_metrics(const Invocation& invocation) {
+  auto broker = ControlClient::open(invocation.socket);
+  if (!broker) return broker.error();
+  const auto text = broker->text({.path = "/v1/metrics"});
+  if (!text) return text.error();
+  if (output_shape(invocation.json) == Shape::json) {
+    print_json(metrics_json(*text));
+  } else {
+    print(*text);
+  }
+  return ExitCode::done;
+}
+
+}  // namespace
+
+void add_health_command(CLI::App& app, Invocation& invocation) {
+  CLI::App* command =
+      app.add_subcommand("health", "End with 0 when the broker can do its work, with 1 when not");
+  const auto live = std::make_shared<bool>(false);
+  command->footer("Example: naru health || echo 'take it out of the load balancer'");
+  command->add_flag("--live", *live, "Ask only whether it answers at all");
+  command->callback([&invocation, live] {
+    invocation.run = [&invocation, live] { return run_health(invocation, *live); };
+  });
+}
+
+void add_metrics_command(CLI::App& app, Invocation& invocation) {
+  CLI::App* command = app.add_subcommand("metrics", "Print everything counted, for Prometheus");
+  command->footer(
+      "Example: naru metrics | grep dropped\n\nWith --json one object, of values by name with "
+      "labels.");
+  command->callback([&invocation] { invocation.run = [&] { return run_metrics(invocation); }; });
+}
+
+}  // namespace naru::tools

@@ -1,0 +1,41 @@
+// tools/naru/admin/nodes_text.cpp
+#include "tools/naru/admin/nodes_text.hpp"
+
+namespace naru::tools {
+namespace {
+
+std::string link_cell(const Json& node) {
+  if (member_cell(node, "state") == "self") return "-";
+  return find_member(node, "linked") == Json(true) ? "yes" : "no";
+}
+
+}  // namespace
+
+std::string laneless_text(const Json& answer) {
+  std::string text;
+  for (const Json& node : find_member(answer, "nodes")) {
+    const std::string state = member_cell(node, "state");
+    const bool is_there =
+        find_member(node, "number") != Json(0) && state != "left" && state != "dead";
+    if (!is_there || find_member(node, "lanes") != Json(0)) continue;
+    text += "node " + member_cell(node, "number") +
+            " is home to no lane: it has joined later, or was drained; `naru lanes move` gives it "
+            "some\n";
+  }
+  return text;
+}
+
+std::string nodes_text(const Json& answer, Shape shape) {
+  const Json nodes = find_member(answer, "nodes");
+  std::string problems;
+  for (const Json& problem : find_member(answer, "problems")) problems += cell(problem) + "\n";
+  if (nodes.empty()) return problems.empty() ? "this node belongs to no cluster\n" : problems;
+  Table table{{"NUMBER", "ADDRESS", "STATE", "LINK", "LANES"}};
+  for (const Json& node : nodes) {
+    table.add({member_cell(node, "number"), member_cell(node, "address"),
+               member_cell(node, "state"), link_cell(node), member_cell(node, "lanes")});
+  }
+  return table.text(shape) + laneless_text(answer) + problems;
+}
+
+}  // namespace naru::tools

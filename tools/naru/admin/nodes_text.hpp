@@ -1,0 +1,20 @@
+// tools/naru/admin/nodes_text.hpp
+//
+// What `naru nodes` prints: a line for each member of the cluster, then what is wrong, in words.
+//
+// Sans-IO: the broker's answer goes in, text comes out. Lives on the one thread of naru.
+// Bounded by: the members of the cluster.
+#pragma once
+
+#include <string>
+
+#include "tools/naru/cli/output.hpp"
+
+namespace naru::tools {
+
+// REQUIRES: shape is not json.
+std::string nodes_text(const Json& answer, Shape shape);
+// A sentence for each member that came when all lanes had a home. Empty: there is none.
+std::string laneless_text(const Json& answer);
+
+}  // namespace naru::tools

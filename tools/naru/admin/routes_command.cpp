@@ -1,0 +1,72 @@
+// tools/naru/admin/routes_command.cpp: `naru routes`, what other nodes want from this one.
+#include <memory>
+
+#include <CLI/CLI.hpp>
+
+#include "tools/naru/cli/commands.hpp"
+#include "tools/naru/cli/control_client.hpp"
+#include "tools/naru/cli/output.hpp"
+#include "tools/naru/cli/pages.hpp"
+
+namespace naru::tools {
+namespace {
+
+struct RoutesOptions {
+  unsigned node = 0;
+  std::string topic;
+  std::uint64_t limit = no_limit;
+  bool count = false;
+};
+
+std::string path_of(const RoutesOptions& options) {
+  std::string path = "/v1/routes?";
+  if (options.node != 0) path += "node=" + std::to_string(options.node) + "&";
+  if (!options.topic.empty()) path += "topic=" + url_encode(options.topic) + "&";
+  return path;
+}
+
+Outcome run_count(const Invocation& invocation) {
+  auto broker = ControlClient::open(invocation.socket);
+  if (!broker) return broker.error();
+  const auto answer = broker->get("/v1/routes?limit=1");
+  if (!answer) return answer.error();
+  print_list(find_member(*answer, "nodes"),
+             {{"NODE", "node"}, {"BY CLIENTS", "by_clients"}, {"BY LANES", "by_lanes"}},
+             invocation.json);
+  return ExitCode::done;
+}
+
+Outcome run_routes(const Invocation& invocation, const RoutesOptions& options) {
+  if (options.count) return run_count(invocation);
+  auto broker = ControlClient::open(invocation.socket);
+  if (!broker) return broker.error();
+  const auto list =
+      collect_pages(*broker, {.path = path_of(options), .name = "routes", .limit = options.limit});
+  if (!list) return list.error();
+  print_list(
+      *list,
+      {{"FILTER", "filter"}, {"NODE", "node"}, {"CLIENTS", "by_clients"}, {"LANES", "lanes"}},
+      invocation.json);
+  return ExitCode::done;
+}
+
+}  // namespace
+
+void add_routes_command(CLI::App& app, Invocation& invocation) {
+  CLI::App* command =
+      app.add_subcommand("routes", "Show what other nodes of the cluster want from this one");
+  const auto options = std::make_shared<RoutesOptions>();
+  command->add_option("node", options->node, "Only that node")
+      ->type_name("NUMBER")
+      ->check(CLI::Range(1, 1'023));
+  command->add_option("--topic", options->topic, "Only filters that match this topic");
+  command->add_option("--limit", options->limit, "At most so many filters (by default all)")
+      ->check(CLI::Range(1, 10'000'000));
+  command->add_flag("--count", options->count, "Only how many each node has");
+  command->footer("Example: naru routes --topic vehicles/car-0001/telemetry");
+  command->callback([&invocation, options] {
+    invocation.run = [&invocation, options] { return run_routes(invocation, *options); };
+  });
+}
+
+}  // namespace naru::tools

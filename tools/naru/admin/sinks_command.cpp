@@ -1,0 +1,117 @@
+// tools/naru/admin/sinks_command.cpp: `naru sinks` and `naru sources`, how far records have
+// come on their way elsewhere, and here.
+#include <memory>
+
+#include <CLI/CLI.hpp>
+
+#include "tools/naru/cli/argument_checks.hpp"
+#include "tools/naru/cli/commands.hpp"
+#include "tools/naru/cli/control_client.hpp"
+#include "tools/naru/cli/output.hpp"
+#include "tools/naru/cli/pages.hpp"
+#include "tools/naru/cli/time_argument.hpp"
+
+namespace naru::tools {
+namespace {
+
+std::string duration_cell(const Json& sink, std::string_view member) {
+  return format_duration(Seconds{find_member(sink, member).get<std::int64_t>()});
+}
+
+Outcome list_sinks(const Invocation& invocation) {
+  auto broker = ControlClient::open(invocation.socket);
+  if (!broker) return broker.error();
+  const auto answer = broker->get("/v1/sinks");
+  if (!answer) return answer.error();
+  warn_of_missing(*answer);
+  const Json sinks = find_member(*answer, "sinks");
+  const Shape shape = output_shape(invocation.json);
+  if (shape == Shape::json) {
+    print_json(sinks);
+    return ExitCode::done;
+  }
+  Table table{{"NAME", "FROM", "STATE", "SINCE", "LAG", "OLDEST", "DELIVERED", "DEAD LETTERS",
+               "LOST", "LAST ERROR"}};
+  for (const Json& sink : sinks) {
+    const auto at = [&](std::string_view member) { return member_cell(sink, member); };
+    table.add({at("name"), at("from"), at("state"), duration_cell(sink, "since_s"), at("lag"),
+               duration_cell(sink, "lag_s"), at("delivered"), at("dead_letters"), at("lost"),
+               at("last_error")});
+  }
+  print(table.text(shape));
+  return ExitCode::done;
+}
+
+Outcome run_sources(const Invocation& invocation) {
+  auto broker = ControlClient::open(invocation.socket);
+  if (!broker) return broker.error();
+  const auto answer = broker->get("/v1/sinks");
+  if (!answer) return answer.error();
+  warn_of_missing(*answer);
+  const Json sources = find_member(*answer, "sources");
+  const Shape shape = output_shape(invocation.json);
+  if (shape == Shape::json) {
+    print_json(sources);
+    return ExitCode::done;
+  }
+  Table table{
+      {"NAME", "FROM", "TO", "STATE", "SINCE", "LAG", "PUBLISHED", "DEAD LETTERS", "LAST ERROR"}};
+  for (const Json& source : sources) {
+    const auto at = [&](std::string_view member) { return member_cell(source, member); };
+    table.add({at("name"), at("from"), at("to"), at("state"), duration_cell(source, "since_s"),
+               at("lag"), at("published"), at("dead_letters"), at("last_error")});
+  }
+  print(table.text(shape));
+  return ExitCode::done;
+}
+
+Outcome run_change(const Invocation& invocation, const std::string& name, const char* change) {
+  auto broker = ControlClient::open(invocation.socket);
+  if (!broker) return broker.error();
+  const auto told =
+      broker->call({.method = "POST", .path = "/v1/sinks/" + url_encode(name) + "/" + change});
+  if (!told) return told.error();
+  warn_of_missing(*told);
+  print("sink " + name + ": " + change + "d\n");
+  return ExitCode::done;
+}
+
+void add_change(CLI::App& sinks, Invocation& invocation, const char* change, const char* help) {
+  CLI::App* command = sinks.add_subcommand(change, help);
+  const auto name = std::make_shared<std::string>();
+  command->add_option("sink", *name, "Its name in the configuration")
+      ->type_name("NAME")
+      ->required()
+      ->check(refuse_empty);
+  command->footer(std::string{"Example: naru sinks "} + change + " main");
+  command->callback([&invocation, name, change] {
+    invocation.run = [&invocation, name, change] { return run_change(invocation, *name, change); };
+  });
+}
+
+void add_sources(CLI::App& app, Invocation& invocation) {
+  CLI::App* sources =
+      app.add_subcommand("sources", "Show how far records of Kafka have become publishes");
+  sources->footer("Example: naru sources");
+  sources->callback(
+      [&invocation] { invocation.run = [&invocation] { return run_sources(invocation); }; });
+}
+
+}  // namespace
+
+void add_sinks_command(CLI::App& app, Invocation& invocation) {
+  add_sources(app, invocation);
+  CLI::App* sinks =
+      app.add_subcommand("sinks", "Show how far streams have come on their way to Kafka or files");
+  sinks->require_subcommand(0, 1);
+  sinks->fallthrough();
+  add_change(*sinks, invocation, "pause", "Deliver nothing more until it is resumed");
+  add_change(*sinks, invocation, "resume", "Go on where it was paused");
+  sinks->footer("Example: naru sinks pause main");
+  sinks->callback([sinks, &invocation] {
+    if (!sinks->get_subcommands().empty()) return;
+    invocation.run = [&invocation] { return list_sinks(invocation); };
+  });
+}
+
+}  // namespace naru::tools

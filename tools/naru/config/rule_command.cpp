@@ -1,0 +1,289 @@
+// tools/naru/config/rule_command.cpp: `naru rule`, what rules do, and trying them before they are
+// in force.
+#include <iostream>
+#include <iterator>
+#include <memory>
+
+#include <CLI/CLI.hpp>
+
+#include "broker/app/node/config_check.hpp"
+#include "broker/config/config_file.hpp"
+#include "storage/base/clock.hpp"
+#include "tools/naru/cli/argument_checks.hpp"
+#include "tools/naru/cli/commands.hpp"
+#include "tools/naru/cli/control_client.hpp"
+#include "tools/naru/cli/file_argument.hpp"
+#include "tools/naru/cli/output.hpp"
+#include "tools/naru/cli/pages.hpp"
+#include "tools/naru/config/config_values.hpp"
+#include "tools/naru/config/rule_trial.hpp"
+
+namespace naru::tools {
+namespace {
+
+constexpr const char* which_rules = "`naru rule list` lists them";
+
+struct RuleOptions {
+  std::string config = "/etc/naru/naru.conf";
+  std::string topic;
+  std::string client_id = "tester", username;
+  unsigned qos = 1;
+  bool retain = false;
+  std::vector<std::string> properties;
+  std::uint32_t expiry_s = 0;
+  std::string rule;  // Empty: all of them.
+  std::string text, file;
+  bool has_text = false;
+};
+
+Result<Bytes> read_payload(const RuleOptions& options) {
+  if (options.has_text) return options.text;
+  if (options.file.empty()) return Bytes{std::istreambuf_iterator<char>{std::cin}, {}};
+  return read_file(options.file);
+}
+
+Json verdict_json(const RuleVerdict& verdict) {
+  const auto or_null = [](const std::string& text) { return text.empty() ? Json{} : Json(text); };
+  return {{"rule", verdict.rule},
+          {"matched", !verdict.filter.empty()},
+          {"filter", or_null(verdict.filter)},
+          {"taken", verdict.is_taken && verdict.note.empty()},
+          {"stream", or_null(verdict.stream)},
+          {"key", or_null(verdict.key)},
+          {"dead_letter", or_null(verdict.note)},
+          {"reason", or_null(verdict.note_text)},
+          {"records", verdict.records}};
+}
+
+void show(const std::vector<RuleVerdict>& verdicts, bool json) {
+  const Shape shape = output_shape(json);
+  if (shape == Shape::json) {
+    Json list = Json::array();
+    for (const RuleVerdict& each : verdicts) list.push_back(verdict_json(each));
+    print_json(list);
+    return;
+  }
+  Table table{{"RULE", "FILTER", "STREAM", "KEY", "WHY", "RECORD"}};
+  const auto or_dash = [](const std::string& text) { return text.empty() ? "-" : printable(text); };
+  for (const RuleVerdict& each : verdicts) {
+    std::string why = each.note;
+    if (!each.note_text.empty()) why += ": " + each.note_text;
+    if (!each.is_taken) why = "'where' does not hold";
+    if (each.filter.empty()) why = "no filter matches the topic";
+    std::vector<std::string> records = each.records;
+    if (records.empty()) records.emplace_back();
+    for (const std::string& record : records) {
+      table.add({each.rule, or_dash(each.filter), or_dash(each.stream), or_dash(each.key),
+                 or_dash(why), or_dash(record)});
+    }
+  }
+  print(table.text(shape));
+}
+
+Outcome run_test(const Invocation& invocation, const RuleOptions& options) {
+  const auto outcome = broker::load_config(options.config);
+  if (!outcome.ok()) {
+    print_problems(options.config, outcome.problems, invocation.json);
+    return ExitCode::bad_arguments;
+  }
+  if (outcome.config.rules.empty()) {
+    return Error{Errc::invalid, options.config + " has no rule: add a section 'rule NAME'"};
+  }
+  const auto payload = read_payload(options);
+  if (!payload) return payload.error();
+  const auto properties = user_properties(options.properties);
+  if (!properties) return properties.error();
+  storage::MessageView message;
+  message.stamp.received_at = SystemClock{}.wall();
+  message.qos = static_cast<std::uint8_t>(options.qos);
+  message.retain = options.retain;
+  message.sender = options.client_id;
+  message.user = options.username;
+  if (options.expiry_s != 0) message.expires_in = options.expiry_s;
+  message.properties = *properties;
+  message.topic = options.topic;
+  message.payload = *payload;
+  std::vector<std::string> faults;
+  broker::add_table_faults(outcome.config, faults);
+  if (!faults.empty()) {
+    std::vector<broker::Problem> problems;
+    std::ranges::transform(faults, std::back_inserter(problems), broker::problem_of);
+    print_problems(options.config, problems, invocation.json);
+    return ExitCode::bad_arguments;
+  }
+  auto verdicts = try_rules(outcome.config, message);
+  if (!verdicts) {
+    print_error(options.config + ": " + verdicts.error().text);
+    return ExitCode::bad_arguments;
+  }
+  std::erase_if(*verdicts, [&](const RuleVerdict& each) {
+    return !options.rule.empty() && each.rule != options.rule;
+  });
+  if (verdicts->empty()) {
+    return Error{Errc::invalid, options.config + " has no rule '" + options.rule + "'"};
+  }
+  show(*verdicts, invocation.json);
+  bool taken = false, dead = false;
+  for (const RuleVerdict& each : *verdicts) {
+    taken = taken || each.is_taken;
+    dead = dead || !each.note.empty();
+  }
+  return taken && !dead ? ExitCode::done : ExitCode::not_done;
+}
+
+Outcome list_rules(const Invocation& invocation) {
+  auto broker = ControlClient::open(invocation.socket);
+  if (!broker) return broker.error();
+  const auto answer = broker->get("/v1/rules");
+  if (!answer) return answer.error();
+  warn_of_missing(*answer);
+  const Json rules = find_member(*answer, "rules");
+  const Shape shape = output_shape(invocation.json);
+  if (shape == Shape::json) {
+    print_json(rules);
+    return ExitCode::done;
+  }
+  Table table{{"RULE", "FROM", "TO", "MATCHED", "TAKEN", "DEAD LETTERS", "PASSED OVER", "STATE"}};
+  for (const Json& rule : rules) {
+    std::string filters;
+    for (const Json& filter : find_member(rule, "from")) {
+      filters += (filters.empty() ? "" : " ") + cell(filter);
+    }
+    table.add({member_cell(rule, "name"), filters, member_cell(rule, "to"),
+               member_cell(rule, "matched"), member_cell(rule, "taken"),
+               member_cell(rule, "dead_letters"), member_cell(rule, "passed_over"),
+               find_member(rule, "enabled") == Json(false) ? "disabled" : "enabled"});
+  }
+  print(table.text(shape));
+  return ExitCode::done;
+}
+
+Outcome run_stat(const Invocation& invocation, const std::string& name) {
+  auto broker = ControlClient::open(invocation.socket);
+  if (!broker) return broker.error();
+  const auto answer = broker->get("/v1/rules");
+  if (!answer) return answer.error();
+  warn_of_missing(*answer);
+  for (const Json& rule : find_member(*answer, "rules")) {
+    if (member_cell(rule, "name") != name) continue;
+    const Shape shape = output_shape(invocation.json);
+    if (shape == Shape::json) {
+      print_json(rule);
+      return ExitCode::done;
+    }
+    Table table{{"", ""}};
+    add_leaves(table, rule, "");
+    print(table.text(shape));
+    return ExitCode::done;
+  }
+  return with_remedy(Error{Errc::not_found, "there is no rule '" + name + "'"}, which_rules);
+}
+
+constexpr const char* disabled_help =
+    "Messages that come while a rule is disabled are acknowledged without it: its stream does not "
+    "get them, also not later. What the stream has stays, and its readers and sinks go on. It "
+    "holds on every shard and node when this ends, and over restarts; a node that is away follows "
+    "when it is back.";
+
+Outcome run_change(const Invocation& invocation, const std::string& name, bool enabled) {
+  auto broker = ControlClient::open(invocation.socket);
+  if (!broker) return broker.error();
+  const auto told =
+      broker->call({.method = "POST",
+                    .path = "/v1/rules/" + url_encode(name) + (enabled ? "/enable" : "/disable")});
+  if (!told) return with_remedy(told.error(), which_rules);
+  for (const Json& node : find_member(*told, "missing")) {
+    print_error("node " + cell(node) + " does not answer: it follows when it is back");
+  }
+  print("rule " + name +
+        (enabled ? ": enabled\n" : ": disabled; its stream does not get what comes now\n"));
+  return ExitCode::done;
+}
+
+void add_change(CLI::App& rule, Invocation& invocation, bool enabled) {
+  CLI::App* command = rule.add_subcommand(enabled ? "enable" : "disable",
+                                          enabled ? "Ask a rule again about what is published"
+                                                  : "Ask a rule no more, until it is enabled");
+  const auto name = std::make_shared<std::string>();
+  command->add_option("rule", *name, "Its name in the configuration")
+      ->type_name("NAME")
+      ->required()
+      ->check(refuse_empty);
+  command->footer(std::string{"Example: naru rule "} + (enabled ? "enable" : "disable") +
+                  " report\n\n" + disabled_help);
+  command->callback([&invocation, name, enabled] {
+    invocation.run = [&invocation, name, enabled] {
+      return run_change(invocation, *name, enabled);
+    };
+  });
+}
+
+}  // namespace
+
+void add_rule_command(CLI::App& app, Invocation& invocation) {
+  CLI::App* rule =
+      app.add_subcommand("rule", "Rules in force, and trying those of a configuration");
+  rule->require_subcommand(1);
+  rule->fallthrough();
+  rule->footer("Example: naru rule test -t vehicles/car-0001/telemetry -m '{\"speed\":42}'");
+  CLI::App* list = rule->add_subcommand(
+      "list", "The rules in force, and what came of the messages they matched since the start");
+  list->footer("Example: naru rule list");
+  list->callback([&invocation] { invocation.run = [&] { return list_rules(invocation); }; });
+  CLI::App* stat = rule->add_subcommand("stat", "All that is counted of one rule");
+  const auto name = std::make_shared<std::string>();
+  stat->add_option("rule", *name, "Its name in the configuration")
+      ->type_name("NAME")
+      ->required()
+      ->check(refuse_empty);
+  stat->footer("Example: naru rule stat report");
+  stat->callback([&invocation, name] {
+    invocation.run = [&invocation, name] { return run_stat(invocation, *name); };
+  });
+  add_change(*rule, invocation, true);
+  add_change(*rule, invocation, false);
+  CLI::App* test = rule->add_subcommand("test", "What each rule makes of a message; no broker");
+  const auto options = std::make_shared<RuleOptions>();
+  test->footer(
+      "Example: naru rule test --config naru.conf -t report/7 -m "
+      "'{\"device_no\":\"A7\"}'\n\nPrints "
+      "for each rule the filter that matched, the stream, the key and the records that readers "
+      "will "
+      "see, or why the message is a dead letter. Without -m and -f the payload is read from "
+      "standard input. Exit code 0 when a rule "
+      "takes the message, 1 when none does or it is a dead letter, 2 when the configuration is "
+      "wrong.");
+  test->add_option("rule", options->rule, "Only this rule")->type_name("NAME")->check(refuse_empty);
+  test->add_option("-c,--config", options->config, "The configuration with the rules")
+      ->type_name("FILE")
+      ->check(refuse_empty)
+      ->capture_default_str();
+  test->add_option("-t,--topic", options->topic, "The message's topic")
+      ->required()
+      ->check(fault_of_topic);
+  CLI::Option* text = test->add_option("-m,--message,--payload", options->text, "Its payload");
+  test->add_option("-f,--file", options->file, "A file with its payload")
+      ->type_name("FILE")
+      ->check(refuse_empty)
+      ->excludes(text);
+  test->add_option("-i,--id", options->client_id, "The id of the client that publishes it")
+      ->type_name("CLIENT_ID")
+      ->capture_default_str();
+  test->add_option("-u,--username", options->username, "Its user name");
+  test->add_option("-q,--qos", options->qos, "Quality of service: 0, 1 or 2")
+      ->check(CLI::Range(0, 2))
+      ->capture_default_str();
+  test->add_flag("-r,--retain", options->retain, "As a retained message");
+  test->add_option("--property", options->properties, "A user property (MQTT 5); may be repeated")
+      ->type_name("NAME=VALUE")
+      ->allow_extra_args(false);
+  test->add_option("--expiry", options->expiry_s, "Its expiry interval (MQTT 5)")
+      ->type_name("SECONDS")
+      ->transform(seconds_between(1, most_seconds));
+  test->callback([&invocation, options, text] {
+    options->has_text = text->count() > 0;
+    invocation.run = [&invocation, options] { return run_test(invocation, *options); };
+  });
+}
+
+}  // namespace naru::tools
