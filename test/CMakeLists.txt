@@ -44,15 +44,15 @@ add_executable(naru_unit_tsan EXCLUDE_FROM_ALL catch_main.cpp broker/net/shard/m
 target_link_libraries(naru_unit_tsan PRIVATE naru_net Catch2::Catch2)
 
 # Clients, crashes and checkers around a real narud.
-file(GLOB KILL_LOOP_SOURCES CONFIGURE_DEPENDS system/kill_loop*.cpp)
+file(GLOB KILL_LOOP_SOURCES CONFIGURE_DEPENDS crash/kill_loop*.cpp)
 add_executable(naru_kill_loop ${KILL_LOOP_SOURCES})
 target_link_libraries(naru_kill_loop PRIVATE naru_test_support)
 target_precompile_headers(naru_kill_loop REUSE_FROM naru_kv)
-add_executable(narud_power_loss system/narud_power_loss.cpp)
+add_executable(narud_power_loss crash/narud_power_loss.cpp)
 target_link_libraries(narud_power_loss PRIVATE naru_app naru_power_loss)
 
 # A client of the paho C library for test/system.
-add_executable(paho_c_client system/paho_c_client.cpp)
+add_executable(paho_c_client system/interop/paho_c_client.cpp)
 target_link_libraries(paho_c_client PRIVATE ${PAHO_C_LIBRARY})
 
 # What one step costs inside the cores.

@@ -172,11 +172,11 @@ stage_build_release() { build release; }
 
 stage_unit() { needs $RELEASE/naru_unit && run_catch2 $RELEASE/naru_unit; }
 
-KAFKA_TESTS=(test/system/64_kafka*_test.py)
-FAULTS=test/system/66_faults_test.py  # A stage of its own: --long lets it last for an hour.
+KAFKA_TESTS=(test/system/kafka/64_kafka*_test.py)
+FAULTS=test/system/cluster/66_faults_test.py  # A stage of its own: --long lets it last for an hour.
 
 stage_system() {  # What measures how long others wait runs with nothing beside it.
-  local all=0 alone=test/system/56_abuse_test.py
+  local all=0 alone=test/system/limits/56_abuse_test.py
   needs $RELEASE/narud $RELEASE/naru || return 1
   run_python_tests test/system --ignore "$alone" --ignore-glob "*/64_kafka*" --ignore "$FAULTS" || all=1
   WORKERS=0 run_python_tests "$alone" || all=1
@@ -359,7 +359,7 @@ install_packages() {
 
 # MQTT.js and what it needs, of the versions in the lock file.
 install_node_modules() {
-  local from=test/system/mqttjs to=build/mqttjs
+  local from=test/system/interop/mqttjs to=build/mqttjs
   cmp -s $from/package-lock.json $to/node_modules/.package-lock.of && return 0
   echo "installing: MQTT.js"
   rm -rf $to && mkdir -p $to && cp $from/package.json $from/package-lock.json $to/ &&

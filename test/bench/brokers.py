@@ -11,7 +11,7 @@ import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BIN = pathlib.Path(os.environ.get("NARU_BIN", ROOT / "build" / "release" / "bin"))
-sys.path.insert(0, str(ROOT / "test" / "system"))
+sys.path.insert(0, str(ROOT / "test" / "system" / "harness"))
 from certificates import Authority  # pylint: disable=wrong-import-position
 
 CONNECT = bytes.fromhex("10110004 4d515454 04020000 00056669 727374".replace(" ", ""))

@@ -18,7 +18,7 @@ import sys
 import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "test" / "system"))
+sys.path.insert(0, str(ROOT / "test" / "system" / "harness"))
 
 # pylint: disable=wrong-import-position
 from narud_cluster import Cluster  # noqa: E402

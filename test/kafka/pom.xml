@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- What a real Kafka broker needs to run; test/system/kafka_server.py starts it. -->
+<!-- What a real Kafka broker needs to run; test/system/harness/kafka_server.py starts it. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>naru</groupId>

@@ -20,7 +20,7 @@ def carried():
     for path in conformance.TEST.glob("**/*_test.cpp"):
         for name, _ in conformance.catch2_tests(path.read_text()):
             ids.update(CARRIED.findall(name))
-    for path in (conformance.TEST / "system").glob("*_test.py"):
+    for path in (conformance.TEST / "system").rglob("*_test.py"):
         for text in re.findall(r'"""(.*?)"""', path.read_text(), re.DOTALL):
             ids.update(CARRIED.findall(text))
     return ids

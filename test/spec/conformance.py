@@ -42,7 +42,7 @@ def catch2_tests(text):
 def all_tests():
     """{FILE::NAME: the ids it claims}"""
     found = {}
-    for pattern, tests in (("system/*_test.py", python_tests), ("**/*_test.cpp", catch2_tests)):
+    for pattern, tests in (("system/**/*_test.py", python_tests), ("**/*_test.cpp", catch2_tests)):
         for path in sorted(TEST.glob(pattern)):
             for name, text in tests(path.read_text()):
                 key = f"{path.relative_to(TEST)}::{name}"

@@ -2,7 +2,7 @@
 //
 // Goal: an operator hears of what does not hold, soon will not, or is missing, and of nothing else.
 // Method: terms and a wall clock that the test makes up; certificates of a real listener are in
-// test/system/35_certificate_reload_test.py.
+// test/system/transport/35_certificate_reload_test.py.
 
 #include "broker/net/tls/tls_terms.hpp"
 

@@ -1,4 +1,4 @@
-// test/system/kill_loop_network.hpp
+// test/crash/kill_loop_network.hpp
 //
 // ClientNetwork connects model clients to a broker by TCP on the loopback: it moves bytes, tells
 // them the time and that a connection ended. What they do with it is their business.

@@ -1,4 +1,4 @@
-// test/system/kill_loop_load.hpp
+// test/crash/kill_loop_load.hpp
 //
 // Load is the population of a kill loop and what it does: publishers at full speed, sessions that
 // are online, asleep or slow, retained topics, wills, and clients that vanish at any byte.
@@ -21,9 +21,9 @@
 #include <string>
 #include <vector>
 
+#include "test/crash/kill_loop_network.hpp"
 #include "test/support/checkers.hpp"
 #include "test/support/history.hpp"
-#include "test/system/kill_loop_network.hpp"
 
 namespace naru::test {
 

@@ -99,7 +99,7 @@ def name_server(network):
         folder.mkdir(parents=True)
         (folder / "resolv.conf").write_text("nameserver 10.77.0.254\noptions timeout:1\n")
     with subprocess.Popen(["ip", "netns", "exec", network.switch, sys.executable,
-                           ROOT / "test" / "system" / "name_server.py", "10.77.0.254", records],
+                           ROOT / "test/system/harness/name_server.py", "10.77.0.254", records],
                           stdout=subprocess.PIPE) as process:
         assert process.stdout.readline() == b"ready\n"
         yield records

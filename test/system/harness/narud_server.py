@@ -15,7 +15,7 @@ import subprocess
 import tempfile
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 START_SECONDS = 40.0  # A sanitizer build on a busy machine; a plain one takes a blink.
 STOP_SECONDS = 30.0
 

@@ -1,4 +1,4 @@
-#include "test/system/kill_loop_load.hpp"
+#include "test/crash/kill_loop_load.hpp"
 
 #include <algorithm>
 

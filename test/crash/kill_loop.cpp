@@ -1,4 +1,4 @@
-// test/system/kill_loop.cpp
+// test/crash/kill_loop.cpp
 //
 // naru_kill_loop kills a broker under load, again and again, and then lets the checkers judge
 // what its clients saw: nothing acknowledged is lost, QoS 2 exactly once, order, wills, retained.
@@ -19,10 +19,10 @@
 #include <map>
 #include <string>
 
+#include "test/crash/kill_loop_load.hpp"
+#include "test/crash/kill_loop_network.hpp"
+#include "test/crash/kill_loop_process.hpp"
 #include "test/support/checkers.hpp"
-#include "test/system/kill_loop_load.hpp"
-#include "test/system/kill_loop_network.hpp"
-#include "test/system/kill_loop_process.hpp"
 
 namespace naru::test {
 namespace {

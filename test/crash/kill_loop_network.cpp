@@ -1,4 +1,4 @@
-#include "test/system/kill_loop_network.hpp"
+#include "test/crash/kill_loop_network.hpp"
 
 #include <arpa/inet.h>
 #include <netinet/tcp.h>

@@ -1,4 +1,4 @@
-// test/system/paho_c_client.cpp
+// test/system/interop/paho_c_client.cpp
 //
 // One client of the paho C library that does what its standard input says; spoken_client.py has
 // the words. Blocking calls, and a thread of the library that brings messages.

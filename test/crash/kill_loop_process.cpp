@@ -1,4 +1,4 @@
-#include "test/system/kill_loop_process.hpp"
+#include "test/crash/kill_loop_process.hpp"
 
 #include <arpa/inet.h>
 #include <fcntl.h>

@@ -1,4 +1,4 @@
-// test/system/kill_loop_process.hpp
+// test/crash/kill_loop_process.hpp
 //
 // BrokerProcess starts a broker on a data directory, finds its port and ends it: kindly, with
 // kill -9, or by the power-loss signal of a test build.

@@ -55,7 +55,7 @@ def test_links_of_its_texts_lead_to_what_it_has(package, tmp_path):
 
 
 def test_it_installs_upgrades_leaves_and_is_purged(package, tmp_path):
-    done = subprocess.run(["bash", ROOT / "test" / "system" / "package_life.sh", package,
+    done = subprocess.run(["bash", ROOT / "test/system/deploy/package_life.sh", package,
                            tmp_path], text=True, timeout=150, check=False,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     lines = done.stdout.splitlines()

@@ -1,6 +1,5 @@
 """Streams as server-sent events, each record once; and how much a stream may hold."""
 import json
-import pathlib
 import socket
 import subprocess
 import threading
@@ -9,7 +8,7 @@ import pytest
 
 from narud_server import ROOT, naru_binary, wait_until
 
-SCRIPT = pathlib.Path(__file__).parent / "mqttjs" / "events.js"
+SCRIPT = ROOT / "test" / "system" / "interop" / "mqttjs" / "events.js"
 PATH = "/v1/streams/telemetry/records"
 
 CLUSTER_SECTIONS = """

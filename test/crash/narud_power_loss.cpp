@@ -1,4 +1,4 @@
-// test/system/narud_power_loss.cpp
+// test/crash/narud_power_loss.cpp
 //
 // narud as tests need it: on SIGUSR2 it ends as if the power had gone, and nothing that was not
 // synced is in its data directory. With --plant NAME it has a fault that the tests must find.
