@@ -105,6 +105,7 @@ naru_library(naru_session TOGETHER
     session/peer/far_hops.cpp
     session/context/filter_list.cpp
     session/context/filter_quota.cpp
+    session/context/group_identity.cpp
     session/front/front.cpp
     session/front/front_auth.cpp
     session/front/front_cluster.cpp

@@ -3,10 +3,10 @@
 
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/context/command_topic.hpp"
+#include "broker/session/context/group_identity.hpp"
 #include "broker/session/front/answers.hpp"
 #include "broker/session/front/connection_values.hpp"
 #include "broker/session/front/front.hpp"
-#include "broker/session/state/group.hpp"
 
 namespace naru::broker {
 

@@ -5,11 +5,11 @@
 #include "broker/mqtt/encoder.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/context/command_topic.hpp"
+#include "broker/session/context/group_identity.hpp"
 #include "broker/session/front/answers.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/session/front/publish_head.hpp"
 #include "broker/session/hop/subscription_options.hpp"
-#include "broker/session/state/group.hpp"
 
 namespace naru::broker {
 

@@ -3,11 +3,11 @@
 #include <algorithm>
 
 #include "broker/mqtt/topics.hpp"
+#include "broker/session/context/group_identity.hpp"
 #include "broker/session/front/answers.hpp"
 #include "broker/session/front/connection_values.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/session/front/publish_head.hpp"
-#include "broker/session/state/group.hpp"
 
 namespace naru::broker {
 

@@ -24,29 +24,12 @@
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
-#include "broker/session/context/filter_list.hpp"
+#include "broker/session/context/group_identity.hpp"
 #include "broker/session/hop/hops_of_groups.hpp"
 #include "broker/session/state/after_cursor.hpp"
 #include "broker/session/state/session_queue.hpp"
 
 namespace naru::broker {
-
-// Of Reference::options and Delivery::options: a group lends the message; it has the name below.
-inline constexpr std::uint8_t lent_flag = 8;
-// Of Delivery::options, with QoS 0: for a member, if it still is one.
-inline constexpr std::uint8_t member_flag = 64;
-
-// A group's session has this client id, which no client can have.
-Bytes group_client_id(BytesView shared_filter);
-bool is_group(BytesView client_id);
-LaneId lane_of_group(BytesView shared_filter);
-// Whether who subscribes to these is a member of a group that gets such a topic.
-bool shares(const FilterList& filters, BytesView topic);
-
-// The name of a message that a group has lent, instead of the one its publisher gave it: whoever
-// holds it knows by it, also after a start, which place of which queue it answers for.
-storage::Origin origin_of(const GroupPlace& place);
-GroupPlace place_of(const storage::Origin& origin);
 
 class Group {
  public:

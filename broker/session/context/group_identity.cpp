@@ -1,0 +1,45 @@
+#include "broker/session/context/group_identity.hpp"
+
+#include <algorithm>
+
+#include "broker/mqtt/topics.hpp"
+#include "cluster/lanes/lane_id.hpp"
+
+namespace naru::broker {
+
+namespace {
+
+constexpr char group_mark[] = {'\0', 'g'};  // An MQTT string cannot contain U+0000.
+// Larger than any real shard number, so no publisher's origin has it. The low bits hold the lane.
+constexpr std::uint16_t lent_shard = 0x4000;
+
+}  // namespace
+
+Bytes group_client_id(BytesView shared_filter) {
+  return Bytes{group_mark, sizeof group_mark}.append(shared_filter);
+}
+
+bool is_group(BytesView client_id) {
+  return client_id.starts_with(BytesView{group_mark, sizeof group_mark});
+}
+
+LaneId lane_of_group(BytesView shared_filter) {
+  return cluster::lane_of(group_client_id(shared_filter));
+}
+
+bool shares(const FilterList& filters, BytesView topic) {
+  return std::ranges::any_of(filters, [&](const FilterView& row) {
+    return mqtt::is_shared(row.filter) && mqtt::filter_matches(row.filter, topic);
+  });
+}
+
+storage::Origin origin_of(const GroupPlace& place) {
+  return {place.group, 0, static_cast<std::uint16_t>(lent_shard | place.lane), place.number};
+}
+
+GroupPlace place_of(const storage::Origin& origin) {
+  const auto lane = static_cast<LaneId>(origin.shard & (cluster::lane_count - 1));
+  return {lane, origin.node, origin.number};
+}
+
+}  // namespace naru::broker
