@@ -106,6 +106,7 @@ naru_library(naru_session TOGETHER
     session/context/filter_list.cpp
     session/context/filter_quota.cpp
     session/context/group_identity.cpp
+    session/context/retained_search.cpp
     session/front/front.cpp
     session/front/front_auth.cpp
     session/front/front_cluster.cpp

@@ -1,5 +1,7 @@
 #include "broker/session/front/broker_topics.hpp"
 
+#include "broker/session/context/retained_search.hpp"
+
 namespace naru::broker {
 
 using storage::MessageRef;

@@ -28,7 +28,6 @@
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
-#include "broker/routing/retained_index.hpp"
 #include "broker/session/context/fences.hpp"
 #include "broker/session/context/retained_watch.hpp"
 #include "broker/session/context/shard_output.hpp"
@@ -75,23 +74,5 @@ class RetainedAsker {
   boost::unordered_flat_map<std::uint64_t, Waiting> waiting_;  // By ticket.
   boost::unordered_flat_map<ConnectionId, std::vector<hop::RetainedRest>> rests_;
 };
-
-// How much one step may look at and find; it finds one more than fits in the bytes.
-struct RetainedStep {
-  std::size_t messages;
-  std::uint64_t newest;  // The newest version there is.
-  std::size_t topics;
-  std::size_t bytes = 64u << 10;
-};
-
-// The answer to a query out of one index; which shard gives it is to be added.
-hop::RetainedFound find_retained(const RetainedIndex& index, const hop::RetainedQuery& query,
-                                 StoreMillis now, RetainedStep step);
-// Without the filters that nobody wants any more.
-template <class Wanted>
-void keep_wanted(hop::RetainedQuery& query, const Wanted& wanted) {
-  if (!query.filters.empty() && !wanted(query.filters.front())) query.after.clear();
-  std::erase_if(query.filters, [&](const storage::FilterRow& row) { return !wanted(row); });
-}
 
 }  // namespace naru::broker

@@ -4,7 +4,7 @@
 
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/context/planted_fault.hpp"
-#include "broker/session/front/retained_asker.hpp"
+#include "broker/session/context/retained_search.hpp"
 #include "broker/session/hop/subscription_options.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 

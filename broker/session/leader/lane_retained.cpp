@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "broker/session/context/planted_fault.hpp"
-#include "broker/session/front/retained_asker.hpp"
+#include "broker/session/context/retained_search.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/tables/retained.hpp"
 
