@@ -36,14 +36,6 @@ storage::MessageRef message_of(const SpooledHop& hop) {
   return nullptr;
 }
 
-std::vector<LaneId> lanes_of(const SpooledHop& hop) {
-  if (const auto* append = std::get_if<hop::StreamAppend>(&hop)) return {append->lane};
-  if (const auto* reply = std::get_if<hop::CommandReply>(&hop)) {
-    return {cluster::lane_of(reply->device)};
-  }
-  return std::get<hop::Forward>(hop).lanes;
-}
-
 std::optional<SpooledHop> read_spooled(BytesView row) {
   SpooledHop hop;
   const bool known = !row.empty() && row[0] == row_version && decode_variant(row.substr(1), hop);

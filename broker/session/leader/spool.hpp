@@ -28,6 +28,7 @@
 
 #include "broker/session/hop/live_sink.hpp"
 #include "broker/session/leader/lane_context.hpp"
+#include "broker/session/publish/publish_spool.hpp"
 
 namespace naru::broker {
 
@@ -36,20 +37,15 @@ class Publisher;
 // A row of it. Nothing: it is not one that this release can read.
 std::optional<SpooledHop> read_spooled(BytesView row);
 storage::MessageRef message_of(const SpooledHop& hop);  // Null: it has none.
-std::vector<LaneId> lanes_of(const SpooledHop& hop);    // Those that are to store it.
 LaneId lane_of_sender(const SpooledHop& hop);           // Whose shard keeps it in order.
 
-class Spool {
+class Spool final : public PublishSpool {
  public:
   Spool(LaneContext& context, Publisher& publisher) : context_(context), publisher_(publisher) {}
 
-  // A place for a publish in their order, which it may need later.
-  std::uint64_t reserve();
-  // hop.reply hears when it is on disk.
-  void take(MemberNumber home, std::uint64_t number, SpooledHop hop);
-  // Behind what is kept for which node something new for a lane has to wait: for its home, or for
-  // an earlier one where the lane has moved meanwhile. 0: behind nothing.
-  MemberNumber holds_up(LaneId lane, MemberNumber home) const;
+  std::uint64_t reserve() override;
+  void take(MemberNumber home, std::uint64_t number, SpooledHop hop) override;
+  MemberNumber holds_up(LaneId lane, MemberNumber home) const override;
   // A row of an earlier run.
   void load(MemberNumber home, std::uint64_t number, SpooledHop hop) {
     add(queues_[home], number, std::move(hop));
@@ -58,7 +54,7 @@ class Spool {
   void end_turn();          // Sends what may go.
   void retry(Instant now);  // A few times a second.
   void failed(const SpoolPlace& place) { unerased_.push_back(place); }
-  std::uint64_t size() const { return size_; }  // Hops that wait.
+  std::uint64_t size() const override { return size_; }
 
  private:
   struct Entry {

@@ -7,7 +7,7 @@
 #include "broker/mqtt/types.hpp"
 #include "broker/session/hop/live_batch.hpp"
 #include "broker/session/hop/subscription_options.hpp"
-#include "broker/session/leader/spool.hpp"
+#include "broker/session/publish/publish_spool.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/check.hpp"
 

@@ -29,7 +29,7 @@
 
 namespace naru::broker {
 
-class Spool;
+class PublishSpool;
 
 class Publisher {
  public:
@@ -63,7 +63,9 @@ class Publisher {
   // counted and explained. Before use_gate() everybody may.
   void use_gate(const Gate& gate) { gate_ = &gate; }
   // What cannot reach its node waits there; before use_lanes() it fails. Failures are the lanes'.
-  void use_lanes(Spool& spool, FailedPublishers& failed) { spool_ = &spool, failed_ = &failed; }
+  void use_lanes(PublishSpool& spool, FailedPublishers& failed) {
+    spool_ = &spool, failed_ = &failed;
+  }
   bool can_send(const SpooledHop& hop) const;  // All its lanes have a leader.
   void send_spooled(const SpooledHop& hop, const Waiter& waiter);
   bool admits_late(Late what, const AclSubject& subject, BytesView topic);
@@ -135,7 +137,7 @@ class Publisher {
   std::optional<hop::CommandReply> command_reply_;
   std::map<MemberNumber, std::vector<LaneId>> far_;      // Nodes it is to reach, for which lanes.
   std::map<MemberNumber, std::vector<LaneId>> spooled_;  // The same, but for later.
-  Spool* spool_ = nullptr;
+  PublishSpool* spool_ = nullptr;
   bool away_ = false;                 // Somebody's lane has no leader now.
   std::deque<Open> open_;             // open_[0] has number base_.
   std::uint64_t base_, origins_ = 0;  // The former: no answer to an earlier start fits one.

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "broker/session/context/planted_fault.hpp"
-#include "broker/session/leader/spool.hpp"
+#include "broker/session/publish/publish_spool.hpp"
 #include "broker/session/publish/publisher.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
