@@ -98,6 +98,7 @@ naru_library(naru_session TOGETHER
     session/front/broker_topics.cpp
     session/context/connection_change.cpp
     session/front/connection_quota.cpp
+    session/front/connection_events.cpp
     session/front/connection_values.cpp
     session/leader/delayed_queue.cpp
     session/front/delayed_topic.cpp

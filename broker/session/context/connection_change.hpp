@@ -14,10 +14,6 @@
 
 namespace naru::broker {
 
-struct Connection;
-struct ShardOutput;
-struct ShardSettings;
-
 struct ConnectionChange {
   Bytes client_id, user, address;
   BytesView reason;  // Of its end, a constant; empty: it has come in, and the rest says how.
@@ -30,11 +26,6 @@ struct ConnectionChange {
 // Its socket ended without a word; everything else has the name of its reason code.
 inline constexpr BytesView connection_lost = "connection_lost";
 
-// Nothing for our own bridges, which log for themselves.
-void tell_connected(const Connection& c, const ShardSettings& settings, ShardOutput& output);
-// Nothing for one that had not come in.
-void tell_disconnected(const Connection& c, BytesView reason, const ShardSettings& settings,
-                       ShardOutput& output);
 BytesView word_of(mqtt::ReasonCode reason);  // Of an end.
 
 }  // namespace naru::broker

@@ -6,6 +6,7 @@
 #include "broker/mqtt/encoder.hpp"
 #include "broker/mqtt/varint.hpp"
 #include "broker/session/front/answers.hpp"
+#include "broker/session/front/connection_events.hpp"
 #include "broker/session/front/connection_values.hpp"
 #include "broker/session/front/packet_order.hpp"
 #include "storage/base/check.hpp"
@@ -215,7 +216,7 @@ void Front::on_disconnect(Connection& c, const mqtt::Frame& frame) {
   std::optional<std::uint32_t> expiry = packet.session_expiry_interval;
   if (expiry) expiry = std::min(*expiry, settings_.session_expiry_max_s);
   const bool publish_will = packet.reason != ReasonCode::normal_disconnection;
-  tell_disconnected(c, word_of(packet.reason), settings_, output_);
+  report_disconnected(c, word_of(packet.reason), settings_, output_);
   detach(c, publish_will, packet.reason, expiry);
   close(c);
 }
@@ -249,7 +250,7 @@ void Front::end(Connection& c, ReasonCode reason, BytesView text) {
   if (c.version == mqtt::Version::v5 && c.state == Connection::State::live) {
     write_disconnect(c, reason, text);
   }
-  tell_disconnected(c, word_of(reason), settings_, output_);
+  report_disconnected(c, word_of(reason), settings_, output_);
   detach(c, true, reason, std::nullopt);
   close(c);
 }
@@ -322,7 +323,7 @@ void Front::closed(ConnectionId id) {
   Connection* const c = find(id);
   if (c == nullptr) return;
   if (c->state != Connection::State::closing) {
-    tell_disconnected(*c, connection_lost, settings_, output_);
+    report_disconnected(*c, connection_lost, settings_, output_);
     detach(*c, true, ReasonCode::unspecified_error, std::nullopt);
     drop_subscriptions(*c);
   }
@@ -364,7 +365,7 @@ void Front::shut_down() {
     if (connection->version == mqtt::Version::v5 && connection->state == Connection::State::live) {
       write_disconnect(*connection, ReasonCode::server_shutting_down, {});
     }
-    tell_disconnected(*connection, word_of(ReasonCode::server_shutting_down), settings_, output_);
+    report_disconnected(*connection, word_of(ReasonCode::server_shutting_down), settings_, output_);
     // No Detach: the lanes take everybody for connected and give the wills their grace.
     close(*connection);
   }

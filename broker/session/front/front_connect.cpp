@@ -8,6 +8,7 @@
 #include "broker/mqtt/topics.hpp"
 #include "broker/mqtt/varint.hpp"
 #include "broker/session/front/answers.hpp"
+#include "broker/session/front/connection_events.hpp"
 #include "broker/session/front/connection_values.hpp"
 #include "broker/session/front/front.hpp"
 #include "cluster/lanes/lane_id.hpp"
@@ -358,7 +359,7 @@ void Front::on(const hop::Attached& attached) {
   end_if_too_large(*c, before);
   if (c->state == Connection::State::closing) return;
   c->state = Connection::State::live;
-  tell_connected(*c, settings_, output_);
+  report_connected(*c, settings_, output_);
   touch(*c);
   c->entrance.reset();
   if (!c->peer.own_bridge) throttle_.fit(c->rate, now_);
