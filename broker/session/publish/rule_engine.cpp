@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/session/front/publish_head.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
 namespace naru::broker {
