@@ -1,4 +1,4 @@
-// GET /v1/metrics, and what it is made of.
+// What GET /v1/metrics is made of.
 
 #include <utility>
 
@@ -8,7 +8,6 @@
 #include "broker/api/query/counters.hpp"
 #include "broker/api/query/rule_totals.hpp"
 #include "broker/api/query/sink_json.hpp"
-#include "broker/api/v1/routes.hpp"
 #include "broker/session/shard_core.hpp"
 
 namespace naru::broker {
@@ -150,15 +149,6 @@ awaitable<Scrape> gather_scrape(Control* control) {
   add_store(scrape, store);
   scrape.members = tally_members(control->members());
   co_return scrape;
-}
-
-Answer get_metrics(Call call) {
-  auto gathering = gather_scrape(call.control);
-  const Scrape scrape = co_await std::move(gathering);
-  HttpResponse response;
-  response.body = metrics_text(scrape);
-  response.type = "text/plain; version=0.0.4";
-  co_return response;
 }
 
 }  // namespace naru::broker

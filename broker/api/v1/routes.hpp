@@ -14,7 +14,7 @@ using Answer = awaitable<HttpResponse>;
 // status.cpp
 Answer get_status(Call call);
 
-// scrape.cpp
+// metrics_route.cpp
 Answer get_metrics(Call call);
 
 // health.cpp
