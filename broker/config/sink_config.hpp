@@ -14,8 +14,8 @@
 
 #include "broker/config/kafka_options.hpp"
 #include "broker/config/rule_config.hpp"
+#include "broker/connector/file_compression.hpp"
 #include "broker/connector/sink_format.hpp"
-#include "broker/net/sink/file/compressed_file.hpp"
 
 namespace naru::broker {
 

@@ -5,13 +5,12 @@
 // Edge: files. Any thread, which it keeps for as long as it takes. Bounded by copy_bytes of memory.
 #pragma once
 
-#include <cstdint>
 #include <filesystem>
 #include <string_view>
 
-namespace naru::broker {
+#include "broker/connector/file_compression.hpp"
 
-enum class FileCompression : std::uint8_t { none, gzip, zstd };  // In the order of their words.
+namespace naru::broker {
 
 inline constexpr FileCompression file_compressions[] = {
     FileCompression::none, FileCompression::gzip, FileCompression::zstd};
