@@ -57,6 +57,8 @@ struct BridgeConfig {
 // Its client ids there and here, also where nobody chose them.
 std::string remote_id(const BridgeConfig& bridge);
 std::string local_id(const BridgeConfig& bridge);
+// Returns the local client id of each bridge. No other client may connect with one of them.
+std::vector<std::string> bridge_clients(const std::vector<BridgeConfig>& bridges);
 
 struct RestartTimes {
   Seconds base{5}, most{30};

@@ -178,6 +178,12 @@ std::string remote_id(const BridgeConfig& bridge) {
   return (has_name ? host : "naru") + ("." + bridge.name);
 }
 
+std::vector<std::string> bridge_clients(const std::vector<BridgeConfig>& bridges) {
+  std::vector<std::string> clients;
+  for (const BridgeConfig& one : bridges) clients.push_back(local_id(one));
+  return clients;
+}
+
 std::string local_id(const BridgeConfig& bridge) {
   return bridge.local_clientid.empty() ? "local." + remote_id(bridge) : bridge.local_clientid;
 }

@@ -74,7 +74,7 @@ ShardSettings Node::settings_of(const Config& config, std::uint16_t shard) const
   settings.connection_messages = config.connection_messages;
   settings.command_prefix = config.command_prefix;
   settings.response_information = config.response_information;
-  settings.bridge_clients = bridge_clients(config_);
+  settings.bridge_clients = bridge_clients(config_.bridges);
   settings.tables = rules_.tables();
   settings.disabled_rules = rules_.disabled();
   for (const StreamConfig& stream : config.streams) {

@@ -129,12 +129,6 @@ std::vector<std::string> faults_of_bridge_files(const Config& config, WallMillis
   return faults;
 }
 
-std::vector<Bytes> bridge_clients(const Config& config) {
-  std::vector<Bytes> clients;
-  for (const BridgeConfig& one : config.bridges) clients.push_back(local_id(one));
-  return clients;
-}
-
 Result<void> Bridges::start(const Config& config, const NodeStore& store) {
   if (config.bridges.empty()) return {};
   std::random_device device;

@@ -22,8 +22,6 @@ struct NodeStore;
 // not hold or soon will not.
 std::vector<std::string> faults_of_bridge_files(const Config& config, WallMillis now,
                                                 std::vector<Problem>& notices);
-// The client ids here of all bridges: nobody else may have them.
-std::vector<Bytes> bridge_clients(const Config& config);
 
 class Bridges {
  public:

@@ -8,7 +8,6 @@
 #include <filesystem>
 #include <random>
 
-#include "broker/app/pipeline/bridges.hpp"
 #include "broker/auth/digest.hpp"
 #include "broker/config/cluster_keys.hpp"
 #include "cluster/lanes/lane_id.hpp"
@@ -84,7 +83,7 @@ Result<void> recall_bridges(const Config& config, NodeStore& store) {
   const auto kept = storage::read_bridges(*store.look);
   if (!kept) return kept.error();
   storage::BridgesRow row;
-  const std::vector<Bytes> clients = bridge_clients(config);
+  const std::vector<Bytes> clients = bridge_clients(config.bridges);
   for (std::size_t i = 0; i < clients.size(); ++i) {
     row.bridges.push_back({config.bridges[i].name, clients[i]});
   }
