@@ -30,12 +30,14 @@ tidy = load_tidy()
 LAYERS = tidy.Layers("""
 [edges]
 broker/mqtt: storage/base
-broker/session: storage/* broker/mqtt
+broker/session: storage/kv
+broker/session: broker/mqtt
+tools/naru/admin: tools/naru/cli
 [outside]
 broker/net/*
 tools/*
 [allow]
-hpp storage/base/wide.hpp 200
+class storage/base/wide.hpp:Wide 20
 catch broker/app/main.cpp
 friend storage/kv/old.hpp
 """)
@@ -73,6 +75,47 @@ class EdgesTest(CheckTest):
                          '#include "broker/mqtt/b.hpp"\n#include "storage/base/c.hpp"\n')
         self.assert_fine(tidy.check_edges, "broker/session/a.cpp", '#include "storage/kv/c.hpp"')
         self.assert_fine(tidy.check_edges, "test/broker/a.cpp", '#include "broker/net/b.hpp"')
+
+    def test_the_command_line_follows_the_listed_edges(self):
+        self.assert_fine(tidy.check_edges, "tools/naru/admin/a.cpp",
+                         '#include "tools/naru/cli/b.hpp"')
+        self.assert_found(tidy.check_edges, "tools/naru/cli/a.cpp",
+                          '#include "tools/naru/admin/b.hpp"', "must not include tools/naru/admin")
+        self.assert_found(tidy.check_edges, "broker/mqtt/a.cpp", '#include "tools/naru/cli/b.hpp"',
+                          "broker must not include tools")
+
+
+class EdgeListTest(unittest.TestCase):
+    FILES = {"broker/a/x.cpp": '#include "broker/a/x.hpp"\n#include "broker/b/x.hpp"',
+             "broker/b/x.hpp": '#include "broker/c/x.hpp"', "broker/c/x.hpp": "",
+             "test/broker/x.cpp": '#include "broker/a/x.hpp"', "tools/script.py": ""}
+    EDGES = "[edges]\nbroker/a: broker/b\nbroker/b: broker/c\nbroker/c:\n"
+
+    def problems(self, edges, files=None):
+        sources = [tidy.Source(*file) for file in {**self.FILES, **(files or {})}.items()]
+        return [(one.line, one.text) for one in tidy.check_edge_list(sources, tidy.Layers(edges))]
+
+    def test_an_exact_list_passes(self):
+        self.assertEqual(self.problems(self.EDGES), [])
+
+    def test_a_faulty_line_is_reported_with_its_number(self):
+        for line, text in (
+                ("broker/a: broker/*", "broker/* is a pattern: name each folder"),
+                ("broker/?: broker/c", "broker/? is a pattern: name each folder"),
+                ("broker/a: broker/gone", "broker/gone is not a source folder: remove it"),
+                ("broker/gone: broker/a", "broker/gone is not a source folder: remove it"),
+                ("broker/a: broker/c", "no file in broker/a includes broker/c: remove the edge")):
+            self.assertEqual(self.problems(self.EDGES + line), [(5, text)])
+
+    def test_every_source_folder_needs_a_line(self):
+        self.assertEqual(self.problems(self.EDGES, {"tools/naru/main.cpp": ""}),
+                         [(1, "tools/naru has no line in [edges]: add one")])
+
+    def test_a_cycle_is_refused(self):
+        found = self.problems(self.EDGES + "broker/c: broker/a",
+                              {"broker/c/x.hpp": '#include "broker/a/x.hpp"'})
+        self.assertEqual(
+            found, [(2, "the edges form a cycle: broker/a -> broker/b -> broker/c -> broker/a")])
 
 
 class OutsideTest(CheckTest):
@@ -176,19 +219,83 @@ def function(name, lines):
     return f"void {name}(int x) {{\n" + "  if (x) { f(); }\n" * (lines - 2) + "}\n"
 
 
+def struct(name, members):
+    return f"struct {name} {{\n" + "".join(f"  int m{i};\n" for i in range(members)) + "};\n"
+
+
+class MembersTest(unittest.TestCase):
+    def classes(self, text):
+        return [(name, count) for name, _, count in tidy.classes_of(tidy.Source("a.hpp", text))]
+
+    def assert_members(self, body, count):
+        # The last member shows that the declaration before it has ended.
+        found = self.classes(f"class A {{\n public:\n{body}\n private:\n  int last_;\n}};")
+        self.assertEqual(found[0], ("A", count + 1), body)
+
+    def test_each_declarator_counts(self):
+        for body, count in (
+                ("int a, *b, c[2];", 3), ("bool a : 1 = false, b : 1;", 2),
+                ("std::map<int, std::pair<int, int>> a, b;", 2), ("T a{1, 2}, b{3};", 2),
+                ("int a = f(1, 2), b = 1 << 3, c = x > 2;", 3), ("T a = g<int, int>();", 1),
+                ("std::function<void(int, int)> a = [](int, int) { f(); };", 1),
+                ("void (*a)(int, int);", 1), ("int (A::*a)() const;", 1), ("const T& a;", 1),
+                ("alignas(64) std::atomic<int> a{0};", 1), ("[[no_unique_address]] T a;", 1),
+                ("decltype(f()) a;", 1), ("struct stat a;", 1), ("struct stat a {};", 1),
+                ("enum class E : int { x, y } a = E::x;", 1), ("struct { int x, y, z; } a, b;", 2),
+                ("union { int a; float b; };", 2), ("int a = static_cast<int>(b);", 1)):
+            self.assert_members(body, count)
+
+    def test_other_declarations_do_not_count(self):
+        for body in (
+                "static int a, b;", "static constexpr auto a = [] { return 1; };",
+                "using A = std::map<int, int>;", "typedef int A, B;", "friend class B;",
+                "static_assert(sizeof(int) == 4);", "void f(int a = 1, int b = 2) const;",
+                "virtual void f() = 0;", "int f() const { int a, b; return a; }",
+                "A() : a_{1}, b_(2), c_{3} { int d; }", "A& operator=(const A&) = delete;",
+                "bool operator<(const A& a) const { return b > a.b; }", "~A() override {}",
+                "auto operator<=>(const A&) const = default;", "explicit operator bool() const;",
+                "template <class T = int, class U>\nvoid f(T) {}", "auto f() -> std::pair<A, B> {}",
+                "struct B;", "struct B : C, D { int a, b; };", "enum class E : int { a, b };",
+                "enum E { a, b };", "// int a;", "#define X int a;"):
+            self.assert_members(body, 0)
+
+    def test_nested_and_local_classes_are_counted_separately(self):
+        text = """
+template <class T>
+class [[nodiscard]] A final : public B<T, int> { struct C { int a, b; }; C c; };
+enum class E { a, b };
+struct A::D { int a; };
+template <> struct hash<A> {};
+void f() { struct Local { int a, b, c; }; }
+"""
+        self.assertEqual(self.classes(text),
+                         [("A", 1), ("A::C", 2), ("A::D", 1), ("hash", 0), ("Local", 3)])
+
+
 class SizesTest(CheckTest):
-    def test_files(self):
-        self.assert_fine(tidy.check_sizes, "storage/base/a.hpp", "\n" * 150)
-        self.assert_found(tidy.check_sizes, "storage/base/a.hpp", "\n" * 151, "at most 150")
-        self.assert_fine(tidy.check_sizes, "storage/base/a.cpp", "\n" * 400)
-        self.assert_found(tidy.check_sizes, "storage/base/a.cpp", "\n" * 401, "at most 400")
+    def test_files_may_have_any_length(self):
+        self.assert_fine(tidy.check_sizes, "storage/base/a.hpp", "\n" * 1000)
+        self.assert_fine(tidy.check_sizes, "storage/base/a.cpp", "\n" * 1000)
+
+    def test_classes(self):
+        self.assert_fine(tidy.check_sizes, "storage/base/a.hpp", struct("A", 15))
+        self.assert_found(tidy.check_sizes, "storage/base/a.hpp", "\n" + struct("A", 16),
+                          "A: 16 data members; at most 15", 2)
 
     def test_allowances_only_shrink(self):
         path = "storage/base/wide.hpp"
-        self.assert_fine(tidy.check_sizes, path, "\n" * 200)
-        self.assert_found(tidy.check_sizes, path, "\n" * 201, "at most 200")
-        self.assert_found(tidy.check_sizes, path, "\n" * 199, "lower it to 199")
-        self.assert_found(tidy.check_sizes, path, "\n" * 150, "remove it")
+        self.assert_fine(tidy.check_sizes, path, struct("Wide", 20))
+        self.assert_found(tidy.check_sizes, path, struct("Wide", 21), "at most 20")
+        self.assert_found(tidy.check_sizes, path, struct("Wide", 19), "lower it to 19")
+        self.assert_found(tidy.check_sizes, path, struct("Wide", 15), "remove it")
+        self.assert_found(tidy.check_sizes, path, struct("Wide", 0), "remove it")
+        self.assert_found(tidy.check_sizes, path, struct("Other", 20), "at most 15")
+
+    def test_a_class_in_a_new_file_cannot_be_allowed(self):
+        path = "storage/base/wide.hpp"
+        for exempt, count in ((path, 0), (f"storage/old.hpp -> {path}", 0), ("", 1),
+                              (f"{path} -> storage/new.hpp", 1), (f"{path} -> deleted", 1)):
+            self.assertEqual(len(list(tidy.check_new_classes(LAYERS, exempt))), count, exempt)
 
     def test_functions(self):
         path = "storage/base/a.cpp"
@@ -227,19 +334,19 @@ TEST_CASE("A { sentence", "[tag]") {
                          [("A::A", 5), ("A::operator==", 1), ("g", 3), ("C", 2), ("TEST_CASE", 3)])
 
     def test_an_allowance_for_what_is_gone_is_found(self):
-        layers = tidy.Layers("[allow]\ncpp storage/base/gone.cpp 500\n")
+        layers = tidy.Layers("[allow]\nclass storage/base/gone.cpp:A 50\n")
         self.assertEqual(len(list(tidy.check_allowances([], layers))), 1)
 
 
 class TreeTest(unittest.TestCase):
-    def run_tidy(self, files):
+    def run_tidy(self, files, *flags):
         with tempfile.TemporaryDirectory() as root:
             for path, text in files.items():
                 os.makedirs(os.path.dirname(os.path.join(root, path)) or root, exist_ok=True)
                 with open(os.path.join(root, path), "w", encoding="utf-8") as file:
                     file.write(text)
-            done = subprocess.run([sys.executable, TIDY, "--root", root], capture_output=True,
-                                  text=True, check=False)
+            done = subprocess.run([sys.executable, TIDY, "--root", root, *flags],
+                                  capture_output=True, text=True, check=False)
             return done.returncode, done.stdout
 
     def test_a_clean_tree(self):
@@ -249,10 +356,25 @@ class TreeTest(unittest.TestCase):
         self.assertEqual(self.run_tidy(files), (0, ""))
 
     def test_problems_have_places_and_the_top_level_is_fixed(self):
-        code, text = self.run_tidy({"notes.txt": "", "storage/base/a.cpp": "int x; \n"})
+        code, text = self.run_tidy({"notes.txt": "", "storage/base/a.cpp": "int x; \n",
+                                    "tools/layers.txt": "[edges]\nstorage/base:\n"})
         self.assertEqual(code, 1)
         self.assertEqual(text, "notes.txt:1: does not belong on the top level\n"
                                "storage/base/a.cpp:1: blanks at the end of the line\n")
+
+    def test_printed_edges_and_sizes_make_a_tree_pass(self):
+        folders = [f"storage/folder_number_{i}" for i in range(8)]
+        files = {f"{folder}/a.cpp": "" for folder in folders}
+        files["broker/a/a.cpp"] = ("".join(f'#include "{folder}/a.hpp"\n' for folder in folders)
+                                   + struct("A", 16))
+        edges, sizes = self.run_tidy(files, "--edges")[1], self.run_tidy(files, "--sizes")[1]
+        self.assertEqual(edges.count("broker/a:"), 3)
+        self.assertEqual(sizes, "class broker/a/a.cpp:A 16\n")
+        self.assertIn("has no line in [edges]", self.run_tidy(files)[1])
+        files["tools/layers.txt"] = f"[edges]\n{edges}[allow]\n{sizes}"
+        self.assertIn("in a new file", self.run_tidy(files)[1])
+        files["tools/exempt.txt"] = "broker/a/a.cpp\n"
+        self.assertEqual(self.run_tidy(files), (0, ""))
 
 
 if __name__ == "__main__":
