@@ -2,6 +2,7 @@
 
 NARUD        the binary (default build/release/bin/narud); naru is looked for beside it
 NARU_FRONT_HOP=encode, NARU_SHARDS=N    run every test again under these options
+NARU_MEASURE=1    also assert upper bounds on time and memory (harness/bounds.py)
 """
 import contextlib
 import itertools
@@ -9,8 +10,10 @@ import sys
 
 import pytest
 
+import bounds
 import kafka_server
 import raw_mqtt
+import scheduling
 from mosquitto_tools import Tools
 from narud_cluster import NODES, Cluster
 from narud_server import ROOT, Server
@@ -24,12 +27,26 @@ MARKS = {
     "threads": "where shards and the committer meet; runs again under TSan",
     "slow": "waits for time that has to pass; once is enough",
     "unsanitized": "measures memory or speed, or preloads a library; never under a sanitizer",
+    "measures": "has an upper bound on time or memory, asserted only with NARU_MEASURE=1",
+    "flood": "a flood or storm; not in the gate; runs alone with NARU_MEASURE=1",
+    "smoke": "one of the few Kafka and network fault tests that the gate runs",
 }
 
 
 def pytest_configure(config):
     for name, meaning in MARKS.items():
         config.addinivalue_line("markers", f"{name}: {meaning}")
+
+
+@pytest.hookimpl(tryfirst=True)  # pytest-xdist reads the groups in its own hook.
+def pytest_collection_modifyitems(config, items):
+    if hasattr(config, "workerinput"):
+        scheduling.arrange(items)
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item):
+    bounds.begin_test(item)
 
 
 @pytest.fixture(params=[raw_mqtt.V311, raw_mqtt.V5], ids=["v311", "v5"])

@@ -5,6 +5,7 @@ import threading
 
 import pytest
 
+import bounds
 from raw_mqtt import V5, V311
 from narud_server import let_pass, wait_until
 
@@ -172,15 +173,18 @@ def test_who_comes_and_goes_can_be_asked_for_at_any_moment(own_broker, dial, cle
     own_broker.check_alive()
 
 
+@pytest.mark.measures
 def test_an_idle_broker_rests(own_broker, join):
     """A thousandth of a processor would already be a timer that runs for nothing."""
-    for _ in range(10):
-        join(own_broker, V5)
+    clients = [join(own_broker, V5) for _ in range(10)]
     own_broker.status()
     let_pass(1)
     before = own_broker.cpu_seconds()
     let_pass(2)
-    assert own_broker.cpu_seconds() - before <= 0.1
+    bounds.at_most(own_broker.cpu_seconds() - before, 0.1, "CPU seconds while idle")
+    assert own_broker.status()["connections"] == len(clients)
+    for client in clients:
+        client.ping()
 
 
 def test_sigterm_tells_v5_clients_and_ends_with_0(start_broker, join, version):

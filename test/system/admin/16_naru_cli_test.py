@@ -6,6 +6,7 @@ import time
 
 import pytest
 
+import bounds
 from raw_mqtt import V5
 from narud_server import ROOT, naru_binary, wait_until
 
@@ -181,10 +182,11 @@ def test_cmd_send_waits_for_the_answer_of_a_device(naru, own_broker, tools, vers
     assert "delivered" in naru.run("cmd", "show", "car1", command["id"])
 
 
+@pytest.mark.measures
 def test_cmd_send_to_a_sleeper_ends_with_expired(naru):
     begin = time.monotonic()
     naru.run("cmd", "send", "nobody", "unlock", "--expires", "1s", "--wait", code=1)
-    assert time.monotonic() - begin < 10
+    bounds.below(time.monotonic() - begin, 10, "seconds until the command expired")
 
 
 def test_cmd_send_hears_that_a_newer_command_of_its_group_wins(naru):

@@ -4,6 +4,7 @@ import subprocess
 
 import pytest
 
+import bounds
 from narud_server import naru_binary, narud_binary, wait_until
 from raw_mqtt import V311, V5, Client, Will, keep
 
@@ -160,6 +161,7 @@ def test_a_delayed_publish_whose_right_ended_is_not_published(start_broker, join
     assert "client=alice user=alice" in line and "delayed" in line
 
 
+@pytest.mark.measures
 def test_a_delayed_publish_of_a_user_that_is_gone_is_not_published(start_broker, join, passwords):
     users = {"alice": "a", "bob": "b"}
     file = passwords(users)
@@ -173,7 +175,7 @@ def test_a_delayed_publish_of_a_user_that_is_gone_is_not_published(start_broker,
     file.write_text("".join(line for line in file.read_text().splitlines(keepends=True)
                             if not line.startswith("alice:")))
     reload(broker)
-    assert reader.take(wait=6).payload == b"bob"
+    assert reader.take(wait=bounds.deadline(6)).payload == b"bob"
     wait_until(lambda: broker.counter("denied_publishes") == 1, what="a refused publish")
     assert broker.counter("delayed_published") == 1
 

@@ -7,6 +7,7 @@ import subprocess
 
 import pytest
 
+import bounds
 from certificates import Authority
 from narud_server import ROOT, Server, let_pass, naru_binary, narud_binary, wait_until
 
@@ -103,6 +104,7 @@ def test_retained_messages_are_fetched_and_cleared(broker):
     assert broker.get("/v1/retained")["retained"] == []
 
 
+@pytest.mark.measures
 def test_idle_connections(broker):
     told = bench(broker.port, "idle", "--subscribers", 200, "--hold", "300ms", "--pid",
                  broker.process.pid)
@@ -110,7 +112,8 @@ def test_idle_connections(broker):
     assert told["received"] == 200
     assert told["dropped"] == 0
     assert_flawless(told)
-    assert (told["bytes_per_connection"] or 1) < 100_000  # Null: of memory the broker had.
+    # Null: of memory the broker had.
+    bounds.below(told["bytes_per_connection"] or 1, 100_000, "bytes per connection")
     assert told["connects_per_s"] > 0
     assert_percentiles(told, "connect")
 
@@ -180,16 +183,19 @@ def test_a_storm_of_reconnects(broker, qos):
     assert broker.status()["sessions"] == 0  # It leaves nothing behind.
 
 
+@pytest.mark.measures
 def test_an_open_loop_keeps_its_rate(broker):
     told = bench(broker.port, "pairs", "--publishers", 4, "--subscribers", 4, "--rate", 2000,
                  "--open-loop", "-n", 1000, "--window", 1)
     assert_flawless(told)
     assert told["published"] == 1000
-    assert told["use"]["seconds"] == pytest.approx(0.5, abs=0.3)
+    assert told["use"]["seconds"] >= 0.2
+    bounds.at_most(told["use"]["seconds"], 0.8, "seconds for 1000 messages")
     assert_percentiles(told, "bench_late")
     assert_percentiles(told, "delivery")
 
 
+@pytest.mark.measures
 def test_an_open_loop_counts_the_time_a_message_should_have_gone(start_broker):
     """A broker that stands still for a moment: closed, the bench sends less; open, it shows."""
     broker = start_broker("listener auto 127.0.0.1\nallow_anonymous true\nmax_packet_size 2M")
@@ -204,7 +210,7 @@ def test_an_open_loop_counts_the_time_a_message_should_have_gone(start_broker):
         assert_flawless(told[name])
     # A third of all messages was due while nothing moved; the closed loop had two under way.
     assert told["open"]["delivery_us_p99"] > 400_000
-    assert told["closed"]["delivery_us_p50"] < 100_000
+    bounds.below(told["closed"]["delivery_us_p50"], 100_000, "median delivery in microseconds")
 
 
 def stand_still(broker, seconds):

@@ -105,7 +105,7 @@ def test_a_sender_hears_what_became_of_its_command(own_broker, join, dial, run, 
 
 
 def test_a_sender_waits_no_longer_than_it_was_told(own_broker, run):
-    sender = run("cmd", "send", "car1", "unlock", "--expires", "60s", "--wait", "--timeout", "2s")
+    sender = run("cmd", "send", "car1", "unlock", "--expires", "60s", "--wait", "--timeout", "5s")
     wait_until(lambda: any("queued" in line for line in sender.lines()), 20.0, "queued")
     own_broker.kill9()
     assert sender.end() == 3

@@ -3,6 +3,7 @@ import subprocess
 
 import pytest
 
+import bounds
 from narud_server import naru_binary, narud_binary
 from raw_mqtt import V5, keep
 
@@ -15,6 +16,7 @@ def bench(broker, scenario, *arguments):
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 
 
+@pytest.mark.measures
 def test_a_thousand_clients_fit_into_64_mib(start_broker):
     """At no moment more, with a kept session that every message is written for."""
     broker = start_broker("profile pi\n")
@@ -22,9 +24,10 @@ def test_a_thousand_clients_fit_into_64_mib(start_broker):
     done = bench(broker, "fan-in", "--publishers", "1000", "--lasting", "-q", "1", "-n", "20000",
                  "--window", "4")
     assert done.returncode == 0, done.stdout
-    assert broker.memory_kib("VmHWM") < 64 * 1024
+    bounds.below(broker.memory_kib("VmHWM"), 64 * 1024, "peak KiB")
 
 
+@pytest.mark.measures
 def test_full_memory_stays_below_64_mib(start_broker, join):
     """What memory_limit does not count has its room beside it."""
     broker = start_broker("profile pi\n")
@@ -34,7 +37,7 @@ def test_full_memory_stays_below_64_mib(start_broker, join):
         kept += 1
         assert kept < 500, "no limit"
     assert kept > 100
-    assert broker.memory_kib("VmHWM") < 64 * 1024
+    bounds.below(broker.memory_kib("VmHWM"), 64 * 1024, "peak KiB")
 
 
 def test_one_that_does_not_read_keeps_nobody_out(start_broker, join):

@@ -6,6 +6,7 @@ import time
 
 import pytest
 
+import bounds
 from narud_server import wait_until
 from raw_mqtt import V5, Client, Kind, connect_packet, publish_packet, subscribe_packet
 
@@ -35,6 +36,7 @@ def passwords(tmp_path, iterations):
     return file
 
 
+@pytest.mark.measures
 @pytest.mark.parametrize("iterations", [VERY_COSTLY])
 def test_a_slow_password_holds_up_nobody_else(start_broker, join, dial, passwords, version):
     # On a busy machine six of them take longer than a client usually may until it is in.
@@ -56,7 +58,7 @@ def test_a_slow_password_holds_up_nobody_else(start_broker, join, dial, password
     for client in waiting:
         assert client.expect(Kind.CONNACK).code == 0
         client.ping()
-    assert longest < took / 3, f"{pings} pings, the longest {longest:.3f} of {took:.3f} s"
+    bounds.below(longest, took / 3, f"seconds for the slowest of {pings} pings")
 
 
 def test_right_and_wrong_as_with_any_other_hash(start_broker, join, dial, passwords, version):
@@ -102,6 +104,7 @@ def test_a_reload_while_a_password_is_checked(start_broker, dial, passwords):
     wait_until(lambda: all(broker.session(f"c{i}") is None for i in range(4)))
 
 
+@pytest.mark.flood
 @pytest.mark.slow
 @pytest.mark.parametrize("iterations", [VERY_COSTLY])
 def test_too_many_who_wait_are_told_to_come_again(start_broker, passwords):

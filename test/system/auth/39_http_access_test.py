@@ -4,6 +4,7 @@ import time
 
 import pytest
 
+import bounds
 from access_service import AccessService
 from certificates import Authority
 from narud_server import let_pass, naru_binary, narud_binary, wait_until
@@ -80,14 +81,15 @@ def test_any_other_answer_is_a_failure_and_counted(gated, service, dial, status)
     assert service.asked("/elsewhere") == [], "nobody follows it elsewhere"
 
 
+@pytest.mark.measures
 def test_no_answer_in_time_is_a_failure(gated, service, dial, join, version):
-    broker = gated("auth_http_timeout 300ms")
+    broker = gated("auth_http_timeout 1500ms")
     service.allow = lambda question: None
     begun = time.monotonic()
     dial(broker, version).connect("c", unavailable(version), username="a", password="b")
-    assert time.monotonic() - begun < 5
+    bounds.below(time.monotonic() - begun, 5, "seconds until the refusal")
     assert broker.counter("failed_access_calls") == 1
-    explained(broker, "auth_http_url failed: no answer within 300ms")
+    explained(broker, "auth_http_url failed: no answer within 1500ms")
     service.allow = lambda question: 200
     join(broker, V5, username="a", password="b").ping()
 
@@ -229,6 +231,7 @@ def test_a_client_that_leaves_while_it_is_asked_for(gated, service, dial, join):
     wait_until(lambda: broker.session("gone") is None)
 
 
+@pytest.mark.measures
 def test_the_end_does_not_wait_for_an_answer(gated, service, dial):
     service.allow = lambda question: None
     broker = gated("auth_http_timeout 8s")
@@ -237,7 +240,8 @@ def test_the_end_does_not_wait_for_an_answer(gated, service, dial):
     wait_until(lambda: service.questions)
     begun = time.monotonic()
     assert broker.terminate() == 0
-    assert time.monotonic() - begun < 6
+    bounds.below(time.monotonic() - begun, 6, "seconds to shut down")
+    assert all(packet.code != 0 for packet in client.expect_closed())
 
 
 # ---- what they may do ------------------------------------------------------------------------

@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+import bounds
 from narud_cluster import Cluster
 from narud_server import ids_of_shard, slow_acl, wait_until
 from raw_mqtt import V5, Kind, publish_packet, subscribe_packet
@@ -48,13 +49,15 @@ def assert_it_goes_on(join, near, far):
     assert "hangs" not in near.log()
 
 
+@pytest.mark.flood
 def test_a_flood_that_one_shard_passes_on_to_a_slower_one(start_pair, join, tmp_path):
     near, far = start_pair(slow_acl(tmp_path))
     for name in ids_of_shard(1, 10):
         join(far, V5, name).subscribe("a", 0)
     before = far.memory_kib()
     flood(join(near, V5, *ids_of_shard(0, 1)), TINY, 3)
-    assert far.memory_kib("VmHWM") - before < 120 * MIB  # Up to 80 for who does not read.
+    # Up to 80 for who does not read.
+    bounds.below(far.memory_kib("VmHWM") - before, 120 * MIB, "growth in KiB")
     assert_it_goes_on(join, near, far)
 
 
@@ -68,15 +71,17 @@ def streaming(start_pair, join):
     return join(near, V5, "flooder"), near, far
 
 
+@pytest.mark.flood
 def test_a_flood_that_is_faster_than_the_disk_of_another_node(streaming, join):
     flooder, near, far = streaming
     before = far.memory_kib()
     flood(flooder, publish_packet("stream/a", LONG) * 100, 3)
-    assert far.memory_kib("VmHWM") - before < 120 * MIB
+    bounds.below(far.memory_kib("VmHWM") - before, 120 * MIB, "growth in KiB")
     assert far.counter("stream_records") > 100
     assert_it_goes_on(join, near, far)
 
 
+@pytest.mark.flood
 def test_a_disk_that_hangs_stops_nothing_that_is_not_stored(streaming, join):
     flooder, near, far = streaming
     reader, publisher = join(far, V5), join(near, V5)

@@ -4,6 +4,7 @@ import subprocess
 
 import pytest
 
+import bounds
 from narud_cluster import NODES, Cluster
 from narud_server import naru_binary, wait_until
 from observer import Observer
@@ -63,6 +64,7 @@ def test_a_subscription_counts_everywhere_once_it_is_answered(cluster, join, uni
             assert {each.payload for each in again.take_until(b"taken over")} <= {b"heard"}
 
 
+@pytest.mark.flood
 @pytest.mark.unsanitized
 @pytest.mark.parametrize("qos", [0, 1])
 def test_a_flood_for_another_node_fills_and_stops_nothing(cluster, qos):
@@ -76,8 +78,8 @@ def test_a_flood_for_another_node_fills_and_stops_nothing(cluster, qos):
              "--duration", "3s"], text=True, check=False, timeout=120, capture_output=True)
     told = json.loads(done.stdout)
     assert qos == 0 or (told["lost"], told["duplicates"], told["out_of_order"]) == (0, 0, 0), told
-    assert far.memory_kib() < 400_000
-    assert observer.worst() < 3
+    bounds.below(far.memory_kib(), 400_000, "resident KiB")
+    bounds.below(observer.worst(), 3, "slowest round trip in seconds")
     for node in cluster.nodes:
         assert "hangs" not in node.log() and "takes nothing" not in node.log()
 
@@ -195,7 +197,7 @@ def test_publishes_for_a_dead_node_are_acknowledged_and_follow_it(servers, join,
     servers.extend(cluster.nodes)
     try:
         front, other, dead = cluster.start().nodes
-        names = [unique("car") for _ in range(12)]
+        names = [unique("car") for _ in range(32)]  # Enough for some to be on each node.
         for name in names:
             client = join(front, V5, name, **keep(V5))
             client.subscribe(f"to/{name}", 1)
@@ -280,7 +282,7 @@ def test_a_node_that_is_lost_for_good_is_given_up(servers, join, dial, unique):
     servers.extend(cluster.nodes)
     try:
         asked, other, lost = cluster.start().nodes
-        names = [unique("car") for _ in range(12)]
+        names = [unique("car") for _ in range(32)]  # Enough for some to be on each node.
         for name in names:
             client = join(asked, V5, name, **keep(V5))
             client.subscribe(f"to/{name}", 1)

@@ -86,7 +86,9 @@ SPLITS = {
 }
 
 
-@pytest.mark.parametrize("split", SPLITS)
+@pytest.mark.parametrize("split", [
+    pytest.param(name, marks=pytest.mark.smoke) if name == "few-and-many" else name
+    for name in SPLITS])
 def test_s6_the_network_is_split(lan, travellers, join, split):
     """B19, B53: afterwards a client can be disconnected by any node, also where it came in while
     nobody else could hear of it."""
@@ -106,6 +108,7 @@ def test_s6_the_network_is_split(lan, travellers, join, split):
         travellers.go_on()
 
 
+@pytest.mark.smoke
 def test_s6_links_are_reset_again_and_again(lan, travellers):
     for _ in range(100 if LONG else 10):
         lan.network.reset(1, 2)

@@ -3,7 +3,9 @@ import subprocess
 import threading
 
 import paho.mqtt.client as paho
+import pytest
 
+import bounds
 from narud_cluster import NODES, Cluster
 from narud_server import naru_binary, wait_until
 from raw_mqtt import V5, Kind, ack_packet, keep
@@ -146,6 +148,7 @@ class Sender(threading.Thread):
             self.sent += 1
 
 
+@pytest.mark.measures
 def test_a_node_is_taken_out_under_load_though_it_is_killed_meanwhile(servers, unique):
     """Every message comes, in order; of QoS 2 once; and no client loses its session."""
     cluster = Cluster(NODES)
@@ -171,8 +174,9 @@ def test_a_node_is_taken_out_under_load_though_it_is_killed_meanwhile(servers, u
         wait_until(cluster.is_whole, 30, "its return")
         told = naru(leaves, "drain")
         assert (told.returncode, told.stdout.splitlines()[-1]) == (0, "safe to stop"), told
-        wait_until(lambda: not lanes_of(stays, number), 5, "the others to know")
+        wait_until(lambda: not lanes_of(stays, number), bounds.deadline(5), "the others to know")
         leaves.terminate()
+        wait_until(lambda: sender.sent > 20, bounds.deadline(0), "more than 20 rounds")
         sender.over = True
         sender.join(60)
         wanted = list(range(sender.sent))

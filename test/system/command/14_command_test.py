@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+import bounds
 from raw_mqtt import V5, Kind, keep, let_quiet
 from narud_server import let_pass, wait_until
 
@@ -86,12 +87,13 @@ def test_the_whole_life_of_a_command(own_broker, car):
     assert times == sorted(times)
 
 
+@pytest.mark.measures
 def test_a_v5_device_gets_expiry_response_topic_and_correlation(own_broker, join):
     client = join(own_broker, V5, CAR, **keep(V5))
     client.subscribe(FILTER, 1)
     command = send(own_broker)
     message = client.take()
-    assert message.property("message_expiry_interval") in (58, 59, 60)
+    bounds.expiry_left(message.property("message_expiry_interval"), 58, 60)
     topic = message.property("response_topic")
     assert topic == f"vehicles/{CAR}/commands/{command['id']}/reply"
     correlation = message.property("correlation_data")
@@ -163,10 +165,10 @@ def test_a_command_that_expires_while_the_broker_is_down_never_arrives(own_broke
 
 
 def test_what_a_device_works_on_does_not_expire(own_broker, car):
-    command = send(own_broker, expires_s=1)
+    command = send(own_broker, expires_s=3)
     car.take()
     reply(car, command, "accepted")
-    let_pass(1.2)
+    let_pass(3.2)
     reply(car, command, "succeeded")
     assert states(await_state(own_broker, command, "succeeded")) == \
         ["queued", "sent", "delivered", "accepted", "succeeded"]
@@ -345,6 +347,7 @@ def test_kill9_between_all_states(own_broker, car, dial, version):
     assert let_quiet(wake(own_broker, dial, version)) == []
 
 
+@pytest.mark.measures
 def test_waiting_for_the_result_in_the_request(own_broker, car):
     command = send(own_broker)
     car.take()
@@ -361,7 +364,7 @@ def test_waiting_for_the_result_in_the_request(own_broker, car):
     reply(car, command, "succeeded")
     thread.join(30)
     assert answer["command"]["state"] == "succeeded"
-    assert answer["seconds"] < 5
+    bounds.below(answer["seconds"], 5, "seconds of the long poll")
 
 
 def test_commands_of_a_device_are_listed_newest_last(own_broker, join):

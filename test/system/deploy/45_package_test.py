@@ -7,12 +7,15 @@ import pytest
 
 from narud_server import ROOT, naru_binary, narud_binary
 
+# cpack and lintian share the processors with the other workers.
+pytestmark = pytest.mark.timeout(900)
+
 
 @pytest.fixture(scope="module")
 def package(tmp_path_factory):
     """The .deb of the release build; that lintian finds nothing is part of making it."""
     done = subprocess.run([ROOT / "deploy" / "deb" / "build.sh", "--lint",
-                           tmp_path_factory.mktemp("deb")], text=True, timeout=170, check=False,
+                           tmp_path_factory.mktemp("deb")], text=True, timeout=600, check=False,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     assert done.returncode == 0, done.stdout
     return done.stdout.splitlines()[-1]
@@ -56,7 +59,7 @@ def test_links_of_its_texts_lead_to_what_it_has(package, tmp_path):
 
 def test_it_installs_upgrades_leaves_and_is_purged(package, tmp_path):
     done = subprocess.run(["bash", ROOT / "test/system/deploy/package_life.sh", package,
-                           tmp_path], text=True, timeout=150, check=False,
+                           tmp_path], text=True, timeout=280, check=False,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     lines = done.stdout.splitlines()
     assert done.returncode == 0 and lines[-1] == "done", done.stdout

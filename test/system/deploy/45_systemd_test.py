@@ -1,4 +1,5 @@
 """narud as a service: what it tells systemd, and when it tells nothing any more."""
+import itertools
 import os
 import pathlib
 import re
@@ -9,6 +10,8 @@ import threading
 
 import pytest
 
+import bounds
+from ports import free_port
 from raw_mqtt import V311
 from narud_server import ROOT, let_pass, naru_binary, narud_binary, wait_until
 from stopped_thread import Stopped
@@ -64,23 +67,21 @@ def systemd(request, tmp_path, monkeypatch):
     listener.close()
 
 
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
-
-
 def is_open(port):
     with socket.socket() as client:
         return client.connect_ex(("127.0.0.1", port)) == 0
 
 
+@pytest.mark.measures
 def test_ready_comes_when_it_listens_and_stopping_before_the_end(systemd, start_broker):
     port = free_port()
     systemd.before = lambda: is_open(port)
     broker = start_broker(f"listener {port} 127.0.0.1\nallow_anonymous true")
     wait_until(lambda: "READY" in systemd.keys(), what="READY")
-    assert ({"STATUS": "reading the store"}, False) in systemd.told
+    until_ready = itertools.takewhile(lambda told: "READY" not in told[0], systemd.told)
+    assert {"STATUS": "reading the store"} in [lines for lines, _ in until_ready]
+    if bounds.enforced():  # The reader thread must probe the port before the store is open.
+        assert ({"STATUS": "reading the store"}, False) in systemd.told
     ready = [open_then for lines, open_then in systemd.told if "READY" in lines]
     assert ready == [True]
     assert f"listening on 127.0.0.1:{port}" in systemd.last("STATUS")

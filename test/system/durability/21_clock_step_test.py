@@ -12,6 +12,7 @@ import time
 
 import pytest
 
+import bounds
 from narud_server import Server, let_pass, wait_until
 from raw_mqtt import V5, Will, keep, reconnect
 
@@ -187,16 +188,17 @@ def test_what_lasts_ends_in_its_own_time(stepped, join, dial, seconds, how):
     assert len(broker.records("telemetry")) == 7
 
 
+@pytest.mark.measures
 def test_keep_alive_goes_on_as_if_nothing_were(stepped, join, seconds):
     broker = stepped("")
     idle = join(broker, V5, keep_alive=LONG)
+    began = time.monotonic()
     silent = join(broker, V5, keep_alive=2)
     busy = join(broker, V5, keep_alive=2)
-    began = time.monotonic()
     broker.set_clock(seconds)
     while broker.session(silent.client_id) is not None:
         busy.ping()
-        assert time.monotonic() - began < 10, "the silent one is still there"
+        assert time.monotonic() - began < bounds.deadline(10), "the silent one is still there"
         let_pass(0.2)
     assert time.monotonic() - began > 2.5
     silent.expect_refusal(0x8D)

@@ -4,6 +4,7 @@ import time
 
 import pytest
 
+import bounds
 from raw_mqtt import V5, Client, Kind, connect_packet, disconnect_packet
 from raw_mqtt import publish_packet, subscribe_packet
 
@@ -51,6 +52,7 @@ def seconds_to_start(broker):
     return time.monotonic() - began
 
 
+@pytest.mark.measures
 @pytest.mark.slow
 @pytest.mark.unsanitized
 def test_a_start_with_much_to_remember_is_quick(own_broker):
@@ -65,7 +67,7 @@ def test_a_start_with_much_to_remember_is_quick(own_broker):
     assert status["queued_messages"] == MESSAGES
     for how, seconds in took.items():
         print(f"start after {how}: {seconds:.2f} s")
-    assert max(took.values()) < LIMIT_SECONDS
+    bounds.below(max(took.values()), LIMIT_SECONDS, "seconds to start")
     car = Client(own_broker.port, V5)
     car.connect("car77", clean=False, properties={"session_expiry_interval": 86400})
     assert all(car.take().topic == "car/77" for _ in range(MESSAGES // SESSIONS))

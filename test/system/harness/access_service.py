@@ -50,7 +50,8 @@ class AccessService:
 
         self.server = Service(("127.0.0.1", 0), Handler)
         self.url = f"http://127.0.0.1:{self.server.server_port}"
-        self.thread = threading.Thread(target=self.server.serve_forever, daemon=True)
+        self.thread = threading.Thread(target=self.server.serve_forever, daemon=True,
+                                       kwargs={"poll_interval": 0.05})  # close() waits for it.
         self.thread.start()
 
     def use_tls(self, identity):

@@ -18,6 +18,7 @@ import time
 
 from certificates import Authority
 from narud_server import ROOT, STOP_SECONDS, wait_until
+from ports import free_port
 
 JARS = pathlib.Path(os.environ.get("NARU_KAFKA", ROOT / "build" / "kafka"))
 START_SECONDS = 90.0  # Two programs in Java on a busy machine; alone it takes five.
@@ -62,12 +63,6 @@ controlled.shutdown.enable=false
 
 def is_there():
     return JARS.is_dir() and any(JARS.glob("kafka_2.13-*.jar"))
-
-
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
 
 
 def text(value):

@@ -5,6 +5,7 @@ these dialogues as its tests.
 """
 import pytest
 
+import bounds
 from certificates import Authority
 from narud_server import Server, wait_until
 from raw_mqtt import V5, V311
@@ -180,6 +181,7 @@ class Dialogues:
         new.connect()
         old.hear("lost")
 
+    @pytest.mark.measures
     def test_v5_properties(self, client, unique, version):
         if version == V311:  # There the same publish arrives without them.
             expected = {}
@@ -198,4 +200,4 @@ class Dialogues:
         assert {name: message.get(name) for name in expected} == expected
         if version == V5:
             assert message.all("user") == ["k:1", "k:2", "a:3"]
-            assert int(message.get("expiry")) in (99, 100)
+            bounds.expiry_left(int(message.get("expiry")), 99, 100)

@@ -8,14 +8,9 @@ import subprocess
 import tempfile
 
 from narud_server import wait_until
+from ports import free_port
 
 BINARY = "/usr/sbin/mosquitto"
-
-
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
 
 
 class Mosquitto:

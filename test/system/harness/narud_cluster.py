@@ -5,9 +5,9 @@ on 127.0.0.1 when the cluster is made and stays its own.
 """
 import contextlib
 import os
-import socket
 
 from narud_server import Server, wait_until
+from ports import free_port
 
 NODES = 3  # Of the cluster that a file has.
 KEY = os.urandom(32).hex()
@@ -15,23 +15,7 @@ KEY = os.urandom(32).hex()
 
 def free_ports(count):
     """That nobody listens on, for TCP and UDP; all different."""
-    held = []
-    while len(held) < count:
-        tcp = socket.socket()
-        tcp.bind(("127.0.0.1", 0))
-        udp = socket.socket(type=socket.SOCK_DGRAM)
-        try:
-            udp.bind(tcp.getsockname())
-        except OSError:
-            udp.close()
-            tcp.close()
-            continue
-        held.append((tcp, udp))
-    ports = [tcp.getsockname()[1] for tcp, _ in held]
-    for pair in held:
-        for each in pair:
-            each.close()
-    return ports
+    return [free_port() for _ in range(count)]
 
 
 class Cluster:

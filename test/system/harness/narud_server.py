@@ -18,6 +18,8 @@ import time
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 START_SECONDS = 40.0  # A sanitizer build on a busy machine; a plain one takes a blink.
 STOP_SECONDS = 30.0
+# The pause between polls once a wait has lasted a second. Parallel workers share the processors.
+LATE_POLL_SECONDS = 0.05 if "PYTEST_XDIST_WORKER" in os.environ else 0.01
 
 DEFAULT_SECTIONS = """
 stream telemetry
@@ -67,14 +69,15 @@ def slow_acl(directory):
 
 def wait_until(condition, deadline=10.0, what="the condition"):
     """Polls until condition() is true and returns its value; the only waiting there is."""
-    end = time.monotonic() + deadline
+    began = time.monotonic()
+    end = began + deadline
     while True:
         value = condition()
         if value:
             return value
         if time.monotonic() > end:
             raise AssertionError(f"{what} did not come true within {deadline} s")
-        time.sleep(0.01)
+        time.sleep(0.01 if time.monotonic() < began + 1 else LATE_POLL_SECONDS)
 
 
 def let_pass(seconds):

@@ -29,7 +29,10 @@ def frame(opcode, payload=b"", final=True, masked=True):
     if not masked:
         return head + payload
     mask = os.urandom(4)
-    return head + mask + bytes(byte ^ mask[i % 4] for i, byte in enumerate(payload))
+    size = len(payload)
+    key = (mask * (size // 4 + 1))[:size]
+    scrambled = int.from_bytes(payload, "big") ^ int.from_bytes(key, "big")
+    return head + mask + scrambled.to_bytes(size, "big")
 
 
 class Websocket:

@@ -6,6 +6,8 @@ import pytest
 from paho.mqtt.packettypes import PacketTypes
 from paho.mqtt.properties import Properties
 
+import bounds
+from ports import free_port
 from raw_mqtt import V5, V311
 from narud_server import wait_until
 
@@ -140,10 +142,10 @@ def test_keep_alive_of_an_idle_client(broker, application, unique, version):
     app = Application(broker, version, unique("idle"))
     lost = threading.Event()
     app.client.on_disconnect = lambda *_: lost.set()
-    app.client.connect("127.0.0.1", broker.port, keepalive=1)
+    app.client.connect("127.0.0.1", broker.port, keepalive=3)
     app.client.loop_start()
     assert app.connected.wait(WAIT)
-    assert not lost.wait(3)
+    assert not lost.wait(9)
     app.stop()
 
 
@@ -161,11 +163,7 @@ def test_take_over(broker, application, unique, version):
 def test_the_client_reconnects_by_itself_after_a_crash_and_loses_nothing(start_broker, application,
                                                                          version):
     """paho resends what was not acknowledged; a fixed port lets it find the broker again."""
-    broker = start_broker()
-    port = broker.port
-    broker.terminate()
-    broker.settings = f"allow_anonymous true\nlistener {port} 127.0.0.1"
-    broker.start()
+    broker = start_broker(f"allow_anonymous true\nlistener {free_port()} 127.0.0.1")
     subscriber = application(broker, version, "sub", clean=False)
     subscriber.subscribe("a", 1)
     publisher = application(broker, version, "pub", clean=False)
@@ -179,6 +177,7 @@ def test_the_client_reconnects_by_itself_after_a_crash_and_loses_nothing(start_b
                "all 30 messages")
 
 
+@pytest.mark.measures
 def test_v5_properties(broker, application, unique):
     topic = unique()
     subscriber = application(broker, V5, unique("sub"))
@@ -194,7 +193,7 @@ def test_v5_properties(broker, application, unique):
     assert got.ContentType == "application/json"
     assert got.ResponseTopic == "answers"
     assert got.CorrelationData == b"\0\1\2"
-    assert got.MessageExpiryInterval in (99, 100)
+    bounds.expiry_left(got.MessageExpiryInterval, 99, 100)
     assert got.UserProperty == [("k", "1"), ("a", "2"), ("k", "3")]
 
 

@@ -22,6 +22,7 @@ def committed(kafka, topic):
     return kafka.records(topic, "-X", "isolation.level=read_committed")
 
 
+@pytest.mark.smoke
 def test_records_of_several_topics_arrive_once_over_restarts(kafka, start_sink, join, unique):
     stem = unique("kind")
     for kind in "log", "boot":

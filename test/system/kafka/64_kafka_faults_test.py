@@ -7,6 +7,7 @@ import signal
 
 import pytest
 
+import bounds
 import narud_server
 from kafka_checks import (IN_FLIGHT, Devices, await_drained, await_state, check, sections, send,
                           sink)
@@ -128,6 +129,7 @@ def test_a_disk_that_fills_while_kafka_is_away_keeps_room_for_commands(kafka, se
         server.close()
 
 
+@pytest.mark.measures
 def test_records_behind_a_refused_one_are_not_slow(kafka, start_broker, join, unique):
     """One too large among many of one device, and batches larger than the topic takes."""
     topic = kafka.create_topic(unique("quick"), 1, max_message_bytes=100_000)
@@ -140,7 +142,7 @@ def test_records_behind_a_refused_one_are_not_slow(kafka, start_broker, join, un
     car.publish("report/a", json.dumps({"n": 4000, "filler": "x" * 120_000}), 1)
     send(car, "a", range(4001, 8000))
     broker.api("POST", "/v1/sinks/main/resume")
-    await_drained(broker, 20)  # At 170 a second it took 47.
+    await_drained(broker, bounds.deadline(20, otherwise=120))  # At 170 a second it took 47.
     fit = [number for number in range(8000) if number != 4000]
     check(kafka.records(topic), {"a": fit}, 8000)
     letter, = broker.records("dead-letter")

@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+import bounds
 import kafka_server
 from kafka_checks import unsigned_token
 from narud_server import ids_of_shard, slow_acl, wait_until
@@ -34,6 +35,7 @@ def start_source(kafka, start_broker, unique):
     return start
 
 
+@pytest.mark.smoke
 def test_a_record_becomes_a_message_for_its_car(kafka, start_source, join):
     broker, topic = start_source()
     car = join(broker, V5, "car1", **keep(V5))
@@ -47,6 +49,7 @@ def test_a_record_becomes_a_message_for_its_car(kafka, start_source, join):
     assert (told["state"], told["from"], told["dead_letters"]) == ("receiving", topic, 0)
 
 
+@pytest.mark.measures
 def test_a_source_reads_no_faster_than_another_shard_delivers(kafka, start_source, join, tmp_path):
     broker, topic = start_source("to a", 1, f"shards 2\n{slow_acl(tmp_path)}")
     for name in ids_of_shard(1, 50):
@@ -54,9 +57,10 @@ def test_a_source_reads_no_faster_than_another_shard_delivers(kafka, start_sourc
     before = broker.memory_kib()
     kafka.write(topic, [("k", "x")] * 200_000)
     wait_until(lambda: source(broker)["published"] > 20_000, 60, "a tenth of them")
-    assert broker.memory_kib("VmHWM") - before < 80 * 1024
+    bounds.below(broker.memory_kib("VmHWM") - before, 80 * 1024, "growth in KiB")
 
 
+@pytest.mark.smoke
 def test_a_record_becomes_a_command_and_its_car_answers(kafka, start_source, join):
     """The same record twice is one command."""
     broker, topic = start_source("commands true")

@@ -5,12 +5,14 @@ import time
 
 import pytest
 
+import bounds
 from kafka_checks import IN_FLIGHT, await_drained, await_state, check, sections, send, sink, \
     unsigned_token
 from narud_cluster import Cluster
 from narud_server import ROOT, let_pass, naru_binary, wait_until
 
 
+@pytest.mark.smoke
 def test_a_message_arrives_with_its_key_and_headers(kafka, start_broker, join, unique):
     topic = kafka.create_topic(unique("plain"))
     more = "header speed ${speed} km/h\nheader heading ${heading}"
@@ -64,6 +66,7 @@ def test_a_kafka_far_away_gets_and_gives_records(kafka, start_broker, join, uniq
         assert check(kafka.records(topic, *options), {"a": range(50)}) == 0
 
 
+@pytest.mark.smoke
 def test_each_key_is_in_one_partition_and_in_order(kafka, start_broker, join, unique):
     topic = kafka.create_topic(unique("order"))
     broker = start_broker("", sections(kafka, topic))
@@ -99,6 +102,7 @@ def test_topics_follow_a_field_and_what_has_none_is_a_dead_letter(kafka, start_b
     assert sink(broker)["dead_letters"] == 1
 
 
+@pytest.mark.measures
 def test_a_kafka_that_hangs_delays_no_acknowledgement(kafka, start_broker, join, unique):
     topic = kafka.create_topic(unique("hang"))
     broker = start_broker("", sections(kafka, topic))
@@ -114,11 +118,11 @@ def test_a_kafka_that_hangs_delays_no_acknowledgement(kafka, start_broker, join,
         slowest = max(slowest, time.monotonic() - sent)
         count += 100
         let_pass(0.1)
-    assert slowest < 2
+    bounds.below(slowest, 2, "seconds for 100 acknowledgements")
     told = await_state(broker, "stalled")
     assert told["lag"] >= count - 10 - IN_FLIGHT
     assert "sink main" in " ".join(broker.status()["problems"])
-    assert broker.memory_kib() < memory + 60_000
+    bounds.below(broker.memory_kib(), memory + 60_000, "resident KiB")
     kafka.go_on()
     await_drained(broker)
     assert sink(broker)["state"] == "delivering"
@@ -158,6 +162,7 @@ def test_a_sink_may_wait_with_a_record_until_its_topic_takes_it(kafka, start_bro
     assert check(kafka.records(topic), {"a": range(10)}) == 0
 
 
+@pytest.mark.measures
 def test_a_hanging_kafka_does_not_hold_up_the_end(kafka, start_broker, join, unique):
     topic = kafka.create_topic(unique("end"))
     broker = start_broker("", sections(kafka, topic))
@@ -168,7 +173,7 @@ def test_a_hanging_kafka_does_not_hold_up_the_end(kafka, start_broker, join, uni
     send(car, "a", range(5, 2000))
     begin = time.monotonic()
     assert broker.terminate() == 0
-    assert time.monotonic() - begin < 5
+    bounds.below(time.monotonic() - begin, 5, "seconds to shut down")
     kafka.go_on()
     broker.start()
     await_drained(broker)

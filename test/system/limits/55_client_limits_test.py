@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+import bounds
 from narud_server import wait_until
 from raw_mqtt import V5, Client, Closed, Kind, ack_packet, connect_packet, keep
 
@@ -126,12 +127,13 @@ def test_an_address_behind_a_proxy(start_broker, dial, unique):
     assert turned_away(broker, "address_full") == 1
 
 
+@pytest.mark.measures
 def test_who_does_not_say_connect_is_closed(start_broker, dial, unique, version):
     broker = start_broker("connect_timeout 1s\n")
+    begun = time.monotonic()
     silent = dial(broker, version)
     dripping = dial(broker, version)
     packet = connect_packet(unique(), version)
-    begun = time.monotonic()
     with pytest.raises(Closed):
         for at in range(len(packet) - 1):  # A slow loris: each byte comes in time.
             dripping.send(packet[at:at + 1])
@@ -141,8 +143,10 @@ def test_who_does_not_say_connect_is_closed(start_broker, dial, unique, version)
                     raise Closed("the silent one")
             except TimeoutError:
                 pass
-    assert 0.9 < time.monotonic() - begun < 5
-    dripping.expect_closed(wait=5)
+        silent.receive(bounds.deadline(0, otherwise=8))  # Less than the default connect_timeout.
+    assert time.monotonic() - begun > 0.9
+    bounds.below(time.monotonic() - begun, 5, "seconds until the close")
+    dripping.expect_closed(wait=bounds.deadline(5))
     assert turned_away(broker, "late") == 2
     assert "connect_timeout" in denials(broker)[-1]
     dial(broker, version).connect(unique())

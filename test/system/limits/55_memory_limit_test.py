@@ -6,6 +6,7 @@ import subprocess
 
 import pytest
 
+import bounds
 from narud_server import naru_binary, wait_until
 from raw_mqtt import V5, keep
 
@@ -61,12 +62,14 @@ def test_a_backlog_that_is_fetched_leaves_room(start_broker, dial):
     dial(broker).connect("late")
 
 
+@pytest.mark.measures
 def test_an_idle_broker_takes_little_memory(start_broker, join):
     """What only the start needs of the program and its libraries does not stay."""
     broker = start_broker()
-    wait_until(lambda: broker.memory_kib() < 15 * 1024, 10, "less than 15 MiB")
+    if bounds.enforced():
+        wait_until(lambda: broker.memory_kib() < 15 * 1024, 10, "less than 15 MiB")
     client = join(broker)
     client.subscribe("a", 1)
     client.publish("a", b"here", 1)
     assert client.take().payload == b"here"
-    assert broker.memory_kib() < 15 * 1024
+    bounds.below(broker.memory_kib(), 15 * 1024, "resident KiB")

@@ -13,6 +13,7 @@ import time
 
 import pytest
 
+import bounds
 from certificates import Authority
 from narud_server import ids_of_shard, narud_binary, shard_of, wait_until
 from observer import Observer
@@ -61,15 +62,16 @@ def observed(broker, sanitized, memory_mib):
         watching.join()
     broker.check_alive()
     assert observer.trips
-    assert observer.worst() < LONGEST * (3 if sanitized else 1)
+    bounds.below(observer.worst(), LONGEST * (3 if sanitized else 1), "slowest round trip")
     grown = (max(highest) - before) / MIB
     note_figures(observer)
     most = 2 * memory_mib + 600 if sanitized else memory_mib
-    assert grown < most, f"{grown:.0f} MiB more than before"
+    bounds.below(grown, most, "growth in MiB")
 
 
 def assert_calm(observer, sanitized):
-    assert sanitized or observer.percentile(0.99) < CALM
+    if not sanitized:
+        bounds.below(observer.percentile(0.99), CALM, "99th percentile of round trips")
 
 
 def note_figures(observer, who=""):
@@ -103,15 +105,18 @@ def half_open(broker, sanitized, count):
     close_all(sockets)
 
 
+@pytest.mark.flood
 def test_connections_that_say_nothing(start_broker, sanitized):
     half_open(start_broker("connect_timeout 2s"), sanitized, 500)
 
 
+@pytest.mark.flood
 @pytest.mark.slow
 def test_ten_thousand_connections_that_say_nothing(start_broker, sanitized):
     half_open(start_broker("connect_timeout 10s"), sanitized, 10_000)
 
 
+@pytest.mark.measures
 def test_connects_in_drops(start_broker, sanitized, unique):
     broker = start_broker("connect_timeout 1s")
     packet = connect_packet(unique())
@@ -125,6 +130,7 @@ def test_connects_in_drops(start_broker, sanitized, unique):
     close_all(sockets)
 
 
+@pytest.mark.measures
 @pytest.mark.parametrize("qos", [0, 1])
 def test_a_subscriber_that_never_reads(start_broker, sanitized, join, qos):
     """100 MB for it, of which the broker holds no more than its buffers."""
@@ -145,6 +151,7 @@ def test_a_subscriber_that_never_reads(start_broker, sanitized, join, qos):
     assert broker.counter("dropped_slow") + broker.counter("dropped_queue_full") > 100
 
 
+@pytest.mark.measures
 def test_a_kept_session_that_never_reads(start_broker, sanitized, join):
     """All of it is on disk, and in memory no more than a window of it."""
     broker = start_broker("write_buffer 4M")
@@ -158,6 +165,7 @@ def test_a_kept_session_that_never_reads(start_broker, sanitized, join):
     assert broker.session(deaf.client_id)["queued"] == 300
 
 
+@pytest.mark.measures
 @pytest.mark.parametrize("stored", [False, True], ids=["clean", "kept"])
 def test_messages_that_are_never_released(start_broker, sanitized, join, version, stored):
     """QoS 2 without PUBREL that nobody stores: 16 MB of it are kept for a session."""
@@ -174,6 +182,7 @@ def test_messages_that_are_never_released(start_broker, sanitized, join, version
     assert broker.counter("beyond_limit_unreleased") > 0
 
 
+@pytest.mark.measures
 def test_a_remaining_length_that_will_never_come(start_broker, sanitized, join, dial, version):
     broker = start_broker("")
     with observed(broker, sanitized, memory_mib=40):
@@ -189,6 +198,7 @@ def test_a_remaining_length_that_will_never_come(start_broker, sanitized, join, 
 TOPICS = {"long": b"x" * 65_535, "deep": b"/" * 9_999, "deep and long": b"a/" * 32_767}
 
 
+@pytest.mark.measures
 @pytest.mark.parametrize("name", TOPICS)
 def test_monstrous_topics(start_broker, sanitized, join, version, name):
     topic = TOPICS[name]
@@ -215,6 +225,7 @@ OVERLAPPING = [("/".join(letter if bits >> at & 1 else "+" for at, letter in enu
                for bits in range(1000)]
 
 
+@pytest.mark.measures
 def test_overlapping_wildcards(start_broker, sanitized, join):
     broker = start_broker("")
     with observed(broker, sanitized, memory_mib=150):
@@ -234,6 +245,7 @@ FLOODS = {  # Topic, clients, and the publishes of each.
 }
 
 
+@pytest.mark.flood
 @pytest.mark.parametrize("name", FLOODS)
 def test_a_flood_of_publishes_at_overlapping_wildcards(start_broker, sanitized, join, name):
     """Of a client that never reads. Both shards have seconds of work, all at once."""
@@ -252,6 +264,7 @@ def test_a_flood_of_publishes_at_overlapping_wildcards(start_broker, sanitized, 
     assert_calm(observer, sanitized)
 
 
+@pytest.mark.flood
 @pytest.mark.parametrize("qos", [0, 2])
 def test_a_crowd_at_overlapping_wildcards_that_publishes(start_broker, sanitized, join, qos):
     """One message each, for 100,000 routes: nothing tells them from polite clients beforehand."""
@@ -268,7 +281,8 @@ def test_a_crowd_at_overlapping_wildcards_that_publishes(start_broker, sanitized
             while each.receive(wait=60).kind != Kind.PINGRESP:
                 pass
     assert broker.counter("publishes_in") == len(crowd) + len(observer.trips)
-    assert sanitized or observer.worst() < 2 * CALM
+    if not sanitized:
+        bounds.below(observer.worst(), 2 * CALM, "slowest round trip")
 
 
 RELEASES = {  # Clients, the publishes of each, whether they are stored, and the filters come late.
@@ -278,6 +292,7 @@ RELEASES = {  # Clients, the publishes of each, whether they are stored, and the
 }
 
 
+@pytest.mark.flood
 @pytest.mark.parametrize("name", RELEASES)
 def test_a_flood_of_releases_at_overlapping_wildcards(start_broker, sanitized, join, name):
     """QoS 2 of lasting sessions: a PUBREL is four bytes, and makes a lane match its message."""
@@ -300,9 +315,12 @@ def test_a_flood_of_releases_at_overlapping_wildcards(start_broker, sanitized, j
         for _ in range(4 if late else 0):
             join(broker).subscribe_many(OVERLAPPING)
         flood(b"".join(frame(Kind.PUBREL, each.to_bytes(2, "big")) for each in ids), Kind.PUBCOMP)
-    assert sanitized or observer.worst() < 2 * CALM  # It is one burst: too few waits for a p99.
+    # It is one burst: too few waits for a p99.
+    if not sanitized:
+        bounds.below(observer.worst(), 2 * CALM, "slowest round trip")
 
 
+@pytest.mark.flood
 @pytest.mark.parametrize("lasting", [False, True], ids=["clean", "lasting"])
 def test_a_crowd_at_overlapping_wildcards_that_leaves(start_broker, sanitized, join, lasting):
     """Half a million routes come at once, and go at once."""
@@ -320,7 +338,8 @@ def test_a_crowd_at_overlapping_wildcards_that_leaves(start_broker, sanitized, j
             each.send(session_ends)
         wait_until(lambda: broker.status()["subscriptions"] == 1, 60, "the end of their routes")
     assert_calm(observer, sanitized)
-    assert sanitized or observer.worst() < 2 * CALM
+    if not sanitized:
+        bounds.below(observer.worst(), 2 * CALM, "slowest round trip")
 
 
 def retain_many(publisher, count):
@@ -332,6 +351,7 @@ def retain_many(publisher, count):
             publisher.await_kind(Kind.PUBACK)
 
 
+@pytest.mark.flood
 def test_a_flood_of_wildcards_at_retained_topics(start_broker, sanitized, join):
     """Each filter but the last is tried on every topic, and matches none."""
     broker = start_broker("shards 2")
@@ -358,6 +378,7 @@ def retained_for_a_slow_link(broker, sanitized, join, count, **session):
     assert sorted(topics) == sorted(f"r/{n}" for n in range(count))
 
 
+@pytest.mark.measures
 def test_many_retained_messages_for_a_slow_link(start_broker, sanitized, join):
     broker = start_broker("max_inflight_messages 20\nwrite_buffer 8M")
     retained_for_a_slow_link(broker, sanitized, join, 5_000)
@@ -376,6 +397,7 @@ def test_more_retained_messages_of_qos_0_than_may_be_unsent(start_broker, join, 
     assert sorted(topics) == sorted(f"r/{n}" for n in range(300))
 
 
+@pytest.mark.flood
 @pytest.mark.slow
 @pytest.mark.parametrize("lasting", [False, True], ids=["clean", "lasting"])
 def test_a_hundred_thousand_retained_messages_for_a_slow_link(start_broker, sanitized, join,
@@ -414,10 +436,12 @@ def storm(broker, sanitized, count, port=None, wrap=lambda stream: stream):
     return observer
 
 
+@pytest.mark.flood
 def test_a_reconnect_storm(start_broker, sanitized):
     storm(start_broker(""), sanitized, 400)
 
 
+@pytest.mark.flood
 @pytest.mark.slow
 def test_a_reconnect_storm_of_five_thousand(start_broker, sanitized):
     assert_calm(storm(start_broker(""), sanitized, 5_000), sanitized)
@@ -439,15 +463,18 @@ def tls_storm(start_broker, sanitized, authority, count):
     return storm(broker, sanitized, count, broker.listeners[1][1], wrap)
 
 
+@pytest.mark.flood
 def test_a_reconnect_storm_over_tls(start_broker, sanitized, authority):
     tls_storm(start_broker, sanitized, authority, 200)
 
 
+@pytest.mark.flood
 @pytest.mark.slow
 def test_a_reconnect_storm_of_five_thousand_over_tls(start_broker, sanitized, authority):
     assert_calm(tls_storm(start_broker, sanitized, authority, 5_000), sanitized)
 
 
+@pytest.mark.flood
 def test_a_flood_of_pings(start_broker, sanitized, join):
     """Its answers are not read, so the broker stops reading it."""
     broker = start_broker("")
@@ -460,6 +487,7 @@ def test_a_flood_of_pings(start_broker, sanitized, join):
                 flooder.socket.sendall(pings)
 
 
+@pytest.mark.flood
 def test_a_flood_of_long_subscribes(start_broker, sanitized, join):
     """Each of them is as much as a shard does in one turn."""
     broker = start_broker("shards 1")
@@ -500,6 +528,7 @@ STORED = {
 }
 
 
+@pytest.mark.flood
 @pytest.mark.slow
 @pytest.mark.parametrize("name", STORED)
 def test_a_flood_that_is_faster_than_the_disk(start_broker, sanitized, join, name):
@@ -511,10 +540,11 @@ def test_a_flood_that_is_faster_than_the_disk(start_broker, sanitized, join, nam
     with observed(broker, sanitized, memory_mib=200):
         with Observer(broker.port, lasting=True) as stored:
             flood(join(broker, V311, client_id="flooder"), lambda _: STORED[name] * 10)
-    assert stored.worst() < LONGEST * (3 if sanitized else 1)
+    bounds.below(stored.worst(), LONGEST * (3 if sanitized else 1), "slowest stored round trip")
     note_figures(stored, ", a lasting session")
 
 
+@pytest.mark.flood
 @pytest.mark.slow
 def test_a_flood_of_newcomers_that_is_faster_than_the_disk(start_broker, sanitized):
     """Each connection brings one long message."""
@@ -530,6 +560,7 @@ def test_a_flood_of_newcomers_that_is_faster_than_the_disk(start_broker, sanitiz
                     stream.sendall(message)
 
 
+@pytest.mark.flood
 @pytest.mark.threads
 def test_a_flood_that_is_faster_than_another_shard(start_broker, sanitized, join):
     """Its shard has little to do for it, and the other all."""
@@ -541,6 +572,7 @@ def test_a_flood_that_is_faster_than_another_shard(start_broker, sanitized, join
         flood(join(broker, client_id="flooder"), lambda _: packets, seconds=3)
 
 
+@pytest.mark.flood
 def test_a_flood_of_connections_with_one_client_id(start_broker, sanitized, join):
     """They have their turn one a commit, each with its will."""
     broker = start_broker("")
@@ -553,6 +585,7 @@ def test_a_flood_of_connections_with_one_client_id(start_broker, sanitized, join
         join(broker, client_id="same").ping()
 
 
+@pytest.mark.flood
 def test_a_flood_of_joining_and_leaving_a_group(start_broker, sanitized, join):
     """There is always a SUBSCRIBE without an answer, and what is given up meanwhile is new."""
     def join_and_leave(number):
@@ -565,6 +598,7 @@ def test_a_flood_of_joining_and_leaving_a_group(start_broker, sanitized, join):
         flood(join(broker), join_and_leave)
 
 
+@pytest.mark.flood
 def test_a_flood_of_short_changes_of_filters(start_broker, sanitized, join):
     """A lasting session's take a commit each; what is behind them has to wait in the socket."""
     broker = start_broker("shards 1")
@@ -580,6 +614,7 @@ def test_a_flood_of_short_changes_of_filters(start_broker, sanitized, join):
 FUTILE = [(f"+/+/{number}/{'x' * 200}", 1) for number in range(2_000)]  # Tried on every topic.
 
 
+@pytest.mark.flood
 def test_a_flood_of_searches_for_retained_messages(start_broker, sanitized, join):
     """A lasting session's go on in its lane, each with its filters, whatever its client does."""
     broker = start_broker("shards 2")
@@ -591,6 +626,7 @@ def test_a_flood_of_searches_for_retained_messages(start_broker, sanitized, join
             flooder.socket.sendall(subscribe_packet(number + 1, FUTILE))
 
 
+@pytest.mark.flood
 def test_a_flood_of_unsubscribes_during_a_search(start_broker, sanitized, join):
     broker = start_broker("")
     retain_many(join(broker), 50_000)
@@ -601,6 +637,7 @@ def test_a_flood_of_unsubscribes_during_a_search(start_broker, sanitized, join):
         flood(flooder, lambda _: packet)
 
 
+@pytest.mark.flood
 def test_clients_that_reset_while_they_are_answered(start_broker, sanitized):
     """The answer fails while nobody waits for input: the subscription asks other shards first."""
     broker = start_broker("shards 4")
@@ -637,6 +674,7 @@ def mutated(packets, rng):
     return bytes(data)
 
 
+@pytest.mark.measures
 @pytest.mark.parametrize("seed", range(3))
 def test_random_and_mutated_bytes(start_broker, sanitized, version, seed):
     broker = start_broker("")

@@ -3,6 +3,7 @@ import threading
 
 import pytest
 
+import bounds
 from raw_mqtt import (V5, Kind, keep, let_quiet, publish_packet, subscribe_packet,
                       unsubscribe_packet)
 from narud_server import Server, let_pass, wait_until
@@ -141,6 +142,7 @@ def test_v5_subscription_identifier_comes_with_it(broker, join, unique):
     assert subscriber.take().property("subscription_identifier") == 9
 
 
+@pytest.mark.measures
 @pytest.mark.slow
 def test_v5_expiry_ends_it_and_counts_down(broker, join, unique):
     short, long = unique(), unique()
@@ -151,7 +153,7 @@ def test_v5_expiry_ends_it_and_counts_down(broker, join, unique):
     let_pass(2.1)
     assert brings_nothing(join(broker, V5), short)
     left = retained(join(broker, V5), long)[0].property("message_expiry_interval")
-    assert 90 <= left <= 98
+    bounds.expiry_left(left, 90, 98)
 
 
 @pytest.mark.parametrize("how", ["restart", "crash_and_restart"])

@@ -1,7 +1,10 @@
 """Wills: published once when a client is lost, and never when it takes leave."""
+import time
+
 import pytest
 
-from raw_mqtt import (V5, Kind, Missing, Will, connect_packet, disconnect_packet, let_quiet,
+import bounds
+from raw_mqtt import (V5, Kind, Will, connect_packet, disconnect_packet, let_quiet,
                       publish_packet)
 from narud_server import let_pass, wait_until
 
@@ -58,10 +61,11 @@ def test_a_persistent_client_s_will_is_dropped_by_disconnect_too(broker, join, w
     assert_no_will(watcher)
 
 
+@pytest.mark.measures
 @pytest.mark.slow
 def test_keep_alive_time_out_publishes_the_will(broker, join, watcher, version):
     client = join(broker, version, keep_alive=1, will=Will(watcher.topic, qos=1))
-    client.expect_closed(wait=6)
+    client.expect_closed(wait=bounds.deadline(6))
     assert watcher.take().payload == b"gone"
 
 
@@ -174,15 +178,17 @@ def delayed(topic, seconds):
     return Will(topic, b"late", 1, properties={"will_delay_interval": seconds})
 
 
+@pytest.mark.measures
 @pytest.mark.slow
 def test_v5_will_delay_holds_it_back(broker, join, unique):
     topic = unique()
     watcher = join(broker, V5)
     watcher.subscribe(topic, 1)
-    join(broker, V5, will=delayed(topic, 2), properties=lasting(600)).close()
-    with pytest.raises(Missing):
-        watcher.receive(wait=1.5)
-    assert watcher.take(wait=4).payload == b"late"
+    dying = join(broker, V5, will=delayed(topic, 2), properties=lasting(600))
+    began = time.monotonic()
+    dying.close()
+    assert watcher.expect(Kind.PUBLISH, bounds.deadline(5.5)).payload == b"late"
+    assert time.monotonic() - began >= 1.5
 
 
 @pytest.mark.slow
@@ -190,19 +196,20 @@ def test_v5_reconnecting_in_time_cancels_the_delayed_will(broker, join, dial, un
     topic, name = unique(), unique("car")
     watcher = join(broker, V5)
     watcher.subscribe(topic, 1)
-    join(broker, V5, name, will=delayed(topic, 1), properties=lasting(600)).close()
+    join(broker, V5, name, will=delayed(topic, 3), properties=lasting(600)).close()
     again = join(broker, V5, name, clean=False, properties=lasting(600))
     assert again.connack.session_present
-    let_pass(1.8)
+    let_pass(3.8)
     assert_no_will(watcher)
 
 
+@pytest.mark.measures
 def test_v5_the_end_of_the_session_ends_the_delay(broker, join, unique):
     topic = unique()
     watcher = join(broker, V5)
     watcher.subscribe(topic, 1)
     join(broker, V5, will=delayed(topic, 600), properties=lasting(1)).close()
-    assert watcher.take(wait=5).payload == b"late"
+    assert watcher.take(wait=bounds.deadline(5)).payload == b"late"
     join(broker, V5, will=delayed(topic, 600)).close()
     assert watcher.take().payload == b"late"
 
@@ -221,9 +228,9 @@ def test_v5_take_over_of_a_session_that_goes_on_drops_the_delayed_will(broker, j
     topic, name = unique(), unique("car")
     watcher = join(broker, V5)
     watcher.subscribe(topic, 1)
-    join(broker, V5, name, will=delayed(topic, 1), properties=lasting(600))
+    join(broker, V5, name, will=delayed(topic, 3), properties=lasting(600))
     join(broker, V5, name, clean=False, properties=lasting(600))
-    let_pass(1.8)
+    let_pass(3.8)
     assert_no_will(watcher)
 
 

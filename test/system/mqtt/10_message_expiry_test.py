@@ -1,6 +1,7 @@
 """Message expiry of MQTT 5: too late is never delivered, and the rest of the time is told."""
 import pytest
 
+import bounds
 from raw_mqtt import V5, V311, Kind, Missing, let_quiet
 from narud_server import let_pass, wait_until
 
@@ -24,13 +25,14 @@ def wake(broker, dial, version=V5):
     return client
 
 
+@pytest.mark.measures
 def test_a_message_delivered_at_once_keeps_its_interval(broker, join, unique):
     topic = unique()
     client = join(broker, V5)
     client.subscribe(topic, 1)
     for qos in 0, 1:
         client.publish(topic, b"x", qos, properties=expiring(100))
-        assert client.take().property("message_expiry_interval") in (99, 100)
+        bounds.expiry_left(client.take().property("message_expiry_interval"), 99, 100)
 
 
 @pytest.mark.parametrize("crash", [False, True])
@@ -50,11 +52,12 @@ def test_an_expired_message_is_not_delivered(own_broker, join, dial, qos, crash)
     assert got[1].property("message_expiry_interval") is None
 
 
+@pytest.mark.measures
 def test_the_interval_is_lowered_by_the_time_waited(own_broker, join, dial):
     sleeper(own_broker, join)
     join(own_broker, V5).publish("a", b"x", 1, properties=expiring(10))
     let_pass(2.1)
-    assert wake(own_broker, dial).take().property("message_expiry_interval") in (7, 8)
+    bounds.expiry_left(wake(own_broker, dial).take().property("message_expiry_interval"), 7, 8)
 
 
 def test_expired_messages_are_counted(own_broker, join, dial):

@@ -3,6 +3,7 @@ import struct
 
 import pytest
 
+import bounds
 from raw_mqtt import (V5, V311, Client, Kind, Will, ack_packet, connect_packet,
                       encode_properties, frame, publish_packet, subscribe_packet, text, varint)
 from narud_server import wait_until
@@ -338,12 +339,13 @@ def test_a_property_of_connect_makes_a_subscribe_malformed(broker, join):
     client.expect_refusal(MALFORMED)
 
 
+@pytest.mark.measures
 @pytest.mark.parametrize("noise", [b"GET / HTTP/1.1\r\nHost: naru\r\n\r\n", b"\x16\x03\x01\x02\x00",
                                    b"\xff" * 64, b"\x10\xff\xff\xff\x7f"], ids=repr)
 def test_noise_is_closed(broker, dial, bystander, version, noise):
     client = dial(broker, version)
     client.socket.sendall(noise)
-    client.socket.settimeout(3)
+    client.socket.settimeout(bounds.deadline(3, otherwise=8))  # Less than connect_timeout.
     data = b"x"
     while data:
         try:

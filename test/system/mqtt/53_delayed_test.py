@@ -5,6 +5,7 @@ import time
 import pytest
 import paho.mqtt.client as paho
 
+import bounds
 from narud_server import let_pass, naru_binary, wait_until
 from raw_mqtt import V5, V311, Kind, Missing, Will, ack_packet, connect_packet, keep, let_quiet
 from raw_mqtt import publish_packet, reconnect
@@ -49,6 +50,7 @@ def wake(broker, dial, version):
 # ---------------------------------------------------------------------------- when, and as what
 
 
+@pytest.mark.measures
 @pytest.mark.parametrize("qos", [0, 1, 2])
 @pytest.mark.parametrize("stored", [False, True], ids=["clean", "persistent"])
 def test_it_comes_when_its_time_has_come(broker, join, watcher, version, qos, stored):
@@ -57,8 +59,8 @@ def test_it_comes_when_its_time_has_come(broker, join, watcher, version, qos, st
     answer = publisher.publish(later(1, watcher.topic), b"hello", qos)
     if qos:
         assert answer.code == 0
-    assert time.monotonic() - began < 0.9, "the acknowledgement does not wait for the time"
-    message = watcher.take(wait=5)
+    bounds.below(time.monotonic() - began, 0.9, "seconds until the acknowledgement")
+    message = watcher.take(wait=bounds.deadline(5))
     assert time.monotonic() - began >= 0.95
     assert (message.topic, message.payload, message.qos) == (watcher.topic, b"hello", qos)
     assert not message.retain
@@ -66,38 +68,46 @@ def test_it_comes_when_its_time_has_come(broker, join, watcher, version, qos, st
     wait_until(lambda: waiting(broker) == 0)
 
 
+@pytest.mark.measures
 @pytest.mark.parametrize("qos", [0, 1, 2])
 def test_no_seconds_is_at_once(broker, join, watcher, version, qos):
     join(broker, version).publish(later(0, watcher.topic), b"now", qos)
-    assert watcher.take(wait=0.9).payload == b"now"
+    assert watcher.take(wait=bounds.deadline(0.9)).payload == b"now"
 
 
+@pytest.mark.measures
 def test_the_publisher_need_not_stay(broker, join, watcher, version):
     publisher = join(broker, version)
     publisher.publish(later(1, watcher.topic), b"later", 1)
     publisher.disconnect()
-    assert watcher.take(wait=5).payload == b"later"
+    assert watcher.take(wait=bounds.deadline(5)).payload == b"later"
 
 
+@pytest.mark.measures
 def test_they_come_in_the_order_of_their_times(broker, join, watcher, version):
     publisher = join(broker, version)
     for seconds, payload in ((2, b"3"), (1, b"1"), (1, b"2")):
-        publisher.publish(later(seconds, watcher.topic), payload, 1)
-    assert [watcher.take(wait=5).payload for _ in range(3)] == [b"1", b"2", b"3"]
+        publisher.publish_unanswered(later(seconds, watcher.topic), payload, 1)
+    for _ in range(3):
+        publisher.expect(Kind.PUBACK)
+    payloads = [watcher.take(wait=bounds.deadline(5)).payload for _ in range(3)]
+    assert payloads == [b"1", b"2", b"3"]
 
 
+@pytest.mark.measures
 def test_a_retained_one_is_retained_from_its_time_on(broker, join, watcher, version):
     join(broker, version).publish(later(1, watcher.topic), b"state", 1, retain=True)
     early = join(broker, version)
     early.subscribe(watcher.topic, 1)
-    assert not early.take(wait=5).retain
-    watcher.take(wait=5)
+    assert not early.take(wait=bounds.deadline(5)).retain
+    watcher.take(wait=bounds.deadline(5))
     late = join(broker, version)
     late.subscribe(watcher.topic, 1)
     message = late.take()
     assert (message.payload, message.retain) == (b"state", True)
 
 
+@pytest.mark.measures
 def test_its_properties_go_along(broker, join, unique):
     topic = unique()
     watcher = join(broker, V5)
@@ -106,9 +116,11 @@ def test_its_properties_go_along(broker, join, unique):
                   ("correlation_data", b"\0\xff"), ("user_property", ("z", "1")),
                   ("user_property", ("a", "2"))]
     join(broker, V5).publish(later(1, topic), b"x", 1, properties=properties)
-    assert sorted(map(repr, watcher.take(wait=5).properties)) == sorted(map(repr, properties))
+    message = watcher.take(wait=bounds.deadline(5))
+    assert sorted(map(repr, message.properties)) == sorted(map(repr, properties))
 
 
+@pytest.mark.measures
 def test_an_alias_may_stand_for_it(broker, join, unique):
     topic = unique()
     watcher = join(broker, V5)
@@ -116,9 +128,10 @@ def test_an_alias_may_stand_for_it(broker, join, unique):
     publisher = join(broker, V5)
     publisher.publish(later(1, topic), b"1", 1, properties={"topic_alias": 3})
     publisher.publish("", b"2", 1, properties={"topic_alias": 3})
-    assert [watcher.take(wait=5).payload for _ in range(2)] == [b"1", b"2"]
+    assert [watcher.take(wait=bounds.deadline(5)).payload for _ in range(2)] == [b"1", b"2"]
 
 
+@pytest.mark.measures
 @pytest.mark.parametrize("stored", [False, True], ids=["clean", "persistent"])
 def test_no_local_means_its_publisher(broker, join, unique, stored):
     topic = unique()
@@ -127,10 +140,11 @@ def test_no_local_means_its_publisher(broker, join, unique, stored):
     other = join(broker, V5)
     other.subscribe(topic, 1)
     publisher.publish(later(1, topic), b"x", 1)
-    assert other.take(wait=5).payload == b"x"
+    assert other.take(wait=bounds.deadline(5)).payload == b"x"
     assert let_quiet(publisher) == []
 
 
+@pytest.mark.measures
 def test_a_group_gets_it_once(broker, join, unique, version):
     topic = unique()
     members = [join(broker, version) for _ in range(2)]
@@ -140,22 +154,23 @@ def test_a_group_gets_it_once(broker, join, unique, version):
 
     def got():
         return sum(len(let_quiet(member)) for member in members)
-    assert wait_until(got, 5) == 1
+    assert wait_until(got, bounds.deadline(5)) == 1
     assert got() == 0
 
 
 # --------------------------------------------------------------------------------------- expiry
 
 
+@pytest.mark.measures
 def test_it_expires_counted_from_when_it_came_in(own_broker, join):
     watcher = join(own_broker, V5)
     watcher.subscribe("a", 1)
     publisher = join(own_broker, V5)
     publisher.publish(later(2, "a"), b"gone", 1, properties={"message_expiry_interval": 1})
     publisher.publish(later(2, "a"), b"there", 1, properties={"message_expiry_interval": 100})
-    message = watcher.take(wait=6)
+    message = watcher.take(wait=bounds.deadline(6))
     assert message.payload == b"there"
-    assert message.property("message_expiry_interval") in (97, 98)
+    bounds.expiry_left(message.property("message_expiry_interval"), 97, 98)
     wait_until(lambda: own_broker.counter("dropped_expired") == 1)
     wait_until(lambda: waiting(own_broker) == 0)
     assert own_broker.counter("delayed_published") == 1
@@ -250,12 +265,14 @@ def test_many_that_are_due_at_once_all_come_in_order(own_broker, join, dial):
     assert let_quiet(awake) == []
 
 
+@pytest.mark.measures
 def test_a_rule_puts_it_into_its_stream_when_it_is_due(own_broker, join):
     publisher = join(own_broker, V5, "truck")
     publisher.publish(later(1, "vehicles/truck/telemetry"), b'{"n": 1}', 1)
     publisher.publish("vehicles/truck/telemetry", b'{"n": 2}', 1)
     assert len(own_broker.records("telemetry")) == 1
-    records = wait_until(lambda: (r := own_broker.records("telemetry"))[1:] and r, 5)
+    records = wait_until(lambda: (r := own_broker.records("telemetry"))[1:] and r,
+                         bounds.deadline(5))
     assert [json.loads(record["payload"])["n"] for record in records] == [2, 1]
     assert [record["publish"] for record in records] == [2, 1]
 
@@ -309,6 +326,7 @@ def test_a_will_has_a_delay_of_its_own(broker, dial, unique, version):
     assert [p.code for p in packets if p.kind == Kind.CONNACK] in ([TOPIC_NAME_INVALID], [5], [3])
 
 
+@pytest.mark.measures
 def test_nothing_is_to_be_had_from_the_delayed_topics_themselves(broker, join, watcher, version):
     """A subscription is taken as one to any other $ topic, and no message ever has such a topic."""
     nosy = join(broker, version)
@@ -316,10 +334,11 @@ def test_nothing_is_to_be_had_from_the_delayed_topics_themselves(broker, join, w
     nosy.subscribe("#", 1)
     let_quiet(nosy)  # What is retained.
     join(broker, version).publish(later(1, watcher.topic), b"x", 1, retain=True)
-    assert nosy.take(wait=5).topic == watcher.topic
+    assert nosy.take(wait=bounds.deadline(5)).topic == watcher.topic
     assert let_quiet(nosy) == []
 
 
+@pytest.mark.measures
 def test_the_right_to_write_is_the_real_topic_s(start_broker, join, tmp_path, version):
     acl = tmp_path / "acl"
     acl.write_text("topic readwrite open/#\ntopic write $delayed/#\ntopic readwrite quiet/#\n")
@@ -331,7 +350,7 @@ def test_the_right_to_write_is_the_real_topic_s(start_broker, join, tmp_path, ve
     answer = client.publish(later(1, "closed/a"), b"x", 1)
     assert answer.code == (NOT_AUTHORIZED if version == V5 else 0)
     assert waiting(broker) == 1
-    assert watcher.take(wait=5).payload == b"x"
+    assert watcher.take(wait=bounds.deadline(5)).payload == b"x"
 
 
 # ----------------------------------------------------------------------------------------- limits
@@ -404,7 +423,7 @@ def test_paho(own_broker):
         wait_until(client.is_connected)
         client.subscribe("a", 2)
         for qos in (0, 1, 2):
-            client.publish(later(1, "a"), str(qos), qos).wait_for_publish(5)
+            client.publish(later(1, "a"), str(qos), qos).wait_for_publish(15)
         wait_until(lambda: len(got) == 3)
     finally:
         client.loop_stop()

@@ -6,6 +6,7 @@ import time
 
 import pytest
 
+import bounds
 from raw_mqtt import V5, publish_packet
 from narud_server import wait_until
 
@@ -233,6 +234,7 @@ def test_a_cursor_survives_a_crash(own_broker, join):
     assert payloads(page["records"] + rest) == [str(n) for n in range(10)]
 
 
+@pytest.mark.measures
 def test_latest_sees_only_what_comes_and_a_long_poll_answers_at_once(own_broker, join):
     fill(own_broker, join, 5)
     page = own_broker.get("/v1/streams/telemetry/records?from=latest")
@@ -250,14 +252,16 @@ def test_latest_sees_only_what_comes_and_a_long_poll_answers_at_once(own_broker,
     join(own_broker, V5, "car2").publish("vehicles/car2/telemetry", b"new", 1)
     thread.join(30)
     assert payloads(answer["page"]["records"]) == ["new"]
-    assert answer["seconds"] < 5
+    bounds.below(answer["seconds"], 5, "seconds of the long poll")
 
 
+@pytest.mark.measures
 def test_a_long_poll_ends_empty_after_its_wait(own_broker):
     begin = time.monotonic()
     page = own_broker.get("/v1/streams/telemetry/records?from=latest&wait=1")
     assert page["records"] == []
-    assert 0.9 <= time.monotonic() - begin <= 4
+    assert time.monotonic() - begin >= 0.9
+    bounds.at_most(time.monotonic() - begin, 4, "seconds of the long poll")
 
 
 def test_reading_from_a_time(own_broker, join):

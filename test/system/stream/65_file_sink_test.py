@@ -12,6 +12,7 @@ import time
 import duckdb
 import pytest
 
+import bounds
 from narud_server import wait_until
 
 SECTIONS = """
@@ -225,6 +226,7 @@ def test_another_stream_begins_at_its_beginning(start_broker, join, directory, u
         {"other": number} for number in range(50)]
 
 
+@pytest.mark.measures
 def test_a_directory_that_hangs_is_told_and_does_not_keep_narud(start_broker, join, directory,
                                                                  unique):
     broker = start_broker("", sections(directory, "rotate_after 1h"))
@@ -238,4 +240,4 @@ def test_a_directory_that_hangs_is_told_and_does_not_keep_narud(start_broker, jo
                what="the sink's state")
     began = time.monotonic()
     assert broker.terminate() == 0
-    assert time.monotonic() - began < 10
+    bounds.below(time.monotonic() - began, 10, "seconds to shut down")

@@ -6,6 +6,7 @@ import threading
 
 import pytest
 
+import bounds
 from narud_server import ROOT, naru_binary, wait_until
 
 SCRIPT = ROOT / "test" / "system" / "interop" / "mqttjs" / "events.js"
@@ -113,6 +114,7 @@ def test_what_cannot_be_followed_is_refused(own_broker, path, header, status):
     assert done.stdout.endswith(str(status)) and "error" in done.stdout
 
 
+@pytest.mark.measures
 @pytest.mark.unsanitized
 def test_who_does_not_read_costs_a_page_and_keeps_nobody(own_broker, join):
     car = join(own_broker, client_id="car1")
@@ -128,10 +130,11 @@ def test_who_does_not_read_costs_a_page_and_keeps_nobody(own_broker, join):
         idle[-1].connect(own_broker.api_socket)
         idle[-1].sendall(f"GET {PATH}?limit=10000 HTTP/1.1\r\nHost: naru\r\n"
                          "Accept: text/event-stream\r\n\r\n".encode())
-        idle[-1].recv(100)
+        assert idle[-1].recv(100).startswith(b"HTTP/1.1 200 ")
     for _ in range(50):
         own_broker.status()
-    assert own_broker.memory_kib() - before < 8 * 12 * 1024
+    bounds.below(own_broker.memory_kib() - before, 8 * 12 * 1024, "growth in KiB")
+    assert car.publish("vehicles/car1/telemetry", b"more", 1).code < 0x80
     for each in idle:
         each.close()
 

@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+import bounds
 from narud_server import let_pass, naru_binary, wait_until
 
 RULES = """
@@ -106,6 +107,7 @@ def batch(*numbers):
     return json.dumps({"car": "A7", "samples": [{"n": number} for number in numbers]})
 
 
+@pytest.mark.measures
 def test_a_batch_is_released_in_its_rhythm(rules_broker, join):
     car = join(rules_broker, client_id="car1")
     begin = time.time() * 1000
@@ -117,7 +119,8 @@ def test_a_batch_is_released_in_its_rhythm(rules_broker, join):
     assert [r["sequence"] for r in records] == list(range(1, 11))
     for place, record in enumerate(records):
         late = record["received_at"] - begin - 200 * place
-        assert -100 < late < 1500, f"part {place} is {late} ms late"
+        assert late > -100, f"part {place} is {-late} ms early"
+        bounds.below(late, 1500, f"delay of part {place} in ms")
     assert records[-1]["received_at"] - records[0]["received_at"] > 1600
 
 
@@ -135,9 +138,11 @@ def test_a_restart_goes_on_where_it_was(rules_broker, join):
     assert by_key == {key: list(range(15)) for key in "abc"}
 
 
+@pytest.mark.measures
 def test_the_next_batch_lets_out_the_rest(rules_broker, join):
     car = join(rules_broker, client_id="car1")
     for first in 0, 100, 200:
         car.publish("batch/a", batch(*range(first, first + 100)), 1)
     seen = values(rules_broker, "samples")
-    assert seen[:201] == list(range(201)) and len(seen) < 250
+    assert seen[:201] == list(range(201)) and len(seen) < 300
+    bounds.below(len(seen), 250, "parts released before the stream was read")

@@ -4,6 +4,7 @@ import socket
 import paho.mqtt.client as paho
 import pytest
 
+import bounds
 import raw_websocket
 from certificates import Authority
 from narud_server import wait_until
@@ -147,6 +148,7 @@ def test_only_listed_origins_get_in(start_broker):
         assert stream.recv(100).startswith(b"HTTP/1.1 101 ")
 
 
+@pytest.mark.measures
 def test_pings_nobody_reads_answers_to_take_no_memory(broker, unique):
     client = dial(broker)
     client.connect(unique("c"))
@@ -162,7 +164,7 @@ def test_pings_nobody_reads_answers_to_take_no_memory(broker, unique):
     except TimeoutError:
         pass
     assert sent < 200, "the broker read on although nobody took its answers"
-    assert broker.memory_kib() - before < 20_000
+    bounds.below(broker.memory_kib() - before, 20_000, "growth in KiB")
 
 
 def application(broker, version, **options):
