@@ -13,6 +13,7 @@
 #include <catch2/catch.hpp>
 
 #include "storage/base/rng.hpp"
+#include "test/support/measuring.hpp"
 
 namespace naru::broker::shared_routes_test {
 namespace {
@@ -26,7 +27,7 @@ Route client(std::uint64_t owner) { return {owner, 0, 0, Route::Kind::connection
 }  // namespace
 
 TEST_CASE("B37 B42: threads that toggle one filter leave other nodes with what is there",
-          "[routes][threads]") {
+          "[routes][threads][measures]") {
   SharedRoutes here;
   here.begin_telling();
   NodeRoutes there;
@@ -59,7 +60,9 @@ TEST_CASE("B37 B42: threads that toggle one filter leave other nodes with what i
   };
   while (toggling != 0) hear();
   for (std::thread& thread : threads) thread.join();
-  CHECK(std::ranges::max(longest) < Seconds{5});  // A client gives up after ten.
+  if (test::is_measuring()) {
+    CHECK(std::ranges::max(longest) < Seconds{5});  // A client gives up after ten.
+  }
   hear();
   for (const Bytes topic : {"fleet/1/door/status", "fleet/2/door/status", "fleet/x"}) {
     Matches own, heard;
@@ -74,12 +77,14 @@ TEST_CASE("B37 B42: threads that toggle one filter leave other nodes with what i
   CHECK(there.size() == wanted);
 }
 
-TEST_CASE("B42: threads of which one is always matching keep no filter out", "[routes][threads]") {
+TEST_CASE("B42: threads of which one is always matching keep no filter out",
+          "[routes][threads][measures]") {
   constexpr int readers = 8;
   SharedRoutes routes;
   for (std::uint64_t owner = 1; owner <= 1000; ++owner) routes.add("fleet/#", client(owner));
   const SystemClock clock;
-  const Instant deadline = clock.now() + Seconds{10};  // A client gives up then.
+  // A client gives up after ten seconds. The longer limit only turns starvation into a failure.
+  const Instant deadline = clock.now() + Seconds{test::is_measuring() ? 10 : 60};
   std::atomic<int> begun{0};
   std::atomic<bool> is_done{false};
   const auto read = [&] {
