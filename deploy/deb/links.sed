@@ -1,8 +1,6 @@
-# deploy/deb/links.sed: links of README.md and of the guide, as they hold in /usr/share/doc/naru.
-s#deploy/guide/#guide/#g
-s#deploy/DECISIONS\.md#DECISIONS.md#g
-s#deploy/CHANGELOG\.md#changelog.gz#g
-s#\]\(\.\./\.\./README\.md#](../README.md#g
+# deploy/deb/links.sed: rewrites the links of README.md and the guide for /usr/share/doc/naru.
+s#\]\(deploy/(guide|examples)/#](\1/#g
+s#\]\(deploy/CHANGELOG\.md#](changelog.gz#g
 s#\]\(\.\./systemd/#](/lib/systemd/system/#g
-# What only the sources have is named, not linked.
-s#\[([^]]*)\]\((\.\./\.\./)?(broker|storage|cluster|test)/[^)]*\)#\1#g
+# The package has no source code, so links to it become plain text.
+s#\[([^]]*)\]\((\.\./\.\./)?(broker|storage|cluster|test|tools)/[^)]*\)#\1#g

@@ -6,14 +6,15 @@ import pytest
 
 from narud_server import ROOT, naru_binary, narud_binary
 
-GUIDE = (ROOT / "deploy" / "guide" / "security.md").read_text()
+GUIDE = "".join((ROOT / "deploy" / "guide" / page).read_text()
+                for page in ("security.md", "authorization.md"))
 COMMANDS = ("echo ", "openssl ", "naru ")
 
 
 def blocks():
-    """The indented blocks, as lists of lines."""
-    found = re.findall(r"(?:^    \S.*\n(?:^    .*\n|^\n(?=    ))*)", GUIDE, re.MULTILINE)
-    return [[line[4:] for line in block.rstrip().splitlines()] for block in found]
+    """The shell and configuration blocks, as lists of lines."""
+    found = re.findall(r"^```(?:sh|conf)\n(.*?)^```", GUIDE, re.M | re.S)
+    return [block.splitlines() for block in found]
 
 
 @pytest.fixture
@@ -26,7 +27,7 @@ def etc(tmp_path):
             line = line.replace("/etc/naru", str(tmp_path))
             line = re.sub(r"\bnaru (?=passwd)", naru_binary() + " ", line)
             subprocess.run(line, shell=True, check=True, timeout=60, stdout=subprocess.PIPE)
-    (tmp_path / "acl").write_text("\n".join(re.findall(r"^```\n(.*?)^```", GUIDE, re.M | re.S)))
+    (tmp_path / "acl").write_text(re.search(r"^```acl\n(.*?)^```", GUIDE, re.M | re.S)[1])
     return tmp_path
 
 

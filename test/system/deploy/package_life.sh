@@ -83,7 +83,7 @@ run_mosquitto() {  # One life of mosquitto's, that leaves a session behind.
   kill $pid && wait $pid && [ $code -eq 0 ]
 }
 from_mosquitto() {  # The guide's lines as they stand there, for another place of mosquitto.conf.
-  awk '/^    /{print substr($0, 5); found = 1; next} found{exit}' \
+  awk '/^```/{if (found) exit; found = 1; next} found' \
     /usr/share/doc/naru/guide/from-mosquitto.md |
     sed 's|/etc/mosquitto/mosquitto.conf|/tmp/mosquitto.conf|' > /tmp/lines.sh
   # What does not end with those lines, and what this machine has no port for.

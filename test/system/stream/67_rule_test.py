@@ -330,8 +330,7 @@ def fenced(kind):
 def test_the_guide_does_what_it_says(start_broker, join, tmp_path):
     envelope, told = fenced("json")[:2]
     (tmp_path / "vehicles.csv").write_text(fenced("csv")[0])
-    rules = re.search(r"(?:^(?:    .*)?\n)+", GUIDE[GUIDE.index("    stream kinematic"):], re.M)[0]
-    rules = re.sub("^    ", "", rules, flags=re.M).replace("/etc/naru", str(tmp_path))
+    rules = fenced("conf")[0].replace("/etc/naru", str(tmp_path))
     broker = start_broker("", rules)
     join(broker, client_id="car1").publish("report", envelope.encode(), 1)
     records = broker.records("kinematic")
