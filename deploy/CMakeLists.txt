@@ -50,7 +50,7 @@ install(FILES ${PACKED}/narud.8.gz DESTINATION share/man/man8 COMPONENT docs)
 install(FILES ${PACKED}/naru.bash DESTINATION share/bash-completion/completions RENAME naru
         COMPONENT docs)
 install(FILES ${PACKED}/changelog.gz ${PACKED}/changelog.Debian.gz deb/copyright
-        ${PACKED}/doc/README.md DECISIONS.md
+        ${PACKED}/doc/README.md
         DESTINATION share/doc/naru COMPONENT docs)
 list(TRANSFORM guides PREPEND ${PACKED}/doc/ OUTPUT_VARIABLE linked_guides)
 install(FILES ${linked_guides} DESTINATION share/doc/naru/guide COMPONENT docs)
