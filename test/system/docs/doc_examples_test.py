@@ -1,0 +1,195 @@
+"""The documentation's examples work, its links resolve, and api.md has every endpoint.
+
+Examples are fenced blocks: `sh` for shell commands, `conf` for a complete configuration of narud.
+"""
+import os
+import pathlib
+import re
+import shlex
+import signal
+import subprocess
+
+import pytest
+
+from narud_server import ROOT, naru_binary, narud_binary
+
+GUIDE = ROOT / "deploy" / "guide"
+EXAMPLES = ROOT / "deploy" / "examples"
+GENERATED = {"command-line.md", "configuration.md", "metrics.md"}
+USER_PAGES = [ROOT / "README.md", *sorted(EXAMPLES.rglob("*.md")),
+              *(page for page in sorted(GUIDE.glob("*.md")) if page.name not in GENERATED)]
+ALL_PAGES = [ROOT / "README.md",
+             *(page for folder in ("broker", "cluster", "deploy", "storage", "test", "tools")
+               for page in sorted((ROOT / folder).rglob("*.md")))]
+LANGUAGES = {"acl", "conf", "csv", "ini", "json", "sh"}
+FENCE = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
+SCRIPT = re.compile(r"(deploy|test)/\S+\.sh\b")
+
+
+def name_of(page):
+    return str(page.relative_to(ROOT))
+
+
+def blocks(page, language):
+    return [text for kind, text in FENCE.findall(page.read_text()) if kind == language]
+
+
+def block_with(page, language, word):
+    return next(text for text in blocks(GUIDE / page, language) if word in text)
+
+
+def prose(page):
+    return FENCE.sub("", page.read_text())
+
+
+def shell(script, directory):
+    """Runs script with naru and narud on the PATH, and returns its output. Any failure fails."""
+    programs = os.pathsep.join(str(pathlib.Path(binary).resolve().parent)
+                               for binary in (naru_binary(), narud_binary()))
+    environment = {**os.environ, "PATH": programs + os.pathsep + os.environ["PATH"]}
+    environment.pop("NARU_SOCKET", None)
+    with subprocess.Popen(["bash", "-e", "-o", "pipefail", "-c", script], cwd=directory,
+                          env=environment, text=True, stdin=subprocess.DEVNULL,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          start_new_session=True) as process:
+        try:
+            output = process.communicate(timeout=120)[0]
+        except subprocess.TimeoutExpired:
+            os.killpg(process.pid, signal.SIGKILL)
+            raise
+    assert process.returncode == 0, f"{script}\n{output}"
+    return output
+
+
+def link_socket(broker, directory):
+    """Puts the broker's control socket where naru looks first."""
+    (directory / "var").mkdir()
+    (directory / "var" / "naru.sock").symlink_to(broker.api_socket)
+
+
+# Shell examples
+
+
+def test_readme_scripts_exist_and_accept_their_flags():
+    """They install and build, so other stages of the gate run them."""
+    lines = [line for text in blocks(ROOT / "README.md", "sh") for line in text.splitlines()]
+    commands = [shlex.split(line, comments=True) for line in lines if SCRIPT.match(line)]
+    assert commands
+    for script, *arguments in commands:
+        usage = subprocess.run([ROOT / script, "--help"], text=True, timeout=120, check=False,
+                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT).stdout
+        assert script in usage
+        for flag in arguments:
+            assert not flag.startswith("-") or flag in usage, f"{script} {flag}"
+
+
+def test_readme_commands_work(own_broker, tmp_path):
+    """Against the state that deploy/run.sh leaves: a default broker and a fleet."""
+    lines = [line for text in blocks(ROOT / "README.md", "sh") for line in text.splitlines()]
+    script = "\n".join(line for line in lines if not SCRIPT.match(line))
+    link_socket(own_broker, tmp_path)
+    fleet = subprocess.Popen([naru_binary(), "fleet", "--vehicles", "1", "-p",
+                              str(own_broker.port)], stdout=subprocess.DEVNULL)
+    try:
+        output = shell(script.replace("1883", str(own_broker.port)), tmp_path)
+    finally:
+        fleet.kill()
+        fleet.wait()
+    assert '{"speed": 48}' in output
+    assert "succeeded" in output
+    assert "green" in output
+
+
+def test_command_walkthrough_works(own_broker, tmp_path):
+    link_socket(own_broker, tmp_path)
+    script = "".join(blocks(GUIDE / "commands.md", "sh"))
+    shell(re.sub(r"mosquitto_[ps]ub", rf"\g<0> -p {own_broker.port}", script), tmp_path)
+    assert own_broker.get("/v1/devices/car1/commands/c1")["state"] == "succeeded"
+
+
+def test_tls_walkthrough_works(etc, start_broker):
+    listener = block_with("tls.md", "conf", "require_certificate")
+    broker = start_broker(listener.replace("8883", "auto 127.0.0.1").replace("/etc/naru", str(etc)))
+    publish = block_with("tls.md", "sh", "naru pub")
+    shell(publish.replace("8883", str(broker.port)), etc)
+    assert broker.counter("publishes_in") == 1
+
+
+# Configuration examples
+
+
+@pytest.fixture(scope="module")
+def etc(tmp_path_factory):
+    """Stands in for /etc/naru. Its files are made as the guide says."""
+    directory = tmp_path_factory.mktemp("etc")
+    script = block_with("tls.md", "sh", "openssl req")
+    script += "".join(blocks(GUIDE / "security.md", "sh"))
+    script += block_with("cluster.md", "sh", "openssl rand").splitlines()[0]
+    shell("umask 077\n" + script.replace("/etc/naru", str(directory)), directory)
+    (directory / "acl").write_text(blocks(GUIDE / "authorization.md", "acl")[0])
+    (directory / "vehicles.csv").write_text(blocks(GUIDE / "rules.md", "csv")[0])
+    third_party = {"AmazonRootCA1.pem": "ca.crt", "kafka-ca.crt": "ca.crt",
+                   "thing.crt": "car1.crt", "thing.key": "car1.key"}
+    for name, substitute in third_party.items():
+        (directory / name).symlink_to(substitute)
+    return directory
+
+
+def configurations():
+    for page in USER_PAGES:
+        for number, text in enumerate(blocks(page, "conf"), 1):
+            yield pytest.param(text, id=f"{page.name}-{number}")
+    for file in sorted(EXAMPLES.glob("*/*.conf")):
+        yield pytest.param(file.read_text(), id=f"{file.parent.name}-{file.name}")
+
+
+@pytest.mark.parametrize("text", configurations())
+def test_configuration_passes_check(text, etc, tmp_path):
+    text = re.sub(r"/(var/lib|run)/naru", str(tmp_path), text.replace("/etc/naru", str(etc)))
+    (tmp_path / "example.conf").write_text(text)
+    shell(f"{shlex.quote(os.path.abspath(narud_binary()))} --check -c example.conf", tmp_path)
+
+
+@pytest.mark.parametrize("page", USER_PAGES, ids=name_of)
+def test_every_example_names_its_language(page):
+    """An indented or unlabelled configuration would escape the check above."""
+    assert {kind for kind, _ in FENCE.findall(page.read_text())} <= LANGUAGES
+    assert not re.findall(r"^ {4}.*|^ *```.*", prose(page), re.MULTILINE)
+
+
+# Links and references
+
+
+def anchors(page):
+    """The ids that GitHub gives to the headings."""
+    headings = re.findall(r"^#+ (.*)", prose(page), re.MULTILINE)
+    return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
+
+
+def links(page):
+    """Yields the file and the anchor of each relative link."""
+    for link in re.findall(r"\]\(([^)\s]+)\)", re.sub(r"`[^`\n]*`", "", prose(page))):
+        if "://" not in link:
+            path, _, anchor = link.partition("#")
+            yield ((page.parent / path).resolve() if path else page), anchor
+
+
+@pytest.mark.parametrize("page", ALL_PAGES, ids=name_of)
+def test_links_resolve(page):
+    broken = [f"{file}#{anchor}" for file, anchor in links(page)
+              if not file.exists() or (anchor and anchor not in anchors(file))]
+    assert not broken
+
+
+def test_readme_links_to_every_guide_page():
+    assert set(GUIDE.glob("*.md")) <= {file for file, _ in links(ROOT / "README.md")}
+
+
+def test_api_page_has_exactly_the_endpoints():
+    source = (ROOT / "broker" / "api" / "v1" / "api.cpp").read_text()
+    served = set(re.findall(r'\{"([A-Z]+)", +"(v1/[^"]+)"', source))
+    headings = "\n".join(re.findall(r"^### .*", prose(GUIDE / "api.md"), re.MULTILINE))
+    documented = {(method, re.sub(r"[A-Z]+", "*", path))
+                  for method, path in re.findall(r"([A-Z]+) /(v1/[\w/]+)", headings)}
+    assert served
+    assert documented == served
