@@ -11,6 +11,7 @@ import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BIN = pathlib.Path(os.environ.get("NARU_BIN", ROOT / "build" / "release" / "bin"))
+RELAY = BIN / "naru_relay"
 sys.path.insert(0, str(ROOT / "test" / "system" / "harness"))
 from certificates import Authority  # pylint: disable=wrong-import-position
 
@@ -82,16 +83,11 @@ def resident_bytes(pid):
 class Brokers:
     """Knows how each is started; `directory` has their files, and is on the disk that counts."""
 
-    def __init__(self, directory, relay_source, narud):
+    def __init__(self, directory, narud):
         self.directory = pathlib.Path(directory)
         self.data = self.directory / "data"
         self.narud = narud
-        self.relay = None
         self.authority = None
-        if relay_source:
-            self.relay = self.directory / "relay"
-            subprocess.run(["g++", "-O2", "-std=c++20", relay_source, "-o", self.relay],
-                           check=True)
 
     def certificate(self):
         """The broker's certificate and key, and the authority's certificate."""
@@ -114,7 +110,7 @@ class Brokers:
         return [*lines, "allow_anonymous true"]
 
     def _relay(self, port, row):
-        return [self.relay, str(port), row.relay_mode]
+        return [RELAY, str(port), row.relay_mode]
 
     def _narud(self, port, row):
         lines = [*self._listener(port, row), "shards 1", *row.narud_lines]
@@ -161,7 +157,7 @@ class Brokers:
 
     def can(self, broker, row):
         if broker == "relay":
-            return bool(self.relay and row.relay_mode)
+            return bool(row.relay_mode)
         return broker == "narud" or bool(program_of(broker))
 
     @contextlib.contextmanager

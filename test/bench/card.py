@@ -6,7 +6,7 @@
 The data is on ext4 on a loop device, which takes root. 1,000 publishers send 1,000 messages of 200
 bytes a second in all, QoS 1 in an open loop, to a kept session that is connected. Then nobody says
 anything, for longer than the ten minutes after which a node may write down the time. Prints rows
-for RESULTS.md, and ends with 1 if a target is not reached.
+of a Markdown table, and ends with 1 if a target is not reached.
 """
 import argparse
 import contextlib

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """cluster.py [--small] [--only PART,PART] [--out FILE]: what a cluster costs and how fast it is.
 
-Prints the table for RESULTS.md, a line as soon as it is known. Real nodes on loopback; for false
+Prints a Markdown table, a line as soon as it is known. Real nodes on loopback; for false
 deaths machines in network namespaces, which takes root, iproute2 and nftables; and for more than
 five nodes the simulator (naru_sim), in virtual time. Nothing else should run on the machine.
 

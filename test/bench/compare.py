@@ -1,17 +1,17 @@
 #!/usr/bin/env python3
 """Measures narud beside other brokers and a bare relay, in turns, and prints medians.
 
-    test/bench/compare.py [--rounds 5] [--relay SOURCE.cpp] [--only "PART;PART"]
+    test/bench/compare.py [--rounds 5] [--only "PART;PART"]
                           [--brokers relay,narud,mosquitto,nats,rabbitmq] [--json FILE]
-                          [--history test/bench/HISTORY.csv] [--directory DIR] [--narud PATH]
+                          [--history FILE] [--directory DIR] [--narud PATH]
                           [--small] [--list]
 
 Each broker is pinned to the first processor and the load generator to the second. Machines differ
 and are noisy, so what counts is the ratio to the relay of the same round. The relay (an epoll loop
-that forwards frames and knows no topics, sessions or disks) is compiled from the given source;
-without one its column stays empty. mosquitto gets no limits and TCP_NODELAY. NATS (2.10 or later)
-and RabbitMQ (4) run only when named, from PATH, and sync before they acknowledge. The rows, and
-what each figure is to reach, are in scenarios.py.
+that forwards frames and knows no topics, sessions or disks) is naru_relay, built from relay.cpp.
+mosquitto gets no limits and TCP_NODELAY. NATS (2.10 or later) and RabbitMQ (4) run only when
+named, from PATH, and sync before they acknowledge. The rows, and what each figure is to reach, are
+in scenarios.py. naru, narud and naru_relay are taken from $NARU_BIN (default: build/release/bin).
 
 Ends with 1 when narud lost, repeated, reordered or refused a message or failed in a run, whatever
 the figures; a target that is not reached is only told.
@@ -203,7 +203,6 @@ def append_history(path, lines):
 def parse_arguments():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--rounds", type=int, default=5)
-    parser.add_argument("--relay", help="source of the bare relay")
     parser.add_argument("--only", help="parts of the names of rows, with ; between")
     parser.add_argument("--brokers", default="relay,narud,mosquitto", help="with commas between")
     parser.add_argument("--narud", default=brokers.BIN / "narud", help="another binary")
@@ -228,6 +227,8 @@ def main():
     if arguments.list or not rows:
         print("\n".join(row.name for row in rows or ROWS))
         sys.exit(0 if rows else f"no row has '{arguments.only}' in its name")
+    if "relay" in arguments.brokers and not brokers.RELAY.exists():
+        sys.exit(f"{brokers.RELAY} does not exist: build the target naru_relay, or set NARU_BIN")
     brokers.raise_open_files(1100 if arguments.small else max(row.connections for row in rows))
     lines = []
     others = [name for name in arguments.brokers if name in brokers.OTHERS]
@@ -235,7 +236,7 @@ def main():
                "flaws of narud"]
     print(f"| {' | '.join(columns)} |\n{'|---' * len(columns)}|")
     with tempfile.TemporaryDirectory(prefix="naru-compare-", dir=arguments.directory) as directory:
-        all_brokers = brokers.Brokers(directory, arguments.relay, arguments.narud)
+        all_brokers = brokers.Brokers(directory, arguments.narud)
         for row in rows:
             measured = Measured(row)
             for _ in range(arguments.rounds):

@@ -13,7 +13,7 @@ All the time there are a fleet whose telemetry goes to the stream, and the clien
 soak_clients.py: sessions that sleep and come back, wills, retained messages, commands.
 
 Between two minutes, with the benches gone, it is looked at what the broker has. A line a minute,
-then the verdict of soak_verdict.py, and a line for RESULTS.md. Ends with 1 when something grew or
+then the verdict of soak_verdict.py, and a summary line. Ends with 1 when something grew or
 was lost, 2 when it could not run.
 """
 import argparse
@@ -237,7 +237,7 @@ def result_of(soak):
 
 
 def line_of(result):
-    """For RESULTS.md."""
+    """Returns the summary line of a run."""
     rules = result["rules"]
     shown = [f"{name} {rules[name]['level']:g} -> {rules[name]['end']:g}"
              f" ({rules[name]['per_hour']:+g}/h)" for name in rules]
