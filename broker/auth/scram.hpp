@@ -4,7 +4,7 @@
 // password without sending it, and we prove that we know something made of it.
 //
 // Sans-IO: texts go in and come out; the nonce is handed in. Lives on one thread; a value.
-// Owned by who speaks with the client (broker/session/front/front_auth.cpp).
+// Owned by who speaks with the client (broker/session/front/scram_exchange.cpp).
 // Bounded by limits::scram_message_bytes. Spec: RFC 5802, RFC 7677. Without channel binding, and
 // names are compared as they are: SASLprep is the client's business.
 //

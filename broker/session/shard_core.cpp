@@ -64,7 +64,7 @@ void ShardCore::set_room(DiskRoom room, bool low_memory) {
   settings_.low_memory = low_memory;
   if (low_memory) room.streams = room.sessions = false;
   lanes_.set_room(room);
-  front_.set_room(room == DiskRoom{});
+  front_.disconnector().set_disk_space(room == DiskRoom{});
 }
 
 void ShardCore::on_committed(const std::vector<storage::CommitOutcome>& outcomes) {
@@ -96,8 +96,7 @@ bool ShardCore::end_turn(unsigned rounds) {
   const std::size_t pending = lanes_.pending_bytes();
   if (pending > limits::uncommitted_bytes_per_shard) is_disk_behind_ = true;
   if (pending < limits::uncommitted_bytes_per_shard / 2) is_disk_behind_ = false;
-  front_.pressure = node_pressure_ | (is_disk_behind_ ? on_disk : 0);
-  const bool all_read = front_.resume_paused();
+  const bool all_read = front_.resume_paused(node_pressure_ | (is_disk_behind_ ? on_disk : 0));
   if (is_left || !waiting.empty() || !walks_.empty() || routes_.has_abandoned()) return true;
   return !all_read && publisher_.budget().has_run_out();
 }
@@ -121,7 +120,7 @@ void ShardCore::Live::on_published(const Waiter& waiter, bool failed) {
                             : Hop{hop::Completed{waiter.owner, packet_id, true}};
     shard_.output_.hops[place_of(waiter.owner)].push_back(word);
   } else {
-    shard_.front_.on_published(waiter, failed);
+    shard_.front_.inbound().on_published(waiter, failed);
   }
 }
 
@@ -162,9 +161,9 @@ void ShardCore::on(hop::RetainedFound& found) {
     if (first && place_of(connection) != home) watch_.asked(who, 1);  // Its front was.
     lanes_.on(found);
   } else {
-    front_.on(found);
+    front_.outbound().on(found);
   }
-  if (watch_.answered(who, first)) front_.retained_told(connection);
+  if (watch_.answered(who, first)) front_.subscriptions().on_retained_started(connection);
 }
 
 // ---- other nodes -------------------------------------------------------------------------------
@@ -202,10 +201,11 @@ void ShardCore::on(hop::LentQuery& query) {
       if (place.number == 0 || !std::ranges::binary_search(query.lanes, place.lane)) return;
       found.held.push_back({place, kind, c->id, id, 0, 0, 0});
     };
-    for (const auto& [id, lent] : c->lent) {
+    for (const auto& [id, lent] : c->outbound.lent) {
       add(lent.is_received ? AnswerKind::received : AnswerKind::held, lent.place, id);
     }
-    c->waiting.each([&](const WaitingMessage& each) { add(AnswerKind::held, each.lent, 0); });
+    c->outbound.waiting.each(
+        [&](const WaitingMessage& each) { add(AnswerKind::held, each.lent, 0); });
   }
   output_.hops[query.to].emplace_back(std::move(found));
 }
@@ -213,7 +213,7 @@ void ShardCore::on(hop::LentQuery& query) {
 void ShardCore::pass(std::uint64_t ticket) {
   if (ticket == 0) return;
   const auto announced = announced_.find(ticket);
-  if (announced == announced_.end()) return front_.fences_passed(ticket);
+  if (announced == announced_.end()) return front_.subscriptions().on_fences_passed(ticket);
   output_.hops[announced->second.to].emplace_back(word_of(std::move(announced->second.then)));
   announced_.erase(announced);
 }
@@ -263,23 +263,23 @@ void ShardCore::dispatch(Hop& hop) {
     void operator()(hop::Refused& h) const { shard.publisher_.on(h, shard.live_); }
     void operator()(hop::Forward& h) const { shard.publisher_.on(h, shard.live_); }
     void operator()(hop::RetainedFound& h) const { shard.on(h); }
-    void operator()(hop::RetainedRest& h) const { shard.front_.on(h); }
-    void operator()(hop::Attached& h) const { shard.front_.on(h); }
-    void operator()(hop::Evict& h) const { shard.front_.on(h); }
-    void operator()(hop::Subscribed& h) const { shard.front_.on(h); }
-    void operator()(hop::Unsubscribed& h) const { shard.front_.on(h); }
-    void operator()(hop::QueueDeliver& h) const { shard.front_.on(h); }
-    void operator()(hop::QueueRelease& h) const { shard.front_.on(h); }
-    void operator()(hop::Received& h) const { shard.front_.on(h); }
-    void operator()(hop::Completed& h) const { shard.front_.on(h); }
-    void operator()(hop::CommandDeliver& h) const { shard.front_.on(h); }
+    void operator()(hop::RetainedRest& h) const { shard.front_.outbound().on(h); }
+    void operator()(hop::Attached& h) const { shard.front_.handshake().on(h); }
+    void operator()(hop::Evict& h) const { shard.front_.disconnector().on(h); }
+    void operator()(hop::Subscribed& h) const { shard.front_.subscriptions().on(h); }
+    void operator()(hop::Unsubscribed& h) const { shard.front_.subscriptions().on(h); }
+    void operator()(hop::QueueDeliver& h) const { shard.front_.outbound().on(h); }
+    void operator()(hop::QueueRelease& h) const { shard.front_.outbound().on(h); }
+    void operator()(hop::Received& h) const { shard.front_.inbound().on(h); }
+    void operator()(hop::Completed& h) const { shard.front_.inbound().on(h); }
+    void operator()(hop::CommandDeliver& h) const { shard.front_.outbound().on(h); }
     void operator()(hop::Attach& h) const { shard.lanes_.on(h); }
     void operator()(hop::Detach& h) const { shard.lanes_.on(h); }
     void operator()(hop::Present& h) const { shard.lanes_.on(h); }
     void operator()(hop::Subscribe& h) const { shard.lanes_.on(h); }
     void operator()(hop::Unsubscribe& h) const { shard.lanes_.on(h); }
     void operator()(hop::FiltersQuery& h) const { shard.lanes_.on(h); }
-    void operator()(hop::FiltersFound& h) const { shard.front_.on(h); }
+    void operator()(hop::FiltersFound& h) const { shard.front_.authorizer().on(h); }
     void operator()(hop::QueueAck& h) const { shard.lanes_.on(h); }
     void operator()(hop::Receive& h) const { shard.lanes_.on(h); }
     void operator()(hop::Release& h) const { shard.lanes_.on(h, shard.live_); }
@@ -303,15 +303,15 @@ void ShardCore::dispatch(Hop& hop) {
     void operator()(hop::RoutesAdded& h) const { shard.on(h); }
     void operator()(hop::GroupMember& h) const { shard.lanes_.on(h); }
     void operator()(hop::GroupAnswer& h) const { shard.lanes_.on(h); }
-    void operator()(hop::GroupLend& h) const { shard.front_.on(h); }
-    void operator()(hop::GroupJoined& h) const { shard.front_.on(h); }
+    void operator()(hop::GroupLend& h) const { shard.front_.outbound().on(h); }
+    void operator()(hop::GroupJoined& h) const { shard.front_.subscriptions().on(h); }
     void operator()(hop::LentQuery& h) const { shard.on(h); }
     void operator()(hop::LentFound& h) const { shard.lanes_.groups().on(h); }
     void operator()(hop::GroupTaken& h) const {
       if (h.session != 0) {
         shard.lanes_.on(h);
       } else {
-        shard.front_.on(h);
+        shard.front_.outbound().on(h);
       }
     }
   };

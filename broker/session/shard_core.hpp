@@ -83,7 +83,7 @@ class ShardCore {
     void deliver(ConnectionId connection, const storage::MessageView& view,
                  storage::MessageRef& kept, std::uint8_t options,
                  const std::vector<std::uint32_t>& ids) override {
-      shard_.front_.deliver(connection, view, kept, options, ids);
+      shard_.front_.outbound().deliver(connection, view, kept, options, ids);
     }
     void on_published(const Waiter& waiter, bool failed) override;
 

@@ -219,7 +219,7 @@ void SimNode::read_sockets(std::uint16_t shard) {
     Socket& socket = sockets_[shard][id];
     socket.fed = false;
     const Connection* const c = std::as_const(shards_[shard]->front()).find(id);
-    const bool reads = c != nullptr && !socket.closing && !c->paused &&
+    const bool reads = c != nullptr && !socket.closing && !c->reading.paused &&
                        c->state != Connection::State::attaching &&
                        c->state != Connection::State::closing;
     if (reads && !socket.arrived.empty())

@@ -28,7 +28,7 @@ ShardPart part_of(ShardCore& core) {
           core.lanes().delayed(),
           core.lanes().spool().size(),
           core.lanes().pending_bytes(),
-          (core.front().pressure & on_disk) != 0,
+          (core.front().pressure() & on_disk) != 0,
           rules_on(core)};
 }
 

@@ -57,16 +57,16 @@ void add_session(ClientFacts& facts, const LaneShard& lanes, const Client& clien
 }
 
 void add_connection(ClientFacts& facts, const Connection& connection) {
-  if (connection.rate) {
-    facts.throttled = connection.rate->waits;
-    facts.is_throttled = connection.rate->waiting;
+  if (connection.reading.rate) {
+    facts.throttled = connection.reading.rate->waits;
+    facts.is_throttled = connection.reading.rate->waiting;
   }
   facts.variables = named_values(connection);
   if (connection.session != 0) return;
-  facts.filters = connection.filters.rows();
-  facts.in_flight = connection.window.in_flight();
-  facts.queued = connection.waiting.size() + facts.in_flight;
-  facts.queued_bytes = connection.waiting.bytes();
+  facts.filters = connection.subscriptions.filters.rows();
+  facts.in_flight = connection.outbound.window.in_flight();
+  facts.queued = connection.outbound.waiting.size() + facts.in_flight;
+  facts.queued_bytes = connection.outbound.waiting.bytes();
 }
 
 void add_presence(ClientFacts& facts, const Presence& presence, const Front& front,
@@ -245,10 +245,10 @@ ClientFacts facts_of_guest(const ShardCore& core, const Connection& connection) 
   facts.user = connection.identity;
   facts.address = connection.peer.address;
   facts.protocol = static_cast<std::uint8_t>(connection.version);
-  facts.clean_start = connection.clean_start;
-  facts.keep_alive_s = connection.keep_alive_s;
+  facts.clean_start = connection.handshake.clean_start;
+  facts.keep_alive_s = connection.handshake.keep_alive_s;
   facts.epoch = connection.epoch;
-  facts.window = std::min(connection.receive_maximum, core.settings().max_inflight);
+  facts.window = std::min(connection.handshake.receive_maximum, core.settings().max_inflight);
   add_connection(facts, connection);
   return facts;
 }

@@ -81,7 +81,7 @@ void look_at_present(ShardCore& core, const ClientQuery& query, Look& look) {
     const Connection* const connection = front.find(present.connection);
     if (connection != nullptr && connection->session != 0) return;  // Its lane has it.
     static const FilterList none;
-    if (fits(query, connection != nullptr ? connection->filters : none)) {
+    if (fits(query, connection != nullptr ? connection->subscriptions.filters : none)) {
       look.ids.push_back(present.client_id);
     }
   };
@@ -93,7 +93,8 @@ void look_at_present(ShardCore& core, const ClientQuery& query, Look& look) {
 // What guests want the home of their lane does not know.
 void look_at_guests(ShardCore& core, const ClientQuery& query, Look& look) {
   const auto visit = [&](const Connection& connection) {
-    const bool is_wanted = is_guest(core, connection) && fits(query, connection.filters);
+    const bool is_wanted =
+        is_guest(core, connection) && fits(query, connection.subscriptions.filters);
     if (is_wanted && is_in_page(query, look, connection.client_id)) {
       look.ids.push_back(connection.client_id);
     }

@@ -84,7 +84,7 @@ void Shard::end_if_over(Socket& socket) {
   const Connection* const connection = std::as_const(core_.front()).find(socket.id);
   if (connection == nullptr) return;  // Handed over.
   // Not yet read. What is left although nothing holds it back is a packet cut for good.
-  if (connection->paused && socket.unread) return;
+  if (connection->reading.paused && socket.unread) return;
   if (!connection->takes_input()) return;
   if (!socket.channel->failure().empty()) report(socket, socket.channel->failure());
   linger(socket);

@@ -62,7 +62,7 @@ std::size_t Shard::send_away(std::size_t most) {
     ++left;
     if (going.size() < most && c->state != Connection::State::closing) going.push_back(socket->id);
   }
-  for (const ConnectionId id : going) core_.front().on(hop::Evict{id, elsewhere});
+  for (const ConnectionId id : going) core_.front().disconnector().on(hop::Evict{id, elsewhere});
   return left;
 }
 
@@ -200,7 +200,7 @@ void Shard::bound_unfinished() {
   for (const SocketRef& each : sockets_) {
     if (!each->unread || each->unread->size() <= long_packet) continue;
     const Connection* const connection = std::as_const(core_.front()).find(each->id);
-    if (connection == nullptr || connection->paused || !connection->takes_input()) continue;
+    if (connection == nullptr || connection->reading.paused || !connection->takes_input()) continue;
     bytes += each->unread->size();
     if (bytes > unfinished_most) core_.front().refuse_unfinished(each->id);
   }
@@ -214,7 +214,7 @@ void Shard::follow_memory() {
 bool Shard::wants_input(const Socket& socket) {
   if (socket.closing || (socket.channel && !socket.channel->wants_input())) return false;
   const Connection* const connection = std::as_const(core_.front()).find(socket.id);
-  return connection != nullptr && !connection->paused && connection->takes_input();
+  return connection != nullptr && !connection->reading.paused && connection->takes_input();
 }
 
 void Shard::wait_if_wanted(Socket& socket) {

@@ -46,7 +46,7 @@ BytesView text_of(const AckRing::Entry& ack) {
 
 // Of the first that refuses; empty: none does, or nobody wants to hear it.
 BytesView text_of_codes(const Connection& c, BytesView codes) {
-  if (!c.wants_reasons) return {};
+  if (!c.handshake.wants_reasons) return {};
   for (const char byte : codes) {
     const auto code = static_cast<ReasonCode>(byte);
     if (!mqtt::is_failure(code)) continue;

@@ -14,6 +14,7 @@
 namespace naru::broker {
 
 inline constexpr BytesView not_stored = "the broker could not store it";
+inline constexpr BytesView not_connect = "the first packet has to be CONNECT";
 
 void write_connack_refusal(Connection& c, mqtt::ReasonCode reason, BytesView text);
 void write_disconnect(Connection& c, mqtt::ReasonCode reason, BytesView text);
@@ -23,7 +24,7 @@ void write_unsuback(Connection& c, mqtt::PacketId id, BytesView codes);
 
 void write_ack_refusal(Connection& c, const AckRing::Entry& ack);
 inline void write_ack(Connection& c, const AckRing::Entry& ack) {
-  if (mqtt::is_failure(ack.reason) && c.wants_reasons) return write_ack_refusal(c, ack);
+  if (mqtt::is_failure(ack.reason) && c.handshake.wants_reasons) return write_ack_refusal(c, ack);
   mqtt::encode_ack(c.output, c.version, ack.type, ack.packet_id, ack.reason);
 }
 

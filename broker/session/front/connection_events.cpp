@@ -19,9 +19,9 @@ void report_connected(const Connection& c, const ShardSettings& settings, ShardO
                                        c.peer.address,
                                        {},
                                        c.version,
-                                       c.clean_start,
-                                       c.keep_alive_s,
-                                       c.granted_expiry_s});
+                                       c.handshake.clean_start,
+                                       c.handshake.keep_alive_s,
+                                       c.handshake.granted_expiry_s});
 }
 
 void report_disconnected(const Connection& c, BytesView reason, const ShardSettings& settings,

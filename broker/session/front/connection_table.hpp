@@ -4,7 +4,7 @@
 // connection several times in a row, so the one found last is remembered. It also knows, by client
 // id, who is here without a leader: nobody else says that a client id is connected twice.
 //
-// Sans-IO. Lives on one shard; not thread-safe. Owned by Front, by value.
+// Sans-IO. Lives on one shard; not thread-safe. Owned by FrontContext, by value.
 // Bounded by: max_connections.
 #pragma once
 

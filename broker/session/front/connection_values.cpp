@@ -10,13 +10,13 @@ using Source = PolicyVariable::Source;
 
 template <class Visit>
 void each_variable(const Connection& c, Visit&& visit) {
-  for (const Acl* const acl : {static_cast<const Acl*>(c.acl.get()), c.token_acl()}) {
+  for (const Acl* const acl : {static_cast<const Acl*>(c.access.acl.get()), c.access.token_acl()}) {
     if (acl != nullptr) std::ranges::for_each(acl->variables(), visit);
   }
 }
 
 PolicyValues& values_of(Connection& c) {
-  auto& values = c.grants().values;
+  auto& values = c.access.grants().values;
   if (!values) values = std::make_unique<PolicyValues>();
   return *values;
 }
@@ -24,7 +24,7 @@ PolicyValues& values_of(Connection& c) {
 }  // namespace
 
 AclSubject subject_of(const Connection& c) {
-  return {c.identity, c.client_id, c.granted ? c.granted->values.get() : nullptr};
+  return {c.identity, c.client_id, c.access.granted ? c.access.granted->values.get() : nullptr};
 }
 
 Route route_of(const Connection& c, Place here) {
@@ -39,21 +39,21 @@ hop::Attach attach_of(const Connection& c) {
   attach.identity = c.identity;
   attach.address = c.peer.address;
   attach.protocol = static_cast<std::uint8_t>(c.version);
-  attach.clean_start = c.clean_start;
+  attach.clean_start = c.handshake.clean_start;
   // The lane knows the limit, also when it is another one; a client of 3.x has heard of none.
   const bool is_told = c.version == mqtt::Version::v5;
-  attach.expiry_s = is_told ? c.granted_expiry_s : c.requested_expiry_s;
-  attach.receive_maximum = c.receive_maximum;
-  attach.keep_alive_s = c.keep_alive_s;
+  attach.expiry_s = is_told ? c.handshake.granted_expiry_s : c.handshake.requested_expiry_s;
+  attach.receive_maximum = c.handshake.receive_maximum;
+  attach.keep_alive_s = c.handshake.keep_alive_s;
   return attach;
 }
 
 const KnownRight* find_right(const Connection& c, Access access, BytesView topic) {
-  if (!c.granted) return nullptr;
-  const auto found = std::ranges::find_if(c.granted->known, [&](const KnownRight& each) {
+  if (!c.access.granted) return nullptr;
+  const auto found = std::ranges::find_if(c.access.granted->known, [&](const KnownRight& each) {
     return each.access == access && each.topic == topic;
   });
-  return found == c.granted->known.end() ? nullptr : &*found;
+  return found == c.access.granted->known.end() ? nullptr : &*found;
 }
 
 void learn_claims(Connection& c, const NamedValues& claims) {
@@ -69,9 +69,9 @@ void learn_certificate(Connection& c) {
     if (!found.find(variable.name))
       found.add(variable.name, c.peer.names->certificate.value(row->field));
   });
-  if (!found.empty() || (c.granted && c.granted->values)) {
+  if (!found.empty() || (c.access.granted && c.access.granted->values)) {
     values_of(c).certificate = std::move(found);
-    if (c.granted->values->empty()) c.granted->values.reset();
+    if (c.access.granted->values->empty()) c.access.granted->values.reset();
   }
 }
 

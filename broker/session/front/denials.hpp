@@ -5,8 +5,8 @@
 // client's, under each user name and for each kind. Broken packets and silence, which it tells of
 // too, are counted where they are found.
 //
-// Sans-IO. Lives on one shard; not thread-safe. Owned by Front; counters and output must outlive
-// it. Bounded by places_most: beyond them clients share one, as strangers do beyond
+// Sans-IO. Lives on one shard; not thread-safe. Owned by FrontContext; counters and output must
+// outlive it. Bounded by places_most: beyond them clients share one, as strangers do beyond
 // strangers_most. Texts that are held back are cut.
 #pragma once
 

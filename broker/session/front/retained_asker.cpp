@@ -53,7 +53,8 @@ void RetainedAsker::keep(hop::RetainedRest&& rest) {
 }
 
 void RetainedAsker::go_on(const Connection& c) {
-  if (rests_.empty() || !c.waiting.empty() || c.output.size() > settings_.max_output / 2) return;
+  if (rests_.empty() || !c.outbound.waiting.empty() || c.output.size() > settings_.max_output / 2)
+    return;
   const auto found = rests_.find(c.id);
   if (found == rests_.end()) return;
   hop::RetainedRest next = std::move(found->second.back());

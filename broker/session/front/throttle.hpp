@@ -4,10 +4,9 @@
 // while memory is short: whoever is too fast is not read
 // from until its bucket has something again, so that TCP tells it to wait.
 //
-// Sans-IO. Lives on one shard; not thread-safe. Owned by Front; settings and counters must outlive
-// it, and it keeps no connection, only ids.
-// Bounded by: one InputRate for each connection while a limit is set, none otherwise; a deadline
-// for each connection that waits.
+// Sans-IO. Lives on one shard; not thread-safe. Owned by ReadGate; settings and counters must
+// outlive it, and it keeps no connection, only ids. Bounded by: one InputRate for each connection
+// while a limit is set, none otherwise; a deadline for each connection that waits.
 #pragma once
 
 #include <memory>

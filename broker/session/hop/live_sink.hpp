@@ -3,7 +3,7 @@
 // LiveSink is where a publish goes that is not stored: to connections of the same shard. Waiter
 // says who is told when all the rest of it is done.
 //
-// Interface of a core. Lives on the shard; implemented by Front and by ShardCore.
+// Interface of a core. Lives on the shard; implemented by Inbound and by ShardCore.
 #pragma once
 
 #include <cstdint>

@@ -73,7 +73,7 @@ TEST_CASE("The end of a connection is told of once, with its reason", "[session]
     reason = mqtt::name(ReasonCode::protocol_error);
   }
   SECTION("by an operator") {
-    shard->turn([&] { shard->core.front().on(hop::Evict{id, 0x98}); });
+    shard->turn([&] { shard->core.front().disconnector().on(hop::Evict{id, 0x98}); });
     reason = mqtt::name(ReasonCode::administrative_action);
   }
   SECTION("by its socket") { reason = connection_lost; }

@@ -17,7 +17,7 @@ using mqtt::ReasonCode;
 std::unique_ptr<Connection> client(std::uint32_t packet_size_max = 0, bool wants_reasons = true) {
   auto c = std::make_unique<Connection>();
   c->version = mqtt::Version::v5;
-  c->wants_reasons = wants_reasons;
+  c->handshake.wants_reasons = wants_reasons;
   c->packet_size_max = packet_size_max;
   return c;
 }

@@ -88,7 +88,7 @@ TEST_CASE("Who leaves in order, or is ended by an operator, has no line in the l
   const auto shard = connected();
   SECTION("DISCONNECT") { shard->hear(Bytes{"\xe0\0", 2}); }
   SECTION("kick") {
-    shard->turn([&] { shard->core.front().on(hop::Evict{id, 0x98}); });
+    shard->turn([&] { shard->core.front().disconnector().on(hop::Evict{id, 0x98}); });
     CHECK(shard->said_one(PacketType::disconnect).reason == ReasonCode::administrative_action);
   }
   CHECK(shard->is_closing());

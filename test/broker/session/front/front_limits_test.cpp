@@ -107,7 +107,7 @@ TEST_CASE("Front reads no further from a client that publishes too fast", "[sess
   CHECK(is_resumed(*shard));
   CHECK(shard->hear(ping()) != 0);  // Whatever else it says is no publish.
   CHECK(shard->said_one(PacketType::pingresp).reason == ReasonCode::success);
-  CHECK(std::as_const(shard->core.front()).find(id)->rate->waits == 2);
+  CHECK(std::as_const(shard->core.front()).find(id)->reading.rate->waits == 2);
 }
 
 TEST_CASE("Front counts every byte of a client against its rate", "[session][limits]") {

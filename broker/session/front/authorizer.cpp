@@ -1,0 +1,189 @@
+#include "broker/session/front/authorizer.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/session/front/connection_values.hpp"
+#include "storage/base/limits.hpp"
+
+namespace naru::broker {
+
+using mqtt::ReasonCode;
+
+namespace {
+
+// An answer is cached at least this long, because the packet that needed it is processed again.
+constexpr Millis answer_lifetime_min{1'000};
+
+constexpr BytesView filter_revoked = "acl_http_url denies what it has subscribed to";
+constexpr BytesView credential_revoked = "it would not be let in any more after the reload";
+
+Access access_of(Authorizer::Action action) {
+  return action == Authorizer::Action::publish ? Access::write : Access::read;
+}
+
+Bytes why_denied(const KnownRight* known) {
+  // An MQTT 3 filter that acl_file denies is otherwise accepted, and delivers nothing.
+  if (known == nullptr) return "acl_file refuses it, so acl_http_url was not asked";
+  return known->fault.empty() ? "acl_http_url denies it" : "acl_http_url failed: " + known->fault;
+}
+
+// Returns true if a new CONNECT of this client would get the client id that it has.
+bool would_keep_client_id(const ClientIdRule& ids, const Connection& c) {
+  if (ids.from == ClientIdRule::From::user && c.client_id != c.identity) return false;
+  const bool by_certificate = ids.from == ClientIdRule::From::common_name;
+  if (by_certificate && c.client_id != c.peer.common_name()) return false;
+  return c.client_id.starts_with(ids.prefix);
+}
+
+// Returns why the listener's rule rejects the client id, or an empty string.
+Bytes client_id_fault(const ClientIdRule& ids, BytesView client_id) {
+  if (ids.from != ClientIdRule::From::client && client_id.empty()) {
+    const char* const source =
+        ids.from == ClientIdRule::From::user ? "user names" : "common names of certificates";
+    return Bytes{"client ids come from "} + source + ", and it has none";
+  }
+  if (client_id.starts_with(ids.prefix)) return {};
+  return "its client id does not begin with '" + ids.prefix + "'";
+}
+
+}  // namespace
+
+ReasonCode Authorizer::admit(Connection& c, const mqtt::Connect& connect,
+                             const Admission& admission) {
+  if (!admission.is_admitted()) {
+    if (admission.failed) ++context_.counters.failed_access_calls;
+    context_.report_denial(c, Denial::Kind::connect, {}, admission.why);
+    if (admission.verdict == Admission::Verdict::busy) return ReasonCode::server_busy;
+    if (admission.failed) return ReasonCode::server_unavailable;  // The password may be right.
+    const bool has_credentials = connect.username || connect.password;
+    return has_credentials ? ReasonCode::bad_user_name_or_password : ReasonCode::not_authorized;
+  }
+  if (!admission.user.empty()) c.identity = admission.user;
+  if (!c.peer.user_from_certificate) c.access.set_proof(admission.proof);
+  if (admission.acl || admission.ends_at != 0) {
+    c.access.grants().token_acl = admission.acl;
+    c.access.grants().end_at = admission.ends_at;
+  }
+  if (is_credential_revoked(c)) {  // By a reload while the credential was being checked.
+    context_.report_denial(c, Denial::Kind::connect, {}, credential_revoked);
+    return ReasonCode::bad_user_name_or_password;
+  }
+  const Bytes fault = client_id_fault(gate_.client_ids(c.peer.listener), connect.client_id);
+  if (!fault.empty()) {
+    context_.report_denial(c, Denial::Kind::connect, {}, fault);
+    return ReasonCode::not_authorized;
+  }
+  c.access.acl = gate_.acl_of(c.peer.listener);
+  c.access.asks_service = gate_.asks_rights(c.peer.listener);
+  learn_claims(c, admission.claims);
+  learn_certificate(c);
+  return ReasonCode::success;
+}
+
+BytesView Authorizer::reload(Connection& c) {
+  c.access.acl = gate_.acl_of(c.peer.listener);
+  c.access.asks_service = gate_.asks_rights(c.peer.listener);
+  c.access.review_due = c.access.asks_service;
+  learn_certificate(c);
+  if (c.access.granted) c.access.granted->known.clear();
+  if (is_credential_revoked(c)) return credential_revoked;
+  if (would_keep_client_id(gate_.client_ids(c.peer.listener), c)) return {};
+  return "it would not get its client id any more after the reload";
+}
+
+bool Authorizer::is_credential_revoked(const Connection& c) const {
+  return c.access.has_proof && !gate_.still_admits(c.peer.listener, c.identity, c.access.proof);
+}
+
+bool Authorizer::check_acls(const Connection& c, Action action, BytesView topic) {
+  const AclSubject subject = subject_of(c);
+  for (const Acl* const acl : {c.access.acl.get(), c.access.token_acl()}) {
+    if (acl == nullptr) continue;
+    const AclVerdict verdict = action == Action::subscribe
+                                   ? acl->check_filter(subject, topic)
+                                   : acl->check(subject, access_of(action), topic);
+    if (verdict.allowed) continue;
+    context_.report_denial(c, action, topic, acl->explain(verdict));
+    return false;
+  }
+  return true;
+}
+
+bool Authorizer::find_or_ask(Connection& c, Action action, BytesView topic) {
+  const KnownRight* const known = find_right(c, access_of(action), topic);
+  if (known != nullptr && context_.now < known->until) return true;
+  // The cache is emptied only between packets: one packet needs all its answers at once.
+  auto& answers = c.access.grants().known;
+  if (c.access.open_questions == 0 && answers.size() >= limits::known_rights) answers.clear();
+  context_.output.questions.push_back({c.id, c.peer.listener, c.identity, c.client_id,
+                                       c.peer.address, Bytes{topic}, access_of(action)});
+  ++c.access.open_questions;
+  c.reading.block(ReadBlock::permissions);
+  return false;
+}
+
+bool Authorizer::has_answers(Connection& c, const mqtt::Subscribe& packet) {
+  if (!c.access.asks_service) return true;
+  std::size_t count = 0;
+  for (const mqtt::SubscribeEntry& entry : packet.entries) {
+    if (++count > limits::filters_per_packet) break;  // The packet will be rejected.
+    if (c.access.acl && !c.access.acl->check_filter(subject_of(c), entry.filter).allowed) continue;
+    find_or_ask(c, Action::subscribe, entry.filter);
+  }
+  return c.access.open_questions == 0;
+}
+
+bool Authorizer::check_answer(const Connection& c, Action action, BytesView topic) {
+  const KnownRight* const known = find_right(c, access_of(action), topic);
+  if (known != nullptr && known->allowed) return true;
+  context_.report_denial(c, action, topic, why_denied(known));
+  return false;
+}
+
+bool Authorizer::on_answer(Connection& c, const RightAnswer& answer) {
+  const Instant now = context_.now;
+  const bool has_failed = !answer.fault.empty();
+  if (has_failed) ++context_.counters.failed_access_calls;
+  auto& answers = c.access.grants().known;
+  std::erase_if(answers, [&](const KnownRight& each) {
+    return (now >= each.until && !each.fresh) ||
+           (each.access == answer.access && each.topic == answer.topic);
+  });
+  const Millis keep = has_failed ? Millis{0} : answer.keep;  // The service may recover any moment.
+  answers.push_back({answer.topic, answer.access, answer.allowed, true, answer.fault, now + keep});
+  // An explicit denial revokes an existing subscription; a failure of the service does not.
+  const bool revokes = answer.access == Access::read && !answer.allowed && !has_failed;
+  if (revokes && c.access.in_review) {
+    context_.report_denial(c, Action::subscribe, answer.topic, filter_revoked);
+  }
+  if (--c.access.open_questions != 0) return revokes;
+  c.access.in_review = false;
+  c.reading.unblock(ReadBlock::permissions);
+  // The first answers may have expired by now, and the waiting packet needs all of them.
+  for (KnownRight& each : answers) {
+    if (!std::exchange(each.fresh, false)) continue;
+    each.until = std::max(each.until, now + answer_lifetime_min);
+  }
+  return revokes;
+}
+
+void Authorizer::review(Connection& c) {
+  c.access.review_due = false;
+  if (c.is_persistent()) {
+    context_.to_leader(c.lane).emplace_back(hop::FiltersQuery{c.lane, c.id, c.session});
+    return;
+  }
+  hop::FiltersFound found{c.id, {}};
+  for (const FilterView& row : c.subscriptions.filters) found.filters.emplace_back(row.filter);
+  on(found);
+}
+
+void Authorizer::on(const hop::FiltersFound& found) {
+  Connection* const c = context_.find_live(found.connection);
+  if (c == nullptr) return;
+  for (const Bytes& filter : found.filters) has_answer(*c, Action::subscribe, filter);
+  c->access.in_review = c->access.open_questions != 0;
+}
+
+}  // namespace naru::broker

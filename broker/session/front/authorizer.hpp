@@ -1,0 +1,63 @@
+// broker/session/front/authorizer.hpp
+//
+// Authorizer decides what a client may do. The listener's ACL, the token's ACL and the service
+// behind acl_http_url must all allow an action. While a question to the service is unanswered the
+// connection is not read, so the client's packets keep their order.
+//
+// No IO: questions go to ShardOutput. Used on one shard's thread and owned by Front. It caches up
+// to limits::known_rights answers per connection.
+#pragma once
+
+#include "broker/auth/gate.hpp"
+#include "broker/mqtt/decoder.hpp"
+#include "broker/session/front/front_context.hpp"
+
+namespace naru::broker {
+
+class Authorizer {
+ public:
+  // Denial::Kind::publish, subscribe or deliver.
+  using Action = Denial::Kind;
+
+  Authorizer(FrontContext& context, const Gate& gate) : context_(context), gate_(gate) {}
+
+  // Applies the result of authentication: gives the connection its identity and permissions and
+  // returns success, or logs the denial and returns the code for the CONNACK.
+  mqtt::ReasonCode admit(Connection& c, const mqtt::Connect& connect, const Admission& admission);
+  // Applies reloaded access files. Returns why the client must be disconnected, or an empty string.
+  BytesView reload(Connection& c);
+
+  // Returns true if the ACLs allow the action. Counts and logs a denial.
+  bool acls_allow(const Connection& c, Action action, BytesView topic) {
+    return !c.access.has_acl() || check_acls(c, action, topic);
+  }
+  // Returns true if the service's answer is known or not needed. Otherwise asks the service.
+  bool has_answer(Connection& c, Action action, BytesView topic) {
+    return !c.access.asks_service || find_or_ask(c, action, topic);
+  }
+  // The same for all filters of a SUBSCRIBE at once.
+  bool has_answers(Connection& c, const mqtt::Subscribe& packet);
+  // Returns true if the service allows the action. Counts and logs a denial.
+  // REQUIRES: has_answer().
+  bool service_allows(const Connection& c, Action action, BytesView topic) {
+    return !c.access.asks_service || check_answer(c, action, topic);
+  }
+
+  // Records an answer of the service. Returns true if it revokes a subscription to answer.topic.
+  // REQUIRES: the connection has an open question.
+  bool on_answer(Connection& c, const RightAnswer& answer);
+  // Asks the service again about the session's existing subscriptions.
+  void review(Connection& c);
+  void on(const hop::FiltersFound& found);
+
+ private:
+  bool check_acls(const Connection& c, Action action, BytesView topic);
+  bool find_or_ask(Connection& c, Action action, BytesView topic);
+  bool check_answer(const Connection& c, Action action, BytesView topic);
+  bool is_credential_revoked(const Connection& c) const;
+
+  FrontContext& context_;
+  const Gate& gate_;
+};
+
+}  // namespace naru::broker

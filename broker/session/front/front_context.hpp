@@ -1,0 +1,54 @@
+// broker/session/front/front_context.hpp
+//
+// FrontContext is what all parts of the front share: the connections, the time of the current
+// event loop iteration, and the ways to the socket, the lanes and the log.
+//
+// No IO. Used on one shard's thread and owned by Front. Settings, output and counters must outlive
+// it.
+#pragma once
+
+#include "broker/session/front/connection_table.hpp"
+#include "broker/session/front/denials.hpp"
+#include "storage/base/rng.hpp"
+
+namespace naru::broker {
+
+struct FrontContext {
+  FrontContext(const ShardSettings& shard_settings, ShardOutput& shard_output,
+               ShardCounters& shard_counters, Rng random)
+      : settings(shard_settings),
+        output(shard_output),
+        counters(shard_counters),
+        denials(shard_counters, shard_output),
+        rng(random) {}
+
+  // Returns null unless the connection exists, has its CONNACK and is not closing.
+  Connection* find_live(ConnectionId id) const {
+    Connection* const c = connections.find(id);
+    return c != nullptr && c->is_live() ? c : nullptr;
+  }
+  // Has the connection's output sent at the end of this event loop iteration.
+  void mark_dirty(Connection& c) {
+    if (c.dirty) return;
+    c.dirty = true;
+    output.dirty.push_back(c.id);
+  }
+  HopBatches::Batch& to_leader(LaneId lane) { return output.hops[settings.leader_of(lane)]; }
+  // Counts a denial and logs it, subject to the rate limit of Denials.
+  void report_denial(const Connection& c, Denial::Kind kind, BytesView topic, BytesView why);
+  // Counts and logs that an accepted client has lost its access, whatever was logged before.
+  void report_revocation(const Connection& c, BytesView why);
+
+  const ShardSettings& settings;
+  ShardOutput& output;
+  ShardCounters& counters;
+  ConnectionTable connections;
+  Denials denials;
+  Rng rng;
+  Instant now;
+  StoreMillis store_now = 0;
+  WallMillis wall = 0;
+  Pressure pressure = 0;  // The node's queues that are full.
+};
+
+}  // namespace naru::broker

@@ -1,0 +1,322 @@
+#include "broker/session/front/inbound.hpp"
+
+#include <utility>
+
+#include "broker/mqtt/bridge_path.hpp"
+#include "broker/mqtt/encoder.hpp"
+#include "broker/session/front/answers.hpp"
+#include "broker/session/front/command_reply.hpp"
+#include "broker/session/front/connection_values.hpp"
+#include "broker/session/front/delayed_topic.hpp"
+#include "broker/session/front/forwarded_properties.hpp"
+#include "broker/session/front/topic_kind.hpp"
+
+namespace naru::broker {
+
+using mqtt::PacketType;
+using mqtt::Qos;
+using mqtt::ReasonCode;
+using storage::MessageRef;
+using storage::MessageView;
+
+namespace {
+
+constexpr BytesView alias_unset = "it has no topic, and its topic alias stands for none yet";
+constexpr BytesView alias_beyond = "its topic alias is larger than max_topic_alias allows";
+
+// Each publish counts once. A QoS 2 publish is in `open_qos2` from when it is accepted, and in
+// `acks` too while its PUBREC waits for earlier acknowledgements.
+bool has_reached_receive_maximum(const InboundState& state, std::size_t limit) {
+  if (state.acks.size() + state.open_qos2 < limit) return false;
+  return state.acks.size() >= limit ||
+         state.acks.ending() + state.storing.size() + state.open_qos2 >= limit;
+}
+
+}  // namespace
+
+// ---- PUBLISH -----------------------------------------------------------------------------------
+
+bool Inbound::on_publish(Connection& c, const mqtt::Frame& frame) {
+  mqtt::Publish p;
+  if (!decode(c, frame, p)) return true;
+  // From here on a delayed publish has its real topic.
+  std::uint32_t delay_s = 0;
+  const bool has_bad_delay = is_delayed(p.topic) && !take_delay(p.topic, delay_s);
+  if (!has_bad_delay && !authorizer_.has_answer(c, Denial::Kind::publish, p.topic)) return false;
+  if (read_gate_.defers_publish(c, p.topic, p.qos, p.retain || delay_s != 0)) return false;
+  ++context_.counters.publishes_in;
+  if (permit(c, p, has_bad_delay)) accept(c, p, delay_s);
+  return true;
+}
+
+bool Inbound::decode(Connection& c, const mqtt::Frame& frame, mqtt::Publish& p) {
+  const mqtt::DecodeError error = mqtt::decode_publish(frame, c.version, p);
+  if (error != mqtt::DecodeError::none) {
+    disconnector_.on_decode_error(c, frame, error);
+    return false;
+  }
+  if (p.topic_alias != 0) {
+    const ReasonCode reason = c.aliases.resolve(p.topic_alias, p.topic);
+    if (reason != ReasonCode::success) {
+      const BytesView fault = reason == ReasonCode::protocol_error ? alias_unset : alias_beyond;
+      disconnector_.on_protocol_error(c, reason, PacketType::publish, fault);
+      return false;
+    }
+  }
+  if (!p.properties_clean && !p.subscription_ids.empty()) {
+    disconnector_.on_protocol_error(c, ReasonCode::protocol_error, PacketType::publish,
+                                    "a Subscription Identifier is for the broker to send");
+    return false;
+  }
+  if (const auto unsupported = find_not_offered(context_.settings, c.peer, p.qos, p.retain)) {
+    context_.report_denial(c, Denial::Kind::publish, p.topic, unsupported->why);
+    disconnector_.disconnect(c, unsupported->reason, unsupported->why);
+    return false;
+  }
+  return true;
+}
+
+bool Inbound::permit(Connection& c, const mqtt::Publish& p, bool has_bad_delay) {
+  constexpr auto action = Denial::Kind::publish;
+  const ShardSettings& settings = context_.settings;
+  if (p.qos != Qos::at_most_once && c.is_v5() &&
+      has_reached_receive_maximum(c.inbound, settings.receive_maximum)) {
+    disconnector_.on_protocol_error(
+        c, ReasonCode::receive_maximum_exceeded, PacketType::publish,
+        "more QoS 1 and 2 publishes are open than Receive Maximum allows");
+  } else if (is_too_large(settings, p.payload)) {
+    // A client that was disconnected for this would only send the message again.
+    context_.report_denial(c, action, p.topic, payload_too_large);
+    discard(c, p, ReasonCode::implementation_specific_error, AckText::too_large);
+  } else if (has_bad_delay) {
+    context_.report_denial(c, action, p.topic, no_delayed_topic);
+    discard(c, p, ReasonCode::topic_name_invalid, AckText::delayed_topic);
+  } else if (!authorizer_.acls_allow(c, action, p.topic) ||
+             !authorizer_.service_allows(c, action, p.topic)) {
+    discard(c, p, ReasonCode::not_authorized);
+  } else if (c.handshake.is_bridge &&
+             mqtt::has_passed(p.properties, mqtt::node_text(settings.node))) {  // A bridge loop.
+    ++context_.counters.repeated;
+    discard(c, p, ReasonCode::success);
+  } else {
+    return true;
+  }
+  return false;
+}
+
+void Inbound::accept(Connection& c, const mqtt::Publish& p, std::uint32_t delay_s) {
+  BytesView command_id;
+  const TopicKind kind = topic_kind(p.topic, context_.settings.command_prefix,
+                                    {c.client_id, c.peer.own_bridge}, command_id);
+  // The reply to a command cannot be delayed: the ledger records it when it arrives.
+  if (kind == TopicKind::forbidden || (kind == TopicKind::reply && delay_s != 0)) {
+    context_.report_denial(c, Denial::Kind::publish, p.topic, brokers_own);
+    return discard(c, p, ReasonCode::not_authorized, AckText::brokers_own);
+  }
+  if (kind == TopicKind::reply && p.qos != Qos::exactly_once) {
+    note_command_reply(c, p.topic, p.payload);
+  }
+  MessageView view;
+  view.origin = publisher_.next_origin();
+  view.stamp = {c.epoch, ++c.inbound.publishes, context_.wall};
+  if (p.expiry) view.expires_at = context_.store_now + std::uint64_t{*p.expiry} * 1000;
+  view.qos = static_cast<std::uint8_t>(p.qos);
+  view.retain = p.retain;
+  view.sender = c.client_id;
+  view.user = c.identity;
+  view.topic = p.topic;
+  view.properties = forwarded_properties(p.properties, p.properties_clean, properties_);
+  view.payload = p.payload;
+  const StoreMillis due_at = delay_s == 0 ? 0 : context_.store_now + std::uint64_t{delay_s} * 1000;
+  if (p.qos != Qos::exactly_once) return publish(c, p.packet_id, view, due_at);
+  if (c.is_persistent()) return store_until_release(c, p.packet_id, view, due_at);
+  keep_until_release(c, p.packet_id, view, due_at);
+}
+
+void Inbound::note_command_reply(const Connection& c, BytesView topic, BytesView payload) {
+  auto reply = parse_command_reply(c, context_.settings.command_prefix, topic, payload);
+  if (reply) publisher_.add_command_reply(std::move(*reply));
+}
+
+void Inbound::publish(Connection& c, mqtt::PacketId id, const MessageView& view,
+                      StoreMillis due_at) {
+  const bool is_acknowledged = view.qos != 0;
+  Waiter waiter;
+  if (is_acknowledged) waiter = {Waiter::Kind::connection, c.id, c.inbound.acks.next_place()};
+  Publisher::Outcome outcome{true, true};
+  if (due_at != 0) {
+    publisher_.publish_later({c.lane, 0, 0, 0, due_at, storage::Message::make(view), {}}, waiter);
+  } else {
+    outcome = publisher_.publish(view, nullptr, route_of(c, context_.settings.place()),
+                                 Publisher::Attempt::only, waiter, *this);
+  }
+  if (!is_acknowledged) return;
+  const ReasonCode reason =
+      outcome.matched || !c.is_v5() ? ReasonCode::success : ReasonCode::no_matching_subscribers;
+  if (outcome.waits) {
+    c.inbound.acks.push({id, PacketType::puback, reason, false});
+  } else {
+    acknowledge(c, id, PacketType::puback, reason);
+  }
+}
+
+void Inbound::on_published(const Waiter& waiter, bool failed) {
+  Connection* const c = context_.connections.find(waiter.owner);
+  if (c == nullptr || c->is_closing()) return;
+  const bool is_pubcomp = waiter.kind == Waiter::Kind::completion;
+  // Neither MQTT 3 nor PUBCOMP can report a failure. The client retries when it has reconnected.
+  if (failed && (is_pubcomp || !c->is_v5())) return disconnector_.on_not_stored(*c);
+  if (is_pubcomp) {
+    if (c->inbound.open_qos2 > 0) --c->inbound.open_qos2;
+    mqtt::encode_ack(c->output, c->version, PacketType::pubcomp,
+                     static_cast<mqtt::PacketId>(waiter.place), ReasonCode::success);
+    return context_.mark_dirty(*c);
+  }
+  if (failed) c->reading.block(ReadBlock::draining_acks);
+  c->inbound.acks.complete(waiter.place, failed ? ReasonCode::quota_exceeded : ReasonCode::success,
+                           AckText::not_stored);
+  send_ready_acks(*c);
+}
+
+// ---- QoS 2 -------------------------------------------------------------------------------------
+
+void Inbound::keep_until_release(Connection& c, mqtt::PacketId id, const MessageView& view,
+                                 StoreMillis due_at) {
+  InboundState& state = c.inbound;
+  if (state.unreleased.contains(id)) {
+    ++context_.counters.repeated;
+    return acknowledge(c, id, PacketType::pubrec, ReasonCode::success);
+  }
+  MessageRef message = storage::Message::make(view);
+  const std::uint64_t bytes = state.unreleased_bytes + message->encoded().size();
+  if (bytes > context_.settings.max_waiting) {
+    constexpr auto kind = Denial::Kind::unreleased;
+    context_.report_denial(c, kind, {}, why_of(kind));
+    if (!c.is_v5()) return disconnector_.disconnect(c, reason_of(kind));
+    return acknowledge(c, id, PacketType::pubrec, reason_of(kind), AckText::unreleased);
+  }
+  state.unreleased_bytes = bytes;
+  state.unreleased[id] = {std::move(message), due_at};
+  ++state.open_qos2;
+  acknowledge(c, id, PacketType::pubrec, ReasonCode::success);
+}
+
+void Inbound::store_until_release(Connection& c, mqtt::PacketId id, const MessageView& view,
+                                  StoreMillis due_at) {
+  InboundState& state = c.inbound;
+  const std::uint64_t position =
+      state.acks.push({id, PacketType::pubrec, ReasonCode::success, false});
+  if (state.storing.contains(id)) {  // Its PUBREC follows that of the first transmission.
+    ++state.repeats;
+    ++context_.counters.repeated;
+    return;
+  }
+  state.storing[id] = position;
+  const Carried message{storage::Message::make(view)};
+  HopBatches::Batch& hops = context_.to_leader(c.lane);
+  if (due_at != 0) {
+    hops.emplace_back(hop::PublishLater{c.lane, c.id, c.session, id, due_at, message, {}});
+    return;
+  }
+  // A command's state is a record of the same lane. The message follows it and is stored too, so
+  // PUBREC means that both are on disk.
+  auto reply = parse_command_reply(c, context_.settings.command_prefix, view.topic, view.payload);
+  const bool is_durable = reply || publisher_.has_durable_target(view);
+  if (reply) hops.emplace_back(std::move(*reply));
+  hops.emplace_back(hop::Receive{c.lane, c.id, c.session, id, is_durable, message});
+}
+
+void Inbound::on(const hop::Received& received) {
+  Connection* const c = context_.connections.find(received.connection);
+  if (c == nullptr || c->is_closing()) return;
+  InboundState& state = c->inbound;
+  const auto storing = state.storing.find(received.packet_id);
+  if (storing == state.storing.end()) return;
+  constexpr auto kind = Denial::Kind::unreleased;
+  const bool is_over_quota = received.result == hop::ReceiveResult::unreleased;
+  const bool is_taken = received.result == hop::ReceiveResult::taken;
+  if (is_over_quota) context_.report_denial(*c, kind, {}, why_of(kind));
+  if (!is_taken && !c->is_v5()) {
+    if (is_over_quota) return disconnector_.disconnect(*c, reason_of(kind));
+    return disconnector_.on_not_stored(*c);
+  }
+  const std::uint64_t position = storing->second;
+  state.storing.erase(storing);
+  if (is_taken) ++state.open_qos2;
+  const ReasonCode reason = is_taken ? ReasonCode::success : ReasonCode::quota_exceeded;
+  const AckText text = is_over_quota ? AckText::unreleased : AckText::not_stored;
+  state.acks.complete(position, reason, text);
+  if (state.repeats != 0) {
+    state.acks.complete_repeated(received.packet_id, reason, text, state.repeats);
+  }
+  send_ready_acks(*c);
+}
+
+bool Inbound::on_pubrel(Connection& c, mqtt::PacketId id) {
+  if (c.is_persistent()) {
+    context_.to_leader(c.lane).emplace_back(hop::Release{c.lane, c.id, c.session, id});
+    return true;
+  }
+  InboundState& state = c.inbound;
+  const auto found = state.unreleased.find(id);
+  if (found == state.unreleased.end()) {
+    write_ack(c, {id, PacketType::pubcomp, ReasonCode::packet_identifier_not_found});
+    context_.mark_dirty(c);
+    return true;
+  }
+  MessageView view = found->second.message->view();
+  const bool is_stored = view.retain || found->second.due_at != 0;
+  if (read_gate_.defers_publish(c, view.topic, Qos::exactly_once, is_stored)) return false;
+  const auto [message, due_at] = std::move(found->second);
+  state.unreleased.erase(found);
+  state.unreleased_bytes -= message->encoded().size();
+  const Waiter waiter{Waiter::Kind::completion, c.id, id};
+  if (due_at != 0) {
+    publisher_.publish_later({c.lane, 0, 0, 0, due_at, message, {}}, waiter);
+    return true;
+  }
+  note_command_reply(c, view.topic, view.payload);
+  view.user = c.identity;
+  const auto outcome = publisher_.publish(view, message, route_of(c, context_.settings.place()),
+                                          Publisher::Attempt::only, waiter, *this);
+  if (!outcome.waits) on_published(waiter, false);
+  return true;
+}
+
+void Inbound::on(const hop::Completed& completed) {
+  Connection* const c = context_.connections.find(completed.connection);
+  if (c == nullptr) return;
+  if (completed.known && c->inbound.open_qos2 > 0) --c->inbound.open_qos2;
+  write_ack(*c, {completed.packet_id, PacketType::pubcomp,
+                 completed.known ? ReasonCode::success : ReasonCode::packet_identifier_not_found});
+  context_.mark_dirty(*c);
+}
+
+// ---- acknowledgements --------------------------------------------------------------------------
+
+void Inbound::discard(Connection& c, const mqtt::Publish& p, ReasonCode reason, AckText text) {
+  if (p.qos == Qos::at_most_once) return;
+  const auto type = p.qos == Qos::at_least_once ? PacketType::puback : PacketType::pubrec;
+  // MQTT 3 has no reason codes, and allows a positive acknowledgement of a discarded message. Its
+  // PUBREL finds nothing and is answered all the same.
+  acknowledge(c, p.packet_id, type, c.is_v5() ? reason : ReasonCode::success, text);
+}
+
+void Inbound::acknowledge(Connection& c, mqtt::PacketId id, PacketType type, ReasonCode reason,
+                          AckText text) {
+  const AckRing::Entry ack{id, type, reason, true, text};
+  if (!c.inbound.acks.empty()) {
+    c.inbound.acks.push(ack);
+    return;
+  }
+  write_ack(c, ack);
+  context_.mark_dirty(c);
+}
+
+void Inbound::send_ready_acks(Connection& c) {
+  c.inbound.acks.release_ready([&](const AckRing::Entry& entry) { write_ack(c, entry); });
+  if (c.inbound.acks.empty()) c.reading.unblock(ReadBlock::draining_acks);
+  context_.mark_dirty(c);
+}
+
+}  // namespace naru::broker

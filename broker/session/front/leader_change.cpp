@@ -1,0 +1,97 @@
+#include "broker/session/front/leader_change.hpp"
+
+#include "broker/mqtt/topics.hpp"
+#include "broker/session/context/command_topic.hpp"
+#include "broker/session/context/group_identity.hpp"
+#include "broker/session/front/connection_values.hpp"
+
+namespace naru::broker {
+
+namespace {
+
+constexpr BytesView leader_moved = "its session has moved to another node; it can connect again";
+
+}  // namespace
+
+void LeaderChange::apply() {
+  const ShardSettings& settings = context_.settings;
+  context_.connections.clear_unled();
+  for (const auto& connection : context_.connections) {
+    Connection& c = *connection;
+    if (settings.cluster.can_publish() && c.subscriptions.pending_subscribes == 0) {
+      c.reading.unblock(ReadBlock::packet_order);
+    }
+    if (!c.is_accepted()) continue;
+    if (has_lost_leader(c.lane)) on_leader_lost(c);
+    // Accepted without a leader; its Attached is still in this shard's queue.
+    const bool is_attaching_alone =
+        c.state == Connection::State::attaching && old_leader(c.lane) == nowhere;
+    if (!c.is_live() && !is_attaching_alone) continue;
+    if (settings.leader_of(c.lane) == nowhere) {
+      c.reading.unblock(ReadBlock::presence);
+      context_.connections.add_unled(c);
+    }
+    finish_lost_joins(c);
+    announce(c);
+  }
+  for (Connection* const c : to_attach_) handshake_.attach_without_leader(*c);
+}
+
+Place LeaderChange::old_leader(LaneId lane) const {
+  if (!before_.leaders.empty()) return before_.leaders[lane];
+  return place_of(before_.member, context_.settings.shard_of_lane(lane));
+}
+
+bool LeaderChange::has_lost_leader(LaneId lane) const {
+  return old_leader(lane) != nowhere && context_.settings.leader_of(lane) != old_leader(lane);
+}
+
+bool LeaderChange::has_new_leader(LaneId lane) const {
+  const Place leader = context_.settings.leader_of(lane);
+  return leader != nowhere && leader != old_leader(lane);
+}
+
+void LeaderChange::on_leader_lost(Connection& c) {
+  const bool has_no_leader = context_.settings.leader_of(c.lane) == nowhere;
+  const bool is_attaching = c.state == Connection::State::attaching;
+  if (is_attaching && has_no_leader && needs_no_leader(c)) {
+    to_attach_.push_back(&c);
+  } else if (is_attaching) {
+    // The old leader may have stored a session, and a failure CONNACK would deny that.
+    disconnector_.close(c);
+  } else if (c.is_persistent() || c.handshake.has_will) {
+    disconnector_.disconnect(c, mqtt::ReasonCode::server_busy,
+                             has_no_leader ? leader_unreachable : leader_moved);
+  }
+}
+
+// A group whose leader was lost will not answer the member's announcement.
+void LeaderChange::finish_lost_joins(Connection& c) {
+  std::vector<mqtt::PacketId> lost;
+  for (const auto& [id, join] : c.subscriptions.joins) {
+    for (const auto& [index, row] : join.groups) {
+      if (has_lost_leader(lane_of_group(row.filter))) lost.push_back(id);
+    }
+  }
+  for (const mqtt::PacketId id : lost) subscriptions_.on(hop::GroupJoined{c.id, id});
+}
+
+// Reports the connection to the new leaders of its lane and of its groups.
+void LeaderChange::announce(Connection& c) {
+  const FilterList& filters = c.subscriptions.filters;
+  if (has_new_leader(c.lane)) {
+    c.reading.block(ReadBlock::presence);
+    context_.to_leader(c.lane).emplace_back(hop::Present{attach_of(c)});
+    const Bytes own_commands = command_topic(context_.settings.command_prefix, c.client_id, "x");
+    if (!c.is_persistent() && any_brings_command(filters, own_commands)) {
+      context_.to_leader(c.lane).emplace_back(hop::CommandOffer{c.client_id, c.id});
+    }
+  }
+  for (const FilterView& row : filters) {
+    if (mqtt::is_shared(row.filter) && has_new_leader(lane_of_group(row.filter))) {
+      subscriptions_.announce_member(c, MemberState::connected, row.row());
+    }
+  }
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,342 @@
+#include "broker/session/front/outbound.hpp"
+
+#include <algorithm>
+
+#include "broker/mqtt/encoder.hpp"
+#include "broker/mqtt/topics.hpp"
+#include "broker/session/context/command_topic.hpp"
+#include "broker/session/context/group_identity.hpp"
+#include "broker/session/front/answers.hpp"
+#include "broker/session/hop/subscription_options.hpp"
+
+namespace naru::broker {
+
+using mqtt::PacketType;
+using mqtt::Qos;
+using mqtt::ReasonCode;
+using storage::MessageRef;
+using storage::MessageView;
+
+namespace {
+
+constexpr std::uint64_t low_memory_queue_bytes = 1u << 20;
+constexpr std::size_t acked_commands_kept = 256;
+
+// Chooses a topic alias and returns the topic to write, which is empty if the client knows the
+// alias. A new alias is left out if it would make the packet too large for the client.
+BytesView apply_alias(Connection& c, const MessageView& view, mqtt::PublishHead& head) {
+  const TopicAliases::Choice choice = c.aliases.choose(view.topic);
+  head.topic_alias = choice.alias;
+  if (choice.known) return {};
+  if (c.packet_size_max != 0 && mqtt::publish_size(c.version, head, view.topic, view.properties,
+                                                   view.payload) > c.packet_size_max) {
+    head.topic_alias = 0;
+    return view.topic;
+  }
+  c.aliases.sent(view.topic, choice);
+  return view.topic;
+}
+
+}  // namespace
+
+void Outbound::write(Connection& c, const MessageView& view, mqtt::PacketId id,
+                     std::uint8_t options, bool dup, const SubscriptionIds& ids) {
+  ++context_.counters.deliveries_out;
+  const std::size_t before = c.output.size();
+  mqtt::PublishHead head = head_of(view, context_.store_now, id, options, dup, ids);
+  const BytesView topic = c.aliases.may_send() ? apply_alias(c, view, head) : view.topic;
+  mqtt::encode_publish(c.output, c.version, head, topic, view.properties, view.payload);
+  context_.counters.bytes_out += c.output.size() - before;
+  context_.mark_dirty(c);
+}
+
+// ---- clean sessions ----------------------------------------------------------------------------
+
+void Outbound::deliver(ConnectionId connection, const MessageView& view, MessageRef& kept,
+                       std::uint8_t options, const SubscriptionIds& ids) {
+  Connection* const c = context_.find_live(connection);
+  if (c == nullptr) return;
+  if ((options & member_flag) != 0 && !shares(c->subscriptions.filters, view.topic)) return;
+  if (!may_receive(*c, view.topic)) return;
+  if (!fits(*c, view, context_.store_now, options, ids)) {
+    ++context_.counters.dropped_too_large;
+    return;
+  }
+  const unsigned qos = options & 3u;
+  if (qos == 0) {
+    if (!is_output_full(*c)) return write(*c, view, 0, options, false, ids);
+    ++context_.counters.dropped_slow;
+    return;
+  }
+  budget_.expect_acks(qos);  // One for QoS 1, two for QoS 2.
+  OutboundState& state = c->outbound;
+  if (state.window.has_room() && state.waiting.empty() && !is_output_full(*c)) {
+    return write(*c, view, state.window.offer(static_cast<Qos>(qos)), options, false, ids);
+  }
+  if (!kept) kept = storage::Message::make(view);
+  enqueue(*c, kept, options, ids);
+}
+
+void Outbound::enqueue(Connection& c, const MessageRef& message, std::uint8_t options,
+                       const SubscriptionIds& ids) {
+  const ShardSettings& settings = context_.settings;
+  WaitingMessages& queue = c.outbound.waiting;
+  const std::uint64_t limit = settings.low_memory
+                                  ? std::min(settings.max_waiting, low_memory_queue_bytes)
+                                  : settings.max_waiting;
+  while (queue.bytes() + message->encoded().size() > limit) {
+    ++context_.counters.dropped_queue_full;
+    if (!settings.drop_oldest || queue.empty()) return;
+    answer_group(c.id, queue.pop().lent, AnswerKind::returned);
+  }
+  queue.push({message, options, ids, {}});
+}
+
+void Outbound::send_queued(Connection& c) {
+  OutboundState& state = c.outbound;
+  while (!state.waiting.empty() && state.window.has_room() && !is_output_full(c)) {
+    const WaitingMessage next = state.waiting.pop();
+    if (next.message->expired(context_.store_now)) {
+      ++context_.counters.dropped_expired;
+      answer_group(c.id, next.lent, AnswerKind::done);
+      continue;
+    }
+    if (!may_receive(c, next.message->view().topic)) {  // A reload may have changed the ACL.
+      answer_group(c.id, next.lent, AnswerKind::unfit);
+      continue;
+    }
+    const mqtt::PacketId id = state.window.offer(static_cast<Qos>(next.options & 3));
+    if (next.lent.number != 0) state.lent[id] = {next.lent};
+    write(c, next.message->view(), id, next.options, false, next.subscription_ids);
+  }
+  retained_.go_on(c);
+}
+
+void Outbound::on(hop::RetainedFound& found) {
+  Connection* const c = context_.find_live(found.connection);
+  if (c == nullptr) return;
+  retained_.watch().clean({context_.settings.place(), c->id}, found, [&](BytesView topic) {
+    return std::ranges::any_of(c->subscriptions.filters, [&](const FilterView& row) {
+      return mqtt::filter_matches(row.filter, topic);
+    });
+  });
+  SubscriptionIds ids;
+  for (std::size_t i = 0; i < found.messages.size(); ++i) {
+    MessageRef message = found.messages[i].message;
+    const MessageView& view = message->view();
+    if (is_echo(found.options[i], view, c->client_id)) continue;
+    const auto qos = std::min<std::uint8_t>(found.options[i] & 3, view.qos);
+    ids.clear();
+    if (found.subscription_ids[i] != 0) ids.push_back(found.subscription_ids[i]);
+    deliver(c->id, view, message, static_cast<std::uint8_t>(qos | retain_flag), ids);
+  }
+  on(found.rest);
+}
+
+void Outbound::on(hop::RetainedRest& rest) {
+  const Connection* const c = context_.find_live(rest.query.connection);
+  if (c == nullptr) return retained_.go_on_without(std::move(rest));
+  retained_.keep(std::move(rest));
+  retained_.go_on(*c);
+}
+
+// A command is sent only if the device has subscribed to its topic with QoS 1 or 2.
+void Outbound::on(hop::CommandDeliver& deliver) {
+  Connection* const c = context_.find_live(deliver.connection);
+  if (c == nullptr || c->is_persistent()) return;
+  if (deliver.message.message->expired(context_.store_now)) return;
+  if (std::ranges::find(acked_commands_, std::pair{c->id, deliver.id}) != acked_commands_.end()) {
+    context_.to_leader(c->lane).emplace_back(
+        hop::CommandAcked{c->client_id, std::move(deliver.id), false});
+    return;
+  }
+  OutboundState& state = c->outbound;
+  const MessageView& view = deliver.message.message->view();
+  const bool is_in_flight = std::ranges::any_of(
+      state.commands, [&](const auto& each) { return each.second == deliver.id; });
+  if (is_in_flight || !any_brings_command(c->subscriptions.filters, view.topic)) return;
+  if (!fits(*c, view, context_.store_now, 1, {}) || !may_receive(*c, view.topic)) return;
+  if (!state.window.has_room()) {
+    state.has_deferred_commands = true;
+    return;
+  }
+  const mqtt::PacketId id = state.window.offer(Qos::at_least_once);
+  state.commands[id] = deliver.id;
+  write(*c, view, id, 1, false, {});
+  context_.to_leader(c->lane).emplace_back(hop::CommandAcked{c->client_id, deliver.id, true});
+}
+
+void Outbound::on_time() {
+  if (acked_commands_.size() <= 2 * acked_commands_kept) return;
+  acked_commands_.erase(acked_commands_.begin(), acked_commands_.end() - acked_commands_kept);
+}
+
+// ---- persistent sessions -----------------------------------------------------------------------
+
+void Outbound::on(hop::QueueDeliver& deliver) {
+  Connection* const c = context_.find_live(deliver.connection);
+  const MessageView& view = deliver.message.message->view();
+  const bool is_current = c != nullptr && c->epoch == deliver.epoch;
+  const bool is_queued = deliver.packet_id != 0;  // Otherwise QoS 0.
+  if (!is_queued && (deliver.options & lent_flag) != 0) {
+    hop::GroupLend lend{is_current ? deliver.connection : 0, place_of(view.origin), deliver.options,
+                        std::move(deliver.message), std::move(deliver.subscription_ids)};
+    return on(lend);
+  }
+  if (!is_current) return;
+  // The message expired between two nodes. A queued one is sent all the same: if the hop that
+  // reports the drop were lost, it would be sent again after later ones. A command is never late.
+  if (deliver.message.message->expired(context_.store_now) &&
+      (!is_queued || is_command(context_.settings.command_prefix, view.topic))) {
+    ++context_.counters.dropped_expired;
+    if (is_queued) ack_to_lane(*c, deliver.packet_id, hop::AckKind::unfit);
+    return;
+  }
+  const bool is_allowed = may_receive(*c, view.topic);
+  if (!is_allowed ||
+      !fits(*c, view, context_.store_now, deliver.options, deliver.subscription_ids)) {
+    // The client may already have a retransmitted QoS 2 message, so no other member may get it.
+    const bool may_have_it = is_queued && deliver.dup && (deliver.options & 3) == 2;
+    if (is_allowed && (!is_queued || may_have_it)) ++context_.counters.dropped_too_large;
+    const auto kind = may_have_it  ? hop::AckKind::pubrec_refused
+                      : is_allowed ? hop::AckKind::too_large
+                                   : hop::AckKind::unfit;
+    if (is_queued) ack_to_lane(*c, deliver.packet_id, kind);
+    return;
+  }
+  if (!is_queued && is_output_full(*c)) {
+    ++context_.counters.dropped_slow;
+    return;
+  }
+  write(*c, view, deliver.packet_id, deliver.options, deliver.dup, deliver.subscription_ids);
+}
+
+void Outbound::on(const hop::QueueRelease& release) {
+  Connection* const c = context_.find_live(release.connection);
+  if (c == nullptr) return;
+  mqtt::encode_ack(c->output, c->version, PacketType::pubrel, release.packet_id,
+                   ReasonCode::success);
+  context_.mark_dirty(*c);
+}
+
+void Outbound::ack_to_lane(const Connection& c, mqtt::PacketId id, hop::AckKind kind) {
+  context_.to_leader(c.lane).emplace_back(hop::QueueAck{c.lane, c.session, c.epoch, id, kind});
+}
+
+// ---- shared subscriptions ----------------------------------------------------------------------
+
+void Outbound::on(hop::GroupLend& lend) {
+  Connection* const c = context_.connections.find(lend.connection);
+  // The member is the session if that is persistent, and the connection otherwise.
+  const bool is_persistent = c != nullptr && c->is_persistent();
+  const ConnectionId by = is_persistent ? 0 : lend.connection;
+  const MessageView& view = lend.message.message->view();
+  if (c == nullptr || !c->is_live() ||
+      (!is_persistent && !shares(c->subscriptions.filters, view.topic))) {
+    return answer_group(by, lend.place, AnswerKind::absent);
+  }
+  if (!may_receive(*c, view.topic) ||
+      !fits(*c, view, context_.store_now, lend.options, lend.subscription_ids)) {
+    return answer_group(by, lend.place, AnswerKind::unfit);
+  }
+  WaitingMessages& queue = c->outbound.waiting;
+  const bool is_qos0 = (lend.options & 3) == 0;
+  const bool is_slow = is_qos0 ? is_output_full(*c)
+                               : !queue.empty() && queue.bytes() > context_.settings.max_waiting;
+  if (is_slow) return answer_group(by, lend.place, AnswerKind::failed);  // The group retries.
+  if (is_qos0) {
+    write(*c, view, 0, lend.options, false, lend.subscription_ids);
+    return answer_group(by, lend.place, AnswerKind::done);
+  }
+  queue.push({lend.message.message, lend.options, std::move(lend.subscription_ids), lend.place});
+  send_queued(*c);
+}
+
+// The group has stored that no other member gets the message, so its PUBREC can be answered.
+void Outbound::on(const hop::GroupTaken& taken) {
+  Connection* const c = context_.find_live(taken.connection);
+  if (c == nullptr) return;
+  c->outbound.lent.erase(taken.packet_id);
+  send_pubrel(*c, taken.packet_id);
+}
+
+void Outbound::release(Connection& c) {
+  OutboundState& state = c.outbound;
+  for (const auto& [id, lent] : state.lent) {
+    // A QoS 2 message that the client may have must not go to another member (MQTT-4.8.2-5).
+    const bool may_have_it = state.window.awaits(PacketType::pubrec, id);
+    if (may_have_it) ++context_.counters.dropped_group_ended;
+    answer_group(c.id, lent.place, may_have_it ? AnswerKind::done : AnswerKind::returned);
+  }
+  state.lent.clear();
+  while (!state.waiting.empty()) answer_group(c.id, state.waiting.pop().lent, AnswerKind::returned);
+}
+
+void Outbound::answer_group(ConnectionId by, const GroupPlace& place, AnswerKind kind) {
+  if (place.number == 0) return;
+  context_.to_leader(place.lane).emplace_back(hop::GroupAnswer{place, kind, by, 0, 0, 0, 0});
+}
+
+// ---- acknowledgements --------------------------------------------------------------------------
+
+void Outbound::on_ack(Connection& c, PacketType type, const mqtt::Ack& ack) {
+  if (!c.is_persistent()) return on_clean_ack(c, type, ack);
+  hop::AckKind kind = hop::AckKind::puback;
+  if (type == PacketType::pubcomp) kind = hop::AckKind::pubcomp;
+  if (type == PacketType::pubrec) {
+    kind = mqtt::is_failure(ack.reason) ? hop::AckKind::pubrec_refused : hop::AckKind::pubrec;
+  }
+  ack_to_lane(c, ack.packet_id, kind);
+}
+
+void Outbound::on_clean_ack(Connection& c, PacketType type, const mqtt::Ack& ack) {
+  OutboundState& state = c.outbound;
+  if (!state.lent.empty() && on_group_ack(c, type, ack)) return;
+  const mqtt::PacketId id = ack.packet_id;
+  if (type == PacketType::pubrec && !mqtt::is_failure(ack.reason)) return send_pubrel(c, id);
+  bool is_freed = false;
+  if (type == PacketType::puback) is_freed = state.window.on_puback(id);
+  if (type == PacketType::pubcomp) is_freed = state.window.on_pubcomp(id);
+  if (type == PacketType::pubrec) is_freed = state.window.on_refusal(id);
+  if (!is_freed) return;
+  const auto command = state.commands.find(id);
+  if (command != state.commands.end()) {
+    acked_commands_.emplace_back(c.id, command->second);
+    context_.to_leader(c.lane).emplace_back(
+        hop::CommandAcked{c.client_id, std::move(command->second), false});
+    state.commands.erase(command);
+  }
+  send_queued(c);
+  if (state.window.has_room() && std::exchange(state.has_deferred_commands, false)) {
+    context_.to_leader(c.lane).emplace_back(hop::CommandOffer{c.client_id, c.id});
+  }
+}
+
+bool Outbound::on_group_ack(Connection& c, PacketType type, const mqtt::Ack& ack) {
+  OutboundState& state = c.outbound;
+  const auto lent = state.lent.find(ack.packet_id);
+  if (lent == state.lent.end()) return false;
+  if (type == PacketType::pubrec && !mqtt::is_failure(ack.reason)) {  // PUBREL follows GroupTaken.
+    lent->second.is_received = true;
+    const GroupPlace& place = lent->second.place;
+    context_.to_leader(place.lane)
+        .emplace_back(hop::GroupAnswer{place, AnswerKind::received, c.id, ack.packet_id, 0, 0, 0});
+    return true;
+  }
+  const bool is_freed = (type == PacketType::puback && state.window.on_puback(ack.packet_id)) ||
+                        (type == PacketType::pubrec && state.window.on_refusal(ack.packet_id));
+  if (!is_freed) return true;
+  answer_group(c.id, lent->second.place, AnswerKind::done);
+  state.lent.erase(lent);
+  send_queued(c);
+  return true;
+}
+
+void Outbound::send_pubrel(Connection& c, mqtt::PacketId id) {
+  const bool is_known = c.outbound.window.on_pubrec(id);
+  write_ack(c, {id, PacketType::pubrel,
+                is_known ? ReasonCode::success : ReasonCode::packet_identifier_not_found});
+  context_.mark_dirty(c);
+}
+
+}  // namespace naru::broker

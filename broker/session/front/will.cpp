@@ -1,0 +1,69 @@
+#include "broker/session/front/will.hpp"
+
+#include <memory>
+#include <utility>
+
+#include "broker/session/front/connection_values.hpp"
+#include "broker/session/front/delayed_topic.hpp"
+#include "broker/session/front/forwarded_properties.hpp"
+#include "broker/session/front/topic_kind.hpp"
+
+namespace naru::broker {
+
+NotOffered check_will(FrontContext& context, Authorizer& authorizer, const Connection& c,
+                      std::optional<mqtt::Will>& will) {
+  using mqtt::ReasonCode;
+  constexpr auto publish = Denial::Kind::publish;
+  constexpr NotOffered not_authorized{ReasonCode::not_authorized, {}};
+  if (!will) return {};
+  const ShardSettings& settings = context.settings;
+  const BytesView topic = will->topic;
+  if (is_delayed(topic)) {
+    context.report_denial(c, publish, topic, no_delayed_will);
+    return {ReasonCode::topic_name_invalid, no_delayed_will};
+  }
+  BytesView command_id;
+  const TopicKind kind =
+      topic_kind(topic, settings.command_prefix, {c.client_id, c.peer.own_bridge}, command_id);
+  if (kind != TopicKind::ordinary) {
+    context.report_denial(c, publish, topic, brokers_own);
+    return not_authorized;
+  }
+  if (is_too_large(settings, will->payload)) {
+    context.report_denial(c, publish, topic, payload_too_large);
+    return c.is_v5() ? NotOffered{ReasonCode::packet_too_large, payload_too_large} : not_authorized;
+  }
+  if (const auto unsupported = find_not_offered(settings, c.peer, will->qos, will->retain)) {
+    context.report_denial(c, publish, topic, unsupported->why);
+    return c.is_v5() ? *unsupported : not_authorized;
+  }
+  if (authorizer.acls_allow(c, publish, topic)) {
+    if (authorizer.service_allows(c, publish, topic)) return {};
+    const KnownRight* const answer = find_right(c, Access::write, topic);
+    if (answer != nullptr && !answer->fault.empty()) return {ReasonCode::server_unavailable, {}};
+  }
+  if (c.is_v5()) return not_authorized;
+  will.reset();
+  return {};
+}
+
+storage::WillRow encode_will(const Connection& c, const mqtt::Will& will,
+                             const storage::Origin& origin, WallMillis now) {
+  Bytes properties;
+  storage::MessageView view;
+  view.origin = origin;
+  view.stamp.received_at = now;
+  view.qos = static_cast<std::uint8_t>(will.qos);
+  view.retain = will.retain;
+  view.sender = c.client_id;
+  view.topic = will.topic;
+  view.properties = forwarded_properties(will.properties, will.properties_clean, properties);
+  view.payload = will.payload;
+  if (will.expiry) view.expires_at = storage::WillRow::expires;
+  Bytes encoded;
+  storage::encode_message(view, encoded);
+  return {std::make_shared<const Bytes>(std::move(encoded)), will.delay_interval,
+          will.expiry.value_or(0)};
+}
+
+}  // namespace naru::broker
