@@ -11,6 +11,7 @@
 #include <cstdint>
 
 #include "storage/base/clock.hpp"
+#include "storage/base/fault_switch.hpp"
 
 namespace naru::cluster {
 
@@ -61,7 +62,7 @@ struct MembershipSettings {
   Duration conflict_after{Seconds{10}};  // Since the start; until then it may be an echo.
   Duration conflict_kept{Seconds{30}};
 
-  PlantedFault planted = PlantedFault::none;
+  FaultSwitch<PlantedFault> planted;
 };
 
 }  // namespace naru::cluster

@@ -51,7 +51,7 @@ void SimNode::send(std::uint16_t from, Place place, std::vector<Hop> hops, Insta
 void SimNode::tell_news() {
   if (!routes_.has_news()) return;
   std::vector<RouteNews> news = routes_.take_news_and_sum();
-  const PlantedFault planted = options_.settings.planted;
+  const auto planted = options_.settings.planted;
   if (planted == PlantedFault::reorder_news) std::ranges::reverse(news);
   if (planted == PlantedFault::keep_unwanted) {
     std::erase_if(news, [](const auto& each) { return each.kind == RouteNews::Kind::unwanted; });

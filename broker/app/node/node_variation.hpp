@@ -8,13 +8,15 @@
 #include <cstdint>
 #include <memory>
 
+#include "storage/base/fault_switch.hpp"
+
 namespace naru::broker {
 
 enum class PlantedFault : std::uint8_t;  // broker/session/context/planted_fault.hpp
 
 struct NodeVariation {
   std::shared_ptr<void> file_system;  // Loses what was not synced; empty: the machine's.
-  PlantedFault planted{};
+  FaultSwitch<PlantedFault> planted;
 };
 
 }  // namespace naru::broker

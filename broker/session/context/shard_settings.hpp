@@ -14,8 +14,10 @@
 #include "broker/rules/lookup_table.hpp"
 #include "broker/session/context/client_limits.hpp"
 #include "broker/session/context/cluster_view.hpp"
+#include "broker/session/hop/hop_values.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/clock.hpp"
+#include "storage/base/fault_switch.hpp"
 
 namespace naru::broker {
 
@@ -63,7 +65,7 @@ struct ShardSettings {
 
   ClusterView cluster;
 
-  PlantedFault planted{};  // In test builds.
+  FaultSwitch<PlantedFault> planted;  // In test builds.
 
   Place place() const { return place_of(cluster.member, shard); }
   // Of this node: where the lane is led if it is led here, and where its clients are connected.
