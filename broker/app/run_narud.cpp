@@ -12,6 +12,7 @@
 
 #include "broker/app/code_pages.hpp"
 #include "broker/app/command_line.hpp"
+#include "broker/app/node/node.hpp"
 #include "broker/app/pid_file.hpp"
 #include "broker/app/service_socket.hpp"
 #include "storage/base/log.hpp"
@@ -106,7 +107,7 @@ int next_signal(const sigset_t& signals, SignsOfLife& life) {
 }
 
 void connect_reloads(Node& node, const ServiceSocket& service) {
-  node.tell_reloads_to([&node, &service](bool begins) {
+  node.reloader().set_observer([&node, &service](bool begins) {
     if (begins) {
       service.reloading(node.now());
     } else {
@@ -139,7 +140,7 @@ class Start {
  private:
   std::unique_ptr<Node> make() {
     auto node = std::make_unique<Node>(*line_.config, variation_.node);
-    node->read_again_by([reread = line_.reread, adjust = variation_.adjust] {
+    node->reloader().set_source([reread = line_.reread, adjust = variation_.adjust] {
       ConfigOutcome outcome = reread();
       if (adjust) adjust(outcome.config);
       return outcome;
@@ -191,7 +192,7 @@ int run_narud(int argc, char** argv, const Variation& variation) {
   give_back_code_pages();
   SignsOfLife life{node, service};
   int signal = next_signal(signals, life);
-  for (; signal == SIGHUP; signal = next_signal(signals, life)) node.reload_now();
+  for (; signal == SIGHUP; signal = next_signal(signals, life)) node.reloader().reload();
   if (signal == variation.end_signal) variation.on_end_signal();
   log(Severity::notice, "stopping", {{"signal", signal}});
   service.stopping();

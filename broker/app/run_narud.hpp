@@ -7,10 +7,11 @@
 
 #include <functional>
 
-#include "broker/app/node/node.hpp"
-#include "broker/config/config.hpp"
+#include "broker/app/node/node_variation.hpp"
 
 namespace naru::broker {
+
+struct Config;
 
 // How a test build differs from narud. Called on the main thread.
 struct Variation {

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "broker/app/run_narud.hpp"
+#include "broker/config/config.hpp"
 #include "broker/session/context/planted_fault.hpp"
 #include "storage/kv/power_loss_fs.hpp"
 

@@ -19,7 +19,7 @@
 #include <boost/asio/thread_pool.hpp>
 
 #include "broker/app/store/node_store.hpp"
-#include "broker/net/shard/shard.hpp"
+#include "broker/net/shard/shards.hpp"
 #include "cluster/lanes/move_messages.hpp"
 #include "storage/kv/committer.hpp"
 #include "storage/tables/lane_reader.hpp"
@@ -29,7 +29,6 @@ namespace naru::broker {
 class LaneCarrier {
  public:
   using Lanes = std::vector<LaneId>;
-  using Shards = std::vector<std::unique_ptr<Shard>>;
   using Told = std::function<void(bool)>;
 
   // failed: the store has, and not for want of room.

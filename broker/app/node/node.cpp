@@ -22,6 +22,11 @@ namespace {
 
 constexpr Seconds stop_limit{10};  // For commits that are under way when the node stops.
 
+std::uint16_t shard_count(const Config& config) {
+  const unsigned processors = std::max(1u, std::thread::hardware_concurrency());
+  return static_cast<std::uint16_t>(config.shards != 0 ? config.shards : processors);
+}
+
 // A lane's share of a stream's keys, and some more, since keys do not spread evenly.
 std::size_t keys_per_lane(std::uint64_t keys_max) {
   const double share = static_cast<double>(keys_max) / cluster::lane_count;
@@ -33,13 +38,23 @@ std::size_t keys_per_lane(std::uint64_t keys_max) {
 
 Node::Node(Config config, NodeVariation variation)
     : config_(std::move(config)),
-      in_force_(config_),
       variation_(std::move(variation)),
-      disk_(config_),
-      memory_(config_.memory_limit),
-      door_(config_) {}
+      cluster_services_(clock_, shards_, shard_count(config_), membership_,
+                        shard_services_.pressure(), resources_.disk(), api_),
+      reloader_(
+          config_, clock_.system(), {gate_, access_, limiter_, listeners_, membership_, shards_},
+          [this](const Config& next, std::uint16_t shard) { return settings_of(next, shard); }),
+      pulse_(shard_count(config_)) {}
 
-Node::~Node() { stop(); }
+std::string Node::stuck_part(Duration limit) {
+  const auto silent = pulse_.round(
+      [this](std::size_t n) { shards_[n]->post([this, n](ShardCore&) { pulse_.on_answer(n); }); });
+  if (silent) return "shard " + std::to_string(*silent) + " does not answer";
+  const Duration waited = threads_.committer->stats().oldest_wait;
+  if (waited <= limit) return {};
+  const auto seconds = std::chrono::duration_cast<Seconds>(waited).count();
+  return "a commit has waited for the disk for " + std::to_string(seconds) + " s";
+}
 
 // ---- start -------------------------------------------------------------------------------------
 
@@ -52,7 +67,9 @@ ShardSettings Node::settings_of(const Config& config, std::uint16_t shard) const
   settings.planted = variation_.planted;
   settings.shard = shard;
   settings.shards = static_cast<std::uint16_t>(config_.shards);
-  if (directory_) settings.cluster = first_view(*directory_, cluster_->self(), settings.shards);
+  if (membership_.directory)
+    settings.cluster =
+        first_view(*membership_.directory, membership_.cluster->self(), settings.shards);
   settings.max_inflight = std::min(config.max_inflight_messages, limits::queued_packet_ids);
   if (settings.max_inflight == 0) settings.max_inflight = limits::queued_packet_ids;
   settings.topic_aliases_in = config.max_topic_alias;
@@ -84,77 +101,57 @@ ShardSettings Node::settings_of(const Config& config, std::uint16_t shard) const
 }
 
 Result<void> Node::start() {
-  started_ = clock_.now();
-  if (config_.shards == 0) config_.shards = std::max(1u, std::thread::hardware_concurrency());
-  const auto looked = look_at_store(config_, clock_, store_, variation_.file_system);
-  if (!looked) return looked;
-  const auto joined = join_cluster();
-  if (!joined) return joined;
-  const auto ruled = rules_.load(config_, routes_);
-  if (!ruled) return ruled;
+  clock_.start();
+  config_.shards = shard_count(config_);
+  auto step = look_at_store(config_, clock_.system(), store_, variation_.file_system);
+  if (step) step = membership_.join(config_, store_, routes_);
+  if (step) step = load_rules_and_access();
+  if (!step) return step;
+  create_shards();
+  const auto recovered = recover_lanes();
+  if (!recovered) return recovered.error();
+  start_committer(recovered->next_journal_number);
+  threads_.reader = std::make_unique<asio::thread_pool>(1);
+  threads_.copier = std::make_unique<asio::thread_pool>(1);
+  access_.start();
+  start_shards();
+  resources_.check_disk();
+  if (membership_.cluster) serve_cluster(*recovered);
+  step = start_pipeline();
+  if (step) step = start_listeners();
+  if (!step) return step;
+  sources_.start();
+  housekeeper_.start();
+  return {};
+}
+
+Result<void> Node::load_rules_and_access() {
+  const auto loaded = rules_.load(config_, routes_);
+  if (!loaded) return loaded;
   const auto switches = storage::read_rule_switches(*store_.look);
   if (!switches) return switches.error();
   rules_.use(switches->switches);
   gate_.set_secret(store_.secret);
-  const auto gated = gate_.load(config_);
-  if (!gated) return gated;
+  return gate_.load(config_);
+}
+
+void Node::create_shards() {
   std::random_device device;
   for (std::uint16_t shard = 0; shard < config_.shards; ++shard) {
     const Rng rng{std::uint64_t{device()} << 32 | device()};
-    shards_.push_back(std::make_unique<Shard>(*this, settings_of(config_, shard), routes_, gate_,
-                                              rules_.rules(), rng));
-    shards_.back()->core().encode_hops = config_.front_hop == FrontHop::encode;
-    if (directory_) shards_.back()->core().lanes().handover().set_terms(terms_of(*directory_));
+    shards_.push_back(std::make_unique<Shard>(shard_services_, settings_of(config_, shard), routes_,
+                                              gate_, rules_.rules(), rng));
+    ShardCore& core = shards_.back()->core();
+    core.encode_hops = config_.front_hop == FrontHop::encode;
+    if (membership_.directory) core.lanes().handover().set_terms(terms_of(*membership_.directory));
   }
-  const auto recovered = recover_lanes();
-  if (!recovered) return recovered.error();
-  for (auto* const pulse : {&pulse_, &beat_}) *pulse = std::make_unique<Pulse>(shards_.size());
-  reader_ = std::make_unique<asio::thread_pool>(1);
-  copier_ = std::make_unique<asio::thread_pool>(1);
-  slow_admissions_ = std::make_unique<AdmissionQueue>(
-      std::max(1u, shards() / 2u), [this](AdmissionQueue::Waiting each) { judge(each); });
-  const cluster::move::Kept moving = cluster_ ? cluster_->moving() : cluster::move::Kept{};
-  for (const auto& shard : shards_) {
-    if (moving.given) shard->core().lanes().handover().close(moving.given->lanes);
-    shard->core().begin_turn(now(), store_now(), wall());
-    shard->core().lanes().date_streams([this](WallMillis received_at) {
-      return storage::latest_store_time(store_.clock, received_at, store_now());
-    });
-    shard->core().start();
-    shard->start();
-  }
-  watch_disk(&DiskWatch::look);
-  if (cluster_) {
-    const auto listen = [this](bool accepts) {
-      for (const auto& shard : shards_) {
-        shard->post([edge = shard.get(), accepts](ShardCore&) { edge->set_listening(accepts); });
-      }
-    };
-    cluster_->serve(
-        *this, *carrier_,
-        {*directory_, member_, store_.node.incarnation, shards(), listen, recovered->left_behind});
-  }
-  const auto bridged = bridges_.start(config_, store_);
-  if (!bridged) return bridged;
-  const auto sunk = sinks_.start(config_, *store_.kv, store_.node.node);
-  if (!sunk) return sunk;
-  sources_.prepare(
-      config_, store_.node.node, [this] { return store_now(); },
-      [this](const HttpRequest& request, const auto& told) {
-        shards_[0]->post([this, request, told](ShardCore&) { http_->answer(request, told); });
-      });
-  const auto doors = open_doors();
-  if (!doors) return doors;
-  sources_.start();
-  housekeeper_ = std::thread([this] { keep_house(); });
-  return {};
 }
 
 Result<Recovered> Node::recover_lanes() {
   const auto home = [this](LaneId lane) -> LaneShard& {
     return shards_[lane % shards_.size()]->core().lanes();
   };
-  const cluster::move::Kept moving = cluster_ ? cluster_->moving() : cluster::move::Kept{};
+  const cluster::move::Kept moving = membership_.moving();
   const RecoveryTarget target{
       [&](LaneId lane) -> LaneState& { return home(lane).lane(lane); },
       [&](BytesView topic, std::uint64_t version, storage::MessageRef message) {
@@ -163,7 +160,8 @@ Result<Recovered> Node::recover_lanes() {
       routes_,
       store_.horizon,
       [&](LaneId lane) {
-        return !directory_ || cluster::leads(member_, lane, *directory_, moving);
+        return !membership_.directory ||
+               cluster::leads(membership_.member, lane, *membership_.directory, moving);
       },
       store_.node.node,
       [&](const Arrived& arrived) { home(arrived.lane).load(arrived); },
@@ -190,7 +188,6 @@ Result<Recovered> Node::recover_lanes() {
        {"unreadable", recovered->unreadable},
        {"incarnation", store_.node.incarnation}});
   tell_of_left_streams(shards_, config_.streams);
-  start_committer(recovered->next_journal_number);
   return recovered;
 }
 
@@ -203,45 +200,84 @@ void Node::start_committer(std::uint64_t first_journal_number) {
     options.lazy_max = std::max<Duration>(options.lazy_max, options.gather);
   }
   options.add_rows = [this](storage::Batch& batch) {
-    add_store_time(store_, batch, store_now(), wall());
+    add_store_time(store_, batch, clock_.store_now(), clock_.wall());
   };
-  committer_ = std::make_unique<storage::Committer>(*store_.kv, options, first_journal_number);
+  threads_.committer =
+      std::make_unique<storage::Committer>(*store_.kv, options, first_journal_number);
   for (const auto& shard : shards_) {
-    committer_->add_source([this, &shard = *shard](std::vector<storage::CommitOutcome>&& outcomes) {
-      for (const storage::CommitOutcome& each : outcomes) {
-        if (each.failure && *each.failure != Errc::no_space) end_process(*each.failure);
-      }
-      shard.put_outcomes(std::move(outcomes));
-      sinks_.wake();
-      watch_disk(&DiskWatch::look_for_less);  // A second is long for a fast writer.
-    });
+    threads_.committer->add_source(
+        [this, &shard = *shard](std::vector<storage::CommitOutcome>&& outcomes) {
+          for (const storage::CommitOutcome& each : outcomes) {
+            if (each.failure && *each.failure != Errc::no_space)
+              exit_on_store_failure(*each.failure);
+          }
+          shard.put_outcomes(std::move(outcomes));
+          sinks_.wake();
+          resources_.check_disk_for_less();  // A second is long for a fast writer.
+        });
   }
-  if (cluster_) {
-    carrier_ = std::make_unique<LaneCarrier>(store_, shards_, &Node::end_process);
-    carrier_->use(*committer_);
+  if (membership_.cluster) {
+    membership_.carrier = std::make_unique<LaneCarrier>(store_, shards_, exit_on_store_failure);
+    membership_.carrier->use(*threads_.committer);
   }
-  committer_->start();
+  threads_.committer->start();
 }
 
-Result<void> Node::open_doors() {
-  auto opened = open_listeners(config_, shards());
+void Node::start_shards() {
+  const cluster::move::Kept moving = membership_.moving();
+  for (const auto& shard : shards_) {
+    ShardCore& core = shard->core();
+    if (moving.given) core.lanes().handover().close(moving.given->lanes);
+    core.begin_turn(clock_.now(), clock_.store_now(), clock_.wall());
+    core.lanes().date_streams([this](WallMillis received_at) {
+      return storage::latest_store_time(store_.clock, received_at, clock_.store_now());
+    });
+    core.start();
+    shard->start();
+  }
+}
+
+void Node::serve_cluster(const Recovered& recovered) {
+  const auto listen = [this](bool accepts) {
+    for (const auto& shard : shards_) {
+      shard->post([edge = shard.get(), accepts](ShardCore&) { edge->set_listening(accepts); });
+    }
+  };
+  membership_.cluster->serve(cluster_services_, *membership_.carrier,
+                             {*membership_.directory, membership_.member, store_.node.incarnation,
+                              control_.shards(), listen, recovered.left_behind});
+}
+
+Result<void> Node::start_pipeline() {
+  auto step = bridges_.start(config_, store_);
+  if (step) step = sinks_.start(config_, *store_.kv, store_.node.node);
+  if (!step) return step;
+  sources_.prepare(
+      config_, store_.node.node, [this] { return clock_.store_now(); },
+      [this](HttpRequest request, std::function<void(HttpResponse)> done) {
+        api_.answer(shards_, std::move(request), std::move(done));
+      });
+  return {};
+}
+
+Result<void> Node::start_listeners() {
+  auto opened = open_listeners(config_, control_.shards());
   if (!opened) return opened.error();
   listeners_ = std::move(*opened);
   for (const OpenListener& each : listeners_) {
-    for (std::uint16_t shard = 0; shard < shards(); ++shard) {
+    for (std::size_t shard = 0; shard < shards_.size(); ++shard) {
       const int fd = each.sockets[shard];
       Shard* const edge = shards_[shard].get();
       edge->post([edge, fd, to = each.listener](ShardCore&) { edge->listen(fd, *to); });
     }
     log(Severity::notice, "listening", {{"address", each.address}, {"port", each.port}});
   }
-  http_ = std::make_unique<HttpServer>(shards_[0]->context(), config_.api_socket, make_api(*this));
-  const auto serving = http_->start();
+  asio::io_context& first = shards_[0]->context();
+  api_.server = std::make_unique<HttpServer>(first, config_.api_socket, make_api(control_));
+  const auto serving = api_.server->start();
   if (!serving) return serving;
-  if (config_.sys_interval != 0) {
-    start_sys_topics(shards_[0]->context(), this, Seconds{config_.sys_interval});
-  }
-  is_open_ = true;
+  if (config_.sys_interval != 0) start_sys_topics(first, &control_, Seconds{config_.sys_interval});
+  api_.is_open = true;
   if (!config_.port_file.empty()) return write_port_file(config_.port_file, listeners_);
   return {};
 }
@@ -263,21 +299,34 @@ bool ask(Shard& shard, std::function<bool()> question) {
 }  // namespace
 
 void Node::stop() {
-  {
-    const std::lock_guard lock{stop_mutex_};
-    if (std::exchange(stopping_, true)) return;
-  }
-  stop_signal_.notify_all();
-  if (housekeeper_.joinable()) housekeeper_.join();
+  if (std::exchange(is_stopped_, true)) return;
+  housekeeper_.stop();
   sources_.stop();
-  if (http_) {
-    ask(*shards_[0], [http = http_.get()] {
-      http->stop();
+  if (api_.server) {
+    ask(*shards_[0], [server = api_.server.get()] {
+      server->stop();
       return true;
     });
   }
   bridges_.stop();
   sinks_.stop();
+  const bool is_clean = drain_shards();
+  if (membership_.cluster) membership_.cluster->stop();
+  if (threads_.committer) threads_.committer->stop();
+  if (membership_.carrier) membership_.carrier->stop();
+  access_.stop();
+  if (threads_.reader) threads_.reader->join();
+  if (threads_.copier) threads_.copier->join();
+  for (const auto& shard : shards_) shard->join();
+  api_.server.reset();
+  if (store_.kv && threads_.committer) store_stop(is_clean);
+  // Shard 0 goes last: unfinished work of the others holds coroutines that end in its context.
+  while (!shards_.empty()) shards_.pop_back();
+  for (const OpenListener& each : listeners_) each.remove_path();
+  sinks_.end();
+}
+
+bool Node::drain_shards() {
   for (const auto& shard : shards_) shard->begin_stop();
   const Instant limit = now() + stop_limit;
   bool is_saved = true;
@@ -288,30 +337,19 @@ void Node::stop() {
     }
     is_saved = is_saved && ask(*edge, [edge] { return edge->core().lanes().is_saved(); });
   }
-  if (cluster_) cluster_->stop();
-  if (committer_) committer_->stop();
-  if (carrier_) carrier_->stop();
-  access_caller_.stop();
-  if (slow_admissions_) slow_admissions_->stop();  // Whoever waits has been told goodbye.
-  if (reader_) reader_->join();
-  if (copier_) copier_->join();
-  for (const auto& shard : shards_) shard->join();
-  http_.reset();
-  if (store_.kv && committer_) {
-    storage::Batch batch;
-    batch.put(storage::Family::meta, storage::time_key,
-              storage::encode_row(storage::TimeRow{store_now(), wall()}));
-    if (is_saved) {
-      batch.put(storage::Family::meta, storage::stop_key,
-                storage::encode_row(storage::StopRow{store_.node.incarnation}));
-    }
-    const auto kept = store_.kv->commit(batch, storage::Durability::synced);
-    if (!kept) log(Severity::error, "store_time_not_kept", {{"reason", kept.error().text}});
+  return is_saved;
+}
+
+void Node::store_stop(bool is_clean) {
+  storage::Batch batch;
+  batch.put(storage::Family::meta, storage::time_key,
+            storage::encode_row(storage::TimeRow{clock_.store_now(), clock_.wall()}));
+  if (is_clean) {
+    batch.put(storage::Family::meta, storage::stop_key,
+              storage::encode_row(storage::StopRow{store_.node.incarnation}));
   }
-  // The first is the last: what the others have not done holds coroutines that end in its context.
-  while (!shards_.empty()) shards_.pop_back();
-  for (const OpenListener& each : listeners_) each.remove_path();
-  sinks_.end();
+  const auto kept = store_.kv->commit(batch, storage::Durability::synced);
+  if (!kept) log(Severity::error, "store_time_not_kept", {{"reason", kept.error().text}});
 }
 
 }  // namespace naru::broker

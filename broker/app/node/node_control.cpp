@@ -1,240 +1,195 @@
-// Node's part behind the control interface.
+// Lambdas and awaitables get a name before co_await: g++ 12 destroys such temporaries twice.
 
-#include <algorithm>
-#include <cstdio>
+#include "broker/app/node/node_control.hpp"
 
-#include <boost/asio/associated_executor.hpp>
+#include <boost/asio/as_tuple.hpp>
 #include <boost/asio/async_result.hpp>
 #include <boost/asio/post.hpp>
+#include <boost/asio/steady_timer.hpp>
 #include <boost/asio/use_awaitable.hpp>
 
-#include "broker/app/node/node.hpp"
 #include "broker/app/store/backup.hpp"
-#include "cluster/lanes/lane_id.hpp"
 #include "storage/base/log.hpp"
-#include "storage/tables/journal.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
 
 namespace asio = boost::asio;
 
-std::uint16_t Node::shard_of(BytesView key) const {
-  return static_cast<std::uint16_t>(cluster::lane_of(key) % shards_.size());
-}
+namespace {
 
-// Starts `begin(done)` and resumes the coroutine on shard 0 when done(value) was called there.
-template <class Value, class Begin>
-static asio::awaitable<Value> resumed_on_first(asio::io_context* first, Begin begin) {
-  auto initiate = [first, &begin](auto handler) {
+// How often a forwarded request checks that its HTTP client is still connected.
+constexpr Seconds abandon_check_interval{1};
+
+// A request that was forwarded to another node. Used on shard 0.
+struct ForwardedRequest {
+  explicit ForwardedRequest(asio::io_context& context) : timer(context) {}
+
+  asio::steady_timer timer;
+  bool is_over = false;
+  std::optional<passed::Response> response;  // Empty if that node was lost.
+};
+
+}  // namespace
+
+// ---- other threads -----------------------------------------------------------------------------
+
+awaitable<bool> NodeControl::wait_for(std::function<void(Finish)> begin) {
+  auto initiate = [first = &shards_[0]->context(), &begin](auto handler) {
     auto shared = std::make_shared<decltype(handler)>(std::move(handler));
-    begin([first, shared](Value value) {
-      asio::post(*first, [shared, value]() mutable { std::move (*shared)(value); });
+    begin([first, shared](bool value) {
+      asio::post(*first, [shared, value] { std::move (*shared)(value); });
     });
   };
-  co_return co_await asio::async_initiate<const asio::use_awaitable_t<>, void(Value)>(
+  co_return co_await asio::async_initiate<const asio::use_awaitable_t<>, void(bool)>(
       std::move(initiate), asio::use_awaitable);
 }
 
-asio::awaitable<void> Node::run(std::uint16_t shard, std::function<void(ShardCore&)> f) {
-  Shard* const edge = shards_[shard].get();
-  auto begin = [edge, f = std::move(f)](auto done) {
-    edge->post([f, done](ShardCore& core) {
-      f(core);
-      done(true);
+awaitable<void> NodeControl::run_on(asio::thread_pool* pool, std::function<void()> work) {
+  auto waiting = wait_for([pool, work = std::move(work)](const Finish& finish) {
+    asio::post(*pool, [work, finish] {
+      work();
+      finish(true);
     });
-  };
-  auto wait = resumed_on_first<bool>(&shards_[0]->context(), std::move(begin));
-  co_await std::move(wait);
+  });
+  co_await std::move(waiting);
 }
 
-asio::awaitable<bool> Node::commit(std::uint16_t shard,
-                                   std::function<bool(ShardCore&, std::uint64_t)> f) {
-  Shard* const edge = shards_[shard].get();
-  auto begin = [edge, f = std::move(f)](auto done) {
-    edge->post([edge, f, done](ShardCore& core) {
-      const std::uint64_t request = edge->expect_answer([done](bool failed) { done(!failed); });
+awaitable<void> NodeControl::run(std::uint16_t shard, std::function<void(ShardCore&)> f) {
+  auto waiting = wait_for([edge = shards_[shard].get(), f = std::move(f)](const Finish& finish) {
+    edge->post([f, finish](ShardCore& core) {
+      f(core);
+      finish(true);
+    });
+  });
+  co_await std::move(waiting);
+}
+
+awaitable<void> NodeControl::run_on_all(std::function<void(ShardCore&)> f) {
+  for (std::uint16_t shard = 0; shard < shards(); ++shard) {
+    auto running = run(shard, f);
+    co_await std::move(running);
+  }
+}
+
+awaitable<bool> NodeControl::commit(std::uint16_t shard,
+                                    std::function<bool(ShardCore&, std::uint64_t)> f) {
+  auto waiting = wait_for([edge = shards_[shard].get(), f = std::move(f)](const Finish& finish) {
+    edge->post([edge, f, finish](ShardCore& core) {
+      const std::uint64_t request = edge->expect_answer([finish](bool failed) { finish(!failed); });
       if (!f(core, request)) edge->answer_now(request);
     });
-  };
-  auto wait = resumed_on_first<bool>(&shards_[0]->context(), std::move(begin));
-  co_return co_await std::move(wait);
+  });
+  co_return co_await std::move(waiting);
 }
 
-asio::awaitable<void> Node::read(std::function<void(const storage::KvStore&)> f) {
-  auto begin = [this, f = std::move(f)](auto done) {
-    asio::post(*reader_, [this, f, done] {
-      f(*store_.kv);
-      done(true);
-    });
-  };
-  auto wait = resumed_on_first<bool>(&shards_[0]->context(), std::move(begin));
-  co_await std::move(wait);
+awaitable<void> NodeControl::read(std::function<void(const storage::KvStore&)> f) {
+  return run_on(node_.threads.reader.get(), [this, f = std::move(f)] { f(*node_.store.kv); });
 }
 
-asio::awaitable<ReloadOutcome> Node::reload() {
+// ---- this node ---------------------------------------------------------------------------------
+
+awaitable<ReloadOutcome> NodeControl::reload() {
   auto outcome = std::make_shared<ReloadOutcome>();
-  auto begin = [this, outcome](auto done) {
-    asio::post(*reader_, [this, outcome, done] {
-      *outcome = reload_now();
-      done(true);
-    });
-  };
-  auto wait = resumed_on_first<bool>(&shards_[0]->context(), std::move(begin));
-  co_await std::move(wait);
-  // Who is told that it is done may rely on it: every shard has come past it.
-  for (std::uint16_t shard = 0; shard < shards(); ++shard) {
-    std::function<void(ShardCore&)> nothing = [](ShardCore&) {};
-    auto passing = run(shard, std::move(nothing));
-    co_await std::move(passing);
-  }
+  auto reloading =
+      run_on(node_.threads.reader.get(), [this, outcome] { *outcome = reloader_.reload(); });
+  co_await std::move(reloading);
+  // The response promises that the reload is in effect, so wait until every shard has applied it.
+  auto waiting = run_on_all([](ShardCore&) {});
+  co_await std::move(waiting);
   co_return std::move(*outcome);
 }
 
-bool Node::pause_sink(std::string_view name, bool paused) {
-  return sinks_.set_paused(name, paused);
-}
-
-asio::awaitable<std::optional<storage::RuleSwitch>> Node::switch_rule(storage::RuleSwitch wanted) {
+awaitable<std::optional<storage::RuleSwitch>> NodeControl::switch_rule(storage::RuleSwitch wanted) {
   RuleBook::Switches before = rules_.switches();
   if (!rules_.turn(wanted, wall())) co_return wanted;
-  std::function<bool(ShardCore&, std::uint64_t)> put =
-      [row = storage::encode_row(storage::RuleSwitchesRow{rules_.switches()})](
-          ShardCore& core, std::uint64_t request) {
-        core.lanes().put_meta(storage::rule_switches_key, row, request);
-        return true;
-      };
-  auto committing = commit(0, std::move(put));
-  const bool committed = co_await std::move(committing);
-  if (!committed) {
+  const Bytes row = storage::encode_row(storage::RuleSwitchesRow{rules_.switches()});
+  auto committing = commit(0, [row](ShardCore& core, std::uint64_t request) {
+    core.lanes().put_meta(storage::rule_switches_key, row, request);
+    return true;
+  });
+  const bool is_committed = co_await std::move(committing);
+  if (!is_committed) {
     rules_.use(std::move(before));
     co_return std::nullopt;
   }
   log(Severity::notice, wanted.enabled ? "rule_enabled" : "rule_disabled", {{"rule", wanted.rule}});
+  // Read again for each shard: another request may switch a rule while this one waits.
   for (std::uint16_t shard = 0; shard < shards(); ++shard) {
-    std::function<void(ShardCore&)> turn = [disabled = rules_.disabled()](ShardCore& core) {
-      core.disable_rules(disabled);
-    };
-    auto turning = run(shard, std::move(turn));
-    co_await std::move(turning);
+    auto switching = run(
+        shard, [disabled = rules_.disabled()](ShardCore& core) { core.disable_rules(disabled); });
+    co_await std::move(switching);
   }
   co_return wanted;
 }
 
-static std::string node_name(std::uint64_t node) {
-  char name[17];
-  std::snprintf(name, sizeof name, "%016llx", static_cast<unsigned long long>(node));
-  return name;
-}
-
-NodeFacts Node::facts() const {
-  NodeFacts facts;
-  facts.id = node_name(store_.node.node);
-  facts.version = NARU_VERSION;
-  facts.uptime_s = static_cast<std::uint64_t>((now() - started_).count() / 1'000'000);
-  facts.store_time = store_now();
-  facts.problems = store_.problems;
-  for (std::string& each : disk_.problems()) facts.problems.push_back(std::move(each));
-  for (std::string& each : memory_.problems()) facts.problems.push_back(std::move(each));
-  for (std::string& each : problems_of(store_.set_aside)) {
-    facts.problems.push_back(std::move(each));
-  }
-  for (std::string& each : tls_problems(config_, listeners_, wall())) {
-    facts.problems.push_back(std::move(each));
-  }
-  for (std::string& each : bridges_.tls_problems(wall())) {
-    facts.problems.push_back(std::move(each));
-  }
-  facts.sinks = sinks_.facts();
-  for (const SinkFacts& each : facts.sinks) {
-    if (std::string problem = problem_of(each); !problem.empty()) {
-      facts.problems.push_back(std::move(problem));
-    }
-  }
-  facts.sources = sources_.facts();
-  for (const SourceFacts& each : facts.sources) {
-    if (std::string problem = problem_of(each); !problem.empty()) {
-      facts.problems.push_back(std::move(problem));
-    }
-  }
-  for (std::string& each : member_problems(members())) facts.problems.push_back(std::move(each));
-  for (const OpenListener& each : listeners_) facts.listeners.push_back({each.address, each.port});
-  for (const StreamConfig& each : config_.streams) {
-    facts.streams.push_back({each.name, static_cast<std::uint64_t>(each.retention.count() / 1000),
-                             each.retention_bytes});
-  }
-  facts.rule_switches = rules_.switches();
-  for (const BridgeFacts& each : bridges_.facts()) {
-    facts.bridges.push_back({each.name, each.address, each.local_client_id, each.connected,
-                             each.state, each.counters.sent, each.counters.received,
-                             each.counters.dropped, each.counters.repeated});
-  }
-  for (const auto& each : store_.former_bridges) {
-    NodeFacts::Bridge& bridge = facts.bridges.emplace_back();
-    bridge.name = each.name;
-    bridge.client_id = each.client_id;
-    bridge.state = "removed";
-    bridge.removed = true;
-  }
-  const storage::Committer::Stats stats = committer_->stats();
-  facts.commits = {stats.commits, stats.units,        stats.bytes,
-                   stats.failed,  stats.commit_times, stats.waits};
-  std::size_t rule_filters = 0;
-  for (const Rule& rule : rules_.rules()) rule_filters += rule.from.size();
-  facts.subscriptions = routes_.size() - rule_filters;
-  facts.disk_percent = static_cast<unsigned>(disk_.percent());
-  facts.room = disk_.room();
-  facts.memory_used = memory_.used();
-  facts.memory_limit = memory_.limit();
-  facts.memory_is_high = memory_.is_high();
-  facts.command_prefix = config_.command_prefix;
-  return facts;
-}
-
-asio::awaitable<StoreFacts> Node::store_facts() {
+awaitable<StoreFacts> NodeControl::store_facts() {
   auto facts = std::make_shared<StoreFacts>();
-  auto reading = read([this, facts](const storage::KvStore& store) {
-    facts->directory = config_.persistence_location;
-    facts->format = store_.node.format;
-    facts->incarnation = store_.node.incarnation;
-    for (auto& each : store_.kv->family_stats()) {
-      facts->families.push_back({std::move(each.name), each.rows, each.bytes});
-    }
-    const storage::RocksKv::Stats stats = store_.kv->stats();
-    facts->log_bytes = stats.wal_bytes;
-    facts->buffer_bytes = stats.write_buffer_bytes;
-    facts->free_bytes = stats.free_bytes;
-    facts->write_rate_max = stats.write_rate_max;
-    facts->writes_stopped = stats.writes_stopped;
-    const auto journal = store.scan(storage::Family::journal, {}, {});
-    if (journal->valid()) facts->journal_first = storage::journal_number(journal->key());
-    facts->journal_next = committer_->stats().next_journal_number;
-  });
+  auto reading =
+      run_on(node_.threads.reader.get(), [this, facts] { *facts = node_.gather_store(); });
   co_await std::move(reading);
   co_return std::move(*facts);
 }
 
-asio::awaitable<Result<BackupTold>> Node::backup(std::string directory) {
-  auto told = std::make_shared<Result<BackupTold>>(BackupTold{});
-  auto begin = [this, told, directory](auto done) {
-    asio::post(*copier_, [this, told, directory, done] {
-      BackupFacts facts;
-      facts.directory = directory;
-      facts.node = node_name(store_.node.node);
-      facts.version = NARU_VERSION;
-      facts.taken_at = wall();
-      const auto taken = take_backup(*store_.kv, config_.persistence_location, facts);
-      if (taken) {
-        *told = BackupTold{taken->directory, taken->taken_at, taken->files, taken->bytes};
-      } else {
-        *told = taken.error();
-      }
-      done(true);
+awaitable<Result<BackupTold>> NodeControl::backup(std::string directory) {
+  auto result = std::make_shared<Result<BackupTold>>(BackupTold{});
+  auto copying = run_on(node_.threads.copier.get(), [this, result, directory] {
+    BackupFacts facts;
+    facts.directory = directory;
+    facts.node = node_id_text(node_.store.node.node);
+    facts.version = NARU_VERSION;
+    facts.taken_at = wall();
+    const auto taken = take_backup(*node_.store.kv, node_.config.persistence_location, facts);
+    if (taken) {
+      *result = BackupTold{taken->directory, taken->taken_at, taken->files, taken->bytes};
+    } else {
+      *result = taken.error();
+    }
+  });
+  co_await std::move(copying);
+  co_return std::move(*result);
+}
+
+// ---- other nodes -------------------------------------------------------------------------------
+
+void NodeControl::give_up_member(std::uint16_t number) {
+  if (node_.membership.cluster) node_.membership.cluster->give_up(number);
+}
+
+LaneControl* NodeControl::lanes() {
+  return node_.membership.cluster ? node_.membership.cluster->lanes() : nullptr;
+}
+
+std::uint16_t NodeControl::home_elsewhere(BytesView key) const {
+  if (!node_.membership.cluster) return 0;
+  const MemberNumber leader = node_.membership.cluster->home_of(cluster::lane_of(key));
+  return leader == node_.membership.member ? MemberNumber{0} : leader;
+}
+
+awaitable<std::optional<HttpResponse>> NodeControl::pass_on(std::uint16_t home,
+                                                            HttpRequest request) {
+  asio::io_context& first = shards_[0]->context();
+  const auto forwarded = std::make_shared<ForwardedRequest>(first);
+  NodeCalls::Told on_response = [&first, weak = std::weak_ptr{forwarded}](auto response) {
+    asio::post(first, [weak, response = std::move(response)]() mutable {
+      const auto waiting = weak.lock();
+      if (!waiting) return;
+      waiting->is_over = true;
+      waiting->response = std::move(response);
+      waiting->timer.cancel();
     });
   };
-  auto wait = resumed_on_first<bool>(&shards_[0]->context(), std::move(begin));
-  co_await std::move(wait);
-  co_return std::move(*told);
+  node_.membership.cluster->ask(home, {0, request.method, request.target, std::move(request.body)},
+                                std::move(on_response));
+  while (!forwarded->is_over && !request.abandoned()) {
+    forwarded->timer.expires_after(abandon_check_interval);
+    auto woken = co_await forwarded->timer.async_wait(asio::as_tuple(asio::use_awaitable));
+    static_cast<void>(woken);
+  }
+  std::optional<passed::Response> response = std::move(forwarded->response);
+  if (!response) co_return std::nullopt;
+  co_return HttpResponse{response->status, std::move(response->body), std::move(response->allow),
+                         std::move(response->type)};
 }
 
 }  // namespace naru::broker

@@ -5,7 +5,7 @@
 //
 // Edge: counts answers that come from other threads.
 // Lives on: round() on one thread, on_answer() on any.
-// Owned by: Node, together with the shards it asks. Bounded by: one open question each.
+// Owned by: Node and ClusterServices. Bounded by: one open question each.
 #pragma once
 
 #include <atomic>

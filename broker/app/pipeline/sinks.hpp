@@ -13,15 +13,13 @@
 
 #include "broker/config/config.hpp"
 #include "broker/config/config_file.hpp"
-#include "broker/net/shard/shard.hpp"
+#include "broker/net/shard/shards.hpp"
 #include "broker/net/sink/sink_link.hpp"
 
 namespace naru::broker {
 
 class Sinks final : public SinkHost {
  public:
-  using Shards = std::vector<std::unique_ptr<Shard>>;
-
   Sinks(const Clock& clock, const Shards& shards) : clock_(clock), shards_(shards) {}
 
   // node: its id in the store, which a new store has not.

@@ -14,14 +14,13 @@
 
 #include "broker/config/config.hpp"
 #include "broker/http/http_message.hpp"
-#include "broker/net/shard/shard.hpp"
+#include "broker/net/shard/shards.hpp"
 #include "broker/net/sink/kafka/source_link.hpp"
 
 namespace naru::broker {
 
 class Sources final : public SourceHost {
  public:
-  using Shards = std::vector<std::unique_ptr<Shard>>;
   // The control interface, on any thread; `told` on shard 0.
   using AskApi = std::function<void(HttpRequest request, std::function<void(HttpResponse)> told)>;
 

@@ -3,7 +3,7 @@
 // PressureGauge counts the shards of a node that are beyond one bound. Who fills a shard's queue
 // is mostly connected to another, so each has to know of all.
 //
-// Edge: atomics and one mutex, on any thread. Owned by NodePressure, and that by Node; must outlive
+// Edge: atomics and one mutex, on any thread. Owned by ShardServices; must outlive
 // the shards. Bounded by: those who wait for a relief, each of whom sends only so much until then.
 #pragma once
 

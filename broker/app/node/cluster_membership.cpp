@@ -1,0 +1,49 @@
+#include "broker/app/node/cluster_membership.hpp"
+
+#include <algorithm>
+#include <array>
+#include <csignal>
+
+#include "storage/base/log.hpp"
+
+namespace naru::broker {
+
+namespace {
+
+// The main thread has blocked these signals, and waits for them only once the node runs.
+bool is_stop_signal_pending() {
+  sigset_t pending;
+  sigemptyset(&pending);
+  sigpending(&pending);
+  return sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1;
+}
+
+// Also returns true if the store cannot be read. Recovery reports that error later.
+bool has_lane_rows(const storage::KvStore& store) {
+  using storage::Family;
+  constexpr std::array families{Family::session,  Family::cursor, Family::inbound,
+                                Family::retained, Family::ledger, Family::stream};
+  return std::ranges::any_of(families, [&](Family family) {
+    const auto rows = store.scan(family, {}, {});
+    return rows->valid() || !rows->status();
+  });
+}
+
+}  // namespace
+
+Result<void> ClusterMembership::join(const Config& config, const NodeStore& store,
+                                     SharedRoutes& routes) {
+  if (config.cluster.name.empty()) return {};
+  routes.begin_telling();
+  cluster = std::make_unique<NodeCluster>(
+      config.cluster, NodeCluster::Places{config.persistence_location, config.api_socket}, routes);
+  auto started = cluster->start(store.node.node, has_lane_rows(*store.look));
+  if (!started) return started;
+  directory = cluster->wait_until_member(is_stop_signal_pending);
+  if (!directory) return Error{Errc::unavailable, "told to stop before it belonged to a cluster"};
+  member = directory->find(cluster->self())->number;
+  log(Severity::notice, "member of the cluster", {{"name", directory->name}, {"number", member}});
+  return {};
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,34 @@
+// broker/app/node/cluster_membership.hpp
+//
+// ClusterMembership is a node's place in its cluster. For a single node it stays empty.
+//
+// Filled in by Node::start() before any shard runs, and then read on any thread.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "broker/app/cluster/node_cluster.hpp"
+#include "broker/app/store/node_store.hpp"
+
+namespace naru::broker {
+
+struct ClusterMembership {
+  // Does nothing unless the configuration has a cluster section. Otherwise blocks until this node
+  // is a member. Returns Errc::unavailable if SIGTERM or SIGINT arrives first.
+  Result<void> join(const Config& config, const NodeStore& store, SharedRoutes& routes);
+
+  // Returns the lane moves that were in progress when the last run ended.
+  cluster::move::Kept moving() const { return cluster ? cluster->moving() : cluster::move::Kept{}; }
+  std::vector<MemberFacts> members() const {
+    return cluster ? cluster->members() : std::vector<MemberFacts>{};
+  }
+
+  std::unique_ptr<NodeCluster> cluster;
+  std::unique_ptr<LaneCarrier> carrier;
+  std::optional<cluster::Directory> directory;  // As it was at the start.
+  MemberNumber member = 0;                      // This node's number.
+};
+
+}  // namespace naru::broker

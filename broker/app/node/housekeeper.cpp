@@ -1,0 +1,104 @@
+#include "broker/app/node/housekeeper.hpp"
+
+#include <algorithm>
+#include <iterator>
+
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
+
+#include "broker/api/v1/routes.hpp"
+#include "broker/app/store/stream_keeper.hpp"
+#include "storage/base/log.hpp"
+#include "storage/tables/schema.hpp"
+
+namespace naru::broker {
+
+namespace {
+
+constexpr Seconds round_interval{1};
+constexpr StoreMillis idle_time_write_interval = 600'000;
+constexpr std::uint64_t rule_sync_rounds = 5;
+constexpr std::uint64_t journal_trim_rounds = 30;
+constexpr std::uint64_t full_disk_trim_rounds = 2;
+
+// Returns how far the wall clock jumped when it was last set.
+std::int64_t last_clock_step_s(const storage::ClockRow& clock) {
+  if (clock.settings.size() < 2) return 0;
+  const auto offset = [](const storage::ClockRow::Setting& setting) {
+    return static_cast<std::int64_t>(setting.wall - setting.store);
+  };
+  const auto last = clock.settings.rbegin();
+  return (offset(*last) - offset(*std::next(last))) / 1000;
+}
+
+}  // namespace
+
+void Housekeeper::start() {
+  thread_ = std::thread([this] { run(); });
+}
+
+void Housekeeper::stop() {
+  {
+    const std::lock_guard lock{mutex_};
+    is_stopping_ = true;
+  }
+  stop_signal_.notify_all();
+  if (thread_.joinable()) thread_.join();
+}
+
+void Housekeeper::run() {
+  std::uint64_t round = 0;
+  std::unique_lock lock{mutex_};
+  Instant next = clock_.now() + round_interval;
+  while (!stop_signal_.wait_for(lock, resources_.memory().look_every(),
+                                [this] { return is_stopping_; })) {
+    resources_.check_memory();
+    if (clock_.now() < next) continue;
+    next = clock_.now() + round_interval;
+    do_round(++round);
+  }
+}
+
+void Housekeeper::do_round(std::uint64_t round) {
+  store_clock();
+  trim_streams(shards_, config_.streams, clock_.store_now());
+  if (rules_.refresh()) {
+    post_to_all(shards_, [tables = rules_.tables()](ShardCore& core) { core.use_tables(tables); });
+  }
+  resources_.check_disk();
+  if (!config_.cluster.name.empty() && round % rule_sync_rounds == 1) {
+    boost::asio::co_spawn(shards_[0]->context(), follow_rules(&control_), boost::asio::detached);
+  }
+  journal_.sweep();
+  const bool is_disk_full = !resources_.disk().room().sessions;
+  if (round % (is_disk_full ? full_disk_trim_rounds : journal_trim_rounds) != 0) return;
+  if (is_disk_full) {
+    // A flush frees the write-ahead log, and leaves out the rows that are no longer needed.
+    const auto flushed = store_.kv->flush();
+    if (!flushed) log(Severity::warning, "store_not_flushed", {{"reason", flushed.error().text}});
+  }
+  journal_.trim(is_disk_full);
+}
+
+// An idle node writes nothing, with two exceptions. While stored data waits for a deadline, store
+// time is saved now and then, or a node that loses power daily would never reach it. And a step of
+// the wall clock is saved, or the next start would take it for downtime.
+void Housekeeper::store_clock() {
+  const bool was_set = note_wall(store_.clock, clock_.store_now(), clock_.wall());
+  const StoreMillis last =
+      std::max({store_.time_kept.load(), store_.time_asked, store_.store_base});
+  if (clock_.store_now() >= last + idle_time_write_interval) {
+    store_.time_asked = clock_.store_now();
+    post_to_all(shards_, [this](ShardCore& core) {
+      if (core.lanes().waits_for_time()) store_.time_needed = true;
+    });
+  }
+  if (!store_.time_needed.exchange(false) && !was_set) return;
+  if (was_set) log(Severity::notice, "clock_set", {{"by_s", last_clock_step_s(store_.clock)}});
+  store_.time_kept = 0;  // Makes the next commit, which follows here, include store time.
+  shards_[0]->post([row = storage::encode_row(store_.clock)](ShardCore& core) {
+    core.lanes().put_meta(storage::clock_key, row);
+  });
+}
+
+}  // namespace naru::broker

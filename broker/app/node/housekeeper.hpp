@@ -1,0 +1,58 @@
+// broker/app/node/housekeeper.hpp
+//
+// Housekeeper is the thread that does a node's periodic work: it checks memory and disk space,
+// stores the time, applies stream retention, refreshes lookup tables and trims the journal.
+//
+// Owned by Node, which starts it last and stops it first.
+#pragma once
+
+#include <condition_variable>
+#include <mutex>
+#include <thread>
+
+#include "broker/api/query/control.hpp"
+#include "broker/app/node/node_clock.hpp"
+#include "broker/app/node/resource_watch.hpp"
+#include "broker/app/pipeline/rule_book.hpp"
+#include "broker/app/store/journal_keeper.hpp"
+
+namespace naru::broker {
+
+class Housekeeper {
+ public:
+  Housekeeper(const Config& config, const NodeClock& clock, NodeStore& store, const Shards& shards,
+              RuleBook& rules, ResourceWatch& resources, Control& control)
+      : config_(config),
+        clock_(clock),
+        store_(store),
+        shards_(shards),
+        rules_(rules),
+        resources_(resources),
+        control_(control),
+        journal_(clock.system(), store, shards) {}
+
+  void start();
+  // Joins the thread. Does nothing if it was not started.
+  void stop();
+
+ private:
+  void run();
+  // The work of each second. Rounds count from 1.
+  void do_round(std::uint64_t round);
+  void store_clock();
+
+  const Config& config_;
+  const NodeClock& clock_;
+  NodeStore& store_;
+  const Shards& shards_;
+  RuleBook& rules_;
+  ResourceWatch& resources_;
+  Control& control_;
+  JournalKeeper journal_;
+  std::mutex mutex_;
+  std::condition_variable stop_signal_;
+  bool is_stopping_ = false;  // Guarded by mutex_.
+  std::thread thread_;
+};
+
+}  // namespace naru::broker

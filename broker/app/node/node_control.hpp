@@ -1,0 +1,62 @@
+// broker/app/node/node_control.hpp
+//
+// NodeControl is the node as the /v1 API sees it. It runs a request's work on a shard, a store
+// thread or another node, and resumes the request's coroutine on shard 0.
+//
+// Called on shard 0. Owned by Node.
+#pragma once
+
+#include "broker/api/query/control.hpp"
+#include "broker/app/node/node_status.hpp"
+#include "broker/app/node/reloader.hpp"
+
+namespace naru::broker {
+
+class NodeControl final : public Control {
+ public:
+  // `node` gives read access to every part; the other arguments are the parts that requests change.
+  NodeControl(const NodeStatus& node, const Shards& shards, RuleBook& rules, Sinks& sinks,
+              Reloader& reloader)
+      : node_(node), shards_(shards), rules_(rules), sinks_(sinks), reloader_(reloader) {}
+
+  std::vector<MemberFacts> members() const override { return node_.membership.members(); }
+  void give_up_member(std::uint16_t number) override;
+  LaneControl* lanes() override;
+  FarRoutes far_routes(const FarQuery& query) const override { return node_.routes.far(query); }
+  std::uint16_t home_elsewhere(BytesView key) const override;
+  awaitable<std::optional<HttpResponse>> pass_on(std::uint16_t home, HttpRequest request) override;
+
+  std::uint16_t shards() const override { return static_cast<std::uint16_t>(shards_.size()); }
+  std::uint16_t shard_of(BytesView key) const override { return shard_of_key(shards_, key); }
+  awaitable<void> run(std::uint16_t shard, std::function<void(ShardCore&)> f) override;
+  awaitable<bool> commit(std::uint16_t shard,
+                         std::function<bool(ShardCore&, std::uint64_t request)> f) override;
+  awaitable<void> read(std::function<void(const storage::KvStore&)> f) override;
+
+  bool pause_sink(std::string_view name, bool paused) override {
+    return sinks_.set_paused(name, paused);
+  }
+  awaitable<std::optional<storage::RuleSwitch>> switch_rule(storage::RuleSwitch wanted) override;
+  NodeFacts facts() const override { return node_.gather(); }
+  awaitable<StoreFacts> store_facts() override;
+  awaitable<Result<BackupTold>> backup(std::string directory) override;
+  awaitable<ReloadOutcome> reload() override;
+  WallMillis wall() const override { return node_.clock.wall(); }
+  StoreMillis store_now() const override { return node_.clock.store_now(); }
+
+ private:
+  using Finish = std::function<void(bool)>;
+
+  // Calls begin(finish), and resumes on shard 0 with the value that any thread passes to finish.
+  awaitable<bool> wait_for(std::function<void(Finish)> begin);
+  awaitable<void> run_on(boost::asio::thread_pool* pool, std::function<void()> work);
+  awaitable<void> run_on_all(std::function<void(ShardCore&)> f);
+
+  const NodeStatus& node_;
+  const Shards& shards_;
+  RuleBook& rules_;
+  Sinks& sinks_;
+  Reloader& reloader_;
+};
+
+}  // namespace naru::broker

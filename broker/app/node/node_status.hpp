@@ -1,0 +1,46 @@
+// broker/app/node/node_status.hpp
+//
+// NodeStatus gathers the status and the problems of all parts of a node.
+//
+// Called on shard 0, except where a function says otherwise. Owned by Node.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "broker/api/query/node_facts.hpp"
+#include "broker/app/access/listeners.hpp"
+#include "broker/app/node/cluster_membership.hpp"
+#include "broker/app/node/node_clock.hpp"
+#include "broker/app/node/resource_watch.hpp"
+#include "broker/app/node/store_threads.hpp"
+#include "broker/app/pipeline/bridges.hpp"
+#include "broker/app/pipeline/rule_book.hpp"
+#include "broker/app/pipeline/sinks.hpp"
+#include "broker/app/pipeline/sources.hpp"
+
+namespace naru::broker {
+
+// Returns a node's id as 16 hexadecimal digits.
+std::string node_id_text(std::uint64_t node);
+
+struct NodeStatus {
+  NodeFacts gather() const;
+  // Reads the store, so it runs on the reader thread.
+  StoreFacts gather_store() const;
+
+  const Config& config;
+  const NodeClock& clock;
+  const NodeStore& store;
+  const StoreThreads& threads;
+  const ResourceWatch& resources;
+  const ClusterMembership& membership;
+  const std::vector<OpenListener>& listeners;
+  const SharedRoutes& routes;
+  const RuleBook& rules;
+  const Bridges& bridges;
+  const Sinks& sinks;
+  const Sources& sources;
+};
+
+}  // namespace naru::broker

@@ -1,0 +1,66 @@
+// broker/app/node/reloader.hpp
+//
+// Reloader applies a changed configuration to a running node: access files, certificates, limits,
+// the log and the cluster's keys. If any file has an error, nothing changes.
+//
+// Any thread; reloads run one at a time. Owned by Node.
+#pragma once
+
+#include <functional>
+#include <mutex>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/api/query/node_facts.hpp"
+#include "broker/app/access/access_checks.hpp"
+#include "broker/app/access/connection_door.hpp"
+#include "broker/app/access/listeners.hpp"
+#include "broker/app/node/cluster_membership.hpp"
+#include "broker/config/config_file.hpp"
+
+namespace naru::broker {
+
+class Reloader {
+ public:
+  // The parts of the node that a reload changes.
+  struct Targets {
+    NodeGate& gate;
+    AccessChecks& access;
+    ConnectionDoor& limiter;
+    const std::vector<OpenListener>& listeners;
+    const ClusterMembership& membership;
+    const Shards& shards;
+  };
+  using MakeSettings = std::function<ShardSettings(const Config&, std::uint16_t shard)>;
+
+  Reloader(Config in_force, const Clock& clock, Targets targets, MakeSettings make_settings)
+      : in_force_(std::move(in_force)),
+        clock_(clock),
+        targets_(targets),
+        make_settings_(std::move(make_settings)) {}
+
+  // Call these two before the node starts. Without a source a reload does nothing.
+  void set_source(std::function<ConfigOutcome()> read) { read_config_ = std::move(read); }
+  // The observer gets true when a reload begins, and false when it has ended.
+  void set_observer(std::function<void(bool)> observer) { observer_ = std::move(observer); }
+
+  // Reloads and logs the outcome. The shards apply their part shortly after it returns.
+  ReloadOutcome reload();
+
+ private:
+  ReloadOutcome read_and_apply();
+  // Loads all files that the configuration names, or none. Returns false on an error.
+  bool load_files(const Config& next, TlsContexts& contexts, std::vector<std::string>& problems);
+  void apply(TlsContexts& contexts);
+
+  std::mutex mutex_;
+  Config in_force_;  // As it was read at the start, with the changes of all reloads.
+  const Clock& clock_;
+  Targets targets_;
+  MakeSettings make_settings_;
+  std::function<ConfigOutcome()> read_config_;
+  std::function<void(bool)> observer_ = [](bool) {};
+};
+
+}  // namespace naru::broker

@@ -1,0 +1,28 @@
+#include "broker/app/node/resource_watch.hpp"
+
+namespace naru::broker {
+
+void ResourceWatch::check_disk() {
+  const std::lock_guard lock{mutex_};
+  if (disk_.look()) notify_shards();
+}
+
+void ResourceWatch::check_disk_for_less() {
+  const std::lock_guard lock{mutex_};
+  if (disk_.look_for_less()) notify_shards();
+}
+
+void ResourceWatch::check_memory() {
+  const std::lock_guard lock{mutex_};
+  const bool has_changed = memory_.look();
+  limiter_.set_full_memory(memory_.is_full());
+  if (has_changed) notify_shards();
+}
+
+void ResourceWatch::notify_shards() {
+  post_to_all(shards_, [space = disk_.room(), is_low = memory_.is_high()](ShardCore& core) {
+    core.set_room(space, is_low);
+  });
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,77 @@
+#include "broker/app/node/shard_services.hpp"
+
+#include <boost/asio/post.hpp>
+
+#include "storage/tables/journal.hpp"
+#include "storage/tables/schema.hpp"
+
+namespace naru::broker {
+
+namespace {
+
+using JournalRow = Result<std::optional<Bytes>>;
+
+std::vector<JournalRow> read_journal(const storage::KvStore& store, const Fetch& fetch,
+                                     storage::Reach reach) {
+  std::vector<Bytes> keys;
+  keys.reserve(fetch.journal_numbers.size());
+  for (const std::uint64_t number : fetch.journal_numbers) {
+    keys.push_back(storage::journal_key(number));
+  }
+  std::vector<JournalRow> rows;
+  store.get_many(storage::Family::journal, keys, reach, rows);
+  return rows;
+}
+
+// Returns null for a row that is missing.
+storage::MessageRef decode_journal_row(const JournalRow& row) {
+  if (!row) return nullptr;
+  const std::optional<Bytes>& value = *row;
+  if (!value) return nullptr;
+  return storage::Message::decode(Bytes{storage::journal_message(*value)});
+}
+
+}  // namespace
+
+void ShardServices::deliver(Place place, std::uint32_t losses, std::vector<Hop>& hops) {
+  if (member_of(place) == membership_.member) return shards_[shard_in(place)]->put_hops(hops);
+  membership_.cluster->send(place, losses, hops, store_now());
+}
+
+void ShardServices::change_horizon(const std::vector<HorizonChange>& changes) {
+  using Kind = HorizonChange::Kind;
+  storage::Horizon& horizon = store_.horizon;
+  for (const HorizonChange& each : changes) {
+    switch (each.kind) {
+      case Kind::session_opened: horizon.open_session(each.lane, each.number); break;
+      case Kind::session_passed: horizon.pass(each.lane, each.number, each.through); break;
+      case Kind::session_ended: horizon.end_session(each.lane, each.number); break;
+      case Kind::outbox_opened: horizon.open_outbox(each.lane, each.number, each.origin); break;
+      case Kind::outbox_closed: horizon.close_outbox(each.lane, each.number, each.origin); break;
+      case Kind::origin_opened: horizon.open_origin(each.lane, each.origin); break;
+      case Kind::origin_closed: horizon.close_origin(each.lane, each.origin); break;
+    }
+  }
+}
+
+bool ShardServices::read_cached(Fetched& fetched) {
+  fetched.messages.clear();
+  for (const JournalRow& row : read_journal(*store_.kv, fetched.request, storage::Reach::cache)) {
+    if (!row) return false;
+    fetched.messages.push_back(decode_journal_row(row));
+  }
+  return true;
+}
+
+void ShardServices::read_later(std::uint16_t shard, Fetch fetch) {
+  boost::asio::post(*threads_.reader, [this, shard, fetch = std::move(fetch)]() mutable {
+    auto fetched = std::make_shared<Fetched>(Fetched{std::move(fetch), {}});
+    for (const JournalRow& row : read_journal(*store_.kv, fetched->request, storage::Reach::disk)) {
+      if (!row && row.error().code != Errc::not_found) exit_on_store_failure(row.error().code);
+      fetched->messages.push_back(decode_journal_row(row));
+    }
+    shards_[shard]->post([fetched](ShardCore& core) { core.on_fetched(*fetched); });
+  });
+}
+
+}  // namespace naru::broker

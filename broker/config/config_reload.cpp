@@ -1,0 +1,92 @@
+#include "broker/config/config_reload.hpp"
+
+#include <algorithm>
+
+#include "broker/config/config_file.hpp"
+
+namespace naru::broker {
+
+namespace {
+
+// Copies the reloadable options, and adds a notice for each other option that differs.
+template <class Target>
+void merge_options(Target& target, const Target& wanted, const std::vector<OptionRow<Target>>& rows,
+               const std::string& at, std::vector<std::string>& notices) {
+  for (const auto& row : rows) {
+    const std::vector<OptionValue> value = row.get(wanted);
+    if (value == row.get(target)) continue;
+    if (!row.spec.reloadable) {
+      notices.push_back(at + std::string{row.spec.key} + " has changed: restart narud for it");
+    } else if (!value.empty()) {
+      row.set(target, value.front());
+    }
+  }
+}
+
+// An open listener cannot switch between plain MQTT and TLS.
+void merge_tls(ListenerConfig& target, const ListenerConfig& wanted, const std::string& name,
+                   std::vector<std::string>& notices) {
+  if (target.certfile.empty() == wanted.certfile.empty()) return copy_tls(target, wanted);
+  notices.push_back(name + ": certfile turns TLS " + (target.certfile.empty() ? "on" : "off") +
+                    ": restart narud for it");
+}
+
+// A listener is identified by its port and address. Adding or removing one needs a restart.
+void merge_listeners(Config& target, const Config& wanted, std::vector<std::string>& notices) {
+  std::vector<ListenerConfig> left = wanted.listeners;
+  for (ListenerConfig& one : target.listeners) {
+    const auto same = std::ranges::find_if(
+        left, [&](const ListenerConfig& each) { return name_of(each) == name_of(one); });
+    const std::string name = "listener " + name_of(one);
+    if (same == left.end()) {
+      notices.push_back(name + " is gone: restart narud to close it");
+      continue;
+    }
+    const ListenerConfig before = one;
+    merge_options(one, *same, listener_options(), name + ": ", notices);
+    copy_tls(one, before);  // The TLS options change together or not at all.
+    merge_tls(one, *same, name, notices);
+    static_cast<AccessConfig&>(one) = *same;
+    one.allow_anonymous = same->allow_anonymous;
+    one.password_file = same->password_file;
+    one.acl_file = same->acl_file;
+    one.places = same->places;
+    left.erase(same);
+  }
+  for (const ListenerConfig& each : left) {
+    notices.push_back("listener " + name_of(each) + " is new: restart narud to open it");
+  }
+}
+
+}  // namespace
+
+Config merge_reloadable(const Config& in_force, const Config& wanted, std::vector<std::string>& notices) {
+  Config next = in_force;
+  merge_options(next, wanted, global_options(), "", notices);
+  // merge_options() copies single values only, and these may be empty or lists.
+  static_cast<AccessConfig&>(next) = wanted;
+  next.places = wanted.places;
+  next.password_file = wanted.password_file;
+  next.acl_file = wanted.acl_file;
+  next.clientid_prefixes = wanted.clientid_prefixes;
+  next.log_dest = wanted.log_dest;
+  next.log_type = wanted.log_type;
+  merge_listeners(next, wanted, notices);
+  if (next.rules != wanted.rules) notices.push_back("rules have changed: restart narud for them");
+  if (next.bridges != wanted.bridges) {
+    notices.push_back("bridges have changed: restart narud for them");
+  }
+  if (next.cluster != wanted.cluster) {
+    notices.push_back("the cluster section has changed: restart narud for it");
+  }
+  if (next.sinks != wanted.sinks) notices.push_back("sinks have changed: restart narud for them");
+  if (next.sources != wanted.sources) {
+    notices.push_back("sources have changed: restart narud for them");
+  }
+  if (next.streams != wanted.streams) {
+    notices.push_back("streams have changed: restart narud for them");
+  }
+  return next;
+}
+
+}  // namespace naru::broker
