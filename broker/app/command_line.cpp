@@ -44,41 +44,41 @@ std::string refuse_blanks(const std::string& text) {
   const bool is_word = !text.empty() && std::ranges::all_of(text, [](char c) {
     return static_cast<unsigned char>(c) > ' ';
   });
-  return is_word ? "" : "'" + text + "' is no [ADDRESS:]PORT";
+  return is_word ? "" : "'" + text + "' is not a valid [ADDRESS:]PORT";
 }
 
 void describe(CLI::App& app, Arguments& arguments) {
   app.name("narud");
   app.description(
-      "narud: an MQTT broker for vehicles and things. Acknowledged means on disk.\n"
+      "narud: an MQTT broker for vehicles and devices. Acknowledged messages are on disk.\n"
       "Example: narud -c /etc/naru/naru.conf --data /var/lib/naru");
   app.set_version_flag("--version", std::string{"narud "} + NARU_VERSION);
   const auto add = [&app](const char* name, std::string& value, const char* help) {
     app.add_option(name, value, help)->check(refuse_empty);
   };
-  add("-c,--config", arguments.file, "Configuration in mosquitto.conf's syntax");
-  add("--data", arguments.data, "Data directory (persistence_location); ./var else");
+  add("-c,--config", arguments.file, "Read this configuration file (mosquitto.conf syntax)");
+  add("--data", arguments.data,
+      "Use this data directory instead of persistence_location (default: ./var)");
   app.add_option("-p,--listen", arguments.listen,
-                 "[ADDRESS:]PORT, or auto (or 0) for a free port, in place of the configured "
-                 "listeners")
+                 "Listen on [ADDRESS:]PORT instead of the configured listeners; auto or 0 picks a "
+                 "free port")
       ->check(refuse_blanks);
   add("--port-file", arguments.port_file,
-      "Written when everything listens: lines of ADDRESS, tab, PORT");
-  add("--api-socket", arguments.api_socket, "Unix socket of the control interface");
+      "Write ADDRESS, tab, PORT for each listener to this file once all are open");
+  add("--api-socket", arguments.api_socket, "Serve the control API on this Unix socket");
   app.add_flag("-v,--verbose", arguments.verbose, "Log everything, as log_type all does");
   // Of mosquitto, whose scripts know it; not in the help.
   app.add_flag_callback(
          "-d",
          [] {
            throw CLI::ValidationError(
-               "-d",
-               "narud stays in the foreground: leave -d out, and let systemd, or '&', see to it");
+               "-d", "narud always runs in the foreground: omit -d, and use systemd or '&'");
          })
       ->group("");
-  app.add_flag("--check", arguments.check, "Only check the configuration: exit code 0 or 2");
-  app.add_flag("--dump", arguments.dump, "Print the effective configuration and end");
+  app.add_flag("--check", arguments.check, "Check the configuration; exit 0 if valid, 2 if not");
+  app.add_flag("--dump", arguments.dump, "Print the effective configuration and exit");
   app.add_flag("--metrics-reference", arguments.metrics,
-               "Print the page about metrics, in Markdown, and end");
+               "Print the metrics reference as Markdown and exit");
 }
 
 // [ADDRESS:]PORT or auto, as a line of configuration.
@@ -160,7 +160,7 @@ ConfigOutcome make_config(const Arguments& arguments) {
   if (!arguments.api_socket.empty()) config.api_socket = arguments.api_socket;
   if (arguments.api_socket.size() > limits::unix_path_bytes) {
     outcome.problems.push_back({Problem::Kind::error, "--api-socket", 0,
-                                "a path of more than 107 bytes; choose a shorter one"});
+                                "the path is longer than 107 bytes; choose a shorter one"});
   }
   if (!arguments.port_file.empty()) {
     config.port_file = arguments.port_file;
@@ -207,7 +207,7 @@ CommandLine read_command_line(int argc, char** argv) {
   const bool files_are_good = print_file_problems(outcome.config, arguments.check);
   if (!outcome.ok() || !files_are_good) return {std::nullopt, {}, 2};
   if (arguments.check) {
-    std::cout << "the configuration is good\n";
+    std::cout << "the configuration is valid\n";
     return {std::nullopt, {}, 0};
   }
   return {std::move(outcome.config), [arguments] { return make_config(arguments); }, 0};

@@ -24,7 +24,7 @@ Result<void> PidFile::write() {
   if (!out) {
     const int reason = errno;
     return Error{Errc::io, place_ + "pid_file " + path_ + ": " + std::strerror(reason) +
-                               "; name a place that can be written, or remove the line"};
+                               "; choose a writable path, or remove the line"};
   }
   written_ = true;
   return {};

@@ -76,11 +76,11 @@ void ServiceSocket::ready(std::string_view text) const { send("READY=1\n" + stat
 
 void ServiceSocket::reloading(Instant monotonic) const {
   send("RELOADING=1\nMONOTONIC_USEC=" + std::to_string(monotonic.since_start.count()) + "\n" +
-       status_line("reading the configuration again"));
+       status_line("reloading the configuration"));
 }
 
 void ServiceSocket::stopping() const {
-  send("STOPPING=1\n" + status_line("saying goodbye to clients, committing what is under way"));
+  send("STOPPING=1\n" + status_line("disconnecting clients and committing pending writes"));
 }
 
 void ServiceSocket::alive() const { send("WATCHDOG=1\n"); }

@@ -17,7 +17,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr const char* elsewhere = ", or name another place";
+constexpr const char* elsewhere = ", or choose another path";
 
 std::string this_user() {
   const passwd* const known = ::getpwuid(::geteuid());
@@ -29,9 +29,10 @@ std::string this_user() {
 std::string why_not(const fs::path& path) {
   const int reason = errno;
   if (reason == EACCES) {
-    return this_user() + " may not write " + path.string() + "; let it" + elsewhere;
+    return this_user() + " cannot write to " + path.string() + "; grant write permission" +
+           elsewhere;
   }
-  return path.string() + ": " + std::strerror(reason) + "; name another place";
+  return path.string() + ": " + std::strerror(reason) + "; choose another path";
 }
 
 bool may_write(const fs::path& path, int mode) {
@@ -46,7 +47,7 @@ bool is_a_directory(const fs::path& path) {
 // Whether entries can be made in it.
 std::string fault_of_directory(const fs::path& path) {
   if (!may_write(path, F_OK)) return why_not(path);
-  if (!is_a_directory(path)) return path.string() + " is no directory; name another place";
+  if (!is_a_directory(path)) return path.string() + " is not a directory; choose another path";
   return may_write(path, W_OK | X_OK) ? "" : why_not(path);
 }
 
@@ -68,13 +69,13 @@ enum class Above : std::uint8_t { exists, is_made };  // The directory that the 
 std::string fault_of_file(const fs::path& path, Above above) {
   if (!is_missing(path)) {
     if (!may_write(path, F_OK)) return why_not(path);
-    if (is_a_directory(path)) return "it is a directory; name a file in it";
+    if (is_a_directory(path)) return "the path is a directory; specify a file";
     return may_write(path, W_OK) ? "" : why_not(path);
   }
   const fs::path directory = parent_of(path);
   if (above == Above::is_made) return fault_of_made_directory(directory);
   if (!is_missing(directory)) return fault_of_directory(directory);
-  return "there is no directory " + directory.string() + "; make it" + elsewhere;
+  return "there is no directory " + directory.string() + "; create it" + elsewhere;
 }
 
 // Also where it is there already, left by another user perhaps.
@@ -128,7 +129,8 @@ std::vector<Problem> problems_of_written_files(const Config& config) {
     if (waits_for_its_service(path)) {
       faults.add(Problem::Kind::notice, key,
                  title + ": there is no directory " + parent_of(path).string() +
-                     " now; it has to be made before a start, by RuntimeDirectory= of the unit");
+                     " yet; create it before starting, for example with RuntimeDirectory= in the "
+                     "systemd unit");
     } else {
       faults.add(key, title, fault_of_file(path, Above::exists));
     }

@@ -45,7 +45,8 @@ const char* odd_name_of(const AclSubject& subject) {
 std::string fault_of_filter(std::string_view topic, const Bytes& shape) {
   if (topic.size() <= limits::topic_bytes && mqtt::valid_filter(shape)) return {};
   return in_quotes(topic) +
-         " is no filter of MQTT: '+' and '#' are levels of their own, and '#' is the last";
+         " is not a valid topic filter: '+' and '#' must each be a whole level, and '#' must be "
+         "last";
 }
 
 }  // namespace
@@ -56,7 +57,7 @@ std::string Acl::take_right(std::string_view key, std::string_view rest, Right& 
   const std::string_view first = take_word(rest);
   topic = trim(rest);
   right.grants = bit(Access::read) | bit(Access::write);
-  if (first.empty()) return "there is no topic: write for instance 'topic read news/#'";
+  if (first.empty()) return "missing topic: write, for example, 'topic read news/#'";
   const auto* const word = std::ranges::find(access_words, first, &AccessWord::word);
   const bool is_right = word != std::end(access_words);
   if (topic.empty() && !is_right) {
@@ -66,14 +67,13 @@ std::string Acl::take_right(std::string_view key, std::string_view rest, Right& 
   if (topic.empty()) {
     // mosquitto takes the word for the topic: a `deny` without its topic would grant something.
     const std::string begin = std::string{key} + " ", named{first};
-    return "there is no topic behind " + in_quotes(named) + ": write for instance " +
+    return "missing topic after " + in_quotes(named) + ": write, for example, " +
            in_quotes(begin + named + " news/#") + "; for a topic of that name " +
            in_quotes(begin + "readwrite " + named);
   }
   if (!is_right) {
     return in_quotes(first) +
-           " is none of read, write, readwrite and deny; a topic with blanks needs one of them "
-           "in front";
+           " is not read, write, readwrite or deny; a topic with spaces must follow one of these";
   }
   right.grants = word->grants;
   return {};
@@ -86,7 +86,7 @@ std::string Acl::add_topic(const Right& right, std::string_view topic, std::vect
   const auto meant = PolicyPattern::parse(topic);  // %c and what is no variable is text, as ever.
   if (meant && topic.find("${") != std::string_view::npos) {
     return in_quotes(topic) +
-           " has a variable, which is filled in for 'pattern' only: write that instead of 'topic'";
+           " has a variable, which only 'pattern' expands: use 'pattern' instead of 'topic'";
   }
   rules.push_back({right, Bytes{topic}});
   return {};
@@ -121,11 +121,11 @@ std::string Acl::add_line(std::string_view line, unsigned number, std::size_t& s
   }
   if (key != "user") {
     return in_quotes(key) +
-           " begins no rule: expected user, topic or pattern and a blank behind it; a comment "
+           " is not a valid rule: expected user, topic or pattern followed by a space; a comment "
            "starts in the first column";
   }
   const std::string_view user = trim(rest);
-  if (user.empty()) return "there is no name behind 'user'";
+  if (user.empty()) return "missing name after 'user'";
   section = users_.try_emplace(Bytes{user}, sections_.size()).first->second;
   if (section == sections_.size()) sections_.emplace_back();
   return {};
@@ -225,15 +225,16 @@ bool Acl::could_grant(const AclSubject& subject, Access access, BytesView topic)
 std::string Acl::explain(const AclVerdict& verdict) const {
   if (verdict.odd_name != nullptr) {
     const std::string name = verdict.odd_name;
-    return name_ + ": the " + name + " has '+' or '#' in it and may not stand in a topic, so the " +
-           "patterns deny what no line of its own user grants: choose another " + name;
+    return name_ + ": the " + name + " contains '+' or '#' and cannot be used in a topic, so the " +
+           "patterns deny everything that its user's own lines do not grant: choose another " +
+           name;
   }
   if (verdict.line != 0) return name_ + ":" + std::to_string(verdict.line);
-  const std::string text = "no rule of " + name_ + " grants it";
+  const std::string text = "no rule in " + name_ + " grants it";
   if (verdict.short_of == nullptr) return text;
   const Bytes variable = to_string(*verdict.short_of);
   return text + "; line " + std::to_string(verdict.short_line) + " would: " +
-         (verdict.has_value ? "the value of " + variable + " may not stand in a topic"
+         (verdict.has_value ? "the value of " + variable + " is not allowed in a topic"
                             : "no value for " + variable);
 }
 

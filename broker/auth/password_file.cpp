@@ -45,11 +45,11 @@ std::string PasswordFile::add_line(std::string_view line) {
   const auto colon = line.find(':');
   if (colon == std::string_view::npos) return "expected USER:HASH; there is no ':'";
   const std::string_view user = trim(line.substr(0, colon));
-  if (!can_stand_in_line(user)) return "the name of the user is empty or has odd characters";
+  if (!can_stand_in_line(user)) return "the user name is empty or contains invalid characters";
   auto hash = parse_password_hash(trim(line.substr(colon + 1)));
   if (!hash) return hash.error().text;
   if (!users_.emplace(user, hashes_.size()).second) {
-    return "the user '" + std::string{user} + "' stands in an earlier line already";
+    return "the user '" + std::string{user} + "' is already defined on an earlier line";
   }
   has_scram_ |= hash->kind == PasswordHash::Kind::scram;
   hashes_.push_back(std::move(*hash));
@@ -102,8 +102,8 @@ std::optional<ScramKeys> PasswordFile::scram_keys(std::string_view user) const {
 static Result<std::string> line_of(std::string_view user, const PasswordHash& hash) {
   if (!can_stand_in_line(user)) {
     return Error{Errc::invalid,
-                 "a user's name must not be empty, begin with '#' or a blank, or "
-                 "hold ':' or control characters"};
+                 "a user name must not be empty, begin with '#' or a space, or contain ':' or "
+                 "control characters"};
   }
   return std::string{user}.append(":").append(format_password_hash(hash));
 }

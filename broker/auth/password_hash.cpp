@@ -95,21 +95,21 @@ Result<PasswordHash> parse_password_hash(std::string_view text) {
   PasswordHash result;
   if (parts[1] == "argon2id") {
     return fault(
-        "argon2id hashes are not supported; set the password anew with "
-        "mosquitto_passwd -H sha512-pbkdf2");
+        "argon2id hashes are not supported; reset the password with mosquitto_passwd -H "
+        "sha512-pbkdf2");
   }
   const auto* const form = std::ranges::find_if(
       forms, [&](const Form& each) { return each.name == parts[1] && each.parts == parts.size(); });
   if (form == forms.end()) {
     return fault(
-        "the hash has none of the forms $6$SALT$HASH, $7$ITERATIONS$SALT$HASH and "
+        "unknown hash format; expected $6$SALT$HASH, $7$ITERATIONS$SALT$HASH or "
         "$scram-sha-256$ITERATIONS$SALT$STOREDKEY$SERVERKEY");
   }
   result.kind = form->kind;
   std::size_t at = 2;
   if (form->kind != PasswordHash::Kind::sha512 &&
       !read_iterations(parts[at++], result.iterations)) {
-    return fault("the number of iterations is not within 1 to 10000000");
+    return fault("the number of iterations must be 1 to 10000000");
   }
   auto salt = decode_some(parts[at++], PasswordHash::salt_bytes_most);
   if (!salt) return fault("the salt is not base64 of 1 to 64 bytes");

@@ -38,7 +38,7 @@ std::string known_variables() {
   for (const CertificateFieldRow& row : certificate_fields) {
     list += to_string({Source::certificate, Bytes{row.name}}) + ", ";
   }
-  return list + "and ${jwt.CLAIM} for a claim of its token";
+  return list + "and ${jwt.CLAIM} for a JWT claim";
 }
 
 // Levels that lack a value may be anything.
@@ -89,12 +89,12 @@ Result<PolicyPattern> PolicyPattern::parse(std::string_view text) {
     if (two == opening) {
       word = text.substr(0, std::min(text.find('}'), text.size() - 1) + 1);
       if (!word.ends_with('}')) {
-        return Error{Errc::invalid, "'${' begins a variable, and there is no '}' behind it"};
+        return Error{Errc::invalid, "'${' has no closing '}'"};
       }
       variable = variable_of(word.substr(2, word.size() - 3));
       if (!variable) {
-        return Error{Errc::invalid,
-                     "'" + std::string{word} + "' is no variable: there are " + known_variables()};
+        return Error{Errc::invalid, "'" + std::string{word} + "' is not a known variable: use " +
+                                        known_variables()};
       }
     }
     if (variable) {

@@ -9,14 +9,14 @@
 namespace naru::broker {
 
 static Error unreadable(const std::string& why) {
-  return {Errc::io, why + "; it must be a file that narud may read"};
+  return {Errc::io, why + "; it must be a file that narud can read"};
 }
 
 Result<std::string> read_text(const std::string& path, std::size_t most) {
   std::error_code failure;
   const auto size = std::filesystem::file_size(path, failure);
   if (failure) return unreadable(failure.message());
-  const Error too_large{Errc::io, "it has more than " + std::to_string(most) +
+  const Error too_large{Errc::io, "the file is larger than " + std::to_string(most) +
                                       " bytes; shorten it, or name another file"};
   if (size > most) return too_large;
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file{std::fopen(path.c_str(), "rb"),

@@ -63,24 +63,24 @@ bool names_audience(const Json& value, const std::string& audience) {
 }
 
 const char* judge_audience(const Json* claim, const std::string& audience) {
-  if (claim == nullptr) return audience.empty() ? nullptr : "its token names no audience";
-  if (audience.empty()) return "its token is for an audience: set jwt_audience to accept that";
-  return names_audience(*claim, audience) ? nullptr : "its token is for another audience";
+  if (claim == nullptr) return audience.empty() ? nullptr : "JWT has no audience";
+  if (audience.empty()) return "JWT has an audience: set jwt_audience to accept it";
+  return names_audience(*claim, audience) ? nullptr : "JWT audience does not match jwt_audience";
 }
 
 const char* judge_times(const Json& claims, WallMillis now, WallMillis& ends_at) {
   const auto skew = static_cast<WallMillis>(token_skew.count());
   const Json* const exp = find(claims, "exp");
-  if (exp == nullptr) return "its token has no exp: a token must end some day";
+  if (exp == nullptr) return "JWT lacks the required claim 'exp'";
   const auto end = time_of(*exp);
-  if (!end) return "the exp of its token is no time";
-  if (now >= *end + skew) return "its token has expired";
+  if (!end) return "JWT claim 'exp' is not a valid timestamp";
+  if (now >= *end + skew) return "JWT has expired";
   ends_at = *end + skew;
   const Json* const nbf = find(claims, "nbf");
   if (nbf == nullptr) return nullptr;
   const auto begin = time_of(*nbf);
-  if (!begin) return "the nbf of its token is no time";
-  return now + skew < *begin ? "its token is not valid yet" : nullptr;
+  if (!begin) return "JWT claim 'nbf' is not a valid timestamp";
+  return now + skew < *begin ? "JWT is not valid yet" : nullptr;
 }
 
 // {"read": [filters], "write": [filters]}, as lines of an acl_file that hold for whoever has it.
@@ -99,7 +99,7 @@ bool read_acl(const Json* claim, std::shared_ptr<const Acl>& acl) {
       lines.append("pattern ").append(item.key()).append(" ").append(*filter).append("\n");
     }
   }
-  auto made = Acl::parse(lines, "the acl of its token");
+  auto made = Acl::parse(lines, "the JWT claim 'acl'");
   if (!made) return false;
   acl = std::make_shared<const Acl>(std::move(*made));
   return true;
@@ -119,23 +119,23 @@ NamedValues values_of(const Json& claims) {
 bool looks_like_token(BytesView text) { return std::count(text.begin(), text.end(), '.') == 2; }
 
 const char* decode_token(BytesView token, TokenParts& parts) {
-  if (token.size() > limits::token_bytes) return "its token is too long";
-  if (!looks_like_token(token)) return "its password is no token";
+  if (token.size() > limits::token_bytes) return "JWT is too long";
+  if (!looks_like_token(token)) return "the password is not a JWT";
   const std::size_t first = token.find('.');
   const std::size_t second = token.find('.', first + 1);
   const auto header = decode_base64url(token.substr(0, first));
   auto claims = decode_base64url(token.substr(first + 1, second - first - 1));
   auto signature = decode_base64url(token.substr(second + 1));
-  if (!header || !claims || !signature) return "its token is not base64url";
+  if (!header || !claims || !signature) return "JWT is not valid base64url";
   const auto object = parse_object(*header);
-  if (!object) return "the header of its token is no JSON object";
+  if (!object) return "JWT header is not a JSON object";
   // Whoever does not understand an extension that is marked so has to refuse: RFC 7515, 4.1.11.
-  if (find(*object, "crit") != nullptr) return "its token has critical extensions";
+  if (find(*object, "crit") != nullptr) return "JWT has unsupported critical extensions";
   const std::string* const name = text_of(find(*object, "alg"));
   const auto* const row = name == nullptr
                               ? algorithms.end()
                               : std::ranges::find(algorithms, *name, &AlgorithmRow::name);
-  if (row == algorithms.end()) return "the alg of its token is none of HS256, RS256 and ES256";
+  if (row == algorithms.end()) return "JWT algorithm is not HS256, RS256 or ES256";
   parts.algorithm = row->algorithm;
   parts.signed_text = token.substr(0, second);
   parts.claims = std::move(*claims);
@@ -146,20 +146,20 @@ const char* decode_token(BytesView token, TokenParts& parts) {
 const char* judge_claims(BytesView claims, const TokenRule& rule, WallMillis now,
                          TokenClaims& found) {
   const auto object = parse_object(claims);
-  if (!object) return "the claims of its token are no JSON object";
+  if (!object) return "JWT claims are not a JSON object";
   if (const char* const why = judge_times(*object, now, found.ends_at)) return why;
   if (!rule.issuer.empty()) {
     const std::string* const issuer = text_of(find(*object, "iss"));
-    if (issuer == nullptr || *issuer != rule.issuer) return "its token is of another issuer";
+    if (issuer == nullptr || *issuer != rule.issuer) return "JWT issuer does not match jwt_issuer";
   }
   if (const char* const why = judge_audience(find(*object, "aud"), rule.audience)) return why;
   const std::string* const user = text_of(find(*object, rule.username_claim));
   const bool odd = user == nullptr || user->empty() || user->size() > limits::string_bytes ||
                    user->find('\0') != std::string::npos;
-  if (odd) return "its token names no user in the claim that jwt_username_claim says";
+  if (odd) return "JWT has no user name in the claim set by jwt_username_claim";
   found.user = *user;
   if (!read_acl(find(*object, "acl"), found.acl)) {
-    return "the acl of its token is not {\"read\": [FILTER, ...], \"write\": [FILTER, ...]}";
+    return "JWT claim 'acl' is not {\"read\": [FILTER, ...], \"write\": [FILTER, ...]}";
   }
   found.values = values_of(*object);
   return nullptr;

@@ -10,10 +10,10 @@ TokenCheck::Verdict TokenCheck::judge(BytesView token, std::optional<BytesView> 
   if (const char* const why = decode_token(token, parts)) return {why};
   const auto& keys = parts.algorithm == TokenAlgorithm::hs256 ? secret_ : keys_;
   const std::uint64_t signer = keys ? keys->signer_of(parts) : 0;
-  if (signer == 0) return {"the signature of its token is of none of our keys"};
+  if (signer == 0) return {"JWT signature matches no configured key"};
   TokenClaims claims;
   if (const char* const why = judge_claims(parts.claims, rule_, now, claims)) return {why};
-  if (user && *user != claims.user) return {"its token names another user"};
+  if (user && *user != claims.user) return {"JWT is for a different user"};
   return {nullptr,         std::move(claims.user), claims.ends_at,
           signer ^ salt(), std::move(claims.acl),  std::move(claims.values)};
 }

@@ -116,9 +116,10 @@ Result<TokenKeys> TokenKeys::parse_secret(std::string_view text) {
   if (text.ends_with('\n')) text.remove_suffix(1);
   if (text.ends_with('\r')) text.remove_suffix(1);
   if (text.starts_with("-----BEGIN"))
-    return fault("it holds a key in PEM: name it in jwt_key_file");
+    return fault("the file contains a PEM key: use jwt_key_file for it");
   if (text.size() < secret_bytes_least) {
-    return fault("the secret must have at least 32 bytes: 'openssl rand -hex 32' makes one");
+    return fault(
+        "the secret must have at least 32 bytes: generate one with 'openssl rand -hex 32'");
   }
   TokenKeys keys;
   keys.keys_.push_back({TokenAlgorithm::hs256, name_of(text), Bytes{text}, nullptr});
@@ -136,7 +137,7 @@ Result<TokenKeys::Key> TokenKeys::key_of(std::shared_ptr<evp_pkey_st> verifier) 
   } else if (kind == EVP_PKEY_EC && is_p256(verifier.get())) {
     key.algorithm = TokenAlgorithm::es256;
   } else {
-    return fault("is neither an RSA key nor one of the curve P-256");
+    return fault("is neither an RSA key nor a P-256 key");
   }
   unsigned char* encoded = nullptr;
   const int size = i2d_PUBKEY(verifier.get(), &encoded);
@@ -162,17 +163,17 @@ Result<TokenKeys> TokenKeys::parse_public(std::string_view text) {
     const std::string_view label = block.label;
     if (label.find("PRIVATE") != label.npos) {
       return fault(title +
-                   "is a private key, which only the issuer may have: write the public "
-                   "one, 'openssl pkey -pubout'");
+                   "is a private key, which only the issuer should have: extract the public key "
+                   "with 'openssl pkey -pubout'");
     }
     Verifier verifier = verifier_of(block);
     auto key = verifier ? key_of(std::move(verifier)) : Result<Key>{fault("cannot be read")};
     ERR_clear_error();
     if (!key) return fault(title + key.error().text);
     keys.keys_.push_back(std::move(*key));
-    if (keys.keys_.size() > limits::token_keys) return fault("it holds too many keys");
+    if (keys.keys_.size() > limits::token_keys) return fault("the file contains too many keys");
   }
-  if (keys.keys_.empty()) return fault("it must hold public keys or certificates in PEM");
+  if (keys.keys_.empty()) return fault("the file must contain public keys or certificates in PEM");
   return keys;
 }
 

@@ -77,7 +77,7 @@ void BridgeCore::part(bool tell) {
 
 void BridgeCore::stop() {
   if (state_ == State::over) return;
-  if (state_ == State::relaying) report(BridgeEvent::Kind::down, "this broker stops");
+  if (state_ == State::relaying) report(BridgeEvent::Kind::down, "this broker is shutting down");
   part(true);
   state_ = State::over;
   due_ = Instant::never();
@@ -116,7 +116,7 @@ void BridgeCore::on_lost(Side side, BytesView why, Instant now) {
 void BridgeCore::on_preferred_back(Instant now) {
   probing_ = false;
   if (state_ != State::relaying || address_ == 0) return;
-  leave("the preferred address is back", now);
+  leave("the preferred address is reachable again", now);
   address_ = 0;
   if (state_ == State::resting) due_ = now;
 }
@@ -134,12 +134,12 @@ void BridgeCore::on_time(Instant now) {
           dial(now);
         }
         break;
-      case State::preparing: leave("this broker does not answer", now); break;
+      case State::preparing: leave("this broker is not responding", now); break;
       case State::dialing:
-        leave("the remote broker cannot be reached: it does not answer", now);
+        leave("the remote broker is unreachable: connection timed out", now);
         break;
       case State::greeting:
-      case State::joining: leave("the remote broker does not answer", now); break;
+      case State::joining: leave("the remote broker is not responding", now); break;
       case State::relaying:
       case State::over: due_ = Instant::never(); break;
     }
@@ -156,7 +156,8 @@ void BridgeCore::on_time(Instant now) {
   if (keep_alive_s_ == 0) return;
   if (!wants_input(Side::remote)) heard_ = now;  // What is not read cannot be silence.
   const Duration keep_alive = Seconds{keep_alive_s_};
-  if (now - heard_ > keep_alive * 3 / 2) return leave("the remote broker has fallen silent", now);
+  if (now - heard_ > keep_alive * 3 / 2)
+    return leave("the remote broker exceeded the keep alive", now);
   if (now - said_ >= keep_alive * 3 / 4) {
     mqtt::encode(mqtt::Pingreq{}, relay_.version(Side::remote), output(Side::remote));
     said_ = now;
@@ -197,7 +198,7 @@ std::size_t BridgeCore::receive(Side side, BytesView bytes, Instant now) {
     const mqtt::Framing framing = mqtt::next_frame(bytes.substr(taken), 0, frame);
     if (framing == mqtt::Framing::incomplete) break;
     Bytes fault = framing == mqtt::Framing::complete ? on_packet(side, frame, now)
-                                                     : Bytes{"it sent malformed bytes"};
+                                                     : Bytes{"received a malformed packet"};
     if (!fault.empty()) {
       on_lost(side, fault, now);
       return bytes.size();
@@ -212,7 +213,7 @@ Bytes BridgeCore::on_packet(Side side, const mqtt::Frame& frame, Instant now) {
   using mqtt::PacketType;
   const PacketType type = mqtt::type_of(frame);
   if (!is_connected(side)) {
-    if (type != PacketType::connack) return "it did not begin with CONNACK";
+    if (type != PacketType::connack) return "the first packet was not CONNACK";
     return on_connack(side, frame, now);
   }
   switch (type) {
@@ -230,16 +231,16 @@ Bytes BridgeCore::on_packet(Side side, const mqtt::Frame& frame, Instant now) {
       if (side == Side::local) on_local_answer(now);
       return {};
     case PacketType::pingresp: return {};
-    default: return "it sent a packet that only clients send";
+    default: return "received a packet that only clients may send";
   }
 }
 
 Bytes BridgeCore::on_disconnect(Side side, const mqtt::Frame& frame) {
   mqtt::Disconnect packet;
   if (mqtt::decode_disconnect(frame, relay_.version(side), packet) != mqtt::DecodeError::none) {
-    return "it sent a malformed DISCONNECT";
+    return "received a malformed DISCONNECT";
   }
-  Bytes why = "it ended the connection: ";
+  Bytes why = "disconnected by the peer: ";
   why.append(mqtt::name(packet.reason));
   if (!packet.reason_string.empty()) why.append(": ").append(packet.reason_string);
   return why;

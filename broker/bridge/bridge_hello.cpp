@@ -98,13 +98,13 @@ Bytes BridgeCore::on_connack(Side side, const mqtt::Frame& frame, Instant now) {
     connack = {};
     const auto old = mqtt::decode_connack(frame, Version::v3_1_1, connack);
     if (old != mqtt::DecodeError::none || !is_version_refused(connack)) {
-      return "it sent a malformed CONNACK";
+      return "received a malformed CONNACK";
     }
   }
   if (connack.reason != ReasonCode::success && !is_version_refused(connack)) {
     // It understood us: another way to say hello would not help.
     if (side == Side::remote) choice().keep();
-    Bytes why = "it refused the connection: ";
+    Bytes why = "connection rejected: ";
     why.append(mqtt::name(connack.reason));
     if (!connack.reason_string.empty()) why.append(": ").append(connack.reason_string);
     leave(why, now);
@@ -124,7 +124,7 @@ Bytes BridgeCore::on_version_refused(Side side, Instant now) {
   if (side == Side::remote && choice().on_refused()) {
     dial(now);
   } else {
-    leave("it does not speak this version of MQTT", now);
+    leave("the peer does not support this MQTT version", now);
   }
   return {};
 }
@@ -272,7 +272,7 @@ void BridgeCore::unsubscribe(Side side) {
 Bytes BridgeCore::on_suback(Side side, const mqtt::Frame& frame, Instant now) {
   mqtt::Suback packet;
   const mqtt::DecodeError error = mqtt::decode_suback(frame, relay_.version(side), packet);
-  if (error != mqtt::DecodeError::none) return "it sent a malformed SUBACK";
+  if (error != mqtt::DecodeError::none) return "received a malformed SUBACK";
   if (side == Side::local) {
     const bool failed = std::ranges::any_of(packet.codes, mqtt::is_failure);
     if (failed && state_ == State::relaying) look_due_ = now + ask_again;

@@ -114,11 +114,12 @@ Bytes Relay::on_publish(Side from, const mqtt::Frame& frame) {
   }
   const auto topic = map_topic(settings_.topics, from, publish.topic);
   if (!topic) {
-    drop(from, publish, "no topic line takes it");
+    drop(from, publish, "no topic line matches it");
   } else if (!mqtt::valid_topic(*topic) || topic->size() > mqtt::string_size_limit) {
-    drop(from, publish, "with its new prefix it is no topic");
+    drop(from, publish, "the remapped topic is not valid");
   } else if (!carry(from, publish, *topic)) {
-    drop(from, publish, Bytes{"it is larger than "}.append(name_of(other(from))).append(" takes"));
+    drop(from, publish,
+         Bytes{"it is larger than "}.append(name_of(other(from))).append(" accepts"));
   }
   return {};
 }
@@ -182,7 +183,7 @@ bool Relay::carry(Side from, const mqtt::Publish& publish, const Bytes& topic) {
 
 void Relay::drop(Side from, const mqtt::Publish& publish, BytesView why) {
   ++counters_.dropped;
-  drop_ = "a message of topic " + Bytes{publish.topic} + " from " + Bytes{name_of(from)} + ": " +
+  drop_ = "a message on topic " + Bytes{publish.topic} + " from " + Bytes{name_of(from)} + ": " +
           Bytes{why};
   answer(from, publish);
 }
@@ -250,11 +251,11 @@ void Relay::on_pubrel(Side from, mqtt::PacketId id) {
 // time comes again on the next connection.
 Bytes Relay::refused(Side by, PacketType type, const mqtt::Ack& ack) {
   const Bytes reason{mqtt::name(ack.reason)};
-  if (is_passing(ack.reason)) return Bytes{name_of(by)} + " takes no messages now: " + reason;
+  if (is_passing(ack.reason)) return Bytes{name_of(by)} + " is not accepting messages: " + reason;
   const Side to = other(by);
   Leg& origin = leg(to);
   ++counters_.dropped;
-  drop_ = "a message: " + Bytes{name_of(by)} + " refused it: " + reason;
+  drop_ = "a message: " + Bytes{name_of(by)} + " rejected it: " + reason;
   const bool lowered = origin.lowered.erase(ack.packet_id) != 0;
   origin.open.erase(ack.packet_id);
   mqtt::Publish publish;

@@ -52,7 +52,7 @@ Result<void> check(const TopicRule& rule) {
       return Error{Errc::invalid, "the pattern \"\" needs both prefixes: they are the topics"};
     }
     if (!mqtt::valid_filter(filter) || mqtt::is_shared(filter)) {
-      return fault(filter, "is no filter of MQTT that a bridge can have");
+      return fault(filter, "is not a valid topic filter for a bridge");
     }
   }
   return {};
@@ -70,11 +70,11 @@ Result<TopicRule> TopicRule::parse(BytesView text) {
       rule.direction = direction;
       known = true;
     }
-    if (!known) return fault(word, "is no direction: write out, in or both");
+    if (!known) return fault(word, "is not a valid direction: use out, in or both");
   }
   if (const BytesView word = take_next(text); !word.empty()) {
     if (word.size() != 1 || word[0] < '0' || word[0] > '2') {
-      return fault(word, "is no QoS: write 0, 1 or 2");
+      return fault(word, "is not a valid QoS: use 0, 1 or 2");
     }
     rule.qos = static_cast<mqtt::Qos>(word[0] - '0');
   }

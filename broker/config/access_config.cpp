@@ -26,7 +26,7 @@ std::vector<ConfigFault> faults_of_access(const AccessConfig& access) {
     faults.push_back(
         {std::string{key},
          std::string{key} +
-             " needs a jwt_key_file or jwt_secret_file: without one no token is taken"});
+             " needs a jwt_key_file or jwt_secret_file: without one no JWT is accepted"});
   }
   const std::pair<std::string_view, const std::string&> addresses[] = {
       {"auth_http_url", access.auth_http_url},

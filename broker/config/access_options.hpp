@@ -30,15 +30,15 @@ template <class Target>
 std::vector<OptionRow<Target>> with_access_options(std::vector<OptionRow<Target>> rows) {
   using A = AccessConfig;
   std::vector<OptionRow<Target>> more = {
-    access_option<&A::jwt_secret_file, Target>({.key = "jwt_secret_file", .reloadable = true, .help = "A file with the secret that signs JSON Web Tokens (HS256), at least 32 bytes; a client gives its token as password."}),
-    access_option<&A::jwt_key_file, Target>({.key = "jwt_key_file", .reloadable = true, .help = "A file with public keys or certificates in PEM that verify JSON Web Tokens: RSA for RS256, P-256 for ES256. Several may be valid at a time."}),
-    access_option<&A::jwt_issuer, Target>({.key = "jwt_issuer", .reloadable = true, .help = "What a token's iss must be; not set: anything."}),
-    access_option<&A::jwt_audience, Target>({.key = "jwt_audience", .reloadable = true, .help = "What a token's aud must be or contain; not set: only tokens without aud."}),
-    access_option<&A::jwt_username_claim, Target>({.key = "jwt_username_claim", .default_text = "sub", .reloadable = true, .help = "The claim that names the user. A client's user name must be the same; without a user name (MQTT 5) the claim is its name."}),
-    access_option<&A::auth_http_url, Target>({.key = "auth_http_url", .reloadable = true, .help = "Where to ask, by POST of JSON, about a user whom password_file does not know and who has no token: 200 lets it in, 403 does not, anything else is a failure and lets nobody in."}),
-    access_option<&A::acl_http_url, Target>({.key = "acl_http_url", .reloadable = true, .help = "Where to ask in the same way about each topic of a publish or a will and each filter of a SUBSCRIBE; acl_file has to allow it as well."}),
-    access_option<&A::auth_http_timeout, Target>({.key = "auth_http_timeout", .type = OptionType::duration, .default_text = "3s", .min = 1, .max = 9'000, .reloadable = true, .help = "How long both may take to answer."}),
-    access_option<&A::auth_http_cache, Target>({.key = "auth_http_cache", .type = OptionType::duration, .default_text = "30s", .max = 86'400'000, .reloadable = true, .help = "How long their answers count; 0ms asks about every CONNECT, and about a right once a second. A reload forgets them all."}),
+    access_option<&A::jwt_secret_file, Target>({.key = "jwt_secret_file", .reloadable = true, .help = "File with the HS256 secret that signs JSON Web Tokens, at least 32 bytes. Clients send the token as their password."}),
+    access_option<&A::jwt_key_file, Target>({.key = "jwt_key_file", .reloadable = true, .help = "File with PEM public keys or certificates that verify JSON Web Tokens: RSA for RS256, P-256 for ES256. Several can be valid at once."}),
+    access_option<&A::jwt_issuer, Target>({.key = "jwt_issuer", .reloadable = true, .help = "Required value of a token's iss claim. If not set, any issuer is accepted."}),
+    access_option<&A::jwt_audience, Target>({.key = "jwt_audience", .reloadable = true, .help = "Value that a token's aud claim must equal or contain. If not set, only tokens without aud are accepted."}),
+    access_option<&A::jwt_username_claim, Target>({.key = "jwt_username_claim", .default_text = "sub", .reloadable = true, .help = "Claim that holds the user name. The client's user name must match it; an MQTT 5 client without a user name takes it from the claim."}),
+    access_option<&A::auth_http_url, Target>({.key = "auth_http_url", .reloadable = true, .help = "URL that authenticates, by a JSON POST, users who are not in password_file and have no token. 200 accepts the client and 403 rejects it; any other response is a failure and also rejects it."}),
+    access_option<&A::acl_http_url, Target>({.key = "acl_http_url", .reloadable = true, .help = "URL that authorizes, by a JSON POST, each publish topic, will topic and subscription filter. acl_file must also allow the action."}),
+    access_option<&A::auth_http_timeout, Target>({.key = "auth_http_timeout", .type = OptionType::duration, .default_text = "3s", .min = 1, .max = 9'000, .reloadable = true, .help = "Timeout for requests to auth_http_url and acl_http_url."}),
+    access_option<&A::auth_http_cache, Target>({.key = "auth_http_cache", .type = OptionType::duration, .default_text = "30s", .max = 86'400'000, .reloadable = true, .help = "How long responses from auth_http_url and acl_http_url are cached. With 0ms every CONNECT is checked, and each permission once a second. A reload clears the cache."}),
   };
   for (OptionRow<Target>& row : more) rows.push_back(std::move(row));
   return rows;

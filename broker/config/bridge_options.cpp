@@ -83,42 +83,42 @@ std::optional<RestartTimes> parse_restart(std::string_view text) {
 const std::vector<OptionRow<BridgeConfig>>& bridge_options() {
   using B = BridgeConfig;
   static const std::vector<OptionRow<BridgeConfig>> rows = {
-    option<&B::addresses>({.key = "address", .repeats = true, .help = "HOST[:PORT] of the remote broker, port 1883 else; further ones behind it are tried when it is away."}),
-    alias<&B::addresses>({.key = "addresses", .repeats = true, .help = "The same."}),
-    option<&B::topics>({.key = "topic", .repeats = true, .help = "PATTERN [out, in or both [QOS [LOCAL-PREFIX REMOTE-PREFIX]]]: what crosses; \"\" is no prefix, and as pattern the prefixes are whole topics."}),
-    option<&B::round_robin>({.key = "round_robin", .type = boolean, .default_text = "false", .help = "true: each attempt takes the next address; false: the first is gone back to when it answers."}),
-    option<&B::remote_clientid>({.key = "remote_clientid", .help = "The client id at the remote broker; not set: HOST.NAME."}),
-    alias<&B::remote_clientid>({.key = "clientid", .help = "mosquitto's older word for remote_clientid."}),
-    option<&B::remote_username>({.key = "remote_username", .help = "The user name at the remote broker."}),
-    alias<&B::remote_username>({.key = "username", .help = "mosquitto's older word for remote_username."}),
-    option<&B::remote_password>({.key = "remote_password", .secret = true, .help = "The password at the remote broker."}),
-    alias<&B::remote_password>({.key = "password", .secret = true, .help = "mosquitto's older word for remote_password."}),
-    option<&B::local_clientid>({.key = "local_clientid", .help = "The client id here, whose session has what waits; not set: local. and the remote client id."}),
-    option<&B::local_username>({.key = "local_username", .help = "The user its session here belongs to; no right is asked for."}),
-    option<&B::cleansession>({.key = "cleansession", .type = boolean, .default_text = "false", .help = "true: the remote broker keeps nothing for it while it is away."}),
-    option<&B::local_cleansession>({.key = "local_cleansession", .type = boolean, .help = "true: nothing is kept here while the remote broker is away; not set: as cleansession."}),
-    option<&B::keepalive_interval>({.key = "keepalive_interval", .type = integer, .default_text = "60", .max = 65'535, .unit = "seconds", .help = "The longest silence on the way to the remote broker; 0 for any."}),
-    option<&B::restart_timeout>({.key = "restart_timeout", .default_text = "5 30", .help = "Seconds until the next attempt: one number, or the least and the most of a wait that grows at random."}),
-    option<&B::start_type>({.key = "start_type", .type = word, .default_text = "automatic", .words = "automatic once lazy", .help = "once: not again after the connection ended. lazy is not supported."}),
-    option<&B::notifications>({.key = "notifications", .type = boolean, .default_text = "true", .help = "Publish its state, 1 or 0, retained."}),
-    option<&B::notifications_local_only>({.key = "notifications_local_only", .type = boolean, .default_text = "false", .help = "Only here, not at the remote broker."}),
-    option<&B::notification_topic>({.key = "notification_topic", .help = "Where; not set: $SYS/broker/connection/CLIENTID/state."}),
-    option<&B::try_private>({.key = "try_private", .type = boolean, .default_text = "true", .help = "Under 3.x say first that it is a bridge, so that nothing comes back."}),
-    option<&B::protocol>({.key = "bridge_protocol_version", .type = word, .default_text = "any", .words = "any mqttv31 mqttv311 mqttv50", .help = "any: MQTT 5, and 3.1.1 with a broker that does not know it."}),
-    option<&B::outgoing_retain>({.key = "bridge_outgoing_retain", .type = boolean, .default_text = "true", .help = "false: nothing is retained at the remote broker."}),
-    option<&B::attempt_unsubscribe>({.key = "bridge_attempt_unsubscribe", .type = boolean, .default_text = "true", .help = "End subscriptions that an earlier direction of a topic left behind."}),
-    option<&B::max_packet_size>({.key = "bridge_max_packet_size", .type = bytes, .default_text = "0", .max = limits::packet_bytes, .help = "Larger messages do not go to the remote broker; 0 for its own limit."}),
-    option<&B::bind_address>({.key = "bridge_bind_address", .help = "The address of this machine that it connects from."}),
-    option<&B::cafile>({.key = "bridge_cafile", .help = "Authorities that sign the remote broker's certificate, in PEM; makes it TLS."}),
-    option<&B::capath>({.key = "bridge_capath", .help = "A directory of them, made by 'openssl rehash'; makes it TLS."}),
-    option<&B::use_os_certs>({.key = "bridge_tls_use_os_certs", .type = boolean, .default_text = "false", .help = "TLS that trusts the authorities the system trusts."}),
-    option<&B::certfile>({.key = "bridge_certfile", .help = "Its own certificate in PEM, for brokers that ask for one."}),
-    option<&B::keyfile>({.key = "bridge_keyfile", .help = "The key of that certificate in PEM, without passphrase."}),
-    option<&B::insecure>({.key = "bridge_insecure", .type = boolean, .default_text = "false", .help = "true: the certificate need not name the host that is called."}),
-    option<&B::alpn>({.key = "bridge_alpn", .help = "The protocol it asks for by ALPN, such as x-amzn-mqtt-ca for AWS IoT on port 443."}),
-    option<&B::tls_version>({.key = "bridge_tls_version", .type = word, .words = "tlsv1.2 tlsv1.3 tlsv1.1 tlsv1", .help = "The oldest version of TLS; not set: tlsv1.2. Nothing older is spoken: tlsv1.1 and tlsv1 mean the same."}),
-    option<&B::ciphers>({.key = "bridge_ciphers", .help = "Ciphers of TLS 1.2, as 'openssl ciphers' takes them."}),
-    option<&B::ciphersuites>({.key = "bridge_ciphers_tls1.3", .help = "Ciphers of TLS 1.3, as 'openssl ciphers -ciphersuites' takes them."}),
+    option<&B::addresses>({.key = "address", .repeats = true, .help = "HOST[:PORT] of the remote broker (default port 1883). Further addresses are tried when it is unreachable."}),
+    alias<&B::addresses>({.key = "addresses", .repeats = true, .help = "Alias of address."}),
+    option<&B::topics>({.key = "topic", .repeats = true, .help = "Topics to forward: PATTERN [out, in or both [QOS [LOCAL-PREFIX REMOTE-PREFIX]]]. \"\" is an empty prefix; with \"\" as the pattern, the prefixes are whole topics."}),
+    option<&B::round_robin>({.key = "round_robin", .type = boolean, .default_text = "false", .help = "If true, each connection attempt uses the next address. If false, the bridge returns to the first address once it is reachable."}),
+    option<&B::remote_clientid>({.key = "remote_clientid", .help = "Client id on the remote broker. Defaults to HOST.NAME."}),
+    alias<&B::remote_clientid>({.key = "clientid", .help = "Older mosquitto name for remote_clientid."}),
+    option<&B::remote_username>({.key = "remote_username", .help = "User name on the remote broker."}),
+    alias<&B::remote_username>({.key = "username", .help = "Older mosquitto name for remote_username."}),
+    option<&B::remote_password>({.key = "remote_password", .secret = true, .help = "Password on the remote broker."}),
+    alias<&B::remote_password>({.key = "password", .secret = true, .help = "Older mosquitto name for remote_password."}),
+    option<&B::local_clientid>({.key = "local_clientid", .help = "Client id of the local session that queues outgoing messages. Defaults to local. followed by the remote client id."}),
+    option<&B::local_username>({.key = "local_username", .help = "User that owns the bridge's local session. ACLs are not checked for it."}),
+    option<&B::cleansession>({.key = "cleansession", .type = boolean, .default_text = "false", .help = "If true, the remote broker keeps no session while the bridge is disconnected."}),
+    option<&B::local_cleansession>({.key = "local_cleansession", .type = boolean, .help = "If true, no messages are queued locally while the remote broker is unreachable. Defaults to cleansession."}),
+    option<&B::keepalive_interval>({.key = "keepalive_interval", .type = integer, .default_text = "60", .max = 65'535, .unit = "seconds", .help = "Keep alive of the connection to the remote broker; 0 disables it."}),
+    option<&B::restart_timeout>({.key = "restart_timeout", .default_text = "5 30", .help = "Seconds before reconnecting: one number, or the minimum and maximum of a randomized backoff."}),
+    option<&B::start_type>({.key = "start_type", .type = word, .default_text = "automatic", .words = "automatic once lazy", .help = "With once, the bridge does not reconnect after its connection ends. lazy is not supported."}),
+    option<&B::notifications>({.key = "notifications", .type = boolean, .default_text = "true", .help = "Publish the connection state, 1 or 0, as a retained message."}),
+    option<&B::notifications_local_only>({.key = "notifications_local_only", .type = boolean, .default_text = "false", .help = "Publish the connection state only on this broker."}),
+    option<&B::notification_topic>({.key = "notification_topic", .help = "Topic for the connection state. Defaults to $SYS/broker/connection/CLIENTID/state."}),
+    option<&B::try_private>({.key = "try_private", .type = boolean, .default_text = "true", .help = "With MQTT 3.x, first try to connect as a bridge, so that the remote broker does not echo messages back."}),
+    option<&B::protocol>({.key = "bridge_protocol_version", .type = word, .default_text = "any", .words = "any mqttv31 mqttv311 mqttv50", .help = "MQTT version. any tries MQTT 5 and falls back to 3.1.1."}),
+    option<&B::outgoing_retain>({.key = "bridge_outgoing_retain", .type = boolean, .default_text = "true", .help = "If false, the retain flag is cleared on messages sent to the remote broker."}),
+    option<&B::attempt_unsubscribe>({.key = "bridge_attempt_unsubscribe", .type = boolean, .default_text = "true", .help = "Unsubscribe from topics whose direction has changed to out."}),
+    option<&B::max_packet_size>({.key = "bridge_max_packet_size", .type = bytes, .default_text = "0", .max = limits::packet_bytes, .help = "Maximum packet size sent to the remote broker; 0 uses the remote broker's limit."}),
+    option<&B::bind_address>({.key = "bridge_bind_address", .help = "Local address to connect from."}),
+    option<&B::cafile>({.key = "bridge_cafile", .help = "PEM file of the CAs that sign the remote broker's certificate. Enables TLS."}),
+    option<&B::capath>({.key = "bridge_capath", .help = "Directory of CA certificates, prepared with 'openssl rehash'. Enables TLS."}),
+    option<&B::use_os_certs>({.key = "bridge_tls_use_os_certs", .type = boolean, .default_text = "false", .help = "Enable TLS and trust the system's CAs."}),
+    option<&B::certfile>({.key = "bridge_certfile", .help = "PEM client certificate, for remote brokers that require one."}),
+    option<&B::keyfile>({.key = "bridge_keyfile", .help = "PEM private key for bridge_certfile, without a passphrase."}),
+    option<&B::insecure>({.key = "bridge_insecure", .type = boolean, .default_text = "false", .help = "If true, the host name in the remote broker's certificate is not verified."}),
+    option<&B::alpn>({.key = "bridge_alpn", .help = "ALPN protocol to request, such as x-amzn-mqtt-ca for AWS IoT on port 443."}),
+    option<&B::tls_version>({.key = "bridge_tls_version", .type = word, .words = "tlsv1.2 tlsv1.3 tlsv1.1 tlsv1", .help = "Minimum TLS version. Defaults to tlsv1.2; tlsv1.1 and tlsv1 are treated as tlsv1.2."}),
+    option<&B::ciphers>({.key = "bridge_ciphers", .help = "TLS 1.2 ciphers, in the format of 'openssl ciphers'."}),
+    option<&B::ciphersuites>({.key = "bridge_ciphers_tls1.3", .help = "TLS 1.3 cipher suites, in the format of 'openssl ciphers -ciphersuites'."}),
   };
   return rows;
 }
@@ -131,13 +131,14 @@ std::vector<ConfigFault> faults_of(const BridgeConfig& one) {
   };
   const bool tls = !one.cafile.empty() || !one.capath.empty() || one.use_os_certs;
   if (one.addresses.empty()) add("connection", "needs an 'address HOST[:PORT]'");
-  if (one.topics.empty()) add("connection", "needs a 'topic PATTERN out|in|both': nothing crosses");
+  if (one.topics.empty())
+    add("connection", "needs a 'topic PATTERN out|in|both': without one nothing is forwarded");
   if (one.start_type == BridgeStart::lazy) {
     add("start_type", "lazy is not supported: write automatic, or remove the line");
   }
   if (one.certfile.empty() != one.keyfile.empty()) {
     add(one.certfile.empty() ? "bridge_keyfile" : "bridge_certfile",
-        "needs the other of bridge_certfile and bridge_keyfile beside it");
+        "needs both bridge_certfile and bridge_keyfile");
   }
   const std::pair<std::string_view, bool> only_with_tls[] = {
       {"bridge_certfile", !one.certfile.empty()},
@@ -150,8 +151,8 @@ std::vector<ConfigFault> faults_of(const BridgeConfig& one) {
   for (const auto& [key, set] : only_with_tls) {
     if (set && !tls) {
       add(key,
-          "needs bridge_cafile, bridge_capath or 'bridge_tls_use_os_certs true': whose "
-          "certificates are to be trusted?");
+          "needs bridge_cafile, bridge_capath or 'bridge_tls_use_os_certs true' to verify the "
+          "remote broker");
     }
   }
   if (!one.remote_password.empty() && one.remote_username.empty()) {
@@ -202,7 +203,8 @@ std::vector<ConfigFault> faults_between(const std::vector<BridgeConfig>& bridges
     if (place != owner->second->places.by_key.end()) {
       text += " in line " + std::to_string(place->second.line) + " of " + place->second.file;
     }
-    text += std::string{": they would take over each other; give one a "} + remedy + " of its own";
+    text += std::string{": they would take over each other's session; give one a "} + remedy +
+            " of its own";
     faults.push_back({"connection " + one.name, std::move(text)});
     return false;
   };
@@ -224,27 +226,27 @@ std::vector<ConfigFault> faults_between(const std::vector<BridgeConfig>& bridges
 
 std::string fault_of_bridge_text(std::string_view key, std::string_view text) {
   if (key == "connection" && (!mqtt::valid_topic(text) || text.size() > connection_name_bytes)) {
-    return "this needs a name, with neither '+' nor '#': it becomes part of a client id and a "
-           "topic";
+    return "this needs a name without '+' or '#': it becomes part of a client id and a topic";
   }
   if (key == "topic") {
     const auto rule = TopicRule::parse(text);
     return rule ? "" : rule.error().text;
   }
   if ((key == "address" || key == "addresses") && !parse_hosts(text)) {
-    return "expected HOST or HOST:PORT, several with spaces between";
+    return "expected HOST or HOST:PORT, separated by spaces";
   }
   if (key == "restart_timeout" && !parse_restart(text)) {
-    return "expected seconds, or a least and a most of them, such as '5 30'";
+    return "expected seconds, or a minimum and a maximum such as '5 30'";
   }
-  if (key == "notification_topic" && !mqtt::valid_topic(text)) return "this is no topic of MQTT";
+  if (key == "notification_topic" && !mqtt::valid_topic(text)) return "not a valid MQTT topic";
   if (key == "bridge_bind_address" && !is_ip_address(text)) {
     return "expected an IPv4 or IPv6 address of this machine";
   }
-  if (key == "bridge_alpn" && text.size() > 255) return "a protocol's name has at most 255 bytes";
+  if (key == "bridge_alpn" && text.size() > 255)
+    return "an ALPN protocol name has at most 255 bytes";
   const bool is_id = key == "remote_clientid" || key == "clientid" || key == "local_clientid";
   if (is_id && (!mqtt::valid_utf8(text) || text.size() > limits::client_id_bytes)) {
-    return "this is no client id of MQTT";
+    return "not a valid MQTT client id";
   }
   return {};
 }

@@ -13,7 +13,8 @@ namespace {
 
 constexpr std::size_t file_bytes_most = 4096;
 constexpr std::size_t keys_most = 2;
-constexpr const char* remedy = "'openssl rand -hex 32' makes one, and every node gets the same";
+constexpr const char* remedy =
+    "generate one with 'openssl rand -hex 32' and give every node the same key";
 
 std::optional<Bytes> from_hex(std::string_view digits) {
   if (digits.size() != 2 * cluster::seal_key_bytes) return std::nullopt;
@@ -29,7 +30,7 @@ std::optional<Bytes> from_hex(std::string_view digits) {
 }
 
 std::string no_key() {
-  std::string text{"this is no key of 64 hexadecimal digits; "};
+  std::string text{"the key must be 64 hexadecimal digits; "};
   return text.append(remedy);
 }
 
@@ -46,10 +47,10 @@ Result<std::vector<Bytes>> read_cluster_keys(const std::string& path) {
         auto key = from_hex(digits);
         if (!key) return no_key();
         if (std::ranges::find(keys, *key) != keys.end()) {
-          return "this key stands there already: remove the line";
+          return "duplicate key: remove the line";
         }
         if (keys.size() == keys_most) {
-          return "this is a third key: remove the one that no node uses any more";
+          return "at most two keys are allowed: remove the one that no node uses any more";
         }
         keys.push_back(std::move(*key));
         return {};

@@ -103,7 +103,7 @@ OptionRow<ClusterConfig> addresses(OptionSpec spec) {
 std::string fault_of_list(const std::vector<HostPort>& list) {
   if (list.size() > cluster::members_most) {
     return "has more than " + std::to_string(cluster::members_most) +
-           " addresses, and no cluster has more nodes: a few that are always there are enough";
+           " addresses, the maximum cluster size: list only a few stable nodes";
   }
   std::set<std::string> seen;
   for (const HostPort& one : list) {
@@ -127,13 +127,13 @@ std::string to_string(const HostPort& node) {
 const std::vector<OptionRow<ClusterConfig>>& cluster_options() {
   using C = ClusterConfig;
   static const std::vector<OptionRow<ClusterConfig>> rows = {
-    own_address({.key = "cluster_address", .default_text = "0.0.0.0:7883", .help = "HOST[:PORT] where this node listens for the others, TCP and UDP, and what it tells them; IPv6 in brackets. 0.0.0.0 is every IPv4 address of the machine, port 0 any free one."}),
-    advertised_address({.key = "cluster_advertise", .help = "HOST[:PORT] that this node tells the others in place of cluster_address, port 7883 else: where a port of a container is published, or a router forwards it, TCP and UDP."}),
-    addresses<&C::seeds>({.key = "cluster_seeds", .repeats = true, .help = "HOST[:PORT] of other nodes, port 7883 else, several with spaces between: where this one finds the cluster. They are asked again for as long as it runs, and names are resolved each time; one name may stand for many nodes. One that begins with an underscore is that of a service (SRV records), as in _cluster._tcp.naru.default.svc.cluster.local, and has the ports itself."}),
-    addresses<&C::members>({.key = "cluster_members", .repeats = true, .help = "HOST[:PORT] of the first nodes of a cluster that does not exist yet, this one among them: the same list on each. It is founded when more than half of them are there. They are seeds, too."}),
-    option<&C::multicast>({.key = "cluster_multicast", .type = OptionType::boolean, .default_text = "false", .help = "Whether nodes on one LAN with the same cluster_key_file find one another without cluster_seeds, by datagrams to 239.255.78.82 port 7884, which only who has the key can read or make. Needs an IPv4 address."}),
-    option<&C::key_file>({.key = "cluster_key_file", .help = "A file with the key that all nodes share, 64 hexadecimal digits: 'openssl rand -hex 32' makes one. It may have two lines: the first is used, both are understood. To change it while the cluster runs, give every node old and new, then new and old, then new alone, each time with a reload."}),
-    option<&C::spool>({.key = "cluster_spool", .type = OptionType::bytes, .default_text = "256M", .max = 1024ll << 30, .help = "What this node keeps, on disk and in memory, of publishes for nodes that are away, so that their senders go on. Beyond it they are refused as on a full disk. 0: nothing."}),
+    own_address({.key = "cluster_address", .default_text = "0.0.0.0:7883", .help = "HOST[:PORT] on which this node listens for other nodes, on TCP and UDP, and which it advertises. Put IPv6 addresses in brackets. 0.0.0.0 means every IPv4 address; port 0 picks a free port."}),
+    advertised_address({.key = "cluster_advertise", .help = "HOST[:PORT] to advertise instead of cluster_address (default port 7883). Use it behind NAT or a published container port; forward both TCP and UDP."}),
+    addresses<&C::seeds>({.key = "cluster_seeds", .repeats = true, .help = "Space-separated HOST[:PORT] of other nodes through which this node finds the cluster (default port 7883). Seeds are resolved and contacted repeatedly while the node runs; one name can resolve to many nodes. A name that starts with an underscore is looked up as SRV records, which supply the ports, as in _cluster._tcp.naru.default.svc.cluster.local."}),
+    addresses<&C::members>({.key = "cluster_members", .repeats = true, .help = "HOST[:PORT] of the initial nodes of a new cluster, including this one. Use the same list on each. The cluster is created once a majority of them are running. They also act as seeds."}),
+    option<&C::multicast>({.key = "cluster_multicast", .type = OptionType::boolean, .default_text = "false", .help = "Discover nodes on the same LAN without cluster_seeds, by multicast to 239.255.78.82 port 7884. The datagrams are encrypted and authenticated with the cluster key. Requires an IPv4 address."}),
+    option<&C::key_file>({.key = "cluster_key_file", .help = "File with the key that all nodes share: 64 hexadecimal digits, from 'openssl rand -hex 32'. With two lines, the first key is used and both are accepted. To rotate the key without downtime, give every node old and new, then new and old, then only new, and reload after each step."}),
+    option<&C::spool>({.key = "cluster_spool", .type = OptionType::bytes, .default_text = "256M", .max = 1024ll << 30, .help = "Maximum size of the publishes that this node spools, on disk and in memory, for unreachable nodes. Beyond it, publishes are rejected as on a full disk. 0 disables spooling."}),
   };
   return rows;
 }
@@ -143,8 +143,8 @@ std::vector<ConfigFault> faults_of(const ClusterConfig& cluster) {
   std::vector<ConfigFault> faults;
   if (cluster.key_file.empty()) {
     faults.push_back({"cluster",
-                      "cluster needs a cluster_key_file: 'openssl rand -hex 32 > FILE' makes one, "
-                      "and every node gets the same"});
+                      "cluster needs a cluster_key_file: generate one with 'openssl rand -hex 32 > "
+                      "FILE' and copy it to every node"});
   }
   if (cluster.multicast && cluster.address.host.find(':') != std::string::npos) {
     faults.push_back({"cluster_multicast",
@@ -171,8 +171,8 @@ std::string fault_of_cluster_text(std::string_view key, std::string_view text) {
   }
   if (wrong.empty()) return {};
   return "'" + wrong +
-         "' is no address of a node; expected a name, an IPv4 address, or an IPv6 address in "
-         "brackets, and :PORT behind it where that is not 7883";
+         "' is not a valid node address; expected a host name, an IPv4 address or an IPv6 address "
+         "in brackets, followed by :PORT unless the port is 7883";
 }
 
 }  // namespace naru::broker

@@ -27,23 +27,23 @@ struct ForeignKeys {
 };
 constexpr bool protective = true, harmless = false;
 constexpr std::string_view listener = "listener", bridge = "connection", rule = "rule";
-constexpr std::string_view no_psk = "keys shared with clients are not supported: give them certificates, and the listener certfile and keyfile";
-constexpr std::string_view no_engine = "the key must be a file in PEM without passphrase: remove the line";
-constexpr std::string_view no_plugin = "plugins are not supported: remove the line, and write what the plugin decided into password_file and acl_file";
-constexpr std::string_view no_effect = "it has no effect here and may be removed";
-constexpr std::string_view no_bridge_psk = "keys shared with the remote broker are not supported: use certificates, with bridge_cafile, bridge_certfile and bridge_keyfile";
+constexpr std::string_view no_psk = "TLS-PSK is not supported: use client certificates, and set certfile and keyfile on the listener";
+constexpr std::string_view no_engine = "the key must be a PEM file without a passphrase: remove the line";
+constexpr std::string_view no_plugin = "plugins are not supported: remove the line, and use password_file and acl_file instead";
+constexpr std::string_view no_effect = "it has no effect in Naru and can be removed";
+constexpr std::string_view no_bridge_psk = "TLS-PSK is not supported for bridges: use certificates, with bridge_cafile, bridge_certfile and bridge_keyfile";
 constexpr std::string_view no_lazy = "it is for start_type lazy, which is not supported: remove the line";
-constexpr std::string_view no_interface = "write its address instead: 'listener PORT ADDRESS'";
-constexpr std::string_view journal_keeps = "sessions and messages are always on disk at once, so it has no effect and may be removed";
+constexpr std::string_view no_interface = "use the interface's address instead: 'listener PORT ADDRESS'";
+constexpr std::string_view journal_keeps = "sessions and messages are always persisted immediately, so it has no effect and can be removed";
 
 constexpr ForeignKeys foreign_keys[] = {
   {"plugin plugin_load plugin_use global_plugin auth_plugin", {protective, {}, {}, no_plugin}},
   {"plugin_opt_* auth_opt_* auth_plugin_deny_special_chars", {protective, {}, {}, no_plugin}},
   {"psk_file psk_hint", {protective, {}, {}, no_psk}},
   {"persistence retained_persistence", {harmless, {}, "true", journal_keeps}},
-  {"allow_zero_length_clientid", {protective, {}, "true", "clients without an id always get one: remove the line"}},
+  {"allow_zero_length_clientid", {protective, {}, "true", "clients without an id are always assigned one: remove the line"}},
   {"queue_qos0_messages upgrade_outgoing_qos", {protective, {}, "false", "this is not supported: remove the line"}},
-  {"check_retain_source", {harmless, {}, "false", "what was retained stays when its publisher loses the right to it: clear it with 'naru retained clear FILTER'"}},
+  {"check_retain_source", {harmless, {}, "false", "a retained message stays after its publisher loses permission: clear it with 'naru retained clear FILTER'"}},
   {"retain_expiry_interval", {protective, {}, {}, "retained messages expire only by their own message expiry: remove the line"}},
   {"global_max_clients", {protective, {}, "-1", "limit connections with global_max_connections instead"}},
   {"max_inflight_bytes", {protective, {}, "0", "limit the number with max_inflight_messages instead"}},
@@ -52,27 +52,27 @@ constexpr ForeignKeys foreign_keys[] = {
   {"log_facility log_timestamp log_timestamp_format retry_interval", {harmless, {}, {}, no_effect}},
   {"store_clean_interval websockets_log_level", {harmless, {}, {}, no_effect}},
   {"autosave_interval autosave_on_changes persistence_file", {harmless, {}, {}, journal_keeps}},
-  {"user", {harmless, {}, {}, "the broker stays the user it was started as: choose it in the systemd unit"}},
+  {"user", {harmless, {}, {}, "narud does not switch users: set User= in the systemd unit"}},
 
   {"tls_engine tls_engine_kpass_sha1", {protective, listener, {}, no_engine}},
   {"tls_keyform", {protective, listener, "pem", no_engine}},
   {"dhparamfile", {harmless, listener, {}, no_effect}},
   {"disable_client_cert_date_checks proxy_protocol_v2_require_tls", {protective, listener, "false", "this is not supported: remove the line"}},
-  {"http_dir", {protective, listener, {}, "files are not served: let a web server do it, and remove the line"}},
+  {"http_dir", {protective, listener, {}, "narud does not serve files: use a web server, and remove the line"}},
   {"websockets_headers_size packet_buffer_size", {harmless, listener, {}, no_effect}},
   {"bind_interface", {protective, listener, {}, no_interface}},
   {"mount_point", {protective, listener, {}, "topics cannot be prefixed yet: remove this listener"}},
-  {"accept_protocol_versions", {protective, listener, "3,4,5", "all versions are accepted: remove the line only if that is wanted"}},
+  {"accept_protocol_versions", {protective, listener, "3,4,5", "all MQTT versions are accepted: remove the line only if that is acceptable"}},
   {"listener_auto_id_prefix mptcp", {harmless, listener, {}, no_effect}},
 
   {"bridge_psk bridge_identity", {protective, bridge, {}, no_bridge_psk}},
-  {"bridge_require_ocsp", {protective, bridge, "false", "stapled answers about revocation are not checked: remove the line only if that is wanted"}},
+  {"bridge_require_ocsp", {protective, bridge, "false", "OCSP stapling is not checked: remove the line only if that is acceptable"}},
   {"idle_timeout threshold", {harmless, bridge, {}, no_lazy}},
   {"local_password", {harmless, bridge, {}, "a bridge needs no password here: remove the line"}},
   {"bridge_bind_interface bridge_tcp_keepalive bridge_tcp_user_timeout bridge_max_topic_alias", {harmless, bridge, {}, no_effect}},
   {"bridge_receive_maximum bridge_session_expiry_interval bridge_reload_type", {harmless, bridge, {}, no_effect}},
 
-  {"header", {protective, rule, {}, "a record has no headers of its own: let select say it"}},
+  {"header", {protective, rule, {}, "stream records have no headers: add the value with select"}},
 };
 // clang-format on
 
@@ -82,7 +82,9 @@ constexpr ForeignKeys foreign_keys[] = {
 std::string fault_of_prefix(std::string_view prefix) {
   const bool odd = prefix.find_first_of("+#$") != std::string_view::npos ||
                    prefix.starts_with('/') || prefix.ends_with('/');
-  return odd ? "it must be topic levels without '+', '#', '$' and '/' at the ends" : "";
+  return odd ? "it must be topic levels without '+', '#' or '$', and without a leading or trailing "
+               "'/'"
+             : "";
 }
 
 std::string fault_of_log_dest(std::string_view dest) {
@@ -116,8 +118,10 @@ void append_table(std::string& page, std::string_view title, const Rows& rows) {
 }
 
 void append_foreign_table(std::string& page) {
-  page.append("\n## Keys of mosquitto without an option here\n\n");
-  page.append("| Keys | What happens | Why, and what to do |\n|---|---|---|\n");
+  page.append("\n## Unsupported mosquitto options\n\n");
+  page.append(
+      "| Keys | Effect | Reason and remedy |\n"
+      "|---|---|---|\n");
   for (const auto& row : foreign_keys) {
     page.append("| `").append(row.keys).append("` | ");
     page.append(row.what.protective ? "start refused" : "ignored with a notice");
@@ -133,44 +137,44 @@ void append_foreign_table(std::string& page) {
 // clang-format off
 const std::vector<OptionRow<Config>>& global_options() {
   static const std::vector<OptionRow<Config>> rows = with_limit_options(with_access_options<Config>({
-    option<&Config::profile>({.key = "profile", .type = word, .default_text = "server", .words = "server pi", .help = "The kind of machine: gives other options their defaults, see Profiles below. pi: few writes for a card and little memory, on a Raspberry Pi."}),
-    option<&Config::per_listener_settings>({.key = "per_listener_settings", .type = boolean, .default_text = "false", .reloadable = true, .help = "allow_anonymous, password_file and acl_file are each listener's own and stand below its 'listener' line. Must stand before them."}),
-    option<&Config::allow_anonymous>({.key = "allow_anonymous", .type = boolean, .default_text = "false", .reloadable = true, .help = "Clients without a user name may connect. Without any listener line the default is true, and only this machine can connect."}),
-    option<&Config::password_file>({.key = "password_file", .reloadable = true, .help = "User names and hashed passwords, as mosquitto_passwd writes them."}),
-    option<&Config::acl_file>({.key = "acl_file", .reloadable = true, .help = "Who may read and write which topics, as mosquitto has it; not set: everybody everything."}),
-    option<&Config::clientid_prefixes>({.key = "clientid_prefixes", .reloadable = true, .help = "Only clients whose id begins with this text may connect."}),
+    option<&Config::profile>({.key = "profile", .type = word, .default_text = "server", .words = "server pi", .help = "Set of defaults for a kind of machine; see Profiles below. pi reduces SD card writes and memory use on a Raspberry Pi."}),
+    option<&Config::per_listener_settings>({.key = "per_listener_settings", .type = boolean, .default_text = "false", .reloadable = true, .help = "Make allow_anonymous, password_file and acl_file apply per listener, each set below its 'listener' line. Must come before those options."}),
+    option<&Config::allow_anonymous>({.key = "allow_anonymous", .type = boolean, .default_text = "false", .reloadable = true, .help = "Allow clients without a user name. If no listener is configured, the default is true and only local clients can connect."}),
+    option<&Config::password_file>({.key = "password_file", .reloadable = true, .help = "File of user names and password hashes, in mosquitto_passwd format."}),
+    option<&Config::acl_file>({.key = "acl_file", .reloadable = true, .help = "File of topic permissions, in mosquitto's ACL format. If not set, every client can read and write every topic."}),
+    option<&Config::clientid_prefixes>({.key = "clientid_prefixes", .reloadable = true, .help = "Accept only clients whose id starts with this prefix."}),
     option<&Config::persistence_location>({.key = "persistence_location", .default_text = "./var", .help = "The data directory."}),
-    option<&Config::durability>({.key = "durability", .type = word, .default_text = "synced", .words = "written synced", .help = "What an acknowledgement means: synced survives power loss, written only a crash of the broker."}),
-    option<&Config::commit_interval>({.key = "commit_interval", .type = duration, .default_text = "2ms", .max = 1000, .help = "How long commits are gathered under load; idle, nothing waits."}),
-    option<&Config::store_on_corrupt>({.key = "store_on_corrupt", .type = word, .default_text = "refuse", .words = "refuse start_empty", .help = "A damaged store: do not start, or put it aside under a dated name and start empty."}),
-    option<&Config::downtime_counts>({.key = "downtime_counts", .type = word, .default_text = "auto", .words = "auto always never", .help = "Whether expiry goes on while the broker is down; auto: if the system clock is synchronised."}),
-    option<&Config::write_buffer>({.key = "write_buffer", .type = bytes, .default_text = "0", .min = 0, .max = 16 * gib, .help = "Memory for what the store has not yet written to its tables; 0: a sixteenth of the free disk, 2 to 64 MB, and at most an eighth of memory_limit."}),
-    option<&Config::stream_disk_percent>({.key = "stream_disk_percent", .type = integer, .default_text = "80", .min = 1, .max = 99, .unit = "percent", .help = "Disk use above which streams take nothing more."}),
-    option<&Config::session_disk_percent>({.key = "session_disk_percent", .type = integer, .default_text = "90", .min = 1, .max = 99, .unit = "percent", .help = "The same for queued and retained messages."}),
-    option<&Config::ledger_disk_percent>({.key = "ledger_disk_percent", .type = integer, .default_text = "95", .min = 1, .max = 99, .unit = "percent", .help = "The same for commands."}),
-    option<&Config::max_inflight_messages>({.key = "max_inflight_messages", .type = integer, .default_text = "0", .max = 65'535, .reloadable = true, .help = "QoS 1 and 2 messages on their way to one client at a time; 0 for as many as it takes, which is 32,767 at most. mosquitto's default is 20."}),
-    option<&Config::max_queued_messages>({.key = "max_queued_messages", .type = integer, .default_text = "0", .max = 1'000'000'000, .reloadable = true, .help = "Messages waiting for one client; 0 for no limit but the disk. mosquitto's default is 1000."}),
-    option<&Config::max_queued_bytes>({.key = "max_queued_bytes", .type = bytes, .default_text = "0", .max = 1024 * gib, .reloadable = true, .help = "Bytes waiting for one client; 0 for no limit but the disk."}),
-    option<&Config::queue_drop>({.key = "queue_drop", .type = word, .default_text = "newest", .words = "newest oldest", .reloadable = true, .help = "Which message is dropped, and counted, at one of these two limits."}),
-    option<&Config::max_delayed_messages>({.key = "max_delayed_messages", .type = integer, .default_text = "100000", .max = 1'000'000'000, .reloadable = true, .help = "Delayed publishes ($delayed/SECONDS/TOPIC) of one client that may wait for their time; 0 for no limit but the disk. Further ones are refused with 0x97."}),
-    option<&Config::max_keepalive>({.key = "max_keepalive", .type = integer, .default_text = "0", .max = 65'535, .unit = "seconds", .reloadable = true, .help = "The longest keep-alive a client of MQTT 5 may have; 0 for any. Clients of 3.x cannot be told and keep their own."}),
-    option<&Config::max_topic_alias>({.key = "max_topic_alias", .type = integer, .default_text = "10", .max = 65'535, .help = "Topics a client of MQTT 5 may send by a short number; 0 for none."}),
-    option<&Config::max_topic_alias_broker>({.key = "max_topic_alias_broker", .type = integer, .default_text = "10", .max = 65'535, .help = "Topics the broker sends by a short number to a client that takes that; 0 for none."}),
-    option<&Config::max_packet_size>({.key = "max_packet_size", .type = bytes, .default_text = "2M", .max = limits::packet_bytes, .help = "The largest packet a client may send, at least 20 bytes; 0 for the most MQTT allows."}),
-    option<&Config::message_size_limit>({.key = "message_size_limit", .type = bytes, .default_text = "0", .max = limits::packet_bytes, .reloadable = true, .help = "The largest payload that a client may publish or leave as its will; 0 for no limit but max_packet_size."}),
-    option<&Config::persistent_client_expiration>({.key = "persistent_client_expiration", .type = lifetime, .default_text = "0", .max = 100 * year_millis, .reloadable = true, .help = "A session whose client stays away that long is removed, also one from before this was set, but no bridge's; 0 for never."}),
+    option<&Config::durability>({.key = "durability", .type = word, .default_text = "synced", .words = "written synced", .help = "Durability of acknowledged data: synced survives power loss, written survives only a broker crash."}),
+    option<&Config::commit_interval>({.key = "commit_interval", .type = duration, .default_text = "2ms", .max = 1000, .help = "How long writes are batched into one commit under load. An idle broker commits immediately."}),
+    option<&Config::store_on_corrupt>({.key = "store_on_corrupt", .type = word, .default_text = "refuse", .words = "refuse start_empty", .help = "Action when the store is corrupt: refuse to start, or move it aside under a dated name and start empty."}),
+    option<&Config::downtime_counts>({.key = "downtime_counts", .type = word, .default_text = "auto", .words = "auto always never", .help = "Whether downtime counts towards expiry. With auto it counts if the system clock is synchronised."}),
+    option<&Config::write_buffer>({.key = "write_buffer", .type = bytes, .default_text = "0", .min = 0, .max = 16 * gib, .help = "Memory for writes not yet flushed to the store's tables. 0 uses a sixteenth of the free disk space, between 2 and 64 MB, and at most an eighth of memory_limit."}),
+    option<&Config::stream_disk_percent>({.key = "stream_disk_percent", .type = integer, .default_text = "80", .min = 1, .max = 99, .unit = "percent", .help = "Disk usage above which new stream records are rejected."}),
+    option<&Config::session_disk_percent>({.key = "session_disk_percent", .type = integer, .default_text = "90", .min = 1, .max = 99, .unit = "percent", .help = "Disk usage above which new queued and retained messages are rejected."}),
+    option<&Config::ledger_disk_percent>({.key = "ledger_disk_percent", .type = integer, .default_text = "95", .min = 1, .max = 99, .unit = "percent", .help = "Disk usage above which new commands are rejected."}),
+    option<&Config::max_inflight_messages>({.key = "max_inflight_messages", .type = integer, .default_text = "0", .max = 65'535, .reloadable = true, .help = "Maximum QoS 1 and 2 messages in flight to one client. 0 uses the client's own limit, up to 32,767. mosquitto's default is 20."}),
+    option<&Config::max_queued_messages>({.key = "max_queued_messages", .type = integer, .default_text = "0", .max = 1'000'000'000, .reloadable = true, .help = "Maximum messages queued for one client; 0 for no limit except disk space. mosquitto's default is 1000."}),
+    option<&Config::max_queued_bytes>({.key = "max_queued_bytes", .type = bytes, .default_text = "0", .max = 1024 * gib, .reloadable = true, .help = "Maximum bytes queued for one client; 0 for no limit except disk space."}),
+    option<&Config::queue_drop>({.key = "queue_drop", .type = word, .default_text = "newest", .words = "newest oldest", .reloadable = true, .help = "Which message is dropped, and counted, when max_queued_messages or max_queued_bytes is reached."}),
+    option<&Config::max_delayed_messages>({.key = "max_delayed_messages", .type = integer, .default_text = "100000", .max = 1'000'000'000, .reloadable = true, .help = "Maximum pending delayed publishes ($delayed/SECONDS/TOPIC) per client; 0 for no limit except disk space. Further ones are rejected with 0x97 (Quota exceeded)."}),
+    option<&Config::max_keepalive>({.key = "max_keepalive", .type = integer, .default_text = "0", .max = 65'535, .unit = "seconds", .reloadable = true, .help = "Maximum keep alive for MQTT 5 clients; 0 for no limit. MQTT 3.x clients keep the value they requested."}),
+    option<&Config::max_topic_alias>({.key = "max_topic_alias", .type = integer, .default_text = "10", .max = 65'535, .help = "Maximum topic aliases that an MQTT 5 client can use; 0 disables them."}),
+    option<&Config::max_topic_alias_broker>({.key = "max_topic_alias_broker", .type = integer, .default_text = "10", .max = 65'535, .help = "Maximum topic aliases that the broker uses towards a client that accepts them; 0 disables them."}),
+    option<&Config::max_packet_size>({.key = "max_packet_size", .type = bytes, .default_text = "2M", .max = limits::packet_bytes, .help = "Maximum size of a packet from a client, at least 20 bytes; 0 for the MQTT maximum."}),
+    option<&Config::message_size_limit>({.key = "message_size_limit", .type = bytes, .default_text = "0", .max = limits::packet_bytes, .reloadable = true, .help = "Maximum payload size of a publish or will; 0 for no limit except max_packet_size."}),
+    option<&Config::persistent_client_expiration>({.key = "persistent_client_expiration", .type = lifetime, .default_text = "0", .max = 100 * year_millis, .reloadable = true, .help = "Remove a persistent session after its client has been offline this long; 0 for never. Applies to existing sessions too, but not to bridges."}),
     option<&Config::retain_available>({.key = "retain_available", .type = boolean, .default_text = "true", .help = "Whether clients may publish retained messages."}),
-    option<&Config::command_prefix>({.key = "command_prefix", .default_text = "vehicles", .help = "Commands for device D go to PREFIX/D/commands/ID."}),
-    option<&Config::response_information>({.key = "response_information", .help = "What a client of MQTT 5 that asks for response information is told, for instance replies/%c, where %c is its client id; not set: nothing. Its acl_file has to allow what it says."}),
-    option<&Config::sys_interval>({.key = "sys_interval", .type = integer, .default_text = "10", .max = 65'535, .unit = "seconds", .help = "How often the $SYS topics are brought up to date; 0 for no such topics."}),
-    option<&Config::api_socket>({.key = "api_socket", .help = "The Unix socket of the API; not set: naru.sock in the data directory."}),
-    option<&Config::pid_file>({.key = "pid_file", .help = "Where the process id stands while narud runs, from when its listeners are open."}),
-    option<&Config::port_file>({.key = "port_file", .help = "Where to write the ports that listeners got, once they are open."}),
+    option<&Config::command_prefix>({.key = "command_prefix", .default_text = "vehicles", .help = "Topic prefix for commands: those for device D are published to PREFIX/D/commands/ID."}),
+    option<&Config::response_information>({.key = "response_information", .help = "Response Information returned to MQTT 5 clients that request it, such as replies/%c, where %c is the client id. If not set, none is returned. acl_file must allow these topics."}),
+    option<&Config::sys_interval>({.key = "sys_interval", .type = integer, .default_text = "10", .max = 65'535, .unit = "seconds", .help = "Interval between updates of the $SYS topics; 0 disables them."}),
+    option<&Config::api_socket>({.key = "api_socket", .help = "Unix socket of the control API. Defaults to naru.sock in the data directory."}),
+    option<&Config::pid_file>({.key = "pid_file", .help = "File that holds the process id, from when the listeners are open until narud exits."}),
+    option<&Config::port_file>({.key = "port_file", .help = "File to which the listeners' ports are written once they are open."}),
     option<&Config::shards>({.key = "shards", .type = integer, .default_text = "0", .max = limits::shards, .unit = "threads", .help = "Threads that serve connections; 0 for one per processor."}),
-    option<&Config::front_hop>({.key = "front_hop", .type = word, .default_text = "direct", .words = "direct encode", .help = "For tests: encode serialises what connections and lanes exchange, as between two nodes."}),
-    option<&Config::log_dest>({.key = "log_dest", .default_text = "stderr", .reloadable = true, .repeats = true, .help = "stderr, file PATH or none; stdout, syslog and topic are taken as stderr."}),
-    option<&Config::connection_messages>({.key = "connection_messages", .type = boolean, .default_text = "false", .reloadable = true, .help = "Whether the log has a line, a notice, for each client that connects and each that disconnects. mosquitto's default is true."}),
-    option<&Config::log_type>({.key = "log_type", .type = word, .default_text = "information", .words = "none error warning notice information debug subscribe unsubscribe websockets internal all", .reloadable = true, .repeats = true, .help = "The least severe kind of event that is logged; of several lines the one with the most."}),
+    option<&Config::front_hop>({.key = "front_hop", .type = word, .default_text = "direct", .words = "direct encode", .help = "For tests: encode serialises messages between connections and lanes, as if they were on different nodes."}),
+    option<&Config::log_dest>({.key = "log_dest", .default_text = "stderr", .reloadable = true, .repeats = true, .help = "Log destination: stderr, file PATH or none. stdout, syslog and topic are treated as stderr."}),
+    option<&Config::connection_messages>({.key = "connection_messages", .type = boolean, .default_text = "false", .reloadable = true, .help = "Log a notice for each client that connects or disconnects. mosquitto's default is true."}),
+    option<&Config::log_type>({.key = "log_type", .type = word, .default_text = "information", .words = "none error warning notice information debug subscribe unsubscribe websockets internal all", .reloadable = true, .repeats = true, .help = "Minimum severity to log. If given more than once, the most verbose value applies."}),
   }));
   return rows;
 }
@@ -224,17 +228,18 @@ std::vector<ConfigFault> complete(Config& config) {
   }
   if (!config.cluster.name.empty() && config.max_packet_size > limits::packet_bytes_of_nodes) {
     add("max_packet_size",
-        "the nodes of a cluster pass on no packet of more than 4000000 bytes: set max_packet_size "
-        "to that or less");
+        "cluster nodes cannot forward packets of more than 4000000 bytes: set max_packet_size to "
+        "that or less");
   }
   if (config.stream_disk_percent > config.session_disk_percent ||
       config.session_disk_percent > config.ledger_disk_percent) {
     add("stream_disk_percent",
-        "stream_disk_percent, session_disk_percent and ledger_disk_percent must not fall");
+        "stream_disk_percent, session_disk_percent and ledger_disk_percent must not decrease in "
+        "that order");
   }
   set_data_directory(config, config.persistence_location);
   if (config.api_socket.size() > limits::unix_path_bytes) {
-    add("api_socket", "the API's socket " + config.api_socket +
+    add("api_socket", "the API socket " + config.api_socket +
                           " has a path of more than 107 bytes: set api_socket to a shorter one");
   }
   for (ConfigFault& fault : faults_of_access(config)) faults.push_back(std::move(fault));
@@ -296,18 +301,18 @@ std::string dump(const Config& config) {
 
 std::string reference_page() {
   std::string page =
-      "# Configuration\n\nA file of lines `key value` in mosquitto.conf's syntax, given as "
-      "`narud -c FILE`. A line that begins with `#` is a comment. `listener`, `stream`, `rule`, "
-      "`sink`, `source`, `connection` and `cluster` open a section, which ends where the next "
-      "begins; a key "
-      "that the "
-      "section does not have is global. `include_dir DIRECTORY` reads its `*.conf` files in order "
-      "of their names, "
-      "upper and lower case alike.\n\n"
-      "`naru config check FILE` names all that is wrong, `naru config dump FILE` prints what is in "
-      "force with every default, `naru config reload` lets the running broker read its file again: "
-      "what is marked \"At reload\" follows then, the rest with a restart. This page is `naru "
-      "config reference`.\n";
+      "# Configuration\n\n"
+      "Start the broker with `narud -c FILE`. The file uses mosquitto.conf syntax: one `key value` "
+      "per line, and `#` at the start of a line for a comment.\n\n"
+      "`listener`, `stream`, `rule`, `sink`, `source`, `connection` and `cluster` each start a "
+      "section, which ends at the next one. A key that does not belong to the current section is "
+      "global. `include_dir DIRECTORY` reads the directory's `*.conf` files in case-insensitive "
+      "order of their names.\n\n"
+      "- `naru config check FILE` reports every error.\n"
+      "- `naru config dump FILE` prints the effective values, including defaults.\n"
+      "- `naru config reload` applies the options marked \"At reload\" to the running broker. "
+      "Other options need a restart.\n\n"
+      "This page is generated by `naru config reference`.\n";
   append_table(page, "Global", global_options());
   page.append(profile_reference());
   append_table(page, "listener PORT [ADDRESS]", listener_options());
@@ -347,7 +352,7 @@ std::string fate_of(const ForeignKey& foreign) {
   const std::string remedy = ": " + std::string{foreign.remedy};
   if (!foreign.protective) return " is ignored" + remedy;
   if (foreign.only_value.empty()) return " is not supported" + remedy;
-  return " is not supported but for '" + std::string{foreign.only_value} + "'" + remedy;
+  return " is supported only with the value '" + std::string{foreign.only_value} + "'" + remedy;
 }
 
 std::string_view home_of_key(std::string_view key) {

@@ -34,17 +34,17 @@ bool ConfigReader::opens_listener() {
   if (says_default) plain.allow_anonymous = false;
   const Keys keys = keys_of_default_listener(plain);
   if (says_default && keys.empty())
-    notice(anonymous->second, "'allow_anonymous' is about none of the listeners below it");
+    notice(anonymous->second, "'allow_anonymous' applies to none of the listeners below it");
   const bool is_lost = sections_.contains("listener " + name_of(plain)) ||
                        std::ranges::any_of(keys, [](const auto& each) {
                          return find_option(own_options(), each.first) != nullptr;
                        });
   for (const auto& [key, place] : keys) {
     const std::string text =
-        in_quotes(key) + " stands before the first listener and " +
-        (is_lost ? "would mean none of those below"
+        in_quotes(key) + " comes before the first listener and " +
+        (is_lost ? "would apply to none of those below"
                  : "opens one on port 1883, as in mosquitto; if that is not wanted") +
-        ": move it behind its 'listener' line";
+        ": move it below its 'listener' line";
     is_lost ? error(place, text) : notice(place, text);
   }
   if (keys.empty() || is_lost) return false;
@@ -57,8 +57,8 @@ void ConfigReader::finish_listeners() {
   for (const auto& [key, place] : seen_) {
     if (!config().per_listener_settings || find_option(own_options(), key) == nullptr) continue;
     error(place, "with per_listener_settings " + in_quotes(key) +
-                     " belongs below a line 'listener PORT', and per_listener_settings in front "
-                     "of all of them");
+                     " belongs below a line 'listener PORT', and per_listener_settings before all "
+                     "listeners");
   }
   const bool placed = default_seen_.contains("port") || default_seen_.contains("bind_address");
   if (placed || opens_listener()) listeners.insert(listeners.begin(), default_listener_);

@@ -76,14 +76,14 @@ void ConfigReader::open_listener(const Line& line) {
   if (!address.starts_with('#')) one.address = address;
   if (!port) {
     error(line.place, "the port of a listener cannot be " + in_quotes(port_word) +
-                          "; expected 1 to 65535, auto for any free one, or 0 and a path");
+                          "; expected 1 to 65535, auto for a free port, or 0 and a path");
   }
   one.port = port.value_or(0);
   one.is_unix = port_word == "0";
   one.places.by_key["listener"] = line.place;
   const auto [before, added] = sections_.emplace("listener " + name_of(one), line.place);
   if (!added && (one.port != 0 || one.is_unix)) {
-    error(line.place, "there is such a listener already in " + in_words(before->second));
+    error(line.place, "this listener is already defined in " + in_words(before->second));
   }
 }
 
@@ -102,7 +102,7 @@ void ConfigReader::open_named(const Line& line, Section section, std::vector<Nam
   if (section != Section::cluster) title.append(" ").append(name);  // There is one.
   const auto [before, added] = sections_.emplace(title, line.place);
   if (!added) {
-    error(line.place, in_quotes(title) + " stands already in " + in_words(before->second));
+    error(line.place, in_quotes(title) + " is already defined in " + in_words(before->second));
   }
 }
 
@@ -112,7 +112,7 @@ void ConfigReader::open_sink(Line line) {
   const auto kind = std::ranges::find(sink_kinds, word, [](SinkKind each) { return name(each); });
   if (kind == std::end(sink_kinds)) {
     section_ = {Section::unknown_kind, 0, {}};
-    return error(place, "there is no kind of sink " + in_quotes(word) +
+    return error(place, "unknown sink type " + in_quotes(word) +
                             "; expected 'sink kafka NAME' or 'sink file NAME'");
   }
   open_named(line, Section::sink, config().sinks, sink_options(*kind));
@@ -126,8 +126,8 @@ void ConfigReader::open_source(Line line) {
   const std::string_view word = take_word(line.value);
   if (word != "kafka") {
     section_ = {Section::unknown_kind, 0, {}};
-    return error(
-        place, "there is no kind of source " + in_quotes(word) + "; expected 'source kafka NAME'");
+    return error(place,
+                 "unknown source type " + in_quotes(word) + "; expected 'source kafka NAME'");
   }
   open_named(line, Section::source, config().sources, source_options());
   config().sources.back().places.by_key["source"] = place;
@@ -153,7 +153,8 @@ bool ConfigReader::on_old_listener_key(const Line& line) {
 
 void ConfigReader::on_include(const Line& line) {
   if (depth_ > 1) {
-    return notice(line.place, "include_dir counts only in the main file; ignored, as in mosquitto");
+    return notice(line.place,
+                  "include_dir applies only in the main file; ignored, as in mosquitto");
   }
   const std::string directory{trim(line.value)};
   if (directory.empty()) return error(line.place, "include_dir has no value; expected a directory");
@@ -191,7 +192,8 @@ bool ConfigReader::set(const Line& line, Target& target, const Rows& rows,
       if (!fault.empty()) error(line.place, key + " " + in_quotes(*text) + ": " + fault);
     }
     if (line.key == "log_dest" && !goes_as_said(*text)) {
-      notice(line.place, key + " " + in_quotes(*text) + " is not supported: it goes to stderr");
+      notice(line.place,
+             key + " " + in_quotes(*text) + " is not supported: logging to stderr instead");
     }
   }
   before->second = line.place;

@@ -30,7 +30,7 @@ std::string fault_of_line(const ConfigLine& line) {
   const auto is_control = [](char c) { return c >= 0 && c < ' ' && c != '\t'; };
   const std::string_view key = line.key;
   if (key.starts_with('#')) return "a comment must start in the first column";
-  if (key.find('\t') != key.npos) return "there is a tab before or behind the key: use a space";
+  if (key.find('\t') != key.npos) return "there is a tab before or after the key: use a space";
   if (std::any_of(key.begin(), key.end(), is_upper)) {
     return "unknown key " + in_quotes(key) + ": keys are in lower case";
   }

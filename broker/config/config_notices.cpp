@@ -56,12 +56,12 @@ struct Unproved {
 
 constexpr Unproved unproved[] = {
     {proves_names, takes_any_name, "user name",
-     " asks for a proof: a session made there can be taken here by anyone who gives its user's "
-     "name; set a password_file here, too, or forbid anonymous clients here"},
+     " requires authentication: anyone who knows a user name can take over that user's sessions "
+     "through this listener; set a password_file here too, or disallow anonymous clients here"},
     {proves_ids_alone, takes_any_id, "client id",
-     " takes it from the certificate (clientid_from cn) but no user name: a session made there can "
-     "be taken here by anyone who gives its client id; forbid anonymous clients here, or set "
-     "use_identity_as_username there and a password_file here"},
+     " takes it from the certificate (clientid_from cn) without a user name: anyone who knows a "
+     "client id can take over its session through this listener; disallow anonymous clients here, "
+     "or set use_identity_as_username there and a password_file here"},
 };
 
 void notice_unproved(const Config& config, const std::string& file, const Unproved& row,
@@ -74,8 +74,8 @@ void notice_unproved(const Config& config, const std::string& file, const Unprov
     if (!row.takes(config, one)) continue;
     const SourceLine at = place_of(one, file);
     notices.push_back({Kind::notice, at.file, at.line,
-                       "listener " + name_of(one) + " takes any " + row.what + " unproved, and " +
-                           there + row.but});
+                       "listener " + name_of(one) + " accepts any " + row.what +
+                           " without authentication, and " + there + row.but});
   }
 }
 
@@ -103,8 +103,8 @@ std::vector<Problem> notices_of_cluster(const ClusterConfig& cluster) {
   if (!is_known || members.empty() || std::ranges::find(members, own) != members.end()) return {};
   return {{Kind::notice, place->second.file, place->second.line,
            key + " " + to_string(own) +
-               " is not among the cluster_members: this node will join the cluster but not found "
-               "it; if it is one of the first, write it there as it stands here, on every node"}};
+               " is not among the cluster_members: this node can join the cluster but not create "
+               "it; if it is an initial node, add exactly this address to the list on every node"}};
 }
 
 }  // namespace naru::broker

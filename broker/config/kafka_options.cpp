@@ -40,7 +40,7 @@ std::string word_of(std::string_view words, std::size_t number) {
 
 std::optional<TextFault> fault_in_brokers(std::string_view text) {
   if (bootstrap_of(text)) return std::nullopt;
-  return TextFault{0, "expected HOST:PORT, several by spaces"};
+  return TextFault{0, "expected HOST:PORT, separated by spaces"};
 }
 
 std::vector<ConfigFault> faults_of_access(const KafkaAccess& access) {
@@ -56,13 +56,13 @@ std::vector<ConfigFault> faults_of_access(const KafkaAccess& access) {
     faults.push_back({"sasl_mechanism", "sasl_mechanism oauthbearer needs a sasl_token_file"});
   }
   if (!shows_token(access) && !access.sasl_token_file.empty()) {
-    faults.push_back({"sasl_token_file", "a token is for 'sasl_mechanism oauthbearer'"});
+    faults.push_back({"sasl_token_file", "sasl_token_file needs 'sasl_mechanism oauthbearer'"});
   }
   if (!access.certfile.empty() != !access.keyfile.empty()) {
-    faults.push_back({"certfile", "certfile and keyfile need one another"});
+    faults.push_back({"certfile", "certfile and keyfile must be set together"});
   }
   if (!access.tls && !(access.cafile + access.certfile).empty()) {
-    faults.push_back({"cafile", "certificates are for TLS: add 'tls true'"});
+    faults.push_back({"cafile", "certificates need TLS: add 'tls true'"});
   }
   return faults;
 }

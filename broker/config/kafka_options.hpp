@@ -35,15 +35,15 @@ template <class Target>
 std::vector<OptionRow<Target>> with_kafka_access(std::vector<OptionRow<Target>> rows) {
   using K = KafkaAccess;
   std::vector<OptionRow<Target>> more = {
-    access_option<&K::brokers, Target>({.key = "brokers", .help = "Where the Kafka cluster is: HOST:PORT of one broker or more, separated by spaces."}),
-    access_option<&K::tls, Target>({.key = "tls", .type = OptionType::boolean, .default_text = "false", .help = "Whether the brokers speak TLS."}),
-    access_option<&K::cafile, Target>({.key = "cafile", .help = "Who signed their certificates; not set: whom this machine trusts."}),
-    access_option<&K::certfile, Target>({.key = "certfile", .help = "Our certificate, where they ask for one."}),
-    access_option<&K::keyfile, Target>({.key = "keyfile", .help = "Its key."}),
-    access_option<&K::sasl_mechanism, Target>({.key = "sasl_mechanism", .type = OptionType::word, .default_text = "plain", .words = mechanism_words, .help = "How the password is shown to them; with oauthbearer it is a token."}),
-    access_option<&K::sasl_username, Target>({.key = "sasl_username", .help = "The user there; not set: they ask for none."}),
-    access_option<&K::sasl_password, Target>({.key = "sasl_password", .secret = true, .help = "Its password."}),
-    access_option<&K::sasl_token_file, Target>({.key = "sasl_token_file", .help = "For oauthbearer: a file with a JSON Web Token that somebody keeps fresh. It is read anew when four fifths of the token's time are over."}),
+    access_option<&K::brokers, Target>({.key = "brokers", .help = "Space-separated HOST:PORT of one or more Kafka bootstrap brokers."}),
+    access_option<&K::tls, Target>({.key = "tls", .type = OptionType::boolean, .default_text = "false", .help = "Connect to Kafka with TLS."}),
+    access_option<&K::cafile, Target>({.key = "cafile", .help = "CA certificates that verify the Kafka brokers. Defaults to the system's CAs."}),
+    access_option<&K::certfile, Target>({.key = "certfile", .help = "Client certificate, if Kafka requires one."}),
+    access_option<&K::keyfile, Target>({.key = "keyfile", .help = "Private key for certfile."}),
+    access_option<&K::sasl_mechanism, Target>({.key = "sasl_mechanism", .type = OptionType::word, .default_text = "plain", .words = mechanism_words, .help = "SASL mechanism. oauthbearer uses a token instead of a password."}),
+    access_option<&K::sasl_username, Target>({.key = "sasl_username", .help = "SASL user name. If not set, no password is sent."}),
+    access_option<&K::sasl_password, Target>({.key = "sasl_password", .secret = true, .help = "SASL password."}),
+    access_option<&K::sasl_token_file, Target>({.key = "sasl_token_file", .help = "File with the JSON Web Token for oauthbearer; another program must keep it current. It is read again after four fifths of the token's lifetime."}),
   };
   for (OptionRow<Target>& row : more) rows.push_back(std::move(row));
   return rows;

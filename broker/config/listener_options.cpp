@@ -30,8 +30,8 @@ std::vector<ConfigFault> faults_of_tls(const ListenerConfig& one) {
   };
   const bool tls = !one.certfile.empty() && !one.keyfile.empty();
   const bool trusts = !one.cafile.empty() || !one.capath.empty();
-  if (!one.certfile.empty() && !tls) add("certfile", "needs a keyfile beside it");
-  if (!one.keyfile.empty() && !tls) add("keyfile", "needs a certfile beside it");
+  if (!one.certfile.empty() && !tls) add("certfile", "needs a keyfile in the same listener");
+  if (!one.keyfile.empty() && !tls) add("keyfile", "needs a certfile in the same listener");
   const std::pair<std::string_view, bool> only_with_tls[] = {
       {"cafile", !one.cafile.empty()},
       {"capath", !one.capath.empty()},
@@ -45,7 +45,7 @@ std::vector<ConfigFault> faults_of_tls(const ListenerConfig& one) {
     if (set && !tls) add(key, "needs certfile and keyfile in the same listener");
   }
   if (one.require_certificate && tls && !trusts) {
-    add("require_certificate", "needs a cafile or capath: whose certificates are to be trusted?");
+    add("require_certificate", "needs a cafile or capath to verify client certificates");
   }
   if (!one.crlfile.empty() && tls && !one.require_certificate) {
     add("crlfile", "needs require_certificate true");
@@ -60,7 +60,7 @@ std::vector<ConfigFault> faults_of_tls(const ListenerConfig& one) {
                                     : "needs require_certificate true");
   }
   if (one.use_identity_as_username && one.use_subject_as_username) {
-    add("use_subject_as_username", "excludes use_identity_as_username: choose one");
+    add("use_subject_as_username", "conflicts with use_identity_as_username: choose one");
   }
   return faults;
 }
@@ -71,37 +71,37 @@ std::vector<ConfigFault> faults_of_tls(const ListenerConfig& one) {
 const std::vector<OptionRow<ListenerConfig>>& listener_options() {
   static const std::vector<OptionRow<ListenerConfig>> rows = {
     option<&ListenerConfig::allow_anonymous>({.key = "listener_allow_anonymous", .type = boolean, .reloadable = true, .help = "Overrides allow_anonymous for this listener."}),
-    option<&ListenerConfig::max_connections>({.key = "max_connections", .type = integer, .default_text = "-1", .min = -1, .max = 10'000'000, .help = "Connections of this listener; -1 for no limit."}),
-    option<&ListenerConfig::max_qos>({.key = "max_qos", .type = integer, .default_text = "2", .max = 2, .help = "The highest QoS of what a client publishes or leaves as its will here, and of what it is sent; a client of MQTT 5 is told so. Above it the connection ends (0x9B); a SUBSCRIBE is granted this much."}),
-    option<&ListenerConfig::max_qos>({.key = "maximum_qos", .type = integer, .default_text = "2", .max = 2, .help = "Another word for max_qos, as mosquitto has it."}),
-    option<&ListenerConfig::clientid_from>({.key = "clientid_from", .type = word, .default_text = "none", .words = "none username cn", .reloadable = true, .help = "username: a client's id is its user name, whatever id it gives, and a client without a user name is refused. cn: the same with the common name of its certificate; needs require_certificate true."}),
-    use_username_as_clientid({.key = "use_username_as_clientid", .type = boolean, .reloadable = true, .help = "mosquitto's word for clientid_from: true is username, false is none."}),
-    option<&ListenerConfig::optional>({.key = "listener_optional", .type = boolean, .default_text = "false", .help = "Go on without this listener where the machine lacks its address."}),
-    option<&ListenerConfig::socket_domain>({.key = "socket_domain", .type = word, .words = "ipv4 ipv6", .help = "Only addresses of this family; not set: both."}),
-    option<&ListenerConfig::socket_mode>({.key = "socket_mode", .help = "Who may connect to the Unix socket of 'listener 0 PATH', as an octal mode; not set: 660, the broker's user and group."}),
-    option<&ListenerConfig::certfile>({.key = "certfile", .reloadable = true, .help = "The certificate of this listener in PEM, its chain behind it; with keyfile it makes the listener TLS."}),
-    option<&ListenerConfig::keyfile>({.key = "keyfile", .reloadable = true, .help = "The key of that certificate in PEM, without passphrase."}),
-    option<&ListenerConfig::cafile>({.key = "cafile", .reloadable = true, .help = "Certificates of the authorities that sign clients' certificates, in PEM."}),
-    option<&ListenerConfig::capath>({.key = "capath", .reloadable = true, .help = "A directory of such certificates, made by 'openssl rehash'."}),
-    option<&ListenerConfig::require_certificate>({.key = "require_certificate", .type = boolean, .default_text = "false", .help = "Only clients with a valid certificate get in."}),
-    option<&ListenerConfig::use_identity_as_username>({.key = "use_identity_as_username", .type = boolean, .default_text = "false", .help = "The certificate's common name is the user; no password is asked for. Needs require_certificate true."}),
-    option<&ListenerConfig::use_subject_as_username>({.key = "use_subject_as_username", .type = boolean, .default_text = "false", .help = "The same with the whole subject, such as CN=car1,O=Fleet."}),
-    option<&ListenerConfig::crlfile>({.key = "crlfile", .reloadable = true, .help = "Lists of revoked certificates in PEM; each authority needs one. A reload ends whose certificate has come into it."}),
-    option<&ListenerConfig::tls_version>({.key = "tls_version", .type = word, .words = "tlsv1.2 tlsv1.3 tlsv1.1 tlsv1", .reloadable = true, .help = "The oldest version of TLS; not set: tlsv1.2. Nothing older is spoken: tlsv1.1 and tlsv1 mean the same."}),
-    option<&ListenerConfig::ciphers>({.key = "ciphers", .reloadable = true, .help = "Ciphers of TLS 1.2, as 'openssl ciphers' takes them."}),
-    option<&ListenerConfig::ciphersuites>({.key = "ciphers_tls1.3", .reloadable = true, .help = "Ciphers of TLS 1.3, as 'openssl ciphers -ciphersuites' takes them."}),
-    option<&ListenerConfig::proxy_version>({.key = "enable_proxy_protocol", .type = integer, .default_text = "0", .max = 2, .help = "The version of the PROXY protocol that every connection begins with, 1 or 2; 0 for none. Only the load balancer must reach such a listener: who can, says who he is."}),
-    option<&ListenerConfig::protocol>({.key = "protocol", .type = word, .default_text = "mqtt", .words = "mqtt websockets", .help = "What is spoken here; websockets is MQTT over WebSocket, with certfile and keyfile over TLS."}),
-    option<&ListenerConfig::websockets_origin>({.key = "websockets_origin", .repeats = true, .help = "An origin such as https://fleet.example whose pages may connect; without any such line all may."}),
+    option<&ListenerConfig::max_connections>({.key = "max_connections", .type = integer, .default_text = "-1", .min = -1, .max = 10'000'000, .help = "Maximum connections on this listener; -1 for no limit."}),
+    option<&ListenerConfig::max_qos>({.key = "max_qos", .type = integer, .default_text = "2", .max = 2, .help = "Maximum QoS of publishes, wills and deliveries on this listener, announced to MQTT 5 clients. A client that exceeds it is disconnected with 0x9B (QoS not supported). Subscriptions are granted at most this QoS."}),
+    option<&ListenerConfig::max_qos>({.key = "maximum_qos", .type = integer, .default_text = "2", .max = 2, .help = "mosquitto's alias of max_qos."}),
+    option<&ListenerConfig::clientid_from>({.key = "clientid_from", .type = word, .default_text = "none", .words = "none username cn", .reloadable = true, .help = "Override the client id. username uses the user name and rejects clients without one. cn does the same with the certificate's common name, and needs require_certificate true."}),
+    use_username_as_clientid({.key = "use_username_as_clientid", .type = boolean, .reloadable = true, .help = "mosquitto's form of clientid_from: true means username, false means none."}),
+    option<&ListenerConfig::optional>({.key = "listener_optional", .type = boolean, .default_text = "false", .help = "Start without this listener if the machine does not have its address."}),
+    option<&ListenerConfig::socket_domain>({.key = "socket_domain", .type = word, .words = "ipv4 ipv6", .help = "Listen only on this address family. Defaults to both."}),
+    option<&ListenerConfig::socket_mode>({.key = "socket_mode", .help = "Octal permissions of the Unix socket of 'listener 0 PATH'. Defaults to 660: the broker's user and group."}),
+    option<&ListenerConfig::certfile>({.key = "certfile", .reloadable = true, .help = "PEM server certificate, followed by its chain. With keyfile it enables TLS."}),
+    option<&ListenerConfig::keyfile>({.key = "keyfile", .reloadable = true, .help = "PEM private key for certfile, without a passphrase."}),
+    option<&ListenerConfig::cafile>({.key = "cafile", .reloadable = true, .help = "PEM file of the CAs that sign client certificates."}),
+    option<&ListenerConfig::capath>({.key = "capath", .reloadable = true, .help = "Directory of CA certificates, prepared with 'openssl rehash'."}),
+    option<&ListenerConfig::require_certificate>({.key = "require_certificate", .type = boolean, .default_text = "false", .help = "Accept only clients with a valid certificate."}),
+    option<&ListenerConfig::use_identity_as_username>({.key = "use_identity_as_username", .type = boolean, .default_text = "false", .help = "Use the certificate's common name as the user name, without a password. Needs require_certificate true."}),
+    option<&ListenerConfig::use_subject_as_username>({.key = "use_subject_as_username", .type = boolean, .default_text = "false", .help = "Like use_identity_as_username, but with the whole subject, such as CN=car1,O=Fleet."}),
+    option<&ListenerConfig::crlfile>({.key = "crlfile", .reloadable = true, .help = "PEM file of certificate revocation lists, one for each CA. A reload disconnects clients whose certificate has been revoked."}),
+    option<&ListenerConfig::tls_version>({.key = "tls_version", .type = word, .words = "tlsv1.2 tlsv1.3 tlsv1.1 tlsv1", .reloadable = true, .help = "Minimum TLS version. Defaults to tlsv1.2; tlsv1.1 and tlsv1 are treated as tlsv1.2."}),
+    option<&ListenerConfig::ciphers>({.key = "ciphers", .reloadable = true, .help = "TLS 1.2 ciphers, in the format of 'openssl ciphers'."}),
+    option<&ListenerConfig::ciphersuites>({.key = "ciphers_tls1.3", .reloadable = true, .help = "TLS 1.3 cipher suites, in the format of 'openssl ciphers -ciphersuites'."}),
+    option<&ListenerConfig::proxy_version>({.key = "enable_proxy_protocol", .type = integer, .default_text = "0", .max = 2, .help = "PROXY protocol version that every connection must start with, 1 or 2; 0 disables it. Any client that reaches this listener can forge its source address, so allow only the load balancer to reach it."}),
+    option<&ListenerConfig::protocol>({.key = "protocol", .type = word, .default_text = "mqtt", .words = "mqtt websockets", .help = "Protocol of this listener. websockets is MQTT over WebSocket, with TLS if certfile and keyfile are set."}),
+    option<&ListenerConfig::websockets_origin>({.key = "websockets_origin", .repeats = true, .help = "Allowed WebSocket origin, such as https://fleet.example. If not set, all origins are allowed."}),
   };
   return rows;
 }
 
 const std::vector<OptionRow<ListenerConfig>>& own_options() {
   static const std::vector<OptionRow<ListenerConfig>> rows = with_access_options<ListenerConfig>({
-    option<&ListenerConfig::allow_anonymous>({.key = "allow_anonymous", .type = boolean, .reloadable = true, .help = "Clients without a user name may connect here; not set: they may not."}),
-    option<&ListenerConfig::password_file>({.key = "password_file", .reloadable = true, .help = "User names and hashed passwords of this listener."}),
-    option<&ListenerConfig::acl_file>({.key = "acl_file", .reloadable = true, .help = "Who may read and write which topics, of those who come in here."}),
+    option<&ListenerConfig::allow_anonymous>({.key = "allow_anonymous", .type = boolean, .reloadable = true, .help = "Allow clients without a user name on this listener. If not set, they are rejected."}),
+    option<&ListenerConfig::password_file>({.key = "password_file", .reloadable = true, .help = "File of user names and password hashes for this listener."}),
+    option<&ListenerConfig::acl_file>({.key = "acl_file", .reloadable = true, .help = "File of topic permissions for clients of this listener."}),
   });
   return rows;
 }
@@ -167,7 +167,7 @@ std::vector<ConfigFault> faults_of(const ListenerConfig& one) {
   }
   if (!one.socket_mode.empty()) {
     if (!one.is_unix) {
-      add("socket_mode", "socket_mode is for 'listener 0 PATH' alone: remove the line");
+      add("socket_mode", "socket_mode applies only to 'listener 0 PATH': remove the line");
     } else if (!parse_mode(one.socket_mode)) {
       add("socket_mode", "socket_mode must be an octal mode from 000 to 777, such as 660");
     }

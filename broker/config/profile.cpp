@@ -26,8 +26,7 @@ constexpr std::array pi_values = {
 
 constexpr std::array rows = {
     ProfileRow{Profile::server, "server", "a server: the defaults of the table above", {}},
-    ProfileRow{Profile::pi, "pi", "a Raspberry Pi: few writes for its card, little memory",
-               pi_values},
+    ProfileRow{Profile::pi, "pi", "a Raspberry Pi: fewer SD card writes, less memory", pi_values},
 };
 
 const ProfileRow& row_of(Profile profile) {
@@ -76,9 +75,12 @@ std::string describe_profile(const Config& config) {
 
 std::string profile_reference() {
   std::string page =
-      "\n## Profiles\n\n`profile` gives some options another default. A line of their own goes "
-      "before it, wherever it stands; `naru config check` and `naru config dump` say which values "
-      "come from the profile.\n\n| Profile | For | Sets |\n|---|---|---|\n";
+      "\n## Profiles\n\n"
+      "`profile` changes the defaults of some options. An option that is set explicitly overrides "
+      "the profile, wherever its line is. `naru config check` and `naru config dump` show which "
+      "values come from the profile.\n\n"
+      "| Profile | For | Sets |\n"
+      "|---|---|---|\n";
   for (const ProfileRow& row : rows) {
     page.append("| `").append(row.name).append("` | ").append(row.what).append(" | ");
     std::string_view between;

@@ -32,24 +32,24 @@ bool has_wrong_line(const RuleConfig& rule) {
 // clang-format off
 const std::vector<OptionRow<RuleConfig>>& rule_options() {
   static const std::vector<OptionRow<RuleConfig>> rows = {
-    option<&RuleConfig::from>({.key = "from", .repeats = true, .help = "A filter; messages whose topic matches are taken."}),
-    option<&RuleConfig::where>({.key = "where", .help = "An expression; messages are taken for which it is true. The page on rules has what it may say."}),
-    option<&RuleConfig::select>({.key = "select", .repeats = true, .help = "What a record has, as a JSON object: '*' for all of the payload, and 'EXPRESSION as NAME', with commas between. Without it a record is the payload as it came."}),
-    option<&RuleConfig::split>({.key = "split", .help = "The name of an array in what is stored. Whoever reads the stream gets a record for each of its elements, with all else repeated."}),
-    option<&RuleConfig::pace>({.key = "pace", .type = duration, .default_text = "0", .max = 3'600'000, .help = "How long after one another those records come into the stream, such as 1s for samples of a second. 0: they are there at once."}),
-    option<&RuleConfig::payload>({.key = "payload", .type = word, .default_text = "json", .words = "json cbor msgpack raw", .help = "What the payloads are. raw: a text, which expressions call 'payload'."}),
-    option<&RuleConfig::lookup>({.key = "lookup", .help = "A CSV or JSON file with a table; lookup('COLUMN') is what it says of a message. The name of its first column says by what a row is found. A file that changes is read again."}),
-    option<&RuleConfig::to>({.key = "to", .help = "The stream that gets them."}),
-    option<&RuleConfig::key>({.key = "key", .default_text = "${client_id}", .help = "What orders them: text with ${client_id}, ${topic[N]} (level N, from 0), ${field} or ${field.sub} of the payload, or another expression in ${}. What no client has sent, but a source or the broker itself, has its topic as ${client_id}."}),
+    option<&RuleConfig::from>({.key = "from", .repeats = true, .help = "Topic filter that selects the rule's messages."}),
+    option<&RuleConfig::where>({.key = "where", .help = "Condition that a message must satisfy. The rules guide describes the expression syntax."}),
+    option<&RuleConfig::select>({.key = "select", .repeats = true, .help = "Fields of the JSON record, separated by commas: '*' for the whole payload, or 'EXPRESSION as NAME'. If not set, the payload is stored unchanged."}),
+    option<&RuleConfig::split>({.key = "split", .help = "Name of an array in the stored record. Readers get one record per element, with the other fields repeated."}),
+    option<&RuleConfig::pace>({.key = "pace", .type = duration, .default_text = "0", .max = 3'600'000, .help = "Interval at which split records appear in the stream, such as 1s for one sample per second. With 0 they all appear at once."}),
+    option<&RuleConfig::payload>({.key = "payload", .type = word, .default_text = "json", .words = "json cbor msgpack raw", .help = "Payload format. raw is a string, which expressions refer to as 'payload'."}),
+    option<&RuleConfig::lookup>({.key = "lookup", .help = "CSV or JSON lookup table; lookup('COLUMN') returns a value from the message's row. The name of the first column defines how the row is found. The file is reloaded when it changes."}),
+    option<&RuleConfig::to>({.key = "to", .help = "Stream to which the records are appended."}),
+    option<&RuleConfig::key>({.key = "key", .default_text = "${client_id}", .help = "Record key; records with the same key stay in order. A template with ${client_id}, ${topic[N]} (level N, from 0), ${field} or ${field.sub} of the payload, or another expression in ${}. For messages from a source or the broker itself, ${client_id} is the topic."}),
   };
   return rows;
 }
 
 const std::vector<OptionRow<StreamConfig>>& stream_options() {
   static const std::vector<OptionRow<StreamConfig>> rows = {
-    option<&StreamConfig::retention>({.key = "retention", .type = duration, .default_text = "48h", .min = 1000, .max = 100 * year_millis, .help = "How long a record is kept. A system clock that is set ends nothing."}),
-    option<&StreamConfig::retention_bytes>({.key = "retention_bytes", .type = bytes, .default_text = "0", .max = 1LL << 50, .help = "How much the stream may hold, besides; what is oldest goes first. Keys and messages count as they are stored, before the disk compresses them. 0: there is no such limit."}),
-    option<&StreamConfig::keys_max>({.key = "keys_max", .type = integer, .default_text = "1000000", .min = 1, .max = 1'000'000'000, .unit = "keys", .help = "Different keys, about: each of the 256 lanes has its share of them, and two at least. A key whose records are all gone makes room for another where it is needed; records with still further ones go to the dead letters."}),
+    option<&StreamConfig::retention>({.key = "retention", .type = duration, .default_text = "48h", .min = 1000, .max = 100 * year_millis, .help = "How long a record is kept. Setting the system clock does not expire records."}),
+    option<&StreamConfig::retention_bytes>({.key = "retention_bytes", .type = bytes, .default_text = "0", .max = 1LL << 50, .help = "Maximum size of the stream; the oldest records are removed first. Counts keys and messages before compression. 0 for no limit."}),
+    option<&StreamConfig::keys_max>({.key = "keys_max", .type = integer, .default_text = "1000000", .min = 1, .max = 1'000'000'000, .unit = "keys", .help = "Approximate maximum of distinct keys: each of the 256 lanes gets an equal share, at least two. A key with no records left is evicted when its slot is needed. Records with further keys become dead letters."}),
   };
   return rows;
 }
@@ -58,7 +58,7 @@ const std::vector<OptionRow<StreamConfig>>& stream_options() {
 std::optional<TextFault> fault_in_text(const RuleConfig&, std::string_view key,
                                        std::string_view text) {
   if (key != "from") return fault_in_rule(key, text);
-  if (!mqtt::valid_filter(text)) return TextFault{0, "this is no filter of MQTT"};
+  if (!mqtt::valid_filter(text)) return TextFault{0, "not a valid MQTT topic filter"};
   if (!mqtt::is_shared(text)) return std::nullopt;
   return TextFault{0, "a rule cannot be a member of a shared subscription"};
 }
@@ -101,9 +101,9 @@ std::vector<ConfigFault> faults_between(const std::vector<RuleConfig>& rules,
     if (one.to.empty()) {
       add("", title + " has no 'to STREAM'");
     } else if (one.to == dead_letter_stream) {
-      add("to", "'" + one.to + "' gets what rules cannot take: name another stream");
+      add("to", "'" + one.to + "' is reserved for dead letters: choose another stream");
     } else if (std::none_of(streams.begin(), streams.end(), is_target)) {
-      add("to", "'" + one.to + "' is no stream: add 'stream " + one.to + "'");
+      add("to", "'" + one.to + "' is not a defined stream: add 'stream " + one.to + "'");
     }
     // What no single line shows; a line that is wrong was told with its column.
     BytesView key;

@@ -11,14 +11,14 @@ const std::vector<OptionRow<SourceConfig>>& source_options() {
   using S = SourceConfig;
   // clang-format off
   static const std::vector<OptionRow<S>> rows = with_kafka_access<S>({
-    option<&S::from>({.key = "from", .help = "The topic there whose records it publishes, from the oldest that its group has not done with."}),
-    option<&S::to>({.key = "to", .help = "The MQTT topic: text with ${key} (the record's key) and ${field} or ${field.sub} of a JSON value, for instance cars/${key}/inbox."}),
-    option<&S::commands>({.key = "commands", .type = boolean, .default_text = "false", .help = "In the place of 'to': each record is a command for the device that its key names, with the JSON of POST /v1/devices/DEVICE/commands as value."}),
-    option<&S::qos>({.key = "qos", .type = integer, .default_text = "1", .max = 2, .help = "Of the publishes. What has QoS 0 is stored for nobody."}),
-    option<&S::retain>({.key = "retain", .type = boolean, .default_text = "false", .help = "Whether the newest of each topic is kept for who subscribes later. A record without a value clears it."}),
-    option<&S::expires_after>({.key = "expires_after", .type = duration, .default_text = "0ms", .max = 366LL * 24 * 3600 * 1000, .help = "How long after a record was made its message is of use; an older one becomes a dead letter. 0ms: for ever. Commands have expires_s."}),
-    option<&S::group>({.key = "group", .help = "The consumer group, which remembers there how far it is; not set: naru-NAME. The nodes of a cluster share it, and the partitions."}),
-    option<&S::in_flight_records>({.key = "in_flight_records", .type = integer, .default_text = "1000", .min = 1, .max = 100'000, .unit = "records", .help = "Read and not done with yet."}),
+    option<&S::from>({.key = "from", .help = "Kafka topic to consume, starting at the oldest record that the consumer group has not committed."}),
+    option<&S::to>({.key = "to", .help = "MQTT topic. A template with ${key} (the record's key) and ${field} or ${field.sub} of a JSON value, such as cars/${key}/inbox."}),
+    option<&S::commands>({.key = "commands", .type = boolean, .default_text = "false", .help = "Instead of 'to': treat each record as a command. Its key is the device, and its value is the JSON body of POST /v1/devices/DEVICE/commands."}),
+    option<&S::qos>({.key = "qos", .type = integer, .default_text = "1", .max = 2, .help = "QoS of the publishes. QoS 0 messages are not queued for offline clients."}),
+    option<&S::retain>({.key = "retain", .type = boolean, .default_text = "false", .help = "Publish as retained messages. A record without a value clears the retained message."}),
+    option<&S::expires_after>({.key = "expires_after", .type = duration, .default_text = "0ms", .max = 366LL * 24 * 3600 * 1000, .help = "Message lifetime, counted from the record's timestamp; an older record becomes a dead letter. 0ms for no expiry. Commands use expires_s instead."}),
+    option<&S::group>({.key = "group", .help = "Kafka consumer group that stores the offsets. Defaults to naru-NAME. The nodes of a cluster share the group and divide the partitions."}),
+    option<&S::in_flight_records>({.key = "in_flight_records", .type = integer, .default_text = "1000", .min = 1, .max = 100'000, .unit = "records", .help = "Maximum records read but not yet processed."}),
   });
   // clang-format on
   return rows;
@@ -40,7 +40,7 @@ std::vector<ConfigFault> faults_of(const SourceConfig& source) {
     faults.push_back({"source", title + " has no 'to TOPIC', and no 'commands true'"});
   }
   if (!source.to.empty() && source.commands) {
-    faults.push_back({"to", "commands have a topic of their own: remove 'to', or 'commands true'"});
+    faults.push_back({"to", "commands use their own topic: remove either 'to' or 'commands true'"});
   }
   for (ConfigFault& fault : faults_of_access(source)) faults.push_back(std::move(fault));
   return faults;

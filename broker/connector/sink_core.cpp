@@ -38,11 +38,12 @@ void SinkCore::judge(Instant now) {
     return;
   }
   if (now - moved_at_ < stalled_after) return wait_until(moved_at_ + stalled_after);
-  if (last_error_.empty()) last_error_ = ready_ ? "it does not answer" : "it cannot be reached";
+  if (last_error_.empty())
+    last_error_ = ready_ ? "the target is not responding" : "the target is unreachable";
   enter(State::stalled, now);
   if (!open_) return;
   if (now - moved_at_ < given_up_after) return wait_until(moved_at_ + given_up_after);
-  fail("it has not answered for 5 minutes", now);
+  fail("the target has not responded for 5 minutes", now);
 }
 
 void SinkCore::moved(Instant now) {
@@ -212,7 +213,7 @@ void SinkCore::on_buried(SinkPlace place, bool ok, Instant now) {
   if (!ok) {  // It goes alone when this begins again, so that what is before it arrives.
     std::uint64_t& suspect = suspects_[place.lane];
     suspect = std::max(suspect, place.offset);
-    return fail("the store has no room for a dead letter", now);
+    return fail("the store has no space for a dead letter", now);
   }
   ++counters_.buried;
   feed->second.arrive(place.offset);
@@ -223,7 +224,7 @@ void SinkCore::on_committed(const std::vector<SinkPlace>& offsets, bool ok, Inst
   committing_ = false;
   commit_at_ = now + (ok ? Duration{commit_every} : Duration{commit_again});
   if (!ok) {
-    last_error_ = "the store has no room for its offsets";
+    last_error_ = "the store has no space for the sink's offsets";
     return;
   }
   for (const SinkPlace& each : offsets) {

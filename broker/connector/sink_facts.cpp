@@ -14,12 +14,11 @@ std::string problem_of(const SinkFacts& sink) {
   if (sink.state == SinkCore::State::paused && sink.lost_in_state != 0) {
     return "sink " + sink.name + " has been paused for " + std::to_string(sink.since.count()) +
            " s, and " + std::to_string(sink.lost_in_state) +
-           " records are lost to it: their retention has ended; `naru sinks resume " + sink.name +
-           "` goes on";
+           " records expired before delivery; resume it with `naru sinks resume " + sink.name + "`";
   }
   if (sink.state != SinkCore::State::stalled) return {};
   return "sink " + sink.name + " has been stalled for " + std::to_string(sink.since.count()) +
-         " s, " + std::to_string(sink.lag.records) + " records wait: " + sink.last_error;
+         " s, " + std::to_string(sink.lag.records) + " records pending: " + sink.last_error;
 }
 
 }  // namespace naru::broker

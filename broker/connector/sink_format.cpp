@@ -139,11 +139,11 @@ std::optional<TextFault> SinkFormat::fault_in_columns(BytesView line) {
   FieldList fields;
   Selection columns;
   if (auto fault = columns.add(line, fields)) return fault;
-  if (columns.takes_all()) return TextFault{0, "'*' is no column: name them"};
+  if (columns.takes_all()) return TextFault{0, "'*' is not allowed here: list the columns"};
   for (const Bytes& name : columns.names()) {
     if (!has_own(name)) continue;
     return TextFault{std::min(line.find(name), line.size()),
-                     "every file has a column " + name + ": write 'as NAME' behind it"};
+                     "every file already has a column " + name + ": rename it with 'as NAME'"};
   }
   return fields.fault_in_sink();
 }

@@ -37,9 +37,9 @@ std::optional<SinkHeader> SinkHeader::parse(std::string_view line, TextFault& fa
   const std::size_t begin = std::min(line.find_first_not_of(' ', end), line.size());
   const std::string_view name = line.substr(0, end);
   if (begin == line.size())
-    return fail("it needs a name and a text, such as: vehicle ${device_no}");
+    return fail("expected a name and a value, such as: vehicle ${device_no}");
   if (std::ranges::find(headers_of_all, name) != std::end(headers_of_all)) {
-    return fail("every record has a header '" + std::string{name} + "'");
+    return fail("every record already has a header '" + std::string{name} + "'");
   }
   auto value = KeyTemplate::parse(line.substr(begin), fault);
   fault.at += begin;

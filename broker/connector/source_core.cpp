@@ -23,7 +23,7 @@ void SourceCore::enter(State state, BytesView why, Instant now) {
 void SourceCore::judge(Instant now) {
   const Bytes& why = fault_.empty() ? failure_ : fault_;
   if (now >= reached_at_ + silent_for) {
-    const BytesView text = trouble_.empty() ? BytesView{"it cannot be reached"} : trouble_;
+    const BytesView text = trouble_.empty() ? BytesView{"Kafka is unreachable"} : trouble_;
     return enter(State::stalled, text, now);
   }
   wait_until(reached_at_ + silent_for);

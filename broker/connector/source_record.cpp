@@ -34,7 +34,7 @@ std::optional<SourceTopic> SourceTopic::parse(std::string_view text, TextFault& 
   fault.at = place_in(text, fault.at);
   if (!made) return std::nullopt;
   if (text.find("${") == text.npos && !mqtt::valid_topic(text)) {
-    fault = {0, "this is no topic that can be published to"};
+    fault = {0, "not a valid topic to publish to"};
     return std::nullopt;
   }
   return SourceTopic{std::move(*made), text.find(key) != text.npos};

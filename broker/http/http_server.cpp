@@ -78,14 +78,14 @@ Result<void> clear_path(const std::string& path) {
   }
   if (!S_ISSOCK(found.st_mode)) {
     return path_error(Errc::refused, path,
-                      "there is a file that is no socket; move it away or change api_socket");
+                      "the path exists and is not a socket; move the file or change api_socket");
   }
   address.sun_family = AF_UNIX;
   std::memcpy(address.sun_path, path.data(), path.size());
   const int error = try_connect(address);
   if (error == 0) {
     return path_error(Errc::busy, path,
-                      "another process answers there; stop it or change api_socket");
+                      "another process is listening on it; stop that process or change api_socket");
   }
   if (error != ECONNREFUSED) return path_error(Errc::io, path, reason(error));
   if (::unlink(path.c_str()) != 0) return path_error(Errc::io, path, reason(errno));
@@ -136,7 +136,7 @@ HttpResponse answer_to(const error_code& error) {
       error.category() != http::make_error_code(http::error::bad_value).category()) {
     return {0, {}, {}};
   }
-  return refusal(400, "this is not HTTP/1.1; see the guide of the control interface");
+  return refusal(400, "the request is not valid HTTP/1.1; see the API guide");
 }
 
 struct Incoming {
@@ -258,7 +258,7 @@ struct HttpServer::Door {
 
 awaitable<HttpResponse> HttpServer::Door::answer(std::shared_ptr<Door> door, HttpRequest request) {
   auto target = parse_target(request.target);
-  if (!target) co_return refusal(400, "the path is malformed; escape it as URLs are");
+  if (!target) co_return refusal(400, "the path is malformed; use URL percent-encoding");
   request.path = std::move(target->path);
   request.query = std::move(target->query);
   std::string failure;
@@ -270,13 +270,13 @@ awaitable<HttpResponse> HttpServer::Door::answer(std::shared_ptr<Door> door, Htt
     failure = error.what();
   }
   log(Severity::error, "http_request_failed", {{"reason", failure}});
-  co_return refusal(500, "the broker failed to answer; its log says why");
+  co_return refusal(500, "internal error; see the broker's log");
 }
 
 awaitable<bool> HttpServer::Door::respond(std::shared_ptr<Door> door, ConnectionRef connection,
                                           HttpResponse response, bool keep_alive, bool head) {
   if (response.more && door->followers == followers_max) {
-    response = refusal(503, "64 readers follow streams already; end one of them, or use wait=60");
+    response = refusal(503, "64 readers are already following streams; close one, or use wait=60");
   }
   if (!response.more || head) {
     awaitable<bool> writing = write_response(connection, std::move(response), keep_alive, head);
@@ -322,7 +322,8 @@ awaitable<void> HttpServer::Door::serve(std::shared_ptr<Door> door, ConnectionRe
 
 void HttpServer::Door::admit(const std::shared_ptr<Door>& door, Local::socket socket) {
   if (!may_speak(socket)) {
-    log(Severity::warning, "http_refused", {{"reason", "not the broker's user, nor root"}});
+    log(Severity::warning, "http_refused",
+        {{"reason", "the caller is neither the broker's user nor root"}});
     return;
   }
   auto connection = std::make_shared<Connection>(std::move(socket));
@@ -369,7 +370,7 @@ Result<void> HttpServer::start() {
   if (error) {
     error_code ignored;
     door_->acceptor.close(ignored);
-    return path_error(Errc::io, path, error.message() + "; see that its directory is writable");
+    return path_error(Errc::io, path, error.message() + "; check that its directory is writable");
   }
   asio::co_spawn(door_->acceptor.get_executor(), Door::accept(door_), asio::detached);
   return {};

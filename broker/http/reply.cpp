@@ -50,7 +50,7 @@ std::optional<std::uint64_t> parse_number(BytesView text) {
 }
 
 HttpResponse not_committed() {
-  return refuse(503, "the store did not take it; try again when its problem is solved");
+  return refuse(503, "the store rejected the write; try again when its problem is fixed");
 }
 
 Result<std::uint64_t> number_parameter(const Query& query, BytesView name, NumberRange range) {

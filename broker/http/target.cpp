@@ -55,7 +55,8 @@ Result<Target> parse_target(BytesView target) {
     rest = path == BytesView::npos ? BytesView{"/"} : rest.substr(path);
   }
   if (!rest.starts_with('/')) {
-    return Error{Errc::invalid, "'" + Bytes{target} + "' is no path; it must begin with '/'"};
+    return Error{Errc::invalid,
+                 "'" + Bytes{target} + "' is not a valid path; it must begin with '/'"};
   }
   rest.remove_prefix(1);
   rest = rest.substr(0, rest.find('#'));

@@ -20,15 +20,15 @@ using R = ReasonCode;
 // clang-format off
 constexpr std::array error_rows{
   ErrorRow{E::none,                R::success,                      "none",                  ""},
-  ErrorRow{E::malformed,           R::malformed_packet,             "malformed",             "a length, a reserved bit or UTF-8 is wrong"},
-  ErrorRow{E::protocol_error,      R::protocol_error,               "protocol_error",        "MQTT does not allow this here"},
-  ErrorRow{E::unsupported_version, R::unsupported_protocol_version, "unsupported_version",   "MQTT 3.1, 3.1.1 and 5.0 are spoken here"},
-  ErrorRow{E::invalid_topic,       R::malformed_packet,             "invalid_topic",         "a topic may not be empty nor contain wildcards"},
-  ErrorRow{E::invalid_filter,      R::malformed_packet,             "invalid_filter",        "the filter breaks the rules for wildcards or $share"},
-  ErrorRow{E::property_unknown,    R::malformed_packet,             "property_unknown",      "MQTT has no such property"},
-  ErrorRow{E::property_misplaced,  R::malformed_packet,             "property_misplaced",    "a property does not belong into this packet"},
-  ErrorRow{E::property_repeated,   R::protocol_error,               "property_repeated",     "a property stands twice that may stand once"},
-  ErrorRow{E::property_value,      R::protocol_error,               "property_value",        "the value of a property is outside its range"},
+  ErrorRow{E::malformed,           R::malformed_packet,             "malformed",             "invalid length, reserved bit or UTF-8"},
+  ErrorRow{E::protocol_error,      R::protocol_error,               "protocol_error",        "MQTT protocol violation"},
+  ErrorRow{E::unsupported_version, R::unsupported_protocol_version, "unsupported_version",   "use MQTT 3.1, 3.1.1 or 5.0"},
+  ErrorRow{E::invalid_topic,       R::malformed_packet,             "invalid_topic",         "the topic is empty or contains wildcards"},
+  ErrorRow{E::invalid_filter,      R::malformed_packet,             "invalid_filter",        "invalid wildcard or $share in the topic filter"},
+  ErrorRow{E::property_unknown,    R::malformed_packet,             "property_unknown",      "unknown property"},
+  ErrorRow{E::property_misplaced,  R::malformed_packet,             "property_misplaced",    "property not allowed in this packet"},
+  ErrorRow{E::property_repeated,   R::protocol_error,               "property_repeated",     "duplicate property"},
+  ErrorRow{E::property_value,      R::protocol_error,               "property_value",        "property value out of range"},
   ErrorRow{E::topic_alias_invalid, R::topic_alias_invalid,          "topic_alias_invalid",   "a topic alias may not be 0"},
 };
 // clang-format on

@@ -246,7 +246,7 @@ void FieldList::ask_property(BytesView name) {
 std::optional<TextFault> FieldList::fault_in_sink() const {
   if (columns_.empty() && of_publisher_.empty()) return std::nullopt;
   return TextFault{0, (columns_.empty() ? of_publisher_ : Bytes{"lookup()"}) +
-                          " is for rules: let select store it"};
+                          " is available only in rules: store it with select"};
 }
 
 std::size_t FieldList::place_of(JsonPath path) {

@@ -83,7 +83,7 @@ void ExpressionParser::take_quoted(char quote) {
     const std::size_t end = text_.find(quote, at_);
     if (end == BytesView::npos) {
       at_ = text_.size();
-      return fail_at(begin, quote == '"' ? "the \" has no end" : "the ' has no end");
+      return fail_at(begin, quote == '"' ? "missing closing \"" : "missing closing '");
     }
     at_ = end + 1;
     if (at_ == text_.size() || text_[at_] != quote) break;
@@ -204,11 +204,11 @@ Expression::Node ExpressionParser::order() {
     sides.push_back(value());
     sides = {node(Op::like, begin, std::move(sides))};
   } else if (take("in")) {
-    if (!take("(")) fail_here("( and what may be meant");
+    if (!take("(")) fail_here("a list in parentheses");
     for (Node& each : list()) sides.push_back(std::move(each));
     sides = {node(Op::in, begin, std::move(sides))};
   } else if (is_not) {
-    fail_here("like or in behind not");
+    fail_here("like or in after not");
   }
   return is_not ? node(Op::no, begin, std::move(sides)) : std::move(sides.front());
 }
@@ -245,7 +245,7 @@ Expression::Node ExpressionParser::sign() {
 
 Expression::Node ExpressionParser::value() {
   const std::size_t begin = token_.at;
-  if (depth_ == expression_depth_max) fail("too many brackets in brackets");
+  if (depth_ == expression_depth_max) fail("parentheses are nested too deeply");
   if (fault_) return {};
   if (take("(")) {
     ++depth_;
@@ -276,7 +276,7 @@ Value ExpressionParser::number() {
   Texts none;
   const bool good = scan_json(token_.raw, {&path, 1}, {&whole, 1});
   Value read = good ? value_of(whole, none) : Value{};
-  if (!read.is_number()) fail(Bytes{token_.raw} + " is no number");
+  if (!read.is_number()) fail(Bytes{token_.raw} + " is not a valid number");
   read.text = {};  // It would point into what is gone soon.
   return read;
 }
@@ -368,7 +368,7 @@ std::size_t ExpressionParser::place_in_brackets() {
 Expression::Node ExpressionParser::topic(std::size_t begin) {
   if (!take("[")) return node(Op::topic, begin, {});
   const std::size_t level = place_in_brackets();
-  if (level >= limits::topic_levels) fail_at(begin, "no topic has so many levels");
+  if (level >= limits::topic_levels) fail_at(begin, "the topic level is too large");
   Node made = node(Op::topic_level, begin, {});
   made.place = level;
   return made;
@@ -388,11 +388,11 @@ Expression::Node ExpressionParser::field(std::size_t begin) {
       break;
     }
   }
-  if (path.size() > scan_depth_max) fail_at(begin, "no field lies so deep");
+  if (path.size() > scan_depth_max) fail_at(begin, "the field is nested too deeply");
   Node made = node(Op::field, begin, {});
   made.place = fields_.place_of(std::move(path));
   if (fields_.paths().size() > scan_paths_max) {
-    fail_at(begin, "a rule can ask for " + std::to_string(scan_paths_max) + " fields at most");
+    fail_at(begin, "a rule can use " + std::to_string(scan_paths_max) + " fields at most");
   }
   return made;
 }

@@ -220,11 +220,11 @@ Bytes fault_of_last(BytesView function, const Bytes* last) {
     return function == "lookup" ? "write lookup('COLUMN'): double quotes name a field" : "";
   }
   if (function == "property" && std::ranges::find(not_kept, *last) != not_kept.end()) {
-    return "no message has its " + *last + " here";
+    return "cannot read the property " + *last + " here";
   }
   const bool has_zone = function == "iso_time" || function == "hour" || function == "weekday";
   if (!has_zone || parse_zone(*last)) return {};
-  return "'" + *last + "' is no zone: write one such as '+09:00'";
+  return "'" + *last + "' is not a valid time zone: use an offset such as '+09:00'";
 }
 
 std::span<const FunctionRow> functions() { return rows; }

@@ -59,7 +59,7 @@ std::optional<KeyTemplate> KeyTemplate::parse(std::string_view text, TextFault& 
     const std::size_t size = find_close(text.substr(open + 2));
     if (size == text.npos) return fail(open, "this '${' has no '}'");
     const BytesView inner = text.substr(open + 2, size);
-    if (inner.empty()) return fail(open, "'${}' names nothing; " + Bytes{hint});
+    if (inner.empty()) return fail(open, "'${}' is empty; " + Bytes{hint});
     const Bytes read = expression_of(inner);
     ExpressionParser parser{read, made.fields_};
     made.parts_.emplace_back(parser.expression());

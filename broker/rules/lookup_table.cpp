@@ -61,7 +61,7 @@ Result<void> LookupTable::add(Row row) {
   }
   if (key.empty()) return bad("it has no " + columns_.front());
   if (!rows_.emplace(key, std::move(row)).second) {
-    return bad(columns_.front() + " '" + key + "' stands there already");
+    return bad(columns_.front() + " '" + key + "' is a duplicate");
   }
   return {};
 }
@@ -75,7 +75,7 @@ Result<void> LookupTable::read_csv(BytesView text) {
            std::to_string(std::ranges::count(read, '\n') + (read.ends_with('\n') ? 0 : 1));
   };
   while (!text.empty()) {
-    if (!take_record(text, cells)) return bad(here() + ": a quote stands where none may");
+    if (!take_record(text, cells)) return bad(here() + ": misplaced quote");
     if (cells.size() == 1 && cells.front().empty()) continue;
     if (columns_.empty()) {
       columns_ = cells;
@@ -99,12 +99,12 @@ Result<void> LookupTable::read_csv(BytesView text) {
 }
 
 Result<void> LookupTable::read_json(BytesView text) {
-  if (!is_json(text)) return bad("it begins as JSON and is none");
+  if (!is_json(text)) return bad("the file is not valid JSON");
   JsonWalk objects{text.substr(text.find('['))};
   JsonWalk::Entry object, member;
   for (std::size_t number = 1; objects.next(object); ++number) {
     const Bytes here = "object " + std::to_string(number);
-    if (object.value.kind != JsonSpan::Kind::object) return bad(here + " is none");
+    if (object.value.kind != JsonSpan::Kind::object) return bad(here + " is not a JSON object");
     Row row(columns_.size());
     JsonWalk members{object.value.raw};
     while (members.next(member)) {

@@ -54,7 +54,7 @@ std::optional<Error> add_expressions(const RuleText& text, Rule& rule, BytesView
     if (fault) return fail("the first column of its table", *fault);
   }
   if (rule.fields.paths().size() > scan_paths_max) {
-    return fail("all of it", {0, "it asks for too many fields"});
+    return fail("all of it", {0, "it uses too many fields"});
   }
   return std::nullopt;
 }
@@ -175,8 +175,7 @@ Result<Rule> make_rule(const RuleText& text, BytesView* at) {
   rule.payload = text.payload;
   rule.split = text.split;
   rule.pace = text.pace;
-  if (text.pace != 0 && text.split.empty())
-    return fail("pace", "pace is for records of a 'split NAME'");
+  if (text.pace != 0 && text.split.empty()) return fail("pace", "pace requires 'split NAME'");
   BytesView wrong;
   if (auto error = add_expressions(text, rule, wrong)) {
     if (at != nullptr) *at = wrong;
@@ -184,7 +183,7 @@ Result<Rule> make_rule(const RuleText& text, BytesView* at) {
   }
   if (text.split.find_first_of(". ") != text.split.npos) {
     return fail("split",
-                "it names an array in what is stored, as 'select a.b as b' puts one there");
+                "it must name an array in the stored record, such as b after 'select a.b as b'");
   }
   const bool is_selected =
       rule.select.empty() || rule.select.has(text.split) || rule.select.takes_all();
@@ -195,7 +194,7 @@ Result<Rule> make_rule(const RuleText& text, BytesView* at) {
     const auto reads_inside = [](const JsonPath& path) { return !path.empty(); };
     if (!text.split.empty() || rule.select.takes_all() ||
         std::ranges::any_of(rule.fields.paths(), reads_inside)) {
-      return fail("payload", "with payload raw there are no fields, but only 'payload' itself");
+      return fail("payload", "with payload raw there are no fields, only 'payload' itself");
     }
   }
   return rule;

@@ -58,14 +58,14 @@ std::optional<TextFault> Selection::add(BytesView line, FieldList& fields) {
     column.value = parser.expression();
     if (parser.fault()) break;
     column.name = parser.take("as") ? parser.name() : name_of(column.value, fields);
-    if (column.name.empty()) parser.fail("write 'as NAME' behind it");
-    if (has(column.name)) return TextFault{begin, column.name + " is there already"};
+    if (column.name.empty()) parser.fail("add 'as NAME' after it");
+    if (has(column.name)) return TextFault{begin, column.name + " is already defined"};
     if (takes_all_) column.present = fields.place_of({column.name});
     columns_.push_back(std::move(column));
   } while (parser.take(","));
   parser.end();
   if (!parser.fault() && fields.paths().size() > scan_paths_max) {
-    parser.fail("a rule can ask for " + std::to_string(scan_paths_max) + " fields at most");
+    parser.fail("a rule can use " + std::to_string(scan_paths_max) + " fields at most");
   }
   return parser.fault();
 }

@@ -106,7 +106,8 @@ bool WebsocketDecoder::open_frame(Bytes& answer) {
   const bool minimal = extended == 0 || left_ > (extended == 2 ? 125u : 0xffffu);
   if (!minimal || left_ >> 63 != 0) return wrong("a length is malformed");
   switch (opcode_) {
-    case Opcode::text: return fail(CloseCode::unsupported_data, "a frame holds text", answer);
+    case Opcode::text:
+      return fail(CloseCode::unsupported_data, "text frames are not allowed", answer);
     case Opcode::binary:
     case Opcode::more:
       if (in_message_ != (opcode_ == Opcode::more)) return wrong("a fragment is out of order");
@@ -120,7 +121,7 @@ bool WebsocketDecoder::open_frame(Bytes& answer) {
       if (!final || left_ > control_bytes_most) return wrong("a control frame is malformed");
       control_.clear();
       break;
-    default: return wrong("a frame's kind is unknown");
+    default: return wrong("unknown frame opcode");
   }
   in_payload_ = true;
   return true;
@@ -153,7 +154,7 @@ bool WebsocketDecoder::end_control(Bytes& answer) {
       return fail(CloseCode::protocol_error, "a close frame is malformed", answer);
     }
     if (!mqtt::valid_utf8(BytesView{control_}.substr(2))) {
-      return fail(CloseCode::invalid_payload, "the reason of a close frame is no UTF-8", answer);
+      return fail(CloseCode::invalid_payload, "the close reason is not valid UTF-8", answer);
     }
     append_close_frame(static_cast<CloseCode>(code), answer);
   }

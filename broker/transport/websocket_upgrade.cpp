@@ -19,11 +19,11 @@ struct RefusalRow {
 using enum UpgradeVerdict;
 // clang-format off
 constexpr RefusalRow refusals[] = {
-  {malformed,      "400 Bad Request", "", "this is no HTTP/1.1 request for a WebSocket"},
-  {wrong_origin,   "403 Forbidden", "", "pages of this origin may not connect: see websockets_origin"},
-  {wrong_method,   "405 Method Not Allowed", "Allow: GET\r\n", "a WebSocket is asked for with GET"},
+  {malformed,      "400 Bad Request", "", "not an HTTP/1.1 WebSocket upgrade request"},
+  {wrong_origin,   "403 Forbidden", "", "this origin is not allowed: see websockets_origin"},
+  {wrong_method,   "405 Method Not Allowed", "Allow: GET\r\n", "a WebSocket upgrade must use GET"},
   {wrong_protocol, "400 Bad Request", "", "the client must offer the subprotocol mqtt or mqttv3.1"},
-  {no_upgrade,     "426 Upgrade Required", "Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\n", "here MQTT over WebSocket is spoken, version 13"},
+  {no_upgrade,     "426 Upgrade Required", "Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\n", "this listener requires MQTT over WebSocket, version 13"},
   {too_large,      "431 Request Header Fields Too Large", "", "the request is too large"},
 };
 // clang-format on

@@ -189,7 +189,7 @@ bool Founding::may_vote(const NodeId& from, std::uint64_t list, const Ballot& ba
   }
   if (settings_.places == 0) return false;
   if (list != settings_.list) {
-    refuse(from, "it founds a cluster with another list of nodes than this node's");
+    refuse(from, "the peer is creating a cluster with a different cluster_members list");
     return false;
   }
   if (ballot < kept_.promised) {
@@ -258,9 +258,9 @@ void Founding::receive(const NodeId& from, const founding::Told& told) {
     case Succession::same: return;
     case Succession::older: untold_.insert(from); return;
     case Succession::foreign:
-      return refuse(from, "it belongs to " + named(theirs) + ", this node to " + named(ours));
+      return refuse(from, "the peer belongs to " + named(theirs) + ", this node to " + named(ours));
     case Succession::forked:
-      return refuse(from, "its directory of " + named(ours) + " and this node's contradict");
+      return refuse(from, "the peer's directory of " + named(ours) + " conflicts with this node's");
     case Succession::newer: break;
   }
   belong(theirs);
@@ -273,16 +273,17 @@ void Founding::receive(const NodeId& from, const founding::Told& told) {
 void Founding::hear_of(const NodeId& from, const Directory& theirs) {
   const DirectoryMember* const self = theirs.find(settings_.self.node);
   if (theirs.name != settings_.name) {
-    return refuse(from, "it belongs to " + named(theirs) + ", this node is to belong to '" +
+    return refuse(from, "the peer belongs to " + named(theirs) + ", this node is configured for '" +
                             settings_.name + "'");
   }
   if (heard_ && heard_->cluster != theirs.cluster) {
-    return refuse(from, "it belongs to " + named(theirs) + ", this node joins " + named(*heard_));
+    return refuse(
+        from, "the peer belongs to " + named(theirs) + ", this node is joining " + named(*heard_));
   }
   if (self != nullptr && !self->removed) return belong(theirs);
   if (self != nullptr) return refuse(from, "this node was removed from " + named(theirs));
   if (theirs.members.size() == members_most) {
-    return refuse(from, named(theirs) + " has had as many members as it can");
+    return refuse(from, named(theirs) + " has used up its member numbers");
   }
   const bool first = !heard_;
   if (first || compare(*heard_, theirs) == Succession::newer) heard_ = theirs;

@@ -77,7 +77,8 @@ void LaneMoves::begin_next() {
     // What it has published for them might wait with it.
     if (!is_there) return finish(node(member.number) + " cannot be reached");
   }
-  if (!is_member(*directory_, giving_->cargo.to)) return finish("there is no such node any more");
+  if (!is_member(*directory_, giving_->cargo.to))
+    return finish("the target node is no longer a member");
   go(Step::offering, answer_most);
   send(giving_->cargo.to, giving_->number, move::Offer{giving_->cargo});
 }
@@ -130,7 +131,7 @@ void LaneMoves::on_commit(std::uint64_t number, Bytes record) {
   giving_->backlog_bytes += record.size();
   giving_->backlog.push_back(std::move(record));
   if (giving_->backlog_bytes > backlog_most) {
-    return finish("more comes in than " + node(giving_->cargo.to) + " takes over");
+    return finish("writes arrive faster than " + node(giving_->cargo.to) + " can copy them");
   }
   feed();
 }
@@ -170,7 +171,7 @@ void LaneMoves::ask() {
 }
 
 std::string LaneMoves::no_member() const {
-  return node(giving_->cargo.to) + " is no member any more";
+  return node(giving_->cargo.to) + " is no longer a member";
 }
 
 void LaneMoves::finish(const std::string& failure) {
@@ -229,7 +230,7 @@ void LaneMoves::on_loaded(std::uint64_t number, bool is_loaded) {
   }
   if (!taking_ || taking_->number != number) return;
   if (!is_loaded) {
-    send(taking_->cargo.from, number, move::Refused{"it cannot read them back"});
+    send(taking_->cargo.from, number, move::Refused{"it cannot load the copied lanes"});
     return stop_taking(true);
   }
   taking_->is_ready = true;
@@ -267,7 +268,7 @@ void LaneMoves::receive(MemberNumber from, std::uint64_t number, const Word& wor
     const bool has_some = std::ranges::any_of(
         word.cargo.lanes, [&](LaneId lane) { return directory_->lanes[lane].home == self_; });
     if (has_some || word.cargo.from != from || word.cargo.to != self_) {
-      return send(from, number, Refused{"it has some of them"});
+      return send(from, number, Refused{"it already has some of the lanes"});
     }
     if (taking_) stop_taking(false);
     taking_ = Taking{number, word.cargo, false};
@@ -308,7 +309,7 @@ void LaneMoves::receive(MemberNumber from, std::uint64_t number, const Word& wor
       giving_.reset();
       next_at_ = now_ + rest;
     } else if constexpr (std::is_same_v<Word, Refused>) {
-      finish(node(from) + " does not take them: " + word.why);
+      finish(node(from) + " rejected the lanes: " + word.why);
     } else if constexpr (std::is_same_v<Word, Stored>) {
       const bool was_full = giving_->sent - giving_->stored >= pieces_open;
       giving_->stored = word.sequence;
@@ -345,7 +346,7 @@ void LaneMoves::on_peers(std::set<MemberNumber> reachable, Instant now) {
     if (taking_ && taking_->cargo.from == lost && !kept_.taken) stop_taking(true);
     if (!giving_ || giving_->step == Step::asking) continue;
     const bool counts = giving_->cargo.to == lost || giving_->step >= Step::holding;
-    if (counts) finish(node(lost) + " was lost");
+    if (counts) finish(node(lost) + " became unreachable");
   }
 }
 
@@ -383,8 +384,8 @@ void LaneMoves::on_time(Instant now) {
   if (giving_->step != Step::asking) {
     if (now < giving_->until) return;
     const bool is_held = giving_->step >= Step::holding;
-    return finish(is_held ? "they could not change hands in time"
-                          : node(giving_->cargo.to) + " does not answer");
+    return finish(is_held ? "the lane handover timed out"
+                          : node(giving_->cargo.to) + " is not responding");
   }
   if (now >= ask_at_) ask();
   // Who writes the directory is away, and others wait for that.

@@ -31,7 +31,7 @@ Result<Address> GossipSocket::listen(const Address& address) {
   if (!error) socket_.bind(endpoint, error);
   if (!error) socket_.non_blocking(true, error);
   if (error) {
-    return Error{Errc::io, "cannot listen for datagrams of nodes on port " +
+    return Error{Errc::io, "cannot listen for cluster datagrams on port " +
                                std::to_string(address.port) + ": " + error.message()};
   }
   return Address{address.ip, socket_.local_endpoint().port()};
@@ -39,8 +39,8 @@ Result<Address> GossipSocket::listen(const Address& address) {
 
 Result<void> GossipSocket::join_lan(const Address& listens_at) {
   if (!ip_of(listens_at).is_v4()) {
-    return Error{Errc::invalid, "nodes on the LAN are looked for with IPv4 alone, and " +
-                                    to_text(listens_at) + " is none of its addresses"};
+    return Error{Errc::invalid, "multicast discovery requires IPv4, and " + to_text(listens_at) +
+                                    " is not an IPv4 address"};
   }
   lan_.emplace(
       socket_.get_executor(), listens_at,
@@ -99,11 +99,11 @@ void GossipSocket::log_refused(const std::string& ip) {
   if (!verdict.pass) return;
   constexpr std::string_view reasons[] = {
       // By SealFault.
-      "this is no datagram of a node",
-      "its key is another; if it is to belong here, compare cluster_key_file",
-      "its key is another; if it is to belong here, compare cluster_key_file",
-      "this datagram has come before",
-      "it is from before its sender's last start",
+      "not a cluster datagram",
+      "the sender uses a different key; if it belongs to this cluster, compare cluster_key_file",
+      "the sender uses a different key; if it belongs to this cluster, compare cluster_key_file",
+      "replayed datagram",
+      "the datagram predates its sender's last start",
   };
   log(Severity::warning, "peer_not_understood",
       {{"address", ip},

@@ -18,7 +18,7 @@ void PeersShared::log_refused(const std::string& address, std::string_view why) 
 
 void PeersShared::refuse_tls(const std::string& address, const std::string& why) {
   ++counts.tls_failures;
-  log_refused(address, "no TLS with the key of this cluster: " + why);
+  log_refused(address, "TLS handshake with the cluster key failed: " + why);
 }
 
 PeerLink::PeerLink(PeersShared& shared, const LinkSettings& settings)

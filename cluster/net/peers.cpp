@@ -19,7 +19,8 @@ constexpr Duration look_again = Millis{100};
 Error failure(const Address& address, const error_code& error) {
   std::string text = "cannot listen for nodes on " + to_text(address) + ": " + error.message();
   if (error != boost::asio::error::address_in_use) return {Errc::io, text};
-  return {Errc::busy, text + "; another program listens there: stop it, or choose another port"};
+  return {Errc::busy,
+          text + "; another program is listening on that port: stop it, or choose another port"};
 }
 
 }  // namespace
@@ -50,7 +51,7 @@ class Peers::Caller final : public TransportHost {
       return peers_.admit(*this, hello);
     }
     ++peers_.shared_.counts.refused[static_cast<std::size_t>(LinkRefusal::malformed)];
-    peers_.shared_.log_refused(address, "this is no hello of a node");
+    peers_.shared_.log_refused(address, "invalid peer handshake");
     peers_.leave(*this);
   }
   void transport_broken(const std::string& why) override {
@@ -139,7 +140,8 @@ void Peers::admit(const Caller& caller, const Hello& hello) {
   Links* const links = hello.node < shared_.self.self ? find(hello.node) : nullptr;
   if (links == nullptr) {
     ++shared_.counts.unknown_callers;
-    return shared_.log_refused(caller.address, "no member of the cluster: " + to_text(hello.node));
+    return shared_.log_refused(caller.address,
+                               "not a member of the cluster: " + to_text(hello.node));
   }
   const std::shared_ptr<PeerLink> link = (*links)[static_cast<std::size_t>(hello.kind)];
   if (const auto why = link->check(hello)) {
@@ -199,7 +201,7 @@ void Peers::refuse(const NodeId& node) {
   ++shared_.counts.refused[static_cast<std::size_t>(LinkRefusal::malformed)];
   shared_.log_refused(
       find(node)->front()->address(),
-      "what it says cannot be read; if its release is a later one, upgrade this node");
+      "cannot decode the peer's message; if it runs a later release, upgrade this node");
   for (const auto& link : Links{*find(node)}) link->refuse();
 }
 

@@ -102,7 +102,7 @@ void PskStream::finish_handshake() {
   if (SSL_is_init_finished(pipe_.get()) == 1) {
     const bool is_proved = SSL_session_reused(pipe_.get()) == 1;
     state_ = is_proved ? State::ready : State::failed;
-    if (!is_proved) failure_ = "it does not use the shared key";
+    if (!is_proved) failure_ = "the peer does not use the cluster key";
   } else if (handshake_size_ > handshake_bytes) {
     state_ = State::failed;
     failure_ = "the handshake is too long";

@@ -96,9 +96,9 @@ std::string expected_text(const OptionSpec& spec) {
     case OptionType::integer: return "a whole number, " + bounds_text(spec);
     case OptionType::bytes: return "a number of bytes such as 64k, 2M or 1G, " + bounds_text(spec);
     case OptionType::duration:
-      return "a time such as 500ms, 10s, 5m, 48h, 7d, " + bounds_text(spec);
-    case OptionType::lifetime: return "a time such as 36h, 14d, 2m (months) or 1y";
-    case OptionType::text: return "some text";
+      return "a duration such as 500ms, 10s, 5m, 48h, 7d, " + bounds_text(spec);
+    case OptionType::lifetime: return "a duration such as 36h, 14d, 2m (months) or 1y";
+    case OptionType::text: return "a string";
     case OptionType::word: return "one of " + join(split_words(spec.words), ", ");
   }
   return {};
@@ -109,7 +109,7 @@ Error wrong_value(const OptionSpec& spec, std::string_view given) {
   if (given.empty()) {
     text.append(" has no value; expected ");
   } else if (spec.secret) {
-    text.append(" has a wrong value; expected ");
+    text.append(" has an invalid value; expected ");
   } else {
     text.append(" cannot be '").append(given).append("'; expected ");
   }
@@ -234,7 +234,7 @@ std::string describe_option(const OptionSpec& spec) {
   row.append(spec.key).append("` | ").append(expected_text(spec)).append(" | ");
   row.append(spec.default_text.empty() ? "not set" : spec.default_text).append(" | ");
   row.append(spec.reloadable ? "yes" : "no").append(" | ").append(spec.help);
-  if (spec.repeats) row.append(" May stand more than once.");
+  if (spec.repeats) row.append(" Can be repeated.");
   return row.append(" |\n");
 }
 

@@ -116,7 +116,7 @@ std::unique_ptr<KvIterator> make_iterator(rocksdb::DB& db, rocksdb::ColumnFamily
 Error to_error(const rocksdb::Status& status, const char* what) {
   const std::string text = std::string{"store: "} + what + " failed (" + status.ToString() + ")";
   if (is_full(status)) {
-    return {Errc::no_space, text + "; free some room on its disk"};
+    return {Errc::no_space, text + "; free some disk space"};
   }
   return {Errc::io, text};
 }
@@ -171,7 +171,7 @@ std::unique_ptr<KvIterator> RocksKv::scan(Family family, BytesView from, BytesVi
 
 Result<void> RocksKv::commit(const Batch& batch, Durability durability) {
   if (parts_->broken) {
-    return Error{Errc::io, "store: an earlier commit failed; start again to recover"};
+    return Error{Errc::io, "store: an earlier commit failed; restart narud to recover"};
   }
   if (batch.empty()) return durability == Durability::synced ? sync_wal() : Result<void>{};
 
@@ -180,7 +180,7 @@ Result<void> RocksKv::commit(const Batch& batch, Durability durability) {
   const std::uint64_t needed =
       parts_->write_buffers->memory_usage() + 2 * batch.size_bytes() + margin_bytes;
   if (!files.fill_spare() || files.free_bytes() < needed) {
-    return Error{Errc::no_space, "store: the disk is full; free some room on it"};
+    return Error{Errc::no_space, "store: the disk is full; free some disk space"};
   }
 
   parts_->batch.Clear();

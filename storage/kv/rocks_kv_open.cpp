@@ -207,19 +207,18 @@ Error to_open_error(const rocksdb::Status& status, const std::string& directory)
     return {Errc::corrupt, store + "damaged (" + text + ")"};
   }
   if (status.IsIOError() && has(text, "Permission denied")) {
-    return {Errc::io, store +
-                          "no permission to write; change the owner of its directory and of "
-                          "what is in it (" +
-                          text + ")"};
+    return {Errc::io,
+            store + "no permission to write; change the owner of the directory and its contents (" +
+                text + ")"};
   }
   if (status.IsIOError() && (has(text, "lock ") || has(text, "/LOCK"))) {
     return {Errc::busy,
             store + "in use; stop the other process or choose another directory (" + text + ")"};
   }
   if (status.IsNoSpace()) {
-    return {Errc::no_space, store + "no room to start; free some on its disk (" + text + ")"};
+    return {Errc::no_space, store + "not enough disk space to start; free some (" + text + ")"};
   }
-  return {Errc::io, store + "cannot be opened, and is left as it is (" + text + ")"};
+  return {Errc::io, store + "cannot be opened, and was left unchanged (" + text + ")"};
 }
 
 Result<std::unique_ptr<RocksKv>> RocksKv::open(const RocksOptions& options) {

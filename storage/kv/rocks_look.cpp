@@ -86,7 +86,7 @@ Result<std::unique_ptr<RocksLook>> RocksLook::open(const RocksOptions& options) 
   }
   std::error_code ignored;
   if (!fs::exists(options.directory + "/CURRENT", ignored)) {
-    return Error{Errc::not_found, "store " + options.directory + ": there is none"};
+    return Error{Errc::not_found, "store " + options.directory + ": not found"};
   }
   auto parts = std::make_unique<Parts>();
   parts->directory = options.directory;
@@ -122,7 +122,7 @@ std::unique_ptr<KvIterator> RocksLook::scan(Family family, BytesView from, Bytes
 }
 
 Result<void> RocksLook::commit(const Batch& /*batch*/, Durability /*durability*/) {
-  return Error{Errc::refused, "store " + parts_->directory + ": opened for reading alone"};
+  return Error{Errc::refused, "store " + parts_->directory + ": opened read-only"};
 }
 
 }  // namespace naru::storage

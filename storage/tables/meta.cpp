@@ -11,12 +11,13 @@ Result<NodeRow> next_incarnation(const KvStore& store, std::uint64_t fresh_node)
   row.node = fresh_node;
   if (*kept) {
     if ((*kept)->empty() || (**kept)[0] != 1 || !decode_row(**kept, row)) {
-      return Error{Errc::newer, "the store's node row is of a later release; use that release"};
+      return Error{Errc::newer,
+                   "the store's node row was written by a later release; use that release"};
     }
     if (row.format > store_format) {
       return Error{Errc::newer, "the store has format " + std::to_string(row.format) +
-                                    ", this release knows up to " + std::to_string(store_format) +
-                                    "; use the later release"};
+                                    ", this release supports up to " +
+                                    std::to_string(store_format) + "; use the later release"};
     }
   }
   ++row.incarnation;
@@ -47,8 +48,8 @@ Result<Row> read_row(const KvStore& store, BytesView key) {
   if (!kept) return kept.error();
   Row row;
   if (*kept && !decode_row(**kept, row)) {
-    return Error{Errc::newer,
-                 "the store's " + Bytes{key} + " row is of a later release; use that release"};
+    return Error{Errc::newer, "the store's " + Bytes{key} +
+                                  " row was written by a later release; use that release"};
   }
   return row;
 }

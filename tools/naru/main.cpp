@@ -19,8 +19,8 @@ namespace naru::tools {
 namespace {
 
 constexpr const char* intro =
-    "naru looks after a Naru broker: what it does, who is connected, messages, commands and "
-    "streams of telemetry.\n\nFirst steps, with a broker started by `narud --data ./var`:\n"
+    "naru administers a Naru broker: status, clients, messages, commands and telemetry streams.\n\n"
+    "First steps, with a broker started by `narud --data ./var`:\n"
     "  naru status\n"
     "  naru sub -t 'vehicles/+/telemetry' -v\n"
     "  naru pub -t vehicles/car-0001/telemetry -m '{\"speed\":42}'\n"
@@ -28,7 +28,8 @@ constexpr const char* intro =
     "`naru COMMAND --help` shows an example of each.\n";
 
 constexpr const char* closing_words =
-    "\nExit codes: 0 done, 1 it did not happen, 2 bad arguments, 3 the broker cannot be reached.";
+    "\nExit codes: 0 success, 1 the operation failed, 2 invalid arguments, 3 the broker is "
+    "unreachable.";
 
 std::vector<std::string_view> command_names(const CLI::App& app) {
   std::vector<std::string_view> names;
@@ -71,7 +72,7 @@ std::string fault_of_command(CLI::App& app, bool asked_for_help) {
     return "there is no option " + in_quotes(words.front()) + "; `" + path_of(last) +
            " --help` lists them";
   }
-  std::string text = "say what to do:";
+  std::string text = "a subcommand is required:";
   for (const std::string_view name : command_names(last)) text.append(" ").append(name);
   return text + "; `" + path_of(last) + " --help` explains";
 }
@@ -101,10 +102,11 @@ int end_of_parsing(CLI::App& app, const CLI::ParseError& error) {
 
 // `help COMMAND` says what `COMMAND --help` does, with what else may stand before or behind it.
 void add_help_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* command = app.add_subcommand("help", "Explain a command, as COMMAND --help does");
+  CLI::App* command = app.add_subcommand("help", "Show help for a command, as COMMAND --help does");
   const auto words = std::make_shared<std::vector<std::string>>();
   command->footer("Example: naru help clients kick");
-  command->add_option("command", *words, "Its words; none: naru itself")->type_name("WORD");
+  command->add_option("command", *words, "Command and subcommand (default: naru itself)")
+      ->type_name("WORD");
   command->callback([&app, &invocation, words] {
     invocation.run = [&app, words]() -> Outcome {
       const CLI::App* found = &app;
@@ -123,11 +125,11 @@ void add_help_command(CLI::App& app, Invocation& invocation) {
 int run(int argc, char** argv) {
   CLI::App app{intro, "naru"};
   Invocation invocation;
-  app.set_help_flag("-h,--help", "Show this help and end");
+  app.set_help_flag("-h,--help", "Show this help and exit");
   app.set_version_flag("--version", std::string{"naru " NARU_VERSION});
   app.footer(closing_words);
   app.add_option("--socket", invocation.socket,
-                 "The broker's control socket (else $NARU_SOCKET, ./var/naru.sock, "
+                 "The broker's control socket (default: $NARU_SOCKET, ./var/naru.sock, "
                  "/run/naru/naru.sock, /var/lib/naru/naru.sock)")
       ->type_name("PATH")
       ->check(refuse_empty);

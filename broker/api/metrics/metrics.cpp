@@ -15,84 +15,84 @@ constexpr auto gauge = MetricKind::gauge;
 constexpr auto histogram = MetricKind::histogram;
 
 constexpr std::string_view room_help =
-    "1 while the disk has room for this kind of work, 0 while it is refused.";
+    "1 while there is enough disk space for this class of writes, 0 while they are rejected.";
 
 // clang-format off
 constexpr auto node_rows = std::to_array<MetricRow<NodeStats>>({
-  {&N::uptime,             "naru_uptime_seconds",          gauge,   "Since the process started."},
-  {&N::problems,           "naru_problems",                gauge,   "What `naru status` shows in red, as a number."},
+  {&N::uptime,             "naru_uptime_seconds",          gauge,   "Seconds since the process started."},
+  {&N::problems,           "naru_problems",                gauge,   "Number of problems that `naru status` reports."},
   {&N::shards,             "naru_shards",                  gauge,   "Threads that serve connections."},
-  {&N::shards_paused,      "naru_shards_paused",           gauge,   "Shards that hold back who has messages stored: too much waits for the disk."},
-  {&N::connections,        "naru_connections",             gauge,   "Open network connections, with those before CONNECT."},
-  {&N::sessions,           "naru_sessions",                gauge,   "Sessions that outlive their connection."},
-  {&N::sessions_connected, "naru_sessions_connected",      gauge,   "Those of them whose client is connected."},
-  {&N::subscriptions,      "naru_subscriptions",           gauge,   "Filters of all sessions and connections."},
+  {&N::shards_paused,      "naru_shards_paused",           gauge,   "Shards on which disk backpressure has paused publishers of persisted messages."},
+  {&N::connections,        "naru_connections",             gauge,   "Open network connections, including those that have not sent CONNECT."},
+  {&N::sessions,           "naru_sessions",                gauge,   "Persistent sessions."},
+  {&N::sessions_connected, "naru_sessions_connected",      gauge,   "Persistent sessions whose client is connected."},
+  {&N::subscriptions,      "naru_subscriptions",           gauge,   "Subscriptions of all sessions and connections."},
   {&N::retained,           "naru_retained_messages",       gauge,   "Topics with a retained message."},
-  {&N::queued,             "naru_queue_messages",          gauge,   "Messages in queues of sessions, not acknowledged yet."},
-  {&N::queued_bytes,       "naru_queue_bytes",             gauge,   "Their bytes."},
+  {&N::queued,             "naru_queue_messages",          gauge,   "Unacknowledged messages in session queues."},
+  {&N::queued_bytes,       "naru_queue_bytes",             gauge,   "Size of the messages in session queues."},
   {&N::queue_longest,      "naru_queue_longest_messages",  gauge,   "Messages in the longest queue."},
-  {&N::in_flight,          "naru_in_flight_messages",      gauge,   "Messages sent to clients of sessions and not acknowledged yet."},
-  {&N::spooled,            "naru_spool_messages",          gauge,   "Publishes on this disk that wait for other nodes."},
-  {&N::delayed,            "naru_delayed_messages",        gauge,   "Delayed publishes that wait for their time."},
-  {&N::uncommitted,        "naru_uncommitted_bytes",       gauge,   "Memory of what is on its way to the disk; none of it is acknowledged."},
+  {&N::in_flight,          "naru_in_flight_messages",      gauge,   "Messages sent to clients with persistent sessions and not yet acknowledged."},
+  {&N::spooled,            "naru_spool_messages",          gauge,   "Publishes spooled on this node's disk for other nodes."},
+  {&N::delayed,            "naru_delayed_messages",        gauge,   "Delayed publishes that are not yet due."},
+  {&N::uncommitted,        "naru_uncommitted_bytes",       gauge,   "Memory held by writes that are not yet committed or acknowledged."},
   {&N::commits,            "naru_commits_total",           counter, "Batches written and synced."},
-  {&N::units,              "naru_commit_units_total",      counter, "Units in them; a unit is what is acknowledged as one."},
-  {&N::commit_bytes,       "naru_commit_bytes_total",      counter, "Bytes in them."},
-  {&N::failed_units,       "naru_commit_failed_units_total", counter, "Units in batches the disk had no room for."},
-  {&N::memory_used,        "naru_memory_bytes",            gauge,   "Memory of the process, without pages of files."},
-  {&N::memory_limit,       "naru_memory_limit_bytes",      gauge,   "Where new work is refused: memory_limit."},
-  {&N::memory_high,        "naru_memory_high",             gauge,   "1 while new work is refused for it."},
-  {&N::disk_percent,       "naru_disk_used_percent",       gauge,   "How full the file system of the data directory is."},
-  {&N::disk_free,          "naru_disk_free_bytes",         gauge,   "What is free on it."},
+  {&N::units,              "naru_commit_units_total",      counter, "Commit units in those batches; a unit is a set of writes that is acknowledged together."},
+  {&N::commit_bytes,       "naru_commit_bytes_total",      counter, "Bytes in committed batches."},
+  {&N::failed_units,       "naru_commit_failed_units_total", counter, "Commit units that failed because the disk was full."},
+  {&N::memory_used,        "naru_memory_bytes",            gauge,   "Memory used by the process, excluding file-backed pages."},
+  {&N::memory_limit,       "naru_memory_limit_bytes",      gauge,   "Effective memory_limit, above which new work is rejected."},
+  {&N::memory_high,        "naru_memory_high",             gauge,   "1 while memory_limit causes new work to be rejected."},
+  {&N::disk_percent,       "naru_disk_used_percent",       gauge,   "Used space on the file system of the data directory."},
+  {&N::disk_free,          "naru_disk_free_bytes",         gauge,   "Free space on the file system of the data directory."},
   {&N::room_streams,       "naru_disk_room",               gauge,   room_help, {"work", "streams"}},
   {&N::room_sessions,      "naru_disk_room",               gauge,   room_help, {"work", "sessions"}},
   {&N::room_commands,      "naru_disk_room",               gauge,   room_help, {"work", "commands"}},
-  {&N::store_files,        "naru_store_bytes",             gauge,   "Bytes of the store's tables."},
-  {&N::store_log,          "naru_store_log_bytes",         gauge,   "Bytes of its log that a start would read."},
-  {&N::store_buffers,      "naru_store_buffer_bytes",      gauge,   "Bytes that are in the log and in memory, in no table yet."},
-  {&N::writes_stopped,     "naru_store_writes_stopped",    gauge,   "1 while the store makes commits wait."},
+  {&N::store_files,        "naru_store_bytes",             gauge,   "Size of the store's tables."},
+  {&N::store_log,          "naru_store_log_bytes",         gauge,   "Size of the write-ahead log that a restart would replay."},
+  {&N::store_buffers,      "naru_store_buffer_bytes",      gauge,   "Bytes in the write-ahead log and in memory that are not yet flushed to a table."},
+  {&N::writes_stopped,     "naru_store_writes_stopped",    gauge,   "1 while a write stall in the store blocks commits."},
 });
 
 constexpr auto stream_rows = std::to_array<MetricRow<StreamTotals>>({
-  {&S::records, "naru_stream_records", gauge, "Records a stream holds."},
-  {&S::bytes,   "naru_stream_bytes",   gauge, "Their bytes."},
-  {&S::keys,    "naru_stream_keys",    gauge, "Keys a stream knows."},
+  {&S::records, "naru_stream_records", gauge, "Records in the stream."},
+  {&S::bytes,   "naru_stream_bytes",   gauge, "Size of the records in the stream."},
+  {&S::keys,    "naru_stream_keys",    gauge, "Distinct keys in the stream."},
 });
 
 using R = RuleCounts;
 constexpr auto rule_rows = std::to_array<MetricRow<RuleCounts>>({
-  {&R::matched,      "naru_rule_matched_total",      counter, "Messages whose topic a rule matches."},
-  {&R::taken,        "naru_rule_taken_total",        counter, "Those of them that it put into its stream."},
-  {&R::dead_letters, "naru_rule_dead_letters_total", counter, "Those that do not fit it."},
-  {&R::passed_over, "naru_rule_passed_over_total", counter, "Those that came while it was disabled."},
+  {&R::matched,      "naru_rule_matched_total",      counter, "Messages whose topic matched the rule."},
+  {&R::taken,        "naru_rule_taken_total",        counter, "Matched messages that the rule appended to its stream."},
+  {&R::dead_letters, "naru_rule_dead_letters_total", counter, "Matched messages that became dead letters."},
+  {&R::passed_over, "naru_rule_passed_over_total", counter, "Matched messages that were skipped because the rule was disabled."},
 });
 
 using B = BridgeStats;
 constexpr auto bridge_rows = std::to_array<MetricRow<BridgeStats>>({
-  {&B::connected, "naru_bridge_connected",      gauge,   "1 while a bridge carries messages, 0 while it tries to."},
-  {&B::sent,      "naru_bridge_sent_total",     counter, "Publishes a bridge carried to the remote broker, resends included."},
-  {&B::received,  "naru_bridge_received_total", counter, "Publishes a bridge carried here, resends included."},
-  {&B::dropped,   "naru_bridge_dropped_total",  counter, "Messages that could not cross: too large, refused, or of no topic line."},
-  {&B::repeated,  "naru_bridge_repeated_total", counter, "Messages that had crossed before and were not carried in a circle."},
+  {&B::connected, "naru_bridge_connected",      gauge,   "1 while the bridge is connected, otherwise 0."},
+  {&B::sent,      "naru_bridge_sent_total",     counter, "Publishes sent to the remote broker, including retransmissions."},
+  {&B::received,  "naru_bridge_received_total", counter, "Publishes received from the remote broker, including retransmissions."},
+  {&B::dropped,   "naru_bridge_dropped_total",  counter, "Messages the bridge dropped: too large, rejected, or matching no topic line."},
+  {&B::repeated,  "naru_bridge_repeated_total", counter, "Messages not forwarded again, to prevent a loop."},
 });
 
 using K = SinkStats;
 constexpr auto sink_rows = std::to_array<MetricRow<SinkStats>>({
-  {&K::stalled,      "naru_sink_stalled",            gauge,   "1 while a sink cannot deliver what waits for it."},
-  {&K::lag,          "naru_sink_lag_records",        gauge,   "Records of its stream that its target does not have yet."},
-  {&K::lag_s,        "naru_sink_lag_seconds",        gauge,   "How long ago the oldest of them was received."},
-  {&K::delivered,    "naru_sink_delivered_total",    counter, "Records its target has taken."},
-  {&K::dead_letters, "naru_sink_dead_letters_total", counter, "Records its target refused, which became dead letters."},
-  {&K::lost,         "naru_sink_lost_total",         counter, "Records whose retention ended before its target had them."},
-  {&K::targets,      "naru_sink_starts_total",       counter, "How often it began to deliver anew; what was under way may have come twice."},
+  {&K::stalled,      "naru_sink_stalled",            gauge,   "1 while the sink cannot deliver its pending records."},
+  {&K::lag,          "naru_sink_lag_records",        gauge,   "Records not yet delivered to the sink's target."},
+  {&K::lag_s,        "naru_sink_lag_seconds",        gauge,   "Age of the oldest undelivered record."},
+  {&K::delivered,    "naru_sink_delivered_total",    counter, "Records accepted by the sink's target."},
+  {&K::dead_letters, "naru_sink_dead_letters_total", counter, "Records rejected by the sink's target and stored as dead letters."},
+  {&K::lost,         "naru_sink_lost_total",         counter, "Records whose retention expired before they were delivered."},
+  {&K::targets,      "naru_sink_starts_total",       counter, "Times the sink started or restarted delivery; a restart can duplicate records in flight."},
 });
 
 using Q = SourceStats;
 constexpr auto source_rows = std::to_array<MetricRow<SourceStats>>({
-  {&Q::stalled,      "naru_source_stalled",            gauge,   "1 while a source cannot read, or cannot publish what it has read."},
-  {&Q::lag,          "naru_source_lag_records",        gauge,   "Records of its topic that are not published yet."},
-  {&Q::published,    "naru_source_published_total",    counter, "Records that became publishes or commands, those that came twice included."},
-  {&Q::dead_letters, "naru_source_dead_letters_total", counter, "Records that could become neither."},
+  {&Q::stalled,      "naru_source_stalled",            gauge,   "1 while the source cannot read or publish records."},
+  {&Q::lag,          "naru_source_lag_records",        gauge,   "Records in the source's Kafka topic that are not yet published."},
+  {&Q::published,    "naru_source_published_total",    counter, "Records turned into publishes or commands, including duplicates."},
+  {&Q::dead_letters, "naru_source_dead_letters_total", counter, "Records that could not be turned into a publish or command."},
 });
 
 struct TimeRow {
@@ -101,13 +101,13 @@ struct TimeRow {
   std::string_view help;
 };
 constexpr auto time_rows = std::to_array<TimeRow>({
-  {&Scrape::commit_times, "naru_commit_seconds",      "How long writing and syncing a batch took."},
-  {&Scrape::commit_waits, "naru_commit_wait_seconds", "From the arrival of a batch's oldest unit until it was synced: what waits for an acknowledgement waited so long."},
+  {&Scrape::commit_times, "naru_commit_seconds",      "Time to write and sync a batch."},
+  {&Scrape::commit_waits, "naru_commit_wait_seconds", "Time from the arrival of a batch's oldest unit until the batch was synced; the delay that storage adds to an acknowledgement."},
 });
 // clang-format on
 
 constexpr std::string_view info_name = "naru_build_info";
-constexpr std::string_view info_help = "Always 1; the label says which release runs.";
+constexpr std::string_view info_help = "Always 1; the label holds the running version.";
 
 template <class Rows>
 void list_rows(std::vector<MetricEntry>& list, const Rows& rows, std::string_view label = {}) {
@@ -160,18 +160,23 @@ Bytes metrics_text(const Scrape& scrape) {
 Bytes metrics_reference() {
   Bytes page =
       "# Metrics\n\n"
-      "`GET /v1/metrics` on the control socket ([api.md](api.md)) and `naru metrics` give these in "
-      "Prometheus' text format. The page is written by `narud --metrics-reference`.\n\n"
-      "Prometheus itself does not read Unix sockets: let the textfile collector of node_exporter "
-      "have them, for instance once every 15 seconds with\n\n"
+      "`naru metrics` and `GET /v1/metrics` on the control socket ([api.md](api.md)) return these "
+      "metrics in the Prometheus text format. Prometheus cannot scrape a Unix socket, so use the "
+      "textfile collector of node_exporter. For example, run this every 15 seconds:\n\n"
       "    naru metrics > naru.prom.new && mv naru.prom.new "
       "/var/lib/prometheus/node-exporter/naru.prom\n\n"
-      "No label ever holds a client id or a topic. Counters begin at 0 when narud starts. Worth an "
-      "alarm: `naru_problems > 0`, `naru_disk_room == 0`, `naru_memory_high > 0`, "
-      "`rate(naru_dropped_total[5m]) > 0`, "
-      "`naru_shards_paused > 0` for a minute, and the 99th percentile of "
-      "`naru_commit_wait_seconds`.\n\n"
-      "| metric | kind | labels | meaning |\n|---|---|---|---|\n";
+      "No label contains a client id or a topic. Counters start at 0 when narud starts.\n\n"
+      "## Suggested alerts\n\n"
+      "- `naru_problems > 0`\n"
+      "- `naru_disk_room == 0`\n"
+      "- `naru_memory_high > 0`\n"
+      "- `rate(naru_dropped_total[5m]) > 0`\n"
+      "- `naru_shards_paused > 0` for a minute\n"
+      "- a high 99th percentile of `naru_commit_wait_seconds`\n\n"
+      "## All metrics\n\n"
+      "This page is generated by `narud --metrics-reference`.\n\n"
+      "| metric | kind | labels | meaning |\n"
+      "|---|---|---|---|\n";
   for (const MetricEntry& entry : metric_list()) {
     page.append("| `").append(entry.name).append("` | ").append(name(entry.kind)).append(" | ");
     for (std::size_t i = 0; i < entry.labels.size(); ++i) {

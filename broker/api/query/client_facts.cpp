@@ -167,49 +167,50 @@ std::vector<Bytes> explain(const ClientFacts& client) {
   std::vector<Bytes> told;
   const auto number = [](std::uint64_t value) { return std::to_string(value); };
   if (client.connected) {
-    told.push_back("It is connected from " + client.address + " with MQTT " +
+    told.push_back("The client is connected from " + client.address + " with MQTT " +
                    protocol_name(client.protocol) + ".");
   } else if (!client.disconnected_at) {
-    told.push_back("It has just gone; why is on its way to the disk.");
+    told.push_back("The client has just disconnected; the reason is not yet stored.");
   } else {
-    told.push_back("It is away; its last connection ended with " +
+    told.push_back("The client is offline; its last connection ended with " +
                    Bytes{reason_name(client.reason)} + ".");
   }
   if (!client.session) {
-    told.push_back("Its session ends with the connection: nothing is kept for it.");
+    told.push_back("Its session is not persistent and ends with the connection.");
   } else if (client.session_expiry_s == 0xffffffff) {
-    told.push_back("Its session is kept until it is taken away.");
+    told.push_back("Its session never expires.");
   } else if (client.session_expiry_s != 0) {
-    told.push_back("Its session is kept for " + number(client.session_expiry_s) +
+    told.push_back("Its session expires " + number(client.session_expiry_s) +
                    " s after a disconnect.");
   }
   if (client.is_known_there) {
-    told.push_back("It is connected to node " + number(client.node) +
-                   ", which alone knows its subscriptions.");
+    told.push_back("The client is connected to node " + number(client.node) +
+                   "; only that node knows its subscriptions.");
   } else if (client.filters.empty()) {
-    told.push_back("It has no subscription, so it gets no messages.");
+    told.push_back("It has no subscriptions, so it receives no messages.");
   }
   if (!client.missed_commands.empty()) {
-    told.push_back("A command waits for it, which it gets when it subscribes to " +
+    told.push_back("A command is pending and will be delivered when the client subscribes to " +
                    client.missed_commands + " with QoS 1.");
   }
   if (client.throttled != 0) {
-    told.push_back("It has sent faster than its limit " + number(client.throttled) +
-                   " times and was made to wait" + (client.is_throttled ? ", as it is now." : "."));
+    told.push_back("It exceeded its rate limit " + number(client.throttled) +
+                   " times and was throttled" + (client.is_throttled ? ", as it is now." : "."));
   }
   for (const auto& [name, value] : client.variables) {
-    told.push_back("Its rights know " + name + " as '" + value + "'.");
-    if (value.empty()) told.back() = "Its rights name " + name + ", for which it has no value.";
+    told.push_back("Its ACL patterns expand " + name + " to '" + value + "'.");
+    if (value.empty())
+      told.back() = "Its ACL patterns use " + name + ", which has no value for this client.";
   }
   if (client.queued == 0) return told;
   if (!client.connected) {
-    told.push_back(number(client.queued) + " messages wait until it connects.");
+    told.push_back(number(client.queued) + " messages are queued until it connects.");
   } else if (client.window != 0 && client.in_flight >= client.window) {
-    told.push_back(number(client.queued) + " messages wait: its window of " +
-                   number(client.window) + " is full, because it does not acknowledge.");
+    told.push_back(number(client.queued) + " messages are queued: its in-flight window of " +
+                   number(client.window) + " is full because the client is not acknowledging.");
   } else {
     told.push_back(number(client.queued) + " messages are not acknowledged yet, " +
-                   number(client.in_flight) + " of them sent.");
+                   number(client.in_flight) + " of them in flight.");
   }
   return told;
 }

@@ -28,7 +28,7 @@ Error invalid(Bytes text) { return {Errc::invalid, std::move(text)}; }
 Result<void> check_device(BytesView device) {
   if (fits_one_level(device, limits::client_id_bytes)) return {};
   return invalid("'" + Bytes{device.substr(0, 80)} +
-                 "' cannot be a device: commands go to client " + "ids of 1 to " +
+                 "' is not a valid device id: commands go to client " + "ids of 1 to " +
                  std::to_string(limits::client_id_bytes) +
                  " bytes of UTF-8 without '/', '+' and '#'");
 }
@@ -36,7 +36,7 @@ Result<void> check_device(BytesView device) {
 Result<void> check_command_id(BytesView id) {
   if (fits_one_level(id, command_id_max)) return {};
   return invalid("id must be 1 to " + std::to_string(command_id_max) +
-                 " bytes of UTF-8 without '/', '+' and '#'; or leave it out");
+                 " bytes of UTF-8 without '/', '+' and '#', or be omitted");
 }
 
 Result<CommandRequest> parse_command(BytesView body) {
@@ -47,15 +47,15 @@ Result<CommandRequest> parse_command(BytesView body) {
   }
   for (const auto& [member, value] : json->items()) {
     if (std::ranges::find(command_members, member) == command_members.end()) {
-      return invalid("a command has no member '" + member.substr(0, 80) +
-                     "'; it has name, payload, expires_s, id and group");
+      return invalid("unknown command field '" + member.substr(0, 80) +
+                     "'; the fields are name, payload, expires_s, id and group");
     }
   }
   CommandRequest command;
   const auto name = json->find("name");
   if (name != json->end() && name->is_string()) command.name = name->get<Bytes>();
   if (command.name.empty() || command.name.size() > command_name_max) {
-    return invalid("name must be a text of 1 to " + std::to_string(command_name_max) + " bytes");
+    return invalid("name must be a string of 1 to " + std::to_string(command_name_max) + " bytes");
   }
   const auto payload = json->find("payload");
   command.payload = payload != json->end() ? dump(*payload) : "null";
@@ -77,8 +77,8 @@ Result<CommandRequest> parse_command(BytesView body) {
   if (group != json->end() && !group->is_null()) {
     if (group->is_string()) command.group = group->get<Bytes>();
     if (command.group.empty() || command.group.size() > command_group_max) {
-      return invalid("group must be a text of 1 to " + std::to_string(command_group_max) +
-                     " bytes; or leave it out");
+      return invalid("group must be a string of 1 to " + std::to_string(command_group_max) +
+                     " bytes, or be omitted");
     }
   }
   return command;

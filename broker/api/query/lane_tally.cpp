@@ -13,7 +13,7 @@ namespace {
 using C = CommandTally;
 constexpr auto gauge = MetricKind::gauge;
 constexpr std::string_view metric = "naru_commands";
-constexpr std::string_view help = "Commands in the ledger, by the state they are in.";
+constexpr std::string_view help = "Commands in the ledger, by state.";
 
 // clang-format off
 constexpr auto rows = std::to_array<MetricRow<CommandTally>>({

@@ -10,12 +10,11 @@ namespace {
 using T = MemberTally;
 constexpr auto gauge = MetricKind::gauge;
 constexpr std::string_view members_help =
-    "Nodes of the cluster, by the state this node knows them in; all 0 without a cluster.";
+    "Cluster members, by their state as seen from this node; all 0 without a cluster.";
 
 constexpr auto counter = MetricKind::counter;
 constexpr std::string_view refused_help =
-    "What came to the ports for nodes and was refused: with another key, forged, repeated, or "
-    "nonsense.";
+    "Traffic rejected on the cluster ports: wrong key, forged, replayed or malformed.";
 
 constexpr auto rows = std::to_array<MetricRow<MemberTally>>({
     {&T::alive, "naru_members", gauge, members_help, {"state", "alive"}},
@@ -32,8 +31,8 @@ constexpr auto rows = std::to_array<MetricRow<MemberTally>>({
     {&T::wrong_routes,
      "naru_routes_repaired_total",
      counter,
-     "How often the routes heard of another node were not what it wants, and were asked for anew: "
-     "a fault of Naru that is worth a report.",
+     "Times this node's routes for a peer differed from the peer's subscriptions and were fetched "
+     "again. This indicates a bug in Naru; please report it.",
      {}},
 });
 
@@ -50,19 +49,17 @@ std::string problem_of(const MemberFacts& member) {
   if (is_gone) {
     text += member.state == "dead" ? "is dead" : "has left";
     if (member.unheard) {
-      text +=
-          ", and no node that runs knows what its sessions want: publishes with QoS 1 and 2 "
-          "wait for it";
+      text += ", and no running node knows its subscriptions: QoS 1 and 2 publishes wait for it";
     } else if (!member.lanes.empty()) {
       text += ": " + lanes_of(member) + " wait for it";
     }
-    return text + ". Start it; if it is lost for good: naru nodes --forget " +
+    return text + ". Start it; if it is permanently lost: naru nodes --forget " +
            std::to_string(member.number);
   }
   // Who wants a message there cannot be known.
-  text += member.state == "unknown" ? "has not been heard of since this node started"
+  text += member.state == "unknown" ? "has not been seen since this node started"
                                     : "has no link to this node";
-  text += ": publishes here with QoS 1 and 2 wait for it";
+  text += ": QoS 1 and 2 publishes on this node wait for it";
   return member.lanes.empty() ? text : text + ", as do " + lanes_of(member);
 }
 
@@ -80,7 +77,7 @@ std::vector<std::string> member_problems(const std::vector<MemberFacts>& members
     if (problem.empty()) continue;
     if (2 * seen < all) {
       problem += ". This node reaches " + std::to_string(seen) + " of " + std::to_string(all) +
-                 ", so it may be the one that is cut off";
+                 ", so it may be on the minority side of a network partition";
     }
     problems.push_back(std::move(problem));
   }

@@ -34,10 +34,10 @@ Bytes encode_cursor(BytesView stream, const StreamCursor& cursor) {
 }
 
 Result<StreamCursor> decode_cursor(BytesView stream, BytesView token) {
-  const Error bad{Errc::invalid, "'" + Bytes{token.substr(0, 80)} + "' is no position in stream " +
-                                     Bytes{stream} +
-                                     "; say earliest, latest, Unix milliseconds, or a cursor as "
-                                     "an answer for this stream gave it"};
+  const Error bad{
+      Errc::invalid,
+      "'" + Bytes{token.substr(0, 80)} + "' is not a valid position in stream " + Bytes{stream} +
+          "; use earliest, latest, Unix milliseconds, or a cursor returned for this stream"};
   const auto bytes = decode_base64url(token);
   if (!bytes || bytes->size() < 1 + checksum_size) return bad;
   const BytesView content = BytesView{*bytes}.substr(0, bytes->size() - checksum_size);

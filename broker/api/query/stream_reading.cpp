@@ -96,8 +96,8 @@ std::optional<Error> failure_of(const std::vector<std::uint16_t>& silent, const 
     const std::uint16_t node = state.nodes[lane];
     const bool is_wanted = from.next[lane] < state.spans[lane].end;
     if (node == 0 || !is_wanted || std::ranges::find(silent, node) == silent.end()) continue;
-    return Error{Errc::unavailable,
-                 "node " + std::to_string(node) + " has records and does not show them; ask again"};
+    return Error{Errc::unavailable, "node " + std::to_string(node) +
+                                        " has records but did not return them; try again"};
   }
   return std::nullopt;
 }

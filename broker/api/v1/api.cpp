@@ -101,15 +101,15 @@ HttpResponse no_answer(const Control& control, std::uint16_t home) {
   const auto member = std::ranges::find(members, home, &MemberFacts::number);
   const Bytes address = member != members.end() ? " (" + member->address + ")" : "";
   return refuse(503, "node " + std::to_string(home) + address +
-                         " keeps what this is about and does not answer; see that it runs and "
-                         "can be reached, then ask again");
+                         " owns this resource and is unreachable; check that it is running and "
+                         "reachable, then try again");
 }
 
 Answer pass_on(Call call, std::uint16_t home) {
   if (call.request.passed_on) {
     co_return refuse(421, "node " + std::to_string(home) +
-                              " keeps what this is about, not the node that was asked for it; "
-                              "ask again when the nodes agree about their lanes");
+                              " owns this resource, but the request went to another node; try "
+                              "again when the nodes agree on the lane leaders");
   }
   auto passing = call.control->pass_on(home, std::move(call.request));
   std::optional<HttpResponse> response = co_await std::move(passing);
@@ -145,12 +145,11 @@ Answer dispatch(Call call) {
   }
   const Bytes path = written(call.request.path);
   if (choice.allow.empty()) {
-    co_return refuse(404, "there is no " + path +
-                              "; the paths are in the guide of the control interface, "
-                              "and GET /v1/status is the first of them");
+    co_return refuse(404,
+                     "unknown path " + path + "; see the API guide, or start with GET /v1/status");
   }
   HttpResponse response =
-      refuse(405, call.request.method + " is not for " + path + "; use " + choice.allow);
+      refuse(405, call.request.method + " is not allowed for " + path + "; use " + choice.allow);
   response.allow = std::move(choice.allow);
   co_return response;
 }

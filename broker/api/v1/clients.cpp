@@ -162,7 +162,7 @@ Answer kick_client(Call call) {
   const Bytes client_id = call.request.path[2];
   const Bytes text = text_parameter(call.request.query, "reason");
   if (text.size() > kick_text_max || !mqtt::valid_utf8(text)) {
-    co_return refuse(400, "reason must be text of at most " + std::to_string(kick_text_max) +
+    co_return refuse(400, "reason must be a string of at most " + std::to_string(kick_text_max) +
                               " bytes without control characters");
   }
   Question<bool> question = [client_id, text](ShardCore& core) {
@@ -191,9 +191,9 @@ Answer end_session(Call call) {
   const NodeFacts facts = call.control->facts();
   for (const NodeFacts::Bridge& bridge : facts.bridges) {
     if (bridge.removed || bridge.client_id != client_id) continue;
-    co_return refuse(409, "client '" + client_id + "' is bridge " + bridge.name +
-                              "; take its connection section out of the configuration and "
-                              "restart narud first");
+    co_return refuse(
+        409, "client '" + client_id + "' is bridge " + bridge.name +
+                 "; remove its connection section from the configuration and restart narud first");
   }
   Patience patience{call.request, settling_seconds};
   while (true) {
@@ -203,9 +203,9 @@ Answer end_session(Call call) {
       co_return refuse(404, "client '" + client_id + "' has no session; nothing was done");
     }
     if (client->connected || patience.over()) {
-      co_return refuse(409, "client '" + client_id +
-                                "' is connected, and its session cannot be taken from it; "
-                                "disconnect it first");
+      co_return refuse(409,
+                       "client '" + client_id +
+                           "' is connected, so its session cannot be deleted; disconnect it first");
     }
     auto ending = try_end(call.control, client_id);
     const Ended ended = co_await std::move(ending);

@@ -56,10 +56,10 @@ HttpResponse answer_again(const CommandRow& row, const CommandRequest& wanted) {
   if (row.name == wanted.name && row.payload == wanted.payload && row.group == wanted.group) {
     return reply(command_json(row), 200);
   }
-  return refuse(409, "the id '" + row.id + "' is that of another command, '" + row.name +
+  return refuse(409, "the id '" + row.id + "' is already used by another command, '" + row.name +
                          "' with " + row.payload.substr(0, 200) +
                          (row.group.empty() ? "" : " in group '" + row.group + "'") +
-                         "; a new command needs an id of its own");
+                         "; use a different id for a new command");
 }
 
 // Puts it into the ledger; resumes when it is on disk. False: the store did not take it. `known`

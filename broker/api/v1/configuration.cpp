@@ -14,7 +14,7 @@ Answer reload_configuration(Call call) {
   Json body;
   body["problems"] = outcome.problems;
   if (outcome.done) co_return reply(body);
-  Bytes text = "the configuration stays as it was:";
+  Bytes text = "the configuration was not reloaded:";
   for (const std::string& problem : outcome.problems) text.append("\n").append(problem);
   body["error"] = text;
   co_return reply(body, 422);

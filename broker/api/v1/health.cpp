@@ -64,12 +64,13 @@ Answer get_ready(Call call) {
     }
   }
   if (!facts.room.sessions) {
-    reasons.push_back("the disk is " + std::to_string(facts.disk_percent) +
-                      " % full, and messages for sessions are refused until there is room");
+    reasons.push_back(
+        "the disk is " + std::to_string(facts.disk_percent) +
+        " % full; messages for persistent sessions are rejected until space is freed");
   }
   LaneControl* const lanes = call.control->lanes();
   if (lanes != nullptr && lanes->moving().draining) {
-    reasons.push_back("it is drained: its clients go to other nodes");
+    reasons.push_back("this node is drained and accepts no clients");
   }
   Json body;
   body["ready"] = reasons.empty();

@@ -17,7 +17,7 @@ namespace naru::broker {
 
 namespace {
 
-constexpr BytesView no_cluster = "this node belongs to no cluster, and has nowhere to give lanes";
+constexpr BytesView no_cluster = "this node is not in a cluster, so its lanes cannot be moved";
 
 struct Wanted {
   std::vector<std::uint16_t> lanes;
@@ -70,7 +70,8 @@ Answer move_lanes(Call call) {
   for (const std::uint16_t lane : wanted->lanes) {
     const MemberFacts* const home = find_home(members, lane);
     if (home == nullptr) {
-      co_return refuse(404, "there is no lane " + std::to_string(lane) + "; they are 0 to " +
+      co_return refuse(404, "there is no lane " + std::to_string(lane) +
+                                "; lanes are numbered 0 to " +
                                 std::to_string(cluster::lane_count - 1));
     }
     if (home->number != wanted->to)
@@ -82,7 +83,8 @@ Answer move_lanes(Call call) {
     if (home == 0) {
       control->move(lanes, wanted->to);
     } else if (call.request.passed_on) {
-      co_return refuse(421, "the nodes do not agree about their lanes; ask again in a moment");
+      co_return refuse(421,
+                       "the nodes do not yet agree on the lane leaders; try again in a moment");
     } else {
       HttpRequest request = call.request;
       request.body = Json{{"lanes", lanes}, {"to", wanted->to}}.dump();
@@ -91,7 +93,7 @@ Answer move_lanes(Call call) {
       if (!response || response->status >= 300) {
         co_return response ? *response
                            : refuse(503, "node " + std::to_string(home) +
-                                             ", which has some of them, does not answer");
+                                             ", which leads some of these lanes, is unreachable");
       }
     }
     const auto self = std::ranges::find_if(
@@ -113,7 +115,7 @@ Answer get_moves(Call call) {
     auto passing = call.control->pass_on(asked->number, call.request);
     std::optional<HttpResponse> response = co_await std::move(passing);
     if (response) co_return std::move(*response);
-    co_return refuse(503, "node " + std::to_string(*node) + " does not answer");
+    co_return refuse(503, "node " + std::to_string(*node) + " is unreachable");
   }
   co_return reply(moving_json(control->moving()));
 }
@@ -149,7 +151,8 @@ Answer begin_drain(Call call) {
   const std::vector<MemberFacts> members = call.control->members();
   const bool has_heir = std::ranges::any_of(
       members, [](const MemberFacts& member) { return member.linked && member.state != "self"; });
-  if (!has_heir) co_return refuse(409, "there is no other node that could take what is here");
+  if (!has_heir)
+    co_return refuse(409, "no other node is available to take over this node's lanes and clients");
   control->drain(true);
   co_return reply(Json{{"draining", true}}, 202);
 }

@@ -61,10 +61,11 @@ Answer forget_node(Call call) {
   const std::vector<MemberFacts> members = call.control->members();
   const auto lost = std::ranges::find_if(
       members, [&](const MemberFacts& each) { return std::to_string(each.number) == number; });
-  if (lost == members.end()) co_return refuse(404, "there is no node " + number + " here");
+  if (lost == members.end())
+    co_return refuse(404, "there is no node " + number + " in this cluster");
   if (lost->state == "self" || lost->linked) {
     co_return refuse(
-        409, "node " + number + " is there; only one that is lost for good can be given up");
+        409, "node " + number + " is reachable; only a permanently lost node can be removed");
   }
   const auto forced = flag_parameter(call.request.query, "force");
   if (!forced) co_return refuse(forced.error());
@@ -73,11 +74,11 @@ Answer forget_node(Call call) {
   const auto away = std::ranges::count(members, "left", &MemberFacts::state);  // In good order.
   if (!*forced && 2 * seen <= std::ssize(members) - away) {
     co_return refuse(
-        409, "this node sees " + std::to_string(seen) + " of " + std::to_string(members.size()) +
-                 " nodes, so it may be the one that is cut off, and the others go on "
-                 "without it; if node " +
-                 number + " is lost for good all the same, force it: `naru nodes --forget " +
-                 number + " --force`");
+        409, "this node reaches only " + std::to_string(seen) + " of " +
+                 std::to_string(members.size()) +
+                 " nodes, so the others may still be running across a network partition; if node " +
+                 number + " really is permanently lost, run `naru nodes --forget " + number +
+                 " --force`");
   }
   const auto writer = std::ranges::find_if(members, [](const MemberFacts& each) {
     return !each.lanes.empty() && each.lanes.front() == 0;
@@ -91,13 +92,14 @@ Answer forget_node(Call call) {
     }
     if (response) co_return std::move(*response);
     co_return refuse(503, "node " + std::to_string(writer->number) +
-                              ", which decides about lanes, does not answer");
+                              ", which assigns the lanes, is unreachable");
   }
   const std::size_t lanes = lost->lanes.size();
   call.control->give_up_member(lost->number);
   auto waiting = await_gone(call.control, lost->number, Patience{call.request, gone_seconds});
   const bool is_gone = co_await std::move(waiting);
-  if (!is_gone) co_return refuse(503, "node " + number + " is a member still; the log says why");
+  if (!is_gone)
+    co_return refuse(503, "node " + number + " is still a member; see the log for the reason");
   co_return reply(Json{{"forgotten", lost->number}, {"lanes", lanes}});
 }
 
@@ -122,9 +124,9 @@ Answer list_nodes(Call call) { co_return reply(nodes_json(call.control->members(
 // A node that belongs to none yet answers by broker/api/v1/waiting_api.cpp.
 Answer found_cluster(Call call) {
   co_return refuse(409, call.control->members().empty()
-                            ? "this node is to belong to no cluster; add 'cluster NAME' and a "
-                              "cluster_key_file to its configuration, and start it again"
-                            : "this node belongs to a cluster already; see naru nodes");
+                            ? "clustering is not configured on this node; add 'cluster NAME' and a "
+                              "cluster_key_file to its configuration and restart it"
+                            : "this node already belongs to a cluster; see naru nodes");
 }
 
 }  // namespace naru::broker

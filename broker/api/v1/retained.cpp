@@ -84,8 +84,9 @@ Result<RetainedQuery> read_query(const Query& query) {
   asked.filter = text_parameter(query, "filter");
   if (asked.filter.empty()) asked.filter.push_back('#');
   if (!mqtt::valid_filter(asked.filter)) {
-    return Error{Errc::invalid, "'" + asked.filter +
-                                    "' is no topic filter; + stands for one level, # for the rest"};
+    return Error{Errc::invalid,
+                 "'" + asked.filter +
+                     "' is not a valid topic filter; + matches one level, # all remaining levels"};
   }
   return asked;
 }
@@ -149,7 +150,8 @@ Answer list_retained(Call call) {
 // DELETE /v1/retained?filter=F&limit=N&after=TOPIC: one page of them; answers as GET does.
 Answer clear_retained(Call call) {
   if (text_parameter(call.request.query, "filter").empty()) {  // Perhaps an unset variable.
-    co_return refuse(400, "say which: filter=F; '#' clears every topic that does not begin with $");
+    co_return refuse(400,
+                     "filter=F is required; '#' clears every topic that does not begin with $");
   }
   const auto query = read_query(call.request.query);
   if (!query) co_return refuse(query.error());
@@ -164,7 +166,9 @@ Answer clear_retained(Call call) {
     const auto topics = std::make_shared<const std::vector<Bytes>>(std::move(by_shard[shard]));
     auto clearing = clear_on(call.control, shard, topics);
     const bool cleared = co_await std::move(clearing);
-    if (!cleared) co_return refuse(507, "the disk took only a part of it; free some room on it");
+    if (!cleared)
+      co_return refuse(
+          507, "only some of the messages were cleared; free some disk space and try again");
   }
   co_return reply(page_json(page, *call.control));
 }

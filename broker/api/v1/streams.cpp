@@ -80,8 +80,8 @@ bool is_consumer_name(BytesView name) {
 }
 
 HttpResponse bad_consumer_name() {
-  return refuse(400, "a consumer's name must have 1 to " + std::to_string(consumer_name_max) +
-                         " bytes of UTF-8");
+  return refuse(
+      400, "a consumer name must be 1 to " + std::to_string(consumer_name_max) + " bytes of UTF-8");
 }
 
 using Consumers = std::vector<std::pair<Bytes, Bytes>>;  // By name: where it stands.
@@ -158,7 +158,9 @@ Answer read_records(Call call) {
   const Bytes consumer = text_parameter(query, "consumer");
   if (!consumer.empty() && !is_consumer_name(consumer)) co_return bad_consumer_name();
   if (as_events && !consumer.empty()) {
-    co_return refuse(400, "a reader of events has its place in their ids: leave consumer out");
+    co_return refuse(
+        400,
+        "consumer cannot be used with server-sent events, whose ids carry the position; omit it");
   }
   if (as_events && !call.request.last_event_id.empty()) from = call.request.last_event_id;
   if (from.empty() && !consumer.empty()) {

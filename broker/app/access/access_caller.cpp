@@ -17,7 +17,7 @@ AccessAnswer answer_of(HttpAnswer said) {
   constexpr int allow = 200, deny = 403;
   if (said.status == allow || said.status == deny) return {said.status == allow};
   if (said.status == 0) return {false, std::move(said.fault)};
-  return {false, "it answered " + std::to_string(said.status)};
+  return {false, "HTTP status " + std::to_string(said.status)};
 }
 
 Json describe(const AccessSubject& who) {
@@ -53,7 +53,7 @@ void AccessCaller::ask(AccessQuestion question, std::function<void(AccessAnswer)
       asked != nullptr &&
       asked->ask({std::move(question.url), std::move(question.body), question.timeout,
                   std::move(answered), std::move(question.client), question.is_connect});
-  if (!taken) done({false, "too many questions to it are open"});
+  if (!taken) done({false, "too many pending requests"});
 }
 
 HttpCaller* AccessCaller::caller() {

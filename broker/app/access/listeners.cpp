@@ -31,7 +31,9 @@ Error failure(const ListenerConfig& listener, std::string_view what) {
   const int error = errno;
   std::string text = title_of(listener) + std::string{what} + ": " + std::strerror(error);
   if (error == EADDRINUSE) {
-    text += "; another program listens there: stop it, or choose another port with 'listener PORT'";
+    text +=
+        "; another program is listening on that port: stop it, or choose another port with "
+        "'listener PORT'";
   }
   if (error == EACCES) text += "; ports below 1024 need CAP_NET_BIND_SERVICE";
   return {Errc::busy, text};
@@ -79,8 +81,8 @@ Result<Resolved*> resolve(const ListenerConfig& listener, std::uint16_t port, Re
   const int code = ::getaddrinfo(host, std::to_string(port).c_str(), &hints, &resolved.list);
   if (code != 0) {
     return Error{Errc::invalid, title_of(listener) + ::gai_strerror(code) +
-                                    "; write an address of this machine" +
-                                    (listener.socket_domain ? ", of that socket_domain" : "")};
+                                    "; use an address of this machine" +
+                                    (listener.socket_domain ? " that matches socket_domain" : "")};
   }
   return &resolved;
 }
@@ -130,18 +132,18 @@ Result<void> clear_path(const ListenerConfig& listener, const sockaddr_un& addre
   struct stat found {};
   if (::lstat(address.sun_path, &found) != 0) {
     if (errno == ENOENT) return {};
-    return failure(listener, "cannot look for the socket");
+    return failure(listener, "cannot check the socket path");
   }
   if (!S_ISSOCK(found.st_mode)) {
-    return Error{Errc::refused, title_of(listener) +
-                                    "there is a file that is no socket; move it "
-                                    "away or choose another path"};
+    return Error{Errc::refused,
+                 title_of(listener) +
+                     "the path exists and is not a socket; move the file or choose another path"};
   }
   const int error = try_connect(address);
   if (error != ECONNREFUSED) {
-    return Error{Errc::busy, title_of(listener) +
-                                 "another program answers there; stop it or "
-                                 "choose another path"};
+    return Error{Errc::busy,
+                 title_of(listener) +
+                     "another program is listening on this socket; stop it or choose another path"};
   }
   if (::unlink(address.sun_path) != 0) return failure(listener, "cannot remove the stale socket");
   return {};
@@ -161,7 +163,7 @@ Result<OpenListener> open_path(const ListenerConfig& listener, std::uint16_t sha
   // Nobody can connect before listen(), so the mode is right before anybody may try.
   if (fd < 0 || ::bind(fd, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0 ||
       ::chmod(address.sun_path, mode) != 0 || ::listen(fd, backlog) != 0) {
-    return failure(listener, "cannot listen; see that its directory exists and is writable");
+    return failure(listener, "cannot listen; check that the directory exists and is writable");
   }
   open.sockets.push_back(fd);
   while (open.sockets.size() < shards) {

@@ -134,9 +134,9 @@ Admission NodeGate::judge(const Door& to, const Applicant& applicant) {
             std::move(verdict.claims)};
   }
   if (!applicant.user) {
-    return {anonymous, "it gave no user name, and anonymous clients are not allowed", 0};
+    return {anonymous, "no user name, and anonymous clients are not allowed", 0};
   }
-  if (!to.passwords && to.tokens.is_on()) return {Verdict::refused, "its password is no token"};
+  if (!to.passwords && to.tokens.is_on()) return {Verdict::refused, "the password is not a JWT"};
   if (!to.passwords) {
     return {anonymous, "there is no password_file, and anonymous clients are not allowed", 0};
   }
@@ -147,7 +147,7 @@ Admission NodeGate::judge(const Door& to, const Applicant& applicant) {
       return {Verdict::refused, "the user is not in password_file"};
     case PasswordVerdict::wrong_password: return {Verdict::refused, "the password is wrong"};
     case PasswordVerdict::no_password:
-      return {Verdict::refused, "it gave no password, or an empty one, which password_file needs"};
+      return {Verdict::refused, "the password is missing or empty, and password_file requires one"};
   }
   return {};
 }

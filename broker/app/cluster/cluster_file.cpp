@@ -38,8 +38,8 @@ Result<ClusterRow> read_cluster_row(const std::string& directory) {
   if (!decode_fields(bytes, row)) {
     return Error{Errc::corrupt,
                  path +
-                     " is damaged: this node does not know its cluster any more. Remove the "
-                     "whole data directory, and it joins as a new node; or restore a backup"};
+                     " is damaged, so this node cannot identify its cluster. Restore a backup, or "
+                     "remove the whole data directory to join as a new node"};
   }
   if (row.format < 1 || row.format > 2)
     return Error{Errc::newer, path + " was written by a later release"};

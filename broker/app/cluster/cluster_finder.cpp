@@ -39,7 +39,7 @@ void ClusterFinder::hear(const std::string& name, std::optional<Addresses> answe
     found_[name] = std::move(*answer);
   } else if (unanswered_.insert(name).second) {
     log(Severity::warning, "no address of a node",
-        {{"name", name}, {"remedy", "see that it resolves; it is looked up again and again"}});
+        {{"name", name}, {"remedy", "check that the name resolves; the lookup is retried"}});
   }
 }
 

@@ -26,8 +26,8 @@ constexpr Seconds tell_every{10};  // What it waits for, where it belongs to no 
 constexpr Millis ask_every{200};
 constexpr Millis answer_most{300};  // Of who may run with a copy of this node's data.
 constexpr BytesView given_up_remedy =
-    "its lanes begin anew on other nodes; keep a copy of its persistence_location if what is in it "
-    "matters, and empty it to join again";
+    "its lanes restart empty on other nodes; back up its persistence_location if you need the "
+    "data, then empty it to rejoin";
 constexpr Seconds find_again{3};  // A way to the others, while there is none.
 
 std::uint64_t random_number() {
@@ -62,31 +62,30 @@ std::uint64_t digest_of(const ClusterConfig& config) {
 }
 
 Error has_data_of_its_own() {
-  return {
-      Errc::invalid,
-      "this node has sessions or streams of its own, and most lanes of a new cluster would have "
-      "their home elsewhere. To keep them, start it once with its own address alone in "
-      "cluster_members, and let the others join it by cluster_seeds; else give it an empty "
-      "persistence_location"};
+  return {Errc::invalid,
+          "this node already has sessions or streams, and other nodes would lead most lanes of a "
+          "new cluster. To keep the data, start this node once with only its own address in "
+          "cluster_members, and join the others with cluster_seeds; otherwise give it an empty "
+          "persistence_location"};
 }
 
 // For what a node waits that belongs to no cluster.
 std::string awaited_by(const ClusterConfig& config, bool has_data) {
-  const std::string text = "this node belongs to no cluster yet: ";
+  const std::string text = "this node has not joined a cluster yet: ";
   if (has_data) {
     return text +
-           "it has sessions or streams of its own, and joins nobody; 'naru cluster init' founds "
-           "a cluster that keeps them";
+           "it already has sessions or streams, so it cannot join one; run 'naru cluster init' to "
+           "create a cluster that keeps them";
   }
   if (config.members.size() > 1) {
-    return text + "it waits until " + std::to_string(config.members.size() / 2 + 1) +
-           " of its cluster_members see one another, or, where the cluster is there already, for "
-           "the home of lane 0, which takes in who comes";
+    return text + "waiting until " + std::to_string(config.members.size() / 2 + 1) +
+           " of its cluster_members can reach each other or, if the cluster already exists, for "
+           "the leader of lane 0, which admits new nodes";
   }
   return text +
-         "it looks for one, which takes it in while the home of lane 0 runs; where there is none "
-         "yet, 'naru cluster init' on one node founds it. Where there is one, its log says why it "
-         "refuses this node: another key, or another name of the cluster";
+         "searching for one; joining requires the leader of lane 0 to be running. If no cluster "
+         "exists yet, run 'naru cluster init' on one node. If one exists, its log shows why it "
+         "rejects this node: a different key or cluster name";
 }
 
 // kept: as far as it could be read.
@@ -96,8 +95,8 @@ Error unreadable(const std::string& path, const cluster::founding::Kept& kept) {
   }
   return {Errc::newer, path + ": the cluster is at feature level " +
                            std::to_string(kept.joined->feature_level) +
-                           ", and this release ends at " +
-                           std::to_string(cluster::feature_level_max) + "; start a later one"};
+                           ", and this release supports up to " +
+                           std::to_string(cluster::feature_level_max) + "; upgrade this node"};
 }
 
 // key: the option that says it. Without a host it is every address.
@@ -105,7 +104,7 @@ Result<Address> resolve(const std::string& key, const HostPort& own) {
   if (own.host.empty()) return address_of(asio::ip::address_v4::any(), own.port);
   const auto found = cluster::look_up(own.host, own.port);
   if (found && !found->empty()) return address_of(cluster::ip_of(found->front()), own.port);
-  return Error{Errc::invalid, key + " " + own.host + " is no name that can be resolved"};
+  return Error{Errc::invalid, key + " " + own.host + " cannot be resolved"};
 }
 
 }  // namespace
@@ -147,14 +146,15 @@ Result<void> NodeCluster::start(std::uint64_t node, bool has_data) {
   self_ = node_id(node);
   if (kept_.joined && kept_.joined->find(self_) == nullptr) kept_ = {};  // The store is a new one.
   if (kept_.joined && kept_.joined->find(self_)->removed) {
-    return Error{Errc::refused, "the cluster has given this node up: " + Bytes{given_up_remedy}};
+    return Error{Errc::refused,
+                 "this node was removed from the cluster: " + Bytes{given_up_remedy}};
   }
   if (kept_.joined) {
     const Address was = kept_.joined->find(self_)->at.address;
     if (cluster::who_is_at(was, seal_keys(keys_), rng_, answer_most) == self_) {
       return Error{Errc::refused, "the node at " + to_text(was) +
-                                      " runs with a copy of this data: stop it, or give this one "
-                                      "an empty persistence_location"};
+                                      " is running with a copy of this node's data: stop it, or "
+                                      "give this node an empty persistence_location"};
     }
   }
   has_data_ = has_data && !kept_.joined;
@@ -206,7 +206,7 @@ void NodeCluster::begin() {
   if (stopping_) return;
   if (!finder_.find_here(here_)) {
     log(Severity::warning, "no way to the other nodes",
-        {{"remedy", "see that their names resolve, or set cluster_address"}});
+        {{"remedy", "check that their names resolve, or set cluster_address"}});
     timer_.expires_after(find_again);
     return timer_.async_wait([this](const boost::system::error_code& error) {
       if (!error) begin();
@@ -253,16 +253,17 @@ std::optional<cluster::Directory> NodeCluster::wait_until_member(
 
 Result<std::string> NodeCluster::found_alone() {
   if (config_.members.size() > 1) {
-    return Error{Errc::busy, awaited_ + ". To found one with this node alone, remove the list"};
+    return Error{Errc::busy,
+                 awaited_ + ". To create a cluster with only this node, remove cluster_members"};
   }
   const bool is_joining = gossip_->membership().cluster_heard() || !cluster_.is_nobody();
   if (is_joining || !founding_->found_alone()) {
     const std::string way =
-        has_data_ ? "; a node with data of its own joins none. To keep that data, stop the "
-                    "nodes that founded the other one, empty their persistence_location, and "
-                    "restart this node; to join, empty this node's"
+        has_data_ ? "; a node that has data cannot join it. To keep this node's data, stop the "
+                    "nodes that created the other cluster, empty their persistence_location, and "
+                    "restart this node; to join, empty this node's persistence_location"
                   : ", which this node is joining";
-    return Error{Errc::busy, "there is a cluster already" + way};
+    return Error{Errc::busy, "a cluster already exists" + way};
   }
   carry_out();
   return config_.name;

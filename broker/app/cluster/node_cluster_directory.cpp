@@ -92,7 +92,7 @@ void NodeCluster::on_directory(const cluster::Directory& directory) {
   finder_.know(directory, self_);
   if (!states_) return;
   if (member(self_) == nullptr) {
-    log(Severity::error, "given up by the cluster", {{"why", "its lanes are elsewhere now"}});
+    log(Severity::error, "given up by the cluster", {{"why", "other nodes now lead its lanes"}});
     ::kill(::getpid(), SIGTERM);
     return;
   }

@@ -124,8 +124,8 @@ void NodeCluster::look_around() {
     log(Severity::warning, "another cluster has the same key",
         {{"address", to_text(*stranger)},
          {"remedy",
-          "where the two are to be one, give the nodes of one an empty persistence_location; else "
-          "give it another key"}});
+          "to merge the clusters, give the nodes of one an empty persistence_location; otherwise "
+          "give one of them a different key"}});
   }
   const auto& conflict = gossip_->membership().conflict();
   if (!conflict) return;

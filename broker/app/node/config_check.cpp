@@ -37,8 +37,8 @@ class SecretFiles {
     const SourceLine place = at == places.by_key.end() ? SourceLine{} : at->second;
     notices_.push_back({Problem::Kind::notice, place.file, place.line,
                         std::string{key} + " " + path +
-                            ": everybody on this machine may read it; chmod 640 it, and give it "
-                            "the group that narud runs as"});
+                            ": the file is world-readable; chmod 640 it, and give it the group "
+                            "that narud runs as"});
   }
   std::vector<Problem> take() { return std::move(notices_); }
 

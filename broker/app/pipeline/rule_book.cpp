@@ -53,14 +53,14 @@ bool RuleBook::refresh(File& file, const Rule& rule) {
   if (now == file.written) return false;
   file.written = now;
   const auto refuse = [](const std::string& why) {
-    log(Severity::error, "lookup_refused", {{"text", why + "; the old one stays"}});
+    log(Severity::error, "lookup_refused", {{"text", why + "; the previous table stays in use"}});
     return false;
   };
   const auto table = read_table(file.path);
   if (!table) return refuse(table.error().text);
   if ((*table)->key_name() != file.table->key_name()) {
     return refuse(file.path + ": its first column was " + file.table->key_name() +
-                  ", which takes a restart to change");
+                  "; changing it requires a restart");
   }
   if (const Bytes* const column = rule.missing_column((*table)->columns())) {
     return refuse(file.path + ": it has no column " + *column + ", which rule " + rule.name +

@@ -114,7 +114,7 @@ std::string fault_of_directory(const std::string& directory) {
   if (::access(at.c_str(), W_OK | X_OK) == 0 && std::filesystem::is_directory(at, ignored)) {
     return {};
   }
-  return "directory " + directory + " cannot be made or written: see to " + at.string();
+  return "directory " + directory + " cannot be created or written: check " + at.string();
 }
 
 }  // namespace

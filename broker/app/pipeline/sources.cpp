@@ -147,7 +147,7 @@ void Sources::publish(const SourceRunRef& run, const SourceRecord& record,
     const bool adds_to_disk = view.qos == 0 && core.publisher().has_durable_target(view);
     const std::uint64_t request = edge->expect_answer([this, run, then, adds_to_disk](bool failed) {
       run->has_failed = run->has_failed || failed;
-      if (failed) return then(SourceAnswer::failed, "the store has no room for it now");
+      if (failed) return then(SourceAnswer::failed, "the store is out of space");
       pressure_.after_relief(adds_to_disk, [then] { then(SourceAnswer::done, {}); });
     });
     const auto outcome =
@@ -178,7 +178,7 @@ void Sources::bury(const std::string& source, const SourceRecord& record, BytesV
   edge->post([this, edge, record, text = std::move(text), then = std::move(then)](ShardCore& core) {
     const std::uint64_t request = edge->expect_answer([then](bool failed) {
       then(failed ? SourceAnswer::failed : SourceAnswer::done,
-           "the store has no room for a dead letter");
+           "the store has no space for a dead letter");
     });
     storage::MessageView view;
     view.origin = core.publisher().next_origin();

@@ -121,7 +121,7 @@ Result<void> write_manifest(const fs::path& directory, const BackupFacts& facts,
   std::ofstream out{path};
   out << manifest.dump(1) << '\n';
   out.close();
-  if (!out) return fault(path, "cannot be written; is there room?");
+  if (!out) return fault(path, "cannot be written; check the free disk space");
   return sync_path(path);
 }
 
@@ -137,7 +137,9 @@ Result<void> fill(storage::RocksKv& store, const std::string& data, const fs::pa
                   BackupFacts& facts) {
   std::error_code error;
   if (fs::create_directory(partial, error)) fs::permissions(partial, fs::perms::owner_all, error);
-  if (error) return fault(partial, error.message() + "; make its parent and let narud write there");
+  if (error)
+    return fault(partial,
+                 error.message() + "; create the parent directory and make it writable by narud");
   const auto copied = store.checkpoint(partial / store_name);
   if (!copied) return copied;
   auto files = list_files(partial / store_name);
@@ -179,14 +181,15 @@ std::optional<StoredFiles> read_manifest(const fs::path& path, BackupFacts& fact
 Result<void> check_files(const fs::path& store, const StoredFiles& files) {
   for (const StoredFile& file : files) {
     if (file.name.empty() || fs::path{file.name}.filename() != file.name) {
-      return fault(store, "'" + file.name + "' is no name of a file");
+      return fault(store, "'" + file.name + "' is not a valid file name");
     }
     std::error_code error;
     const std::uintmax_t bytes = fs::file_size(store / file.name, error);
-    if (error) return fault(store / file.name, error.message() + "; the backup is not whole");
+    if (error) return fault(store / file.name, error.message() + "; the backup is incomplete");
     if (bytes != file.bytes) {
       return fault(store / file.name, "has " + std::to_string(bytes) + " bytes, not " +
-                                          std::to_string(file.bytes) + "; the backup is not whole");
+                                          std::to_string(file.bytes) +
+                                          "; the backup is incomplete");
     }
   }
   return {};
@@ -197,14 +200,13 @@ Result<void> copy_file(const fs::path& from, const fs::path& to, const StoredFil
   std::ofstream out{to, std::ios::binary};
   const auto sum = checksum_of(from, [&](BytesView bytes) -> Result<void> {
     if (out.write(bytes.data(), static_cast<std::streamsize>(bytes.size()))) return {};
-    return fault(to, "cannot be written; is there room?");
+    return fault(to, "cannot be written; check the free disk space");
   });
   if (!sum) return sum.error();
   out.close();
-  if (!out) return fault(to, "cannot be written; is there room?");
+  if (!out) return fault(to, "cannot be written; check the free disk space");
   if (file.crc32c && *file.crc32c != *sum) {
-    return fault(from,
-                 "is not what backup.json says (its checksum differs); the backup is damaged");
+    return fault(from, "does not match its checksum in backup.json; the backup is damaged");
   }
   return sync_path(to);
 }
@@ -227,12 +229,12 @@ Result<BackupFacts> take_backup(storage::RocksKv& store, const std::string& data
   const fs::path directory{facts.directory};
   const fs::path partial{facts.directory + ".partial"};
   if (!directory.is_absolute() || !directory.has_filename()) {
-    return Error{Errc::invalid, "the directory of a backup must be an absolute path"};
+    return Error{Errc::invalid, "the backup directory must be an absolute path"};
   }
   std::error_code error;
   for (const fs::path& path : {directory, partial}) {
     if (fs::exists(path, error)) {
-      return Error{Errc::refused, path.string() + " exists; name a directory that does not"};
+      return Error{Errc::refused, path.string() + " already exists; choose a new directory"};
     }
   }
   facts.format = storage::store_format;
@@ -250,7 +252,7 @@ Result<BackupFacts> restore_backup(const std::string& backup, const std::string&
   BackupFacts facts;
   facts.directory = backup;
   if (!fs::exists(from / manifest_name, error)) {
-    return Error{Errc::invalid, backup + " is no backup: it has no backup.json"};
+    return Error{Errc::invalid, backup + " is not a backup: it has no backup.json"};
   }
   const auto files = read_manifest(from / manifest_name, facts);
   if (!files) return Error{Errc::io, backup + "/backup.json cannot be read"};
@@ -260,7 +262,7 @@ Result<BackupFacts> restore_backup(const std::string& backup, const std::string&
                                   "; restore it with that release"};
   }
   if (fs::exists(to, error) && !fs::is_empty(to, error)) {
-    return Error{Errc::refused, data + " is not empty; restore into a directory that is"};
+    return Error{Errc::refused, data + " is not empty; restore into an empty directory"};
   }
   const auto whole = check_files(from / store_name, *files);
   if (!whole) return whole.error();

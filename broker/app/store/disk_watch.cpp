@@ -69,7 +69,7 @@ std::vector<std::string> DiskWatch::problems() const {
   if (!now.ledger) refused += ", commands";
   if (refused.empty()) return {};
   return {"the disk of " + directory_ + " is " + std::to_string(percent) +
-          " % full; refused until there is room: " + refused};
+          " % full; rejected until space is freed: " + refused};
 }
 
 }  // namespace naru::broker

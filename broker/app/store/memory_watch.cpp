@@ -103,8 +103,8 @@ std::vector<std::string> MemoryWatch::problems() const {
   if (!is_high_) return {};
   return {"memory_limit is reached (" + std::to_string(used_ / mebibyte) + " of " +
           std::to_string(limit_ / mebibyte) +
-          " MiB); refused until there is room: clients without a session, messages for sessions, "
-          "records for streams"};
+          " MiB); rejected until memory is freed: clients without a session, messages for "
+          "sessions, records for streams"};
 }
 
 }  // namespace naru::broker

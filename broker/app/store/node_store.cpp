@@ -61,9 +61,9 @@ std::vector<std::string> find_set_aside(const std::string& data_directory) {
 }
 
 std::string corrupt_store_problem(const std::string& aside) {
-  return "the store was corrupt and is kept in " + aside +
+  return "the store was corrupt and was moved to " + aside +
          "; this node started empty: " + what_is_lost +
-         " is lost to it. Move it away to acknowledge this";
+         " is unavailable. Move that directory elsewhere to clear this problem";
 }
 
 Result<void> set_aside(const std::string& directory, const std::string& why, const Clock& clock) {
@@ -248,8 +248,9 @@ Result<void> look_at_store(const Config& config, const Clock& clock, NodeStore& 
   std::error_code error;
   fs::create_directories(config.persistence_location, error);
   if (error) {
-    return Error{Errc::io, "cannot make the data directory " + config.persistence_location + ": " +
-                               error.message() + "; choose another with persistence_location"};
+    return Error{Errc::io, "cannot create the data directory " + config.persistence_location +
+                               ": " + error.message() +
+                               "; choose another with persistence_location"};
   }
   storage::RocksOptions options = rocks_options(config, store);
   options.file_system = file_system;
@@ -287,12 +288,11 @@ Result<void> answer_corruption(const Config& config, const Clock& clock, const E
   if (config.store_on_corrupt == OnCorrupt::start_empty) {
     return set_aside(store_directory(config), found.text, clock);
   }
-  return Error{Errc::corrupt,
-               found.text +
-                   "; nothing was changed. Move the directory away and bring a backup back with "
-                   "'naru store restore', or set 'store_on_corrupt start_empty' to keep this store "
-                   "aside and start without it: " +
-                   what_is_lost + " would be lost to this node"};
+  return Error{Errc::corrupt, found.text +
+                                  "; nothing was changed. Move the directory away and restore a "
+                                  "backup with 'naru store restore', or set 'store_on_corrupt "
+                                  "start_empty' to set this store aside and start without it: " +
+                                  what_is_lost + " would be lost to this node"};
 }
 
 }  // namespace naru::broker

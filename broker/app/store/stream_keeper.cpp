@@ -74,7 +74,9 @@ void tell_of_left_streams(const AllShards& shards, const std::vector<StreamConfi
     log(Severity::notice, "stream_left",
         {{"stream", name},
          {"records", records},
-         {"text", "it is in no section any more, so its records stay until `naru stream clear`"}});
+         {"text",
+          "the stream is no longer configured; its records are kept until you run `naru stream "
+          "clear`"}});
   }
 }
 

@@ -128,7 +128,8 @@ bool BridgeLink::feed(Side side) {
 
 void BridgeLink::connect_here() {
   const int fd = host_.connect_here(core_.settings().local_client_id, local_user_);
-  if (fd < 0) return core_.on_lost(Side::local, "this broker takes no connection", host_.now());
+  if (fd < 0)
+    return core_.on_lost(Side::local, "this broker is not accepting connections", host_.now());
   local_.stream = std::make_shared<BridgeStream>(context_, fd);
   local_.stream->start(local_, nullptr, {});
 }
@@ -166,8 +167,8 @@ void BridgeLink::dial() {
                             if (attempt != core_.wished(Side::remote)) return;
                             if (error)
                               return fail_dial(attempt,
-                                               "its name is not known: " + error.message());
-                            try_next(attempt, found, found.begin(), "it has no address");
+                                               "cannot resolve the host name: " + error.message());
+                            try_next(attempt, found, found.begin(), "the host name has no address");
                           });
 }
 

@@ -56,7 +56,7 @@ void BridgeStream::wait_readable() {
 void BridgeStream::read() {
   std::array<char, read_bytes> buffer;
   const ssize_t n = ::recv(descriptor_.native_handle(), buffer.data(), buffer.size(), 0);
-  if (n == 0) return end("it closed the connection");
+  if (n == 0) return end("connection closed by the peer");
   if (n < 0 && !is_passing(errno)) return end(std::strerror(errno));
   if (n > 0) {
     const BytesView wire{buffer.data(), static_cast<std::size_t>(n)};
@@ -67,7 +67,7 @@ void BridgeStream::read() {
     if (tls_ && owner_ != nullptr && tls_->state() != TlsStream::State::ready &&
         tls_->state() != TlsStream::State::handshake) {
       const std::string& why = tls_->failure();
-      return end(why.empty() ? "it closed the connection" : "TLS: " + why);
+      return end(why.empty() ? "connection closed by the peer" : "TLS: " + why);
     }
   }
   if (!open_ || wants_input_) wait_readable();

@@ -60,8 +60,9 @@ struct HttpCaller::Call {
       return {0, error[0] != '\0' ? error : curl_easy_strerror(result)};
     }
     const std::string time = text_of(question.timeout);
-    if (status == 0) return {0, "no answer within " + time};
-    return {0, "its answer " + std::to_string(status) + " had no end within " + time};
+    if (status == 0) return {0, "no response within " + time};
+    return {0, "the response with status " + std::to_string(status) + " did not complete within " +
+                   time};
   }
 
   HttpQuestion question;
@@ -133,14 +134,14 @@ void HttpCaller::run() {
     while (auto turn = next_turn()) {
       if (turn->is_late) {
         const Millis longest = HttpTurns::turn_timeouts * turn->question.timeout;
-        end(turn->question, {0, "its turn to be asked did not come within " + text_of(longest)});
+        end(turn->question, {0, "the queued request was not sent within " + text_of(longest)});
         continue;
       }
       auto call = std::make_unique<Call>(std::move(turn->question));
       CURL* const easy = call->easy;
       calls.emplace(easy, std::move(call));
       if (curl_multi_add_handle(multi_, easy) != CURLM_OK)
-        finish(easy, {0, "it could not be asked"});
+        finish(easy, {0, "the request could not be sent"});
     }
     int running = 0;
     curl_multi_perform(multi_, &running);
@@ -155,7 +156,7 @@ void HttpCaller::run() {
     // Where one has ended, the next one's turn has come.
     curl_multi_poll(multi_, nullptr, 0, any_ended ? 0 : longest_look, nullptr);
   }
-  const HttpAnswer stopped{0, "narud stops"};
+  const HttpAnswer stopped{0, "narud is shutting down"};
   while (!calls.empty()) finish(calls.begin()->first, stopped);
   while (const auto turn = next_turn()) end(turn->question, stopped);
 }

@@ -74,7 +74,7 @@ void Shard::end_if_revoked(const Socket& socket) {
   if (!socket.channel) return;
   const auto now = socket.listener.tls();
   if (!now || !socket.channel->is_revoked_by(*now)) return;
-  core_.front().withdraw(socket.id, "its certificate is revoked");
+  core_.front().withdraw(socket.id, "the client certificate is revoked");
 }
 
 // The peer ended the outermost layer, or broke its rules: MQTT hears that the connection is gone,

@@ -271,7 +271,7 @@ void Shard::close_all() {
     if (found == sockets_.end()) continue;
     Socket& socket = **found;
     if (socket.channel && !socket.channel->has_opened() && !stopping_) {
-      report(socket, "it took too long");
+      report(socket, "timed out");
     }
     linger(socket);
     if (is_sent(socket)) part(socket);

@@ -180,7 +180,7 @@ void SinkLink::tell_state() {
     log(Severity::error, "sink_lost",
         {{"sink", plan_.identity.name},
          {"records", lost - std::exchange(told_lost_, lost)},
-         {"why", "the retention of the stream ended before the target had them"}});
+         {"why", "the records expired from the stream before they were delivered"}});
   }
   const SinkCore::State state = core_.state();
   if (state == std::exchange(told_state_, state)) return;
@@ -208,7 +208,7 @@ SinkFacts SinkLink::facts() const {
   Instant since = state_since_;
   if (now - beat > hangs_after) {  // A file system that is away does that.
     facts.state = SinkCore::State::stalled;
-    facts.last_error = "it hangs";
+    facts.last_error = "the target is hung";
     since = beat;
   }
   facts.since = std::chrono::duration_cast<Seconds>(now - since);

@@ -54,7 +54,7 @@ BytesView Channel::skip_header(BytesView wire, ChannelBuffers& buffers) {
   transport::ProxyHeader header;
   switch (transport::decode_proxy_header(buffers.header, proxy_version_, header)) {
     case transport::ProxyVerdict::incomplete: header_ = std::move(buffers.header); return {};
-    case transport::ProxyVerdict::malformed: end("it begins with no right PROXY header"); return {};
+    case transport::ProxyVerdict::malformed: end("invalid PROXY protocol header"); return {};
     case transport::ProxyVerdict::complete: break;
   }
   proxy_version_ = 0;

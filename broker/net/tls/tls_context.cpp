@@ -21,7 +21,7 @@ std::string reason() {
   ERR_clear_error();
   if (ERR_SYSTEM_ERROR(code)) return std::strerror(ERR_GET_REASON(code));
   const char* const text = ERR_reason_error_string(code);
-  return text == nullptr ? "it is not what it should be" : text;
+  return text == nullptr ? "invalid contents" : text;
 }
 
 TlsFault fault_of(std::string key, const std::string& file, std::string_view remedy) {
@@ -110,15 +110,15 @@ void TlsContext::load_identity(const TlsSettings& settings, std::vector<TlsFault
   if (SSL_CTX_use_certificate_chain_file(context_, settings.certfile.c_str()) != 1) {
     faults.push_back(
         fault_of("certfile", settings.certfile,
-                 "it must be readable and hold the certificate in PEM, its chain behind it"));
+                 "it must be a readable PEM file with the certificate followed by its chain"));
   }
   ERR_clear_error();
   if (SSL_CTX_use_PrivateKey_file(context_, settings.keyfile.c_str(), SSL_FILETYPE_PEM) != 1) {
     const bool mismatch = ERR_GET_REASON(ERR_peek_last_error()) == X509_R_KEY_VALUES_MISMATCH;
     faults.push_back(
         fault_of("keyfile", settings.keyfile,
-                 mismatch ? "it is not the key of certfile " + settings.certfile
-                          : "it must be readable and hold the key in PEM, without passphrase"));
+                 mismatch ? "the key does not match certfile " + settings.certfile
+                          : "it must be a readable PEM file with the key, without a passphrase"));
   }
 }
 
@@ -127,14 +127,14 @@ void TlsContext::load_trust(const TlsSettings& settings, std::vector<TlsFault>& 
   if (!settings.cafile.empty()) {
     STACK_OF(X509_NAME)* const names = SSL_load_client_CA_file(settings.cafile.c_str());
     if (names == nullptr || SSL_CTX_load_verify_file(context_, settings.cafile.c_str()) != 1) {
-      faults.push_back(fault_of("cafile", settings.cafile,
-                                "it must be readable and hold certificates of authorities in PEM"));
+      faults.push_back(
+          fault_of("cafile", settings.cafile, "it must be a readable PEM file of CA certificates"));
     }
     SSL_CTX_set_client_CA_list(context_, names);
   }
   if (!settings.capath.empty() && !load_directory(context_, settings.capath)) {
-    faults.push_back(
-        fault_of("capath", settings.capath, "it must be a directory made by 'openssl rehash'"));
+    faults.push_back(fault_of("capath", settings.capath,
+                              "it must be a directory prepared with 'openssl rehash'"));
   }
   if (settings.require_certificate) {
     SSL_CTX_set_verify(context_, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
@@ -150,7 +150,7 @@ void TlsContext::load_revoked(const TlsSettings& settings, std::vector<TlsFault>
   if (lookup == nullptr ||
       X509_load_crl_file(lookup, settings.crlfile.c_str(), X509_FILETYPE_PEM) < 1) {
     faults.push_back(fault_of("crlfile", settings.crlfile,
-                              "it must be readable and hold lists of revoked certificates in PEM"));
+                              "it must be a readable PEM file of certificate revocation lists"));
   }
   X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK);
 }
@@ -176,12 +176,12 @@ void TlsContext::set_ciphers(const TlsSettings& settings, std::vector<TlsFault>&
   if (!settings.ciphers.empty() &&
       SSL_CTX_set_cipher_list(context_, settings.ciphers.c_str()) != 1) {
     faults.push_back(
-        fault_of("ciphers", settings.ciphers, "'openssl ciphers' lists what there is"));
+        fault_of("ciphers", settings.ciphers, "'openssl ciphers' lists the valid names"));
   }
   if (!settings.ciphersuites.empty() &&
       SSL_CTX_set_ciphersuites(context_, settings.ciphersuites.c_str()) != 1) {
     faults.push_back(fault_of("ciphers_tls1.3", settings.ciphersuites,
-                              "'openssl ciphers -tls1_3' lists what there is"));
+                              "'openssl ciphers -tls1_3' lists the valid names"));
   }
 }
 

@@ -26,18 +26,18 @@ struct KindRow {
   const char* remedy;
   const char* taken_by = "reload";  // What takes a new one over.
 };
-constexpr const char* anew = "put a new one there and reload";
-constexpr const char* start_anew = "put a new one there and restart narud";
+constexpr const char* anew = "replace it and reload";
+constexpr const char* start_anew = "replace it and restart narud";
 // In the order of TlsTerm::Kind.
 // clang-format off
 constexpr auto kinds = std::to_array<KindRow>({
-    {"certfile", "the certificate of ",               "clients refuse it",                            anew},
-    {"certfile", "the certificate of the authority ", "clients refuse the one that it signed",        anew},
-    {"cafile",   "the authority ",                    "its certificates are refused",                 "put the new one there, or take it out, and reload"},
-    {"crlfile",  "the list of ",                      "certificates of that authority are refused",  anew},
-    {"crlfile",  "there is no list of ",              "certificates of that authority are refused",  "add it and reload"},
-    {"bridge_certfile", "the certificate of ",               "the remote broker refuses it",                       start_anew, "restart narud"},
-    {"bridge_certfile", "the certificate of the authority ", "the remote broker refuses the one that it signed", start_anew, "restart narud"},
+    {"certfile", "the certificate of ",               "clients reject it",                            anew},
+    {"certfile", "the CA certificate of ", "clients reject the certificate that it signed",        anew},
+    {"cafile",   "the CA ",                    "certificates it signed are rejected",                 "replace or remove it and reload"},
+    {"crlfile",  "the CRL of ",                      "certificates of that CA are rejected",  anew},
+    {"crlfile",  "there is no CRL of ",              "certificates of that CA are rejected",  "add it and reload"},
+    {"bridge_certfile", "the certificate of ",               "the remote broker rejects it",                       start_anew, "restart narud"},
+    {"bridge_certfile", "the CA certificate of ", "the remote broker rejects the certificate that it signed", start_anew, "restart narud"},
 });
 // clang-format on
 
@@ -131,13 +131,13 @@ std::string state_text(const TlsTerm& term, WallMillis now) {
   const KindRow& row = row_of(term.kind);
   const std::string end = std::string{": "} + row.effect + "; " + row.remedy;
   if (term.kind == Kind::no_list) return end;
-  if (term.until <= now) return " ran out at " + time_text(term.until) + end;
+  if (term.until <= now) return " expired at " + time_text(term.until) + end;
   if (term.from > now) {
-    return " holds only from " + time_text(term.from) + ": " + row.effect +
-           "; put another one there and " + row.taken_by + ", or set the clock";
+    return " is not valid until " + time_text(term.from) + ": " + row.effect + "; replace it and " +
+           row.taken_by + ", or correct the clock";
   }
   if (term.until == TlsTerm::no_end || term.until - now > soon) return {};
-  return " runs out at " + time_text(term.until) + "; " + row.remedy + " before that";
+  return " expires at " + time_text(term.until) + "; " + row.remedy + " before then";
 }
 
 }  // namespace

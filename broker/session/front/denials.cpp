@@ -25,18 +25,18 @@ constexpr auto kinds = std::to_array<KindRow>({
   {"publish",    &C::denied_publishes},
   {"subscribe",  &C::denied_subscribes},
   {"deliver",    &C::denied_deliveries},
-  {"connection", &C::turned_away_full,         ReasonCode::quota_exceeded,           "there are as many connections as max_connections or global_max_connections allows"},
-  {"connection", &C::turned_away_address_full, ReasonCode::quota_exceeded,           "its address has as many connections as max_connections_per_address allows"},
-  {"connection", &C::turned_away_rate,         ReasonCode::connection_rate_exceeded, "there are more new connections a second than max_connection_rate allows"},
-  {"connection", &C::turned_away_address_rate, ReasonCode::connection_rate_exceeded, "its address makes more new connections a second than max_connection_rate_per_address allows"},
+  {"connection", &C::turned_away_full,         ReasonCode::quota_exceeded,           "max_connections or global_max_connections is reached"},
+  {"connection", &C::turned_away_address_full, ReasonCode::quota_exceeded,           "max_connections_per_address is reached"},
+  {"connection", &C::turned_away_rate,         ReasonCode::connection_rate_exceeded, "max_connection_rate is exceeded"},
+  {"connection", &C::turned_away_address_rate, ReasonCode::connection_rate_exceeded, "max_connection_rate_per_address is exceeded"},
   {"connection", &C::turned_away_memory,       ReasonCode::server_busy,              "memory_limit is reached"},
-  {"connection", &C::turned_away_late,         ReasonCode::unspecified_error,        "it did not come in within connect_timeout"},
+  {"connection", &C::turned_away_late,         ReasonCode::unspecified_error,        "the client did not connect within connect_timeout"},
   {"subscribe",  &C::beyond_filter_levels,     ReasonCode::topic_filter_invalid,     "the filter has more levels than max_filter_levels allows, or more than 4096 bytes"},
-  {"subscribe",  &C::beyond_subscriptions,     ReasonCode::quota_exceeded,           "it has as many filters as max_client_subscriptions allows, or the disk has no room for more"},
-  {"rate",       &C::beyond_rate,              ReasonCode::message_rate_too_high,    "it sends faster than max_client_publish_rate or max_client_byte_rate allows"},
-  {"publish",    &C::beyond_unreleased,        ReasonCode::quota_exceeded,           "it has 16 MB of QoS 2 messages open without PUBREL"},
+  {"subscribe",  &C::beyond_subscriptions,     ReasonCode::quota_exceeded,           "max_client_subscriptions is reached, or the disk is full"},
+  {"rate",       &C::beyond_rate,              ReasonCode::message_rate_too_high,    "max_client_publish_rate or max_client_byte_rate is exceeded"},
+  {"publish",    &C::beyond_unreleased,        ReasonCode::quota_exceeded,           "16 MB of QoS 2 messages are awaiting PUBREL"},
   {"protocol",   nullptr,                      ReasonCode::protocol_error},
-  {"keep_alive", nullptr,                      ReasonCode::keep_alive_timeout,       "nothing came from it for one and a half times its keep alive"},
+  {"keep_alive", nullptr,                      ReasonCode::keep_alive_timeout,       "no packet received for 1.5 times the keep alive"},
 });
 // clang-format on
 
@@ -64,7 +64,7 @@ bool is_stranger(BytesView key) { return !key.empty() && key.back() != '\0'; }
 std::optional<NotOffered> find_not_offered(const ShardSettings& settings, const Peer& peer,
                                            mqtt::Qos qos, bool retain) {
   if (qos > peer.max_qos) {
-    return NotOffered{ReasonCode::qos_not_supported, "its QoS is above max_qos of the listener"};
+    return NotOffered{ReasonCode::qos_not_supported, "the QoS is above the listener's max_qos"};
   }
   if (retain && !settings.retain_available) {
     return NotOffered{ReasonCode::retain_not_supported, "retain_available is false"};

@@ -20,8 +20,8 @@ namespace {
 
 BytesView no_more(Late what) {
   switch (what) {
-    case Late::will: return "its will may not be published any more";
-    case Late::delayed: return "its delayed publish may not go out any more";
+    case Late::will: return "the will is no longer authorized";
+    case Late::delayed: return "the delayed publish is no longer authorized";
   }
   return {};
 }

@@ -122,7 +122,7 @@ TEST_CASE("Acl without a rule grants nothing", "[auth][acl]") {
   const Acl acl = good("# nothing\n\nuser alice\n");
   CHECK_FALSE(acl.check({"", "c"}, Access::read, "a").allowed);
   CHECK_FALSE(acl.check({"alice", "c"}, Access::write, "a").allowed);
-  CHECK(acl.explain({false, 0}) == "no rule of acl grants it");
+  CHECK(acl.explain({false, 0}) == "no rule in acl grants it");
   CHECK(acl.explain({false, 7}) == "acl:7");
 }
 
@@ -149,7 +149,7 @@ TEST_CASE("Acl names every wrong line and what would be right", "[auth][acl]") {
     CHECK(faults.find("acl:" + std::to_string(line) + ": ") != std::string::npos);
   }
   CHECK(std::count(faults.begin(), faults.end(), '\n') == 8);
-  CHECK(faults.find("read, write, readwrite and deny") != std::string::npos);
+  CHECK(faults.find("read, write, readwrite or deny") != std::string::npos);
 }
 
 TEST_CASE("Acl takes a right without a topic for a mistake, not for a topic", "[auth][acl]") {
@@ -158,9 +158,9 @@ TEST_CASE("Acl takes a right without a topic for a mistake, not for a topic", "[
   const std::string blanks = GENERATE("", "  ", " \r");
   CAPTURE(key, word, blanks);
   const std::string fault = fault_of("user alice\n" + key + " " + word + blanks + "\n");
-  CHECK(fault == "acl:2: there is no topic behind '" + word + "': write for instance '" + key +
-                     " " + word + " news/#'; for a topic of that name '" + key + " readwrite " +
-                     word + "'");
+  CHECK(fault == "acl:2: missing topic after '" + word + "': write, for example, '" + key + " " +
+                     word + " news/#'; for a topic of that name '" + key + " readwrite " + word +
+                     "'");
   const Acl acl = good(key + " readwrite " + word + "\n");
   CHECK(acl.check({"", "c"}, Access::read, word).allowed);
 }

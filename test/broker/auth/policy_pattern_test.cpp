@@ -99,14 +99,14 @@ TEST_CASE("What is no variable is refused with all there are", "[auth][acl]") {
     CAPTURE(name);
     const std::string fault = fault_of("# 1\npattern read a/${" + name + "}/b\n");
     CHECK(fault.find("acl:2: ") != std::string::npos);
-    CHECK(fault.find("'${" + name + "}' is no variable") != std::string::npos);
+    CHECK(fault.find("'${" + name + "}' is not a known variable") != std::string::npos);
     for (const char* const known :
          {"${clientid}", "${username}", "${cert.san.uri}", "${jwt.CLAIM}"})
       CHECK(fault.find(known) != std::string::npos);
   }
-  CHECK(fault_of("pattern read a/${jwt.fleet\n").find("no '}'") != std::string::npos);
+  CHECK(fault_of("pattern read a/${jwt.fleet\n").find("no closing '}'") != std::string::npos);
   CHECK(fault_of("pattern read a/${jwt." + std::string(257, 'x') + "}\n") != "");
-  CHECK(fault_of("pattern read ${jwt.a}#\n").find("no filter of MQTT") != std::string::npos);
+  CHECK(fault_of("pattern read ${jwt.a}#\n").find("not a valid topic filter") != std::string::npos);
 }
 
 TEST_CASE("A variable of a topic line is refused, other text with '$' is not", "[auth][acl]") {
@@ -166,14 +166,14 @@ TEST_CASE("A denial says which value is missing, where that is why", "[auth][acl
   const auto why = [&](Access access, BytesView topic) {
     return acl.explain(acl.check(car, access, topic));
   };
-  const std::string plain = "no rule of acl grants it";
+  const std::string plain = "no rule in acl grants it";
   CHECK(why(Access::write, "fleet/7/x") == plain + "; line 1 would: no value for ${jwt.none}");
   CHECK(why(Access::read, "fleet/7/x") == plain);
   CHECK(why(Access::write, "elsewhere") == plain);
   CHECK(why(Access::write, "own/a/b/x") ==
-        plain + "; line 3 would: the value of ${jwt.path} may not stand in a topic");
+        plain + "; line 3 would: the value of ${jwt.path} is not allowed in a topic");
   CHECK(why(Access::write, "plus/R") ==
-        plain + "; line 4 would: the value of ${jwt.plus} may not stand in a topic");
+        plain + "; line 4 would: the value of ${jwt.plus} is not allowed in a topic");
   CHECK(acl.explain(acl.check_filter(car, "region/west/+")) ==
         plain + "; line 2 would: no value for ${cert.o}");
 }
@@ -189,8 +189,9 @@ TEST_CASE("A denial says which name may not stand in a topic", "[auth][acl]") {
     return verdict.allowed ? std::string{"allowed"} : acl.explain(verdict);
   };
   const auto denied = [](const std::string& name) {
-    return "acl: the " + name + " has '+' or '#' in it and may not stand in a topic, so the " +
-           "patterns deny what no line of its own user grants: choose another " + name;
+    return "acl: the " + name + " contains '+' or '#' and cannot be used in a topic, so the " +
+           "patterns deny everything that its user's own lines do not grant: choose another " +
+           name;
   };
   CHECK(why("", "a#", Access::write, "x") == denied("client id"));
   CHECK(why("a+b", "+", Access::write, "x") == denied("client id"));
@@ -201,7 +202,7 @@ TEST_CASE("A denial says which name may not stand in a topic", "[auth][acl]") {
   CHECK(why("ab", "c", Access::write, "x") == "allowed");
   // Without a pattern a name is as good as any other.
   const Acl plain = good("topic read open\n");
-  CHECK(plain.explain(plain.check({"", "a#"}, Access::write, "x")) == "no rule of acl grants it");
+  CHECK(plain.explain(plain.check({"", "a#"}, Access::write, "x")) == "no rule in acl grants it");
 }
 
 TEST_CASE("A will is let out where some value could have granted it", "[auth][acl]") {

@@ -253,7 +253,7 @@ TEST_CASE("Silence of the remote broker ends the connection, pings prevent it", 
   CHECK(stage.core.state() == State::resting);
   BridgeEvent event;
   REQUIRE(stage.core.next_event(event));
-  CHECK(event.text == "the remote broker has fallen silent");
+  CHECK(event.text == "the remote broker exceeded the keep alive");
 }
 
 TEST_CASE("A bridge goes on to its next address, and back to the first", "[bridge]") {

@@ -88,8 +88,9 @@ TEST_CASE("What is no address of a node is named", "[config][cluster]") {
   const ConfigOutcome outcome = parse(whole + key + " " + word + "\n");
   CHECK_FALSE(outcome.ok());
   CHECK(outcome.problems.size() == 1);
-  CHECK_THAT(problems_of(outcome), Catch::StartsWith("a.conf:3: error: " + key + " '" + word +
-                                                     "': '" + word + "' is no address of a node"));
+  CHECK_THAT(problems_of(outcome),
+             Catch::StartsWith("a.conf:3: error: " + key + " '" + word + "': '" + word +
+                               "' is not a valid node address"));
 }
 
 TEST_CASE("What a cluster cannot be is an error with its line", "[config][cluster]") {
@@ -98,11 +99,13 @@ TEST_CASE("What a cluster cannot be is an error with its line", "[config][cluste
   };
   const auto one = GENERATE(values<Case>({
       {"\ncluster fleet\n",
-       "a.conf:2: error: cluster needs a cluster_key_file: 'openssl rand -hex 32 > FILE'"},
+       "a.conf:2: error: cluster needs a cluster_key_file: generate one with 'openssl rand -hex 32 "
+       "> FILE'"},
       {"cluster\ncluster_key_file /k\n", "a.conf:1: error: this needs a name"},
       {"cluster " + std::string(65, 'a') + "\ncluster_key_file /k\n",
        "a.conf:1: error: this needs a name"},
-      {whole + "cluster other\n", "a.conf:3: error: 'cluster' stands already in line 1 of a.conf"},
+      {whole + "cluster other\n",
+       "a.conf:3: error: 'cluster' is already defined in line 1 of a.conf"},
       {whole + "cluster_key_file /l\n", "a.conf:3: error: cluster_key_file is already set in li"},
       {whole + "cluster_address a b\n", "a.conf:3: error: cluster_address 'a b'"},
       {whole + "cluster_address a\ncluster_address b\n", "a.conf:4: error: cluster_address is al"},
@@ -144,7 +147,7 @@ TEST_CASE("A node that is not among the first ones is told so", "[config][cluste
   CHECK(outcome.ok());
   CHECK_THAT(problems_of(outcome),
              Catch::StartsWith("a.conf:4: notice: cluster_address b:7883 is not among the "
-                               "cluster_members: this node will join"));
+                               "cluster_members: this node can join"));
 }
 
 }  // namespace naru::broker::cluster_config_test

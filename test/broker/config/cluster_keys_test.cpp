@@ -74,20 +74,23 @@ TEST_CASE("What is no file of keys is named with its line, and no key is shown",
     std::string text, fault;
   };
   const std::string no_key =
-      "this is no key of 64 hexadecimal digits; 'openssl rand -hex 32' makes one, and every node "
-      "gets the same";
+      "the key must be 64 hexadecimal digits; generate one with 'openssl rand -hex 32' and give "
+      "every node the same key";
   const auto row = GENERATE_COPY(values<Row>({
-      {"", ":1: there is no key; 'openssl rand -hex 32' makes one, and every node gets the same"},
+      {"",
+       ":1: there is no key; generate one with 'openssl rand -hex 32' and give every node the same "
+       "key"},
       {"\n\n",
-       ":1: there is no key; 'openssl rand -hex 32' makes one, and every node gets the same"},
+       ":1: there is no key; generate one with 'openssl rand -hex 32' and give every node the same "
+       "key"},
       {one + "0\n", ":1: " + no_key},
       {one.substr(1), ":1: " + no_key},
       {one + "\n" + one.substr(1) + "g\n", ":2: " + no_key},
       {one + "\n-1" + one.substr(2) + "\n", ":2: " + no_key},
       {one + " " + other, ":1: " + no_key},
-      {other + "\n" + repeated("Ff") + "\n", ":2: this key stands there already: remove the line"},
+      {other + "\n" + repeated("Ff") + "\n", ":2: duplicate key: remove the line"},
       {one + "\n" + other + "\n" + third,
-       ":3: this is a third key: remove the one that no node uses any more"},
+       ":3: at most two keys are allowed: remove the one that no node uses any more"},
   }));
   const KeyFile file{row.text};
   const auto keys = read_cluster_keys(file.path());
@@ -109,7 +112,7 @@ TEST_CASE("A check reads the keys of the cluster, too", "[config][cluster]") {
   const KeyFile wrong{"x\ny\n"};
   config.cluster.key_file = wrong.path();
   REQUIRE(problems_of(config).size() == 2);
-  CHECK_THAT(problems_of(config)[1], Catch::StartsWith(wrong.path() + ":2: this is no key"));
+  CHECK_THAT(problems_of(config)[1], Catch::StartsWith(wrong.path() + ":2: the key must be"));
 
   const KeyFile right{one};
   config.cluster.key_file = right.path();
@@ -118,7 +121,7 @@ TEST_CASE("A check reads the keys of the cluster, too", "[config][cluster]") {
   REQUIRE(problems_of(config).size() == 1);
   CHECK_THAT(problems_of(config)[0],
              Catch::StartsWith("a.conf:2: notice: cluster_key_file " + right.path() +
-                               ": everybody on this machine may read it"));
+                               ": the file is world-readable"));
 }
 
 }  // namespace naru::broker::cluster_keys_test

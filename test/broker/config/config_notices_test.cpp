@@ -23,15 +23,16 @@ std::vector<std::string> notices_of(const std::string& text) {
 }
 
 std::string unproved(const std::string& here, const std::string& there) {
-  return here + " takes any user name unproved, and " + there +
-         " asks for a proof: a session made there can be taken here by anyone who gives its "
-         "user's name; set a password_file here, too, or forbid anonymous clients here";
+  return here + " accepts any user name without authentication, and " + there +
+         " requires authentication: anyone who knows a user name can take over that user's "
+         "sessions through this listener; set a password_file here too, or disallow anonymous "
+         "clients here";
 }
 
 std::string unproved_id(const std::string& here, const std::string& there) {
-  return here + " takes any client id unproved, and " + there +
-         " takes it from the certificate (clientid_from cn) but no user name: a session made "
-         "there can be taken here by anyone who gives its client id; forbid anonymous clients "
+  return here + " accepts any client id without authentication, and " + there +
+         " takes it from the certificate (clientid_from cn) without a user name: anyone who knows "
+         "a client id can take over its session through this listener; disallow anonymous clients "
          "here, or set use_identity_as_username there and a password_file here";
 }
 
@@ -140,8 +141,8 @@ TEST_CASE("What stands before the first listener opens one of its own, as in mos
   CHECK(own.max_connections == 9);
   CHECK(outcome.config.listeners[1].max_qos == 2);
   const std::string opens =
-      " stands before the first listener and opens one on port 1883, as in mosquitto; if that is "
-      "not wanted: move it behind its 'listener' line";
+      " comes before the first listener and opens one on port 1883, as in mosquitto; if that is "
+      "not wanted: move it below its 'listener' line";
   REQUIRE(outcome.problems.size() == 2);
   CHECK(to_string(outcome.problems[0]) == "a.conf:1: notice: 'max_qos'" + opens);
   CHECK(to_string(outcome.problems[1]) == "a.conf:2: notice: 'max_connections'" + opens);
@@ -154,7 +155,8 @@ TEST_CASE("The listener that such keys open is named by the first of them", "[co
   REQUIRE(outcome.problems.size() == 3);
   CHECK(outcome.problems[0].line == 3);
   CHECK(to_string(outcome.problems[1])
-            .starts_with("a.conf:3: notice: listener 1883 takes any user name unproved"));
+            .starts_with(
+                "a.conf:3: notice: listener 1883 accepts any user name without authentication"));
   CHECK(outcome.problems[2].line == 4);
 }
 
@@ -171,7 +173,7 @@ TEST_CASE("Listeners of their own settings may have the default value before the
   const std::string below = "listener 1884\npassword_file p\n";
   CHECK(notices_of(own + below) ==
         std::vector<std::string>{
-            "a.conf:2: notice: 'allow_anonymous' is about none of the listeners below it"});
+            "a.conf:2: notice: 'allow_anonymous' applies to none of the listeners below it"});
   CHECK(parse_config({"a.conf", own + below}).config.listeners.size() == 1);
   // With a listener of its own before them it is about that one.
   CHECK(notices_of(own + "port 1883\n" + below).empty());
@@ -186,7 +188,7 @@ TEST_CASE("Each key before the first listener that could be about none is an err
                "per_listener_settings true\npassword_file p\nmax_connections 9\nlistener 1884\n");
   const ConfigOutcome outcome = parse_config({"a.conf", text});
   const std::string lost =
-      " stands before the first listener and would mean none of those below: move it behind its "
+      " comes before the first listener and would apply to none of those below: move it below its "
       "'listener' line";
   std::vector<std::string> errors;
   for (const Problem& each : outcome.problems) {

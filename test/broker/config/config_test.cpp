@@ -157,8 +157,8 @@ TEST_CASE("A mistake is named with its line and what would be right", "[config]"
       {"", "max_keepalive", "has no value"},
       {"", "max_inflight_messages 65536", "0 to 65535"},
       {"", "max_packet_size 19", "at least 20 bytes"},
-      {"", "persistent_client_expiration 5", "a time such as"},
-      {"", "stream_disk_percent 95", "must not fall"},
+      {"", "persistent_client_expiration 5", "a duration such as"},
+      {"", "stream_disk_percent 95", "must not decrease"},
       {"", "retention 3d", "belongs below a line 'stream NAME'"},
       {"", "key ${a}", "belongs below a line 'rule NAME'"},
       {"stream s\n", "max_connections 5", "belongs below a line 'listener PORT'"},
@@ -172,13 +172,13 @@ TEST_CASE("A mistake is named with its line and what would be right", "[config]"
       {"", "listener 70000", "1 to 65535"},
       {"", "listener 0", "needs the path"},
       {"", "listener 0 /" + std::string(107, 'x'), "at most 107 bytes"},
-      {"listener 0 /s\n", "listener 0 /s", "already in line 1 of a.conf"},
+      {"listener 0 /s\n", "listener 0 /s", "already defined in line 1 of a.conf"},
       {"listener 0 /s\n", "socket_domain ipv4", "remove the line"},
       {"listener 0 /s\n", "socket_mode 0888", "octal mode"},
       {"listener 0 /s\n", "socket_mode 1777", "octal mode"},
-      {"listener 1883\n", "socket_mode 660", "'listener 0 PATH' alone"},
+      {"listener 1883\n", "socket_mode 660", "only to 'listener 0 PATH'"},
       {"listener 1883\n", "socket_domain ipv5", "ipv4"},
-      {"\nlistener 1883 ::1\n", "listener 1883 ::1", "already in line 2 of a.conf"},
+      {"\nlistener 1883 ::1\n", "listener 1883 ::1", "already defined in line 2 of a.conf"},
       {"listener 1883\n", "max_connections many", "a whole number"},
       {"listener 1883\n", "certfile /c", "needs a keyfile"},
       {"listener 1883\n", "enable_proxy_protocol 3", "0 to 2"},
@@ -196,14 +196,14 @@ TEST_CASE("A mistake is named with its line and what would be right", "[config]"
       {"", "stream", "needs a name"},
       {"", "rule r", "has no 'from FILTER'"},
       {"stream t\n", "rule r", "has no 'to STREAM'"},
-      {rule, "rule x", "stands already in line 2"},
-      {rule, "from a/#/b", "no filter of MQTT"},
+      {rule, "rule x", "is already defined in line 2"},
+      {rule, "from a/#/b", "not a valid MQTT topic filter"},
       {rule, "from $share/g/a", "shared"},
       {rule, "key ${topic[x]}", "key, column 13: expected a number"},
       {rule, "key ${a", "no '}'"},
       {rule, "to", "has no value"},
       {rule, "to s", "already set in line 3"},
-      {rule, "header a b", "let select say it"},
+      {rule, "header a b", "add the value with select"},
   }));
   CAPTURE(row.line, row.hint);
   const auto line = std::count(row.before.begin(), row.before.end(), '\n') + 1;
@@ -257,7 +257,7 @@ TEST_CASE("What says that we do as we do is fine, and what is harmless is notice
 TEST_CASE("A refused section is one error, but a global key in it still counts", "[config]") {
   const ConfigOutcome outcome =
       parse("sink carrier m\nbrokers x:9092\nmax_keepalive 5\npsk_file /a\ntopic t\n");
-  CHECK(problems_of(outcome).find("a.conf:1: error: there is no kind of sink 'carrier'") == 0);
+  CHECK(problems_of(outcome).find("a.conf:1: error: unknown sink type 'carrier'") == 0);
   CHECK(outcome.problems.size() == 2);
   CHECK(outcome.config.max_keepalive == 5);
 }

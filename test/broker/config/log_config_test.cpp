@@ -37,8 +37,8 @@ TEST_CASE("log_type takes the most that any line asks for", "[config]") {
 
 TEST_CASE("log_dest ends with its word but for a file, and says where it goes", "[config]") {
   CHECK(problems_of(parse("log_dest syslog # text\nlog_dest stdout foo\nlog_dest topic\n")) ==
-        "a.conf:1: notice: log_dest 'syslog # text' is not supported: it goes to stderr\n"
-        "a.conf:3: notice: log_dest 'topic' is not supported: it goes to stderr\n");
+        "a.conf:1: notice: log_dest 'syslog # text' is not supported: logging to stderr instead\n"
+        "a.conf:3: notice: log_dest 'topic' is not supported: logging to stderr instead\n");
   CHECK(log_options(good("log_dest syslog # text\n")).to_stderr);
   CHECK_FALSE(log_options(good("log_dest none of them\n")).to_stderr);
 }

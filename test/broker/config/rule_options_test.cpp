@@ -21,17 +21,18 @@ TEST_CASE("An expression that is wrong is told with its column", "[config]") {
              Contains("a.conf:5: error: select, column 18: expected a value here, at the end"));
   CHECK_THAT(told("where  speed > > 3"), Contains("where, column 16: expected a value, not >"));
   CHECK_THAT(told("key x${vin"), Contains("key, column 6: this '${' has no '}'"));
-  CHECK_THAT(told("pace   1s"), Contains("a.conf:5: error: pace, column 8: rule x: pace is for"));
+  CHECK_THAT(told("pace   1s"), Contains("a.conf:5: error: pace, column 8: rule x: pace requires"));
   CHECK_THAT(told("select b\npayload raw"),
              Contains("payload, column 9: rule x: with payload raw"));
   CHECK_THAT(
       told("where lookup('vin') = 1"),
       Contains("a.conf:5: error: where, column 7: rule x: lookup('vin'): it has no 'lookup"));
   CHECK_THAT(told("rule y\nfrom a\nto nowhere"),
-             Contains("a.conf:7: error: to, column 4: 'nowhere' is no stream: add"));
+             Contains("a.conf:7: error: to, column 4: 'nowhere' is not a defined stream: add"));
   CHECK_THAT(told("select a\nsplit b"),
              Contains("a.conf:6: error: split, column 7: rule x: select leaves"));
-  CHECK_THAT(told("from a/#/b"), Contains("a.conf:5: error: from, column 6: this is no filter"));
+  CHECK_THAT(told("from a/#/b"),
+             Contains("a.conf:5: error: from, column 6: not a valid MQTT topic filter"));
   CHECK_THAT(told("payload xml"), Contains("a.conf:5: error: payload, column 9: cannot be 'xml'"));
 }
 
@@ -56,7 +57,7 @@ TEST_CASE("Payloads that a sink could not read are told before they come", "[con
   CHECK(outcome.ok() != row.is_wrong);
   if (row.is_wrong) {
     CHECK_THAT(to_string(outcome.problems.front()),
-               Catch::StartsWith("a.conf:3: error: rule x stores payloads as they come"));
+               Catch::StartsWith("a.conf:3: error: rule x stores payloads unparsed"));
   }
 }
 

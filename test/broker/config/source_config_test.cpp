@@ -68,12 +68,12 @@ TEST_CASE("What is wrong with a source is said at its line", "[config][source]")
       {"source kafka m\nfrom t\nto a\n", 1, "has no 'brokers"},
       {"source kafka m\nbrokers b\nto a\n", 1, "has no 'from"},
       {"source kafka m\nbrokers b\nfrom t\n", 1, "has no 'to"},
-      {"source kafka m\nbrokers b\nfrom t\nto a\ncommands true\n", 4, "a topic of their own"},
+      {"source kafka m\nbrokers b\nfrom t\nto a\ncommands true\n", 4, "their own topic"},
       {"source kafka m\nbrokers b\nfrom t\nto a/${\n", 4, "has no '}'"},
       {"source kafka m\nbrokers b:x\nfrom t\nto a\n", 2, "HOST:PORT"},
       {"source kafka m\nbrokers b\nfrom t\nto a\nqos 3\n", 5, "qos"},
       {"source kafka m\nbrokers b\nfrom t\nto a\ndirectory /x\n", 5, "sink file"},
-      {"source mqtt m\nto a\n", 1, "no kind of source 'mqtt'"},
+      {"source mqtt m\nto a\n", 1, "unknown source type 'mqtt'"},
       {"source kafka\n", 1, "needs a name"},
   };
   for (const Row& row : rows) {

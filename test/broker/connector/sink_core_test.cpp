@@ -227,7 +227,7 @@ TEST_CASE("A target that is away for an hour is reached when it is back", "[sink
   stage.dialing = Seconds{100'000};
   stage.run(Seconds{3600});
   CHECK(stage.core->state() == State::stalled);
-  CHECK(stage.core->last_error() == "it has not answered for 5 minutes");
+  CHECK(stage.core->last_error() == "the target has not responded for 5 minutes");
   CHECK(stage.received.empty());
   stage.dialing = Seconds{2};
   stage.ready_at = stage.now + stage.dialing;
@@ -287,7 +287,8 @@ TEST_CASE("What retention took from a sink is counted", "[sink]") {
   facts.state = stage.core->state();
   CHECK(problem_of(facts).empty());
   facts.lost_in_state = lost;
-  CHECK_THAT(problem_of(facts), Catch::Contains("paused") && Catch::Contains("are lost to it"));
+  CHECK_THAT(problem_of(facts),
+             Catch::Contains("paused") && Catch::Contains("expired before delivery"));
   stage.core->set_paused(false, stage.now);
   stage.run();
   CHECK(stage.core->lost_in_state() == 0);

@@ -70,9 +70,9 @@ TEST_CASE("What is wrong with a header is said", "[sink]") {
     CHECK_FALSE(SinkHeader::parse(line, fault).has_value());
     return std::to_string(fault.at) + " " + fault.text;
   };
-  CHECK_THAT(fault_in("vehicle"), Contains("0 it needs a name and a text"));
-  CHECK_THAT(fault_in("vehicle "), Contains("0 it needs a name and a text"));
-  CHECK_THAT(fault_in("topic x"), Contains("0 every record has"));
+  CHECK_THAT(fault_in("vehicle"), Contains("0 expected a name and a value"));
+  CHECK_THAT(fault_in("vehicle "), Contains("0 expected a name and a value"));
+  CHECK_THAT(fault_in("topic x"), Contains("0 every record already has"));
   CHECK_THAT(fault_in("vehicle x${"), Contains("9 this '${' has no '}'"));
 }
 

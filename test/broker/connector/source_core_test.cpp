@@ -140,7 +140,7 @@ TEST_CASE("A source says why it stalls and since when", "[source]") {
   CHECK(stage.committed.at(0) == 20);
   stage.answers = false;
   stage.run(Seconds{6});
-  CHECK(stage.core.last_error() == "it cannot be reached");
+  CHECK(stage.core.last_error() == "Kafka is unreachable");
   stage.answers = true;
   stage.failures = 0;
   stage.run();

@@ -45,7 +45,7 @@ TEST_CASE("What is wrong with a source's topic is told with its place", "[source
   const Row rows[] = {
       {"cars/${", 5, "has no '}'"},
       {"${key}/${key}/${a b}", 18, "not b"},
-      {"cars/#", 0, "no topic that can be"},
+      {"cars/#", 0, "not a valid topic to publish to"},
   };
   for (const Row& row : rows) {
     CAPTURE(row.text);

@@ -41,13 +41,13 @@ TEST_CASE("A table that is wrong is refused with its place", "[lookup]") {
   const Row rows[] = {
       {" \n", "it is empty"},
       {"id,name\nA,x\nB\n", "line 3 has 1 columns, the header has 2"},
-      {"id,name\nA,x\nA,y\n", "line 3: id 'A' stands there already"},
+      {"id,name\nA,x\nA,y\n", "line 3: id 'A' is a duplicate"},
       {"id,name\n,x\n", "line 2: it has no id"},
-      {"id,name\nA,\"x\n", "line 2: a quote"},
-      {"id,name\nA,\"x\"y\n", "line 2: a quote"},
+      {"id,name\nA,\"x\n", "line 2: misplaced quote"},
+      {"id,name\nA,\"x\"y\n", "line 2: misplaced quote"},
       {"id,name\nA,\xff\n", "line 2 is not UTF-8"},
-      {"[{\"id\":1},", "begins as JSON and is none"},
-      {"[1]", "object 1 is none"},
+      {"[{\"id\":1},", "not valid JSON"},
+      {"[1]", "object 1 is not a JSON object"},
       {"[]", "it has no object"},
       {"[{\"id\":1},{\"n\":1}]", "object 2: it has no id"},
   };

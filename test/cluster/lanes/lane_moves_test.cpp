@@ -370,7 +370,7 @@ TEST_CASE("A full disk keeps lanes where they are", "[lanes][move]") {
   world[giver].moves->want({1, 2, 3}, taker);
   world.run(usual_steps);
   for (LaneId lane = 1; lane <= 4; ++lane) CHECK(world.leads(giver, lane));
-  CHECK(world[giver].moves->failure() == "node 2 does not take them: its disk is full");
+  CHECK(world[giver].moves->failure() == "node 2 rejected the lanes: its disk is full");
 }
 
 TEST_CASE("Nobody gives what it has not, or to nobody", "[lanes][move]") {

@@ -91,7 +91,7 @@ TEST_CASE("A wrong value is refused with its key and what would be right", "[opt
       {OptionType::integer, "-9223372036854775808", "whole number"},
       {OptionType::bytes, "9999999999999G", "number of bytes"},
       {OptionType::bytes, "5MB", "number of bytes"},
-      {OptionType::duration, "10", "a time such as"},
+      {OptionType::duration, "10", "a duration such as"},
       {OptionType::lifetime, "10ms", "2m (months)"},
       {OptionType::text, "   ", "it has no value"},
       {OptionType::word, "blue", "one of red, green"},

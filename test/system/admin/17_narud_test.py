@@ -30,7 +30,7 @@ def test_an_empty_argument_is_refused(option, tmp_path):
     """As a script says it whose variable is unset; an empty -c was a broker without a file."""
     said = narud("--data", tmp_path / "data", "--listen", "auto", option, "", code=2) \
         if option != "--data" else narud("--listen", "auto", option, "", code=2)
-    assert "must not be empty" in said or "'' is no [ADDRESS:]PORT" in said
+    assert "must not be empty" in said or "'' is not a valid [ADDRESS:]PORT" in said
 
 
 def test_wrong_arguments_are_told_before_anything_is_done(tmp_path):
@@ -122,7 +122,7 @@ def test_signals_of_mosquitto_do_no_harm(own_broker):
 
 def test_options_of_mosquitto_are_known(tmp_path):
     said = narud("-d", "-c", config(tmp_path, "listener 1883 127.0.0.1\n"), code=2)
-    assert "narud stays in the foreground" in said
+    assert "narud always runs in the foreground" in said
     said = narud("-v", "-p", "auto", "--dump", "-c", config(tmp_path, "listener 1 127.0.0.1\n"))
     assert "log_type all" in said and "listener auto 127.0.0.1" in said
 
@@ -193,13 +193,13 @@ def test_check_names_what_a_start_could_not_write(tmp_path):
     before = everything_in(tmp_path)
     said = check_as([], "-c", file, code=2)
     assert said.splitlines() == [
-        f"{file}:3: error: log_dest file {tmp_path}/directory: it is a directory; name a file in "
-        "it",
+        f"{file}:3: error: log_dest file {tmp_path}/directory: the path is a directory; "
+        "specify a file",
         f"{file}:4: error: pid_file {tmp_path}/none/pid: there is no directory {tmp_path}/none; "
-        "make it, or name another place",
-        f"{file}:5: error: port_file {tmp_path}/directory: it is a directory; name a file in it",
+        "create it, or choose another path",
+        f"{file}:5: error: port_file {tmp_path}/directory: the path is a directory; specify a file",
         f"{file}:6: error: persistence_location {tmp_path}/file/data: {tmp_path}/file/data: Not a "
-        "directory; name another place"]
+        "directory; choose another path"]
     assert everything_in(tmp_path) == before
     said = check_as([], "-c", file, "--data", tmp_path / "file", "--port-file", "/no/ports", code=2)
     assert f"--data: error: persistence_location {tmp_path}/file: " in said
@@ -218,7 +218,7 @@ def test_check_makes_nothing(tmp_path):
                             f"log_dest file {tmp_path}/a/b/log\npid_file {tmp_path}/pid\n"
                             f"persistence_location {tmp_path}/c/d/\n")
     before = everything_in(tmp_path)
-    assert check_as([], "-c", file) == "the configuration is good\n"
+    assert check_as([], "-c", file) == "the configuration is valid\n"
     assert everything_in(tmp_path) == before
 
 
@@ -238,8 +238,8 @@ def test_check_names_what_this_user_may_not_write(tmp_path):
         own = root / "conf.d" / "own.conf"
         own.write_text(f"\nlog_dest file {root}/log\nlog_dest stderr\n")
         said = check_as(UNPRIVILEGED, "-c", file, code=2)
-        may_not = "user nobody may not write "
-        then = "; let it, or name another place"
+        may_not = "user nobody cannot write to "
+        then = "; grant write permission, or choose another path"
         assert said.splitlines() == [
             f"{own}:2: error: log_dest file {root}/log: {may_not}{root}/log{then}",
             f"{file}:6: error: pid_file {root}/pid: {may_not}{root}{then}",

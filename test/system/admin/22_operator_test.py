@@ -120,7 +120,7 @@ def test_show_explains(own_broker, naru, join):
     assert known["queued"] == 1
     assert known["queued_bytes"] >= 3
     told = " ".join(known["explain"])
-    assert "away" in told and "1 messages wait until it connects" in told
+    assert "is offline" in told and "1 messages are queued until it connects" in told
     assert naru("clients", "show", "car1") == naru("clients", "car1")
     naru("clients", "show", "nobody", code=1)
 

@@ -239,7 +239,7 @@ def test_what_listeners_mean_together_is_said_of_those_that_are_opened(tmp_path,
     file.chmod(0o600)
     nobody.write_text("listener 1883\n")
     somebody.write_text(f"listener 1883\npassword_file {file}\n")
-    good = "the configuration is good\n"
+    good = "the configuration is valid\n"
     assert "no client can connect" in check(nobody)
     assert "no client can connect" in check(nobody, "--listen", "0.0.0.0:1883")
     assert check(nobody, "--listen", "1883") == good
@@ -251,8 +251,8 @@ def test_a_secret_that_everybody_may_read_is_noticed(start_broker, passwords):
     file.chmod(0o644)
     broker = start_broker(f"allow_anonymous false\npassword_file {file}")
     line = broker.config_file.read_text().splitlines().index(f"password_file {file}") + 1
-    notice = (f"{broker.config_file}:{line}: notice: password_file {file}: everybody on this "
-              "machine may read it; chmod 640 it, ")
+    notice = (f"{broker.config_file}:{line}: notice: password_file {file}: "
+              "the file is world-readable; chmod 640 it, ")
     assert broker.log().count(notice) == 1
     assert check(broker.config_file).count(notice) == 1
     assert naru(broker, "config", "check", broker.config_file).stdout.startswith("notice\t")
@@ -260,7 +260,7 @@ def test_a_secret_that_everybody_may_read_is_noticed(start_broker, passwords):
     assert problem.startswith(notice)
     file.chmod(0o640)
     assert reload(broker) == []
-    assert check(broker.config_file) == "the configuration is good\n"
+    assert check(broker.config_file) == "the configuration is valid\n"
 
 
 def test_check_reads_the_files_too(tmp_path, acl):
@@ -373,7 +373,8 @@ def test_a_reload_keeps_each_listener_to_its_own_rules(start_broker, passwords, 
     two.connect("two", username="a", password="x")
     acl("topic other")
     problems = reload(broker)
-    assert len([each for each in problems if "takes any user name unproved" in each]) == 1
+    notice = "accepts any user name without authentication"
+    assert len([each for each in problems if notice in each]) == 1
     assert all(": notice: " in each for each in problems)
     assert one.publish("open", b"", 1).code == NOT_AUTHORIZED
     assert two.publish("open", b"", 1).code in (0, 0x10)

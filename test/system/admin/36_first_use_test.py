@@ -114,7 +114,7 @@ def test_a_socket_nobody_listens_on_says_that_the_broker_has_stopped(own_broker)
     (["cmd", "send", "", "unlock"], "device: must not be empty"),
     (["cmd", "send", "car1", ""], "name: must not be empty"),
     (["cmd", "show", "car1", ""], "id: must not be empty"),
-    (["cmd", "send", "car1", "unlock", "--expires", "0"], "leaves the device no time"),
+    (["cmd", "send", "car1", "unlock", "--expires", "0"], "--expires must be greater than 0"),
     (["stream", "tail", "telemetry", "--consumer", ""], "--consumer: must not be empty"),
     (["store", "backup", ""], "directory: must not be empty"),
 ])
@@ -149,7 +149,7 @@ def test_the_id_of_a_command_is_not_taken_for_another(broker, unique):
     (["cmd", "snd", "car1"], "there is no command 'snd'; did you mean 'send'?"),
     (["--json", "bench", "fan_in"], "there is no command 'fan_in'; did you mean 'fan-in'?"),
     (["help", "statu"], "did you mean 'status'?"),
-    (["stream"], "say what to do: list consumers clear redrive tail"),
+    (["stream"], "a subcommand is required: list consumers clear redrive tail"),
     ([], "First steps"),
 ])
 def test_an_unknown_or_missing_command_is_named(words, said):
@@ -173,8 +173,8 @@ PUB = ["pub", "-m", "x", "-t"]
 @pytest.mark.parametrize("arguments, said", [
     ([*PUB, b"a\xff"], r"'a\xff' is not valid UTF-8"),
     ([*PUB, "x" * 70000], "a topic of 70000 bytes is too long"),
-    ([*PUB, "a/#"], "no wildcards"),
-    ([*PUB, "a", "--timeout", "0"], "--timeout 0 leaves no time"),
+    ([*PUB, "a/#"], "or contain wildcards"),
+    ([*PUB, "a", "--timeout", "0"], "--timeout must be greater than 0"),
     ([*PUB, "a", "--expiry", "x"], "whole seconds from 1 to 4294967295"),
     ([*PUB, "a", "--expiry", "1500ms"], "whole seconds"),
     ([*PUB, "a", "--keepalive", "70000"], "whole seconds from 0 to 65535"),

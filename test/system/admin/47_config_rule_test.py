@@ -86,7 +86,7 @@ def test_files_that_cannot_be_read_are_named_with_the_line_that_wants_them(confi
     for each in told:
         key = file.read_text().splitlines()[each["line"] - 1]
         assert each["kind"] == "error" and each["text"].startswith(f"{key}: ")
-        assert each["text"].endswith("; it must be a file that narud may read")
+        assert each["text"].endswith("; it must be a file that narud can read")
 
 
 def test_narud_and_naru_find_the_same(config):
@@ -216,8 +216,8 @@ def test_a_dead_letter_and_a_message_that_nobody_takes_end_with_1(config):
 
 
 def test_wrong_arguments_of_a_trial(config):
-    assert "no wildcards" in naru("rule", "test", "-c", config(RULES), "-t", "a/#", "-m", "",
-                                  code=2)
+    assert "or contain wildcards" in naru("rule", "test", "-c", config(RULES), "-t", "a/#",
+                                          "-m", "", code=2)
     assert "no rule" in naru("rule", "test", "-c", config("listener 1883\n"), "-t", "a", "-m", "",
                              code=2)
     assert "nonsense" in naru("rule", "test", "-c", config("nonsense 1\n"), "-t", "a", "-m", "",
@@ -298,6 +298,6 @@ def test_explain_says_how_it_stands_with_a_client(own_broker, join):
     wait_until(lambda: own_broker.is_disconnected("car1"), what="the disconnect")
     join(own_broker).publish("a", b"x", 1)
     told = naru(*ask, "car1")
-    assert "It is away" in told and "1 messages wait" in told
+    assert "The client is offline" in told and "1 messages are queued" in told
     unknown = json.loads(naru("--json", *ask, "nobody", code=1))
     assert unknown["known"] is False and len(unknown["explanation"]) == 2

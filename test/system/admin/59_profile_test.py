@@ -56,7 +56,8 @@ def test_a_change_of_the_profile_takes_a_restart(start_broker):
     broker.config_file.write_text(text.replace("profile pi", "profile server"))
     status, answer = broker.api("POST", "/v1/config/reload")
     assert status == 200, answer
-    changed = [each.split()[0] for each in answer["problems"] if "restart narud for it" in each]
+    changed = [each.split()[0] for each in answer["problems"]
+               if "restart narud to apply it" in each]
     assert changed == ["profile", "commit_interval", "memory_limit"], answer
 
 

@@ -179,7 +179,7 @@ def test_a_refusal_is_explained_once_with_its_rule(broker, alice, acl_file):
 def test_a_refusal_for_a_name_with_a_wildcard_says_so(broker, join, acl_file, name, options):
     client = join(broker, V5, **options)
     assert client.publish("own/x", b"no", 1).code == NOT_AUTHORIZED
-    wait_until(lambda: f"{acl_file}: the {name} has '+' or '#' in it and may not stand in a topic"
+    wait_until(lambda: f"{acl_file}: the {name} contains '+' or '#' and cannot be used in a topic"
                in broker.log(), what="the explanation")
 
 

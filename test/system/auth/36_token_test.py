@@ -45,7 +45,7 @@ def test_each_algorithm_lets_in_whom_its_key_has_signed(start_broker, join, dial
         assert broker.session(f"client{number}")["user"] == "car1"
         other = token("car2", algorithm, key)
         dial(broker, version).connect("c", refused(version), username="car1", password=other)
-    wait_until(lambda: "names another user" in broker.log())
+    wait_until(lambda: "is for a different user" in broker.log())
 
 
 def test_mosquitto_and_paho_with_a_token(start_broker, tools, keys, version):
@@ -70,18 +70,18 @@ def test_mosquitto_and_paho_with_a_token(start_broker, tools, keys, version):
 
 
 @pytest.mark.parametrize("make, why", [
-    (lambda keys: "secret", "no token"),
+    (lambda keys: "secret", "not a JWT"),
     (lambda keys: "a.b.c", "base64url"),
     (lambda keys: token(lifetime=-6), "has expired"),
     (lambda keys: token(nbf=4_000_000_000), "not valid yet"),
-    (lambda keys: token(exp="never"), "no time"),
-    (lambda keys: token(key=b"x" * 32), "none of our keys"),
-    (lambda keys: token()[:-3], "none of our keys"),
-    (lambda keys: token("car1", "HS256", keys.public(keys.rsa).read_bytes()), "none of our keys"),
-    (lambda keys: token("car1", "RS256", keys.ec), "none of our keys"),
+    (lambda keys: token(exp="never"), "not a valid timestamp"),
+    (lambda keys: token(key=b"x" * 32), "no configured key"),
+    (lambda keys: token()[:-3], "no configured key"),
+    (lambda keys: token("car1", "HS256", keys.public(keys.rsa).read_bytes()), "no configured key"),
+    (lambda keys: token("car1", "RS256", keys.ec), "no configured key"),
     (lambda keys: token(header={"crit": ["exp"]}), "critical"),
-    (lambda keys: without_signature("none"), "none of HS256"),
-    (lambda keys: without_signature("HS256"), "none of our keys"),
+    (lambda keys: without_signature("none"), "not HS256"),
+    (lambda keys: without_signature("HS256"), "no configured key"),
 ])
 def test_what_is_wrong_with_a_token_keeps_its_client_out(start_broker, dial, keys, make, why):
     broker = closed_broker(start_broker, f"jwt_secret_file {keys.secret}",
@@ -204,7 +204,7 @@ def test_a_connection_ends_with_its_token(start_broker, join, dial, keys, versio
             assert said.property("reason_string") == "the token has expired"
     long.ping()
     assert broker.counter("protocol_errors") == 0
-    assert "its token has expired" in broker.log()
+    assert "JWT has expired" in broker.log()
 
 
 def test_its_will_goes_out_when_a_token_ends(start_broker, join, keys):
@@ -232,7 +232,7 @@ def test_a_key_that_is_withdrawn_ends_whom_it_let_in(start_broker, join, dial, k
     ("jwt_key_file /nowhere/keys.pem", "No such file"),
     ("jwt_key_file PRIVATE", "only the issuer"),
     ("jwt_key_file SECRET", "PEM"),
-    ("jwt_secret_file PUBLIC", "name it in jwt_key_file"),
+    ("jwt_secret_file PUBLIC", "use jwt_key_file for it"),
     ("jwt_secret_file SHORT", "32 bytes"),
     ("jwt_issuer https://id.example", "needs a jwt_key_file or jwt_secret_file"),
 ])
@@ -270,5 +270,5 @@ def test_secrets_and_signatures_stay_out_of_the_log(start_broker, dial, keys):
     broker = closed_broker(start_broker, f"jwt_secret_file {keys.secret}", "log_type all")
     text = token(key=b"y" * 32)
     dial(broker).connect("c", refused(V5), username="car1", password=text)
-    wait_until(lambda: "none of our keys" in broker.log())
+    wait_until(lambda: "no configured key" in broker.log())
     assert text.split(".")[2] not in broker.log()

@@ -145,9 +145,9 @@ def test_the_user_name_of_connect_must_be_the_one_that_is_proved(broker, dial):
 
 
 @pytest.mark.parametrize("user, password, why", [
-    ("alice", "pen", "its proof is wrong"),
-    ("nobody", "pencil", "no line for SCRAM"),
-    ("bob", "b", "no line for SCRAM"),
+    ("alice", "pen", "wrong SCRAM proof"),
+    ("nobody", "pencil", "no SCRAM entry"),
+    ("bob", "b", "no SCRAM entry"),
 ])
 def test_a_wrong_proof_is_refused(broker, dial, user, password, why):
     client = dial(broker)

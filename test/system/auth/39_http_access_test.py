@@ -67,7 +67,7 @@ def test_the_service_decides_who_comes_in(gated, service, join, dial, version):
                      "address": "127.0.0.1"}
     assert second["client_id"] == "car2"
     assert broker.session("car1")["user"] == "alice"
-    wait_until(lambda: "auth_http_url denies it" in broker.log())
+    wait_until(lambda: "denied by auth_http_url" in broker.log())
     assert broker.counter("failed_access_calls") == 0
 
 
@@ -77,7 +77,7 @@ def test_any_other_answer_is_a_failure_and_counted(gated, service, dial, status)
     broker = gated()
     dial(broker).connect("c", unavailable(V5), username="a", password="b")
     assert broker.counter("failed_access_calls") == 1
-    explained(broker, f"auth_http_url failed: it answered {status}")
+    explained(broker, f"auth_http_url failed: HTTP status {status}")
     assert service.asked("/elsewhere") == [], "nobody follows it elsewhere"
 
 
@@ -89,7 +89,7 @@ def test_no_answer_in_time_is_a_failure(gated, service, dial, join, version):
     dial(broker, version).connect("c", unavailable(version), username="a", password="b")
     bounds.below(time.monotonic() - begun, 5, "seconds until the refusal")
     assert broker.counter("failed_access_calls") == 1
-    explained(broker, "auth_http_url failed: no answer within 1500ms")
+    explained(broker, "auth_http_url failed: no response within 1500ms")
     service.allow = lambda question: 200
     join(broker, V5, username="a", password="b").ping()
 
@@ -327,14 +327,14 @@ def test_no_answer_allows_nothing(ruled, service, join):
     client.send(publish_packet("a", b"x", 1, 9))
     assert client.expect(Kind.PUBACK).code == NOT_AUTHORIZED
     assert broker.counter("failed_access_calls") == 2
-    explained(broker, "acl_http_url failed: it answered 500")
+    explained(broker, "acl_http_url failed: HTTP status 500")
 
 
 def test_a_will_that_the_service_did_not_answer_for_is_no_refusal(ruled, service, dial, version):
     service.allow = lambda question: 500
     broker = ruled()
     dial(broker, version).connect("c", unavailable(version), will=Will("a", b"x", 1))
-    explained(broker, "acl_http_url failed: it answered 500")
+    explained(broker, "acl_http_url failed: HTTP status 500")
 
 
 def test_a_will_is_asked_for_as_well(ruled, service, join, dial):
@@ -392,7 +392,7 @@ def test_a_reload_ends_what_is_not_allowed_any_more(ruled, service, join, versio
     assert broker.api("POST", "/v1/config/reload")[0] == 200
     wait_until(lambda: filters_of(broker, "car1") == ["broken", "car1/#", "news"],
                what="the end of what is denied, and of nothing else")
-    explained(broker, "acl_http_url denies what it has subscribed to")
+    explained(broker, "acl_http_url denies an existing subscription")
     other = join(broker, V5, "car2")
     assert other.publish("car2/t", b"not for car1", 1).code < 0x80
     client.publish("car1/t", b"mine", 1)

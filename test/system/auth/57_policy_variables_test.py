@@ -140,10 +140,10 @@ def test_mosquitto_clients_with_claims(with_tokens, tools, version):
     ({"fleet": True}, "no value for ${jwt.fleet}"),
     ({"fleet": 1.5}, "no value for ${jwt.fleet}"),
     ({"fleet": "x" * 257}, "no value for ${jwt.fleet}"),
-    ({"fleet": "+"}, "the value of ${jwt.fleet} may not stand in a topic"),
-    ({"fleet": "#"}, "the value of ${jwt.fleet} may not stand in a topic"),
-    ({"fleet": "we+st"}, "the value of ${jwt.fleet} may not stand in a topic"),
-    ({"fleet": "we\0st"}, "the value of ${jwt.fleet} may not stand in a topic"),
+    ({"fleet": "+"}, "the value of ${jwt.fleet} is not allowed in a topic"),
+    ({"fleet": "#"}, "the value of ${jwt.fleet} is not allowed in a topic"),
+    ({"fleet": "we+st"}, "the value of ${jwt.fleet} is not allowed in a topic"),
+    ({"fleet": "we\0st"}, "the value of ${jwt.fleet} is not allowed in a topic"),
 ])
 def test_what_is_no_value_grants_nothing_and_says_so(with_tokens, join, unique, claims, why):
     broker = with_tokens("pattern readwrite fleet/${jwt.fleet}/#")
@@ -269,7 +269,7 @@ def test_a_wildcard_in_a_certificate_is_no_value(start_broker, fleet, acl):
     odd = fleet.dial(broker, fleet.odd, "odd")
     for topic in "unit/R/a", "unit/RD/a", "unit/trucks/a":
         assert odd.publish(topic, b"no", 1).code == NOT_AUTHORIZED
-    assert "the value of ${cert.ou} may not stand in a topic" in denial_of(broker, "odd")
+    assert "the value of ${cert.ou} is not allowed in a topic" in denial_of(broker, "odd")
     odd.close()
 
 
@@ -359,7 +359,8 @@ def test_an_unknown_variable_is_an_error_with_its_line(acl, tmp_path):
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
             timeout=60, check=False)
         assert done.returncode in (1, 2)
-        assert f"{file}:3: " in done.stdout and "'${cert.CN}' is no variable" in done.stdout
+        assert f"{file}:3: " in done.stdout
+        assert "'${cert.CN}' is not a known variable" in done.stdout
         assert "${cert.cn}" in done.stdout, "what there is"
         assert f"{file}:4: " in done.stdout and "'pattern'" in done.stdout
         assert f"{file}:5: " in done.stdout
@@ -382,5 +383,5 @@ def test_naru_explains_what_the_rules_know(with_tokens, join):
     join(broker, V5, "car1", **bearer(fleet="west"))
     done = subprocess.run([naru_binary(), "--socket", broker.api_socket, "clients", "explain",
                            "car1"], stdout=subprocess.PIPE, text=True, check=True, timeout=30)
-    assert "Its rights know ${jwt.fleet} as 'west'." in done.stdout
-    assert "Its rights name ${cert.ou}, for which it has no value." in done.stdout
+    assert "Its ACL patterns expand ${jwt.fleet} to 'west'." in done.stdout
+    assert "Its ACL patterns use ${cert.ou}, which has no value for this client." in done.stdout

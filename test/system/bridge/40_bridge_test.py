@@ -570,7 +570,7 @@ def test_tls_with_a_certificate_of_its_own(authority, start_broker, join):
 
 
 @pytest.mark.parametrize("holds, what, is_red", [
-    ((-2 * HOUR, -HOUR), "ran out at 20", True), ((0, 13 * DAY), "runs out at 20", False),
+    ((-2 * HOUR, -HOUR), "expired at 20", True), ((0, 13 * DAY), "expires at 20", False),
 ], ids=["late", "soon"])
 def test_a_certificate_of_its_own_that_runs_out_is_told(authority, start_broker, holds, what,
                                                         is_red):

@@ -50,7 +50,7 @@ def found_with(node):
     wait_until(lambda: answers(node), 10, "the socket")
     told = naru(node, "cluster", "init")
     assert told.returncode == 0, told
-    assert told.stdout.startswith("cluster lan is founded with this node")
+    assert told.stdout.startswith("cluster lan was created with this node")
     assert answers(node)
     return node.wait_for_ports()
 
@@ -154,7 +154,7 @@ def test_a_node_founds_a_cluster_with_all_it_has(machine, join, unique):
     assert reader.take().payload == b"kept"
     told = naru(late, "status")
     assert told.returncode != 0 and "naru cluster init" in told.stderr
-    assert "joins nobody" in late.get("/v1/nodes")["problems"][0]
+    assert "cannot join one" in late.get("/v1/nodes")["problems"][0]
 
 
 def test_no_second_cluster_is_founded(machine, broker):
@@ -168,4 +168,4 @@ def test_no_second_cluster_is_founded(machine, broker):
     alone = machine(3, MULTICAST)
     found_with(alone.launch())
     told = naru(alone, "cluster", "init")
-    assert told.returncode != 0 and "belongs to a cluster already" in told.stderr
+    assert told.returncode != 0 and "already belongs to a cluster" in told.stderr

@@ -221,7 +221,7 @@ def test_a_copy_of_a_nodes_data_does_not_run_beside_it(own_cluster, servers):
     copy.launch()
     copy.expected_to_run = False
     assert copy.process.wait(20) == 1
-    assert "runs with a copy of this data: stop it" in copy.log()
+    assert "is running with a copy of this node's data: stop it" in copy.log()
     assert own_cluster.is_whole()
     assert "another process" not in node.log()
 
@@ -240,7 +240,7 @@ def test_a_release_below_the_feature_level_of_its_cluster_does_not_start(own_clu
     node.launch()
     node.expected_to_run = False
     assert node.process.wait(20) == 1
-    assert "at feature level 2, and this release ends at 1; start a later one" in node.log()
+    assert "at feature level 2, and this release supports up to 1; upgrade this node" in node.log()
     assert file.read_bytes() == raised
 
 

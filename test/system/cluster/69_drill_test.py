@@ -27,7 +27,7 @@ def test_without_a_seed_it_says_which_it_took():
 
 def test_a_machine_without_the_simulator_is_told_where_it_comes_from(tmp_path):
     alone = shutil.copy(naru_binary(), tmp_path / "naru")
-    assert "the package naru installs it" in drill("--minutes", 1, binary=alone, code=1)
+    assert "install the naru package" in drill("--minutes", 1, binary=alone, code=1)
 
 
 def test_what_cannot_be_drilled_is_refused():

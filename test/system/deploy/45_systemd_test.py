@@ -143,7 +143,7 @@ def test_a_shard_that_hangs_ends_the_signs_of_life(systemd, watched, thread):
     expect_signs_of_life(systemd)
     with Stopped(watched.process, thread):
         wait_until(lambda: falls_silent(systemd), what="silence")
-        assert "does not answer" in systemd.last("STATUS")
+        assert "is not responding" in systemd.last("STATUS")
         assert "no_progress" in watched.log()
     expect_signs_of_life(systemd)
     assert systemd.last("STATUS").startswith("listening on")

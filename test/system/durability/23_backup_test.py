@@ -143,14 +143,15 @@ def test_restore_refuses_what_it_must(own_broker, backup, tmp_path):
     assert "not empty" in naru("store", "restore", backup, "--data", target, code=1)
     assert [path.name for path in target.iterdir()] == ["mine"]
     target = tmp_path / "fresh"
-    assert "no backup" in naru("store", "restore", tmp_path / "nowhere", "--data", target, code=2)
+    assert "is not a backup" in naru("store", "restore", tmp_path / "nowhere", "--data", target,
+                                     code=2)
     manifest = json.loads((backup / "backup.json").read_text())
     newer = dict(manifest, format=manifest["format"] + 1)
     (backup / "backup.json").write_text(json.dumps(newer))
     assert "that release" in naru("store", "restore", backup, "--data", target, code=1)
     (backup / "backup.json").write_text(json.dumps(manifest))
     (backup / "store" / manifest["files"][0]["name"]).unlink()
-    assert "not whole" in naru("store", "restore", backup, "--data", target, code=1)
+    assert "is incomplete" in naru("store", "restore", backup, "--data", target, code=1)
     assert not (target / "store").exists()
 
 

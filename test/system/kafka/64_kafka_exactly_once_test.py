@@ -72,7 +72,7 @@ def test_who_takes_the_place_of_a_sink_is_told_of(kafka, start_sink, join, uniqu
     subprocess.run(["kcat", "-P", "-b", kafka.address, "-t", other, "-X",
                     f"transactional.id={name}"], input=b"x\n", check=True, capture_output=True)
     send(join(broker), "a", range(10, 20))
-    wait_until(lambda: "another narud runs with a copy of this store" in broker.log(), 20,
+    wait_until(lambda: "another narud is running with a copy of this store" in broker.log(), 20,
                "the reason in the log")
     await_drained(broker)
     assert sink(broker)["state"] == "delivering"

@@ -198,7 +198,7 @@ def test_a_fast_publisher_waits_and_loses_nothing(start_broker, join, version, q
     assert broker.counter("throttled") > 0
     known = broker.session(publisher.client_id)
     assert known["throttled"] > 0
-    assert any("faster than its limit" in said for said in known["explain"])
+    assert any("exceeded its rate limit" in said for said in known["explain"])
     assert broker.session(subscriber.client_id)["throttled"] == 0
 
 

@@ -63,7 +63,7 @@ def test_no_password_and_an_empty_one_are_refused(start_broker, dial, tmp_path, 
             client = dial(broker, version)
             client.connect(f"of-{user}", BAD_PASSWORD[version], username=user, **given)
             assert client.expect_closed() == []
-    wait_until(lambda: broker.log().count("it gave no password, or an empty one") == 2,
+    wait_until(lambda: broker.log().count("the password is missing or empty") == 2,
                what="the reasons")
 
 

@@ -158,7 +158,7 @@ def test_the_log_says_what_broke_the_protocol(broker, join, version):
     wait_until(lambda: lines_of(broker, client), what="a line in the log")
     (line,) = lines_of(broker, client)
     assert "what=protocol" in line and "127.0.0.1" in line
-    assert "malformed_packet in publish: a topic may not be empty nor contain wildcards" in line
+    assert "malformed_packet in publish: the topic is empty or contains wildcards" in line
 
 
 def test_the_log_is_quiet_about_who_leaves_or_is_taken_over(broker, join, version):

@@ -121,11 +121,11 @@ def refused_with(client):
 def test_a_client_is_told_what_was_wrong(broker, join):
     client = join(broker, V5)
     client.send(frame(Kind.PUBLISH, b"\x00\x03a/+\x00x"))
-    assert refused_with(client) == (0x81, "a topic may not be empty nor contain wildcards")
+    assert refused_with(client) == (0x81, "the topic is empty or contains wildcards")
 
 
 def test_a_text_too_large_for_the_client_is_left_out(broker, join):
-    client = join(broker, V5, properties={"maximum_packet_size": 50})
+    client = join(broker, V5, properties={"maximum_packet_size": 46})  # One byte too few.
     client.send(frame(Kind.PUBLISH, b"\x00\x03a/+\x00x"))
     assert refused_with(client) == (0x81, None)
 
@@ -162,7 +162,7 @@ def test_who_does_not_ask_for_problems_hears_codes_alone(broker, join, unique):
     assert answers[4].codes == [1, 0x8F]
     assert all(answer.properties == [] for answer in answers)
     client.send(frame(Kind.PUBLISH, b"\x00\x03a/+\x00x"))
-    assert refused_with(client) == (0x81, "a topic may not be empty nor contain wildcards")
+    assert refused_with(client) == (0x81, "the topic is empty or contains wildcards")
 
 
 def test_a_success_is_as_small_as_ever(broker, join, unique):
@@ -192,4 +192,4 @@ def test_a_taken_over_client_hears_why(broker, join):
 def test_a_malformed_connect_is_told_what_was_wrong(broker, dial):
     client = dial(broker, V5)
     client.connect("c", 0x82, properties=[("receive_maximum", 5), ("receive_maximum", 5)])
-    assert client.connack.property("reason_string") == "a property stands twice that may stand once"
+    assert client.connack.property("reason_string") == "duplicate property"

@@ -236,7 +236,7 @@ def test_a_directory_that_hangs_is_told_and_does_not_keep_narud(start_broker, jo
     part.unlink()
     os.mkfifo(part)  # Whoever opens it waits for the other side.
     broker.start()
-    wait_until(lambda: broker.get("/v1/sinks")["sinks"][0]["last_error"] == "it hangs",
+    wait_until(lambda: broker.get("/v1/sinks")["sinks"][0]["last_error"] == "the target is hung",
                what="the sink's state")
     began = time.monotonic()
     assert broker.terminate() == 0

@@ -216,7 +216,7 @@ def test_a_stream_without_a_section_is_told_and_can_be_cleared(rules_broker, joi
     assert "stream_left stream=fast records=1" in rules_broker.log()
     listed = naru(rules_broker, "stream", "list").splitlines()
     assert [line.split("\t")[4] for line in listed if line.startswith("fast")] == \
-        ["none: in no section"]
+        ["none: not configured"]
     naru(rules_broker, "stream", "clear", "fast", "--yes")
     assert "fast" not in naru(rules_broker, "stream", "list")
 

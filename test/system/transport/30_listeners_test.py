@@ -111,12 +111,13 @@ def test_what_a_killed_broker_left_is_taken_over(start_broker, tmp_path, unique)
 def test_a_unix_socket_in_use_and_a_plain_file_are_left_alone(start_broker, tmp_path):
     path = str(tmp_path / "mqtt.sock")
     start_broker(f"listener 0 {path}\nlistener auto 127.0.0.1\n")
-    assert "another program answers there" in refused_start(tmp_path, f"listener 0 {path}\n")
+    said = refused_start(tmp_path, f"listener 0 {path}\n")
+    assert "another program is listening on this socket" in said
     unix_client(path).connect("still-served")
     note = tmp_path / "note"
     note.write_text("keep me")
     said = refused_start(tmp_path, f"listener 0 {note}\n")
-    assert "no socket" in said and "refused.conf:2: error: " in said
+    assert "is not a socket" in said and "refused.conf:2: error: " in said
     assert note.read_text() == "keep me"
 
 

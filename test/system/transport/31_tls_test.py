@@ -282,7 +282,7 @@ def test_a_silent_handshake_holds_no_connection(start_broker, fleet):
     broker = start_broker(fleet.listener())
     with socket.create_connection(("127.0.0.1", broker.port), timeout=20) as stream:
         assert stream.recv(10) == b""
-    assert "took too long" in broker.log()
+    assert "timed out" in broker.log()
 
 
 def test_a_will_follows_a_tls_connection_that_ends(start_broker, fleet):
@@ -300,10 +300,10 @@ def test_a_will_follows_a_tls_connection_that_ends(start_broker, fleet):
     ("certfile", "/nowhere/a.crt", "No such file"),
     ("certfile", "KEY", "PEM"),
     ("keyfile", "/nowhere/a.key", "No such file"),
-    ("keyfile", "OTHER", "not the key of certfile"),
-    ("cafile", "/nowhere/ca.crt", "authorities"),
-    ("cafile", "KEY", "authorities"),
-    ("crlfile", "CERT", "revoked"),
+    ("keyfile", "OTHER", "key does not match certfile"),
+    ("cafile", "/nowhere/ca.crt", "CA certificates"),
+    ("cafile", "KEY", "CA certificates"),
+    ("crlfile", "CERT", "revocation lists"),
     ("ciphers", "NO-SUCH-CIPHER", "openssl ciphers"),
     ("ciphers_tls1.3", "TLS_NONE", "openssl ciphers"),
 ])

@@ -79,7 +79,7 @@ def test_a_header_that_comes_too_late_is_not_waited_for(start_broker):
     with socket.create_connection(("127.0.0.1", broker.port), timeout=20) as stream:
         stream.sendall(BLOCK[:10])
         assert stream.recv(10) == b""
-    assert "took too long" in broker.log()
+    assert "timed out" in broker.log()
 
 
 @HEADERS

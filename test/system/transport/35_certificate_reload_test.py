@@ -103,7 +103,7 @@ def test_who_is_revoked_is_ended_and_stays_out(start_broker, place, version):
     kept.ping()
     assert place.is_refused(broker, place.lost)
     place.dial(broker, place.car, version).connect("car2")
-    assert "its certificate is revoked" in broker.log()
+    assert "the client certificate is revoked" in broker.log()
 
 
 def test_a_ticket_from_before_does_not_bring_a_revoked_certificate_back(start_broker, place):
@@ -137,9 +137,9 @@ def change_line(broker, key, value):
     return at + 1
 
 
-@pytest.mark.parametrize("key, hint", [("certfile", "No such file"), ("keyfile", "not the key of"),
-                                       ("crlfile", "revoked"), ("cafile", "authorities"),
-                                       ("ciphers", "openssl ciphers")])
+@pytest.mark.parametrize("key, hint", [
+    ("certfile", "No such file"), ("keyfile", "key does not match"),
+    ("crlfile", "revocation lists"), ("cafile", "CA certificates"), ("ciphers", "openssl ciphers")])
 def test_a_wrong_file_keeps_all_of_the_old_and_names_its_line(start_broker, place, tmp_path, key,
                                                               hint):
     acl = tmp_path / "acl"
@@ -183,20 +183,20 @@ def list_notices(broker):
     done = subprocess.run([narud_binary(), "--check", "-c", str(broker.config_file)],
                           stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60,
                           check=False)
-    assert (done.returncode, done.stdout) == (0, "the configuration is good\n"), done
+    assert (done.returncode, done.stdout) == (0, "the configuration is valid\n"), done
     return done.stderr.splitlines()
 
 
 @pytest.mark.parametrize("key, change, holds, what, is_red", [
-    ("crlfile", cut_list, (-2 * HOUR, -HOUR), "the list of CN=Test Authority ran out at 20", True),
-    ("crlfile", cut_list, (0, 13 * DAY), "the list of CN=Test Authority runs out at 20", False),
+    ("crlfile", cut_list, (-2 * HOUR, -HOUR), "the CRL of CN=Test Authority expired at 20", True),
+    ("crlfile", cut_list, (0, 13 * DAY), "the CRL of CN=Test Authority expires at 20", False),
     ("certfile", cut_certificate, (-2 * HOUR, -HOUR),
-     "the certificate of CN=localhost ran out at 20", True),
+     "the certificate of CN=localhost expired at 20", True),
     ("certfile", cut_certificate, (HOUR, 20 * DAY),
-     "the certificate of CN=localhost holds only from 20", True),
+     "the certificate of CN=localhost is not valid until 20", True),
     ("certfile", cut_certificate, (0, 13 * DAY),
-     "the certificate of CN=localhost runs out at 20", False),
-    ("crlfile", add_authority, None, "there is no list of CN=Other: ", False),
+     "the certificate of CN=localhost expires at 20", False),
+    ("crlfile", add_authority, None, "there is no CRL of CN=Other: ", False),
 ], ids=["list", "soon_list", "certificate", "early_certificate", "soon_certificate", "no_list"])
 def test_what_does_not_hold_is_told_and_refuses_no_start(start_broker, place, key, change, holds,
                                                          what, is_red):
@@ -220,10 +220,10 @@ def test_a_list_that_runs_out_meanwhile_turns_the_status_red(start_broker, place
     broker = start_broker(place.listener() + "listener auto 127.0.0.1\n")
     assert reload(broker) == [] and broker.status()["health"] == "green"
     place.authority.revocations(holds=(0, 10))
-    assert " runs out at 20" in reload(broker)[0]
+    assert " expires at 20" in reload(broker)[0]
     wait_until(lambda: broker.status()["health"] == "red", 40)
     problems = broker.status()["problems"]
-    assert len(problems) == 1 and "crlfile" in problems[0] and " ran out at 20" in problems[0]
+    assert len(problems) == 1 and "crlfile" in problems[0] and " expired at 20" in problems[0]
     told = subprocess.run([naru_binary(), "--socket", broker.api_socket, "metrics"], text=True,
                           stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, timeout=60, check=True)
     assert "\nnaru_problems 1\n" in told.stdout

@@ -31,7 +31,7 @@ constexpr std::array client_columns = {
     Column{"SINCE", "connected_at"},
 };
 
-constexpr const char* who_is_there = "`naru clients` lists those that are there";
+constexpr const char* who_is_there = "`naru clients` lists the known clients";
 
 std::string client_cell(const Json& client, std::string_view path) {
   const Json value = find_member(client, path);
@@ -82,9 +82,10 @@ Outcome run_explain(const Invocation& invocation, const ClientsOptions& options)
   if (!known && client.error().code != Errc::not_found) return client.error();
   Json told = known ? find_member(*client, "explain") : Json::array();
   if (!known) {
-    told.push_back("It is not connected and has no session: it never came, or its session ended.");
     told.push_back(
-        "If it tries and is refused, the log says why: look for denied and its client id.");
+        "The client is not connected and has no session: it never connected, or its session "
+        "ended.");
+    told.push_back("If its connections are rejected, search the log for denied and its client id.");
   }
   if (output_shape(invocation.json) == Shape::json) {
     print_json({{"client_id", options.client_id}, {"known", known}, {"explanation", told}});
@@ -129,7 +130,7 @@ Outcome run_kick(const Invocation& invocation, const ClientsOptions& options) {
   if (invocation.json) {
     print_json(*answer);
   } else {
-    print(printable(options.client_id) + " was disconnected; it may come back\n");
+    print(printable(options.client_id) + " was disconnected; it may reconnect\n");
   }
   return ExitCode::done;
 }
@@ -183,7 +184,7 @@ void add_limit(CLI::App* command, const Options& options, const char* help) {
 }
 
 void add_client_id(CLI::App* command, const Options& options) {
-  command->add_option("client_id", options->client_id, "The client's id")
+  command->add_option("client_id", options->client_id, "Client id")
       ->required()
       ->check(refuse_empty)
       ->type_name("CLIENT_ID");
@@ -192,16 +193,16 @@ void add_client_id(CLI::App* command, const Options& options) {
 }  // namespace
 
 void add_clients_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* clients = app.add_subcommand("clients", "List clients, explain or disconnect one");
+  CLI::App* clients = app.add_subcommand("clients", "List, inspect or disconnect clients");
   const auto options = std::make_shared<ClientsOptions>();
   clients->fallthrough();
   clients->require_subcommand(0, 1);
   clients->footer("Example: naru clients show car-0001");
   const CLI::Option* const id =
-      clients->add_option("client_id", options->client_id, "The same as show CLIENT_ID")
+      clients->add_option("client_id", options->client_id, "Same as show CLIENT_ID")
           ->check(refuse_empty)
           ->type_name("CLIENT_ID");
-  add_limit(clients, options, "At most so many clients (by default all)");
+  add_limit(clients, options, "List at most this many clients (default: all)");
   clients->callback([&invocation, options, clients, id] {
     if (!clients->get_subcommands().empty()) {
       // One more than the command takes has come here: `kick a b` must not be `kick b`.
@@ -212,49 +213,53 @@ void add_clients_command(CLI::App& app, Invocation& invocation) {
     invocation.run = [&invocation, options, run] { return run(invocation, *options); };
   });
 
-  CLI::App* list = clients->add_subcommand("list", "Who is connected or has a session");
+  CLI::App* list =
+      clients->add_subcommand("list", "List connected clients and persistent sessions");
   list->footer("Example: naru clients list --connected --json");
-  list->add_flag("--connected", options->connected, "Only those who are connected");
-  add_limit(list, options, "At most so many clients (by default all)");
+  list->add_flag("--connected", options->connected, "List only connected clients");
+  add_limit(list, options, "List at most this many clients (default: all)");
   call_back(list, invocation, options, run_list);
 
-  CLI::App* show = clients->add_subcommand("show", "One client in full, and how it stands with it");
+  CLI::App* show = clients->add_subcommand("show", "Show a client's details and state");
   show->footer("Example: naru clients show car-0001");
   add_client_id(show, options);
   call_back(show, invocation, options, run_show);
 
   CLI::App* explain = clients->add_subcommand(
-      "explain", "Why a client is connected or not, and what it waits for, in sentences");
+      "explain", "Explain a client's connection state and pending messages");
   explain->footer("Example: naru clients explain car-0001");
   add_client_id(explain, options);
   call_back(explain, invocation, options, run_explain);
 
-  CLI::App* kick = clients->add_subcommand("kick", "End a client's connection; its session stays");
+  CLI::App* kick = clients->add_subcommand("kick", "Disconnect a client and keep its session");
   kick->footer("Example: naru clients kick car-0001 --reason 'new certificate'");
   add_client_id(kick, options);
-  kick->add_option("--reason", options->reason,
-                   "For the log and, as the reason string of 0x98, for an MQTT 5 client")
+  kick->add_option(
+          "--reason", options->reason,
+          "Log this reason, and send it to an MQTT 5 client with 0x98 (Administrative action)")
       ->type_name("TEXT");
   call_back(kick, invocation, options, run_kick);
 
   CLI::App* forget = clients->add_subcommand(
-      "forget", "End the session of a client that is away: its filters, and what waits for it");
+      "forget", "Delete an offline client's session, with its subscriptions and queued messages");
   forget->footer("Example: naru clients forget local.house7");
   add_client_id(forget, options);
   call_back(forget, invocation, options, run_forget);
 }
 
 void add_subscriptions_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* command = app.add_subcommand("subscriptions", "Who wants what");
+  CLI::App* command = app.add_subcommand("subscriptions", "List subscriptions");
   const auto options = std::make_shared<ClientsOptions>();
   command->footer("Example: naru subscriptions --topic vehicles/car-0001/telemetry");
-  command->add_option("--filter", options->filter, "Only this very filter")->check(fault_of_filter);
-  command->add_option("--topic", options->topic, "Only filters that match this topic")
+  command->add_option("--filter", options->filter, "List only this exact filter")
+      ->check(fault_of_filter);
+  command->add_option("--topic", options->topic, "List only filters that match this topic")
       ->check(fault_of_topic);
-  command->add_option("--client", options->client_id, "Only this client's")
+  command->add_option("--client", options->client_id, "List only this client's subscriptions")
       ->type_name("CLIENT_ID")
       ->check(refuse_empty);
-  add_limit(command, options, "At most about so many, by default all; a client's are never split");
+  add_limit(command, options,
+            "List about this many, without splitting a client's subscriptions (default: all)");
   call_back(command, invocation, options, run_subscriptions);
 }
 

@@ -29,7 +29,8 @@ Outcome run_init(const Invocation& invocation) {
     print_json(*answer);
   } else {
     print("cluster " + member_cell(*answer, "cluster") +
-          " is founded with this node; others join it by cluster_seeds or cluster_multicast\n");
+          " was created with this node; other nodes can join with cluster_seeds or "
+          "cluster_multicast\n");
   }
   return ExitCode::done;
 }
@@ -37,12 +38,13 @@ Outcome run_init(const Invocation& invocation) {
 }  // namespace
 
 void add_cluster_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* cluster = app.add_subcommand("cluster", "Found a cluster");
+  CLI::App* cluster = app.add_subcommand("cluster", "Create a cluster");
   cluster->require_subcommand(1);
   cluster->fallthrough();
   cluster->footer("Example: naru cluster init");
   CLI::App* init = cluster->add_subcommand(
-      "init", "Found one with this node alone and all it has, while it waits for a cluster");
+      "init",
+      "Create a cluster from this node and its data; the node must be waiting for a cluster");
   init->footer("Example: naru cluster init");
   init->callback(
       [&invocation] { invocation.run = [&invocation] { return run_init(invocation); }; });

@@ -137,7 +137,7 @@ std::string bash_script(const CLI::App& app) {
 }  // namespace
 
 void add_completion_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* command = app.add_subcommand("completion", "Print a script that completes words");
+  CLI::App* command = app.add_subcommand("completion", "Print a shell completion script");
   const auto shell = std::make_shared<std::string>();
   command->footer("Example: source <(naru completion bash)");
   command->add_option("shell", *shell, "bash or zsh")

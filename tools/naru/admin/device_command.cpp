@@ -85,7 +85,7 @@ Outcome follow_command(ControlClient& broker, Json command, Instant deadline, bo
     if (is_end(state)) return state == "succeeded" ? ExitCode::done : ExitCode::not_done;
     const Duration left = deadline - clock.now();
     if (left.count() <= 0) {
-      return Error{Errc::refused, "the command is still " + state + ", and the time is up; " +
+      return Error{Errc::refused, "the command is still " + state + ", and the wait timed out; " +
                                       "see `naru cmd show " + text_of(command, "device") + " " +
                                       text_of(command, "id") + "`"};
     }
@@ -109,7 +109,7 @@ Result<Json> command_body(const SendOptions& options, Millis expires) {
     Json payload = Json::parse(options.payload, nullptr, false);
     if (payload.is_discarded()) {
       return Error{Errc::invalid, "'" + options.payload +
-                                      "' is not JSON; a text needs its own quotes: '\"text\"'"};
+                                      "' is not JSON; a string needs its own quotes: '\"text\"'"};
     }
     body["payload"] = std::move(payload);
   }
@@ -123,7 +123,7 @@ Outcome run_send(const Invocation& invocation, const SendOptions& options) {
   const auto expires = parse_duration(options.expires);
   if (!expires) return expires.error();
   if (expires->count() == 0) {
-    return Error{Errc::invalid, "--expires 0 leaves the device no time; give it some, such as 60s"};
+    return Error{Errc::invalid, "--expires must be greater than 0, such as 60s"};
   }
   const auto timeout = options.timeout.empty() ? Result<Millis>{*expires + expiry_grace}
                                                : parse_duration(options.timeout);
@@ -202,22 +202,24 @@ void add_send(CLI::App& parent, Invocation& invocation) {
   send->add_option("device", options->device, "The device's client id")
       ->required()
       ->check(refuse_empty);
-  send->add_option("name", options->name, "What it shall do, such as unlock")
+  send->add_option("name", options->name, "Command name, such as unlock")
       ->required()
       ->check(refuse_empty);
-  send->add_option("payload", options->payload, "Details, as JSON")->type_name("JSON");
-  send->add_option("--expires", options->expires, "Give up when nothing was heard of it by then")
+  send->add_option("payload", options->payload, "Command arguments, as JSON")->type_name("JSON");
+  send->add_option("--expires", options->expires,
+                   "Expire the command if the device has not responded within this time")
       ->capture_default_str();
-  send->add_option("--id", options->id, "Your own id: sending it twice is one command")
+  send->add_option("--id", options->id,
+                   "Use this idempotency key: sending it twice creates one command")
       ->type_name("KEY");
   send->add_option("--group", options->group,
-                   "The newest of a group wins: open ones of the device's are superseded")
+                   "Supersede the device's pending commands in this group")
       ->type_name("NAME")
       ->check(refuse_empty);
   send->add_flag("--wait", options->wait,
-                 "Print each state as it comes; end with 0 on succeeded, else 1");
+                 "Print each state change; exit 0 if the command succeeded, 1 if not");
   send->add_option("--timeout", options->timeout,
-                   "Wait at most so long (by default a little longer than --expires)");
+                   "Wait at most this long (default: slightly longer than --expires)");
   send->callback([&invocation, options] {
     invocation.run = [&invocation, options] { return run_send(invocation, *options); };
   });
@@ -242,7 +244,7 @@ void add_one(CLI::App& parent, Invocation& invocation, const char* name, const c
 }  // namespace
 
 void add_cmd_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* cmd = app.add_subcommand("cmd", "Send commands to devices and see what became of them");
+  CLI::App* cmd = app.add_subcommand("cmd", "Send commands to devices and track their results");
   cmd->require_subcommand(1);
   cmd->fallthrough();
   cmd->footer("Example: naru cmd send car-0001 unlock --wait");
@@ -257,7 +259,7 @@ void add_cmd_command(CLI::App& app, Invocation& invocation) {
     invocation.run = [&invocation, options] { return run_list(invocation, *options); };
   });
   add_one(*cmd, invocation, "show", "Show one command with its states", "GET");
-  add_one(*cmd, invocation, "cancel", "Cancel a command whose end is not known yet", "DELETE");
+  add_one(*cmd, invocation, "cancel", "Cancel a pending command", "DELETE");
 }
 
 }  // namespace naru::tools

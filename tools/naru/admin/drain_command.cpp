@@ -18,7 +18,7 @@ std::string left_text(const Json& drain) {
   std::string text = member_cell(drain, "lanes") + " lanes, " + member_cell(drain, "connections") +
                      " clients, " + member_cell(drain, "spooled") + " publishes for other nodes";
   const Json failure = find_member(drain, "failure");
-  return failure.is_string() ? text + "; waits: " + failure.get<std::string>() : text;
+  return failure.is_string() ? text + "; blocked: " + failure.get<std::string>() : text;
 }
 
 Outcome run_drain(const Invocation& invocation) {
@@ -32,7 +32,7 @@ Outcome run_drain(const Invocation& invocation) {
     const auto drain = broker->get("/v1/drain");
     if (!drain) return drain.error();
     if (find_member(*drain, "draining") != Json(true)) {
-      return Error{Errc::refused, "somebody has taken the drain back"};
+      return Error{Errc::refused, "the drain was cancelled"};
     }
     if (find_member(*drain, "safe") == Json(true)) {
       if (tells) {
@@ -43,7 +43,7 @@ Outcome run_drain(const Invocation& invocation) {
       return ExitCode::done;
     }
     const std::string left = left_text(*drain);
-    if (tells && left != told) print("still here: " + left + "\n");
+    if (tells && left != told) print("remaining: " + left + "\n");
     told = left;
     std::this_thread::sleep_for(look_every);
   }
@@ -55,8 +55,8 @@ Outcome run_undo(const Invocation& invocation) {
   const auto ended = broker->call({.method = "DELETE", .path = "/v1/drain"});
   if (!ended) return ended.error();
   print(
-      "this node takes clients again, and keeps the lanes it has; naru lanes move --share gives "
-      "it others\n");
+      "this node accepts clients again and keeps its current lanes; run naru lanes move --share to "
+      "rebalance\n");
   return ExitCode::done;
 }
 
@@ -64,14 +64,13 @@ Outcome run_undo(const Invocation& invocation) {
 
 void add_drain_command(CLI::App& app, Invocation& invocation) {
   CLI::App* command = app.add_subcommand(
-      "drain", "Empty this node, so that it can be stopped without anybody missing it");
+      "drain", "Move lanes and clients off this node so that it can be stopped safely");
   const auto undo = std::make_shared<bool>(false);
-  command->add_flag("--undo", *undo, "Take clients again");
+  command->add_flag("--undo", *undo, "Accept clients again");
   command->footer(
-      "No client can connect to it any more, its lanes go to the other nodes with all they hold,\n"
-      "and who is still connected is asked to go elsewhere. It ends with 'safe to stop'. Ended\n"
-      "early, it goes on by itself; after a restart of the node it has to be said once more, and\n"
-      "begins with what is left.\n"
+      "The node rejects new connections, moves its lanes and their data to the other nodes, and\n"
+      "asks connected clients to use another server. The command prints 'safe to stop' when done.\n"
+      "If you interrupt it, the drain continues. If the node restarts, run it again to finish.\n"
       "Example: naru drain && systemctl stop narud");
   command->callback([&invocation, undo] {
     invocation.run = [&invocation, undo] {

@@ -22,13 +22,12 @@ constexpr std::size_t nodes_most = 300;
 constexpr std::uint32_t minutes_most = 24 * 60;
 
 constexpr const char* explanation =
-    "The simulator has the code that narud runs, for as many nodes as you say, in one process and "
-    "in virtual time: nodes crash and lose what was not synced, links stand still and break, the "
-    "network splits, and clients go on. Then all faults stop, and everything acknowledged has to "
-    "have arrived, once and in order.\n\n"
-    "Nothing of it touches a running broker, its data or the network. The same seed, nodes and "
-    "minutes give the same events, so a failure can be shown to somebody else: report the line "
-    "that it ends with. Ten nodes for ten minutes take some seconds, a hundred some minutes.\n\n"
+    "Simulates a cluster in one process and in virtual time. While clients keep working, nodes "
+    "crash and lose unsynced writes, links stall and break, and the network partitions. Then the "
+    "faults stop, and every acknowledged message must have arrived once and in order.\n\n"
+    "The simulation does not touch a running broker, its data or the network. The same seed, nodes "
+    "and minutes produce the same events, so to report a failure, include the last line of output. "
+    "Ten nodes for ten minutes take seconds; a hundred nodes take minutes.\n\n"
     "Example: naru drill sim --seed 7 --nodes 100 --minutes 10";
 
 struct Drill {
@@ -46,9 +45,9 @@ Result<std::string> find_simulator() {
     const std::filesystem::path path = here / place;
     if (::access(path.c_str(), X_OK) == 0) return path.string();
   }
-  return Error{Errc::not_found, "there is no naru-drill beside naru, nor in " +
+  return Error{Errc::not_found, "naru-drill was not found next to naru or in " +
                                     (here / "../lib/naru").lexically_normal().string() +
-                                    "; the package naru installs it, and a build makes it"};
+                                    "; install the naru package, or build it"};
 }
 
 // What it prints, and whether it ended with 0.
@@ -62,7 +61,7 @@ Result<Said> run_program(const std::vector<std::string>& words) {
   for (const std::string& word : words) arguments.push_back(const_cast<char*>(word.c_str()));
   arguments.push_back(nullptr);
   int ends[2];
-  if (::pipe(ends) != 0) return Error{Errc::io, "no pipe could be made"};
+  if (::pipe(ends) != 0) return Error{Errc::io, "cannot create a pipe"};
   posix_spawn_file_actions_t actions;
   ::posix_spawn_file_actions_init(&actions);
   ::posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
@@ -126,27 +125,27 @@ Outcome run_sim(const Invocation& invocation, const Drill& drill) {
   if (!said) return said.error();
   print_result(said->text, output_shape(invocation.json));
   if (said->passed) return ExitCode::done;
-  return Error{Errc::refused, "the drill failed; the same again: naru drill sim --seed " + seed +
+  return Error{Errc::refused, "the drill failed; to reproduce it: naru drill sim --seed " + seed +
                                   " --nodes " + nodes + " --minutes " + minutes};
 }
 
 }  // namespace
 
 void add_drill_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* drill = app.add_subcommand("drill", "See what a cluster makes of faults");
+  CLI::App* drill = app.add_subcommand("drill", "Test how a cluster handles faults");
   drill->require_subcommand(1);
   drill->fallthrough();
   drill->footer("Example: naru drill sim --nodes 100 --minutes 10");
   const auto wanted = std::make_shared<Drill>();
   CLI::App* sim =
-      drill->add_subcommand("sim", "Let a simulated cluster live through faults, and judge it");
-  sim->add_option("--seed", wanted->seed, "Which run (else any, which is named in the result)")
+      drill->add_subcommand("sim", "Inject faults into a simulated cluster and check the result");
+  sim->add_option("--seed", wanted->seed, "Use this seed (default: random, printed in the result)")
       ->type_name("N");
-  sim->add_option("--nodes", wanted->nodes, "Nodes of the cluster")
+  sim->add_option("--nodes", wanted->nodes, "Number of nodes")
       ->type_name("N")
       ->check(CLI::Range(std::size_t{2}, nodes_most))
       ->capture_default_str();
-  sim->add_option("--minutes", wanted->minutes, "Virtual minutes with faults")
+  sim->add_option("--minutes", wanted->minutes, "Duration of the faults, in virtual minutes")
       ->type_name("N")
       ->check(CLI::Range(std::uint32_t{1}, minutes_most))
       ->capture_default_str();

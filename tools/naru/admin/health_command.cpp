@@ -62,21 +62,20 @@ Outcome run_metrics(const Invocation& invocation) {
 }  // namespace
 
 void add_health_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* command =
-      app.add_subcommand("health", "End with 0 when the broker can do its work, with 1 when not");
+  CLI::App* command = app.add_subcommand("health", "Check readiness; exit 0 if ready, 1 if not");
   const auto live = std::make_shared<bool>(false);
   command->footer("Example: naru health || echo 'take it out of the load balancer'");
-  command->add_flag("--live", *live, "Ask only whether it answers at all");
+  command->add_flag("--live", *live, "Check only that the broker responds");
   command->callback([&invocation, live] {
     invocation.run = [&invocation, live] { return run_health(invocation, *live); };
   });
 }
 
 void add_metrics_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* command = app.add_subcommand("metrics", "Print everything counted, for Prometheus");
+  CLI::App* command = app.add_subcommand("metrics", "Print metrics in the Prometheus text format");
   command->footer(
-      "Example: naru metrics | grep dropped\n\nWith --json one object, of values by name with "
-      "labels.");
+      "Example: naru metrics | grep dropped\n\n"
+      "With --json, prints one object whose keys are metric names with their labels.");
   command->callback([&invocation] { invocation.run = [&] { return run_metrics(invocation); }; });
 }
 

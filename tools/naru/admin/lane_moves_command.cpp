@@ -79,7 +79,7 @@ Outcome run_move(const Invocation& invocation, Wanted wanted) {
   if (!lanes) return lanes.error();
   if (wanted.share) wanted.lanes = share_for(wanted.to, *lanes);
   if (wanted.lanes.empty()) {
-    print("node " + std::to_string(wanted.to) + " has its share already\n");
+    print("node " + std::to_string(wanted.to) + " already has its share of lanes\n");
     return ExitCode::done;
   }
   const Json body{{"lanes", wanted.lanes}, {"to", wanted.to}};
@@ -105,7 +105,7 @@ Outcome run_move(const Invocation& invocation, Wanted wanted) {
     if (there == wanted.lanes.size() || progress->failure.empty()) continue;
     return Error{Errc::unavailable,
                  std::to_string(there) + " of " + std::to_string(wanted.lanes.size()) +
-                     " lanes have moved, the others are where they were. " + progress->failure};
+                     " lanes have moved; the others have not. " + progress->failure};
   }
   print(std::to_string(there) + (there == 1 ? " lane is" : " lanes are") + " on node " +
         std::to_string(wanted.to) + " now\n");
@@ -116,20 +116,18 @@ Outcome run_move(const Invocation& invocation, Wanted wanted) {
 
 void add_lane_moves(CLI::App& lanes, Invocation& invocation) {
   CLI::App* command = lanes.add_subcommand(
-      "move", "Give lanes to another node, with all they hold, while clients go on");
+      "move", "Move lanes and their data to another node while the cluster runs");
   const auto wanted = std::make_shared<Wanted>();
   CLI::Option* numbers =
-      command->add_option("lanes", wanted->lanes, "Their numbers, as naru lanes shows them")
+      command->add_option("lanes", wanted->lanes, "Lane numbers, as shown by naru lanes")
           ->type_name("LANE");
-  command->add_option("--to", wanted->to, "The node that is to have them")
-      ->type_name("NODE")
-      ->required();
+  command->add_option("--to", wanted->to, "Target node number")->type_name("NODE")->required();
   command
       ->add_flag("--share", wanted->share,
-                 "As many as the other nodes have, from those that have the most")
+                 "Move an even share of lanes, from the nodes that lead the most")
       ->excludes(numbers);
   command->footer(
-      "Clients whose sessions move are disconnected once, and find them when they come back.\n"
+      "Clients whose sessions move are disconnected once and resume them when they reconnect.\n"
       "Examples: naru lanes move 17 18 --to 3\n"
       "          naru lanes move --share --to 4");
   command->callback([&invocation, wanted, command] {

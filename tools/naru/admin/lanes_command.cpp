@@ -60,9 +60,9 @@ Outcome run_lanes(const Invocation& invocation, const std::string& key) {
 }  // namespace
 
 void add_lanes_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* command = app.add_subcommand("lanes", "Show which node of the cluster keeps what");
+  CLI::App* command = app.add_subcommand("lanes", "Show which node leads each lane, or move lanes");
   const auto key = std::make_shared<std::string>();
-  command->add_option("client", *key, "Only the lane of this client, device or stream key")
+  command->add_option("client", *key, "Show only the lane of this client id, device or stream key")
       ->type_name("CLIENT_ID");
   command->footer("Example: naru lanes car-0001");
   add_lane_moves(*command, invocation);

@@ -18,8 +18,8 @@ Outcome run_forget(const Invocation& invocation, const std::string& number, bool
       broker->call({.method = "DELETE",
                     .path = "/v1/nodes/" + url_encode(number) + (is_forced ? "?force=true" : "")});
   if (!told) return told.error();
-  print("node " + number + " is given up: its " + find_member(*told, "lanes").dump() +
-        " lanes begin anew on the others\n");
+  print("node " + number + " was removed: its " + find_member(*told, "lanes").dump() +
+        " lanes restart empty on the other nodes\n");
   return ExitCode::done;
 }
 
@@ -40,17 +40,16 @@ Outcome run_nodes(const Invocation& invocation) {
 }  // namespace
 
 void add_nodes_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* command =
-      app.add_subcommand("nodes", "Show the nodes of the cluster, and what is wrong with them");
+  CLI::App* command = app.add_subcommand("nodes", "List cluster members and their problems");
   const auto number = std::make_shared<std::string>();
   command
       ->add_option("--forget", *number,
-                   "A node that is lost for good, with all it kept: its lanes begin anew on the "
-                   "others, and its clients can connect again")
+                   "Remove a permanently lost node and abandon its data: its lanes restart empty "
+                   "on the other nodes, and its clients can reconnect")
       ->type_name("NUMBER");
   const auto is_forced = std::make_shared<bool>(false);
   command->add_flag("--force", *is_forced,
-                    "Forget it though this node sees no more than half of the cluster");
+                    "Remove the node even if this node cannot reach a majority");
   command->footer("Example: naru nodes");
   command->callback([&invocation, number, is_forced] {
     invocation.run = [&invocation, number, is_forced] {

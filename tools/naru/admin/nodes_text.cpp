@@ -19,8 +19,7 @@ std::string laneless_text(const Json& answer) {
         find_member(node, "number") != Json(0) && state != "left" && state != "dead";
     if (!is_there || find_member(node, "lanes") != Json(0)) continue;
     text += "node " + member_cell(node, "number") +
-            " is home to no lane: it has joined later, or was drained; `naru lanes move` gives it "
-            "some\n";
+            " leads no lanes: it joined later or was drained; assign some with `naru lanes move`\n";
   }
   return text;
 }

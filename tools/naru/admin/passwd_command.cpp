@@ -67,7 +67,7 @@ Result<std::string> read_password() {
   } else {
     std::getline(std::cin, password);
   }
-  if (password.empty()) return Error{Errc::refused, "an empty password is none"};
+  if (password.empty()) return Error{Errc::refused, "the password must not be empty"};
   return password;
 }
 
@@ -137,13 +137,14 @@ void add_passwd_command(CLI::App& app, Invocation& invocation) {
   passwd->footer(
       "Example: naru passwd /etc/naru/passwd car-0001\n"
       "The password is asked for, or read from standard input in a pipe.");
-  passwd->add_option("file", options->file, "The password_file, as mosquitto's; made if need be")
+  passwd
+      ->add_option("file", options->file, "Password file in mosquitto's format; created if missing")
       ->required()
       ->check(refuse_empty);
-  passwd->add_option("user", options->user, "The user's name")->required()->check(refuse_empty);
-  passwd->add_flag("--scram", options->scram,
-                   "Write a line that serves SCRAM-SHA-256 and plain passwords; mosquitto cannot "
-                   "read it");
+  passwd->add_option("user", options->user, "User name")->required()->check(refuse_empty);
+  passwd->add_flag(
+      "--scram", options->scram,
+      "Write an entry for both SCRAM-SHA-256 and plain passwords; mosquitto cannot read it");
   passwd->add_flag("-D,--delete", options->remove, "Remove the user");
   passwd->callback(
       [&invocation, options] { invocation.run = [options] { return run_passwd(*options); }; });

@@ -61,16 +61,16 @@ Outcome run_clear(const Invocation& invocation, const RetainedOptions& options) 
 }  // namespace
 
 void add_retained_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* retained = app.add_subcommand("retained", "Look at retained messages, or clear them");
+  CLI::App* retained = app.add_subcommand("retained", "List or clear retained messages");
   retained->require_subcommand(1);
   retained->fallthrough();
   retained->footer("Example: naru retained list 'vehicles/+/state'");
   const auto options = std::make_shared<RetainedOptions>();
 
-  CLI::App* list = retained->add_subcommand("list", "Topics with a retained message");
+  CLI::App* list = retained->add_subcommand("list", "List topics that have a retained message");
   list->footer("Example: naru retained list 'vehicles/+/state' --json");
-  list->add_option("filter", options->filter, "Only topics that match; else all");
-  list->add_option("--limit", options->limit, "At most so many (by default all)")
+  list->add_option("filter", options->filter, "Topic filter (default: all topics)");
+  list->add_option("--limit", options->limit, "List at most this many (default: all)")
       ->check(CLI::Range(1, 10'000'000));
   list->callback([&invocation, options] {
     invocation.run = [&invocation, options] { return run_list(invocation, *options); };
@@ -78,8 +78,8 @@ void add_retained_command(CLI::App& app, Invocation& invocation) {
 
   CLI::App* clear = retained->add_subcommand("clear", "Remove the retained messages that match");
   clear->footer("Example: naru retained clear 'old/#' --yes");
-  clear->add_option("filter", options->filter, "Which topics")->required()->check(refuse_empty);
-  clear->add_flag("--yes", options->yes, "Really; else only print what would be cleared");
+  clear->add_option("filter", options->filter, "Topic filter")->required()->check(refuse_empty);
+  clear->add_flag("--yes", options->yes, "Confirm; without it, only print what would be cleared");
   clear->callback([&invocation, options] {
     invocation.run = [&invocation, options] { return run_clear(invocation, *options); };
   });

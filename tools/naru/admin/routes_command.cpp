@@ -54,15 +54,15 @@ Outcome run_routes(const Invocation& invocation, const RoutesOptions& options) {
 
 void add_routes_command(CLI::App& app, Invocation& invocation) {
   CLI::App* command =
-      app.add_subcommand("routes", "Show what other nodes of the cluster want from this one");
+      app.add_subcommand("routes", "List the topic filters that other nodes subscribe to");
   const auto options = std::make_shared<RoutesOptions>();
-  command->add_option("node", options->node, "Only that node")
+  command->add_option("node", options->node, "List only this node's filters")
       ->type_name("NUMBER")
       ->check(CLI::Range(1, 1'023));
-  command->add_option("--topic", options->topic, "Only filters that match this topic");
-  command->add_option("--limit", options->limit, "At most so many filters (by default all)")
+  command->add_option("--topic", options->topic, "List only filters that match this topic");
+  command->add_option("--limit", options->limit, "List at most this many filters (default: all)")
       ->check(CLI::Range(1, 10'000'000));
-  command->add_flag("--count", options->count, "Only how many each node has");
+  command->add_flag("--count", options->count, "Print only the number of filters per node");
   command->footer("Example: naru routes --topic vehicles/car-0001/telemetry");
   command->callback([&invocation, options] {
     invocation.run = [&invocation, options] { return run_routes(invocation, *options); };

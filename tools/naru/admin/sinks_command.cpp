@@ -79,7 +79,7 @@ Outcome run_change(const Invocation& invocation, const std::string& name, const 
 void add_change(CLI::App& sinks, Invocation& invocation, const char* change, const char* help) {
   CLI::App* command = sinks.add_subcommand(change, help);
   const auto name = std::make_shared<std::string>();
-  command->add_option("sink", *name, "Its name in the configuration")
+  command->add_option("sink", *name, "Sink name")
       ->type_name("NAME")
       ->required()
       ->check(refuse_empty);
@@ -90,8 +90,7 @@ void add_change(CLI::App& sinks, Invocation& invocation, const char* change, con
 }
 
 void add_sources(CLI::App& app, Invocation& invocation) {
-  CLI::App* sources =
-      app.add_subcommand("sources", "Show how far records of Kafka have become publishes");
+  CLI::App* sources = app.add_subcommand("sources", "Show the state and lag of Kafka sources");
   sources->footer("Example: naru sources");
   sources->callback(
       [&invocation] { invocation.run = [&invocation] { return run_sources(invocation); }; });
@@ -101,12 +100,11 @@ void add_sources(CLI::App& app, Invocation& invocation) {
 
 void add_sinks_command(CLI::App& app, Invocation& invocation) {
   add_sources(app, invocation);
-  CLI::App* sinks =
-      app.add_subcommand("sinks", "Show how far streams have come on their way to Kafka or files");
+  CLI::App* sinks = app.add_subcommand("sinks", "Show the state and lag of Kafka and file sinks");
   sinks->require_subcommand(0, 1);
   sinks->fallthrough();
-  add_change(*sinks, invocation, "pause", "Deliver nothing more until it is resumed");
-  add_change(*sinks, invocation, "resume", "Go on where it was paused");
+  add_change(*sinks, invocation, "pause", "Pause delivery until the sink is resumed");
+  add_change(*sinks, invocation, "resume", "Resume delivery from where it was paused");
   sinks->footer("Example: naru sinks pause main");
   sinks->callback([sinks, &invocation] {
     if (!sinks->get_subcommands().empty()) return;

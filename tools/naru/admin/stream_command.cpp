@@ -37,7 +37,7 @@ std::string retention_cell(const Json& stream) {
              bytes = find_member(stream, "retention_bytes");
   if (!seconds.is_number()) return "-";
   const auto count = seconds.get<std::int64_t>();
-  std::string text = count == 0 ? "none: in no section" : format_duration(Seconds{count});
+  std::string text = count == 0 ? "none: not configured" : format_duration(Seconds{count});
   if (!bytes.is_number() || bytes == Json(0)) return text;
   return text + ", " +
          format_option({.key = "retention_bytes", .type = OptionType::bytes},
@@ -161,7 +161,7 @@ class Tail {
       if (const Json lost = find_member(*page, "lost"); !lost.is_null()) {
         print_error(
             cell(lost) +
-            " records were removed before they were read here: the retention is shorter than that");
+            " records expired before they were read; read sooner or raise the stream's retention");
       }
       std::string lines;
       for (const Json& record : records) lines += record_line(record, shape_);
@@ -193,13 +193,13 @@ class Tail {
     auto page = ask({.path = std::move(path), .wait = wait});
     // Whatever is no other form went out as a cursor.
     if (!page && page.error().code == Errc::invalid && options_.consumer.empty()) {
-      return Error{Errc::invalid, in_quotes(options_.from) + " is no position in stream " +
+      return Error{Errc::invalid, in_quotes(options_.from) + " is not a valid position in stream " +
                                       in_quotes(options_.name) +
                                       ": use earliest, latest, a time (2026-08-01T12:00:00Z, or "
-                                      "-15m), or a cursor that --show-cursor told"};
+                                      "-15m), or a cursor from --show-cursor"};
     }
     if (page && !find_member(*page, "cursor").is_string()) {
-      return Error{Errc::io, "the broker's answer has no cursor"};
+      return Error{Errc::io, "the broker's response has no cursor"};
     }
     return page;
   }
@@ -288,7 +288,7 @@ Outcome run_tail(const Invocation& invocation, const TailOptions& options) {
 }  // namespace
 
 void add_stream_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* stream = app.add_subcommand("stream", "Read streams of telemetry");
+  CLI::App* stream = app.add_subcommand("stream", "Read and manage streams");
   stream->require_subcommand(1);
   stream->fallthrough();
   stream->footer("Example: naru stream tail telemetry --from -15m --follow");
@@ -297,12 +297,12 @@ void add_stream_command(CLI::App& app, Invocation& invocation) {
   list->callback([&invocation] { invocation.run = [&] { return list_streams(invocation); }; });
 
   CLI::App* consumers =
-      stream->add_subcommand("consumers", "List who reads a stream, and how many records behind");
+      stream->add_subcommand("consumers", "List a stream's consumers and their lag");
   const auto name = std::make_shared<std::string>();
   const auto forgotten = std::make_shared<std::string>();
   consumers->footer("Example: naru stream consumers telemetry");
   consumers->add_option("name", *name, "The stream")->required()->check(refuse_empty);
-  consumers->add_option("--forget", *forgotten, "One that nobody uses any more")
+  consumers->add_option("--forget", *forgotten, "Delete this consumer's position")
       ->type_name("CONSUMER")
       ->check(refuse_empty);
   consumers->callback([&invocation, name, forgotten] {
@@ -311,43 +311,45 @@ void add_stream_command(CLI::App& app, Invocation& invocation) {
     };
   });
 
-  CLI::App* clear = stream->add_subcommand("clear", "Remove all records that a stream has now");
+  CLI::App* clear = stream->add_subcommand("clear", "Delete all records of a stream");
   const auto is_meant = std::make_shared<bool>(false);
   clear->footer("Example: naru stream clear old-telemetry --yes");
   clear->add_option("name", *name, "The stream")->required()->check(refuse_empty);
-  clear->add_flag("--yes", *is_meant, "Really; else only say what would be lost");
+  clear->add_flag("--yes", *is_meant, "Confirm; without it, only print what would be deleted");
   clear->callback([&invocation, name, is_meant] {
     invocation.run = [&invocation, name, is_meant] {
       return run_clear(invocation, *name, *is_meant);
     };
   });
 
-  CLI::App* redrive = stream->add_subcommand(
-      "redrive", "Put dead letters back through their rules, as those are now");
+  CLI::App* redrive =
+      stream->add_subcommand("redrive", "Run dead letters through the current rules again");
   redrive->footer(
-      "Example: naru stream redrive\n\nTakes the letters since the last time. Whoever is "
-      "interrupted calls again: none is lost, some may be stored twice. Exit code 1 when some are "
-      "dead letters again.");
+      "Example: naru stream redrive\n\n"
+      "Processes the dead letters added since the last redrive. If interrupted, run it again: none "
+      "is lost, but some may be stored twice. Exits with status 1 if any become dead letters "
+      "again.");
   redrive->callback([&invocation] { invocation.run = [&] { return run_redrive(invocation); }; });
 
   CLI::App* tail = stream->add_subcommand("tail", "Print a stream's records");
   const auto options = std::make_shared<TailOptions>();
   tail->footer("Example: naru stream tail telemetry --from 2026-08-01T12:00:00Z --limit 10");
   tail->add_option("name", options->name, "The stream")->required()->check(refuse_empty);
-  tail->add_option("--from", options->from,
-                   "earliest, latest, a time (2026-08-01T12:00:00Z, or -15m), or a cursor. By "
-                   "default: where the consumer is, else latest with --follow, else earliest")
+  tail->add_option(
+          "--from", options->from,
+          "Start at earliest, latest, a time (2026-08-01T12:00:00Z, or -15m), or a cursor. "
+          "Default: the consumer's position; otherwise latest with --follow, earliest without")
       ->type_name("POSITION");
-  tail->add_flag("--follow,-f", options->follow, "Go on when the end is reached");
+  tail->add_flag("--follow,-f", options->follow, "Keep waiting for new records");
   tail->add_flag("--no-retry", options->no_retry,
-                 "End with 3 when the broker goes away, in place of waiting for it");
+                 "Exit with status 3 if the broker becomes unreachable, instead of waiting");
   tail->add_option("--consumer", options->consumer,
-                   "Remember the position under this name, once records are written out")
+                   "Save the position under this name after records are written out")
       ->check(refuse_empty)
       ->type_name("NAME");
   tail->add_flag("--show-cursor", options->show_cursor,
-                 "Say on standard error where reading has come to, for another --from");
-  tail->add_option("--limit", options->limit, "End after so many records (0: no limit)");
+                 "Print the final cursor to standard error, for a later --from");
+  tail->add_option("--limit", options->limit, "Exit after this many records (0: no limit)");
   tail->callback([&invocation, options] {
     invocation.run = [&invocation, options] { return run_tail(invocation, *options); };
   });

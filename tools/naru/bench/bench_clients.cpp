@@ -53,7 +53,7 @@ void BenchClient::on_event(const ClientEvent& event) {
       ++context_.board.changes;
       if (std::ranges::any_of(
               event.codes, [](mqtt::ReasonCode code) { return code != mqtt::ReasonCode::success; }))
-        fail("a subscription could not be ended");
+        fail("an UNSUBSCRIBE failed");
       break;
     case ClientEvent::Kind::refused:
     case ClientEvent::Kind::failed: fail(event.text); break;

@@ -27,23 +27,26 @@ struct ScenarioRow {
   const char* help;
 };
 constexpr std::array scenario_rows = {
-    ScenarioRow{Scenario::fan_in, "fan-in", 1000, 1, "Many publishers, one subscriber"},
-    ScenarioRow{Scenario::fan_out, "fan-out", 1, 1000, "One publisher, many subscribers"},
-    ScenarioRow{Scenario::pairs, "pairs", 500, 500, "Each publisher has a subscriber of its own"},
+    ScenarioRow{Scenario::fan_in, "fan-in", 1000, 1,
+                "Measure many publishers sending to one subscriber"},
+    ScenarioRow{Scenario::fan_out, "fan-out", 1, 1000,
+                "Measure one publisher sending to many subscribers"},
+    ScenarioRow{Scenario::pairs, "pairs", 500, 500,
+                "Measure publishers that each have their own subscriber"},
     ScenarioRow{Scenario::offline, "offline", 10, 100,
-                "Publish to sessions that are away, then let them come back"},
+                "Publish to offline sessions, then reconnect them"},
     ScenarioRow{Scenario::mixed, "mixed", 100, 100,
-                "Subscribers with many filters, exact ones and wildcards"},
+                "Measure subscribers with many exact and wildcard filters"},
     ScenarioRow{Scenario::retained, "retained", 10, 10,
                 "Retain a message on each of --count topics, then fetch all of them"},
     ScenarioRow{Scenario::idle, "idle", 1, 1000,
-                "Connections that say nothing: what each costs, and whether it stays"},
+                "Measure the cost and stability of idle connections"},
     ScenarioRow{Scenario::connect, "connect", 1, 1000,
-                "Connections that come: what each costs, plain or with TLS"},
+                "Measure the cost of connecting, with or without TLS"},
     ScenarioRow{Scenario::filters, "filters", 100, 100,
-                "Very many filters: what each takes, and publishing while they change"},
+                "Measure the cost of many filters, and publishing while they change"},
     ScenarioRow{Scenario::storm, "storm", 100, 1000,
-                "Everybody reconnects at once, while messages come for them"},
+                "Reconnect all clients at once while messages arrive for them"},
 };
 
 constexpr std::uint64_t usual_count = 100'000;
@@ -71,16 +74,16 @@ struct BenchOptions {
 Result<void> check_together(const BenchPlan& plan, int qos) {
   const auto wrong = [](const char* text) { return Error{Errc::invalid, text}; };
   if (plan.open_loop && plan.rate == 0) {
-    return wrong("--open-loop needs a --rate: when is a message due?");
+    return wrong("--open-loop needs a --rate");
   }
   if (plan.open_loop && plan.paced_by_delivery && qos != 0) {
-    return wrong("--open-loop waits for nobody: leave --pace-by-delivery out");
+    return wrong("--open-loop conflicts with --pace-by-delivery: omit one");
   }
   if (plan.scenario == Scenario::filters && plan.filters == 0 && plan.phase.count() > 0) {
     return wrong("without --filters none can change: use --phase 0");
   }
   if (qos == 0 && plan.keeps_sessions()) {
-    return wrong("sessions that are away get nothing with QoS 0: use -q 1 or 2");
+    return wrong("offline sessions do not queue QoS 0 messages: use -q 1 or 2");
   }
   if (qos == 0 && plan.has_topic_per_message()) {
     return wrong("this scenario waits for acknowledgements, QoS 0 has none: use -q 1 or 2");
@@ -110,7 +113,7 @@ Result<BenchPlan> complete_plan(const BenchOptions& options) {
     const auto duration = parse_duration(options.duration);
     if (!duration) return duration.error();
     if (duration->count() == 0) {
-      return Error{Errc::invalid, "--duration 0 leaves no time to publish; say how long, as in 5s"};
+      return Error{Errc::invalid, "--duration must be greater than 0, such as 5s"};
     }
     plan.duration = *duration;
     plan.count = 0;
@@ -146,7 +149,7 @@ Outcome run_bench(const Invocation& invocation, const BenchOptions& options, con
   const auto server = server_of(options.connection);
   if (!server) return server.error();
   if (plan->resume && !server->tls) {
-    return Error{Errc::invalid, "--resume is about TLS: say --tls, or whom to trust"};
+    return Error{Errc::invalid, "--resume needs TLS: add --tls or --cafile"};
   }
   const auto room = check_room_for(plan->publishers + plan->subscribers);
   if (!room) return room.error();
@@ -175,29 +178,31 @@ Outcome run_bench(const Invocation& invocation, const BenchOptions& options, con
 // How much is published, and how fast.
 void add_load_options(CLI::App& bench, BenchOptions& options) {
   BenchPlan& plan = options.plan;
-  options.publishers = bench.add_option("--publishers", plan.publishers, "How many publish")
+  options.publishers = bench.add_option("--publishers", plan.publishers, "Number of publishers")
                            ->check(CLI::Range(1, 1'000'000))
                            ->capture_default_str();
-  bench.add_option("-w,--window", plan.window, "Messages under way, of each publisher")
+  bench.add_option("-w,--window", plan.window, "Messages in flight per publisher")
       ->check(CLI::Range(1, 65'535))
       ->capture_default_str();
   if (has_count(plan.scenario)) {
     const std::string otherwise = std::to_string(plan.count > 0 ? plan.count : usual_count);
-    CLI::Option* count = bench.add_option("-n,--count", plan.count,
-                                          "Messages in all (by default " + otherwise + ")");
+    CLI::Option* count =
+        bench.add_option("-n,--count", plan.count, "Total messages (by default " + otherwise + ")");
     count->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1'000'000'000'000}));
-    bench.add_option("--duration", options.duration, "Publish for so long instead")
+    bench
+        .add_option("--duration", options.duration,
+                    "Publish for this long instead of a fixed count")
         ->type_name("DURATION")
         ->excludes(count);
   }
-  bench.add_option("--rate", plan.rate, "Messages a second in all; 0 for as fast as it goes")
+  bench.add_option("--rate", plan.rate, "Total messages per second; 0 for no limit")
       ->check(CLI::NonNegativeNumber)
       ->capture_default_str();
-  bench.add_flag(
-      "--open-loop", plan.open_loop,
-      "Send when the rate says so, whatever is under way, and measure latency from then");
+  bench.add_flag("--open-loop", plan.open_loop,
+                 "Send on schedule regardless of messages in flight, and measure latency from the "
+                 "scheduled time");
   bench.add_flag("--pace-by-delivery", plan.paced_by_delivery,
-                 "A window has room again when a subscriber got the message, not the broker");
+                 "Free a window slot on delivery to a subscriber instead of on acknowledgement");
 }
 
 void add_bench_options(CLI::App& bench, BenchOptions& options) {
@@ -205,47 +210,47 @@ void add_bench_options(CLI::App& bench, BenchOptions& options) {
   if (publishes(plan.scenario)) add_load_options(bench, options);
   // With none only rules take what is published.
   const int fewest = plan.scenario == Scenario::fan_in ? 0 : 1;
-  options.subscribers = bench.add_option("--subscribers", plan.subscribers, "How many subscribe")
-                            ->check(CLI::Range(fewest, 1'000'000))
-                            ->capture_default_str();
+  options.subscribers =
+      bench.add_option("--subscribers", plan.subscribers, "Number of subscribers")
+          ->check(CLI::Range(fewest, 1'000'000))
+          ->capture_default_str();
   bench.add_option("-q,--qos", options.qos, "Quality of service")
       ->check(CLI::Range(0, 2))
       ->capture_default_str();
-  bench.add_option("-s,--size", plan.payload_size, "Bytes of each payload")
+  bench.add_option("-s,--size", plan.payload_size, "Payload size in bytes")
       ->check(CLI::Range(std::size_t{Mark::size}, std::size_t{10'000'000}))
       ->capture_default_str();
-  bench.add_option("--connect-rate", plan.connect_rate, "Connections a second")
+  bench.add_option("--connect-rate", plan.connect_rate, "Connections per second")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
-  bench.add_option("--prefix", plan.prefix, "Topics begin with this")
+  bench.add_option("--prefix", plan.prefix, "Topic prefix")
       ->check(fault_of_topic)
       ->capture_default_str();
-  bench.add_option("--pid", options.pid, "The broker's process, to measure its use of CPU");
+  bench.add_option("--pid", options.pid, "Measure the CPU use of the broker with this process id");
   add_connection_options(bench, options.connection);
   bench
       .add_option("--subscriber-port", plan.subscriber_port,
-                  "Subscribers connect there, to another node of the cluster on this host")
+                  "Connect subscribers to this port, of another cluster node on this host")
       ->check(CLI::Range(1, 65'535));
-  bench.get_option("--id")->description("Client ids begin with this (by default bench)");
+  bench.get_option("--id")->description("Client id prefix (default: bench)");
 }
 
 void add_own_options(CLI::App& bench, BenchOptions& options) {
   BenchPlan& plan = options.plan;
   if (plan.scenario == Scenario::mixed || plan.scenario == Scenario::filters) {
-    bench.add_option("--filters", plan.filters, "Filters of each subscriber that match nothing")
+    bench.add_option("--filters", plan.filters, "Number of non-matching filters per subscriber")
         ->check(CLI::Range(0, 10'000))
         ->capture_default_str();
   }
   if (plan.scenario == Scenario::mixed) {
     bench.add_flag("--few", plan.few,
-                   "Four subscribers get a message, however many there are; the others only have "
-                   "filters");
+                   "Deliver each message to only four subscribers; the others only hold filters");
   }
   if (plan.scenario == Scenario::filters) {
-    bench.add_flag("--exact", plan.exact, "Filters without wildcards");
+    bench.add_flag("--exact", plan.exact, "Use filters without wildcards");
     bench
         .add_option("--phase", options.phase,
-                    "How long is published, filters changed, and both; 0 for not at all")
+                    "Duration of each phase (publishing, changing filters, both); 0 skips them")
         ->type_name("DURATION")
         ->capture_default_str();
   }
@@ -256,19 +261,19 @@ void add_own_options(CLI::App& bench, BenchOptions& options) {
   if (plan.scenario == Scenario::fan_in || plan.scenario == Scenario::fan_out ||
       plan.scenario == Scenario::pairs) {
     bench.add_flag("--lasting", plan.lasting,
-                   "Subscribers have persistent sessions, which end with the bench");
+                   "Give subscribers persistent sessions, which are removed afterwards");
   }
   if (plan.scenario == Scenario::connect) {
     bench.add_flag("--resume", options.connection.tls_files.resume,
-                   "Come a second time, with the TLS tickets of the first, and measure that");
+                   "Connect a second time with TLS session tickets, and measure that");
   }
   if (plan.scenario == Scenario::storm) {
-    bench.add_option("--rounds", plan.rounds, "How often everybody reconnects")
+    bench.add_option("--rounds", plan.rounds, "Number of times all clients reconnect")
         ->check(CLI::Range(1, 1'000'000))
         ->capture_default_str();
   }
   if (plan.scenario == Scenario::idle) {
-    bench.add_option("--hold", options.hold, "How long the connections are watched")
+    bench.add_option("--hold", options.hold, "How long to hold the connections open")
         ->type_name("DURATION")
         ->capture_default_str();
   }

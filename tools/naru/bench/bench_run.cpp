@@ -207,8 +207,8 @@ Result<void> BenchRun::wait_until(std::function<bool()> done, const char* step) 
   interrupted_ = context_.loop.interrupted();
   if (interrupted_) return Error{Errc::refused, std::string{"interrupted while "} + step};
   if (!done_()) {
-    return Error{Errc::busy, std::string{"nothing moved for "} +
-                                 std::to_string(stall_time.count()) + " s while " + step};
+    return Error{Errc::busy, std::string{"no progress for "} + std::to_string(stall_time.count()) +
+                                 " s while " + step};
   }
   return {};
 }

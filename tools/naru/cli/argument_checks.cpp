@@ -53,7 +53,7 @@ std::string fault_of_topic(std::string_view topic) {
   const std::string fault = fault_of_string(topic, "a topic");
   if (!fault.empty() || mqtt::valid_topic(topic)) return fault;
   return in_quotes(topic) +
-         " cannot be published to: a topic is not empty and has no wildcards (+, #)";
+         " cannot be published to: a topic must not be empty or contain wildcards (+, #)";
 }
 
 std::string fault_of_filter(std::string_view filter) {

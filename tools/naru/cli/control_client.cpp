@@ -22,7 +22,8 @@ size_t append_answer(char* data, size_t size, size_t count, void* target) {
 }
 
 constexpr const char* not_allowed =
-    "only the broker's user and root may speak there: become one of them, for instance with sudo";
+    "only the broker's user and root can use the control socket: run as one of them, for example "
+    "with sudo";
 
 constexpr const char* trial_socket = "./var/naru.sock";  // Of `narud --data ./var`.
 
@@ -34,7 +35,7 @@ int fault_of(const std::string& path) {
 }
 
 Error unreachable(const std::string& socket, CURLcode code, long os_error) {
-  const std::string where = "the broker does not answer on " + socket + ": ";
+  const std::string where = "the broker is not responding on " + socket + ": ";
   if (os_error == EACCES) return {Errc::unavailable, where + not_allowed};
   if (os_error == ECONNREFUSED) {
     const bool of_trial = socket == trial_socket;
@@ -53,14 +54,14 @@ Errc errc_of(long status) {
 Result<Json> read_answer(long status, const std::string& text) {
   Json answer = text.empty() ? Json() : Json::parse(text, nullptr, false);
   if (status >= 200 && status < 300) {
-    if (answer.is_discarded()) return Error{Errc::io, "the broker's answer is not JSON"};
+    if (answer.is_discarded()) return Error{Errc::io, "the broker's response is not JSON"};
     return answer;
   }
   const Json sentence = answer.is_discarded() ? Json() : find_member(answer, "error");
   if (sentence.is_string()) {
     const std::string why = sentence.get<std::string>();
     const bool is_unnamed = status == 503 && why.find("problem") != std::string::npos;
-    return Error{errc_of(status), why + (is_unnamed ? "; `naru status` shows which" : "")};
+    return Error{errc_of(status), why + (is_unnamed ? "; see `naru status`" : "")};
   }
   return Error{errc_of(status), "the broker answered with HTTP status " + std::to_string(status)};
 }
@@ -108,11 +109,12 @@ Result<std::string> find_socket(const std::string& given) {
     }
   }
   const bool is_named = candidates.size() == 1;
-  return Error{Errc::unavailable,
-               "no broker's control socket found (tried " + tried + "); " +
-                   (is_named ? "is this its name (api_socket), and is the broker running?"
-                             : "start one with `narud --data ./var`, or name its socket with "
-                               "--socket")};
+  return Error{
+      Errc::unavailable,
+      "no broker's control socket found (tried " + tried + "); " +
+          (is_named ? "check that the path matches api_socket and that the broker is running"
+                    : "start one with `narud --data ./var`, or name its socket with "
+                      "--socket")};
 }
 
 Error with_remedy(Error error, const char* remedy) {

@@ -21,7 +21,7 @@ std::string column_cell(const Json& element, const char* path) {
 
 void warn_of_missing(const Json& answer) {
   for (const Json& node : find_member(answer, "missing")) {
-    print_error("node " + cell(node) + " does not answer: what it keeps is missing here");
+    print_error("node " + cell(node) + " is unreachable: its data is missing from this list");
   }
 }
 

@@ -34,7 +34,7 @@ void Connection::open() {
   const ServerAddress server = port_ == 0 ? loop_.server() : at_port(loop_.server(), port_);
   const int fd = socket(server.address.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (fd < 0) {
-    owner_.on_down("no socket: " + error_text(errno));
+    owner_.on_down("cannot create a socket: " + error_text(errno));
     return;
   }
   const int on = 1;
@@ -111,7 +111,7 @@ bool Connection::unwrap(BytesView wire, Bytes& plain) {
   const std::string failure = tls_->receive(wire, plain);
   if (!failure.empty()) {
     down(
-        (was_open ? "TLS broke: " : "the TLS handshake with " + loop_.server().text + " failed: ") +
+        (was_open ? "TLS error: " : "the TLS handshake with " + loop_.server().text + " failed: ") +
         failure);
     return false;
   }
@@ -135,8 +135,7 @@ void Connection::receive() {
   const ssize_t n = recv(fd_, buffer.data(), buffer.size(), 0);
   if (n < 0 && (errno == EAGAIN || errno == EINTR)) return;
   if (n <= 0) {
-    down(n == 0 ? "the broker closed the connection"
-                : "the connection broke: " + error_text(errno));
+    down(n == 0 ? "the broker closed the connection" : "connection lost: " + error_text(errno));
     return;
   }
   if (static_cast<std::size_t>(n) == buffer.size() || hung_up_) loop_.receive_later(*this);
@@ -166,7 +165,7 @@ void Connection::flush() {
   if (sent_ < output.size()) {
     const ssize_t n = send(fd_, output.data() + sent_, output.size() - sent_, MSG_NOSIGNAL);
     if (n < 0 && errno != EAGAIN && errno != EINTR) {
-      down("the connection broke: " + error_text(errno));
+      down("connection lost: " + error_text(errno));
       return;
     }
     if (n > 0) sent_ += static_cast<std::size_t>(n);
@@ -182,7 +181,7 @@ void Connection::on_second(Instant now) {
   if (connecting_) return;
   core_.on_time(now);
   if (core_.is_silent()) {
-    down("the broker does not answer");
+    down("the broker is not responding");
   } else if (!core_.output().empty()) {
     flush_later();
   }

@@ -13,7 +13,7 @@ CLI::Validator seconds_between(std::uint64_t least, std::uint64_t most) {
 }
 
 void leave_h_to_host(CLI::App& command) {
-  command.set_help_flag("--help", "Show this help and end");
+  command.set_help_flag("--help", "Show this help and exit");
 }
 
 void add_server_options(CLI::App& command, ConnectionOptions& options) {
@@ -23,18 +23,20 @@ void add_server_options(CLI::App& command, ConnectionOptions& options) {
   command.add_option("-p,--port", options.port, "The broker's MQTT port")
       ->check(CLI::Range(1, 65'535))
       ->capture_default_str();
-  command.add_flag("--tls", options.tls, "Speak TLS; the next four imply it");
-  command.add_option("--cafile", options.tls_files.cafile, "Trust these authorities, in PEM")
+  command.add_flag("--tls", options.tls, "Use TLS; implied by the next four options");
+  command
+      .add_option("--cafile", options.tls_files.cafile,
+                  "Trust the CA certificates in this PEM file")
       ->type_name("FILE")
       ->check(refuse_empty);
-  command.add_option("--cert", options.tls_files.certfile, "Our certificate, in PEM")
+  command.add_option("--cert", options.tls_files.certfile, "Client certificate, in PEM")
       ->type_name("FILE")
       ->check(refuse_empty);
-  command.add_option("--key", options.tls_files.keyfile, "Its key, in PEM")
+  command.add_option("--key", options.tls_files.keyfile, "Client private key, in PEM")
       ->type_name("FILE")
       ->check(refuse_empty);
   command.add_flag("--insecure", options.tls_files.insecure,
-                   "Believe whoever answers: only for tests");
+                   "Skip verification of the broker's certificate; for tests only");
 }
 
 Result<ServerAddress> server_of(const ConnectionOptions& options) {
@@ -51,10 +53,9 @@ Result<ServerAddress> server_of(const ConnectionOptions& options) {
 
 void add_connection_options(CLI::App& command, ConnectionOptions& options) {
   add_server_options(command, options);
-  command
-      .add_option("-i,--id", options.client_id, "The client id (by default the broker gives one)")
+  command.add_option("-i,--id", options.client_id, "Client id (default: assigned by the broker)")
       ->type_name("CLIENT_ID");
-  command.add_option("-u,--user", options.user, "The user's name");
+  command.add_option("-u,--user", options.user, "User name");
   command.add_option("-P,--password", options.password, "The user's password");
   command.add_option("-V,--protocol", options.version, "The version of MQTT: 5, 3.1.1 or 3.1")
       ->check(CLI::IsMember({"5", "5.0", "mqttv5", "3.1.1", "311", "mqttv311", "3.1", "mqttv31"}))

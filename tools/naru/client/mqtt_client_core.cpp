@@ -111,7 +111,7 @@ bool MqttClientCore::on_connack(const mqtt::Frame& frame, ClientEvent& out) {
   mqtt::Connack connack;
   if (state_ != State::greeting ||
       mqtt::decode_connack(frame, settings_.version, connack) != DecodeError::none) {
-    return fail(out, "the broker sent a wrong CONNACK");
+    return fail(out, "the broker sent an invalid CONNACK");
   }
   out.reason = connack.reason;
   out.session_present = connack.session_present;

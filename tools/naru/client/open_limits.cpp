@@ -36,7 +36,7 @@ Result<void> check_room_for(std::size_t connections) {
   if (range >> first >> last && last >= first && connections > last - first + 1) {
     return Error{Errc::refused, std::to_string(connections) +
                                     " connections to one address and port need a local port " +
-                                    "each, and the system gives " +
+                                    "each, and the system provides " +
                                     std::to_string(last - first + 1) +
                                     ": widen net.ipv4.ip_local_port_range, as root with 'sysctl'"};
   }

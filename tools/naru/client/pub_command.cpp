@@ -187,10 +187,10 @@ Result<Bytes> read_payload(const PubOptions& options) {
 Result<void> check_arguments(const PubOptions& options) {
   if (options.connection.is_before_v5() && (options.has_expiry || !options.properties.empty())) {
     return Error{Errc::invalid, std::string{options.has_expiry ? "--expiry" : "--property"} +
-                                    " needs MQTT 5, and -V asks for an older one"};
+                                    " needs MQTT 5, but -V selects an older version"};
   }
   if (int{options.has_text} + int{!options.file.empty()} + int{options.lines} != 1) {
-    return Error{Errc::invalid, "say what to publish: one of -m TEXT, -f FILE, -l"};
+    return Error{Errc::invalid, "no payload given: use one of -m TEXT, -f FILE, -l"};
   }
   return {};
 }
@@ -201,7 +201,7 @@ Outcome run_pub(const Invocation& invocation, const PubOptions& options) {
   const auto timeout = parse_duration(options.timeout);
   if (!timeout) return timeout.error();
   if (timeout->count() == 0) {
-    return Error{Errc::invalid, "--timeout 0 leaves no time for an answer; use 30s, for instance"};
+    return Error{Errc::invalid, "--timeout must be greater than 0, such as 30s"};
   }
   const auto settings = client_settings(options.connection);
   if (!settings) return settings.error();
@@ -229,27 +229,27 @@ Outcome run_pub(const Invocation& invocation, const PubOptions& options) {
 }  // namespace
 
 void add_pub_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* pub = app.add_subcommand("pub", "Publish, and end when the broker has taken it");
+  CLI::App* pub = app.add_subcommand("pub", "Publish a message and wait for the acknowledgement");
   leave_h_to_host(*pub);
   const auto options = std::make_shared<PubOptions>();
   pub->footer("Example: naru pub -t vehicles/car-0001/telemetry -m '{\"speed\":42}'");
   pub->add_option("-t,--topic", options->topic, "The topic")->required()->check(fault_of_topic);
   CLI::Option* text = pub->add_option("-m,--message", options->text, "The payload");
-  pub->add_option("-f,--file", options->file, "The payload is this file")
+  pub->add_option("-f,--file", options->file, "Read the payload from this file")
       ->type_name("FILE")
       ->check(refuse_empty);
-  pub->add_flag("-l,--lines", options->lines, "Each line of standard input is a payload");
+  pub->add_flag("-l,--lines", options->lines, "Publish each line of standard input as a message");
   pub->add_option("-q,--qos", options->qos, "Quality of service: 0, 1 or 2")
       ->check(CLI::Range(0, 2))
       ->capture_default_str();
-  pub->add_flag("-r,--retain", options->retain, "Keep the message for later subscribers");
+  pub->add_flag("-r,--retain", options->retain, "Publish as a retained message");
   CLI::Option* expiry =
-      pub->add_option("--expiry", options->expiry_s, "The message is of use for so long (MQTT 5)");
+      pub->add_option("--expiry", options->expiry_s, "Message Expiry Interval (MQTT 5)");
   expiry->type_name("SECONDS")->transform(seconds_between(1, most_seconds));
   pub->add_option("--property", options->properties, "A user property (MQTT 5); may be repeated")
       ->type_name("NAME=VALUE")
       ->allow_extra_args(false);
-  pub->add_option("--timeout", options->timeout, "Give up when nothing is acknowledged for so long")
+  pub->add_option("--timeout", options->timeout, "Fail if nothing is acknowledged for this long")
       ->capture_default_str();
   add_connection_options(*pub, options->connection);
   pub->callback([&invocation, options, text, expiry] {

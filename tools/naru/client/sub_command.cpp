@@ -139,7 +139,7 @@ class Subscriber final : public ClientOwner {
 
 Result<ClientSettings> subscriber_settings(const SubOptions& options) {
   if (options.connection.is_before_v5() && options.has_session_expiry) {
-    return Error{Errc::invalid, "--session-expiry needs MQTT 5, and -V asks for an older one"};
+    return Error{Errc::invalid, "--session-expiry needs MQTT 5, but -V selects an older version"};
   }
   auto settings = client_settings(options.connection);
   if (!settings) return settings;
@@ -164,26 +164,27 @@ Outcome run_sub(const Invocation& invocation, const SubOptions& options) {
 }  // namespace
 
 void add_sub_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* sub = app.add_subcommand("sub", "Subscribe, and print what is published");
+  CLI::App* sub = app.add_subcommand("sub", "Subscribe and print received messages");
   leave_h_to_host(*sub);
   const auto options = std::make_shared<SubOptions>();
   sub->footer("Example: naru sub -t 'vehicles/+/telemetry' -v");
-  sub->add_option("-t,--topic", options->filters, "A filter; may be repeated")
+  sub->add_option("-t,--topic", options->filters, "Topic filter; may be repeated")
       ->required()
       ->allow_extra_args(false)
       ->check(fault_of_filter)
       ->type_name("FILTER");
-  sub->add_option("-q,--qos", options->qos, "Quality of service at most: 0, 1 or 2")
+  sub->add_option("-q,--qos", options->qos, "Maximum quality of service: 0, 1 or 2")
       ->check(CLI::Range(0, 2))
       ->capture_default_str();
   sub->add_flag("-c,--persistent", options->persistent,
-                "Keep the session: messages wait while we are away (needs -i)");
-  CLI::Option* expiry = sub->add_option(
-      "--session-expiry", options->session_expiry_s,
-      "The broker forgets a persistent session after so long (MQTT 5; default: never)");
+                "Use a persistent session, which queues messages while offline (needs -i)");
+  CLI::Option* expiry =
+      sub->add_option("--session-expiry", options->session_expiry_s,
+                      "Session Expiry Interval of a persistent session (MQTT 5; default: never)");
   expiry->type_name("SECONDS")->transform(seconds_between(0, most_seconds));
-  sub->add_option("-C,--count", options->count, "End after so many messages");
-  sub->add_option("-W,--wait", options->wait_s, "End after so long; with 1 when fewer than -C came")
+  sub->add_option("-C,--count", options->count, "Exit after this many messages");
+  sub->add_option("-W,--wait", options->wait_s,
+                  "Exit after this long; with status 1 if fewer than -C messages arrived")
       ->type_name("SECONDS")
       ->transform(seconds_between(1, most_seconds));
   sub->add_flag("-R,--no-retained", options->no_retained, "Do not print retained messages");

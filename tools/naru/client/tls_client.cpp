@@ -126,10 +126,10 @@ Result<std::shared_ptr<const TlsClient>> TlsClient::make(const Options& options,
   if (options.cafile.empty()) {
     SSL_CTX_set_default_verify_paths(context);
   } else if (SSL_CTX_load_verify_locations(context, options.cafile.c_str(), nullptr) != 1) {
-    return cannot("the authorities in " + options.cafile);
+    return cannot("the CA certificates in " + options.cafile);
   }
   if (options.certfile.empty() != options.keyfile.empty()) {
-    return Error{Errc::invalid, "a certificate (--cert) and its key (--key) go together"};
+    return Error{Errc::invalid, "--cert and --key must be given together"};
   }
   if (options.certfile.empty()) return made;
   if (SSL_CTX_use_certificate_chain_file(context, options.certfile.c_str()) != 1) {

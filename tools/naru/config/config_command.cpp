@@ -36,7 +36,7 @@ Outcome run_reload(const Invocation& invocation) {
     print_error(refusal.get<std::string>());
     return code;
   }
-  std::string text = "the configuration is read again\n";
+  std::string text = "the configuration was reloaded\n";
   for (const Json& problem : find_member(*answer, "problems")) text += cell(problem) + "\n";
   print(text);
   return ExitCode::done;
@@ -62,7 +62,7 @@ Outcome run_check(const Invocation& invocation, const std::string& file) {
     print(table.text(shape));
   } else {
     for (const Problem& each : problems) print(to_string(each) + "\n");
-    if (good) print("the configuration is good\n");
+    if (good) print("the configuration is valid\n");
   }
   return good ? ExitCode::done : ExitCode::bad_arguments;
 }
@@ -145,7 +145,7 @@ CLI::App* add_on_file(CLI::App& config, Invocation& invocation, const char* name
                       Outcome (*run)(const Invocation&, const std::string&)) {
   CLI::App* command = config.add_subcommand(name, help);
   const auto file = std::make_shared<std::string>(usual_file);
-  command->add_option("file", *file, "The configuration")
+  command->add_option("file", *file, "Configuration file")
       ->type_name("FILE")
       ->check(refuse_empty)
       ->capture_default_str();
@@ -163,29 +163,28 @@ void add_config_command(CLI::App& app, Invocation& invocation) {
   config->require_subcommand(1);
   config->fallthrough();
   config->footer("Example: naru config check /etc/naru/naru.conf && naru config reload");
-  add_on_file(*config, invocation, "check", "Name all that is wrong with a configuration file",
-              run_check)
+  add_on_file(*config, invocation, "check", "Report all errors in a configuration file", run_check)
       ->footer(
-          "Example: naru config check /etc/naru/naru.conf\n\nPassword, ACL and certificate files "
-          "that it names are read, too; whether narud may write where it says is for `narud "
-          "--check`, "
-          "run as the same user. In a pipe: kind, file, line, what, a problem a line. Exit "
-          "code 0 when it is good, perhaps with notices, and 2 when it is not.");
-  add_on_file(*config, invocation, "dump", "Print every option with the value in force", run_dump)
+          "Example: naru config check /etc/naru/naru.conf\n\n"
+          "Also reads the password, ACL and certificate files that the configuration names. To "
+          "check write permissions, run `narud --check` as the broker's user. In a pipe, prints "
+          "one problem per line: kind, file, line, message. Exits with status 0 if the file is "
+          "valid, even with notices, and 2 if not.");
+  add_on_file(*config, invocation, "dump", "Print the effective value of every option", run_dump)
       ->footer(
-          "Example: naru config dump naru.conf | grep max_\n\nSection, key, value (what is not set "
-          "is -), and where the value comes from: FILE:LINE, the profile, or default. Nothing "
-          "secret is shown.");
+          "Example: naru config dump naru.conf | grep max_\n\n"
+          "Prints section, key, value (- if not set) and origin: FILE:LINE, the profile, or "
+          "default. Secrets are not shown.");
   CLI::App* reference =
-      config->add_subcommand("reference", "Explain every option, as a page in Markdown");
+      config->add_subcommand("reference", "Print the configuration reference as Markdown");
   reference->footer("Example: naru config reference | less");
   reference->callback(
       [&invocation] { invocation.run = [&] { return run_reference(invocation); }; });
   CLI::App* reload = config->add_subcommand(
-      "reload", "Read the configuration and the files it names again, as SIGHUP does");
+      "reload", "Reload the configuration and the files it names, as SIGHUP does");
   reload->footer(
-      "Example: naru config reload\n\nWhere a file is wrong everything stays as it was, all errors "
-      "are printed, and the exit code is 1.");
+      "Example: naru config reload\n\n"
+      "If any file is invalid, nothing changes, all errors are printed, and the exit status is 1.");
   reload->callback([&invocation] { invocation.run = [&] { return run_reload(invocation); }; });
 }
 

@@ -180,10 +180,10 @@ Outcome run_stat(const Invocation& invocation, const std::string& name) {
 }
 
 constexpr const char* disabled_help =
-    "Messages that come while a rule is disabled are acknowledged without it: its stream does not "
-    "get them, also not later. What the stream has stays, and its readers and sinks go on. It "
-    "holds on every shard and node when this ends, and over restarts; a node that is away follows "
-    "when it is back.";
+    "Messages published while a rule is disabled are acknowledged but never added to its stream. "
+    "Existing records stay, and readers and sinks continue. The change is in effect on every shard "
+    "and node when the command returns, and survives restarts. An unreachable node applies it when "
+    "it returns.";
 
 Outcome run_change(const Invocation& invocation, const std::string& name, bool enabled) {
   auto broker = ControlClient::open(invocation.socket);
@@ -193,19 +193,19 @@ Outcome run_change(const Invocation& invocation, const std::string& name, bool e
                     .path = "/v1/rules/" + url_encode(name) + (enabled ? "/enable" : "/disable")});
   if (!told) return with_remedy(told.error(), which_rules);
   for (const Json& node : find_member(*told, "missing")) {
-    print_error("node " + cell(node) + " does not answer: it follows when it is back");
+    print_error("node " + cell(node) + " is unreachable: it applies the change when it returns");
   }
   print("rule " + name +
-        (enabled ? ": enabled\n" : ": disabled; its stream does not get what comes now\n"));
+        (enabled ? ": enabled\n" : ": disabled; new messages are not added to its stream\n"));
   return ExitCode::done;
 }
 
 void add_change(CLI::App& rule, Invocation& invocation, bool enabled) {
-  CLI::App* command = rule.add_subcommand(enabled ? "enable" : "disable",
-                                          enabled ? "Ask a rule again about what is published"
-                                                  : "Ask a rule no more, until it is enabled");
+  CLI::App* command = rule.add_subcommand(
+      enabled ? "enable" : "disable",
+      enabled ? "Enable a disabled rule" : "Disable a rule until it is enabled again");
   const auto name = std::make_shared<std::string>();
-  command->add_option("rule", *name, "Its name in the configuration")
+  command->add_option("rule", *name, "Rule name")
       ->type_name("NAME")
       ->required()
       ->check(refuse_empty);
@@ -221,63 +221,59 @@ void add_change(CLI::App& rule, Invocation& invocation, bool enabled) {
 }  // namespace
 
 void add_rule_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* rule =
-      app.add_subcommand("rule", "Rules in force, and trying those of a configuration");
+  CLI::App* rule = app.add_subcommand("rule", "List, test, enable or disable rules");
   rule->require_subcommand(1);
   rule->fallthrough();
   rule->footer("Example: naru rule test -t vehicles/car-0001/telemetry -m '{\"speed\":42}'");
-  CLI::App* list = rule->add_subcommand(
-      "list", "The rules in force, and what came of the messages they matched since the start");
+  CLI::App* list =
+      rule->add_subcommand("list", "List the active rules with their message counts since startup");
   list->footer("Example: naru rule list");
   list->callback([&invocation] { invocation.run = [&] { return list_rules(invocation); }; });
-  CLI::App* stat = rule->add_subcommand("stat", "All that is counted of one rule");
+  CLI::App* stat = rule->add_subcommand("stat", "Show all counters of one rule");
   const auto name = std::make_shared<std::string>();
-  stat->add_option("rule", *name, "Its name in the configuration")
-      ->type_name("NAME")
-      ->required()
-      ->check(refuse_empty);
+  stat->add_option("rule", *name, "Rule name")->type_name("NAME")->required()->check(refuse_empty);
   stat->footer("Example: naru rule stat report");
   stat->callback([&invocation, name] {
     invocation.run = [&invocation, name] { return run_stat(invocation, *name); };
   });
   add_change(*rule, invocation, true);
   add_change(*rule, invocation, false);
-  CLI::App* test = rule->add_subcommand("test", "What each rule makes of a message; no broker");
+  CLI::App* test = rule->add_subcommand("test", "Test the rules on a message, without a broker");
   const auto options = std::make_shared<RuleOptions>();
   test->footer(
-      "Example: naru rule test --config naru.conf -t report/7 -m "
-      "'{\"device_no\":\"A7\"}'\n\nPrints "
-      "for each rule the filter that matched, the stream, the key and the records that readers "
-      "will "
-      "see, or why the message is a dead letter. Without -m and -f the payload is read from "
-      "standard input. Exit code 0 when a rule "
-      "takes the message, 1 when none does or it is a dead letter, 2 when the configuration is "
-      "wrong.");
-  test->add_option("rule", options->rule, "Only this rule")->type_name("NAME")->check(refuse_empty);
-  test->add_option("-c,--config", options->config, "The configuration with the rules")
+      "Example: naru rule test --config naru.conf -t report/7 -m '{\"device_no\":\"A7\"}'\n\n"
+      "For each rule, prints the matching filter, the stream, the key and the resulting records, "
+      "or why the message is a dead letter. Without -m or -f, reads the payload from standard "
+      "input. Exits with status 0 if a rule accepts the message, 1 if none does or it is a dead "
+      "letter, and 2 if the configuration is invalid.");
+  test->add_option("rule", options->rule, "Test only this rule")
+      ->type_name("NAME")
+      ->check(refuse_empty);
+  test->add_option("-c,--config", options->config, "Configuration file with the rules")
       ->type_name("FILE")
       ->check(refuse_empty)
       ->capture_default_str();
   test->add_option("-t,--topic", options->topic, "The message's topic")
       ->required()
       ->check(fault_of_topic);
-  CLI::Option* text = test->add_option("-m,--message,--payload", options->text, "Its payload");
-  test->add_option("-f,--file", options->file, "A file with its payload")
+  CLI::Option* text =
+      test->add_option("-m,--message,--payload", options->text, "The message's payload");
+  test->add_option("-f,--file", options->file, "Read the payload from this file")
       ->type_name("FILE")
       ->check(refuse_empty)
       ->excludes(text);
-  test->add_option("-i,--id", options->client_id, "The id of the client that publishes it")
+  test->add_option("-i,--id", options->client_id, "Client id of the publisher")
       ->type_name("CLIENT_ID")
       ->capture_default_str();
-  test->add_option("-u,--username", options->username, "Its user name");
+  test->add_option("-u,--username", options->username, "User name of the publisher");
   test->add_option("-q,--qos", options->qos, "Quality of service: 0, 1 or 2")
       ->check(CLI::Range(0, 2))
       ->capture_default_str();
-  test->add_flag("-r,--retain", options->retain, "As a retained message");
+  test->add_flag("-r,--retain", options->retain, "Set the retain flag");
   test->add_option("--property", options->properties, "A user property (MQTT 5); may be repeated")
       ->type_name("NAME=VALUE")
       ->allow_extra_args(false);
-  test->add_option("--expiry", options->expiry_s, "Its expiry interval (MQTT 5)")
+  test->add_option("--expiry", options->expiry_s, "Message Expiry Interval (MQTT 5)")
       ->type_name("SECONDS")
       ->transform(seconds_between(1, most_seconds));
   test->callback([&invocation, options, text] {

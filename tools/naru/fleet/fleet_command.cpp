@@ -283,51 +283,50 @@ Outcome run_fleet(const Invocation& invocation, const FleetOptions& options) {
 }
 
 void add_fleet_options(CLI::App& fleet, FleetOptions& options) {
-  fleet.add_option("-n,--vehicles", options.vehicles, "How many")
+  fleet.add_option("-n,--vehicles", options.vehicles, "Number of vehicles")
       ->check(CLI::Range(1, 1'000'000))
       ->capture_default_str();
   fleet
       .add_option("--profile", options.profile,
-                  "telemetry: a message at a time, as --rate says. sharing: what cars of a "
-                  "car-sharing fleet publish to report/ID: a minute's samples at once while they "
-                  "drive, a report every 2 minutes then and every 30 when parked, and their doors")
+                  "telemetry: single messages at --rate. sharing: car-sharing reports to "
+                  "report/ID, with one batch of samples per minute while driving, a report every 2 "
+                  "minutes while driving and every 30 while parked, and door events")
       ->check(CLI::IsMember({"telemetry", "sharing"}))
       ->capture_default_str();
   fleet
       .add_option("--recordings", options.recordings,
-                  "Replay these CSV files, or those in a directory (else the drives are made up)")
+                  "Replay these CSV files, or those in a directory (default: generated drives)")
       ->type_name("PATH")
       ->check(refuse_empty);
-  fleet.add_option("--rate", options.rate, "Messages a second of each vehicle, as telemetry")
+  fleet.add_option("--rate", options.rate, "Telemetry messages per second per vehicle")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
-  fleet.add_option("--speed", options.speed, "So many times faster than that")
+  fleet.add_option("--speed", options.speed, "Speed up time by this factor")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
-  fleet.add_option("--duration", options.duration, "Drive for so long; 0: until interrupted")
+  fleet.add_option("--duration", options.duration, "Run for this long; 0 runs until interrupted")
       ->capture_default_str();
   fleet.add_option("-q,--qos", options.qos, "Quality of service of telemetry")
       ->check(CLI::Range(0, 2))
       ->capture_default_str();
-  fleet.add_option("--prefix", options.prefix, "Topics begin with this")
+  fleet.add_option("--prefix", options.prefix, "Topic prefix")
       ->check(fault_of_topic)
       ->capture_default_str();
-  fleet.add_option("--id-prefix", options.id_prefix, "Client ids begin with this")
+  fleet.add_option("--id-prefix", options.id_prefix, "Client id prefix")->capture_default_str();
+  fleet.add_flag("--no-answers", options.no_answers, "Do not subscribe to commands");
+  fleet.add_option("--seed", options.seed, "Random seed; the same seed produces the same fleet")
       ->capture_default_str();
-  fleet.add_flag("--no-answers", options.no_answers, "Do not listen to commands");
-  fleet.add_option("--seed", options.seed, "The same seed makes the same fleet")
-      ->capture_default_str();
-  fleet.add_option("--connect-rate", options.connect_rate, "Connections a second at the start")
+  fleet.add_option("--connect-rate", options.connect_rate, "Connections per second at startup")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
   fleet
       .add_option("--session-expiry", options.session_expiry_s,
-                  "The broker forgets a vehicle that is away for so long")
+                  "Session Expiry Interval of each vehicle")
       ->type_name("SECONDS")
       ->transform(seconds_between(0, most_seconds))
       ->capture_default_str();
   add_server_options(fleet, options.connection);
-  fleet.add_option("-u,--user", options.connection.user, "The user of all vehicles");
+  fleet.add_option("-u,--user", options.connection.user, "User name for all vehicles");
   fleet.add_option("-P,--password", options.connection.password, "The user's password");
 }
 
@@ -335,7 +334,7 @@ void add_fleet_options(CLI::App& fleet, FleetOptions& options) {
 
 void add_fleet_command(CLI::App& app, Invocation& invocation) {
   CLI::App* fleet =
-      app.add_subcommand("fleet", "Drive a fleet: vehicles that send telemetry and obey commands");
+      app.add_subcommand("fleet", "Simulate vehicles that send telemetry and answer commands");
   leave_h_to_host(*fleet);
   const auto options = std::make_shared<FleetOptions>();
   fleet->footer("Example: naru fleet --vehicles 20 --duration 30s");

@@ -85,14 +85,14 @@ Outcome run_import(const Invocation& invocation, const ImportOptions& options) {
 std::string footer() {
   std::string text =
       "Example: naru import /var/lib/mosquitto/mosquitto.db --data /var/lib/naru\n\n"
-      "What came along:\n"
+      "Counts of imported items:\n"
       "  sessions, subscriptions, retained (messages)\n"
-      "  bridges: sessions of mosquitto's bridges; the connection section goes on with them\n"
-      "  queued: messages that wait for their sessions, or are on their way to clients\n"
-      "  sent_again: of those, QoS 2 under packet ids beyond 32767; clients may get them twice\n"
-      "  unreleased: QoS 2 messages from clients whose PUBREL has not come yet\n\n"
-      "What stays behind, a line for each reason that there is (left.NAME, count, why; with\n"
-      "--json the list left). It is no failure: the exit code is 0.\n";
+      "  bridges: sessions of mosquitto's bridges, which the connection section resumes\n"
+      "  queued: messages queued for sessions or in flight to clients\n"
+      "  sent_again: queued QoS 2 messages with packet ids above 32767; may be delivered twice\n"
+      "  unreleased: QoS 2 messages from clients that are awaiting PUBREL\n\n"
+      "Skipped items get one line per reason (left.NAME, count, reason; with --json, the\n"
+      "list left). Skipping is not a failure: the exit status is 0.\n";
   for (const LeftRow& row : left_rows) {
     text += "  " + std::string{row.name} + ": " + row.why + "\n";
   }
@@ -103,12 +103,13 @@ std::string footer() {
 
 void add_import_command(CLI::App& app, Invocation& invocation) {
   const auto options = std::make_shared<ImportOptions>();
-  CLI::App* command = app.add_subcommand(
-      "import", "Make a data directory of mosquitto's: sessions, queues and retained messages");
-  command->add_option("file", options->file, "mosquitto.db, of a mosquitto that has stopped")
+  CLI::App* command =
+      app.add_subcommand("import", "Import sessions, queues and retained messages from mosquitto");
+  command->add_option("file", options->file, "The mosquitto.db of a stopped mosquitto")
       ->required()
       ->check(refuse_empty);
-  command->add_option("--data", options->data, "Where; must be empty or not exist")
+  command
+      ->add_option("--data", options->data, "Data directory to create; must be empty or not exist")
       ->type_name("PATH")
       ->check(refuse_empty)
       ->capture_default_str();

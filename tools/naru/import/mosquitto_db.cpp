@@ -149,17 +149,18 @@ Error damaged(std::size_t offset, const std::string& what) {
 
 Result<void> read_head(ByteReader& in, MosquittoDb& db) {
   if (in.bytes(magic.size()) != magic) {
-    return Error{Errc::invalid, "this is no mosquitto.db: it does not begin as one"};
+    return Error{Errc::invalid, "not a mosquitto.db: the file signature is wrong"};
   }
   in.u32();  // A checksum that mosquitto never fills in.
   db.format = in.u32();
-  if (!in.ok()) return damaged(magic.size(), "its head is cut off");
+  if (!in.ok()) return damaged(magic.size(), "the file header is truncated");
   if (db.format >= oldest_format && db.format <= newest_format) return {};
   const bool is_old = db.format < oldest_format;
   return Error{is_old ? Errc::refused : Errc::newer,
-               "the file has format " + std::to_string(db.format) + ", and 5 and 6 are known; " +
-                   (is_old ? "start mosquitto 2.0 with it once and stop it, and it writes format 6"
-                           : "it is of a later mosquitto than this release knows")};
+               "the file has format " + std::to_string(db.format) +
+                   ", and only 5 and 6 are supported; " +
+                   (is_old ? "start and stop mosquitto 2.0 with it once to convert it to format 6"
+                           : "it was written by a later mosquitto than this release supports")};
 }
 
 // Every message that is named is there.
@@ -190,15 +191,15 @@ Result<MosquittoDb> decode_mosquitto_db(BytesView file) {
     const std::size_t offset = file.size() - in.left();
     const std::uint32_t kind = in.u32();
     const std::uint32_t length = in.u32();
-    if (!in.ok()) return damaged(offset, "the head of a chunk is cut off");
+    if (!in.ok()) return damaged(offset, "a chunk header is truncated");
     const ChunkRow* const row = find_row(kind);
-    if (row == nullptr) return damaged(offset, "there is no chunk of kind " + std::to_string(kind));
+    if (row == nullptr) return damaged(offset, "unknown chunk type " + std::to_string(kind));
     if (length > in.left()) {
-      return damaged(
-          offset, "a " + Bytes{row->name} + " of " + std::to_string(length) + " bytes is cut off");
+      return damaged(offset, "a " + Bytes{row->name} + " of " + std::to_string(length) +
+                                 " bytes is truncated");
     }
     ByteReader chunk = in.take(length);
-    if (!row->read(chunk, db)) return damaged(offset, "this " + Bytes{row->name} + " is none");
+    if (!row->read(chunk, db)) return damaged(offset, "this " + Bytes{row->name} + " is malformed");
   }
   const auto whole = check_references(db);
   if (!whole) return whole.error();

@@ -21,10 +21,10 @@ Result<void> check(const storage::KvStore& store, const ImportCounts& counts) {
   const bool good = found->missing == 0 && found->unreadable == 0 &&
                     found->sessions == counts.sessions && found->queued == counts.queued;
   if (good) return {};
-  return Error{Errc::io, "what was written does not read back: " + std::to_string(found->sessions) +
-                             " sessions and " + std::to_string(found->queued) +
-                             " queued messages of " + std::to_string(counts.sessions) + " and " +
-                             std::to_string(counts.queued)};
+  return Error{Errc::io,
+               "verification of the imported data failed: " + std::to_string(found->sessions) +
+                   " sessions and " + std::to_string(found->queued) + " queued messages of " +
+                   std::to_string(counts.sessions) + " and " + std::to_string(counts.queued)};
 }
 
 Result<ImportCounts> fill(const MosquittoDb& db, const fs::path& store,
@@ -64,9 +64,9 @@ Result<ImportCounts> import_mosquitto_db(const std::string& file, const std::str
   if (!db) return Error{db.error().code, file + ": " + db.error().text};
   std::error_code error;
   if (!is_free(data)) {
-    return Error{Errc::refused, data +
-                                    " has more than mosquitto's own file in it; import into an "
-                                    "empty directory"};
+    return Error{
+        Errc::refused,
+        data + " contains files other than mosquitto's database; import into an empty directory"};
   }
   const fs::path partial = fs::path{data} / "store.partial";
   fs::create_directories(data, error);

@@ -145,7 +145,7 @@ std::unique_ptr<KvIterator> ReadableRows::scan(Family family, BytesView from, By
 
 Result<void> ReadableRows::commit(const storage::Batch& /*batch*/,
                                   storage::Durability /*durability*/) {
-  return Error{Errc::refused, "a damaged store is only read"};
+  return Error{Errc::refused, "a damaged store is read-only"};
 }
 
 void ReadableRows::add(Family family, const std::string& text) const {

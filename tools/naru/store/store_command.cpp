@@ -163,49 +163,51 @@ void add_data(CLI::App* command, const Options& options) {
 
 void add_store_command(CLI::App& app, Invocation& invocation) {
   CLI::App* store =
-      app.add_subcommand("store", "What is on disk: look, check, dump, back up, restore");
+      app.add_subcommand("store", "Inspect, check, dump, back up or restore the store");
   store->require_subcommand(1);
   store->fallthrough();
   store->footer("Example: naru store backup /backup/naru-monday");
   const auto options = std::make_shared<StoreOptions>();
-  CLI::App* stat = add(*store, invocation, "stat", "Tables, sizes and the range of the journal",
+  CLI::App* stat = add(*store, invocation, "stat", "Show tables, sizes and the journal range",
                        options, run_stat);
   stat->footer("Example: naru store stat");
-  CLI::App* backup = add(*store, invocation, "backup", "Copy the store of the running broker",
+  CLI::App* backup = add(*store, invocation, "backup", "Back up the store of the running broker",
                          options, run_backup);
   backup->footer("Example: naru store backup /backup/naru-monday");
-  backup->add_option("directory", options->directory, "Must not exist; narud makes it")
+  backup
+      ->add_option("directory", options->directory,
+                   "Backup directory; must not exist, narud creates it")
       ->required()
       ->check(refuse_empty);
-  CLI::App* restore =
-      add(*store, invocation, "restore", "Make a data directory of a backup", options, run_restore);
+  CLI::App* restore = add(*store, invocation, "restore", "Restore a backup into a data directory",
+                          options, run_restore);
   restore->footer("Example: naru store restore /backup/naru-monday --data ./var");
-  restore->add_option("directory", options->directory, "The backup")
+  restore->add_option("directory", options->directory, "Backup directory")
       ->required()
       ->check(refuse_empty);
   add_data(restore, options);
-  CLI::App* dump = add(*store, invocation, "dump", "Print every row of a store at rest, readable",
-                       options, run_dump);
+  CLI::App* dump = add(*store, invocation, "dump",
+                       "Decode and print every row of a stopped broker's store", options, run_dump);
   dump->footer(
-      "Example: naru store dump --data /var/lib/naru --client car-0001 --json\n\nA row a line: "
-      "family, kind, lane, client, then all that is in it. It ends with 1 when a row cannot be "
-      "read; such rows are shown as they are, and what is damaged on disk is passed over and "
-      "named.");
-  dump->add_option("--family", options->choice.family, "Only rows of this family")
+      "Example: naru store dump --data /var/lib/naru --client car-0001 --json\n\n"
+      "Prints one row per line: family, kind, lane, client and contents. Rows that cannot be "
+      "decoded are printed raw, and damaged blocks are reported and skipped; in both cases the "
+      "exit status is 1.");
+  dump->add_option("--family", options->choice.family, "Print only rows of this column family")
       ->check(CLI::IsMember(family_names()))
       ->type_name("NAME");
-  dump->add_option("--lane", options->lane, "Only rows of this lane")
+  dump->add_option("--lane", options->lane, "Print only rows of this lane")
       ->check(CLI::Range(0, 255))
       ->type_name("NUMBER");
   dump->add_option("--client", options->choice.client_id,
-                   "Only what belongs to this client or was sent by it")
+                   "Print only rows that belong to this client or were sent by it")
       ->type_name("CLIENT_ID");
-  dump->add_option("--limit", options->limit, "At most so many rows; 0 for all")
+  dump->add_option("--limit", options->limit, "Print at most this many rows; 0 for all")
       ->capture_default_str();
   add_data(dump, options);
-  CLI::App* check = add(*store, invocation, "check",
-                        "Read every row; end with 1 when some are unreadable, damaged or missing",
-                        options, run_check);
+  CLI::App* check =
+      add(*store, invocation, "check",
+          "Read every row; exit 1 if any is unreadable, damaged or missing", options, run_check);
   check->footer("Example: naru store check --data /var/lib/naru");
   add_data(check, options);
 }

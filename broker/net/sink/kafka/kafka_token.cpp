@@ -29,9 +29,9 @@ std::string claims_of(std::string_view token) {
 
 KafkaToken parse_kafka_token(std::string text, WallMillis now) {
   const auto claims = nlohmann::json::parse(claims_of(text), nullptr, false);
-  if (!claims.is_object()) return unfit("it is no JSON Web Token");
+  if (!claims.is_object()) return unfit("not a valid JSON Web Token");
   const auto ends = claims.find("exp");
-  if (ends == claims.end() || !ends->is_number()) return unfit("it has no claim exp");
+  if (ends == claims.end() || !ends->is_number()) return unfit("the claim 'exp' is missing");
   KafkaToken token;
   token.ends_at = static_cast<std::int64_t>(ends->get<double>() * 1000);
   if (token.ends_at <= static_cast<std::int64_t>(now)) return unfit("it has expired");
@@ -49,7 +49,7 @@ KafkaToken read_kafka_token(const std::string& file) {
   text.resize(static_cast<std::size_t>(in.gcount()));
   while (!text.empty() && (text.back() == '\n' || text.back() == '\r')) text.pop_back();
   const std::string named = "the token in " + file + ": ";
-  if (text.empty()) return unfit(named + "it cannot be read, or there is none");
+  if (text.empty()) return unfit(named + "the file is unreadable or empty");
   if (text.size() > limits::token_bytes) return unfit(named + "it is too long");
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   const auto ms = std::chrono::duration_cast<std::chrono::milliseconds>(now).count();

@@ -12,8 +12,8 @@ namespace {
 constexpr int wait_ms_most = 1'600;
 constexpr Millis again_after{20};
 constexpr BytesView fenced =
-    "Kafka has fenced it: its transaction took more than a minute, or another narud runs with a "
-    "copy of this store";
+    "Kafka fenced this producer: a transaction took more than a minute, or another narud is "
+    "running with a copy of this store";
 
 KafkaProperties properties_of(KafkaProperties properties, const SinkBatches& batches,
                               const std::string& id) {

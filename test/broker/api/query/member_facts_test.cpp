@@ -22,7 +22,7 @@ TEST_CASE("A member that others wait for has a sentence that says what waits", "
     MemberFacts member;
     std::string behind_its_name;
   };
-  const std::string remedy = ". Start it; if it is lost for good: naru nodes --forget 3";
+  const std::string remedy = ". Start it; if it is permanently lost: naru nodes --forget 3";
   const auto row = GENERATE_COPY(values<Row>({
       {member("dead", false),
        "is dead: the sessions, streams and commands of its 85 lanes wait for it" + remedy},
@@ -32,12 +32,13 @@ TEST_CASE("A member that others wait for has a sentence that says what waits", "
       {member("left", false),
        "has left: the sessions, streams and commands of its 85 lanes wait for it" + remedy},
       {member("alive", false),
-       "has no link to this node: publishes here with QoS 1 and 2 wait for it, as do the sessions, "
+       "has no link to this node: QoS 1 and 2 publishes on this node wait for it, as do the "
+       "sessions, "
        "streams and commands of its 85 lanes"},
       {member("suspect", false, 0),
-       "has no link to this node: publishes here with QoS 1 and 2 wait for it"},
+       "has no link to this node: QoS 1 and 2 publishes on this node wait for it"},
       {member("unknown", false, 0),
-       "has not been heard of since this node started: publishes here with QoS 1 and 2 wait for "
+       "has not been seen since this node started: QoS 1 and 2 publishes on this node wait for "
        "it"},
   }));
   CHECK(member_problems({member("self", false), row.member}) ==
@@ -49,7 +50,8 @@ TEST_CASE("Who reaches less than half of the cluster does not say that the other
   const auto told =
       member_problems({member("self", false), member("dead", false, 0), member("dead", false, 0)});
   REQUIRE(told.size() == 2);
-  CHECK(told[0].ends_with(". This node reaches 1 of 3, so it may be the one that is cut off"));
+  CHECK(told[0].ends_with(
+      ". This node reaches 1 of 3, so it may be on the minority side of a network partition"));
 }
 
 TEST_CASE("Nothing is wrong with this node, a linked member, or who is no member yet",

@@ -101,7 +101,7 @@ TEST_CASE("NodeGate says of each file that it cannot read which line names it, a
   }
   const auto loaded = NodeGate{}.load(config);
   REQUIRE_FALSE(loaded.has_value());
-  const std::string remedy = "; it must be a file that narud may read";
+  const std::string remedy = "; it must be a file that narud can read";
   const std::string why = "No such file or directory" + remedy;
   CHECK(loaded.error().text ==
         "a.conf:1: error: password_file " + none + ": " + why + "\n" +

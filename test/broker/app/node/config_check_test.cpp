@@ -62,7 +62,7 @@ TEST_CASE("Secrets that everybody may read are noticed once, with line and remed
   config.bridges[0].keyfile = directory / "none";
   const auto notice = [](const char* place, const std::string& path) {
     return "a.conf:" + std::string{place} + " " + path +
-           ": everybody on this machine may read it; chmod 640 it, and give it the group that "
+           ": the file is world-readable; chmod 640 it, and give it the group that "
            "narud runs as";
   };
   std::vector<std::string> told;

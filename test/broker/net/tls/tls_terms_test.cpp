@@ -69,7 +69,7 @@ TEST_CASE("Terms hold beyond the seconds that fit into 32 bits", "[tls]") {
   CHECK(terms[0].from == 10'000);
   CHECK(terms[0].until == row.until);
   CHECK_THAT(concerns_of(terms, row.until - day).at(0).text,
-             Catch::Contains(" runs out at " + row.text + "; "));
+             Catch::Contains(" expires at " + row.text + "; "));
 }
 
 TEST_CASE("What holds for more than two weeks is no concern", "[tls]") {
@@ -88,27 +88,27 @@ TEST_CASE("A concern names its key, what is wrong since when, and what to do", "
   };
   const Row rows[] = {
       {term(Kind::certificate, 0, now), "certfile",
-       "certfile /f: the certificate of CN=Fleet ran out at 2024-10-04T00:00:00Z: clients refuse "
-       "it; put a new one there and reload",
+       "certfile /f: the certificate of CN=Fleet expired at 2024-10-04T00:00:00Z: clients reject "
+       "it; replace it and reload",
        true},
       {term(Kind::certificate, now + 1000, now + day), "certfile",
-       "certfile /f: the certificate of CN=Fleet holds only from 2024-10-04T00:00:01Z: clients "
-       "refuse it; put another one there and reload, or set the clock",
+       "certfile /f: the certificate of CN=Fleet is not valid until 2024-10-04T00:00:01Z: clients "
+       "reject it; replace it and reload, or correct the clock",
        true},
       {term(Kind::chain, 0, now + 14 * day), "certfile",
-       "certfile /f: the certificate of the authority CN=Fleet runs out at 2024-10-18T00:00:00Z; "
-       "put a new one there and reload before that",
+       "certfile /f: the CA certificate of CN=Fleet expires at 2024-10-18T00:00:00Z; "
+       "replace it and reload before then",
        false},
       {term(Kind::authority, 0, now - day), "cafile",
-       "cafile /f: the authority CN=Fleet ran out at 2024-10-03T00:00:00Z: its certificates are "
-       "refused; put the new one there, or take it out, and reload",
+       "cafile /f: the CA CN=Fleet expired at 2024-10-03T00:00:00Z: certificates it signed are "
+       "rejected; replace or remove it and reload",
        true},
       {term(Kind::list, 0, now - 1), "crlfile",
-       "crlfile /f: the list of CN=Fleet ran out at 2024-10-03T23:59:59Z: certificates of that "
-       "authority are refused; put a new one there and reload",
+       "crlfile /f: the CRL of CN=Fleet expired at 2024-10-03T23:59:59Z: certificates of that CA "
+       "are rejected; replace it and reload",
        true},
       {term(Kind::no_list, 0, TlsTerm::no_end), "crlfile",
-       "crlfile /f: there is no list of CN=Fleet: certificates of that authority are refused; add "
+       "crlfile /f: there is no CRL of CN=Fleet: certificates of that CA are rejected; add "
        "it and reload",
        false},
   };

@@ -83,12 +83,12 @@ TEST_CASE("Front tells a client whose judge has failed that it is not its passwo
           "[session][gate]") {
   Shard shard;
   shard.hear(connect_packet({}, {}, "alice"));
-  shard.answer({Verdict::refused, "auth_http_url failed: it answered 500", true});
+  shard.answer({Verdict::refused, "auth_http_url failed: HTTP status 500", true});
   CHECK(shard.said_one(PacketType::connack).reason == ReasonCode::server_unavailable);
   CHECK(shard.is_closing());
   CHECK(shard.core.counters().failed_access_calls == 1);
   REQUIRE(shard.core.output().denials.size() == 1);
-  CHECK(shard.core.output().denials[0].why == "auth_http_url failed: it answered 500");
+  CHECK(shard.core.output().denials[0].why == "auth_http_url failed: HTTP status 500");
 }
 
 TEST_CASE("Where ids come from names, that of a token counts as well", "[session][gate]") {
@@ -164,7 +164,7 @@ TEST_CASE("A reload ends who would not get its client id any more, and nobody el
   const auto& denials = shard.core.output().denials;
   REQUIRE(denials.size() == (row.stays ? 0U : 1U));
   if (!row.stays) {
-    CHECK(denials[0].why == "it would not get its client id any more after the reload");
+    CHECK(denials[0].why == "the client id is no longer valid after the reload");
   }
 }
 

@@ -107,7 +107,7 @@ TEST_CASE("A failure of the service counts for what waited for it and is not kep
   shard->hear(publish_packet("a", 1));
   shard->turn([&] {
     shard->core.front().on_right(id,
-                                 {"a", Access::write, false, "it answered 500", Millis{20'000}});
+                                 {"a", Access::write, false, "HTTP status 500", Millis{20'000}});
   });
   shard->hear(publish_packet("a", 1));
   CHECK(shard->core.counters().denied_publishes == 1);
@@ -155,7 +155,7 @@ TEST_CASE("A subscription ends with the right to it, and for no other reason", "
     shard->turn([] {});
     CHECK(asked(*shard) == std::vector<Bytes>{"a", "b"});
     shard->turn([&] {
-      shard->core.front().on_right(id, {"b", Access::read, false, "it answered 500", Millis{0}});
+      shard->core.front().on_right(id, {"b", Access::read, false, "HTTP status 500", Millis{0}});
     });
     CHECK(filters() == 2);
     answer(*shard, "a", Access::read, false);
@@ -181,8 +181,8 @@ TEST_CASE("A client with a will hears whether it lacks the right or the service 
     ReasonCode reason;
   };
   const Row row = GENERATE(values<Row>({
-      {"", "acl_http_url denies it", ReasonCode::not_authorized},
-      {"it answered 500", "acl_http_url failed: it answered 500", ReasonCode::server_unavailable},
+      {"", "denied by acl_http_url", ReasonCode::not_authorized},
+      {"HTTP status 500", "acl_http_url failed: HTTP status 500", ReasonCode::server_unavailable},
   }));
   Shard shard;
   shard.gate.admission = {Verdict::admitted};

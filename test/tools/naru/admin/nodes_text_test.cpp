@@ -40,10 +40,9 @@ TEST_CASE("Who joined when all lanes had a home is said to have none", "[tools][
   Json late = answer();
   late["nodes"][1]["lanes"] = 0;
   CHECK(laneless_text(answer()).empty());
-  CHECK(
-      laneless_text(late) ==
-      "node 2 is home to no lane: it has joined later, or was drained; `naru lanes move` gives it "
-      "some\n");
+  CHECK(laneless_text(late) ==
+        "node 2 leads no lanes: it joined later or was drained; assign some with `naru lanes "
+        "move`\n");
   CHECK(nodes_text(late, Shape::tabs).find(laneless_text(late)) != std::string::npos);
   late["nodes"][1]["state"] = "left";
   CHECK(laneless_text(late).empty());

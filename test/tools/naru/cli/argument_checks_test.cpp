@@ -13,7 +13,7 @@ using Catch::Matchers::Contains;
 
 TEST_CASE("A topic is refused for the true reason", "[tools]") {
   CHECK(fault_of_topic("a/b").empty());
-  CHECK_THAT(fault_of_topic(""), Contains("not empty"));
+  CHECK_THAT(fault_of_topic(""), Contains("not be empty"));
   CHECK_THAT(fault_of_topic("a/+"), Contains("wildcards"));
   CHECK(fault_of_topic("a\xff") == "'a\\xff' is not valid UTF-8");
   CHECK_THAT(fault_of_topic(std::string(70'000, 'x')), Contains("70000 bytes is too long"));

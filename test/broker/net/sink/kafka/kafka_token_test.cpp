@@ -24,12 +24,12 @@ TEST_CASE("A token for Kafka says whose it is and when it ends", "[kafka]") {
 }
 
 TEST_CASE("A token that is of no use to Kafka says why", "[kafka]") {
-  CHECK(parse_kafka_token("text", 0).fault == "it is no JSON Web Token");
-  CHECK(parse_kafka_token("a.!.b", 0).fault == "it is no JSON Web Token");
-  CHECK(parse_kafka_token(token_of("{}"), 0).fault == "it has no claim exp");
+  CHECK(parse_kafka_token("text", 0).fault == "not a valid JSON Web Token");
+  CHECK(parse_kafka_token("a.!.b", 0).fault == "not a valid JSON Web Token");
+  CHECK(parse_kafka_token(token_of("{}"), 0).fault == "the claim 'exp' is missing");
   CHECK(parse_kafka_token(token_of(R"({"exp":1000})"), 1'000'000).fault == "it has expired");
   const std::string fault = read_kafka_token("/nowhere").fault;
-  CHECK(fault == "the token in /nowhere: it cannot be read, or there is none");
+  CHECK(fault == "the token in /nowhere: the file is unreadable or empty");
 }
 
 }  // namespace naru::broker::kafka_token_test
