@@ -106,7 +106,7 @@ const std::vector<OptionRow<BridgeConfig>>& bridge_options() {
     option<&B::try_private>({.key = "try_private", .type = boolean, .default_text = "true", .help = "With MQTT 3.x, first try to connect as a bridge, so that the remote broker does not echo messages back."}),
     option<&B::protocol>({.key = "bridge_protocol_version", .type = word, .default_text = "any", .words = "any mqttv31 mqttv311 mqttv50", .help = "MQTT version. any tries MQTT 5 and falls back to 3.1.1."}),
     option<&B::outgoing_retain>({.key = "bridge_outgoing_retain", .type = boolean, .default_text = "true", .help = "If false, the retain flag is cleared on messages sent to the remote broker."}),
-    option<&B::attempt_unsubscribe>({.key = "bridge_attempt_unsubscribe", .type = boolean, .default_text = "true", .help = "Unsubscribe from topics whose direction has changed to out."}),
+    option<&B::attempt_unsubscribe>({.key = "bridge_attempt_unsubscribe", .type = boolean, .default_text = "true", .help = "Remove remote subscriptions left over from a topic's previous direction."}),
     option<&B::max_packet_size>({.key = "bridge_max_packet_size", .type = bytes, .default_text = "0", .max = limits::packet_bytes, .help = "Maximum packet size sent to the remote broker; 0 uses the remote broker's limit."}),
     option<&B::bind_address>({.key = "bridge_bind_address", .help = "Local address to connect from."}),
     option<&B::cafile>({.key = "bridge_cafile", .help = "PEM file of the CAs that sign the remote broker's certificate. Enables TLS."}),

@@ -322,8 +322,7 @@ awaitable<void> HttpServer::Door::serve(std::shared_ptr<Door> door, ConnectionRe
 
 void HttpServer::Door::admit(const std::shared_ptr<Door>& door, Local::socket socket) {
   if (!may_speak(socket)) {
-    log(Severity::warning, "http_refused",
-        {{"reason", "the caller is neither the broker's user nor root"}});
+    log(Severity::warning, "http_refused", {{"reason", "not the broker's user or root"}});
     return;
   }
   auto connection = std::make_shared<Connection>(std::move(socket));
