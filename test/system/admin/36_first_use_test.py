@@ -280,7 +280,25 @@ def test_people_see_what_was_dropped(start_broker, tools):
     for _ in range(5):
         tools.pub(broker, V5, "-q", "1", "-t", "a", "-m", "x")
     said = on_a_terminal(broker, "status")
-    assert "dropped             3 queue full, 0 expired" in said, said
+    assert "dropped    3 queue full" in said.splitlines(), said
+
+
+def test_status_fits_one_screen_on_a_terminal(own_broker, join):
+    car = join(own_broker, V5, "car1")
+    assert car.publish("vehicles/car1/state", b"x", 1, retain=True).code in (0, 0x10)
+    lines = on_a_terminal(own_broker, "status").splitlines()
+    assert len(lines) <= 24 and max(map(len, lines)) <= 100, lines
+    assert lines[0] == "health     green"
+    rows = {line[:11].strip(): line[11:] for line in lines}
+    assert rows["clients"].startswith("1 connected")
+    assert rows["received"].startswith("1 message")
+    assert "1 retained" in rows["stored"]
+    assert not {"members", "dropped", "denied"} & rows.keys(), lines
+
+    piped = naru(own_broker, "status").splitlines()
+    assert "health\tgreen" in piped and "counters.dropped_expired\t0" in piped
+    as_json = json.loads(naru(own_broker, "--json", "status"))
+    assert as_json["counters"]["dropped_expired"] == 0
 
 
 def test_a_client_is_shown_with_readable_times(broker, join, unique):

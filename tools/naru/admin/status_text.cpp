@@ -1,0 +1,274 @@
+// tools/naru/admin/status_text.cpp
+#include "tools/naru/admin/status_text.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <cstdio>
+#include <initializer_list>
+#include <map>
+#include <string_view>
+
+#include "tools/naru/cli/time_argument.hpp"
+
+namespace naru::tools {
+namespace {
+
+constexpr std::size_t status_columns = 100;
+constexpr std::size_t status_label_columns = 11;
+// Rows for each of streams, sinks and bridges. With the 12 other rows this makes 24.
+constexpr std::size_t status_list_rows_max = 4;
+
+// A counter in the status, and the words that follow its value.
+struct StatusCounter {
+  std::string_view path;
+  std::string_view words;
+  std::string_view singular = {};  // Replaces `words` for a value of 1, unless empty.
+};
+
+// Returns 0 if the member is missing or is not a positive integer.
+std::uint64_t read_status_count(const Json& object, std::string_view path) {
+  const Json value = find_member(object, path);
+  return value.is_number_integer() && value > Json(0) ? value.get<std::uint64_t>() : 0;
+}
+
+std::string format_status_seconds(std::uint64_t seconds) {
+  return format_duration(Seconds{static_cast<std::int64_t>(seconds)});
+}
+
+std::string format_one_decimal(double value) {
+  std::array<char, 32> text{};
+  std::snprintf(text.data(), text.size(), "%.1f", value);
+  return text.data();
+}
+
+std::string format_status_bytes(std::uint64_t bytes) {
+  if (bytes < 1024) return std::to_string(bytes) + " B";
+  constexpr std::array<std::string_view, 4> units = {" KiB", " MiB", " GiB", " TiB"};
+  double value = static_cast<double>(bytes) / 1024;
+  std::size_t unit = 0;
+  for (; value >= 1024 && unit + 1 < units.size(); ++unit) value /= 1024;
+  return format_one_decimal(value).append(units[unit]);
+}
+
+// Appends `item` to a comma-separated list. An empty item is skipped.
+void append_status_item(std::string& list, std::string_view item) {
+  if (item.empty()) return;
+  if (!list.empty()) list += ", ";
+  list += item;
+}
+
+// Returns the counters that are not zero, as in "3 queued, 1 delayed". Empty if all are zero.
+std::string list_nonzero(const Json& object, std::initializer_list<StatusCounter> counters) {
+  std::string list;
+  for (const StatusCounter& counter : counters) {
+    const std::uint64_t count = read_status_count(object, counter.path);
+    if (count == 0) continue;
+    const bool is_singular = count == 1 && !counter.singular.empty();
+    const std::string_view words = is_singular ? counter.singular : counter.words;
+    append_status_item(list, std::to_string(count).append(" ").append(words));
+  }
+  return list;
+}
+
+// Appends a labelled row, unless `value` is empty. A long value wraps at spaces; a word that is
+// longer than a line stays whole, so that a path can be copied. Widths are counted in bytes, which
+// at worst wraps UTF-8 early.
+void append_status_row(std::string& out, std::string_view label, std::string_view value) {
+  constexpr std::size_t width = status_columns - status_label_columns;
+  while (!value.empty()) {
+    std::size_t end = value.size();
+    if (end > width) {
+      const std::size_t space = value.rfind(' ', width);
+      end = space != std::string_view::npos ? space : std::min(value.find(' '), end);
+    }
+    out.append(label).append(status_label_columns - label.size(), ' ');
+    out.append(value.substr(0, end)).append("\n");
+    value.remove_prefix(std::min(end + 1, value.size()));
+    label = {};
+  }
+}
+
+std::string summarize_node(const Json& status) {
+  std::string text = member_cell(status, "node.id");
+  append_status_item(text, "naru " + member_cell(status, "node.version"));
+  append_status_item(text, list_nonzero(status, {{"node.shards", "shards", "shard"}}));
+  const std::uint64_t uptime = read_status_count(status, "node.uptime_s");
+  if (uptime != 0) append_status_item(text, "up " + format_status_seconds(uptime));
+  return text;
+}
+
+// Counts the members by state. Empty if the node is not in a cluster.
+std::string summarize_members(const Json& nodes) {
+  std::map<std::string, std::size_t> by_state;
+  std::string self;
+  for (const Json& node : find_member(nodes, "nodes")) {
+    const std::string state = member_cell(node, "state");
+    ++by_state[state == "self" ? "alive" : state];
+    if (state != "self") continue;
+    self.append("; this is node ").append(member_cell(node, "number"));
+    self.append(", leader of ").append(member_cell(node, "lanes")).append(" lanes");
+  }
+  std::string text;
+  for (const auto& [state, count] : by_state) {
+    append_status_item(text, std::to_string(count).append(" ").append(state));
+  }
+  return text + self;
+}
+
+std::string summarize_listeners(const Json& status) {
+  std::string text;
+  for (const Json& listener : find_member(status, "listeners")) {
+    std::string address = member_cell(listener, "address");
+    const std::uint64_t port = read_status_count(listener, "port");  // 0 for a Unix socket.
+    if (port != 0) {
+      if (address.find(':') != std::string::npos) address.insert(0, "[").append("]");
+      address.append(":").append(std::to_string(port));
+    }
+    append_status_item(text, address);
+  }
+  return text;
+}
+
+std::string summarize_clients(const Json& status) {
+  std::string text = list_nonzero(status, {{"connections", "connected"}});
+  if (text.empty()) text = "none connected";
+  const std::uint64_t sessions = read_status_count(status, "sessions");
+  const std::uint64_t online = read_status_count(status, "sessions_connected");
+  append_status_item(
+      text, list_nonzero(status, {{"sessions", "persistent sessions", "persistent session"}}));
+  if (sessions > online) text += " (" + std::to_string(sessions - online) + " offline)";
+  append_status_item(text,
+                     list_nonzero(status, {{"subscriptions", "subscriptions", "subscription"}}));
+  return text;
+}
+
+// The status has totals only, so the rate is the average since the broker started.
+std::string summarize_rate(const Json& status, std::string_view path) {
+  std::string text = list_nonzero(status, {{path, "messages", "message"}});
+  const std::uint64_t uptime = read_status_count(status, "node.uptime_s");
+  if (text.empty() || uptime == 0) return text;
+  const double rate =
+      static_cast<double>(read_status_count(status, path)) / static_cast<double>(uptime);
+  return text + ", " + (rate < 0.1 ? "under 0.1" : format_one_decimal(rate)) + "/s on average";
+}
+
+// Names each cause after its counter: dropped_queue_full becomes "queue full".
+std::string summarize_drops(const Json& status) {
+  constexpr std::string_view prefix = "dropped_";
+  const Json counters = find_member(status, "counters");
+  std::string text;
+  for (const auto& counter : counters.items()) {
+    if (!counter.key().starts_with(prefix)) continue;
+    std::string cause = printable(std::string_view{counter.key()}.substr(prefix.size()));
+    std::ranges::replace(cause, '_', ' ');
+    append_status_item(text, list_nonzero(counters, {{counter.key(), cause}}));
+  }
+  return text;
+}
+
+std::string summarize_commits(const Json& status) {
+  const std::uint64_t commits = read_status_count(status, "commits.commits");
+  if (commits == 0) return {};
+  return std::to_string(commits) + ", sync p50 " + member_cell(status, "commits.sync_us_p50") +
+         " us, p99 " + member_cell(status, "commits.sync_us_p99") + " us";
+}
+
+std::string summarize_stream(const Json& stream) {
+  if (read_status_count(stream, "records") == 0) return "empty";
+  std::string text =
+      list_nonzero(stream, {{"records", "records", "record"}, {"keys", "keys", "key"}});
+  append_status_item(text, format_status_bytes(read_status_count(stream, "bytes")));
+  return text;
+}
+
+std::string summarize_sink(const Json& sink) {
+  std::string text = member_cell(sink, "state");
+  append_status_item(text, list_nonzero(sink, {{"lag", "pending"}}));
+  const std::uint64_t age = read_status_count(sink, "lag_s");
+  if (age != 0) text += " (oldest " + format_status_seconds(age) + ")";
+  append_status_item(text, list_nonzero(sink, {{"delivered", "delivered"},
+                                               {"dead_letters", "dead letters", "dead letter"},
+                                               {"lost", "expired before delivery"}}));
+  return text;
+}
+
+std::string summarize_bridge(const Json& bridge) {
+  std::string text = member_cell(bridge, "state");
+  if (text == "removed") {
+    text = "no longer configured";
+    append_status_item(text, list_nonzero(bridge, {{"queued", "queued"}}));
+    return text + "; delete its session with `naru clients forget " +
+           member_cell(bridge, "client_id") + "`";
+  }
+  append_status_item(text, member_cell(bridge, "address"));
+  append_status_item(text, list_nonzero(bridge, {{"queued", "queued"},
+                                                 {"sent", "sent"},
+                                                 {"received", "received"},
+                                                 {"dropped", "dropped"}}));
+  return text;
+}
+
+// An array of named objects in the status.
+struct StatusList {
+  std::string_view path;
+  std::string_view label;
+  std::string (*summarize)(const Json&);
+  std::string_view command;  // Shows the whole list.
+};
+
+constexpr std::array status_lists = {
+    StatusList{"streams", "stream", summarize_stream, "naru stream list"},
+    StatusList{"sinks", "sink", summarize_sink, "naru sinks"},
+    StatusList{"bridges", "bridge", summarize_bridge, "naru --json status"},
+};
+
+void append_status_list(std::string& out, const Json& status, const StatusList& list) {
+  const Json items = find_member(status, list.path);
+  if (!items.is_array()) return;
+  const std::size_t shown =
+      items.size() <= status_list_rows_max ? items.size() : status_list_rows_max - 1;
+  for (std::size_t i = 0; i < shown; ++i) {
+    std::string text = member_cell(items[i], "name");
+    append_status_row(out, list.label, text.append(": ").append(list.summarize(items[i])));
+  }
+  if (shown == items.size()) return;
+  std::string rest = "and " + std::to_string(items.size() - shown) + " more: see `";
+  append_status_row(out, "", rest.append(list.command).append("`"));
+}
+
+}  // namespace
+
+std::string status_text(const Json& status, const Json& nodes) {
+  std::string out;
+  append_status_row(out, "health", member_cell(status, "health"));
+  for (const Json& problem : find_member(status, "problems")) {
+    append_status_row(out, "problem", cell(problem));
+  }
+  append_status_row(out, "node", summarize_node(status));
+  append_status_row(out, "members", summarize_members(nodes));
+  append_status_row(out, "listeners", summarize_listeners(status));
+  append_status_row(out, "clients", summarize_clients(status));
+  append_status_row(out, "received", summarize_rate(status, "counters.publishes_in"));
+  append_status_row(out, "sent", summarize_rate(status, "counters.deliveries_out"));
+  append_status_row(out, "dropped", summarize_drops(status));
+  append_status_row(
+      out, "denied",
+      list_nonzero(status, {{"counters.denied_connects", "connects", "connect"},
+                            {"counters.denied_publishes", "publishes", "publish"},
+                            {"counters.denied_subscribes", "subscriptions", "subscription"},
+                            {"counters.denied_deliveries", "deliveries", "delivery"}}));
+  append_status_row(out, "stored",
+                    list_nonzero(status, {{"queued_messages", "queued"},
+                                          {"retained", "retained"},
+                                          {"delayed_messages", "delayed"},
+                                          {"spooled_messages", "spooled for other nodes"}}));
+  for (const StatusList& list : status_lists) append_status_list(out, status, list);
+  append_status_row(
+      out, "commands",
+      list_nonzero(status, {{"commands.open", "pending"}, {"commands.ended", "finished"}}));
+  append_status_row(out, "commits", summarize_commits(status));
+  return out;
+}
+
+}  // namespace naru::tools
