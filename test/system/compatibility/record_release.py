@@ -1,0 +1,46 @@
+"""Records a release in releases/NAME: its store fixtures and the lists of its public surface.
+
+Run it from the repository's root with the binaries of that release:
+
+    NARU_BIN=/path/to/release/bin PYTHONPATH=test/system/harness unshare --uts --map-root-user \\
+        sh -c 'hostname fixture && python3 test/system/compatibility/record_release.py NAME'
+
+RocksDB writes the host name into its table files, hence the neutral one. Build the release on the
+oldest supported Debian, because a newer RocksDB reads the files of an older one.
+"""
+import argparse
+import pathlib
+import tempfile
+
+from release_files import RELEASES_DIRECTORY
+from store_fixture import write_fixtures
+from surface_commands import collect_environment, collect_options, find_commands
+from surface_configuration import collect_configuration
+from surface_scenario import run_scenario
+
+
+def drop_redundant_fields(fields):
+    """Keeps "PATH any" only for a field whose type is not known."""
+    typed = {line.rpartition(" ")[0] for line in fields if not line.endswith(" any")}
+    return {line for line in fields if line.removesuffix(" any") not in typed}
+
+
+def record(release):
+    target = RELEASES_DIRECTORY / release
+    target.mkdir(parents=True)  # A recorded release is never overwritten.
+    write_fixtures(target)
+    lists = run_scenario(release)
+    lists["json_fields"] = drop_redundant_fields(lists["json_fields"])
+    lists["command_line"] = collect_options(["narud", *find_commands()])
+    lists["environment"] = collect_environment()
+    with tempfile.TemporaryDirectory() as directory:
+        lists["configuration"] = collect_configuration(pathlib.Path(directory))
+    for name, lines in lists.items():
+        (target / f"{name}.txt").write_text("".join(f"{line}\n" for line in sorted(lines)))
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("name", help="the release's version or commit")
+    record(parser.parse_args().name)

@@ -1,0 +1,32 @@
+"""Locates and reads the recorded releases: one folder in releases/ for each."""
+import json
+import pathlib
+import tarfile
+
+RELEASES_DIRECTORY = pathlib.Path(__file__).resolve().parent / "releases"
+RELEASES = sorted(path.name for path in RELEASES_DIRECTORY.glob("*") if path.is_dir())
+
+
+def read_text(release, name):
+    return (RELEASES_DIRECTORY / release / name).read_text()
+
+
+def read_list(release, name):
+    """Returns the lines of one list of the public surface."""
+    lines = read_text(release, f"{name}.txt").splitlines()
+    assert lines, f"{name}.txt of release {release} is empty"
+    return lines
+
+
+def read_contents(release):
+    """Returns the values that the release chose itself: packet ids, timestamps and cursors."""
+    return json.loads(read_text(release, "contents.json"))
+
+
+def unpack(release, name, destination):
+    """Extracts an archive into a directory. The files get the current user and time."""
+    with tarfile.open(RELEASES_DIRECTORY / release / f"{name}.tar.xz") as archive:
+        for member in archive:
+            path = destination / member.name
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_bytes(archive.extractfile(member).read())
