@@ -62,6 +62,10 @@ std::optional<Refusal> refusal_of(int code) {
     case RD_KAFKA_RESP_ERR_INVALID_MSG_SIZE:
     case RD_KAFKA_RESP_ERR_INVALID_TIMESTAMP:
     case RD_KAFKA_RESP_ERR_INVALID_RECORD:
+#if RD_KAFKA_VERSION >= 0x020400ff
+    // A valid record in a refused batch. Older versions give it the code of the invalid record.
+    case RD_KAFKA_RESP_ERR__INVALID_DIFFERENT_RECORD:
+#endif
     case RD_KAFKA_RESP_ERR_POLICY_VIOLATION: return Refusal::together;
     case RD_KAFKA_RESP_ERR__UNKNOWN_TOPIC:
     case RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION:
