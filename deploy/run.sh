@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# deploy/run.sh: from a fresh Debian 12 to a broker with a fleet of vehicles on it.
+# deploy/run.sh: from a fresh Debian 12 or 13 to a broker with a fleet of vehicles on it.
 #
 #   deploy/run.sh [--once] [--vehicles N] [DATA]
 #
@@ -15,6 +15,7 @@ set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 bin=$root/build/release/bin
+preset=${NARU_PRESET:-release}  # The tests choose `test`, which adds -Werror.
 step=0
 steps=6
 
@@ -98,23 +99,20 @@ as_root() {
   fi
 }
 
-is_installed() {
-  dpkg-query -W -f='${Status}' "$1" 2> /dev/null | grep -q '^install ok installed'
-}
+source "$root/deploy/packages.sh"
 
 install_packages() {
-  local package missing=()
+  local missing
   command -v dpkg-query > /dev/null ||
     die "this is not Debian: install what deploy/packages.txt lists, then use cmake --preset release"
-  while read -r package; do
-    is_installed "$package" || missing+=("$package")
-  done < <(sed -e 's/#.*//' -e 's/[[:space:]]//g' -e '/^$/d' "$root/deploy/packages.txt")
+  mapfile -t missing < <(missing_packages "$root/deploy/packages.txt")
   if [ ${#missing[@]} -eq 0 ]; then
     say "all there"
     return
   fi
-  say "installing: ${missing[*]}"
   as_root apt-get update -q
+  mapfile -t missing < <(choose_packages "${missing[@]}")
+  say "installing: ${missing[*]}"
   as_root env DEBIAN_FRONTEND=noninteractive \
     apt-get install -y -q --no-install-recommends "${missing[@]}"
 }
@@ -131,13 +129,29 @@ build_jobs() {
   echo $((fit < cores ? fit : cores))
 }
 
+# The first build takes about this many minutes of one core of a server. A Raspberry Pi is slower.
+build_cpu_minutes=14
+
+say_build_time() {
+  local jobs minutes
+  if [ -x "$bin/narud" ] && [ -x "$bin/naru" ]; then
+    say "compiling what has changed"
+    return
+  fi
+  jobs=$(build_jobs)
+  minutes=$(((build_cpu_minutes + jobs - 1) / jobs))
+  [ "$minutes" -ge 2 ] || minutes=2  # The longest file takes a minute by itself.
+  say "compiling $jobs files at a time: the first build takes about $minutes minutes on a server,"
+  say "and several times as long on a Raspberry Pi"
+}
+
 build() {
-  (cd "$root" && cmake --preset release -Wno-dev) > "$data/configure.log" 2>&1 || {
+  (cd "$root" && cmake --preset "$preset" -Wno-dev) > "$data/configure.log" 2>&1 || {
     tail -n 20 "$data/configure.log"
     die "the build could not be configured"
   }
-  say "compiling with $(build_jobs) at once; the first time takes some minutes"
-  (cd "$root" && cmake --build --preset release --parallel "$(build_jobs)" --target narud naru) ||
+  say_build_time
+  (cd "$root" && cmake --build --preset "$preset" --parallel "$(build_jobs)" --target narud naru) ||
     die "the build failed"
 }
 
@@ -329,7 +343,7 @@ socket=$data/naru.sock
 
 next_step "Packages"
 install_packages
-next_step "Build (preset release)"
+next_step "Build (preset $preset)"
 build
 next_step "Broker"
 start_broker

@@ -57,9 +57,11 @@ install_tools() {
     "${missing[@]}" > /dev/null
 }
 
-# The libraries of deploy/packages.txt and what the tests want of them.
+# The libraries of deploy/packages.txt and what the tests want of them. The last alternative of a
+# line is that of Debian 12.
 wanted_packages() {
-  sed -e 's/#.*//' -e 's/[[:space:]]//g' "$root/deploy/packages.txt" | grep -- '-dev$'
+  sed -e 's/#.*//' -e 's/.*|//' -e 's/[[:space:]]//g' "$root/deploy/packages.txt" |
+    grep -- '-dev$'
   printf '%s\n' catch2 libbenchmark-dev libpaho-mqtt-dev libstdc++-12-dev
 }
 

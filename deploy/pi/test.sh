@@ -54,7 +54,7 @@ units() {
     without+=("~${row%% |*}")
     printf 'not here: %s\n' "$row"
   done
-  "${run[@]}" "$build/bin/naru_unit" "${without[@]}" | tee "$work/unit"
+  (cd "$root" && "${run[@]}" "$build/bin/naru_unit" "${without[@]}") | tee "$work/unit"
   last=$(grep -E '^(test cases:|All tests passed)' "$work/unit" | tail -n 1)
   case $last in
     All*) passed=$(number_before 'test case' "$last") ;;

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs fuzz targets from their corpus and seeds, and prints a row of test/fuzz/RESULTS.md for each.
+"""Runs fuzz targets from their corpus and seeds, and prints a table row for each.
 
 They are built by `test/run.sh --only build-fuzz`. Logs, what they have learnt and the input that
 made one fail are in build/fuzz/runs; the next run goes on from there. Ends with 1 if one failed.

@@ -2,7 +2,8 @@
 """Plants deviations from MQTT into the broker and demands that the test of each finds it.
 
     test/spec/planted_deviations.py --check
-    test/spec/planted_deviations.py [--from N] [--count N] [--only NAME] [--result FILE]
+    test/spec/planted_deviations.py [--from N] [--count N] [--part K/N] [--only NAME]
+                                    [--result FILE]
 
 A row of test/spec/deviations.csv is one change of one file: this source text for that. --check, a
 matter of a second, demands that each text stands exactly once in its file and that the row of
@@ -97,7 +98,7 @@ def plant(row):
 
 def prepare():
     copy_tree()
-    code, said = run(["cmake", "--preset", "release"], BUILD_SECONDS, cwd=TREE)
+    code, said = run(["cmake", "--preset", "test"], BUILD_SECONDS, cwd=TREE)
     if code == 0:
         code, said = build()
     if code != 0:
@@ -132,6 +133,7 @@ def main():
     parser.add_argument("--check", action="store_true")
     parser.add_argument("--from", dest="first", type=int, default=1, metavar="N")
     parser.add_argument("--count", type=int, default=None, metavar="N")
+    parser.add_argument("--part", default="1/1", metavar="K/N", help="every Nth, from the Kth on")
     parser.add_argument("--only", action="append", default=[], metavar="NAME")
     parser.add_argument("--result", type=pathlib.Path, metavar="FILE")
     arguments = parser.parse_args()
@@ -145,6 +147,8 @@ def main():
     rows = rows[arguments.first - 1:]
     rows = [row for row in rows[:arguments.count]
             if not arguments.only or row["name"] in arguments.only]
+    part, parts = map(int, arguments.part.split("/"))
+    rows = rows[part - 1::parts]
     prepare()
     good = sound(rows)
     results = []

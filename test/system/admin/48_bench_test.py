@@ -297,6 +297,7 @@ def compare(*arguments, code=0):
     return done
 
 
+@pytest.mark.flood  # Its TLS storm exceeds connect_timeout beside other tests.
 @pytest.mark.slow
 def test_every_row_of_the_comparison(tmp_path):
     done = compare("--json", tmp_path / "all.json", "--history", tmp_path / "history.csv")

@@ -65,6 +65,7 @@ def soak(tmp_path, *arguments):
     return done, json.loads(told.read_text())
 
 
+@pytest.mark.flood
 @pytest.mark.slow
 def test_a_small_soak(tmp_path):
     done, told = soak(tmp_path, "--minutes", "2", "--rate", "400")
@@ -77,6 +78,7 @@ def test_a_small_soak(tmp_path):
     assert "lost" in done.stdout.splitlines()[-1]
 
 
+@pytest.mark.flood
 @pytest.mark.slow
 def test_a_soak_in_which_something_is_lost_fails(tmp_path):
     wrapper = tmp_path / "narud"

@@ -1,0 +1,63 @@
+# shellcheck shell=bash
+# Installs what the tests need: Debian packages, and into build/ the packages of other registries.
+# Sourced by test/run.sh. Each step does nothing if its list has not changed.
+
+# shellcheck source=deploy/packages.sh
+source deploy/packages.sh
+
+as_root() { if [ "$(id -u)" -eq 0 ]; then "$@"; else sudo "$@"; fi; }
+
+install_debian_packages() {
+  local service missing
+  mapfile -t missing < <(missing_packages deploy/packages.txt test/packages.txt | sort -u)
+  if command -v npm > /dev/null; then  # The nodejs package of Node's makers contains it.
+    mapfile -t missing < <(printf '%s\n' "${missing[@]}" | grep -vxE 'npm|')
+  fi
+  [ "${#missing[@]}" -gt 0 ] || return 0
+  echo "installing: ${missing[*]}"
+  # The tests start these on free ports. Debian would start them on their default ports.
+  for service in mosquitto haproxy nginx; do
+    if [[ " ${missing[*]} " == *" $service"* ]] && [ -d /run/systemd/system ]; then
+      as_root systemctl mask "$service.service"
+    fi
+  done
+  as_root apt-get update -qq || return 1
+  mapfile -t missing < <(choose_packages "${missing[@]}")
+  as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends \
+    "${missing[@]}" > "$LOGS/install.log" 2>&1
+}
+
+install_node_modules() {
+  local from=test/system/interop/mqttjs to=build/mqttjs
+  cmp -s $from/package-lock.json $to/node_modules/.package-lock.of && return 0
+  echo "installing: MQTT.js"
+  rm -rf $to && mkdir -p $to && cp $from/package.json $from/package-lock.json $to/ &&
+    (cd $to && npm ci --ignore-scripts --no-audit --no-fund) > "$LOGS/npm.log" 2>&1 &&
+    cp $from/package-lock.json $to/node_modules/.package-lock.of
+}
+
+# install_python_packages REQUIREMENTS DIRECTORY [PIP OPTION...]
+install_python_packages() {
+  local from=$1 to=$2
+  shift 2
+  cmp -s "$from" "$to/.of" && return 0
+  echo "installing: $from"
+  rm -rf "$to" &&
+    "$PYTHON" -m pip install --target "$to" --only-binary :all: "$@" -r "$from" \
+      > "$LOGS/pip.log" 2>&1 && cp "$from" "$to/.of"
+}
+
+install_kafka() {
+  local from=test/kafka/pom.xml to=build/kafka
+  cmp -s $from $to/pom.xml && return 0
+  echo "installing: Kafka"
+  rm -rf $to && mkdir -p $to && mvn -q -B -f $from dependency:copy-dependencies \
+    -DincludeScope=runtime -DoutputDirectory="$PWD/$to" > "$LOGS/maven.log" 2>&1 &&
+    cp $from $to/pom.xml
+}
+
+install_everything() {
+  install_debian_packages && install_node_modules &&
+    install_python_packages test/system/requirements.txt build/python --no-deps &&
+    install_python_packages tools/requirements.txt build/linters && install_kafka
+}

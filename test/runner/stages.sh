@@ -1,0 +1,258 @@
+# shellcheck shell=bash
+# One function for each stage: stage_NAME, with underscores for dashes. Sourced by test/run.sh.
+#
+# A stage that a group names as NAME:K/N gets the arguments K and N, and runs the Kth of N parts.
+
+RELEASE=build/release/bin
+KAFKA=test/system/kafka
+FAULTS=test/system/cluster/66_faults_test.py
+# The system tests without those that need Kafka or network faults.
+FUNCTIONAL=(test/system --ignore "$KAFKA" --ignore "$FAULTS")
+# Most system tests wait for timers and sockets, so they get more workers than there are cores.
+WORKERS=${WORKERS:-$((4 * JOBS))}
+# The faults that a power loss reveals. naru_sim --plants lists those of the simulators.
+POWER_PLANTS=(no_sync ack_before_commit forget_dedup reuse_packet_id clear_before_write)
+
+is_long() { [ "$NARU_TEST_MODE" = long ]; }
+
+# by_mode GATE LONG: prints one of the two values.
+by_mode() { if is_long; then echo "$2"; else echo "$1"; fi; }
+
+# A stage fails if its programs are not built; it is never skipped.
+needs() {
+  local program
+  for program in "$@"; do
+    [ -x "$program" ] || { echo "missing: $program"; return 1; }
+  done
+}
+
+# build PRESET [TARGET...]
+build() {
+  local preset=$1
+  shift
+  cmake --preset "$preset" -Wno-dev &&
+    cmake --build --preset "$preset" --parallel "$JOBS" ${1:+--target "$@"}
+}
+
+# ---- source
+
+stage_tidy() {
+  tools/tidy && test/spec/conformance.py && test/spec/planted_deviations.py --check &&
+    run_pytest 0 test/tidy_test.py test/lint_test.py test/spec test/reading_order_test.py
+}
+
+stage_format() {
+  local files
+  mapfile -t files < <(git ls-files '*.cpp' '*.hpp')
+  [ "${#files[@]}" -gt 0 ] || { echo "git tracks no C++ file"; return 1; }
+  printf '%s\0' "${files[@]}" | xargs -0 -n 40 -P "$JOBS" clang-format-19 --dry-run -Werror
+}
+
+stage_lint() { run_counting tools/lint; }
+
+# ---- unit tests and simulation
+
+stage_build_release() { build test; }
+
+stage_unit() { needs $RELEASE/naru_unit && run_catch2 "$JOBS" $RELEASE/naru_unit; }
+
+# simulate SEEDS PART PARTS [ARGUMENT...]: each core runs a share of this part's seeds.
+simulate() {
+  local worker from to last failed all=0 pids=() seeds=$(($1 / $3)) skipped
+  skipped=$((($2 - 1) * seeds))
+  shift 3
+  needs $RELEASE/naru_sim || return 1
+  for ((worker = 0; worker < JOBS && worker < seeds; worker++)); do
+    from=$((skipped + (worker * seeds + JOBS - 1) / JOBS))
+    to=$((skipped + ((worker + 1) * seeds + JOBS - 1) / JOBS))
+    $RELEASE/naru_sim "$@" --from $((from + 1)) --seeds $((to - from)) \
+      > "$LOGS/$NARU_STAGE.$worker" 2>&1 &
+    pids+=($!)
+  done
+  run_counting $RELEASE/naru_sim "$@" --seeds 5 --twice || all=1  # A seed must repeat exactly.
+  for worker in "${!pids[@]}"; do
+    wait "${pids[worker]}" || all=1
+    tail -n 40 "$LOGS/$NARU_STAGE.$worker"
+    last=$(grep -E '^[0-9]+ passed' "$LOGS/$NARU_STAGE.$worker" | tail -n 1)
+    failed=$(number_before failed "$last")
+    count "$(number_before passed "$last")" "$failed"
+  done
+  return $all
+}
+
+stage_simulator() { simulate "$(by_mode 60 10000)" "${1:-1}" "${2:-1}"; }
+stage_cluster_simulator() { simulate "$(by_mode 30 3000)" "${1:-1}" "${2:-1}" --cluster; }
+
+# A power loss must fall into the gap that the fault leaves, so the search takes up to 48 rounds.
+find_by_power_loss() {
+  local batch
+  for ((batch = 0; batch < 6; batch++)); do
+    $RELEASE/naru_kill_loop --mode power --narud $RELEASE/narud_power_loss --rounds 8 \
+      --plant "$1" && return
+  done
+  return 1
+}
+
+stage_planted_faults() {
+  local plant missed=() out=$LOGS/$NARU_STAGE.sim
+  local -A searches
+  needs $RELEASE/narud_power_loss $RELEASE/naru_kill_loop $RELEASE/naru_sim || return 1
+  for plant in "${POWER_PLANTS[@]}"; do
+    find_by_power_loss "$plant" > "$LOGS/$NARU_STAGE.$plant" 2>&1 &
+    searches[$plant]=$!
+  done
+  $RELEASE/naru_sim --plants |
+    xargs -P "$JOBS" -I{} $RELEASE/naru_sim --seeds 300 --plant {} > "$out" 2>&1
+  grep "^planted fault" "$out"
+  for plant in $($RELEASE/naru_sim --plants); do
+    if grep -q "^planted fault '$plant' was found" "$out"; then
+      count 1 0
+    else
+      missed+=("$plant (simulation)")
+    fi
+  done
+  for plant in "${POWER_PLANTS[@]}"; do
+    if wait "${searches[$plant]}"; then count 1 0; else missed+=("$plant (power loss)"); fi
+    grep "^planted fault" "$LOGS/$NARU_STAGE.$plant"
+  done
+  count 0 ${#missed[@]}
+  [ ${#missed[@]} -eq 0 ] || { echo "not found: ${missed[*]}"; return 1; }
+}
+
+# ---- real processes
+
+stage_system() {
+  needs $RELEASE/narud $RELEASE/naru && run_pytest "$WORKERS" "${FUNCTIONAL[@]}" -m 'not flood'
+}
+
+# crash_loop MODE PROGRAM
+crash_loop() {
+  needs $RELEASE/naru_kill_loop "$2" &&
+    $RELEASE/naru_kill_loop --mode "$1" --narud "$2" --rounds "$(by_mode 10 1000)"
+}
+stage_kill_loop() { crash_loop kill $RELEASE/narud; }
+stage_power_loop() { crash_loop power $RELEASE/narud_power_loss; }
+
+# The tests share one Kafka, which some of them stop, so they run one after another.
+stage_kafka() {
+  needs $RELEASE/narud $RELEASE/naru &&
+    run_pytest 0 $KAFKA -m "$(by_mode smoke '')" --timeout "$(by_mode 180 3600)"
+}
+
+stage_faults() {
+  needs $RELEASE/narud || return 1
+  is_long || { run_pytest 2 $FAULTS -m smoke; return; }
+  run_pytest 4 $FAULTS --timeout 3600
+}
+
+# The same faults as on a machine that permits no network namespaces.
+stage_proxy_faults() { NARU_NETWORK=proxy stage_faults; }
+
+stage_demo() {
+  rm -rf "$LOGS/demo-var" "$LOGS/demo-cluster"
+  NARU_PRESET="test" deploy/run.sh --once "$LOGS/demo-var" &&
+    deploy/cluster.sh --once 3 "$LOGS/demo-cluster"
+}
+
+# ---- sanitizers and fuzzing
+
+stage_build_asan() { build asan narud; }
+
+with_asan() {
+  ASAN_OPTIONS=detect_leaks=1:detect_stack_use_after_return=1 \
+    UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 "$@"
+}
+
+stage_unit_asan() { build asan naru_unit && with_asan run_catch2 "$JOBS" build/asan/bin/naru_unit; }
+
+# sanitized PRESET MARKS: with --long, every test that can run under a sanitizer.
+sanitized() {
+  needs "build/$1/bin/narud" $RELEASE/naru &&
+    NARUD=$PWD/build/$1/bin/narud NARU=$PWD/$RELEASE/naru \
+      run_pytest $((2 * JOBS)) "${FUNCTIONAL[@]}" \
+      -m "$(by_mode "$2 and not slow and not flood" 'not unsanitized')"
+}
+
+stage_system_asan() { NARU_FRONT_HOP=encode NARU_SHARDS=1 with_asan sanitized asan core; }
+
+stage_build_tsan() { build tsan narud naru_unit_tsan; }
+
+with_tsan() {
+  TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1:suppressions=$PWD/test/tsan.supp "$@"
+}
+
+stage_unit_tsan() {
+  needs build/tsan/bin/naru_unit_tsan && with_tsan run_catch2 "$JOBS" build/tsan/bin/naru_unit_tsan
+}
+
+stage_system_tsan() { NARU_SHARDS=2 with_tsan sanitized tsan threads; }
+
+stage_build_fuzz() { build fuzz naru_fuzz; }
+
+stage_fuzz() {
+  local targets
+  mapfile -t targets < <(basename -s _fuzz.cpp test/fuzz/*_fuzz.cpp |
+    awk -v part="${1:-1}" -v parts="${2:-1}" 'NR % parts == part % parts')
+  run_counting "$PYTHON" test/fuzz/run.py --seconds "$(by_mode 10 300)" --jobs "$JOBS" \
+    "${targets[@]}"
+}
+
+stage_deviations() {
+  needs $RELEASE/naru && run_counting test/spec/planted_deviations.py --part "${1:-1}/${2:-1}" \
+    --result "$LOGS/deviations-${1:-1}.md"
+}
+
+# ---- measurements, which run with nothing beside them
+
+stage_measures() {
+  needs $RELEASE/narud $RELEASE/naru $RELEASE/naru_unit || return 1
+  NARU_MEASURE=1 run_catch2 1 $RELEASE/naru_unit '[measures]' &&
+    NARU_MEASURE=1 NARU_TEST_MODE=gate run_pytest 0 test/system -m measures  # Their short forms.
+}
+
+stage_floods() {
+  needs $RELEASE/narud $RELEASE/naru && NARU_MEASURE=1 run_pytest 0 "${FUNCTIONAL[@]}" -m flood
+}
+
+stage_instructions() {
+  needs $RELEASE/narud && run_counting "$PYTHON" test/bench/instructions.py --check
+}
+
+stage_core_bench() {
+  build test naru_core_bench naru_rule_bench naru_stream_store &&
+    $RELEASE/naru_core_bench --benchmark_min_time=0.05 &&
+    $RELEASE/naru_rule_bench --benchmark_min_time=0.05
+}
+
+stage_card() {
+  needs $RELEASE/narud $RELEASE/naru && run_counting as_root "$PYTHON" -B test/bench/card.py
+}
+
+stage_soak() {
+  needs $RELEASE/narud $RELEASE/naru &&
+    "$PYTHON" test/bench/soak.py --minutes "$NARU_SOAK_MINUTES" --json "$LOGS/soak.json"
+}
+
+# ---- other systems
+
+stage_pi_arm64() { run_counting nice -n 10 deploy/pi/test.sh arm64; }
+stage_pi_armhf() { run_counting nice -n 10 deploy/pi/test.sh armhf; }
+stage_pi() { stage_pi_arm64 && stage_pi_armhf; }
+
+in_debian13() { as_root test/runner/debian13.sh "$@"; }
+
+# Starts from a bare system. The preset `test` is the user's build with -Werror, which the next
+# stages use again.
+stage_debian13_install() {
+  in_debian13 --fresh env NARU_PRESET=test deploy/run.sh --once /tmp/naru-demo &&
+    in_debian13 deploy/deb/build.sh
+}
+
+# The gate has the stores that Debian 12 wrote: see test/system/compatibility.
+stage_debian13_gate() { run_counting in_debian13 test/run.sh --ci; }
+
+# From librdkafka 2.4 on, the valid records of a refused batch get another error code.
+stage_debian13_kafka() {
+  run_counting in_debian13 "$PYTHON" -m pytest -q -p no:cacheprovider --timeout 180 $KAFKA \
+    -k 'refused or dead_letter'
+}
