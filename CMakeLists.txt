@@ -11,6 +11,7 @@ set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-Og -g1")  # Sanitizers: lines are wanted, speed is not.
 
 set(NARU_SANITIZE "" CACHE STRING "Sanitizers, as -fsanitize takes them")
+option(NARU_WERROR "Treat compiler warnings as errors" OFF)
 option(NARU_FUZZ "Build the libFuzzer targets (clang)" OFF)
 
 find_program(CCACHE_PROGRAM ccache)
@@ -32,7 +33,10 @@ find_library(ROCKSDB_LIBRARY rocksdb REQUIRED)
 find_library(RDKAFKA_LIBRARY rdkafka REQUIRED)
 find_library(ZSTD_LIBRARY zstd REQUIRED)
 
-add_compile_options(-Wall -Wextra -Wshadow -Wconversion -Werror)
+add_compile_options(-Wall -Wextra -Wshadow -Wconversion)
+if(NARU_WERROR)
+  add_compile_options(-Werror)
+endif()
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(arm|aarch64)")
   add_compile_options(-fsigned-char)  # As on every other machine that it is tested on.
 endif()
@@ -60,54 +64,7 @@ if(NARU_FUZZ)
   add_link_options(-fsanitize=address,undefined)
 endif()
 
-# Parsed once a library and not once a file: that was half of a core's time. Headers of the system
-# alone; a file still includes what it uses (the fuzz build goes without).
-set(PARSED_ONCE <algorithm> <array> <charconv> <chrono> <deque> <functional> <map> <memory>
-    <optional> <random> <set> <span> <string> <string_view> <utility> <variant> <vector>
-    <boost/container/small_vector.hpp> <boost/system/result.hpp>
-    <boost/unordered/unordered_flat_map.hpp>)
-if(CCACHE_PROGRAM AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-  add_compile_options(-fpch-preprocess)  # So that ccache sees what was parsed.
-endif()
-
-# Eight files are compiled at a time, which parse and instantiate once what they share: a tenth of
-# the time in naru_session. Names in their unnamed namespaces have to differ. The fuzz build goes
-# without, so each file stands alone.
-function(compile_together name)
-  if(NARU_FUZZ)
-    return()
-  endif()
-  set_target_properties(${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 8)
-  if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-    target_compile_options(${name} PRIVATE -Wno-subobject-linkage)  # What it asks is one file.
-  endif()
-endfunction()
-
-# One static library a folder. DEPENDS may only point right: broker -> cluster -> storage.
-# A core (no EDGE) sees Boost's headers for containers and result, and nothing that does IO.
-# PARSE lists the headers it parses once for itself and those that say PARSED_BY it; who says
-# neither uses naru_kv's (naru_base, which comes before that, has none).
-# TOGETHER: compile_together(); APART lists the files for which that is not worth it.
-function(naru_library name)
-  cmake_parse_arguments(LIB "EDGE;TOGETHER" "PARSED_BY" "SOURCES;DEPENDS;EXTERNAL;PARSE;APART"
-                        ${ARGN})
-  add_library(${name} STATIC ${LIB_SOURCES})
-  target_include_directories(${name} PUBLIC ${PROJECT_SOURCE_DIR})
-  target_link_libraries(${name} PUBLIC ${LIB_DEPENDS} Boost::headers PRIVATE ${LIB_EXTERNAL})
-  target_compile_definitions(${name} PUBLIC BOOST_ASIO_SEPARATE_COMPILATION
-                                            BOOST_ASIO_NO_DEPRECATED)
-  if(LIB_PARSE)
-    target_precompile_headers(${name} PRIVATE ${LIB_PARSE})
-  elseif(LIB_PARSED_BY)
-    target_precompile_headers(${name} REUSE_FROM ${LIB_PARSED_BY})
-  elseif(TARGET naru_kv)
-    target_precompile_headers(${name} REUSE_FROM naru_kv)
-  endif()
-  if(LIB_TOGETHER)
-    set_source_files_properties(${LIB_APART} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-    compile_together(${name})
-  endif()
-endfunction()
+include(tools/libraries.cmake)
 
 enable_testing()
 add_subdirectory(storage)
@@ -117,7 +74,7 @@ add_subdirectory(tools)
 add_subdirectory(test/sim)
 add_subdirectory(deploy)
 # Who only runs the broker need not install what the tests need.
-find_package(Catch2 2 QUIET)
+find_package(Catch2 QUIET)
 find_package(benchmark QUIET)
 find_library(PAHO_C_LIBRARY paho-mqtt3cs)
 if(Catch2_FOUND AND benchmark_FOUND AND PAHO_C_LIBRARY)

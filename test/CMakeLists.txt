@@ -2,69 +2,86 @@ if(CMAKE_SIZEOF_VOID_P EQUAL 4)
   add_compile_options(-Wno-conversion)  # What tests count in 64 bits and index with is small.
 endif()
 
-# Every *_test.cpp beside what it tests, in one program.
-file(GLOB_RECURSE UNIT_SOURCES CONFIGURE_DEPENDS *_test.cpp)
 add_executable(naru_sim sim/sim_main.cpp)
 target_link_libraries(naru_sim PRIVATE naru_simulation)
+target_precompile_headers(naru_sim REUSE_FROM pch_standard)
 add_test(NAME sim COMMAND naru_sim --seeds 2)
 
-add_executable(naru_unit catch_main.cpp support/golden.cpp ${UNIT_SOURCES})
-compile_together(naru_unit)  # So each of them has a namespace of its own.
-target_link_libraries(naru_unit PRIVATE naru_simulation naru_wire naru_app naru_power_loss
-                                        naru_tools Catch2::Catch2)
+# The tests are written for Catch2 2 (Debian 12). support/catch2_v3 adapts Catch2 3 (Debian 13).
+if(Catch2_VERSION VERSION_LESS 3)
+  add_library(naru_catch STATIC catch_main.cpp)
+  target_link_libraries(naru_catch PUBLIC Catch2::Catch2)
+  target_compile_options(naru_catch PRIVATE -Og)
+  target_compile_definitions(naru_catch PUBLIC CATCH_CONFIG_FAST_COMPILE)  # No try around checks.
+else()
+  add_library(naru_catch INTERFACE)
+  target_link_libraries(naru_catch INTERFACE Catch2::Catch2WithMain)
+  target_include_directories(naru_catch INTERFACE support/catch2_v3)
+endif()
+
+# Every *_test.cpp beside what it tests, in one program. Each group of folders is one translation
+# unit, so each file has a namespace of its own.
+file(GLOB_RECURSE UNIT_SOURCES CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.cpp)
+add_executable(naru_unit support/golden.cpp ${UNIT_SOURCES})
+compile_together(naru_unit)
+set_target_properties(naru_unit PROPERTIES UNITY_BUILD_MODE GROUP)
+foreach(source IN LISTS UNIT_SOURCES)
+  string(REGEX MATCH "^(broker/(session/leader|session|api|app|net)|[a-z]+)" group ${source})
+  string(REPLACE / _ group ${group})
+  set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
+endforeach()
+target_link_libraries(naru_unit PRIVATE naru_simulation naru_catch broker_app tools_naru_admin
+                      tools_naru_bench tools_naru_config tools_naru_fleet tools_naru_import)
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   # g++ 12 and std::string, once more.
   target_compile_options(naru_unit PRIVATE -Wno-array-bounds -Wno-stringop-overread)
 endif()
-target_precompile_headers(naru_unit PRIVATE ${PARSED_ONCE} <catch2/catch.hpp>)
+target_precompile_headers(naru_unit PRIVATE ${STANDARD_HEADERS} <catch2/catch.hpp>)
 target_compile_options(naru_unit PRIVATE -Og)  # A check runs once; to make it fast takes longer.
-target_compile_definitions(naru_unit PRIVATE CATCH_CONFIG_FAST_COMPILE)  # No try around each check.
-set_source_files_properties(catch_main.cpp PROPERTIES SKIP_PRECOMPILE_HEADERS ON
-                            SKIP_UNITY_BUILD_INCLUSION ON)
-set(GOLDEN_FOLDER ${CMAKE_CURRENT_SOURCE_DIR}/storage/tables)
-set_source_files_properties(storage/tables/golden_test.cpp PROPERTIES COMPILE_DEFINITIONS
-  "NARU_GOLDEN_FILE=\"${GOLDEN_FOLDER}/golden.txt\";\
-NARU_SCHEMA_HEADER=\"${PROJECT_SOURCE_DIR}/storage/tables/schema.hpp\"")
-set_source_files_properties(broker/session/hop/hop_golden_test.cpp PROPERTIES COMPILE_DEFINITIONS
-  NARU_HOP_GOLDEN_FILE="${CMAKE_CURRENT_SOURCE_DIR}/broker/session/hop/hop_golden.txt")
-set_source_files_properties(cluster/wire/link_frame_test.cpp PROPERTIES COMPILE_DEFINITIONS
-  NARU_LINK_GOLDEN_FILE="${CMAKE_CURRENT_SOURCE_DIR}/cluster/wire/link_golden.txt")
-set_source_files_properties(broker/api/metrics/metrics_test.cpp PROPERTIES COMPILE_DEFINITIONS
-  NARU_METRICS_PAGE="${PROJECT_SOURCE_DIR}/deploy/guide/metrics.md")
-set_source_files_properties(broker/config/reference_test.cpp PROPERTIES COMPILE_DEFINITIONS
-  NARU_CONFIGURATION_PAGE="${PROJECT_SOURCE_DIR}/deploy/guide/configuration.md")
-add_test(NAME unit COMMAND naru_unit)
+# Relative to the top level, where the tests run. Absolute paths would defeat the compiler cache.
+target_compile_definitions(naru_unit PRIVATE JSON_USE_IMPLICIT_CONVERSIONS=0
+  NARU_GOLDEN_FILE="test/storage/tables/golden.txt"
+  NARU_SCHEMA_HEADER="storage/tables/schema.hpp"
+  NARU_HOP_GOLDEN_FILE="test/broker/session/hop/hop_golden.txt"
+  NARU_LINK_GOLDEN_FILE="test/cluster/wire/link_golden.txt"
+  NARU_METRICS_PAGE="deploy/guide/metrics.md"
+  NARU_CONFIGURATION_PAGE="deploy/guide/configuration.md")
+add_test(NAME unit COMMAND naru_unit WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
 add_test(NAME tidy COMMAND ${PROJECT_SOURCE_DIR}/tools/tidy --root ${PROJECT_SOURCE_DIR})
 add_test(NAME tidy_test COMMAND python3 ${PROJECT_SOURCE_DIR}/test/tidy_test.py)
 
 # What has threads, small enough to be built with ThreadSanitizer in a minute.
-add_executable(naru_unit_tsan EXCLUDE_FROM_ALL catch_main.cpp broker/net/shard/mailbox_test.cpp
-                                               broker/net/shard/shared_routes_test.cpp
-                                               storage/kv/committer_test.cpp)
-target_link_libraries(naru_unit_tsan PRIVATE naru_net Catch2::Catch2)
+add_executable(naru_unit_tsan EXCLUDE_FROM_ALL broker/net/shard/mailbox_test.cpp
+               broker/net/shard/shared_routes_test.cpp storage/kv/committer_test.cpp)
+target_link_libraries(naru_unit_tsan PRIVATE broker_net_shard storage_kv_models naru_catch)
 
 # Clients, crashes and checkers around a real narud.
 file(GLOB KILL_LOOP_SOURCES CONFIGURE_DEPENDS crash/kill_loop*.cpp)
 add_executable(naru_kill_loop ${KILL_LOOP_SOURCES})
 target_link_libraries(naru_kill_loop PRIVATE naru_test_support)
-target_precompile_headers(naru_kill_loop REUSE_FROM naru_kv)
+target_precompile_headers(naru_kill_loop REUSE_FROM pch_standard)
+compile_together(naru_kill_loop)
 add_executable(narud_power_loss crash/narud_power_loss.cpp)
-target_link_libraries(narud_power_loss PRIVATE naru_app naru_power_loss)
+target_link_libraries(narud_power_loss PRIVATE broker_app naru_test_support)
+target_precompile_headers(narud_power_loss REUSE_FROM pch_standard)
 
 # A client of the paho C library for test/system.
 add_executable(paho_c_client system/interop/paho_c_client.cpp)
 target_link_libraries(paho_c_client PRIVATE ${PAHO_C_LIBRARY})
 
 # What one step costs inside the cores.
-add_executable(naru_core_bench bench/core_bench.cpp)
-target_link_libraries(naru_core_bench PRIVATE naru_session naru_rocks benchmark::benchmark)
+add_executable(naru_core_bench EXCLUDE_FROM_ALL bench/core_bench.cpp)
+target_link_libraries(naru_core_bench PRIVATE broker_session storage_kv_models benchmark::benchmark)
 
-add_executable(naru_rule_bench bench/rule_bench.cpp)
-target_link_libraries(naru_rule_bench PRIVATE naru_stream benchmark::benchmark)
+add_executable(naru_rule_bench EXCLUDE_FROM_ALL bench/rule_bench.cpp)
+target_link_libraries(naru_rule_bench PRIVATE broker_stream benchmark::benchmark)
 
 # How fast the store alone takes what a stream takes.
-add_executable(naru_stream_store bench/stream_store.cpp)
-target_link_libraries(naru_stream_store PRIVATE naru_session naru_rocks)
+add_executable(naru_stream_store EXCLUDE_FROM_ALL bench/stream_store.cpp)
+target_link_libraries(naru_stream_store PRIVATE broker_session)
+
+# The cheapest possible MQTT relay, which the benchmarks compare narud with.
+add_executable(naru_relay bench/relay.cpp)
 
 # One libFuzzer target for each *_fuzz.cpp.
 if(NARU_FUZZ)
@@ -73,16 +90,16 @@ if(NARU_FUZZ)
   foreach(source IN LISTS FUZZ_SOURCES)
     get_filename_component(name ${source} NAME_WE)
     add_executable(${name} EXCLUDE_FROM_ALL ${source})
-    target_link_libraries(${name} PRIVATE naru_auth naru_links naru_mosquitto naru_stream
-                                          naru_tables naru_transport -fsanitize=fuzzer)
+    target_link_libraries(${name} PRIVATE broker_auth broker_connector broker_transport
+                                          cluster_links -fsanitize=fuzzer)
     add_dependencies(naru_fuzz ${name})
   endforeach()
-  # Hops, without the rest of naru_session.
-  target_sources(record_fuzz PRIVATE ../broker/session/hop/hop.cpp)
-  target_sources(mail_fuzz PRIVATE ../broker/session/hop/hop.cpp ../broker/session/hop/node_mail.cpp)
-  target_link_libraries(mail_fuzz PRIVATE naru_lanes naru_routing)
-  target_sources(http_fuzz PRIVATE ../broker/api/query/command_request.cpp ../broker/http/json_text.cpp
-                                   ../broker/api/query/stream_cursor.cpp ../broker/http/target.cpp)
-  target_link_libraries(http_fuzz PRIVATE naru_command)
-  target_link_libraries(config_fuzz PRIVATE naru_config)
+  target_link_libraries(record_fuzz PRIVATE broker_session_hop)
+  target_link_libraries(mail_fuzz PRIVATE broker_session_hop)
+  target_link_libraries(config_fuzz PRIVATE broker_config)
+  # Single files, since their libraries would bring the whole broker into this build.
+  target_sources(http_fuzz PRIVATE ../broker/http/json_text.cpp ../broker/http/target.cpp
+                 ../broker/api/query/command_request.cpp ../broker/api/query/stream_cursor.cpp)
+  target_link_libraries(http_fuzz PRIVATE broker_command)
+  target_sources(mosquitto_db_fuzz PRIVATE ../tools/naru/import/mosquitto_db.cpp)
 endif()

@@ -64,7 +64,7 @@ void warn_of_root(const Node& node) {
   });
   if (::geteuid() != 0 || !is_open) return;
   log(Severity::warning, "runs_as_root",
-      {{"remedy", "start it as a user of its own, such as by User= in the systemd unit"}});
+      {{"remedy", "run narud as a dedicated user, for example with User= in the systemd unit"}});
 }
 
 // What systemd hears between two signals: where something hangs nothing, and it acts in the end.

@@ -34,8 +34,7 @@ std::int64_t number_of(std::string_view text) {
 // A status is one line: whatever would begin another assignment becomes a blank.
 std::string status_line(std::string_view text) {
   std::string line{text.substr(0, limits::log_value_bytes)};
-  std::replace_if(
-      line.begin(), line.end(), [](char c) { return c >= 0 && c < ' '; }, ' ');
+  std::replace_if(line.begin(), line.end(), [](char c) { return c >= 0 && c < ' '; }, ' ');
   return "STATUS=" + line + "\n";
 }
 

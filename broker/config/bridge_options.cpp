@@ -28,7 +28,7 @@ OptionRow<BridgeConfig> alias(OptionSpec spec) {
   return row;
 }
 
-std::string_view take_word(std::string_view& text) {
+std::string_view take_trimmed_word(std::string_view& text) {
   text = trim(text);
   const std::string_view word = text.substr(0, text.find_first_of(" \t"));
   text.remove_prefix(word.size());
@@ -53,7 +53,7 @@ bool is_ip_address(std::string_view text) {
 
 std::optional<std::vector<HostPort>> parse_hosts(std::string_view text) {
   std::vector<HostPort> hosts;
-  for (auto word = take_word(text); !word.empty(); word = take_word(text)) {
+  for (auto word = take_trimmed_word(text); !word.empty(); word = take_trimmed_word(text)) {
     auto host = parse_host_port(word, 1883);
     if (!host || host->port == 0) return std::nullopt;
     hosts.push_back(std::move(*host));
@@ -65,8 +65,8 @@ std::optional<RestartTimes> parse_restart(std::string_view text) {
   RestartTimes times;
   std::uint32_t base = 0;
   std::uint32_t most = 0;
-  if (!parse_number(take_word(text), base) || base == 0) return std::nullopt;
-  const std::string_view second = take_word(text);
+  if (!parse_number(take_trimmed_word(text), base) || base == 0) return std::nullopt;
+  const std::string_view second = take_trimmed_word(text);
   if (second.empty()) {
     most = base;
   } else if (!parse_number(second, most) || most < base) {

@@ -284,9 +284,8 @@ ConfigOutcome ConfigReader::finish() && {
   }
   const std::string by_profile = describe_profile(config());
   if (!by_profile.empty()) notice(place_of("profile"), by_profile);
-  std::ranges::stable_sort(outcome_.problems, {}, [this](const Problem& each) {
-    return rank_of({each.file, each.line});
-  });
+  std::ranges::stable_sort(outcome_.problems, {},
+                           [this](const Problem& each) { return rank_of({each.file, each.line}); });
   return std::move(outcome_);
 }
 

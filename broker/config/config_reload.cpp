@@ -11,12 +11,12 @@ namespace {
 // Copies the reloadable options, and adds a notice for each other option that differs.
 template <class Target>
 void merge_options(Target& target, const Target& wanted, const std::vector<OptionRow<Target>>& rows,
-               const std::string& at, std::vector<std::string>& notices) {
+                   const std::string& at, std::vector<std::string>& notices) {
   for (const auto& row : rows) {
     const std::vector<OptionValue> value = row.get(wanted);
     if (value == row.get(target)) continue;
     if (!row.spec.reloadable) {
-      notices.push_back(at + std::string{row.spec.key} + " has changed: restart narud for it");
+      notices.push_back(at + std::string{row.spec.key} + " has changed: restart narud to apply it");
     } else if (!value.empty()) {
       row.set(target, value.front());
     }
@@ -25,10 +25,10 @@ void merge_options(Target& target, const Target& wanted, const std::vector<Optio
 
 // An open listener cannot switch between plain MQTT and TLS.
 void merge_tls(ListenerConfig& target, const ListenerConfig& wanted, const std::string& name,
-                   std::vector<std::string>& notices) {
+               std::vector<std::string>& notices) {
   if (target.certfile.empty() == wanted.certfile.empty()) return copy_tls(target, wanted);
   notices.push_back(name + ": certfile turns TLS " + (target.certfile.empty() ? "on" : "off") +
-                    ": restart narud for it");
+                    ": restart narud to apply it");
 }
 
 // A listener is identified by its port and address. Adding or removing one needs a restart.
@@ -39,7 +39,7 @@ void merge_listeners(Config& target, const Config& wanted, std::vector<std::stri
         left, [&](const ListenerConfig& each) { return name_of(each) == name_of(one); });
     const std::string name = "listener " + name_of(one);
     if (same == left.end()) {
-      notices.push_back(name + " is gone: restart narud to close it");
+      notices.push_back(name + " was removed: restart narud to close it");
       continue;
     }
     const ListenerConfig before = one;
@@ -60,7 +60,8 @@ void merge_listeners(Config& target, const Config& wanted, std::vector<std::stri
 
 }  // namespace
 
-Config merge_reloadable(const Config& in_force, const Config& wanted, std::vector<std::string>& notices) {
+Config merge_reloadable(const Config& in_force, const Config& wanted,
+                        std::vector<std::string>& notices) {
   Config next = in_force;
   merge_options(next, wanted, global_options(), "", notices);
   // merge_options() copies single values only, and these may be empty or lists.
@@ -72,19 +73,21 @@ Config merge_reloadable(const Config& in_force, const Config& wanted, std::vecto
   next.log_dest = wanted.log_dest;
   next.log_type = wanted.log_type;
   merge_listeners(next, wanted, notices);
-  if (next.rules != wanted.rules) notices.push_back("rules have changed: restart narud for them");
+  if (next.rules != wanted.rules)
+    notices.push_back("rules have changed: restart narud to apply them");
   if (next.bridges != wanted.bridges) {
-    notices.push_back("bridges have changed: restart narud for them");
+    notices.push_back("bridges have changed: restart narud to apply them");
   }
   if (next.cluster != wanted.cluster) {
-    notices.push_back("the cluster section has changed: restart narud for it");
+    notices.push_back("the cluster section has changed: restart narud to apply it");
   }
-  if (next.sinks != wanted.sinks) notices.push_back("sinks have changed: restart narud for them");
+  if (next.sinks != wanted.sinks)
+    notices.push_back("sinks have changed: restart narud to apply them");
   if (next.sources != wanted.sources) {
-    notices.push_back("sources have changed: restart narud for them");
+    notices.push_back("sources have changed: restart narud to apply them");
   }
   if (next.streams != wanted.streams) {
-    notices.push_back("streams have changed: restart narud for them");
+    notices.push_back("streams have changed: restart narud to apply them");
   }
   return next;
 }

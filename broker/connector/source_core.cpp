@@ -6,7 +6,7 @@
 namespace naru::broker {
 
 namespace {
-constexpr Millis commit_every{100};
+constexpr Millis source_commit_every{100};
 constexpr Seconds hold_after{1};  // Without room for a record.
 constexpr Seconds silent_for{5};  // Longer is a stall.
 }  // namespace
@@ -141,7 +141,7 @@ std::optional<SourceCore::Action> SourceCore::next(Instant now) {
     wait_until(commit_at_);
     return std::nullopt;
   }
-  commit_at_ = now + commit_every;
+  commit_at_ = now + source_commit_every;
   for (const SourcePlace& each : commit.offsets) {
     partitions_.at(each.partition).committed = each.offset;
   }

@@ -71,7 +71,7 @@ Result<void> clear_path(const std::string& path) {
                       "its path must have 1 to " + std::to_string(sizeof address.sun_path - 1) +
                           " bytes; choose a shorter one with api_socket");
   }
-  struct stat found {};
+  struct stat found{};
   if (::lstat(path.c_str(), &found) != 0) {
     if (errno == ENOENT) return {};
     return path_error(Errc::io, path, reason(errno));

@@ -12,18 +12,18 @@
 
 namespace naru::mqtt {
 
-enum class [[nodiscard]] DecodeError : std::uint8_t{
-    none,
-    malformed,            // Cannot be read: lengths, reserved bits, UTF-8, bytes left over.
-    protocol_error,       // Can be read, but says what MQTT does not allow.
-    unsupported_version,  // CONNECT with a protocol name or level we do not speak.
-    invalid_topic,        // UTF-8, but empty or with a wildcard.
-    invalid_filter,       // UTF-8, but against the rules for wildcards or $share.
-    property_unknown,
-    property_misplaced,   // Known, but not in this packet.
-    property_repeated,    // Stands twice where it may stand once.
-    property_value,       // Outside its range.
-    topic_alias_invalid,  // Zero.
+enum class [[nodiscard]] DecodeError : std::uint8_t {
+  none,
+  malformed,            // Cannot be read: lengths, reserved bits, UTF-8, bytes left over.
+  protocol_error,       // Can be read, but says what MQTT does not allow.
+  unsupported_version,  // CONNECT with a protocol name or level we do not speak.
+  invalid_topic,        // UTF-8, but empty or with a wildcard.
+  invalid_filter,       // UTF-8, but against the rules for wildcards or $share.
+  property_unknown,
+  property_misplaced,   // Known, but not in this packet.
+  property_repeated,    // Stands twice where it may stand once.
+  property_value,       // Outside its range.
+  topic_alias_invalid,  // Zero.
 };
 
 ReasonCode reason_of(DecodeError error);

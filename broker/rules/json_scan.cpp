@@ -8,22 +8,22 @@ namespace naru::broker {
 
 namespace {
 
-using Kind = JsonSpan::Kind;
+using SpanKind = JsonSpan::Kind;
 using Mask = std::uint64_t;  // A bit for each path.
 
 constexpr bool is_space(char c) { return c == ' ' || c == '\n' || c == '\r' || c == '\t'; }
-constexpr bool is_digit(char c) { return c >= '0' && c <= '9'; }
+constexpr bool is_json_digit(char c) { return c >= '0' && c <= '9'; }
 constexpr std::uint8_t byte_of(char c) { return static_cast<std::uint8_t>(c); }
 
 // What a text may hold and a scan need not look at.
-constexpr auto plain = [] {
+constexpr auto plain_bytes = [] {
   std::array<bool, 256> table{};
   for (std::size_t c = 0x20; c < 0x80; ++c) table[c] = c != '"' && c != '\\';
   return table;
 }();
 
 int hex_value(char c) {
-  if (is_digit(c)) return c - '0';
+  if (is_json_digit(c)) return c - '0';
   const char lower = static_cast<char>(c | 0x20);
   return lower >= 'a' && lower <= 'f' ? lower - 'a' + 10 : -1;
 }
@@ -89,8 +89,8 @@ class Scanner {
   // `wanted`: the paths that lead here, all of whose first `depth` steps have matched.
   bool value(Mask wanted, std::size_t depth) {
     const char* const begin = at_;
-    const Kind kind = read(wanted, depth);
-    if (kind == Kind::missing) return false;
+    const SpanKind kind = read(wanted, depth);
+    if (kind == SpanKind::missing) return false;
     each(wanted, [&](std::size_t i) {
       if (paths_[i].size() == depth) {
         found_[i] = {kind, {begin, static_cast<std::size_t>(at_ - begin)}};
@@ -99,17 +99,17 @@ class Scanner {
     return true;
   }
 
-  Kind read(Mask wanted, std::size_t depth) {  // Missing: there is no value.
-    if (at_ == end_) return Kind::missing;
-    const auto only_if = [](bool good, Kind kind) { return good ? kind : Kind::missing; };
+  SpanKind read(Mask wanted, std::size_t depth) {  // Missing: there is no value.
+    if (at_ == end_) return SpanKind::missing;
+    const auto only_if = [](bool good, SpanKind kind) { return good ? kind : SpanKind::missing; };
     switch (*at_) {
-      case '{': return only_if(depth < scan_depth_max && object(wanted, depth), Kind::object);
-      case '[': return only_if(depth < scan_depth_max && array(wanted, depth), Kind::array);
-      case '"': return only_if(text(), Kind::text);
-      case 't': return only_if(word("true"), Kind::boolean);
-      case 'f': return only_if(word("false"), Kind::boolean);
-      case 'n': return only_if(word("null"), Kind::null);
-      default: return only_if(number(), Kind::number);
+      case '{': return only_if(depth < scan_depth_max && object(wanted, depth), SpanKind::object);
+      case '[': return only_if(depth < scan_depth_max && array(wanted, depth), SpanKind::array);
+      case '"': return only_if(text(), SpanKind::text);
+      case 't': return only_if(word("true"), SpanKind::boolean);
+      case 'f': return only_if(word("false"), SpanKind::boolean);
+      case 'n': return only_if(word("null"), SpanKind::null);
+      default: return only_if(number(), SpanKind::number);
     }
   }
 
@@ -159,7 +159,7 @@ class Scanner {
     const bool is_plain = name.find('\\') == BytesView::npos;
     Bytes scratch;
     const BytesView what =
-        is_plain ? name.substr(1, name.size() - 2) : said({Kind::text, name}, scratch);
+        is_plain ? name.substr(1, name.size() - 2) : said({SpanKind::text, name}, scratch);
     Mask on = 0;
     each(wanted, [&](std::size_t i) {
       if (paths_[i].size() <= depth) return;
@@ -174,7 +174,7 @@ class Scanner {
   bool text() {
     if (!take('"')) return false;
     while (true) {
-      while (at_ != end_ && plain[byte_of(*at_)]) ++at_;
+      while (at_ != end_ && plain_bytes[byte_of(*at_)]) ++at_;
       if (at_ == end_) return false;
       if (take('"')) return true;
       if (take('\\')) {
@@ -210,7 +210,7 @@ class Scanner {
 
   bool digits() {
     const char* const begin = at_;
-    while (at_ != end_ && is_digit(*at_)) ++at_;
+    while (at_ != end_ && is_json_digit(*at_)) ++at_;
     return at_ != begin;
   }
 
@@ -279,13 +279,13 @@ const char* behind(const char* at) {
 
 JsonSpan::Kind kind_of_json(char first) {
   switch (first) {
-    case '{': return Kind::object;
-    case '[': return Kind::array;
-    case '"': return Kind::text;
+    case '{': return SpanKind::object;
+    case '[': return SpanKind::array;
+    case '"': return SpanKind::text;
     case 't':
-    case 'f': return Kind::boolean;
-    case 'n': return Kind::null;
-    default: return Kind::number;
+    case 'f': return SpanKind::boolean;
+    case 'n': return SpanKind::null;
+    default: return SpanKind::number;
   }
 }
 

@@ -13,7 +13,7 @@ namespace naru::broker {
 
 namespace {
 
-constexpr std::array<BytesView, 4> kind_names = {"JSON", "CBOR", "MessagePack", "text"};
+constexpr std::array<BytesView, 4> payload_kind_names = {"JSON", "CBOR", "MessagePack", "text"};
 
 // Writes the text while the decoder reads: no document, and no deeper than a scan would go.
 class JsonWriter : public nlohmann::json_sax<nlohmann::json> {
@@ -127,7 +127,7 @@ std::optional<Bytes> plain_cbor(BytesView cbor) {
 
 }  // namespace
 
-BytesView name(PayloadKind kind) { return kind_names[static_cast<std::size_t>(kind)]; }
+BytesView name(PayloadKind kind) { return payload_kind_names[static_cast<std::size_t>(kind)]; }
 
 std::optional<Bytes> json_of(PayloadKind kind, BytesView payload) {
   Bytes text;

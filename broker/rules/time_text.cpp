@@ -13,14 +13,14 @@ using std::chrono::year_month_day, std::chrono::local_days, std::chrono::days;
 constexpr std::int64_t day_millis = 86'400'000;
 constexpr std::int64_t minute_millis = 60'000;
 
-bool is_digit(char c) { return c >= '0' && c <= '9'; }
+bool is_time_digit(char c) { return c >= '0' && c <= '9'; }
 
 // Takes so many digits off the text; nothing where they are not there.
 std::optional<int> take_digits(BytesView& text, std::size_t count) {
   if (text.size() < count) return std::nullopt;
   int number = 0;
   for (const char c : text.substr(0, count)) {
-    if (!is_digit(c)) return std::nullopt;
+    if (!is_time_digit(c)) return std::nullopt;
     number = number * 10 + (c - '0');
   }
   text.remove_prefix(count);
@@ -59,8 +59,8 @@ std::optional<std::int64_t> take_clock(BytesView& text) {
   if (!second || *second > 60) return std::nullopt;  // 60: a leap second.
   millis += *second * 1000;
   if (!take(text, '.') && !take(text, ',')) return millis;
-  if (text.empty() || !is_digit(text.front())) return std::nullopt;
-  for (int worth = 100; !text.empty() && is_digit(text.front()); worth /= 10) {
+  if (text.empty() || !is_time_digit(text.front())) return std::nullopt;
+  for (int worth = 100; !text.empty() && is_time_digit(text.front()); worth /= 10) {
     millis += (text.front() - '0') * worth;
     text.remove_prefix(1);
   }

@@ -7,7 +7,7 @@
 namespace naru::cluster::move {
 namespace {
 
-constexpr char format = 1;
+constexpr char move_format = 1;
 
 bool is_valid(const Cargo& cargo) {
   return !cargo.lanes.empty() && cargo.lanes.size() == cargo.terms.size() &&
@@ -19,7 +19,7 @@ bool is_valid(const Cargo& cargo) {
 }  // namespace
 
 Bytes encode_message(const Message& message) {
-  Bytes bytes{format};
+  Bytes bytes{move_format};
   ByteWriter{bytes}.u64(message.number);
   encode_variant(message.word, bytes);
   return bytes;
@@ -27,7 +27,7 @@ Bytes encode_message(const Message& message) {
 
 bool decode_message(BytesView bytes, Message& message) {
   ByteReader in{bytes};
-  if (in.u8() != format) return false;
+  if (in.u8() != move_format) return false;
   message.number = in.u64();
   if (!in.ok() || !decode_variant(in.rest(), message.word)) return false;
   return std::visit(
@@ -40,7 +40,7 @@ bool decode_message(BytesView bytes, Message& message) {
 
 Bytes encode_kept(const Kept& kept) {
   if (kept == Kept{}) return {};
-  Bytes bytes{format};
+  Bytes bytes{move_format};
   encode_fields(kept, bytes);
   return bytes;
 }
@@ -48,7 +48,7 @@ Bytes encode_kept(const Kept& kept) {
 bool decode_kept(BytesView bytes, Kept& kept) {
   kept = {};
   if (bytes.empty()) return true;
-  return bytes[0] == format && decode_fields(bytes.substr(1), kept) &&
+  return bytes[0] == move_format && decode_fields(bytes.substr(1), kept) &&
          (!kept.given || is_valid(*kept.given)) && (!kept.taken || is_valid(*kept.taken));
 }
 

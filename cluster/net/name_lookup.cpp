@@ -43,7 +43,7 @@ std::optional<std::vector<Address>> look_up_host(const std::string& host, std::u
 
 // With a state of its own, which reads resolv.conf anew: a name server may have changed.
 std::optional<std::vector<SrvTarget>> ask_for_service(const std::string& name) {
-  struct __res_state state {};
+  struct __res_state state{};
   if (::res_ninit(&state) != 0) return std::nullopt;
   Bytes answer(NS_MAXMSG, '\0');
   const int size = ::res_nquery(&state, name.c_str(), ns_c_in, ns_t_srv,

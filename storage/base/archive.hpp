@@ -32,7 +32,7 @@ class Encoder {
  private:
   void write(const std::unsigned_integral auto& value) { writer_.leb(value); }
   template <class T>
-  requires std::is_enum_v<T>
+    requires std::is_enum_v<T>
   void write(const T& value) {
     writer_.leb(static_cast<std::make_unsigned_t<std::underlying_type_t<T>>>(value));
   }
@@ -58,8 +58,10 @@ class Encoder {
     if (value) write(*value);
   }
   template <class T>
-  requires std::is_class_v<T>
-  void write(const T& structure) { const_cast<T&>(structure).fields(*this); }
+    requires std::is_class_v<T>
+  void write(const T& structure) {
+    const_cast<T&>(structure).fields(*this);
+  }
 
   ByteWriter writer_;
 };
@@ -84,7 +86,7 @@ class Decoder {
     if (value != wide) reader_.fail();
   }
   template <class T>
-  requires std::is_enum_v<T>
+    requires std::is_enum_v<T>
   void read(T& value) {
     std::make_unsigned_t<std::underlying_type_t<T>> number{};
     read(number);
@@ -114,8 +116,10 @@ class Decoder {
     if (reader_.u8() == 1 && reader_.ok()) read(value.emplace());
   }
   template <class T>
-  requires std::is_class_v<T>
-  void read(T& structure) { structure.fields(*this); }
+    requires std::is_class_v<T>
+  void read(T& structure) {
+    structure.fields(*this);
+  }
 
   ByteReader reader_;
 };

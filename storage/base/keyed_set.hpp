@@ -21,13 +21,15 @@ namespace naru {
 // Reads a key, of a thing or as it is; `member` is the thing's, &Thing::id for example.
 template <auto member>
 struct KeyOf;
-template <class Thing, class Key, Key Thing::*member>
+template <class Thing, class Key, Key Thing::* member>
 struct KeyOf<member> {
   using View = std::conditional_t<std::is_same_v<Key, Bytes>, BytesView, Key>;
   View operator()(View key) const { return key; }
   template <class Pointer>
-  requires requires(const Pointer& pointer) { (*pointer).*member; }
-  View operator()(const Pointer& pointer) const { return (*pointer).*member; }
+    requires requires(const Pointer& pointer) { (*pointer).*member; }
+  View operator()(const Pointer& pointer) const {
+    return (*pointer).*member;
+  }
 };
 
 template <auto member>

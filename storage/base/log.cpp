@@ -24,7 +24,7 @@ namespace {
 // systemd names its journal by device and inode; what is sent elsewhere since is not the journal.
 bool stderr_is_journal() {
   const char* const stream = std::getenv("JOURNAL_STREAM");
-  struct stat facts {};
+  struct stat facts{};
   if (stream == nullptr || ::fstat(STDERR_FILENO, &facts) != 0) return false;
   return std::to_string(facts.st_dev) + ":" + std::to_string(facts.st_ino) == stream;
 }

@@ -40,8 +40,8 @@ class LogField {
   template <std::signed_integral T>
   LogField(std::string_view key, T value) : key_(key), value_(std::int64_t{value}) {}
   template <std::unsigned_integral T>
-  requires(!std::same_as<T, bool>) LogField(std::string_view key, T value)
-      : key_(key), value_(std::uint64_t{value}) {}
+    requires(!std::same_as<T, bool>)
+  LogField(std::string_view key, T value) : key_(key), value_(std::uint64_t{value}) {}
 
   void append_to(std::string& line) const;
 

@@ -35,7 +35,7 @@ struct MetricLabel {
 
 template <class Stats>
 struct MetricRow {
-  std::uint64_t Stats::*member;
+  std::uint64_t Stats::* member;
   std::string_view name;  // With the prefix naru_ and, for other units than pieces, the unit.
   MetricKind kind;
   std::string_view help;

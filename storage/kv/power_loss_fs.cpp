@@ -41,7 +41,7 @@ std::string without_end_slash(std::string path) {
 
 // 0 where there is no file.
 ino_t inode_of(const std::string& path) {
-  struct stat file {};
+  struct stat file{};
   return ::stat(path.c_str(), &file) == 0 ? file.st_ino : 0;
 }
 

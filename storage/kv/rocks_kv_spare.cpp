@@ -102,7 +102,7 @@ void SpareFileSystem::settle_new_files(bool opened) {
 }
 
 std::uint64_t SpareFileSystem::free_bytes() const {
-  struct statvfs space {};
+  struct statvfs space{};
   if (::statvfs(directory_.c_str(), &space) != 0) return 0;
   return std::uint64_t{space.f_bavail} * space.f_frsize;
 }

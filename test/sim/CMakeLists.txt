@@ -8,6 +8,7 @@ add_library(naru_test_support STATIC
   ../support/claims.cpp
   ../support/command_checker.cpp
   ../support/exact_buffer.cpp
+  ../support/fault_switch.cpp
   ../support/group_checker.cpp
   ../support/hex.cpp
   ../support/history.cpp
@@ -17,9 +18,9 @@ add_library(naru_test_support STATIC
   ../support/retained_checker.cpp
   ../support/summary.cpp
   ../support/will_checker.cpp)
-target_link_libraries(naru_test_support PUBLIC naru_session)
-target_precompile_headers(naru_test_support REUSE_FROM naru_kv)
-compile_together(naru_test_support)
+target_link_libraries(naru_test_support PUBLIC broker_session storage_kv_models)
+target_precompile_headers(naru_test_support REUSE_FROM pch_standard)
+compile_together(naru_test_support ../support/fault_switch.cpp)
 
 # One node's cores in virtual time, driven from a seed.
 add_library(naru_simulation STATIC
@@ -43,11 +44,12 @@ add_library(naru_simulation STATIC
   sim_node_peers.cpp
   simulation.cpp
   stream_check.cpp)
-target_link_libraries(naru_simulation PUBLIC naru_test_support naru_membership)
-target_precompile_headers(naru_simulation REUSE_FROM naru_kv)
-compile_together(naru_simulation)
-set_source_files_properties(lane_copy.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+target_link_libraries(naru_simulation PUBLIC naru_test_support cluster_membership)
+target_precompile_headers(naru_simulation REUSE_FROM pch_standard)
+compile_together(naru_simulation lane_copy.cpp member_story.cpp member_sim.cpp)
 
 add_executable(naru_drill drill_main.cpp)
 set_target_properties(naru_drill PROPERTIES OUTPUT_NAME naru-drill)
 target_link_libraries(naru_drill PRIVATE naru_simulation)
+target_precompile_headers(naru_drill REUSE_FROM pch_standard)
+optimize_less(naru_drill)

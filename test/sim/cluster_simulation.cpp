@@ -12,9 +12,9 @@ using broker::LaneId, broker::MemberNumber;
 
 namespace {
 
-constexpr Seconds rest_limit{3'600};
-constexpr Seconds stuck_after{90};
-constexpr Seconds quiet_time{16};  // Longer than the grace of wills and any retry.
+constexpr Seconds cluster_rest_limit{3'600};
+constexpr Seconds cluster_stuck_after{90};
+constexpr Seconds cluster_quiet_time{16};  // Longer than the grace of wills and any retry.
 constexpr Duration quick_sync = Millis{3}, slow_sync = Millis{50}, worn_sync = Millis{400};
 constexpr std::int64_t drift_most = 1'000;  // Millionths: ten times a bad quartz.
 // A run that lasts for minutes has longer steps and says less in each.
@@ -297,7 +297,7 @@ std::string ClusterSimulation::unsettled() const {
 }
 
 bool ClusterSimulation::rest(Duration quiet) {
-  const Instant limit = now_ + rest_limit;
+  const Instant limit = now_ + cluster_rest_limit;
   Instant quiet_since = now_, last_event = now_;
   const auto events = [this] {
     return history_.records().size() + (commands_ ? commands_->history().size() : 0);
@@ -309,7 +309,7 @@ bool ClusterSimulation::rest(Duration quiet) {
     const bool resting = network_->idle() && unsettled().empty();
     if (events() != seen) last_event = now_;
     if (!resting || last_event == now_) quiet_since = now_;
-    if (now_ - last_event > stuck_after) return false;
+    if (now_ - last_event > cluster_stuck_after) return false;
     seen = events();
     if (now_ - quiet_since > quiet) return true;
   }
@@ -326,7 +326,7 @@ void ClusterSimulation::settle() {
   clients_->calm();
   if (groups_) groups_->calm(now_);
   if (commands_) commands_->calm();
-  if (!rest(quiet_time)) return fail("no rest:" + unsettled());
+  if (!rest(cluster_quiet_time)) return fail("no rest:" + unsettled());
   clients_->note_drained(now_);
   if (groups_) groups_->note_drained(now_);
   clients_->add_reader();

@@ -28,10 +28,11 @@ struct MemberManner {
 
 namespace {
 
-constexpr std::uint32_t first_number = 101;     // Clients of the crowd count from 1.
-constexpr LinkId first_link = LinkId{1} << 32;  // So do their links, and devices' are higher.
-constexpr double present = 0.75;                // Of the members, in one run.
-constexpr std::uint32_t forever = 0xffffffff;
+constexpr std::uint32_t first_number = 101;  // Clients of the crowd count from 1.
+constexpr LinkId first_member_link = LinkId{1}
+                                     << 32;  // So do their links, and devices' are higher.
+constexpr double present = 0.75;             // Of the members, in one run.
+constexpr std::uint32_t member_expiry_s = 0xffffffff;
 constexpr std::uint16_t slow_below = 10;  // Who takes so few at once is slow, too.
 
 // The second is of clean members alone.
@@ -44,18 +45,18 @@ constexpr const char* wills = "wills/#";
 // clang-format off
 constexpr std::array member_rows = {
   //           id           filters             version          expiry   takes              window  unsubscribes clean
-  MemberManner{"steady",    {workers, wills},   Version::v5,     forever, Qos::exactly_once},
-  MemberManner{"old",       {workers, nightly}, Version::v3_1_1, forever, Qos::at_least_once},
+  MemberManner{"steady",    {workers, wills},   Version::v5,     member_expiry_s, Qos::exactly_once},
+  MemberManner{"old",       {workers, nightly}, Version::v3_1_1, member_expiry_s, Qos::at_least_once},
   MemberManner{"hasty",     {workers, nullptr}, Version::v5,     0,       Qos::exactly_once},
-  MemberManner{"shift",     {workers, nullptr}, Version::v5,     forever, Qos::exactly_once,  20, 0,     0,   true},
-  MemberManner{"slow",      {workers, nullptr}, Version::v5,     forever, Qos::at_least_once, 3},
+  MemberManner{"shift",     {workers, nullptr}, Version::v5,     member_expiry_s, Qos::exactly_once,  20, 0,     0,   true},
+  MemberManner{"slow",      {workers, nullptr}, Version::v5,     member_expiry_s, Qos::at_least_once, 3},
   MemberManner{"same",      {workers, nullptr}, Version::v5,     0,       Qos::exactly_once},
   MemberManner{"same",      {workers, both},    Version::v5,     0,       Qos::at_least_once},
   MemberManner{"brief",     {nightly, nullptr}, Version::v5,     3,       Qos::exactly_once,  20, 0,     0,   true},
-  MemberManner{"forgetful", {nightly, both},    Version::v5,     forever, Qos::exactly_once,  20, 0,     0.3},
-  MemberManner{"fickle",    {nightly, wills},   Version::v5,     forever, Qos::exactly_once,  20, 0.004},
-  MemberManner{"single",    {both, workers},    Version::v5,     forever, Qos::exactly_once,  1},
-  MemberManner{"sleeper",   {both, nullptr},    Version::v3_1_1, forever, Qos::exactly_once,  20, 0,     0,   true},
+  MemberManner{"forgetful", {nightly, both},    Version::v5,     member_expiry_s, Qos::exactly_once,  20, 0,     0.3},
+  MemberManner{"fickle",    {nightly, wills},   Version::v5,     member_expiry_s, Qos::exactly_once,  20, 0.004},
+  MemberManner{"single",    {both, workers},    Version::v5,     member_expiry_s, Qos::exactly_once,  1},
+  MemberManner{"sleeper",   {both, nullptr},    Version::v3_1_1, member_expiry_s, Qos::exactly_once,  20, 0,     0,   true},
   MemberManner{"leaver",    {both, nightly},    Version::v3_1_1, 0,       Qos::at_least_once, 20, 0.004},
   MemberManner{"passing",   {passing, nullptr}, Version::v5,     0,       Qos::at_least_once},
   MemberManner{"passer",    {passing, nullptr}, Version::v3_1_1, 0,       Qos::exactly_once,  20, 0.002},
@@ -97,7 +98,7 @@ struct GroupLoad::Member {
 };
 
 GroupLoad::GroupLoad(const Weather& weather, History& history, Rng rng)
-    : weather_(weather), history_(history), rng_(rng), network_(first_link, weather, rng_) {
+    : weather_(weather), history_(history), rng_(rng), network_(first_member_link, weather, rng_) {
   for (const MemberManner& manner : member_rows) {
     if (rng_.chance(present)) add(manner);
   }

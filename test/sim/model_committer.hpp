@@ -1,7 +1,7 @@
 // test/sim/model_committer.hpp
 //
 // ModelCommitter does what storage/kv/committer.hpp promises, and no more than that: batches of
-// any size, sources in any order, a wait for the sync, and at a crash whatever the design allows
+// any size, sources in any order, a wait for the sync, and at a crash whatever that header allows
 // to be on disk, down to any subset of lanes.
 //
 // Sans-IO: time is handed in, a seed decides. Lives on one thread. Owned by SimNode or a test; the

@@ -8,7 +8,7 @@ namespace {
 
 constexpr std::string_view prefix = "naru_";
 constexpr std::string_view suffix = "_total";
-constexpr auto counter = MetricKind::counter;
+using enum MetricKind;
 using C = ShardCounters;
 
 constexpr std::string_view dropped =
@@ -32,7 +32,7 @@ constexpr std::string_view beyond =
     "MB awaiting PUBREL.";
 
 // clang-format off
-constexpr auto rows = std::to_array<MetricRow<ShardCounters>>({
+constexpr auto counter_table = std::to_array<MetricRow<ShardCounters>>({
   {&C::publishes_in,       "naru_publishes_in_total",       counter, "Publishes received from clients."},
   {&C::deliveries_out,     "naru_deliveries_out_total",     counter, "Messages sent to clients, including retransmissions."},
   {&C::bytes_in,           "naru_bytes_in_total",           counter, "MQTT bytes received."},
@@ -85,12 +85,12 @@ constexpr auto rows = std::to_array<MetricRow<ShardCounters>>({
 });
 // clang-format on
 
-static_assert(rows.size() * sizeof(std::uint64_t) == sizeof(ShardCounters),
+static_assert(counter_table.size() * sizeof(std::uint64_t) == sizeof(ShardCounters),
               "each counter has its row");
 
 }  // namespace
 
-std::span<const MetricRow<ShardCounters>> counter_rows() { return rows; }
+std::span<const MetricRow<ShardCounters>> counter_rows() { return counter_table; }
 
 Bytes short_name(const MetricRow<ShardCounters>& row) {
   BytesView name = row.name;

@@ -10,28 +10,28 @@ namespace naru::broker {
 
 namespace {
 
-using C = CommandTally;
-constexpr auto gauge = MetricKind::gauge;
+using Tally = CommandTally;
+using enum MetricKind;
 constexpr std::string_view metric = "naru_commands";
 constexpr std::string_view help = "Commands in the ledger, by state.";
 
 // clang-format off
-constexpr auto rows = std::to_array<MetricRow<CommandTally>>({
-  {&C::queued,     metric, gauge, help, {"state", "queued"}},
-  {&C::sent,       metric, gauge, help, {"state", "sent"}},
-  {&C::delivered,  metric, gauge, help, {"state", "delivered"}},
-  {&C::accepted,   metric, gauge, help, {"state", "accepted"}},
-  {&C::running,    metric, gauge, help, {"state", "running"}},
-  {&C::succeeded,  metric, gauge, help, {"state", "succeeded"}},
-  {&C::failed,     metric, gauge, help, {"state", "failed"}},
-  {&C::rejected,   metric, gauge, help, {"state", "rejected"}},
-  {&C::expired,    metric, gauge, help, {"state", "expired"}},
-  {&C::cancelled,  metric, gauge, help, {"state", "cancelled"}},
-  {&C::superseded, metric, gauge, help, {"state", "superseded"}},
+constexpr auto command_table = std::to_array<MetricRow<CommandTally>>({
+  {&Tally::queued,     metric, gauge, help, {"state", "queued"}},
+  {&Tally::sent,       metric, gauge, help, {"state", "sent"}},
+  {&Tally::delivered,  metric, gauge, help, {"state", "delivered"}},
+  {&Tally::accepted,   metric, gauge, help, {"state", "accepted"}},
+  {&Tally::running,    metric, gauge, help, {"state", "running"}},
+  {&Tally::succeeded,  metric, gauge, help, {"state", "succeeded"}},
+  {&Tally::failed,     metric, gauge, help, {"state", "failed"}},
+  {&Tally::rejected,   metric, gauge, help, {"state", "rejected"}},
+  {&Tally::expired,    metric, gauge, help, {"state", "expired"}},
+  {&Tally::cancelled,  metric, gauge, help, {"state", "cancelled"}},
+  {&Tally::superseded, metric, gauge, help, {"state", "superseded"}},
 });
 // clang-format on
 
-static_assert(rows.size() == static_cast<std::size_t>(CommandState::superseded) + 1,
+static_assert(command_table.size() == static_cast<std::size_t>(CommandState::superseded) + 1,
               "each state has its row");
 
 void count_sessions(SessionTally& tally, const LaneState& lane) {
@@ -50,7 +50,7 @@ void count_sessions(SessionTally& tally, const LaneState& lane) {
 
 void count_commands(LaneTally& tally, const Ledger& ledger) {
   ledger.each([&tally](const CommandRow& row) {
-    ++(tally.commands.*rows[static_cast<std::size_t>(state_of(row))].member);
+    ++(tally.commands.*command_table[static_cast<std::size_t>(state_of(row))].member);
   });
   tally.commands_open += ledger.open();
   tally.commands_ended += ledger.ended();
@@ -70,7 +70,7 @@ void add(LaneTally& total, const LaneTally& part) {
   sessions.bytes += part.sessions.bytes;
   sessions.in_flight += part.sessions.in_flight;
   sessions.longest = std::max(sessions.longest, part.sessions.longest);
-  add_stats(total.commands, part.commands, rows);
+  add_stats(total.commands, part.commands, command_table);
   total.commands_open += part.commands_open;
   total.commands_ended += part.commands_ended;
   for (const auto& [name, stream] : part.streams) add_stream(total.streams[name], stream);
@@ -78,7 +78,7 @@ void add(LaneTally& total, const LaneTally& part) {
 
 }  // namespace
 
-std::span<const MetricRow<CommandTally>> command_rows() { return rows; }
+std::span<const MetricRow<CommandTally>> command_rows() { return command_table; }
 
 std::size_t count_lanes(ShardCore& core, std::size_t first, LaneTally& tally) {
   std::size_t entries = 0;

@@ -8,15 +8,14 @@ namespace naru::broker {
 namespace {
 
 using T = MemberTally;
-constexpr auto gauge = MetricKind::gauge;
+using enum MetricKind;
 constexpr std::string_view members_help =
     "Cluster members, by their state as seen from this node; all 0 without a cluster.";
 
-constexpr auto counter = MetricKind::counter;
 constexpr std::string_view refused_help =
     "Traffic rejected on the cluster ports: wrong key, forged, replayed or malformed.";
 
-constexpr auto rows = std::to_array<MetricRow<MemberTally>>({
+constexpr auto member_table = std::to_array<MetricRow<MemberTally>>({
     {&T::alive, "naru_members", gauge, members_help, {"state", "alive"}},
     {&T::suspect, "naru_members", gauge, members_help, {"state", "suspect"}},
     {&T::dead, "naru_members", gauge, members_help, {"state", "dead"}},
@@ -84,7 +83,7 @@ std::vector<std::string> member_problems(const std::vector<MemberFacts>& members
   return problems;
 }
 
-std::span<const MetricRow<MemberTally>> member_rows() { return rows; }
+std::span<const MetricRow<MemberTally>> member_rows() { return member_table; }
 
 MemberTally tally_members(const std::vector<MemberFacts>& members) {
   MemberTally tally;
@@ -94,7 +93,7 @@ MemberTally tally_members(const std::vector<MemberFacts>& members) {
     tally.refused_datagrams += member.refused_datagrams;
     tally.refused_links += member.refused_links;
     tally.wrong_routes += member.wrong_routes;
-    for (const auto& row : rows) {
+    for (const auto& row : member_table) {
       if (row.label.value == state) ++(tally.*row.member);
     }
   }

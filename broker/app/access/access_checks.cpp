@@ -29,7 +29,7 @@ void AccessChecks::authenticate(std::uint16_t shard, Application application) {
   const auto dropped = passwords_->add(host, {shard, std::move(application), clock_.now()});
   if (!dropped) return;
   answer(dropped->shard, dropped->application.connection,
-         {Admission::Verdict::busy, "too many passwords wait to be checked"});
+         {Admission::Verdict::busy, "too many password checks are pending"});
 }
 
 void AccessChecks::check_password(const AdmissionQueue::Waiting& waiting) {
@@ -49,13 +49,14 @@ void AccessChecks::ask_service(std::uint16_t shard, const Application& applicati
   std::string body = connect_question(subject, application.password);
   const ConnectionId connection = application.connection;
   if (body.empty()) {
-    return answer(shard, connection,
-                  {Verdict::refused, "its password is no UTF-8, which auth_http_url needs"});
+    return answer(
+        shard, connection,
+        {Verdict::refused, "the password is not valid UTF-8, which auth_http_url requires"});
   }
   caller_.ask({service.auth_url, std::move(body), service.timeout, service.keep,
                application.client_id, true},
               [this, shard, connection, proof = service.proof()](const AccessAnswer& response) {
-                Admission admission{Verdict::refused, "auth_http_url denies it"};
+                Admission admission{Verdict::refused, "denied by auth_http_url"};
                 if (response.allowed) admission.verdict = Verdict::admitted;
                 admission.failed = !response.fault.empty();
                 if (admission.failed) admission.why = "auth_http_url failed: " + response.fault;

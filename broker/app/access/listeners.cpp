@@ -129,7 +129,7 @@ int try_connect(const sockaddr_un& address) {
 
 // What a broker that was killed left behind goes; anything else stays and is an error.
 Result<void> clear_path(const ListenerConfig& listener, const sockaddr_un& address) {
-  struct stat found {};
+  struct stat found{};
   if (::lstat(address.sun_path, &found) != 0) {
     if (errno == ENOENT) return {};
     return failure(listener, "cannot check the socket path");

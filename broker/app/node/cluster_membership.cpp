@@ -40,7 +40,7 @@ Result<void> ClusterMembership::join(const Config& config, const NodeStore& stor
   auto started = cluster->start(store.node.node, has_lane_rows(*store.look));
   if (!started) return started;
   directory = cluster->wait_until_member(is_stop_signal_pending);
-  if (!directory) return Error{Errc::unavailable, "told to stop before it belonged to a cluster"};
+  if (!directory) return Error{Errc::unavailable, "stopped before joining a cluster"};
   member = directory->find(cluster->self())->number;
   log(Severity::notice, "member of the cluster", {{"name", directory->name}, {"number", member}});
   return {};

@@ -15,9 +15,9 @@ constexpr std::size_t missed_checks_max = 5;
 
 passed::Response response_for_peer(std::uint64_t number, MemberNumber self, HttpResponse response) {
   if (response.body.size() > passed::body_most) {
-    response = refuse(503, "the answer has " + std::to_string(response.body.size()) +
-                               " bytes, too many to be passed on; ask node " +
-                               std::to_string(self) + " itself, which has it");
+    response = refuse(503, "the response has " + std::to_string(response.body.size()) +
+                               " bytes, too large to forward; send the request to node " +
+                               std::to_string(self) + " directly");
   }
   return {number, response.status, std::move(response.body), std::move(response.allow),
           std::move(response.type)};
@@ -55,8 +55,8 @@ void ClusterServices::answer_passed(passed::Request request,
   };
   if (!api_.is_open) {
     return respond(refuse(503,
-                          "the node that keeps what this is about is starting; "
-                          "ask again in a moment"));
+                          "the node that owns this resource is starting; "
+                          "try again in a moment"));
   }
   HttpRequest local;
   local.method = std::move(request.method);

@@ -49,7 +49,7 @@ Node::Node(Config config, NodeVariation variation)
 std::string Node::stuck_part(Duration limit) {
   const auto silent = pulse_.round(
       [this](std::size_t n) { shards_[n]->post([this, n](ShardCore&) { pulse_.on_answer(n); }); });
-  if (silent) return "shard " + std::to_string(*silent) + " does not answer";
+  if (silent) return "shard " + std::to_string(*silent) + " is not responding";
   const Duration waited = threads_.committer->stats().oldest_wait;
   if (waited <= limit) return {};
   const auto seconds = std::chrono::duration_cast<Seconds>(waited).count();

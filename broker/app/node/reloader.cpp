@@ -20,7 +20,7 @@ ReloadOutcome Reloader::reload() {
     log(severity, "reload_problem", {{"text", each}});
   }
   log(severity, outcome.done ? "reloaded" : "reload_refused",
-      {{"configuration", outcome.done ? "read again" : "stays as it was"}});
+      {{"configuration", outcome.done ? "reloaded" : "unchanged"}});
   observer_(false);
   return outcome;
 }

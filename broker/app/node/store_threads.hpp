@@ -27,7 +27,7 @@ struct StoreThreads {
 [[noreturn]] inline void exit_on_store_failure(Errc why) {
   log(Severity::error, "commit_failed",
       {{"code", static_cast<unsigned>(why)},
-       {"action", "the process ends, the next start recovers"}});
+       {"action", "narud exits and recovers at the next start"}});
   flush_log();
   ::_exit(74);
 }

@@ -23,7 +23,7 @@ namespace fs = std::filesystem;
 using Json = nlohmann::ordered_json;
 
 constexpr const char* manifest_name = "backup.json";
-constexpr const char* store_name = "store";
+constexpr const char* store_folder = "store";
 constexpr const char* cluster_name = "cluster";  // What the node belongs to; small, and checked by
                                                  // itself.
 
@@ -140,18 +140,18 @@ Result<void> fill(storage::RocksKv& store, const std::string& data, const fs::pa
   if (error)
     return fault(partial,
                  error.message() + "; create the parent directory and make it writable by narud");
-  const auto copied = store.checkpoint(partial / store_name);
+  const auto copied = store.checkpoint(partial / store_folder);
   if (!copied) return copied;
-  auto files = list_files(partial / store_name);
+  auto files = list_files(partial / store_folder);
   if (!files) return files.error();
-  const auto summed = add_checksums(partial / store_name, *files);
+  const auto summed = add_checksums(partial / store_folder, *files);
   if (!summed) return summed;
   count(facts, *files);
   const auto placed = copy_cluster(data, partial);
   if (!placed) return placed;
   const auto told = write_manifest(partial, facts, *files);
   if (!told) return told;
-  const auto synced = sync_path(partial / store_name);
+  const auto synced = sync_path(partial / store_folder);
   if (!synced) return synced;
   return sync_path(partial);
 }
@@ -264,12 +264,12 @@ Result<BackupFacts> restore_backup(const std::string& backup, const std::string&
   if (fs::exists(to, error) && !fs::is_empty(to, error)) {
     return Error{Errc::refused, data + " is not empty; restore into an empty directory"};
   }
-  const auto whole = check_files(from / store_name, *files);
+  const auto whole = check_files(from / store_folder, *files);
   if (!whole) return whole.error();
   const fs::path partial = to / "store.partial";
-  auto restored = copy_files(from / store_name, partial, *files);
+  auto restored = copy_files(from / store_folder, partial, *files);
   if (restored) restored = copy_cluster(from, to);
-  if (restored) restored = rename_synced(partial, to / store_name);
+  if (restored) restored = rename_synced(partial, to / store_folder);
   if (!restored) {
     fs::remove_all(partial, error);
     fs::remove(to / cluster_name, error);

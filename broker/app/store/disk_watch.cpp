@@ -11,7 +11,7 @@ namespace naru::broker {
 namespace {
 
 std::optional<DiskSpace> space_of(const std::string& directory) {
-  struct statvfs disk {};
+  struct statvfs disk{};
   if (::statvfs(directory.c_str(), &disk) != 0) return {};
   return DiskSpace{disk.f_blocks - disk.f_bfree, disk.f_bavail};
 }

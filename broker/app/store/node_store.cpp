@@ -9,6 +9,7 @@
 #include <random>
 
 #include "broker/auth/digest.hpp"
+#include "broker/bridge/topic_rule.hpp"
 #include "broker/config/cluster_keys.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/log.hpp"

@@ -14,7 +14,7 @@ namespace naru::broker {
 namespace {
 
 constexpr std::size_t wrapped_a_turn = 256 * 1024;
-constexpr std::size_t keep_capacity = 2'048;
+constexpr std::size_t channel_keep_capacity = 2'048;
 
 bool is_passing(int error) { return error == EAGAIN || error == EWOULDBLOCK || error == EINTR; }
 
@@ -112,7 +112,7 @@ void Shard::send_wrapped(Socket& socket) {
         channel.send(BytesView{*output}.substr(0, wrapped_a_turn), channel_buffers_);
     if (size < output->size()) {
       output->erase(0, size);
-    } else if (output->capacity() > keep_capacity) {
+    } else if (output->capacity() > channel_keep_capacity) {
       Bytes{}.swap(*output);
     } else {
       output->clear();

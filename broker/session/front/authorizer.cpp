@@ -15,8 +15,8 @@ namespace {
 // An answer is cached at least this long, because the packet that needed it is processed again.
 constexpr Millis answer_lifetime_min{1'000};
 
-constexpr BytesView filter_revoked = "acl_http_url denies what it has subscribed to";
-constexpr BytesView credential_revoked = "it would not be let in any more after the reload";
+constexpr BytesView filter_revoked = "acl_http_url denies an existing subscription";
+constexpr BytesView credential_revoked = "the client is no longer authorized after the reload";
 
 Access access_of(Authorizer::Action action) {
   return action == Authorizer::Action::publish ? Access::write : Access::read;
@@ -24,8 +24,8 @@ Access access_of(Authorizer::Action action) {
 
 Bytes why_denied(const KnownRight* known) {
   // An MQTT 3 filter that acl_file denies is otherwise accepted, and delivers nothing.
-  if (known == nullptr) return "acl_file refuses it, so acl_http_url was not asked";
-  return known->fault.empty() ? "acl_http_url denies it" : "acl_http_url failed: " + known->fault;
+  if (known == nullptr) return "denied by acl_file, so acl_http_url was not called";
+  return known->fault.empty() ? "denied by acl_http_url" : "acl_http_url failed: " + known->fault;
 }
 
 // Returns true if a new CONNECT of this client would get the client id that it has.
@@ -41,10 +41,10 @@ Bytes client_id_fault(const ClientIdRule& ids, BytesView client_id) {
   if (ids.from != ClientIdRule::From::client && client_id.empty()) {
     const char* const source =
         ids.from == ClientIdRule::From::user ? "user names" : "common names of certificates";
-    return Bytes{"client ids come from "} + source + ", and it has none";
+    return Bytes{"client ids come from "} + source + ", and this client has none";
   }
   if (client_id.starts_with(ids.prefix)) return {};
-  return "its client id does not begin with '" + ids.prefix + "'";
+  return "the client id does not begin with '" + ids.prefix + "'";
 }
 
 }  // namespace
@@ -89,7 +89,7 @@ BytesView Authorizer::reload(Connection& c) {
   if (c.access.granted) c.access.granted->known.clear();
   if (is_credential_revoked(c)) return credential_revoked;
   if (would_keep_client_id(gate_.client_ids(c.peer.listener), c)) return {};
-  return "it would not get its client id any more after the reload";
+  return "the client id is no longer valid after the reload";
 }
 
 bool Authorizer::is_credential_revoked(const Connection& c) const {

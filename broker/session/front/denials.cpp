@@ -14,7 +14,7 @@ using C = ShardCounters;
 
 struct KindRow {
   const char* name;
-  std::uint64_t ShardCounters::*counter;  // None: it is counted where it is found.
+  std::uint64_t ShardCounters::* counter;  // None: it is counted where it is found.
   ReasonCode reason = ReasonCode::not_authorized;
   const char* why = "";
 };

@@ -17,8 +17,8 @@ constexpr Seconds hold_time{60};
 constexpr Seconds hold_jitter{15};    // Clients that were held together must not return together.
 constexpr Seconds release_jitter{2};  // Once the disk has space.
 
-constexpr BytesView connect_too_large = "it is larger than max_packet_size, or than 256 KB";
-constexpr BytesView answer_too_large = "an answer is larger than its Maximum Packet Size";
+constexpr BytesView connect_too_large = "CONNECT exceeds max_packet_size or 256 KB";
+constexpr BytesView answer_too_large = "a response exceeds the client's Maximum Packet Size";
 
 Duration random_up_to(Duration limit, Rng& rng) {
   return Duration{static_cast<std::int64_t>(rng.below(static_cast<std::uint64_t>(limit.count())))};
@@ -96,9 +96,9 @@ void Disconnector::on_bad_frame(Connection& c, mqtt::Framing framing, mqtt::Fram
   }
   if (framing != mqtt::Framing::too_large) {
     return on_protocol_error(c, ReasonCode::malformed_packet, type,
-                             "its type or its length is wrong");
+                             "invalid packet type or length");
   }
-  const BytesView fault = is_first ? connect_too_large : "it is larger than max_packet_size";
+  const BytesView fault = is_first ? connect_too_large : "packet exceeds max_packet_size";
   if (is_first) {
     // Decode the part that has arrived, to learn whether the client would understand a CONNACK.
     ByteReader in{bytes.substr(1)};
@@ -152,7 +152,7 @@ void Disconnector::on_disconnect_packet(Connection& c, const mqtt::Frame& frame)
   std::optional<std::uint32_t> expiry = packet.session_expiry_interval;
   if (expiry.value_or(0) != 0 && c.handshake.requested_expiry_s == 0) {
     return on_protocol_error(c, ReasonCode::protocol_error, PacketType::disconnect,
-                             "a Session Expiry Interval of 0 in CONNECT may not become another");
+                             "Session Expiry Interval was 0 in CONNECT and cannot be changed");
   }
   if (expiry) expiry = std::min(*expiry, context_.settings.session_expiry_max_s);
   const bool publish_will = packet.reason != ReasonCode::normal_disconnection;

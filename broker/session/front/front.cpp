@@ -153,7 +153,7 @@ void Front::refuse_unfinished(ConnectionId id) {
   Connection* const c = context_.connections.find(id);
   if (c == nullptr || c->peer.own_bridge) return;
   disconnector_.disconnect(*c, ReasonCode::quota_exceeded,
-                           "the broker is short of memory, and this packet is long");
+                           "the broker is low on memory, and this packet is large");
 }
 
 // ---- the event loop ----------------------------------------------------------------------------
@@ -177,7 +177,7 @@ void Front::on_deadline(Connection& c) {
     c.reading.last_received = context_.now;
   }
   if (c.access.expires_at() != 0 && context_.wall >= c.access.expires_at()) {
-    context_.report_denial(c, Denial::Kind::connect, {}, "its token has expired");
+    context_.report_denial(c, Denial::Kind::connect, {}, "JWT has expired");
     disconnector_.disconnect(c, ReasonCode::not_authorized, "the token has expired");
   } else if (c.reading.held_until <= context_.now) {
     disconnector_.disconnect(c, ReasonCode::quota_exceeded);

@@ -154,7 +154,7 @@ Admission Handshake::authenticate(const Connection& c, const mqtt::Connect& conn
         {c.peer.listener, connect.username, connect.password.value_or(BytesView{}), context_.wall});
   }
   if (!c.peer.user().empty()) return {Admission::Verdict::admitted};
-  return {Admission::Verdict::refused, "its certificate names no user"};
+  return {Admission::Verdict::refused, "the certificate has no user name"};
 }
 
 void Handshake::on_admission(ConnectionId id, const Admission& admission) {
@@ -177,8 +177,9 @@ void Handshake::resume(Connection& c, const Admission& admission) {
   // A reload may have changed where client ids come from, and with it the lane.
   const bool is_local =
       shard_of_client(context_.settings, connect.client_id) == context_.settings.shard;
-  decide(c, connect, frame,
-         is_local ? admission : Admission{Admission::Verdict::busy, "a reload moved its id"});
+  decide(
+      c, connect, frame,
+      is_local ? admission : Admission{Admission::Verdict::busy, "a reload changed the client id"});
 }
 
 void Handshake::decide(Connection& c, mqtt::Connect& connect, const mqtt::Frame& frame,
@@ -212,7 +213,7 @@ ReasonCode Handshake::identify(Connection& c, const mqtt::Connect& connect,
   const std::vector<Bytes>& reserved = context_.settings.bridge_clients;
   if (std::ranges::find(reserved, c.client_id) != reserved.end()) {
     context_.report_denial(c, Denial::Kind::connect, {},
-                           "its client id belongs to a bridge of this broker");
+                           "the client id belongs to a bridge of this broker");
     return ReasonCode::client_identifier_not_valid;
   }
   return authorizer_.admit(c, connect, admission);

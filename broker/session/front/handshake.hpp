@@ -14,7 +14,7 @@
 
 namespace naru::broker {
 
-inline constexpr BytesView leader_unreachable = "the node that keeps its session cannot be reached";
+inline constexpr BytesView leader_unreachable = "the node that owns the session is unreachable";
 
 // Returns true for a client without a session to resume, a session to keep or a will.
 inline bool needs_no_leader(const Connection& c) {

@@ -21,8 +21,8 @@ using storage::MessageView;
 
 namespace {
 
-constexpr BytesView alias_unset = "it has no topic, and its topic alias stands for none yet";
-constexpr BytesView alias_beyond = "its topic alias is larger than max_topic_alias allows";
+constexpr BytesView alias_unset = "empty topic with an unknown topic alias";
+constexpr BytesView alias_beyond = "the topic alias exceeds max_topic_alias";
 
 // Each publish counts once. A QoS 2 publish is in `open_qos2` from when it is accepted, and in
 // `acks` too while its PUBREC waits for earlier acknowledgements.
@@ -65,7 +65,7 @@ bool Inbound::decode(Connection& c, const mqtt::Frame& frame, mqtt::Publish& p) 
   }
   if (!p.properties_clean && !p.subscription_ids.empty()) {
     disconnector_.on_protocol_error(c, ReasonCode::protocol_error, PacketType::publish,
-                                    "a Subscription Identifier is for the broker to send");
+                                    "clients must not publish a Subscription Identifier");
     return false;
   }
   if (const auto unsupported = find_not_offered(context_.settings, c.peer, p.qos, p.retain)) {
@@ -81,9 +81,8 @@ bool Inbound::permit(Connection& c, const mqtt::Publish& p, bool has_bad_delay) 
   const ShardSettings& settings = context_.settings;
   if (p.qos != Qos::at_most_once && c.is_v5() &&
       has_reached_receive_maximum(c.inbound, settings.receive_maximum)) {
-    disconnector_.on_protocol_error(
-        c, ReasonCode::receive_maximum_exceeded, PacketType::publish,
-        "more QoS 1 and 2 publishes are open than Receive Maximum allows");
+    disconnector_.on_protocol_error(c, ReasonCode::receive_maximum_exceeded, PacketType::publish,
+                                    "more QoS 1 and 2 publishes in flight than Receive Maximum");
   } else if (is_too_large(settings, p.payload)) {
     // A client that was disconnected for this would only send the message again.
     context_.report_denial(c, action, p.topic, payload_too_large);

@@ -9,7 +9,7 @@ namespace naru::broker {
 
 namespace {
 
-constexpr BytesView leader_moved = "its session has moved to another node; it can connect again";
+constexpr BytesView leader_moved = "the session has moved to another node; reconnect";
 
 }  // namespace
 

@@ -1,14 +1,10 @@
 #include "broker/session/front/publish_head.hpp"
 
+#include "broker/session/context/message_expiry.hpp"
+
 namespace naru::broker {
 
 using storage::MessageView;
-
-std::optional<std::uint32_t> seconds_left(const MessageView& view, StoreMillis now) {
-  if (view.expires_at == 0) return std::nullopt;
-  const StoreMillis left = view.expires_at > now ? view.expires_at - now : 0;
-  return static_cast<std::uint32_t>((left + 999) / 1000);
-}
 
 mqtt::PublishHead head_of(const MessageView& view, StoreMillis now, mqtt::PacketId id,
                           std::uint8_t options, bool dup, const std::vector<std::uint32_t>& ids) {

@@ -11,16 +11,14 @@ using mqtt::ReasonCode;
 
 namespace {
 
-constexpr BytesView unexpected_auth =
-    "its method is another than in CONNECT, or its turn has not come";
-constexpr BytesView scram_malformed = "its SCRAM message is malformed";
+constexpr BytesView unexpected_auth = "AUTH is unexpected, or its method differs from CONNECT";
+constexpr BytesView scram_malformed = "malformed SCRAM message";
 constexpr BytesView method_not_offered =
-    "its authentication method is not offered: SCRAM-SHA-256 is where 'naru passwd --scram' has "
-    "written a line";
+    "unsupported authentication method: SCRAM-SHA-256 needs an entry from "
+    "'naru passwd --scram'";
 
 BytesView why_failed(const ScramDialogue& dialogue) {
-  return dialogue.proof == 0 ? "the user has no line for SCRAM in password_file"
-                             : "its proof is wrong";
+  return dialogue.proof == 0 ? "the user has no SCRAM entry in password_file" : "wrong SCRAM proof";
 }
 
 }  // namespace
@@ -38,7 +36,7 @@ bool ScramExchange::begin(Connection& c, const mqtt::Connect& connect) {
   } else if (!user) {
     reject(c, ReasonCode::not_authorized, scram_malformed);
   } else if (connect.username != BytesView{*user}) {
-    reject(c, ReasonCode::not_authorized, "its user name is another than the one it would prove");
+    reject(c, ReasonCode::not_authorized, "the user name differs from the SCRAM user name");
   } else if (const auto server_first = challenge(c, client_first)) {
     c.handshake.by_scram = true;
     send_auth(c, ReasonCode::continue_authentication, *server_first);
@@ -60,7 +58,7 @@ std::optional<Admission> ScramExchange::finish(Connection& c, const mqtt::Frame&
     return std::nullopt;
   };
   if (type != PacketType::auth) {
-    return reject_packet(ReasonCode::protocol_error, "AUTH has to come before it");
+    return reject_packet(ReasonCode::protocol_error, "expected AUTH before this packet");
   }
   mqtt::Auth auth;
   const mqtt::DecodeError error = mqtt::decode_auth(frame, c.version, auth);
@@ -97,7 +95,7 @@ void ScramExchange::reauthenticate(Connection& c, const mqtt::Frame& frame) {
     const auto server_first = challenge(c, data);
     if (!server_first) return disconnect(c, scram_malformed);
     if (c.handshake.scram->user != c.identity) {
-      return disconnect(c, "it would prove another user than it is");
+      return disconnect(c, "cannot re-authenticate as another user");
     }
     return send_auth(c, ReasonCode::continue_authentication, *server_first);
   }

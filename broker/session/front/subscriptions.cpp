@@ -19,7 +19,7 @@ using mqtt::ReasonCode;
 
 namespace {
 
-constexpr BytesView too_many_filters = "it names more than 65,536 filters";
+constexpr BytesView too_many_filters = "more than 65,536 topic filters";
 static_assert(limits::filters_per_packet == 65'536);
 
 mqtt::Qos granted_qos(const Connection& c, const mqtt::SubscribeEntry& entry) {
@@ -57,7 +57,7 @@ bool Subscriptions::on_subscribe(Connection& c, const mqtt::Frame& frame) {
   }
   if (state.joins.contains(packet.packet_id)) {
     disconnector_.on_protocol_error(c, ReasonCode::protocol_error, PacketType::subscribe,
-                                    "its packet id is that of a SUBSCRIBE without an answer yet");
+                                    "the packet id is in use by a pending SUBSCRIBE");
     return true;
   }
   if (!authorizer_.has_answers(c, packet)) return false;

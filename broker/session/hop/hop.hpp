@@ -59,8 +59,8 @@ class Hop : public HopKinds {
   ~Hop();
 
   template <class Kind>
-  requires(!std::is_base_of_v<HopKinds, std::remove_cvref_t<Kind>>)
-      Hop(Kind&& kind)  // NOLINT(google-explicit-constructor): any kind is a hop.
+    requires(!std::is_base_of_v<HopKinds, std::remove_cvref_t<Kind>>)
+  Hop(Kind&& kind)  // NOLINT(google-explicit-constructor): any kind is a hop.
       : HopKinds(std::in_place_type<std::remove_cvref_t<Kind>>, std::forward<Kind>(kind)) {}
 };
 

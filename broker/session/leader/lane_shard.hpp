@@ -42,8 +42,10 @@ class LaneShard {
   void on(const hop::CommandAcked& acked) { parts_.commands.on(acked); }
   void on(hop::CommandReply& reply) { parts_.commands.on(reply); }
   template <class Word>  // Of retained messages.
-  requires requires(LaneRetained& retained, Word& word) { retained.on(word); }
-  void on(Word& word) { parts_.retained.on(word); }
+    requires requires(LaneRetained& retained, Word& word) { retained.on(word); }
+  void on(Word& word) {
+    parts_.retained.on(word);
+  }
   hop::RetainedFound find(const hop::RetainedQuery& query, std::size_t topics) const {
     return parts_.retained.find(query, topics);
   }

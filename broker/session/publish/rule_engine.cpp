@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/session/context/message_expiry.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
 namespace naru::broker {

@@ -201,7 +201,7 @@ TEST_CASE("Only the owner may open the socket, and it goes with the server", "[h
   const Folder folder;
   {
     Running server{folder.socket()};
-    struct stat found {};
+    struct stat found{};
     REQUIRE(::stat(folder.socket().c_str(), &found) == 0);
     CHECK((found.st_mode & 0777) == 0600);
   }

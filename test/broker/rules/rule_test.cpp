@@ -239,9 +239,8 @@ TEST_CASE("A rule that contradicts itself is refused", "[rule]") {
   };
   CHECK(fault([](RuleText& r) { r.where = "a >"; }).find("where: expected") != Bytes::npos);
   CHECK(fault([](RuleText& r) { r.select = {"\x8a"}; }).find("UTF-8") != Bytes::npos);
-  CHECK(fault([](RuleText& r) {
-          r.select = {"a", "a"};
-        }).find("a is already defined") != Bytes::npos);
+  CHECK(fault([](RuleText& r) { r.select = {"a", "a"}; }).find("a is already defined") !=
+        Bytes::npos);
   CHECK(fault([](RuleText& r) { r.select = {"a + 1"}; }).find("as NAME") != Bytes::npos);
   CHECK(fault([](RuleText& r) { r.where = "lookup('a') = 1"; }).find("no 'lookup FILE'") !=
         Bytes::npos);

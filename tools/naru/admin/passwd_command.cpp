@@ -86,7 +86,7 @@ Result<void> write_all(int fd, std::string_view text) {
 
 // A broker that reads meanwhile sees the old file or the new one, never half of it.
 Result<void> replace_file(const std::string& path, std::string_view text) {
-  struct stat before {};
+  struct stat before{};
   const bool existed = stat(path.c_str(), &before) == 0;
   const std::string fresh = path + ".new";
   const int fd = open(fresh.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);

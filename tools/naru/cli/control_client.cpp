@@ -29,7 +29,7 @@ constexpr const char* trial_socket = "./var/naru.sock";  // Of `narud --data ./v
 
 // 0 for a socket, else an errno: ENOTSOCK for anything else that is there.
 int fault_of(const std::string& path) {
-  struct stat found {};
+  struct stat found{};
   if (stat(path.c_str(), &found) != 0) return errno;
   return S_ISSOCK(found.st_mode) ? 0 : ENOTSOCK;
 }

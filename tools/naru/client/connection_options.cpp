@@ -5,12 +5,9 @@
 #include <CLI/CLI.hpp>
 
 #include "tools/naru/cli/argument_checks.hpp"
+#include "tools/naru/cli/seconds_option.hpp"
 
 namespace naru::tools {
-
-CLI::Validator seconds_between(std::uint64_t least, std::uint64_t most) {
-  return CLI::Validator{[=](std::string& text) { return to_seconds(text, least, most); }, ""};
-}
 
 void leave_h_to_host(CLI::App& command) {
   command.set_help_flag("--help", "Show this help and exit");

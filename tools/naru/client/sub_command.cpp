@@ -7,6 +7,7 @@
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/message_text.hpp"
 #include "tools/naru/cli/output.hpp"
+#include "tools/naru/cli/seconds_option.hpp"
 #include "tools/naru/cli/time_argument.hpp"
 #include "tools/naru/client/client_loop.hpp"
 #include "tools/naru/client/connection_options.hpp"

@@ -15,6 +15,7 @@
 #include "tools/naru/cli/file_argument.hpp"
 #include "tools/naru/cli/output.hpp"
 #include "tools/naru/cli/pages.hpp"
+#include "tools/naru/cli/seconds_option.hpp"
 #include "tools/naru/config/config_values.hpp"
 #include "tools/naru/config/rule_trial.hpp"
 

@@ -9,6 +9,7 @@
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/file_argument.hpp"
 #include "tools/naru/cli/output.hpp"
+#include "tools/naru/cli/seconds_option.hpp"
 #include "tools/naru/cli/time_argument.hpp"
 #include "tools/naru/client/connection_options.hpp"
 #include "tools/naru/fleet/vehicle.hpp"

@@ -15,8 +15,8 @@ constexpr BytesView fenced =
     "Kafka fenced this producer: a transaction took more than a minute, or another narud is "
     "running with a copy of this store";
 
-KafkaProperties properties_of(KafkaProperties properties, const SinkBatches& batches,
-                              const std::string& id) {
+KafkaProperties transaction_properties(KafkaProperties properties, const SinkBatches& batches,
+                                       const std::string& id) {
   properties.emplace_back("transactional.id", id);
   return with_batches(std::move(properties), batches);
 }
@@ -63,7 +63,7 @@ KafkaTransactions::KafkaTransactions(boost::asio::io_context& context, SinkTarge
       single_(batches.single),
       id_(std::move(id)),
       client_(context, *this, KafkaClient::Role::producer,
-              properties_of(properties, batches, id_)) {
+              transaction_properties(properties, batches, id_)) {
   failure_ = client_.fault();
   KafkaProperties reading = properties;
   reading.emplace_back("group.id", id_);

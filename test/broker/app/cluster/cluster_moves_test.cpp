@@ -21,7 +21,7 @@ struct Node {
   boost::asio::io_context context{1};
   test::ManualClock clock;
   NodeStore store;
-  LaneCarrier::Shards shards;
+  Shards shards;
   LaneCarrier carrier{store, shards, [](Errc) {}};
   bool listens = true;
   ClusterMoves moves{

@@ -323,9 +323,9 @@ TEST_CASE("A client that has calmed down is light again", "[session][turn]") {
   Crowd crowd{1};
   const Connection& client = *std::as_const(crowd.core.front()).find(2);
   crowd.serve(crowd.flood(1, publishes(bombed, 2)));
-  CHECK(client.is_heavy);
+  CHECK(client.reading.is_heavy);
   crowd.serve(crowd.flood(1, ping()));
-  CHECK_FALSE(client.is_heavy);
+  CHECK_FALSE(client.reading.is_heavy);
 }
 
 TEST_CASE("Walks over retained topics go on in later turns", "[retained][turn]") {

@@ -85,7 +85,7 @@ TEST_CASE("A reload reads what its rules name of a certificate, and forgets the 
   shard.turn([&] { shard.core.front().introduce(id, with_unit("trucks")); });
   shard.hear(connect_packet());
   shard.said();
-  CHECK(connection_of(shard).granted == nullptr);
+  CHECK(connection_of(shard).access.granted == nullptr);
 
   reload(shard, "pattern write unit/${cert.ou}\npattern write org/${cert.o}\n");
   CHECK(publish(shard, "unit/trucks") == ReasonCode::success);
@@ -94,7 +94,7 @@ TEST_CASE("A reload reads what its rules name of a certificate, and forgets the 
   CHECK(named_values(connection_of(shard)) == Values{{"${cert.ou}", "trucks"}, {"${cert.o}", ""}});
 
   reload(shard, "pattern write car/%c\n");
-  CHECK(connection_of(shard).granted->values == nullptr);
+  CHECK(connection_of(shard).access.granted->values == nullptr);
 }
 
 TEST_CASE("A reload may name claims that no rule has named before", "[session][gate]") {
@@ -128,7 +128,7 @@ TEST_CASE("Nothing is kept of who has no values", "[session][gate]") {
   shard.gate.acl = rules("pattern write fleet/${jwt.fleet}/${cert.ou}\n");
   shard.hear(connect_packet());
   shard.said();
-  CHECK(connection_of(shard).granted == nullptr);
+  CHECK(connection_of(shard).access.granted == nullptr);
   CHECK(publish(shard, "fleet/7/x") == ReasonCode::not_authorized);
 }
 

@@ -146,7 +146,7 @@ TEST_CASE("A subscription ends with the right to it, and for no other reason", "
   shard->said();
   asked(*shard);
   const Connection& connection = *std::as_const(shard->core.front()).find(id);
-  const auto filters = [&] { return connection.filters.size(); };
+  const auto filters = [&] { return connection.subscriptions.filters.size(); };
   REQUIRE(filters() == 2);
 
   SECTION("a reload asks about what it has") {
@@ -159,7 +159,7 @@ TEST_CASE("A subscription ends with the right to it, and for no other reason", "
     });
     CHECK(filters() == 2);
     answer(*shard, "a", Access::read, false);
-    CHECK(connection.filters.contains("b"));
+    CHECK(connection.subscriptions.filters.contains("b"));
     CHECK(shard->core.counters().denied_subscribes == 1);
   }
   SECTION("a SUBSCRIBE that is refused takes the one before it away") {
@@ -194,9 +194,8 @@ TEST_CASE("A client with a will hears whether it lacks the right or the service 
   mqtt::encode(packet, bytes);
   shard.hear(bytes);
   CHECK(asked(shard) == std::vector<Bytes>{"a"});
-  shard.turn([&] {
-    shard.core.front().on_right(id, {"a", Access::write, false, row.fault, Millis{0}});
-  });
+  shard.turn(
+      [&] { shard.core.front().on_right(id, {"a", Access::write, false, row.fault, Millis{0}}); });
   CHECK(shard.said_one(PacketType::connack).reason == row.reason);
   CHECK(shard.core.counters().failed_access_calls == (row.fault.empty() ? 0 : 1));
   REQUIRE(shard.core.output().denials.size() == 1);

@@ -9,7 +9,7 @@
 
 namespace naru::tools::argument_checks_test {
 
-using Catch::Matchers::Contains;
+using Catch::Contains;
 
 TEST_CASE("A topic is refused for the true reason", "[tools]") {
   CHECK(fault_of_topic("a/b").empty());

@@ -1,0 +1,89 @@
+# How each source folder becomes one static library, and what keeps the build short.
+#
+# Parsing and instantiating headers takes most of the compiler's time: over ten seconds for each
+# file that sees a ShardCore. So a library is one translation unit, and shares a precompiled header
+# with its neighbours. The fuzz build uses neither, so there each file must include what it uses.
+
+include_directories(${PROJECT_SOURCE_DIR})
+link_libraries(Boost::headers)
+add_compile_definitions(BOOST_ASIO_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED)
+# Keeps the path of the clone out of __FILE__, so that all clones share the compiler cache.
+add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+  add_compile_options(-Wno-subobject-linkage)  # A false alarm in unity builds.
+  if(CCACHE_PROGRAM)
+    add_compile_options(-fpch-preprocess)  # Lets ccache see which precompiled header is used.
+  endif()
+endif()
+
+set(STANDARD_HEADERS <algorithm> <array> <charconv> <chrono> <deque> <filesystem> <functional> <map>
+    <memory> <optional> <random> <set> <span> <string> <string_view> <utility> <variant> <vector>
+    <boost/container/small_vector.hpp> <boost/system/result.hpp>
+    <boost/unordered/unordered_flat_map.hpp>)
+set(ASIO_HEADERS <boost/asio/awaitable.hpp> <boost/asio/io_context.hpp> <boost/asio/ip/tcp.hpp>
+    <boost/asio/post.hpp> <boost/asio/steady_timer.hpp>)
+
+# precompiled_header(NAME HEADER...): the standard headers and these, for naru_library(PCH NAME).
+function(precompiled_header name)
+  file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/empty.cpp CONTENT "")
+  add_library(pch_${name} OBJECT EXCLUDE_FROM_ALL ${CMAKE_BINARY_DIR}/empty.cpp)
+  target_precompile_headers(pch_${name} PRIVATE ${STANDARD_HEADERS} ${ARGN})
+endfunction()
+precompiled_header(standard)
+precompiled_header(asio ${ASIO_HEADERS})
+
+# Compiles the target's sources as one translation unit, so names in their unnamed namespaces must
+# differ. The files that follow the target are compiled separately.
+function(compile_together target)
+  if(NOT NARU_FUZZ)
+    set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
+    set_source_files_properties(${ARGN} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  endif()
+endfunction()
+
+# For code outside the path of a message: a release build optimizes it less, and compiles faster.
+function(optimize_less target)
+  target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
+endfunction()
+
+set(LAYERS ${PROJECT_SOURCE_DIR}/tools/layers.txt)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${LAYERS})
+
+# naru_library(FOLDER [COLD] [PCH NAME] [USES LIBRARY...] [APART FILE...] [EXCEPT FILE...])
+#
+# Makes a library of the folder's .cpp files: broker/session/front becomes broker_session_front.
+# It links the folders that tools/layers.txt lets it include.
+#   COLD    see optimize_less()
+#   PCH     its precompiled header; `standard` by default
+#   USES    external libraries
+#   APART   files that are not part of the library's one translation unit
+#   EXCEPT  files that belong to another target
+function(naru_library folder)
+  cmake_parse_arguments(LIB "COLD" "PCH" "USES;APART;EXCEPT" ${ARGN})
+  set(directory ${CMAKE_CURRENT_SOURCE_DIR}/${folder})
+  file(REAL_PATH ${directory} real)
+  file(REAL_PATH ${PROJECT_SOURCE_DIR} root)
+  file(RELATIVE_PATH path ${root} ${real})
+  string(REPLACE / _ name ${path})
+
+  file(GLOB sources CONFIGURE_DEPENDS ${directory}/*.cpp)
+  list(TRANSFORM LIB_EXCEPT PREPEND ${directory}/)
+  list(TRANSFORM LIB_APART PREPEND ${directory}/)
+  list(REMOVE_ITEM sources ${LIB_EXCEPT})
+  add_library(${name} STATIC ${sources})
+
+  file(STRINGS ${LAYERS} lines REGEX "^${path}:")
+  string(REGEX REPLACE "${path}:" "" edges "${lines}")
+  string(REPLACE / _ edges "${edges}")
+  string(REGEX MATCHALL "[a-z0-9_]+" edges "${edges}")
+  target_link_libraries(${name} PUBLIC ${edges} PRIVATE ${LIB_USES})
+
+  if(NOT LIB_PCH)
+    set(LIB_PCH standard)
+  endif()
+  target_precompile_headers(${name} REUSE_FROM pch_${LIB_PCH})
+  compile_together(${name} ${LIB_APART})
+  if(LIB_COLD)
+    optimize_less(${name})
+  endif()
+endfunction()
