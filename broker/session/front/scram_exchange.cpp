@@ -31,20 +31,21 @@ bool ScramExchange::begin(Connection& c, const mqtt::Connect& connect) {
   const bool is_offered = connect.authentication_method == scram_method &&
                           !c.peer.user_from_certificate &&
                           gate_.scram_account(c.peer.listener, user.value_or(Bytes{})).has_value();
-  if (!is_offered) {
-    reject(c, ReasonCode::bad_authentication_method, method_not_offered);
-  } else if (!user) {
-    reject(c, ReasonCode::not_authorized, scram_malformed);
-  } else if (connect.username != BytesView{*user}) {
-    reject(c, ReasonCode::not_authorized, "the user name differs from the SCRAM user name");
-  } else if (const auto server_first = challenge(c, client_first)) {
-    c.handshake.by_scram = true;
-    send_auth(c, ReasonCode::continue_authentication, *server_first);
-    return true;
-  } else {  // A reload has just removed the last SCRAM credential.
-    reject(c, ReasonCode::bad_authentication_method, method_not_offered);
+  const auto fail = [&](ReasonCode reason, BytesView why) {
+    reject(c, reason, why);
+    return false;
+  };
+  if (!is_offered) return fail(ReasonCode::bad_authentication_method, method_not_offered);
+  if (!user) return fail(ReasonCode::not_authorized, scram_malformed);
+  if (connect.username != BytesView{*user}) {
+    return fail(ReasonCode::not_authorized, "the user name differs from the SCRAM user name");
   }
-  return false;
+  // There is none if a reload has just removed the last SCRAM credential.
+  const auto server_first = challenge(c, client_first);
+  if (!server_first) return fail(ReasonCode::bad_authentication_method, method_not_offered);
+  c.handshake.by_scram = true;
+  send_auth(c, ReasonCode::continue_authentication, *server_first);
+  return true;
 }
 
 std::optional<Admission> ScramExchange::finish(Connection& c, const mqtt::Frame& frame) {
