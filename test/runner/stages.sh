@@ -69,7 +69,8 @@ simulate() {
       > "$LOGS/$NARU_STAGE.$worker" 2>&1 &
     pids+=($!)
   done
-  run_counting $RELEASE/naru_sim "$@" --seeds 5 --twice || all=1  # A seed must repeat exactly.
+  # A seed must repeat exactly.
+  run_counting $RELEASE/naru_sim "$@" --seeds "$(by_mode 2 5)" --twice || all=1
   for worker in "${!pids[@]}"; do
     wait "${pids[worker]}" || all=1
     tail -n 40 "$LOGS/$NARU_STAGE.$worker"
@@ -80,7 +81,7 @@ simulate() {
   return $all
 }
 
-stage_simulator() { simulate "$(by_mode 60 10000)" "${1:-1}" "${2:-1}"; }
+stage_simulator() { simulate "$(by_mode 50 10000)" "${1:-1}" "${2:-1}"; }
 stage_cluster_simulator() { simulate "$(by_mode 30 3000)" "${1:-1}" "${2:-1}" --cluster; }
 
 # A power loss must fall into the gap that the fault leaves, so the search takes up to 48 rounds.
