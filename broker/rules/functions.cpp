@@ -46,7 +46,8 @@ Value length(Scope& scope, Arguments a) {
   return Value::of(count);
 }
 
-Value substring(Scope&, Arguments a) {  // By characters, from 0.
+Value substring(Scope&,
+                Arguments a) {  // By COUNT characters from position FROM, which counts from 0.
   const BytesView text = a[0].text;
   const double first = std::max(0.0, a[1].number());
   const double last = a.size() > 2 ? first + std::max(0.0, a[2].number()) : 1e18;
@@ -164,36 +165,36 @@ Value lookup(Scope& scope, Arguments a) {
 
 // clang-format off
 constexpr FunctionRow rows[] = {
-  {"received_at", "received_at()", "when the broker got it, in Unix milliseconds", "",
+  {"received_at", "received_at()", "when the broker received the message, in Unix milliseconds", "",
    [](Scope& s, Arguments) { return Value::of(static_cast<std::int64_t>(s.message.stamp.received_at)); }},
-  {"property", "property(NAME)", "a property of MQTT 5: a user property, content_type, response_topic, correlation_data (in base64), payload_format_indicator (0 or 1), or message_expiry_interval (the seconds that are left)", "t", property},
-  {"lookup", "lookup(COLUMN)", "from the rule's table, of the message's row", "t", lookup},
-  {"parse_time", "parse_time(TEXT)", "ISO 8601 in Unix milliseconds; without a zone it is UTC", "t", parse_time},
-  {"iso_time", "iso_time(MILLIS[, ZONE])", "Unix milliseconds as ISO 8601; a zone is such as '+09:00'", "n[t]", iso_time},
+  {"property", "property(NAME)", "an MQTT 5 property: a user property, content_type, response_topic, correlation_data (in base64), payload_format_indicator (0 or 1), or message_expiry_interval (remaining seconds)", "t", property},
+  {"lookup", "lookup(COLUMN)", "that column of the message's row in the rule's lookup table", "t", lookup},
+  {"parse_time", "parse_time(TEXT)", "ISO 8601 converted to Unix milliseconds; UTC if it has no zone", "t", parse_time},
+  {"iso_time", "iso_time(MILLIS[, ZONE])", "Unix milliseconds as ISO 8601; ZONE is an offset such as '+09:00'", "n[t]", iso_time},
   {"hour", "hour(MILLIS[, ZONE])", "0 to 23", "n[t]",
    [](Scope&, Arguments a) { return at_zone(a, [](auto t, auto zone) { return Value::of(civil_time(t, zone).hour()); }); }},
-  {"weekday", "weekday(MILLIS[, ZONE])", "1, Monday, to 7", "n[t]",
+  {"weekday", "weekday(MILLIS[, ZONE])", "1 (Monday) to 7 (Sunday)", "n[t]",
    [](Scope&, Arguments a) { return at_zone(a, [](auto t, auto zone) { return Value::of(civil_time(t, zone).weekday()); }); }},
-  {"distance", "distance(LAT1, LON1, LAT2, LON2)", "metres between two places", "nnnn", distance},
-  {"abs", "abs(NUMBER)", "without its sign", "n",
+  {"distance", "distance(LAT1, LON1, LAT2, LON2)", "metres between two coordinates", "nnnn", distance},
+  {"abs", "abs(NUMBER)", "the absolute value", "n",
    [](Scope&, Arguments a) { return a[0].number() >= 0 ? a[0] : whole(-a[0].number()); }},
-  {"round", "round(NUMBER[, DIGITS])", "to so many digits behind the point", "n[n]", rounded},
-  {"floor", "floor(NUMBER)", "the next integer below", "n",
+  {"round", "round(NUMBER[, DIGITS])", "rounded to DIGITS decimal places", "n[n]", rounded},
+  {"floor", "floor(NUMBER)", "rounded down to an integer", "n",
    [](Scope&, Arguments a) { return a[0].kind == Kind::integer ? a[0] : whole(std::floor(a[0].number())); }},
-  {"min", "min(NUMBER, ...)", "the least", "n*", [](Scope&, Arguments a) { return extreme(a, -1); }},
-  {"max", "max(NUMBER, ...)", "the greatest", "n*", [](Scope&, Arguments a) { return extreme(a, 1); }},
+  {"min", "min(NUMBER, ...)", "the smallest argument", "n*", [](Scope&, Arguments a) { return extreme(a, -1); }},
+  {"max", "max(NUMBER, ...)", "the largest argument", "n*", [](Scope&, Arguments a) { return extreme(a, 1); }},
   {"lower", "lower(TEXT)", "A to Z in lower case", "t", [](Scope& s, Arguments a) { return mapped(s, a[0].text, lower); }},
   {"upper", "upper(TEXT)", "a to z in upper case", "t", [](Scope& s, Arguments a) { return mapped(s, a[0].text, upper); }},
-  {"starts_with", "starts_with(TEXT, START)", "whether it does", "tt",
+  {"starts_with", "starts_with(TEXT, START)", "true if TEXT starts with START", "tt",
    [](Scope&, Arguments a) { return Value::of(a[0].text.starts_with(a[1].text)); }},
-  {"ends_with", "ends_with(TEXT, END)", "whether it does", "tt",
+  {"ends_with", "ends_with(TEXT, END)", "true if TEXT ends with END", "tt",
    [](Scope&, Arguments a) { return Value::of(a[0].text.ends_with(a[1].text)); }},
-  {"contains", "contains(TEXT, PART)", "whether it does", "tt",
+  {"contains", "contains(TEXT, PART)", "true if TEXT contains PART", "tt",
    [](Scope&, Arguments a) { return Value::of(a[0].text.find(a[1].text) != BytesView::npos); }},
-  {"substring", "substring(TEXT, FROM[, COUNT])", "characters, from 0", "tn[n]", substring},
-  {"concat", "concat(VALUE, ...)", "one text of all of them", "a*", concat},
-  {"length", "length(VALUE)", "characters of a text, elements of an array", "a", length},
-  {"number", "number(VALUE)", "the number that a text is; null where it is none", "a", as_number},
+  {"substring", "substring(TEXT, FROM[, COUNT])", "COUNT characters from position FROM, which counts from 0", "tn[n]", substring},
+  {"concat", "concat(VALUE, ...)", "the values joined into one string", "a*", concat},
+  {"length", "length(VALUE)", "the number of characters in a string or elements in an array", "a", length},
+  {"number", "number(VALUE)", "a string converted to a number; null if it is not a number", "a", as_number},
 };
 // clang-format on
 

@@ -35,14 +35,14 @@ struct LeftRow {
   const char* why;
 };
 inline constexpr std::array<LeftRow, 8> left_rows = {{
-    {"expired_sessions", "their session expiry is over"},
-    {"ending_sessions", "of MQTT 5 clients with session expiry 0: they end with the connection"},
-    {"subscriptions", "their session stays behind"},
-    {"shared_subscriptions", "their clients have to subscribe again"},
-    {"queued_messages", "their session stays behind"},
-    {"expired_messages", "their message expiry is over; queued or retained"},
-    {"qos0_messages", "queued with QoS 0, which does not wait here"},
-    {"sys_messages", "retained below $SYS; narud publishes its own"},
+    {"expired_sessions", "the session has expired"},
+    {"ending_sessions", "MQTT 5 sessions with expiry 0, which end with their connection"},
+    {"subscriptions", "their session was not imported"},
+    {"shared_subscriptions", "the clients must subscribe again"},
+    {"queued_messages", "their session was not imported"},
+    {"expired_messages", "queued or retained messages that have expired"},
+    {"qos0_messages", "Naru does not queue QoS 0 messages for offline clients"},
+    {"sys_messages", "retained under $SYS; narud publishes its own"},
 }};
 
 struct ImportCounts {
