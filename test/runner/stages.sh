@@ -177,7 +177,10 @@ sanitized() {
       -m "$(by_mode "$2 and not slow and not flood" 'not unsanitized')"
 }
 
-stage_system_asan() { NARU_FRONT_HOP=encode NARU_SHARDS=1 with_asan sanitized asan core; }
+# The gate runs the tests of publishing, QoS 2, takeover, shared subscriptions and streams.
+stage_system_asan() {
+  NARU_FRONT_HOP=encode NARU_SHARDS=1 with_asan sanitized asan 'core and threads'
+}
 
 stage_build_tsan() { build tsan narud naru_unit_tsan; }
 
