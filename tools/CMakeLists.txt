@@ -18,5 +18,4 @@ add_executable(naru naru/main.cpp)
 target_compile_definitions(naru PRIVATE NARU_VERSION="${PROJECT_VERSION}")
 target_link_libraries(naru PRIVATE tools_naru_admin tools_naru_bench tools_naru_config
                                    tools_naru_fleet tools_naru_import)
-target_precompile_headers(naru REUSE_FROM pch_cli)
-optimize_less(naru)
+compile_cold(naru cli)

@@ -23,12 +23,31 @@ set(STANDARD_HEADERS <algorithm> <array> <charconv> <chrono> <deque> <filesystem
 set(ASIO_HEADERS <boost/asio/awaitable.hpp> <boost/asio/io_context.hpp> <boost/asio/ip/tcp.hpp>
     <boost/asio/post.hpp> <boost/asio/steady_timer.hpp>)
 
-# precompiled_header(NAME HEADER...): the standard headers and these, for naru_library(PCH NAME).
+# For code outside the path of a message: a release build optimizes it less, and compiles faster.
+function(optimize_less target)
+  target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
+endfunction()
+
+# precompiled_header(NAME HEADER...): the standard headers and these. Built only if it is used.
 function(precompiled_header name)
   file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/empty.cpp CONTENT "")
-  add_library(pch_${name} OBJECT EXCLUDE_FROM_ALL ${CMAKE_BINARY_DIR}/empty.cpp)
-  target_precompile_headers(pch_${name} PRIVATE ${STANDARD_HEADERS} ${ARGN})
+  foreach(target pch_${name} pch_${name}_cold)
+    add_library(${target} OBJECT EXCLUDE_FROM_ALL ${CMAKE_BINARY_DIR}/empty.cpp)
+    target_precompile_headers(${target} PRIVATE ${STANDARD_HEADERS} ${ARGN})
+  endforeach()
+  optimize_less(pch_${name}_cold)
 endfunction()
+
+# Compiles the target with optimize_less() and the precompiled header NAME. g++ 12 accepts a header
+# that was compiled at another optimization level, which saves compiling it twice. g++ 14 does not.
+function(compile_cold target name)
+  optimize_less(${target})
+  if(CMAKE_BUILD_TYPE STREQUAL Release AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13)
+    string(APPEND name _cold)
+  endif()
+  target_precompile_headers(${target} REUSE_FROM pch_${name})
+endfunction()
+
 precompiled_header(standard)
 precompiled_header(asio ${ASIO_HEADERS})
 
@@ -39,11 +58,6 @@ function(compile_together target)
     set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
     set_source_files_properties(${ARGN} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
   endif()
-endfunction()
-
-# For code outside the path of a message: a release build optimizes it less, and compiles faster.
-function(optimize_less target)
-  target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
 endfunction()
 
 set(LAYERS ${PROJECT_SOURCE_DIR}/tools/layers.txt)
@@ -81,9 +95,10 @@ function(naru_library folder)
   if(NOT LIB_PCH)
     set(LIB_PCH standard)
   endif()
-  target_precompile_headers(${name} REUSE_FROM pch_${LIB_PCH})
   compile_together(${name} ${LIB_APART})
   if(LIB_COLD)
-    optimize_less(${name})
+    compile_cold(${name} ${LIB_PCH})
+  else()
+    target_precompile_headers(${name} REUSE_FROM pch_${LIB_PCH})
   endif()
 endfunction()
