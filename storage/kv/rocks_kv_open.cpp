@@ -77,6 +77,9 @@ rocksdb::ColumnFamilyOptions family_options(const RocksOptions& options, const S
   cf.arena_block_size = std::clamp<std::size_t>(sizes.write_buffers / 128, 16 << 10, mebibyte);
   cf.target_file_size_base = std::max<std::uint64_t>(sizes.write_buffers / 2, mebibyte);
   cf.max_bytes_for_level_base = 4 * cf.target_file_size_base;
+  // With dynamic levels, the default of newer RocksDB releases, files skip level 1 and so are
+  // never rewritten on their way there.
+  cf.level_compaction_dynamic_level_bytes = false;
   cf.compression = best_compression();
   // Most tables of the journal are dropped whole, and the others swept.
   if (family != Family::journal) cf.sst_partitioner_factory = make_first_level_rewriter();
