@@ -110,7 +110,7 @@ bool read_client(ByteReader& in, MosquittoDb& db) {
   const std::uint16_t id = in.u16();
   std::uint16_t user = 0;
   if (db.format >= 6) {
-    in.u16();  // The port it came in.
+    client.has_no_listener = in.u16() == 0;
     user = in.u16();
     in.u32();  // Padding.
   }

@@ -33,6 +33,7 @@ struct MosquittoClient {
   BytesView id;
   std::int64_t expires_at = 0;  // As above; 0: it does not, or had not gone.
   std::uint32_t expiry_s = 0;
+  bool has_no_listener = false;  // Its listener port is 0. File format 5 does not record the port.
 };
 
 // In the order of enum mosquitto_msg_state: what the message waits for.

@@ -37,7 +37,10 @@ std::set<BytesView> find_bridges(const MosquittoDb& db) {
   }
   std::set<BytesView> bridges;
   for (const MosquittoClient& client : db.clients) {
-    if (client.expiry_s != 0) continue;
+    // mosquitto 2.0.11 stores a bridge with expiry 0. 2.0.21 stores it as never expiring, like a
+    // remote broker's bridge, which has a listener port.
+    const bool is_outgoing = client.expiry_s == never_expires && client.has_no_listener;
+    if (client.expiry_s != 0 && !is_outgoing) continue;
     const auto found = subscribing.find(client.id);
     const bool subscribes_so = found != subscribing.end() && found->second;
     if (subscribes_so || client.id.starts_with("local.")) bridges.insert(client.id);

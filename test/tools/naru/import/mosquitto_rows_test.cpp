@@ -186,6 +186,17 @@ TEST_CASE("A bridge's session comes along and is kept like narud's own", "[impor
         Reasons{{"ending_sessions", 1}, {"subscriptions", 2}, {"queued_messages", 1}});
 }
 
+TEST_CASE("A session that never expires is a bridge only if it has no listener", "[import]") {
+  const bool has_no_listener = GENERATE(true, false);
+  Bench bench;
+  bench.client("uplink", forever);
+  bench.db.clients.back().has_no_listener = has_no_listener;
+  bench.subscription("uplink", "up/#", 0x0c);
+  bench.take_over();
+  CHECK(bench.counts.sessions == 1);
+  CHECK(bench.counts.bridges == (has_no_listener ? 1u : 0u));
+}
+
 TEST_CASE("What a bridge has queued stays in the order in which it came", "[import]") {
   Bench bench;
   bench.client("uplink", 0);
