@@ -108,7 +108,7 @@ class Car:
     def __init__(self, name, qos, nodes):
         self.name, self.qos, self.nodes = name, qos, nodes
         self.got, self.sessions, self.turn, self.ready = [], 0, 0, False
-        self.paho = paho.Client(name, clean_session=False)
+        self.paho = paho.Client(client_id=name, clean_session=False)
         self.paho.on_connect = self._on_connect
         self.paho.on_subscribe = lambda *_: setattr(self, "ready", True)
         self.paho.on_message = lambda _c, _d, message: self.got.append(int(message.payload))

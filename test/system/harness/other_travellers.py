@@ -88,7 +88,7 @@ class AnyNode(paho.Client):
     """Each connection is with any of them."""
 
     def __init__(self, traveller, clean):
-        super().__init__(traveller.client_id, clean_session=clean)
+        super().__init__(client_id=traveller.client_id, clean_session=clean)
         self.traveller = traveller
         self.reconnect_delay_set(0.1, 0.5)
         self.connect_async("any")

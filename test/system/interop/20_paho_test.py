@@ -21,7 +21,7 @@ class Application:
     def __init__(self, broker, version, name, clean=True):
         self.version = version
         options = {"clean_session": clean} if version == V311 else {}
-        self.client = paho.Client(name, protocol=PROTOCOLS[version], **options)
+        self.client = paho.Client(client_id=name, protocol=PROTOCOLS[version], **options)
         self.clean = clean
         self.broker = broker
         self.messages = []

@@ -28,7 +28,7 @@ class InProcess:
         clean = options.get("clean", 1) == 1
         more = {} if version == V5 else {"clean_session": clean}
         self.paho = paho.Client(
-            name, protocol=paho.MQTTv5 if version == V5 else paho.MQTTv311,
+            client_id=name, protocol=paho.MQTTv5 if version == V5 else paho.MQTTv311,
             transport="websockets" if self.url.scheme.startswith("ws") else "tcp", **more)
         self.paho.ws_set_options(path=self.url.path or "/")
         self.paho.username_pw_set(options["user"], options["password"])

@@ -96,7 +96,7 @@ def test_a_command_that_is_none_is_a_dead_letter_and_an_old_one_too(kafka, start
     letters = wait_until(lambda: len(broker.records("dead-letter")) == 2
                          and broker.records("dead-letter"), 20, "two letters")
     assert "JSON object" in letters[0]["note_text"] or "JSON object" in letters[1]["note_text"]
-    assert any("no member 'speed'" in letter["note_text"] for letter in letters)
+    assert any("unknown command field 'speed'" in each["note_text"] for each in letters)
 
 
 def take_all(client, seen, expected):

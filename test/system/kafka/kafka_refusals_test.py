@@ -26,18 +26,18 @@ def test_valid_records_of_a_refused_batch_arrive(kafka, servers, join, unique, e
                                                  request):
     topic = kafka.create_topic(unique("timely"), 1, message_timestamp_before_max_ms=HOUR_MS)
     options = "exactly_once true" if exactly_once else ""
-    broker = BackdatedServer("", sections(kafka, topic, options))
+    with_sink = sections(kafka, topic, options)
+    # The sink is added last: librdkafka's timed waits fail under libfaketime.
+    broker = BackdatedServer("", with_sink.partition("sink kafka")[0])
     servers.append(broker)
     request.addfinalizer(broker.close)
-    broker.start()
-    assert broker.api("POST", "/v1/sinks/main/pause")[0] == 200
-    send(join(broker), "a", [0])  # Its timestamp is too old for the topic.
+    send(join(broker.start()), "a", [0])  # Its timestamp is too old for the topic.
     broker.is_backdated = False
-    broker.restart()
     valid = list(range(1, 40))
-    send(join(broker), "a", valid)
+    send(join(broker.restart()), "a", valid)
 
-    assert broker.api("POST", "/v1/sinks/main/resume")[0] == 200
+    broker.sections = with_sink
+    broker.restart()
     await_drained(broker)
 
     records = kafka.records(topic, "-X", "isolation.level=read_committed")

@@ -509,7 +509,7 @@ def test_paho_workers_that_vanish_leave_their_work_to_others(broker, join, uniqu
     topic = unique()
     got, workers = [], []
     for _ in range(3):
-        worker = paho.Client(unique("worker"), protocol=paho.MQTTv311)
+        worker = paho.Client(client_id=unique("worker"), protocol=paho.MQTTv311)
         there = threading.Event()
         worker.on_message = lambda _client, _data, message: got.append(message.payload)
         worker.on_subscribe = lambda *_, there=there: there.set()

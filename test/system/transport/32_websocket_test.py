@@ -168,7 +168,7 @@ def test_pings_nobody_reads_answers_to_take_no_memory(broker, unique):
 
 
 def application(broker, version, **options):
-    client = paho.Client("", transport="websockets",
+    client = paho.Client(client_id="", transport="websockets",
                          protocol=paho.MQTTv5 if version == V5 else paho.MQTTv311)
     for name, value in options.items():
         getattr(client, name)(value)
