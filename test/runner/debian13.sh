@@ -36,7 +36,8 @@ if [ "${1:-}" = --inside ]; then
   mount --rbind /dev "$chroot/dev"
   mount --rbind /sys "$chroot/sys"
   chroot "$chroot" env --chdir=/naru -i HOME=/root LANG=C.UTF-8 \
-    PATH=/usr/sbin:/usr/bin:/sbin:/bin NODE_EXTRA_CA_CERTS=/etc/ssl/certs/ca-certificates.crt "$@"
+    PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin \
+    NODE_EXTRA_CA_CERTS=/etc/ssl/certs/ca-certificates.crt "$@"
   exit
 fi
 
