@@ -130,7 +130,7 @@ build_jobs() {
 }
 
 # The first build takes about this many minutes of one core of a server. A Raspberry Pi is slower.
-build_cpu_minutes=14
+build_cpu_minutes=18
 
 say_build_time() {
   local jobs minutes
