@@ -9,7 +9,7 @@
 #   (nothing)     the gate; it stops at the first stage that fails
 #   --ci          the gate, and a skipped test fails it
 #   --quick       the gate's source checks, release build, unit tests and system tests
-#   --long        these groups of long tests, or all of them; each takes at most 40 minutes
+#   --long        these groups of long tests, or all of them
 #   --only        only these stages, in the gate's size or with --long in their full size
 #   --soak        half load for an hour or for MINUTES: nothing may grow or be lost
 #   --no-install  do not install packages
