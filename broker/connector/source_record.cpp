@@ -50,7 +50,7 @@ SourceTopic::Made SourceTopic::make(const SourceRecord& record) const {
   if (made.note != StreamNote::none) {
     return {{}, "no topic: " + Bytes{name(made.note)} + ", " + made.note_text};
   }
-  if (!mqtt::valid_topic(made.key)) return {{}, "its topic is none that can be published to"};
+  if (!mqtt::valid_topic(made.key)) return {{}, "the topic is not a valid MQTT topic name"};
   if (made.key.starts_with('$')) return {{}, "topics that begin with $ are the broker's own"};
   return {std::move(made.key), {}};
 }

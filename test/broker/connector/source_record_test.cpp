@@ -20,7 +20,7 @@ TEST_CASE("A source's topic is made of the record's key and its value", "[source
       {"cars/${device.no}", "", R"({"device":{"no":7}})", "cars/7", ""},
       {"cars/${device}", "k", "{}", "", "device"},
       {"cars/${device}", "k", "no json", "", "JSON"},
-      {"cars/${key}", "a/#", "", "", "none that can be published to"},
+      {"cars/${key}", "a/#", "", "", "not a valid MQTT topic name"},
       {"cars/${key}", "", "", "", "no topic"},
       {"${key}", "$SYS/x", "", "", "the broker's own"},
   };

@@ -86,7 +86,7 @@ def test_what_cannot_be_published_is_a_dead_letter_with_its_reason(kafka, start_
                          and broker.records("dead-letter"), 20, "three letters")
     reasons = {letter["key"]: letter["note_text"] for letter in letters}
     assert "JSON" in reasons["a"] and "device" in reasons["b"]
-    assert "none that can be published to" in reasons["c"]
+    assert "not a valid MQTT topic name" in reasons["c"]
     assert all("orders" in reason for reason in reasons.values())
 
 

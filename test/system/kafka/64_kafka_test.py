@@ -227,7 +227,7 @@ def test_a_topic_that_cannot_be_holds_nobody_up(kafka, start_broker, join, uniqu
     assert len(kafka.records(f"{stem}-log")) == 2
     letters = broker.records("dead-letter")
     assert [each["note"] for each in letters] == ["refused"] * 3
-    assert "no such topic' cannot be the name of a topic" in letters[0]["note_text"]
+    assert "no such topic' is not a valid Kafka topic name" in letters[0]["note_text"]
     assert "secret" not in letters[0]["note_text"]
 
 

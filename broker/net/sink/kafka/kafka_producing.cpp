@@ -33,7 +33,7 @@ rd_kafka_headers_t* headers_of(const SinkRecord& record) {
 
 Bytes fault_of(const SinkRecord& record) {
   if (!record.fault.empty() || is_kafka_topic(record.topic)) return record.fault;
-  return "'" + record.topic + "' cannot be the name of a topic";
+  return "'" + record.topic + "' is not a valid Kafka topic name";
 }
 
 int produce(rd_kafka_s* client, const SinkRecord& record, std::size_t slot) {
