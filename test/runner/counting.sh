@@ -39,7 +39,7 @@ run_pytest() {
 
 # list_catch2_tests PROGRAM [FILTER]
 list_catch2_tests() {
-  if "$1" --help | grep -q -- --list-test-names-only; then
+  if [[ $("$1" --help) == *--list-test-names-only* ]]; then
     "$@" --list-test-names-only  # Catch2 2. Its exit status is the number of tests.
   else
     "$@" --list-tests --verbosity quiet
@@ -65,6 +65,7 @@ run_catch2() {
   for ((part = 0; part < parts; part++)); do
     code=$(< "$out.$part.code")
     grep -v '^Filters: ' "$out.$part"
+    if grep -q '^No test cases matched' "$out.$part"; then code=1; fi  # A listed test did not run.
     last=$(grep -E '^(test cases:|All tests passed)' "$out.$part" | tail -n 1)
     failed=$(number_before failed "${last%%assertions*}")
     [ "$code" -ne 0 ] && [ "$failed" -eq 0 ] && failed=1
