@@ -4,6 +4,7 @@
 
 #include "broker/session/context/planted_fault.hpp"
 #include "cluster/membership/settings.hpp"
+#include "cluster/raft/settings.hpp"
 
 namespace naru {
 
@@ -12,5 +13,6 @@ FaultSwitch<Fault>::FaultSwitch(Fault fault) : fault_(fault) {}
 
 template FaultSwitch<broker::PlantedFault>::FaultSwitch(broker::PlantedFault);
 template FaultSwitch<cluster::PlantedFault>::FaultSwitch(cluster::PlantedFault);
+template FaultSwitch<cluster::raft::Fault>::FaultSwitch(cluster::raft::Fault);
 
 }  // namespace naru
