@@ -24,8 +24,10 @@ enum class Family : std::uint8_t {
   ledger,    // commands by device
   stream,    // telemetry by lane, stream and offset
   meta,      // node id, format, store time, checkpoints
+  log,       // Raft logs; empty unless the node belongs to a replicated cluster
 };
-inline constexpr std::size_t family_count = 8;
+inline constexpr std::size_t family_count = 8;  // Those before `log`, which hold the broker's data.
+inline constexpr std::size_t family_count_with_log = family_count + 1;
 
 class Batch {
  public:

@@ -24,6 +24,8 @@ struct CommitUnit {
   SharedBytes message;
   Bytes parts;         // What each lane adds to the entry (storage/tables/journal.hpp).
   bool urgent = true;  // False: nobody waits for it; it may ride with a later commit.
+  // The next unit of the same submission must be committed in the same batch.
+  bool joins_next = false;
 };
 
 struct CommitOutcome {

@@ -235,7 +235,9 @@ void Committer::Loop::fill_batch() {
     for (; submission.next < submission.units.size(); ++submission.next) {
       const CommitUnit& unit = submission.units[submission.next];
       const auto failed = failure_of(source);
-      if (!failed && !fits(unit)) return;
+      const bool is_joined =
+          submission.next != 0 && submission.units[submission.next - 1].joins_next;
+      if (!failed && !is_joined && !fits(unit)) return;
       members_.push_back({submission.source, unit.ticket, batch_.units(), failed});
       if (failed) continue;
       if (batch_.units() == 0) batch_since_ = submission.arrived;  // The queue is in order.

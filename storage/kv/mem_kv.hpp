@@ -36,7 +36,7 @@ class MemKv final : public KvStore {
 
   mutable std::mutex mutex_;
   // Shared with iterators; a map somebody else holds is copied before it changes.
-  std::array<std::shared_ptr<Rows>, family_count> families_;
+  std::array<std::shared_ptr<Rows>, family_count_with_log> families_;
 };
 
 }  // namespace naru::storage

@@ -188,12 +188,10 @@ bool lost_its_pointer(const std::string& directory) {
 std::vector<rocksdb::ColumnFamilyDescriptor> family_descriptors(
     const RocksOptions& options, const Sizes& sizes, const std::shared_ptr<rocksdb::Cache>& cache) {
   std::vector<rocksdb::ColumnFamilyDescriptor> families;
-  for (std::size_t n = 0; n < family_count; ++n) {
+  for (std::size_t n = 0; n < family_count_with_log; ++n) {
     families.emplace_back(family_names[n],
                           family_options(options, sizes, cache, static_cast<Family>(n)));
   }
-  families.emplace_back(rocksdb::kDefaultColumnFamilyName,
-                        family_options(options, sizes, cache, Family::meta));
   return families;
 }
 

@@ -26,9 +26,9 @@
 
 namespace naru::storage {
 
-// By Family, as in batch.hpp. RocksDB insists on "default" besides; it stays empty.
-inline constexpr std::array<const char*, family_count> family_names = {
-    "journal", "session", "cursor", "inbound", "retained", "ledger", "stream", "meta"};
+// By Family, as in batch.hpp. The log uses "default", which every RocksDB has.
+inline constexpr std::array<const char*, family_count_with_log> family_names = {
+    "journal", "session", "cursor", "inbound", "retained", "ledger", "stream", "meta", "default"};
 
 inline rocksdb::Slice to_slice(BytesView bytes) { return {bytes.data(), bytes.size()}; }
 inline BytesView to_view(const rocksdb::Slice& slice) { return {slice.data(), slice.size()}; }
@@ -52,7 +52,7 @@ struct Sizes {
 };
 Sizes sizes_for(const RocksOptions& options);
 rocksdb::DBOptions db_options(const RocksOptions& options, const Sizes& sizes);
-// By Family, then "default".
+// By Family.
 std::vector<rocksdb::ColumnFamilyDescriptor> family_descriptors(
     const RocksOptions& options, const Sizes& sizes, const std::shared_ptr<rocksdb::Cache>& cache);
 // RocksDB would start afresh where only the pointer to the manifest is lost, and delete the rows.
@@ -80,7 +80,7 @@ struct RocksKv::Parts {
   std::shared_ptr<rocksdb::WriteBufferManager> write_buffers;
   std::shared_ptr<rocksdb::Cache> cache;
   std::unique_ptr<rocksdb::DB> db;
-  std::vector<rocksdb::ColumnFamilyHandle*> families;  // By Family, then "default".
+  std::vector<rocksdb::ColumnFamilyHandle*> families;  // By Family.
   rocksdb::WriteBatch batch;                           // Kept for its memory.
   const RowFilter* filter = nullptr;
   bool broken = false;  // A commit failed in a way that leaves the log's end in doubt.

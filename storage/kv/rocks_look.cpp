@@ -48,7 +48,7 @@ struct RocksLook::Parts {
   std::unique_ptr<rocksdb::DB> db;
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   // By Family. Null: a first start that was cut off, or an older release, did not make it.
-  std::array<rocksdb::ColumnFamilyHandle*, family_count> families{};
+  std::array<rocksdb::ColumnFamilyHandle*, family_count_with_log> families{};
 };
 
 rocksdb::Status RocksLook::Parts::open(const RocksOptions& options) {

@@ -44,6 +44,12 @@ void Horizon::close_origin(std::uint16_t lane, const Origin& origin) {
   origins_.erase({lane, name_of(origin)});
 }
 
+void Horizon::forget_lane(std::uint16_t lane) {
+  const std::lock_guard lock{mutex_};
+  erase_if(sessions_, [lane](const auto& each) { return each.first.first == lane; });
+  std::erase_if(outboxes_, [lane](const Name& each) { return each.first == lane; });
+}
+
 void Horizon::begin() {
   const std::lock_guard lock{mutex_};
   begun_ = true;

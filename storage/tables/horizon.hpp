@@ -35,6 +35,9 @@ class Horizon final : public RowFilter {
   // Of a message that this lane has, and that another node may bring it again.
   void open_origin(std::uint16_t lane, const Origin& origin);
   void close_origin(std::uint16_t lane, const Origin& origin);
+  // Ends every session and outbox of the lane.
+  void forget_lane(std::uint16_t lane);
+
   // Nothing is droppable before: at a start the tables are not loaded yet.
   void begin();
   // Nothing is, either, while it has rows of lanes that nobody has loaded yet.

@@ -65,12 +65,6 @@ std::optional<Body> stream_body(ByteReader key, BytesView value) {
   return std::nullopt;
 }
 
-Body outbox_body(OutboxRow row, SharedBytes message) {
-  if (row.kind != OutboxKind::delayed) return OutboxPut{std::move(row), std::move(message)};
-  if (row.user) return DelayedPutAs{std::move(row), std::move(message)};
-  return DelayedPut{std::move(row), std::move(message)};
-}
-
 Error unreadable(Family family, std::uint16_t lane) {
   return {Errc::corrupt, "lane " + std::to_string(lane) + " has a row in family " +
                              std::to_string(static_cast<unsigned>(family)) +
@@ -78,6 +72,24 @@ Error unreadable(Family family, std::uint16_t lane) {
 }
 
 }  // namespace
+
+Body outbox_body(OutboxRow row, SharedBytes message) {
+  if (row.kind != OutboxKind::delayed) return OutboxPut{std::move(row), std::move(message)};
+  if (row.user) return DelayedPutAs{std::move(row), std::move(message)};
+  return DelayedPut{std::move(row), std::move(message)};
+}
+
+std::optional<Body> body_of_row(Family family, BytesView whole_key, BytesView value) {
+  ByteReader key{whole_key};
+  key.u16();
+  switch (family) {
+    case Family::session: return session_body(key, value);
+    case Family::cursor: return cursor_body(key, value);
+    case Family::ledger: return command_body(value);
+    case Family::stream: return stream_body(key, value);
+    default: return std::nullopt;
+  }
+}
 
 LaneReader::LaneReader(const KvStore& store, const Horizon& horizon,
                        std::vector<std::uint16_t> lanes)
@@ -118,19 +130,14 @@ Result<std::vector<Bytes>> LaneReader::next(std::size_t bytes) {
 }
 
 bool LaneReader::read_row(Found& found) {
-  ByteReader key{rows_->key()};
-  key.u16();
-  std::optional<Body> body;
-  switch (family_) {
-    case Family::session: body = session_body(key, rows_->value()); break;
-    case Family::cursor: body = cursor_body(key, rows_->value()); break;
-    case Family::ledger: body = command_body(rows_->value()); break;
-    case Family::stream: body = stream_body(key, rows_->value()); break;
-    default: {  // An outbox comes with its message, from the journal; its release stands by itself.
-      const std::uint64_t id = key.u64();
-      if (key.rest() != "r") return key.done();
-      body = OutboxReleased{id};
-    }
+  std::optional<Body> body = body_of_row(family_, rows_->key(), rows_->value());
+  // An outbox comes with its message, from the journal; its release stands by itself.
+  if (family_ == Family::inbound) {
+    ByteReader key{rows_->key()};
+    key.u16();
+    const std::uint64_t id = key.u64();
+    if (key.rest() != "r") return key.done();
+    body = OutboxReleased{id};
   }
   if (!body) return false;
   found.records.push_back(encode_record({{lane_, 0, 0}, std::move(*body)}));

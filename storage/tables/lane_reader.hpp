@@ -11,6 +11,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "storage/kv/kv_store.hpp"
@@ -19,6 +20,12 @@
 #include "storage/tables/records.hpp"
 
 namespace naru::storage {
+
+// Returns the record that writes a row of the families session, cursor, ledger or stream. Returns
+// nothing for any other row, and for one that cannot be read.
+std::optional<Body> body_of_row(Family family, BytesView key, BytesView value);
+// Returns the record that opens the outbox.
+Body outbox_body(OutboxRow row, SharedBytes message);
 
 class LaneReader {
  public:

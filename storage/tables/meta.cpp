@@ -14,10 +14,11 @@ Result<NodeRow> next_incarnation(const KvStore& store, std::uint64_t fresh_node)
       return Error{Errc::newer,
                    "the store's node row was written by a later release; use that release"};
     }
-    if (row.format > store_format) {
+    if (row.format > replicated_store_format) {
       return Error{Errc::newer, "the store has format " + std::to_string(row.format) +
                                     ", this release supports up to " +
-                                    std::to_string(store_format) + "; use the later release"};
+                                    std::to_string(replicated_store_format) +
+                                    "; use the later release"};
     }
   }
   ++row.incarnation;
@@ -92,7 +93,7 @@ bool is_readable_meta(BytesView key, BytesView value) {
   SecretRow secret;
   PausedSinksRow paused;
   RuleSwitchesRow switches;
-  if (key == node_key) return decode_row(value, node) && node.format <= store_format;
+  if (key == node_key) return decode_row(value, node) && node.format <= replicated_store_format;
   if (key == time_key) return decode_row(value, time);
   if (key == stop_key) return decode_row(value, stop);
   if (key == clock_key) return decode_row(value, clock);

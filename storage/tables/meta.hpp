@@ -22,7 +22,10 @@
 
 namespace naru::storage {
 
-inline constexpr std::uint32_t store_format = 1;
+inline constexpr std::uint32_t store_format = 1;  // Of a new store.
+// A store gets this format with its Raft logs. Its rows may lag behind them, so an earlier release
+// must not open it.
+inline constexpr std::uint32_t replicated_store_format = 2;
 
 struct NodeRow {
   std::uint64_t node = 0;

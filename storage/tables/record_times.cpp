@@ -13,8 +13,8 @@ struct Shifter {
   }
   // What was longer ago than the other node knows of was when its time began.
   void past(StoreMillis& at) const {
-    if (at == 0) return;
-    const StoreMillis ago = at < shift.from ? shift.from - at : 0;
+    if (at == 0 || at > shift.from) return due(at);  // A grace period dates a disconnect ahead.
+    const StoreMillis ago = shift.from - at;
     at = ago < shift.to ? shift.to - ago : 1;
   }
   void message(SharedBytes& bytes) const {
