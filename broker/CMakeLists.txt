@@ -20,6 +20,7 @@ naru_library(session/front)
 naru_library(session/peer)
 naru_library(session/leader)
 naru_library(session)
+naru_library(replication)
 
 # ---- sockets, threads and files
 precompiled_header(shard ${ASIO_HEADERS} <broker/session/shard_core.hpp>)

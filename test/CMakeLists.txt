@@ -96,6 +96,7 @@ if(NARU_FUZZ)
   endforeach()
   target_link_libraries(record_fuzz PRIVATE broker_session_hop broker_stream)
   target_link_libraries(mail_fuzz PRIVATE broker_session_hop)
+  target_link_libraries(replication_fuzz PRIVATE broker_replication storage_kv_models)
   target_link_libraries(config_fuzz PRIVATE broker_config)
   # Single files, since their libraries would bring the whole broker into this build.
   target_sources(http_fuzz PRIVATE ../broker/http/json_text.cpp ../broker/http/target.cpp

@@ -36,6 +36,7 @@ sigset_t block_signals(const Variation& variation) {
   sigaddset(&signals, SIGTERM);
   sigaddset(&signals, SIGINT);
   sigaddset(&signals, SIGHUP);
+  sigaddset(&signals, restart_signal());
   ::signal(SIGPIPE, SIG_IGN);
   // Scripts for mosquitto send these to have it write what is on disk here at all times.
   ::signal(SIGUSR1, SIG_IGN);
@@ -154,23 +155,10 @@ class Start {
   const ServiceSocket& service_;
 };
 
-}  // namespace
-
-int run_narud(int argc, char** argv, const Variation& variation) {
-  const sigset_t signals = block_signals(variation);
-  CommandLine line = read_command_line(argc, argv);
-  if (!line.config) return line.exit_code;
-  if (variation.adjust) variation.adjust(*line.config);
-  const auto opened = open_log(log_options(*line.config));
-  if (!opened) {
-    const std::string place = place_text(line.config->places, "log_dest file");
-    say(Severity::error, "narud: " + place + opened.error().text);
-    return 2;
-  }
-  raise_descriptor_limit();
-  const ServiceSocket service{ServiceSocket::path_from_environment(),
-                              ServiceSocket::watchdog_from_environment()};
-  PidFile pid_file{*line.config};
+// Returns the process's exit status, or nothing if the node has to be started again.
+std::optional<int> run_node(CommandLine& line, const Variation& variation,
+                            const ServiceSocket& service, PidFile& pid_file,
+                            const sigset_t& signals) {
   auto started = Start{line, variation, service}.run();
   if (started) {
     const auto written = pid_file.write();
@@ -194,11 +182,47 @@ int run_narud(int argc, char** argv, const Variation& variation) {
   int signal = next_signal(signals, life);
   for (; signal == SIGHUP; signal = next_signal(signals, life)) node.reloader().reload();
   if (signal == variation.end_signal) variation.on_end_signal();
+  if (signal == restart_signal()) {
+    node.stop();
+    const timespec no_wait{};
+    sigset_t restarts;
+    sigemptyset(&restarts);
+    sigaddset(&restarts, restart_signal());
+    while (sigtimedwait(&restarts, nullptr, &no_wait) > 0) {  // The old node may have sent several.
+    }
+    return std::nullopt;
+  }
   log(Severity::notice, "stopping", {{"signal", signal}});
   service.stopping();
   node.stop();
   log(Severity::notice, "stopped");
   return 0;
+}
+
+}  // namespace
+
+int run_narud(int argc, char** argv, const Variation& variation) {
+  const sigset_t signals = block_signals(variation);
+  CommandLine line = read_command_line(argc, argv);
+  if (!line.config) return line.exit_code;
+  if (variation.adjust) variation.adjust(*line.config);
+  const auto opened = open_log(log_options(*line.config));
+  if (!opened) {
+    const std::string place = place_text(line.config->places, "log_dest file");
+    say(Severity::error, "narud: " + place + opened.error().text);
+    return 2;
+  }
+  raise_descriptor_limit();
+  const ServiceSocket service{ServiceSocket::path_from_environment(),
+                              ServiceSocket::watchdog_from_environment()};
+  PidFile pid_file{*line.config};
+  while (true) {
+    if (const auto status = run_node(line, variation, service, pid_file, signals)) return *status;
+    // The new node starts with the settings of the last reload, if the files are still valid.
+    ConfigOutcome outcome = line.reread();
+    if (variation.adjust) variation.adjust(outcome.config);
+    if (outcome.ok()) line.config = std::move(outcome.config);
+  }
 }
 
 }  // namespace naru::broker

@@ -75,9 +75,9 @@ void BridgeCore::part(bool tell) {
   waits_through_.reset();
 }
 
-void BridgeCore::stop() {
+void BridgeCore::stop(BytesView why) {
   if (state_ == State::over) return;
-  if (state_ == State::relaying) report(BridgeEvent::Kind::down, "this broker is shutting down");
+  if (state_ == State::relaying) report(BridgeEvent::Kind::down, Bytes{why});
   part(true);
   state_ = State::over;
   due_ = Instant::never();

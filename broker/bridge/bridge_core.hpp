@@ -60,7 +60,7 @@ class BridgeCore {
 
   void start(Instant now);
   // Says goodbye on both sides.
-  void stop();
+  void stop(BytesView why = "this broker is shutting down");
 
   // The connection that was wished for is there, or is not to be had, or is gone.
   void on_open(Side side, Instant now);

@@ -15,6 +15,7 @@
 
 #include "broker/config/access_config.hpp"
 #include "broker/config/host_port.hpp"
+#include "storage/base/clock.hpp"
 #include "storage/base/options.hpp"
 
 namespace naru::broker {
@@ -29,10 +30,16 @@ struct ClusterConfig {
   std::vector<HostPort> members;  // Who founds the cluster where there is none. Seeds, too.
   bool multicast = false;         // Nodes on one LAN find one another without seeds.
   std::string key_file;
-  std::uint64_t spool = 0;  // Bytes.
-  KeyPlaces places;         // "cluster" is the line that opens the section.
+  std::uint64_t spool = 0;     // Bytes.
+  std::uint16_t replicas = 0;  // See founds_replicated().
+  std::string zone;
+  bool witness = false;
+  Millis replace_after{};
+  KeyPlaces places;  // "cluster" is the line that opens the section.
 
   const HostPort& reached_at() const { return advertise ? *advertise : address; }
+  // Returns true if a cluster that this node creates is replicated.
+  bool founds_replicated() const { return replicas == 0 ? members.size() >= 3 : replicas != 1; }
   bool operator==(const ClusterConfig&) const = default;
 };
 

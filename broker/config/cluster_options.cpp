@@ -133,7 +133,11 @@ const std::vector<OptionRow<ClusterConfig>>& cluster_options() {
     addresses<&C::members>({.key = "cluster_members", .repeats = true, .help = "HOST[:PORT] of the initial nodes of a new cluster, including this one. Use the same list on each. The cluster is created once a majority of them are running. They also act as seeds."}),
     option<&C::multicast>({.key = "cluster_multicast", .type = OptionType::boolean, .default_text = "false", .help = "Discover nodes on the same LAN without cluster_seeds, by multicast to 239.255.78.82 port 7884. The datagrams are encrypted and authenticated with the cluster key. Requires an IPv4 address."}),
     option<&C::key_file>({.key = "cluster_key_file", .help = "File with the key that all nodes share: 64 hexadecimal digits, from 'openssl rand -hex 32'. With two lines, the first key is used and both are accepted. To rotate the key without downtime, give every node old and new, then new and old, then only new, and reload after each step."}),
-    option<&C::spool>({.key = "cluster_spool", .type = OptionType::bytes, .default_text = "256M", .max = 1024ll << 30, .help = "Maximum size of the publishes that this node spools, on disk and in memory, for unreachable nodes. Beyond it, publishes are rejected as on a full disk. 0 disables spooling."}),
+    option<&C::spool>({.key = "cluster_spool", .type = OptionType::bytes, .default_text = "256M", .max = 1024ll << 30, .help = "Maximum size of the publishes that this node spools, on disk and in memory, for unreachable nodes. Beyond it, publishes are rejected as on a full disk. 0 disables spooling. A replicated cluster acknowledges nothing from a spool; there it limits the publishes that wait in memory for a lane's next leader."}),
+    option<&C::replicas>({.key = "cluster_replicas", .type = OptionType::integer, .default_text = "0", .max = 3, .help = "Copies of each lane in a new cluster: 1 or 3. 0 means 3 if cluster_members lists three or more nodes, and 1 otherwise. With 3, a message is acknowledged when two nodes have synced it, and the cluster survives the loss of any node. Use the same value on all cluster_members. It has no effect on an existing cluster; see 'naru cluster upgrade'."}),
+    option<&C::zone>({.key = "cluster_zone", .help = "Failure domain of this node, such as a rack or an availability zone; at most 64 bytes. A replicated cluster puts the copies of a lane into different zones where it can."}),
+    option<&C::witness>({.key = "cluster_witness", .type = OptionType::boolean, .default_text = "false", .help = "Make this node a witness of a replicated cluster. It votes and stores recent log entries, but holds no sessions or streams and accepts no clients. Two nodes and a witness survive the loss of any one of them."}),
+    option<&C::replace_after>({.key = "cluster_replace_after", .type = OptionType::duration, .default_text = "10m", .min = 1'000, .help = "Time after which a replicated cluster copies the lanes of an unreachable node to the other nodes."}),
   };
   return rows;
 }
@@ -150,6 +154,18 @@ std::vector<ConfigFault> faults_of(const ClusterConfig& cluster) {
     faults.push_back({"cluster_multicast",
                       "cluster_multicast needs an IPv4 address as cluster_address; with IPv6, name "
                       "a node in cluster_seeds"});
+  }
+  if (cluster.replicas == 2) {
+    faults.push_back({"cluster_replicas",
+                      "cluster_replicas must be 1 or 3: two copies stop when either node does. For "
+                      "two nodes, use 3 and add a third with cluster_witness true"});
+  }
+  if (cluster.witness && cluster.replicas == 1) {
+    faults.push_back({"cluster_witness",
+                      "cluster_witness needs a replicated cluster; remove cluster_replicas 1"});
+  }
+  if (cluster.zone.size() > cluster::zone_name_bytes) {
+    faults.push_back({"cluster_zone", "cluster_zone is longer than 64 bytes; shorten it"});
   }
   const std::pair<const char*, const std::vector<HostPort>*> lists[] = {
       {"cluster_seeds", &cluster.seeds}, {"cluster_members", &cluster.members}};

@@ -90,7 +90,7 @@ void SinkCore::on_ready(const std::vector<SinkPlace>& held, Instant now) {
   if (!open_ || std::exchange(ready_, true)) return;
   for (const SinkPlace& each : held) {
     const auto feed = feeds_.find(each.lane);
-    if (feed == feeds_.end()) {
+    if (feed == feeds_.end() || lanes_.unclaimed.test(each.lane)) {
       held_[each.lane] = each.offset;
     } else {
       pass_to(feed->second, each.offset);
@@ -99,6 +99,11 @@ void SinkCore::on_ready(const std::vector<SinkPlace>& held, Instant now) {
   moved_at_ = now;
   // Whether one that has failed is well shows when something arrives.
   if (state_ == State::connecting) moved(now);
+}
+
+void SinkCore::on_claims_lost() {
+  lanes_.unclaimed.set();
+  has_news_ = true;
 }
 
 void SinkCore::on_away(Instant now) {
@@ -123,23 +128,31 @@ void SinkCore::on_looked(const std::vector<SinkLane>& lanes, Instant now) {
   look_at_ = now + look_every;
   // A lane that another node leads now is that node's; ours must not come behind its records.
   const auto is_gone = [&](const auto& feed) {
-    return std::ranges::find(lanes, feed.first, &SinkLane::lane) == lanes.end();
+    const auto lane = std::ranges::find(lanes, feed.first, &SinkLane::lane);
+    return lane == lanes.end() || lane->is_unclaimed || lanes_.unclaimed.test(feed.first);
   };
   const bool overlaps = std::ranges::any_of(feeds_, [&](const auto& feed) {
     return feed.second.next() != feed.second.done() && is_gone(feed);
   });
   if (overlaps) drop_target();
-  std::erase_if(feeds_, is_gone);
+  std::erase_if(feeds_, [&](const auto& feed) {
+    if (!is_gone(feed)) return false;
+    // The lane can return before this has been committed.
+    if (settings_.is_atomic && feed.second.wants_commit()) held_[feed.first] = feed.second.done();
+    return true;
+  });
   for (const SinkLane& each : lanes) {
+    lanes_.unclaimed.set(each.lane, each.is_unclaimed);
     auto feed = feeds_.find(each.lane);
     if (feed == feeds_.end()) {
       if (each.end <= 1) {  // Nothing was ever there.
-        empty_.set(each.lane);
+        lanes_.empty.set(each.lane);
         continue;
       }
       SinkLane known = each;
-      if (known.next == 0 && empty_.test(each.lane)) known.next = 1;  // All of it was for us.
+      if (known.next == 0 && lanes_.empty.test(each.lane)) known.next = 1;  // All of it was for us.
       feed = feeds_.try_emplace(each.lane, known, load_).first;
+      if (each.is_unclaimed) continue;
       const auto held = held_.extract(each.lane);
       if (!held.empty()) pass_to(feed->second, held.mapped());
     }
@@ -314,7 +327,7 @@ std::optional<SinkCore::Action> SinkCore::next_suspect() {
   for (const auto& [lane, last] : suspects_) {
     const SinkFeed& feed = feeds_.at(lane);
     const bool is_free = settings_.is_atomic ? feed.next() <= last : feed.next() == feed.done();
-    if (!is_free || !feed.has_more()) continue;
+    if (!is_free || !feed.has_more() || lanes_.unclaimed.test(lane)) continue;
     const std::uint64_t end =
         settings_.is_atomic ? std::min(last + 1, feed.end()) : feed.next() + 1;
     return Read{lane, feed.next(), end};
@@ -327,7 +340,7 @@ std::optional<SinkCore::Action> SinkCore::next_read() {
   auto feed = feeds_.upper_bound(last_read_);
   for (std::size_t looked = 0; looked < feeds_.size(); ++looked, ++feed) {
     if (feed == feeds_.end()) feed = feeds_.begin();
-    if (!feed->second.has_more()) continue;
+    if (!feed->second.has_more() || lanes_.unclaimed.test(feed->first)) continue;
     last_read_ = feed->first;
     return Read{feed->first, feed->second.next(), feed->second.end()};
   }

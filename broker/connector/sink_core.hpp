@@ -66,6 +66,8 @@ class SinkCore {
   // held: as SinkTargetOwner has it; those records are delivered.
   void on_ready(const std::vector<SinkPlace>& held, Instant now);
   void on_failed(BytesView why, Instant now);
+  // No lane is read until a Look shows that it is claimed.
+  void on_claims_lost();
   // Nobody answers, and nothing is under way: on_ready() follows.
   void on_away(Instant now);
   // The next record of a Read. False: not now, the Read is over.
@@ -111,8 +113,11 @@ class SinkCore {
   Instant since_{}, moved_at_{}, retry_at_{}, look_at_{}, commit_at_{}, deadline_{};
   Bytes last_error_;
   std::map<LaneId, SinkFeed> feeds_;
-  std::bitset<cluster::lane_count> empty_;  // Lanes that had never had a record when we looked.
-  std::map<LaneId, std::uint64_t> held_;    // Of lanes that are not known yet.
+  struct LaneSets {
+    std::bitset<cluster::lane_count> empty;  // Had never had a record when we looked.
+    std::bitset<cluster::lane_count> unclaimed;
+  } lanes_;
+  std::map<LaneId, std::uint64_t> held_;  // Of lanes that are not known yet.
   LaneId last_read_ = 0;
   std::deque<Bury> burials_;
   SinkLoad load_;  // Of all feeds.

@@ -29,6 +29,19 @@ struct SinkPlace {
   bool operator==(const SinkPlace&) const = default;
 };
 
+// In a replicated cluster, the producer that may send a lane's records exactly once.
+struct SinkWriter {
+  std::uint64_t node = 0;      // 0: the lane has had no writer.
+  std::uint64_t producer = 0;  // Random; changes whenever that node initializes its transactions.
+};
+
+// Sets a lane's offset and writer, provided that the lane's producer is still `replaces`.
+struct SinkClaim {
+  SinkPlace place;
+  std::uint64_t replaces = 0;
+  SinkWriter writer;
+};
+
 // What a lane of this node has at one moment, all of it committed.
 struct SinkLane {
   LaneId lane = 0;
@@ -36,6 +49,8 @@ struct SinkLane {
   std::uint64_t next = 0;            // Where the sink goes on; 0: it has committed nothing yet.
   WallMillis since = 0;              // When the record there was received, at most a minute early.
   OffsetGaps gaps{};
+  SinkWriter writer{};
+  bool is_unclaimed = false;  // It counts towards the lag, but its records must not be sent yet.
 };
 
 // What it has that the sink has not committed.

@@ -50,7 +50,9 @@ std::optional<std::uint64_t> parse_number(BytesView text) {
 }
 
 HttpResponse not_committed() {
-  return refuse(503, "the store rejected the write; try again when its problem is fixed");
+  return refuse(503,
+                "the store rejected the write, or a change of leader left its outcome unknown; "
+                "try again");
 }
 
 Result<std::uint64_t> number_parameter(const Query& query, BytesView name, NumberRange range) {

@@ -93,6 +93,7 @@ bool ShardCore::end_turn(unsigned rounds) {
     is_left = lanes_.end_turn(live_);
   } while (!waiting.empty() && rounds != 0);
   routes_.end_turn();
+  if (settings_.cluster.is_replicated) output_.horizon.clear();  // The replicas maintain it.
   const std::size_t pending = lanes_.pending_bytes();
   if (pending > limits::uncommitted_bytes_per_shard) is_disk_behind_ = true;
   if (pending < limits::uncommitted_bytes_per_shard / 2) is_disk_behind_ = false;
@@ -200,6 +201,15 @@ void ShardCore::on(hop::Forward& forward) {
   publisher_.on(forward, live_);
 }
 
+void ShardCore::on(const hop::Enqueue& enqueue) {
+  for (hop::PublishTo& part : publisher_.expand(enqueue, live_)) on(part);
+}
+
+void ShardCore::on(hop::PublishTo& publish) {
+  publisher_.drop_repeated_live(publish);
+  lanes_.on(publish, live_);
+}
+
 // What members here have of groups that are led there.
 void ShardCore::on(hop::LentQuery& query) {
   hop::LentFound found{settings_.place(), query.number, {}, {}};
@@ -242,6 +252,7 @@ void ShardCore::set_cluster(ClusterView view) {
     if (!before.reaches(node)) lanes_.find(node);
   });
   publisher_.report_missed();
+  publisher_.follow_leaders(before, live_);
   lanes_.leaders_changed(before, live_);
   front_.leaders_changed(before);
   let_in();
@@ -256,9 +267,11 @@ void ShardCore::let_in() {
   for (Hop& hop : lanes_.handover().take_waiting()) dispatch(hop);
 }
 
-void ShardCore::on_far_hop(Hop& hop) {
+void ShardCore::on_far_hop(Hop& hop, MemberNumber sender) {
+  // It gets no answer: its sender loses the lane, or sends it again on a new link.
+  if (is_from_deposed_leader(hop, sender, settings_.cluster)) return;
   if (is_for_shard(hop, settings_)) return dispatch(hop);
-  ++counters_.misdirected;
+  if (!settings_.cluster.is_replicated) ++counters_.misdirected;
   lanes_.handover().refuse(hop);
 }
 
@@ -266,11 +279,14 @@ void ShardCore::dispatch(Hop& hop) {
   if (lanes_.handover().keeps(hop)) return;
   struct To {
     ShardCore& shard;
-    void operator()(hop::PublishTo& h) const { shard.lanes_.on(h, shard.live_); }
+    void operator()(hop::PublishTo& h) const { shard.on(h); }
     void operator()(const hop::PublishLive& h) const { unpack_live(h.packed, shard.live_); }
     void operator()(hop::Committed& h) const { shard.publisher_.on(h, shard.live_); }
     void operator()(hop::Refused& h) const { shard.publisher_.on(h, shard.live_); }
     void operator()(hop::Forward& h) const { shard.on(h); }
+    void operator()(hop::Enqueue& h) const { shard.on(h); }
+    void operator()(hop::RetainedStore& h) const { shard.lanes_.on(h); }
+    void operator()(hop::RetainedStored& h) const { shard.lanes_.on(h); }
     void operator()(hop::RetainedFound& h) const { shard.on(h); }
     void operator()(hop::RetainedRest& h) const { shard.front_.outbound().on(h); }
     void operator()(hop::Attached& h) const { shard.front_.handshake().on(h); }
@@ -285,6 +301,8 @@ void ShardCore::dispatch(Hop& hop) {
     void operator()(hop::Attach& h) const { shard.lanes_.on(h); }
     void operator()(hop::Detach& h) const { shard.lanes_.on(h); }
     void operator()(hop::Present& h) const { shard.lanes_.on(h); }
+    void operator()(hop::Resume& h) const { shard.lanes_.on(h); }
+    void operator()(hop::Resumed& h) const { shard.front_.resumption().on(h); }
     void operator()(hop::Subscribe& h) const { shard.lanes_.on(h); }
     void operator()(hop::Unsubscribe& h) const { shard.lanes_.on(h); }
     void operator()(hop::FiltersQuery& h) const { shard.lanes_.on(h); }

@@ -35,8 +35,12 @@ class ShardCore {
   bool is_disk_behind() const { return is_disk_behind_; }  // What this one adds to that.
   void begin_turn(Instant now, StoreMillis store_now, WallMillis wall);
   void on_hop(Hop& hop) { dispatch(hop); }
-  void on_far_hop(Hop& hop);  // Of another node: one that is not for this shard is thrown away.
+  // Of another node: one that is not for this shard is thrown away.
+  void on_far_hop(Hop& hop, MemberNumber sender);
   void on_committed(const std::vector<storage::CommitOutcome>& outcomes);
+  void on_replicated(const std::vector<LaneCommit>& commits) {
+    lanes_.on_replicated(commits, live_);
+  }
   void on_fetched(const Fetched& fetched) { lanes_.on_fetched(fetched, live_); }
   // Delivers the local hops until none is left, then lets queues and cursors follow. True: that
   // took more than `rounds`, or the turn had no time for some work: another is to follow soon.
@@ -104,6 +108,8 @@ class ShardCore {
   void on(hop::RoutesAdded& added);
   void on(hop::LentQuery& query);
   void on(hop::Forward& forward);
+  void on(const hop::Enqueue& enqueue);
+  void on(hop::PublishTo& publish);
   void pass(std::uint64_t ticket);  // Of fences_.
   void on(hop::RetainedFound& found);
 

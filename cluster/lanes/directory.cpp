@@ -50,6 +50,24 @@ std::vector<LanePlace> place_lanes(const std::vector<DirectoryMember>& members) 
   return places;
 }
 
+bool has_valid_plan(const Directory& directory) {
+  const auto is_valid_list = [&](const std::vector<MemberNumber>& list) {
+    const std::set<MemberNumber> distinct{list.begin(), list.end()};
+    return !list.empty() && distinct.size() == list.size() && *distinct.begin() != 0 &&
+           *distinct.rbegin() <= directory.members.size();
+  };
+  const auto is_valid_group = [&](const GroupPlan& group) {
+    return is_valid_list(group.replicas) && is_valid_list(group.founders);
+  };
+  const auto is_valid_role = [](const MemberRole& role) {
+    return role.zone.size() <= zone_name_bytes;
+  };
+  return directory.roles.size() == directory.members.size() &&
+         directory.groups.size() == group_count &&
+         std::ranges::all_of(directory.groups, is_valid_group) &&
+         std::ranges::all_of(directory.roles, is_valid_role);
+}
+
 // Whether everything that `before` knows to have happened has happened in `after`.
 bool succeeds(const Directory& before, const Directory& after) {
   if (after.members.size() < before.members.size()) return false;
@@ -58,7 +76,8 @@ bool succeeds(const Directory& before, const Directory& after) {
     const DirectoryMember& now = after.members[i];
     if (now.at.node != then.at.node || (then.removed && !now.removed)) return false;
   }
-  for (std::size_t lane = 0; lane < lane_count; ++lane) {
+  if (after.feature_level < before.feature_level) return false;
+  for (std::size_t lane = 0; lane < lane_count && !after.is_replicated(); ++lane) {
     const LanePlace& then = before.lanes[lane];
     const LanePlace& now = after.lanes[lane];
     if (now.term < then.term || (now.term == then.term && now.home != then.home)) return false;
@@ -100,6 +119,7 @@ bool admit(Directory& directory, const NodeAt& node) {
     if (directory.members.size() == members_most) return false;
     const auto number = static_cast<MemberNumber>(directory.members.size() + 1);
     directory.members.push_back({number, node, false});
+    if (directory.is_replicated()) directory.roles.emplace_back();
   } else {
     if (known->removed) return false;
     if (known->at == node) return true;
@@ -180,6 +200,7 @@ bool is_valid(const Directory& directory) {
       directory.lanes.size() != lane_count) {
     return false;
   }
+  if (directory.is_replicated() && !has_valid_plan(directory)) return false;
   std::set<NodeId> nodes;
   for (std::size_t i = 0; i < members; ++i) {
     const DirectoryMember& member = directory.members[i];

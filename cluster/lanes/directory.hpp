@@ -31,7 +31,15 @@ inline constexpr std::size_t cluster_name_bytes = 64;
 // The feature level of a cluster says which records and hops its nodes may write; it never falls.
 // This is the highest that this release can read, which each node gossips with its health. A
 // directory of a higher one is refused, so no node leads a lane whose records it would not know.
-inline constexpr std::uint8_t feature_level_max = 1;
+inline constexpr std::uint8_t feature_level_max = 2;
+// From this level on, each lane is a Raft group, and so is the directory itself.
+inline constexpr std::uint8_t replicated_level = 2;
+
+// A Raft group: a lane's number, or cluster_log.
+using GroupId = std::uint16_t;
+inline constexpr GroupId cluster_log = lane_count;
+inline constexpr GroupId group_count = lane_count + 1;
+inline constexpr std::size_t zone_name_bytes = 64;
 
 struct NodeAt {
   NodeId node;
@@ -65,6 +73,39 @@ struct LanePlace {
   }
 };
 
+// What the planner knows about a member.
+struct MemberRole {
+  Bytes zone;
+  bool is_known = false;  // It has reported the other fields, and may be given replicas.
+  bool has_logs = false;  // It has stored Raft logs, so it must not found its groups again.
+  bool is_witness = false;
+  bool is_draining = false;
+  bool is_away = false;  // Unreachable for so long that its replicas go to other members.
+  // Removed without a majority's consent. No group counts it as a voter, whatever its log says.
+  bool is_abandoned = false;
+
+  bool operator==(const MemberRole&) const = default;
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(zone, is_known, has_logs, is_witness, is_draining, is_away, is_abandoned);
+  }
+};
+
+struct GroupPlan {
+  // The members that should hold the group. Its own log says which ones do.
+  std::vector<MemberNumber> replicas;
+  // Its first voters, which create the group from their own rows. Never changes.
+  std::vector<MemberNumber> founders;
+
+  bool operator==(const GroupPlan&) const = default;
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(replicas, founders);
+  }
+};
+
 struct DirectoryVersion {
   std::uint32_t term = 0;  // Of lane 0.
   std::uint64_t number = 0;
@@ -78,8 +119,12 @@ struct Directory {
   std::uint64_t number = 1;              // Rises with each change.
   std::vector<DirectoryMember> members;  // By number, from 1, without a gap.
   std::vector<LanePlace> lanes;          // By lane.
+  // Only from replicated_level on. A lane's `home` is then its preferred leader.
+  std::vector<MemberRole> roles;  // Parallel to `members`.
+  std::vector<GroupPlan> groups;  // By GroupId.
 
   bool operator==(const Directory&) const = default;
+  bool is_replicated() const { return feature_level >= replicated_level; }
   DirectoryVersion version() const { return {lanes[0].term, number}; }
   // nullptr: there is no such member. Removed ones are found, too.
   const DirectoryMember* find(const NodeId& node) const;
@@ -88,6 +133,7 @@ struct Directory {
   template <class Archive>
   void fields(Archive& a) {
     a(feature_level, cluster, name, number, members, lanes);
+    if (is_replicated()) a(roles, groups);
   }
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/lanes/replica_plan.hpp"
 #include "storage/base/check.hpp"
 
 namespace naru::cluster {
@@ -108,9 +109,21 @@ std::vector<Founding::Output> Founding::take_outputs() {
   return std::exchange(gate_.open, {});
 }
 
+Directory Founding::first_directory(std::vector<NodeAt> members) {
+  Directory directory = create_directory(fresh_id(rng_), settings_.name, std::move(members));
+  if (settings_.replicates) begin_replication(directory, true);
+  return directory;
+}
+
+void Founding::adopt(const Directory& committed) {
+  if (!kept_.joined || compare(*kept_.joined, committed) != Succession::newer) return;
+  belong(committed);
+  tell_all();
+}
+
 bool Founding::found_alone() {
   if (kept_.joined || kept_.accepted) return false;
-  belong(create_directory(fresh_id(rng_), settings_.name, {settings_.self}));
+  belong(first_directory({settings_.self}));
   tell_all();
   return true;
 }
@@ -150,7 +163,7 @@ void Founding::ask_for_acceptance() {
   if (!attempt_->decree) {
     std::vector<NodeAt> first;
     for (const Peer& voter : attempt_->votes) first.push_back(voter.at);
-    attempt_->decree.emplace().directory = create_directory(fresh_id(rng_), settings_.name, first);
+    attempt_->decree.emplace().directory = first_directory(first);
   }
   attempt_->decree->ballot = attempt_->ballot;
   attempt_->accepting = true;
@@ -189,7 +202,9 @@ bool Founding::may_vote(const NodeId& from, std::uint64_t list, const Ballot& ba
   }
   if (settings_.places == 0) return false;
   if (list != settings_.list) {
-    refuse(from, "the peer is creating a cluster with a different cluster_members list");
+    refuse(
+        from,
+        "the peer is creating a cluster with a different cluster_members list or cluster_replicas");
     return false;
   }
   if (ballot < kept_.promised) {
@@ -302,6 +317,7 @@ void Founding::receive(const NodeId& from, const founding::JoinAsk& ask) {
     untold_.insert({from, node});
     return;
   }
+  if (kept_.joined->is_replicated()) return put_out(Applies{ask.node});
   const NodeId writer = kept_.joined->writer();
   if (writer == settings_.self.node) {
     Directory next = *kept_.joined;

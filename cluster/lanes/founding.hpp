@@ -33,6 +33,7 @@ class Founding {
     Bytes name;              // Of the cluster; no other one is joined.
     std::uint64_t list = 0;  // A digest of name and configured list: the same on each of its nodes.
     std::uint16_t places = 0;  // Nodes in that list, this one among them; 0: it only joins.
+    bool replicates = false;   // A cluster that this node creates starts at replicated_level.
   };
   // A node to which there is an authenticated link.
   struct Peer {
@@ -61,7 +62,11 @@ class Founding {
     NodeId peer;
     Bytes reason;
   };
-  using Output = std::variant<Send, Store, Belongs, Refused>;
+  // In a replicated cluster: a node wants to join, or has a new address. The cluster log decides.
+  struct Applies {
+    NodeAt node;
+  };
+  using Output = std::variant<Send, Store, Belongs, Refused, Applies>;
 
   // `kept` is what was stored last. `rng` also makes the cluster's id: seed it from the system.
   Founding(Settings settings, founding::Kept kept, Rng rng, Instant now);
@@ -82,6 +87,9 @@ class Founding {
   // A move or a removal, made in a copy of directory(). False: `next` is not newer, or this node is
   // the writer neither before nor after it. Who takes lane 0 unasked decides that its home is lost.
   bool change(const Directory& next);
+  // Takes over a directory that the cluster log has committed, unless this node has a newer one.
+  void adopt(const Directory& committed);
+
   // May be ahead of the disk; Belongs is not.
   const std::optional<Directory>& directory() const { return kept_.joined; }
 
@@ -108,6 +116,7 @@ class Founding {
   void receive(const NodeId& from, const founding::JoinAsk& ask);
 
   bool may_vote(const NodeId& from, std::uint64_t list, const founding::Ballot& ballot);
+  Directory first_directory(std::vector<NodeAt> members);
   void begin_ballot();
   void ask_for_acceptance();
   void promise(const founding::Ballot& ballot);

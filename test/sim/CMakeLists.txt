@@ -36,15 +36,19 @@ add_library(naru_simulation STATIC
   model_committer.cpp
   node_network.cpp
   peer_network.cpp
+  replica_checks.cpp
+  replica_faults.cpp
   sim_clients.cpp
   sim_device.cpp
   sim_moves.cpp
   sim_network.cpp
   sim_node.cpp
   sim_node_peers.cpp
+  sim_replication.cpp
   simulation.cpp
   stream_check.cpp)
-target_link_libraries(naru_simulation PUBLIC naru_test_support cluster_membership)
+target_link_libraries(naru_simulation
+  PUBLIC naru_test_support broker_replication cluster_membership)
 target_precompile_headers(naru_simulation REUSE_FROM pch_standard)
 compile_together(naru_simulation lane_copy.cpp member_story.cpp member_sim.cpp)
 

@@ -20,11 +20,11 @@ constexpr Seconds twice_most{3};  // Until who is taken over has heard of it, wh
 void ClusterSimulation::check_ids() {
   const bool all_is_well = network_->is_whole() && !network_->stands_still(now_);
   std::string twice = all_is_well ? clients_->connected_twice() : "";
-  if (twice != twice_) twice_since_ = now_;
-  twice_ = std::move(twice);
-  if (twice_.empty() || now_ - twice_since_ < twice_most) return;
-  fail(twice_ + " is connected twice");
-  twice_since_ = Instant::never();
+  if (twice != twice_.client_id) twice_.since = now_;
+  twice_.client_id = std::move(twice);
+  if (twice_.client_id.empty() || now_ - twice_.since < twice_most) return;
+  fail(twice_.client_id + " is connected twice");
+  twice_.since = Instant::never();
 }
 
 // Every node knows of every other exactly what that one wants.
@@ -86,7 +86,8 @@ void ClusterSimulation::check_queues() {
   for (const auto& member : members_) {
     for (LaneId lane = 0; lane < cluster::lane_count; ++lane) {
       broker::LaneState& state = member->node->home_of(lane).lane(lane);
-      const bool is_home = member->file.directory.lanes[lane].home == member->options.member;
+      const bool is_home =
+          member->node->shard(0).settings().cluster.home_of(lane) == member->options.member;
       for (const auto& [id, client] : state.clients()) {
         if (!is_home) fail("a lane has " + id + " on a node that is not its home");
         if (client.session && client.session->queue.size() != 0) {

@@ -46,8 +46,10 @@ ClusterSimulation::ClusterSimulation(SimOptions options) : options_(options), rn
   if (is_drill) weather_.publish = calm_publish;
   history_.settled_after = Seconds{60};
   history_.several_nodes = true;
+  history_.is_replicated = options.is_replicated;
   move_ = rng_.chance(0.7) ? (rng_.chance(0.5) ? 0.02 : 0.002) : 0;
-  const std::size_t nodes = options.nodes != 0 ? options.nodes : 2 + rng_.below(3);
+  const std::size_t nodes =
+      options.nodes != 0 ? options.nodes : (options.is_replicated ? 3 : 2) + rng_.below(3);
   crash_ = rng_.chance(0.6) || is_drill ? 0.003 / static_cast<double>(nodes) : 0;
   hunts_ = rng_.chance(0.6);
   pause_ = rng_.chance(0.4) || is_drill ? 0.001 / static_cast<double>(nodes) : 0;
@@ -66,6 +68,7 @@ ClusterSimulation::ClusterSimulation(SimOptions options) : options_(options), rn
   id.bytes[0] = 1;
   cluster::Directory directory = cluster::create_directory(id, "sim", first);
   for (cluster::LanePlace& lane : directory.lanes) lane.home = members[rng_.below(nodes)];
+  if (options.is_replicated) set_up_replication(directory);
   for (const MemberNumber number : members) {
     Member& member = *members_.emplace_back(std::make_unique<Member>());
     member.options.member = number;
@@ -80,20 +83,29 @@ ClusterSimulation::ClusterSimulation(SimOptions options) : options_(options), rn
     if (commands != 0)
       member.options.clock.drift = 0;  // What expires is judged to the millisecond.
     member.sync_time = rng_.chance(0.1) ? worn_sync : rng_.chance(0.3) ? slow_sync : quick_sync;
+    if (options.is_replicated) tune_replica(member);
     start(member);
   }
-  const double stall = rng_.chance(0.7) || is_drill ? (rng_.chance(0.3) ? 0.01 : 0.001) : 0;
-  network_ = std::make_unique<PeerNetwork>(nodes, stall, rng_.fork());
+  double stall = rng_.chance(0.7) || is_drill ? (rng_.chance(0.3) ? 0.01 : 0.001) : 0;
+  if (replicated_.loses_disks) stall = pause_ = full_ = 0;
+  const std::size_t numbers = nodes + (options.is_replicated ? spare_numbers : 0);
+  network_ = std::make_unique<PeerNetwork>(numbers, options.is_replicated ? 2 * stall : stall,
+                                           rng_.fork());
+  for (std::size_t unused = nodes + 1; unused <= numbers; ++unused) {
+    network_->set_unused(static_cast<MemberNumber>(unused), true);
+  }
   clients_ = std::make_unique<SimClients>(options.clients, weather_, history_, rng_.fork());
   if (rng_.chance(0.5)) groups_ = std::make_unique<GroupLoad>(weather_, history_, rng_.fork());
   if (commands == 0) return;
   const SimDevice::Faults faults{weather_.cut, weather_.leave, weather_.partial};
   commands_ = std::make_unique<CommandLoad>(commands, faults, true, rng_.fork());
+  if (options.is_replicated) commands_->expect_failovers();
 }
 
 void ClusterSimulation::start(Member& member) {
   member.node = std::make_unique<SimNode>(member.disk, member.options, rng_.fork());
   member.node->start(now_);
+  member.options.is_restored = false;
   if (member.node->recovered().unreadable != 0) fail("rows that cannot be read after a start");
   if (member.node->recovered().gaps != 0) fail("places in queues whose message is missing");
 }
@@ -206,8 +218,8 @@ void ClusterSimulation::note_moves() {
 }
 
 PeerNetwork::Nodes ClusterSimulation::nodes() const {
-  PeerNetwork::Nodes nodes;
-  for (const auto& member : members_) nodes.push_back(member->node.get());
+  PeerNetwork::Nodes nodes(network_->size());
+  for (const auto& member : members_) nodes[member->options.member - 1u] = member->node.get();
   return nodes;
 }
 
@@ -219,7 +231,15 @@ CommandLoad::Broker ClusterSimulation::broker() const {
     if (number > newest->file.directory.number) newest = member.get();
     if (member->node && now_ >= member->paused_until) broker.nodes.push_back(member->node.get());
   }
-  broker.home = [this, newest](LaneId lane) -> SimNode* {
+  broker.home = [this, newest, running = broker.nodes](LaneId lane) -> SimNode* {
+    if (newest->file.directory.is_replicated()) {
+      const auto leader = std::ranges::find_if(running, [lane](SimNode* node) {
+        const auto& settings =
+            node->shard(static_cast<std::uint16_t>(lane % node->shards())).settings();
+        return settings.leader_of(lane) == settings.place();
+      });
+      return leader == running.end() ? nullptr : *leader;
+    }
     const Member& home = *members_[newest->file.directory.lanes[lane].home - 1u];
     if (!home.node || now_ < home.paused_until) return nullptr;
     const std::size_t shard = lane % home.node->shards();
@@ -253,6 +273,7 @@ bool ClusterSimulation::is_nothing_in_doubt() const {
   for (const auto& member : members_) {
     for (std::uint16_t shard = 0; shard < member->node->shards(); ++shard) {
       if (member->node->shard(shard).lanes().spool().size() != 0) return false;
+      if (member->node->shard(shard).publisher().relay().has_resends()) return false;
     }
   }
   return true;
@@ -263,7 +284,11 @@ void ClusterSimulation::step() {
   now_ =
       now_ + Duration{static_cast<std::int64_t>(1 + rng_.below(rng_.chance(0.1) ? 100'000 : most))};
   if (!calm_) disturb();
-  if (!calm_ && rng_.chance(move_)) move_some();
+  if (options_.is_replicated) {
+    disturb_replicas();
+  } else if (!calm_ && rng_.chance(move_)) {
+    move_some();
+  }
   const std::size_t losses = network_->losses();
   network_->step(nodes(), now_);
   if (network_->losses() != losses) {
@@ -278,7 +303,7 @@ void ClusterSimulation::step() {
     stores_ = !stores_;
     note(stores_ ? Event::disk_has_room : Event::disk_full);
   }
-  note_moves();  // Before clients feel it.
+  options_.is_replicated ? note_leader_changes() : note_moves();  // Before clients feel it.
   std::vector<SimNode*> running;
   for (const auto& member : members_) {
     if (member->node && now_ >= member->paused_until) running.push_back(member->node.get());
@@ -294,6 +319,7 @@ void ClusterSimulation::step() {
     }
     node->step_committer(now_, member->sync_time);
   }
+  if (options_.is_replicated) note_leader_changes();
   if (commands_) commands_->hear(broker(), now_);
   check_ids();
   ++result_.steps;
@@ -309,6 +335,7 @@ std::string ClusterSimulation::unsettled() const {
   for (const auto& member : members_) {
     if (!member->node->idle()) who += " node " + std::to_string(member->options.member);
   }
+  if (options_.is_replicated && who.empty()) who = missing_replicas();
   return who;
 }
 
@@ -322,7 +349,9 @@ bool ClusterSimulation::rest(Duration quiet) {
   while (now_ < limit) {
     step();
     if (commands_) commands_->note_waiting(now_);
-    const bool resting = network_->idle() && unsettled().empty();
+    // The links of a replicated cluster always carry heartbeats.
+    const bool is_quiet = options_.is_replicated ? network_->is_whole() : network_->idle();
+    const bool resting = is_quiet && unsettled().empty();
     if (events() != seen) last_event = now_;
     if (!resting || last_event == now_) quiet_since = now_;
     if (now_ - last_event > cluster_stuck_after) return false;
@@ -370,6 +399,7 @@ SimResult ClusterSimulation::run() {
   if (result_.failures.empty()) check_queues();
   if (result_.failures.empty()) check_retained();
   if (result_.failures.empty()) check_routes();
+  if (result_.failures.empty() && options_.is_replicated) check_replicas();
   for (Violation& violation : check_all(history_)) {
     fail(violation.checker + ": " + violation.text);
   }
@@ -379,8 +409,12 @@ SimResult ClusterSimulation::run() {
   result_.hash = history_.digest();
   check_ledger();
   if (!stores_telemetry_ || !result_.failures.empty()) return result_;
-  clean_up();
-  check_stream();
+  if (options_.is_replicated) {
+    check_replicated_stream();
+  } else {
+    clean_up();
+    check_stream();
+  }
   return result_;
 }
 

@@ -33,6 +33,33 @@ class ClusterSimulation {
     Duration sync_time{};  // At most.
   };
 
+  static constexpr std::size_t spare_numbers = 2;  // For nodes that join a replicated cluster.
+
+  // The faults of a replicated cluster, and their progress.
+  struct Replicated {
+    double rate = 0;                 // Per step.
+    bool loses_disks = false;        // Other faults are rare then, so that refills finish.
+    std::size_t upgrade_at = 0;      // The step at which it becomes replicated; 0 if it is already.
+    std::unique_ptr<Member> joiner;  // It asks to be admitted.
+    cluster::NodeAt joiner_at;
+    std::uint8_t nodes_made = 0;
+    std::optional<std::pair<broker::MemberNumber, storage::Batch>> backup;
+  };
+
+  // ---- replica_faults.cpp
+  void set_up_replication(cluster::Directory& directory);
+  void tune_replica(Member& member);
+  void disturb_replicas();
+  void upgrade();
+  void replace_or_add(Member* replaced);
+  void admit_joiner();
+  void back_up_or_restore(Member& member);
+  void note_leader_changes();
+  std::string missing_replicas() const;  // Empty if every lane has all its replicas.
+  // ---- replica_checks.cpp
+  void check_replicas();
+  void check_replicated_stream();
+
   void step();
   void start(Member& member);
   void note(Event event);
@@ -77,8 +104,11 @@ class ClusterSimulation {
   bool hunts_ = false;           // Who keeps something for a node that is away is the next to go.
   bool calm_ = false, stores_ = true;
   bool stores_telemetry_ = false;  // Its nodes have a rule.
-  std::string twice_;              // A client id that is connected twice, since when.
-  Instant twice_since_;
+  struct Twice {
+    std::string client_id;  // That is connected twice.
+    Instant since;
+  } twice_;
+  Replicated replicated_;
   std::size_t printed_ = 0;
 };
 

@@ -159,6 +159,9 @@ void CommandLoad::read(const Broker& broker, std::size_t which, Instant now) {
     step.at = in_store_time(row->steps[i].at);
     step.state = row->steps[i].state;
     step.expires_at = SimNode::store_now(now) + row->expires_at - home->store_time(now);
+    if (row->expires_at == 1) {  // It had expired when a replica received it.
+      step.expires_at = std::min(in_store_time(row->expires_wall), SimNode::store_now(now));
+    }
     add(CommandEvent::step, command, now, step);
   }
   command.steps = row->steps;
@@ -186,7 +189,8 @@ void CommandLoad::hear(const Broker& broker, Instant now) {
       asked_.erase(found);
       const Command& command = commands_[asked.command];
       if (asked.cancels && !answer.failed) add(CommandEvent::cancelled, command, now);
-      if (!asked.cancels && answer.failed) add(CommandEvent::refused, command, now);
+      if (!asked.cancels && answer.failed && !seen_.is_replicated)
+        add(CommandEvent::refused, command, now);
     }
   }
   while (first_open_ < commands_.size() && !commands_[first_open_].steps.empty() &&
@@ -246,7 +250,8 @@ void CommandLoad::read_all(const Broker& broker, Instant now) {
 
 // Of the devices' connections only what concerns any client: their payloads are not the crowd's.
 Violations CommandLoad::check() const {
-  Violations found = check_commands(history_, seen_.several_nodes ? on_the_way : 0);
+  Violations found = check_commands(history_, seen_.several_nodes ? on_the_way : 0,
+                                    seen_.is_replicated ? on_the_way : 0);
   const Timeline seen{seen_};
   for (const auto check : {check_session_state, check_bounds, check_protocol}) {
     for (Violation& violation : check(seen)) found.push_back(std::move(violation));

@@ -29,6 +29,8 @@ class CommandLoad {
   // rate: how often there is a new command, per step.
   CommandLoad(double rate, SimDevice::Faults faults, bool several_nodes, Rng rng);
 
+  // A failed request may then be committed all the same, and each replica has its own clock.
+  void expect_failovers() { seen_.is_replicated = true; }
   // What operator and devices do between two turns of the broker.
   void step(const Broker& broker, Instant now);
   // Behind the turns of a step: what they sent, answered and wrote down.

@@ -94,8 +94,10 @@ void ModelCommitter::write_batch() {
     const std::size_t from = rng_.below(sources_.size());
     Source& source = sources_[from];
     if (source.waiting.empty()) continue;
-    members_.push_back({from, std::move(source.waiting.front()), source.failing});
-    source.waiting.pop_front();
+    do {
+      members_.push_back({from, std::move(source.waiting.front()), source.failing});
+      source.waiting.pop_front();
+    } while (members_.back().unit.joins_next);
   }
   batch_.clear();
   for (const Member& member : members_) {

@@ -151,7 +151,14 @@ void PeerNetwork::on_dead(MemberNumber node, Instant now) {
 
 bool PeerNetwork::is_whole() const {
   const auto open = std::ranges::count_if(lines_, &Line::open);
-  return static_cast<std::size_t>(open) == nodes_ * (nodes_ - 1);
+  const std::size_t used = nodes_ - unused_.size();
+  const auto is_stale = [&](MemberNumber gone) {
+    const auto first = lines_.begin() + static_cast<std::ptrdiff_t>((gone - 1u) * nodes_);
+    return std::any_of(first, first + static_cast<std::ptrdiff_t>(nodes_),
+                       std::mem_fn(&Line::open));
+  };
+  return static_cast<std::size_t>(open) == used * (used - 1) &&
+         std::ranges::none_of(unused_, is_stale);
 }
 
 bool PeerNetwork::idle() const {

@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <deque>
 #include <map>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -36,6 +37,11 @@ class PeerNetwork {
   void on_dead(MemberNumber node, Instant now);
   // Its process stands still, and learns of nothing until then. Others come to miss it.
   void pause(MemberNumber node, SimNode& process, Instant until, Instant now);
+  // A number that no node has now, or will ever have again, does not count for is_whole().
+  void set_unused(MemberNumber node, bool is_unused) {
+    is_unused ? void(unused_.insert(node)) : void(unused_.erase(node));
+  }
+  std::size_t size() const { return nodes_; }
   void calm() { stall_ = 0; }
   bool is_whole() const;                 // Everybody is linked with everybody.
   bool stands_still(Instant now) const;  // Some link does.
@@ -86,6 +92,7 @@ class PeerNetwork {
   std::vector<Line> lines_;                // By from, then to; nobody has one to itself.
   std::map<Pair, Instant> stalled_until_;  // One direction each.
   std::vector<Instant> awake_at_;          // By node: that time, or long ago.
+  std::set<MemberNumber> unused_;
   std::size_t losses_ = 0;
 };
 

@@ -3,7 +3,8 @@
 // naru_sim runs the broker's cores against model clients from seeds, and lets the checkers judge:
 // one node, or with --cluster several.
 //
-//   naru_sim [--cluster] [--seed N [--verbose]] [--seeds N [--from M]] [--steps N] [--twice]
+//   naru_sim [--cluster | --replicated] [--seed N [--verbose]] [--seeds N [--from M]] [--steps N]
+//   [--twice]
 //            [--long] [--disk-never-full]
 //   naru_sim --plant NAME [--seeds N]     the broker has a fault on purpose
 //   naru_sim --plants                     the names of those there are
@@ -32,6 +33,7 @@ struct Plant {
   std::string_view name;
   broker::PlantedFault fault;
   bool cluster = true;  // It takes several nodes.
+  bool is_replicated = false;
 };
 using enum broker::PlantedFault;
 constexpr auto plants = std::to_array<Plant>({
@@ -57,6 +59,12 @@ constexpr auto plants = std::to_array<Plant>({
     {"reorder_news", reorder_news},
     {"keep_unwanted", keep_unwanted},
     {"publish_unasked", publish_unasked},
+    {"ack_before_majority", ack_before_majority, true, true},
+    {"resend_unmarked", resend_unmarked, true, true},
+    {"resend_reversed", resend_reversed, true, true},
+    {"forget_arrivals", forget_arrivals, true, true},
+    {"serve_before_applied", serve_before_applied, true, true},
+    {"skip_snapshot_streams", skip_snapshot_streams, true, true},
 });
 
 struct Arguments {
@@ -79,6 +87,8 @@ bool parse(int argc, char** argv, Arguments& arguments) {
       arguments.twice = true;
     } else if (word == "--cluster") {
       arguments.cluster = true;
+    } else if (word == "--replicated") {
+      arguments.cluster = arguments.sim.is_replicated = true;
     } else if (word == "--verbose") {
       arguments.sim.verbose = true;
     } else if (word == "--disk-never-full") {
@@ -100,6 +110,7 @@ bool parse(int argc, char** argv, Arguments& arguments) {
       if (plant == plants.end()) return false;
       arguments.sim.planted = plant->fault;
       arguments.cluster = plant->cluster;
+      arguments.sim.is_replicated = plant->is_replicated;
     } else if (word == "--detect" && has_value) {
       arguments.detect = std::max<std::size_t>(2, number());
     } else if (word == "--plants") {
@@ -132,6 +143,11 @@ class Series {
         total_.summary.received, total_.summary.duplicates, total_.crashes, total_.power_losses,
         total_.full_disks, total_.hop_resets, total_.journal_drops, total_.commands,
         total_.commands_succeeded, total_.shared, static_cast<long long>(took.count()));
+    if (const SimResult::Replication& all = total_.replication; arguments_.sim.is_replicated) {
+      std::printf(
+          "%zu leader changes, %zu upgrades, %zu wipes, %zu restores, %zu joins, %zu drains\n",
+          all.leader_changes, all.upgrades, all.wipes, all.restores, all.joins, all.drains);
+    }
     for (const std::uint64_t seed : failed_) {
       std::printf("failed: --seed %llu\n", static_cast<unsigned long long>(seed));
     }
@@ -184,6 +200,11 @@ class Series {
     total_.commands += result.commands;
     total_.commands_succeeded += result.commands_succeeded;
     total_.shared += result.shared;
+    using Counts = SimResult::Replication;
+    for (const auto count : {&Counts::leader_changes, &Counts::upgrades, &Counts::wipes,
+                             &Counts::restores, &Counts::joins, &Counts::drains}) {
+      total_.replication.*count += result.replication.*count;
+    }
     total_.summary.sent += result.summary.sent;
     total_.summary.acked += result.summary.acked;
     total_.summary.unknown += result.summary.unknown;
@@ -223,7 +244,8 @@ int main(int argc, char** argv) {
   naru::test::Arguments arguments;
   if (!naru::test::parse(argc, argv, arguments)) {
     std::fprintf(stderr,
-                 "usage: %s [--cluster] [--seed N [--verbose]] [--seeds N [--from M]] [--steps N] "
+                 "usage: %s [--cluster | --replicated] [--seed N [--verbose]] [--seeds N [--from "
+                 "M]] [--steps N] "
                  "[--twice]\n"
                  "       [--long] [--disk-never-full] [--plant NAME] [--plants] [--detect NODES]\n",
                  argv[0]);

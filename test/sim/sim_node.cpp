@@ -51,23 +51,69 @@ void SimNode::trust_routes(Instant until) {
   routes_.set_good_until(for_ever ? until : options_.clock.local(until));
 }
 
+std::function<StoreMillis(WallMillis)> SimNode::store_time_of(Instant now) const {
+  return [ahead = wall(now) - store_now(now)](WallMillis at) { return at - ahead; };
+}
+
+void SimNode::recover_lanes(std::uint64_t node, Instant now) {
+  const auto leads = [this](LaneId lane) {
+    return options_.member == 0 ||
+           (options_.file != nullptr ? options_.file->leads(options_.member, lane)
+                                     : options_.homes[lane] == options_.member);
+  };
+  RecoveryTarget target{
+      [&](LaneId lane) -> LaneState& { return home_of(lane).lane(lane); },
+      [&](BytesView topic, std::uint64_t version, storage::MessageRef message) {
+        home_of(cluster::lane_of(topic)).load_retained(topic, version, std::move(message));
+      },
+      routes_,
+      horizon_,
+      leads,
+      node,
+      [&](const Arrived& arrived) { home_of(arrived.lane).load(arrived); },
+      [&](MemberNumber away, std::uint64_t number, BytesView row) {
+        auto hop = read_spooled(row);
+        if (hop) home_of(lane_of_sender(*hop)).spool().load(away, number, std::move(*hop));
+        return hop.has_value();
+      }};
+  if (replication_) replication_->recovery().adapt(target);
+  const auto recovered = recover(disk_, target);
+  NARU_CHECK(recovered.has_value());
+  recovered_ = *recovered;
+  horizon_.begin();
+  if (replication_) {
+    storage::Batch rows;
+    replication_->recovery().finish(recovered_, options_.is_restored, rows);
+    replication_->recovery().date_streams(store_time_of(now));
+    NARU_CHECK(disk_.commit(rows, storage::Durability::synced).has_value());
+    return;
+  }
+  if (options_.is_restored) skip_restored_offsets(disk_, target, wall(now));
+  storage::Horizon unused;
+  FilterIndex ignored;
+  for (LaneId lane = 0; lane < cluster::lane_count; ++lane) followers_.emplace_back(lane);
+  const RecoveryTarget copy{[&](LaneId lane) -> LaneState& { return followers_[lane]; },
+                            [](BytesView, std::uint64_t, const storage::MessageRef&) {}, ignored,
+                            unused, target.leads};
+  NARU_CHECK(recover(disk_, copy).has_value());
+  for (const auto& shard : shards_) {
+    shard->lanes().on_applied = [this](const storage::Record& record) { follow(record); };
+  }
+}
+
 void SimNode::start(Instant at) {
-  const Instant now = options_.clock.local(at);
+  const Instant now = now_ = options_.clock.local(at);
   const auto node = storage::begin_incarnation(disk_, node_id << 16 | options_.member);
   NARU_CHECK(node.has_value());
   if (options_.member != 0) {
     routes_.begin_telling();
     if (options_.file != nullptr) {
       place(options_.file->directory);
+      peers_.hold(options_.file->directory.is_replicated());
     } else {
       peers_.place(options_.homes, options_.members);
     }
   }
-  const auto leads = [this](LaneId lane) {
-    return options_.member == 0 ||
-           (options_.file != nullptr ? options_.file->leads(options_.member, lane)
-                                     : options_.homes[lane] == options_.member);
-  };
   for (std::size_t i = 0; i < options_.rules.size(); ++i) {
     for (const Bytes& filter : options_.rules[i].from) {
       routes_.add(filter, {i, 0, 0, Route::Kind::rule, 2});
@@ -85,43 +131,17 @@ void SimNode::start(Instant at) {
     shards_.back()->encode_hops = options_.encode_hops;
   }
   if (options_.file != nullptr) place(options_.file->directory);  // Its terms, too.
-  const RecoveryTarget target{
-      [&](LaneId lane) -> LaneState& { return home_of(lane).lane(lane); },
-      [&](BytesView topic, std::uint64_t version, storage::MessageRef message) {
-        home_of(cluster::lane_of(topic)).load_retained(topic, version, std::move(message));
-      },
-      routes_,
-      horizon_,
-      leads,
-      node->node,
-      [&](const Arrived& arrived) { home_of(arrived.lane).load(arrived); },
-      [&](MemberNumber away, std::uint64_t number, BytesView row) {
-        auto hop = read_spooled(row);
-        if (hop) home_of(lane_of_sender(*hop)).spool().load(away, number, std::move(*hop));
-        return hop.has_value();
-      }};
-  const auto recovered = recover(disk_, target);
-  NARU_CHECK(recovered.has_value());
-  recovered_ = *recovered;
-  if (options_.is_restored) skip_restored_offsets(disk_, target, wall(now));
-  horizon_.begin();
-  storage::Horizon unused;
-  FilterIndex ignored;
-  for (LaneId lane = 0; lane < cluster::lane_count; ++lane) followers_.emplace_back(lane);
-  const RecoveryTarget copy{[&](LaneId lane) -> LaneState& { return followers_[lane]; },
-                            [](BytesView, std::uint64_t, const storage::MessageRef&) {}, ignored,
-                            unused, target.leads};
-  NARU_CHECK(recover(disk_, copy).has_value());
-  for (const auto& shard : shards_) {
-    shard->lanes().on_applied = [this](const storage::Record& record) { follow(record); };
+  if (options_.file != nullptr && options_.file->directory.is_replicated()) {
+    make_replication(node->incarnation);
   }
+  recover_lanes(node->node, now);
   const std::size_t sources = options_.shards + (options_.file != nullptr ? 1u : 0u);
   committer_.emplace(disk_, recovered_.next_journal_number, sources, rng_.fork());
-  if (options_.file != nullptr) make_moves(node->node, node->incarnation);
+  if (replication_) replication_->start(disk_, options_.file->directory);
+  if (options_.file != nullptr && !replication_) make_moves(node->node, node->incarnation);
   for (const auto& shard : shards_) {
     shard->begin_turn(now, store_now(now), wall(now));
-    shard->lanes().date_streams(
-        [ahead = wall(now) - store_now(now)](WallMillis wall) { return wall - ahead; });
+    shard->lanes().date_streams(store_time_of(now));
     shard->start();
   }
   if (moves_) moves_->on_directory(now);
@@ -130,7 +150,7 @@ void SimNode::start(Instant at) {
 // ---- sockets -----------------------------------------------------------------------------------
 
 void SimNode::adopt(std::uint16_t shard, LinkId link, Bytes unread) {
-  const ConnectionId id = connection_id(shards_[shard]->settings(), ++connections_);
+  const ConnectionId id = connection_id(shards_[shard]->settings(), ++counts_.connections);
   Socket& socket = sockets_[shard][id];
   socket.link = link;
   socket.arrived = std::move(unread);
@@ -241,11 +261,12 @@ void SimNode::read_sockets(std::uint16_t shard) {
 
 void SimNode::turn(std::uint16_t shard, Instant at) {
   const Instant now = options_.clock.local(at);
-  ++turns_;
+  ++counts_.turns;
   now_ = now;
   if (shard == 0) {
     for (const auto& each : std::exchange(settled_, {})) each();
     if (moves_) moves_->step(now);
+    if (replication_) replication_->step();
   }
   ShardCore& core = *shards_[shard];
   core.begin_turn(now, store_now(now), wall(now));
@@ -255,21 +276,6 @@ void SimNode::turn(std::uint16_t shard, Instant at) {
   while (more) {
     core.end_turn();
     more = carry_out(shard);
-  }
-}
-
-void SimNode::change_horizon(const std::vector<HorizonChange>& changes) {
-  using Kind = HorizonChange::Kind;
-  for (const HorizonChange& each : changes) {
-    switch (each.kind) {
-      case Kind::session_opened: horizon_.open_session(each.lane, each.number); break;
-      case Kind::session_passed: horizon_.pass(each.lane, each.number, each.through); break;
-      case Kind::session_ended: horizon_.end_session(each.lane, each.number); break;
-      case Kind::outbox_opened: horizon_.open_outbox(each.lane, each.number, each.origin); break;
-      case Kind::outbox_closed: horizon_.close_outbox(each.lane, each.number, each.origin); break;
-      case Kind::origin_opened: horizon_.open_origin(each.lane, each.origin); break;
-      case Kind::origin_closed: horizon_.close_origin(each.lane, each.origin); break;
-    }
   }
 }
 
@@ -286,10 +292,12 @@ void SimNode::fetch(std::uint16_t shard, Fetch& wanted) {
 
 bool SimNode::carry_out(std::uint16_t shard) {
   ShardOutput& output = shards_[shard]->output();
-  change_horizon(std::exchange(output.horizon, {}));
+  for (const HorizonChange& each : std::exchange(output.horizon, {}))
+    change_horizon(horizon_, each);
   if (std::exchange(output.resume_commits, false)) committer_->resume(shard);
   submitted_[shard] += output.units.size();
   if (!output.units.empty()) committer_->submit(shard, std::exchange(output.units, {}));
+  if (replication_) replication_->core().propose(shards_[shard]->lanes().take_proposals());
   tell_news();
   for (auto& [place, hops] : output.hops.take_away()) send(shard, place, std::move(hops), now_);
   for (std::uint16_t to = 0; to < options_.shards; ++to) {
@@ -350,6 +358,7 @@ void SimNode::step_committer(Instant now, Duration sync_time) {
   const auto outcomes = committer_->step(now, sync_time);
   if (outcomes.empty()) return;
   if (moves_ && !outcomes.back().empty()) moves_->on_outcomes(outcomes.back());
+  if (replication_ && !outcomes.back().empty()) replication_->core().on_outcomes(outcomes.back());
   for (std::size_t shard = 0; shard < options_.shards; ++shard) {
     auto& box = boxes_[shard].outcomes;
     box.insert(box.end(), outcomes[shard].begin(), outcomes[shard].end());
@@ -372,11 +381,12 @@ std::size_t SimNode::drop_journal() {
 
 bool SimNode::idle() const {
   const bool has_mail = !settled_.empty() || !std::ranges::all_of(boxes_, &SimMail::empty);
-  return !has_mail && committer_->idle() && (!moves_ || moves_->idle());
+  return !has_mail && committer_->idle() && (!moves_ || moves_->idle()) &&
+         (!replication_ || replication_->is_idle());
 }
 
 void SimNode::crash(bool by_lanes) {
-  if (by_lanes) committer_->crash_by_lanes();
+  if (by_lanes && !replication_) committer_->crash_by_lanes();  // Replicas write whole batches.
 }
 
 // Which records a unit held is known to its shard alone, so that the dead process is told that all

@@ -27,6 +27,7 @@
 #include "test/sim/sim_mail.hpp"
 #include "test/sim/sim_moves.hpp"
 #include "test/sim/sim_node_options.hpp"
+#include "test/sim/sim_replication.hpp"
 
 namespace naru::test {
 
@@ -78,6 +79,7 @@ class SimNode {
   std::vector<broker::Answered> take_answered() { return std::exchange(answered_, {}); }
 
   SimMoves* moves() { return moves_.get(); }
+  SimReplication* replication() { return replication_.get(); }  // Null unless it is replicated.
   broker::ShardCore& shard(std::uint16_t number) { return *shards_[number]; }
   std::uint16_t shards() const { return options_.shards; }
   broker::LaneShard& home_of(broker::LaneId lane) {
@@ -86,7 +88,7 @@ class SimNode {
   const broker::Recovered& recovered() const { return recovered_; }
   // A copy of the lane made from its records alone, each encoded, decoded and applied twice.
   const broker::LaneState& follower_of(broker::LaneId lane) const { return followers_[lane]; }
-  std::uint64_t turns() const { return turns_; }
+  std::uint64_t turns() const { return counts_.turns; }
   // It stood still since that moment: its lease with the others is over a while later.
   void trust_routes(Instant until);
   // The times of a node whose clocks are right. They go on while it is down, and everybody knows.
@@ -105,19 +107,24 @@ class SimNode {
   using Sockets = std::map<broker::ConnectionId, Socket>;
 
   WallMillis wall(Instant local) const;
+  std::function<StoreMillis(WallMillis)> store_time_of(Instant now) const;
   void follow(const storage::Record& record);
   void adopt(std::uint16_t shard, LinkId link, Bytes unread);
   void feed(std::uint16_t shard, broker::ConnectionId id, Socket& socket, BytesView fresh);
   void take_mail(std::uint16_t shard);
   void read_sockets(std::uint16_t shard);
   bool carry_out(std::uint16_t shard);
-  void change_horizon(const std::vector<broker::HorizonChange>& changes);
   void fetch(std::uint16_t shard, broker::Fetch& wanted);
   void drop(std::uint16_t shard, broker::ConnectionId id);
   // Each shard takes it over in its next turn; what follows from that, in the one after.
   void use_view(std::function<void()> done = [] {});
   void tell_all(broker::MemberNumber peer);
   void make_moves(std::uint64_t id, std::uint32_t incarnation);
+  void make_replication(std::uint32_t incarnation);
+  void recover_lanes(std::uint64_t node, Instant now);
+  void on_replicated_directory(const cluster::Directory& directory);
+  bool is_removed(broker::MemberNumber peer) const;
+  void forget_removed(const cluster::Directory& directory);
   void on_directory(const cluster::Directory& directory);
   void place(const cluster::Directory& directory);
   void tell_news();
@@ -145,8 +152,11 @@ class SimNode {
   std::map<LinkId, Ending> endings_;
   std::optional<ModelCommitter> committer_;
   std::unique_ptr<SimMoves> moves_;
+  std::unique_ptr<SimReplication> replication_;
   broker::Recovered recovered_;
-  std::uint64_t connections_ = 0, turns_ = 0;
+  struct Counts {
+    std::uint64_t connections = 0, turns = 0;
+  } counts_;
   Instant now_;
 };
 

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "broker/replication/replication_host.hpp"
 #include "broker/rules/rule.hpp"
 #include "broker/session/context/shard_settings.hpp"
 
@@ -32,6 +33,7 @@ struct SimNodeOptions {
   bool encode_hops = false;
   bool is_restored = false;  // The disk is a backup.
   broker::RuleSet rules;
+  broker::ReplicationSettings replication;  // Its member number is filled in.
   // Where it belongs to a cluster: its number there, and who is home to each lane.
   broker::MemberNumber member = 0;
   std::vector<broker::MemberNumber> homes, members;

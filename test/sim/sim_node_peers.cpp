@@ -81,6 +81,7 @@ void SimNode::use_view(std::function<void()> done) {
 void SimNode::place(const cluster::Directory& directory) {
   options_.homes = cluster::homes_of(directory);
   peers_.place(directory);
+  if (directory.is_replicated()) return;
   for (const auto& shard : shards_) shard->lanes().handover().set_terms(terms_of(directory));
 }
 
@@ -107,10 +108,57 @@ void SimNode::make_moves(std::uint64_t id, std::uint32_t incarnation) {
   moves_ = std::make_unique<SimMoves>(std::move(node), options_.member, rng_.fork());
 }
 
+void SimNode::make_replication(std::uint32_t incarnation) {
+  SimReplication::Node node;
+  node.now = [this] { return now_; };
+  node.wall = [this] { return wall(now_); };
+  node.send = [this](MemberNumber to, Bytes mail) {
+    tell_news();
+    away_.emplace_back(to, std::move(mail));
+  };
+  node.submit = [this](std::vector<storage::CommitUnit> units, bool resumes) {
+    if (resumes) committer_->resume(options_.shards);
+    committer_->submit(options_.shards, std::move(units));
+  };
+  node.post = [this](LaneId lane, std::function<void(ShardCore&)> work) {
+    boxes_[lane % options_.shards].posted.push_back(std::move(work));
+  };
+  node.use_leaders = [this](const std::vector<MemberNumber>& leaders, bool is_paused,
+                            std::function<void()> done) {
+    peers_.use_leaders(leaders);
+    peers_.hold(is_paused);
+    use_view(std::move(done));
+  };
+  node.adopt = [this](const cluster::Directory& directory) { on_directory(directory); };
+  options_.replication.raft.self = options_.member;
+  options_.replication.planted = options_.settings.planted;
+  replication_ = std::make_unique<SimReplication>(std::move(node), options_.replication, horizon_,
+                                                  routes_, rng_.fork());
+  NARU_CHECK(
+      replication_->recovery().read(disk_, options_.file->directory, incarnation).has_value());
+}
+
+void SimNode::on_replicated_directory(const cluster::Directory& directory) {
+  place(directory);
+  replication_->core().on_directory(directory);
+  const Bytes placed = encode_mail(mail::Placed{cluster::encode_directory(directory)});
+  peers_.view().each_node([&](MemberNumber peer) { away_.emplace_back(peer, placed); });
+  use_view([this, directory] { forget_removed(directory); });
+}
+
+void SimNode::forget_removed(const cluster::Directory& directory) {
+  for (const cluster::DirectoryMember& each : directory.members) {
+    if (!each.removed) continue;
+    routes_.hear(each.number, {.kind = RouteNews::Kind::all, .filter = {}});
+    routes_.hear(each.number, {.kind = RouteNews::Kind::all_told, .filter = {}});
+  }
+}
+
 // As NodeCluster does: others hear of it ahead of what rests on it.
 void SimNode::on_directory(const cluster::Directory& directory) {
   if (cluster::compare(options_.file->directory, directory) != cluster::Succession::newer) return;
   options_.file->directory = directory;
+  if (replication_) return on_replicated_directory(directory);
   bool inherits = false;
   for (LaneId lane = 0; lane < cluster::lane_count; ++lane) {
     const bool was_lost = directory.find(options_.homes[lane])->removed;
@@ -125,11 +173,7 @@ void SimNode::on_directory(const cluster::Directory& directory) {
     for (const MemberNumber peer : informed_) away_.emplace_back(peer, encode_mail(mail::Routes{}));
   };
   use_view([=, this] {
-    for (const cluster::DirectoryMember& each : directory.members) {
-      if (!each.removed) continue;
-      routes_.hear(each.number, {.kind = RouteNews::Kind::all, .filter = {}});
-      routes_.hear(each.number, {.kind = RouteNews::Kind::all_told, .filter = {}});
-    }
+    forget_removed(directory);
     if (!inherits) return announce();
     moves_->await_groups([this, announce] {
       peers_.end_rebuild();
@@ -148,7 +192,7 @@ void SimNode::remove_member(MemberNumber peer) {
 }
 
 void SimNode::meet(MemberNumber peer) {
-  if (moves_) {
+  if (options_.file != nullptr) {
     const Bytes directory = cluster::encode_directory(options_.file->directory);
     away_.emplace_back(peer, encode_mail(mail::Placed{directory}));
   }
@@ -157,7 +201,7 @@ void SimNode::meet(MemberNumber peer) {
 
 void SimNode::tell_all(MemberNumber peer) {
   tell_news();
-  if (moves_) {
+  if (options_.file != nullptr) {
     const Bytes directory = cluster::encode_directory(options_.file->directory);
     away_.emplace_back(peer, encode_mail(mail::Placed{directory}));
   }
@@ -167,10 +211,12 @@ void SimNode::tell_all(MemberNumber peer) {
 
 void SimNode::hear(MemberNumber peer, BytesView bytes, Instant at) {
   const Instant now = options_.clock.local(at);
+  now_ = now;
   NodeMail mail;
   NARU_CHECK(decode_mail(bytes, mail));
   if (const auto* const greeting = std::get_if<mail::Greeting>(&mail)) {
     peers_.greeted(peer, greeting->shards);
+    if (replication_) replication_->meet(peer);
     use_view([this, peer] { tell_all(peer); });  // Every fence from now on goes there, too.
   } else if (const auto* const routes = std::get_if<mail::Routes>(&mail)) {
     for (const RouteNews& news : routes->news) routes_.hear(peer, news);
@@ -180,30 +226,34 @@ void SimNode::hear(MemberNumber peer, BytesView bytes, Instant at) {
   } else if (const auto* const placed = std::get_if<mail::Placed>(&mail)) {
     cluster::Directory directory;
     NARU_CHECK(cluster::decode_directory(placed->directory, directory));
-    now_ = now;
-    peers_.placed(peer, cluster::homes_of(directory));
+    if (!replication_) peers_.placed(peer, cluster::homes_of(directory));
     on_directory(directory);
   } else if (const auto* const moving = std::get_if<mail::Moving>(&mail)) {
-    moves_->on_message(peer, moving->message, clocks_[peer], now);
+    if (moves_) return moves_->on_message(peer, moving->message, clocks_[peer], now);
+    NARU_CHECK(replication_->core().on_frame(peer, moving->message));
+  } else if (const auto* const leading = std::get_if<mail::Leading>(&mail)) {
+    NARU_CHECK(replication_->core().on_mail(peer, leading->message));
   } else {
     const auto& hops = std::get<mail::Hops>(mail);
     const StoreMillis sent_at = clocks_[peer].when(hops.sent_at, store_now(now));
     auto came = std::make_shared<std::vector<Hop>>();
     NARU_CHECK(decode_hops(hops, sent_at, *came));
-    boxes_[hops.shard].posted.emplace_back([came](ShardCore& core) {
-      for (Hop& hop : *came) core.on_far_hop(hop);
+    boxes_[hops.shard].posted.emplace_back([came, peer](ShardCore& core) {
+      for (Hop& hop : *came) core.on_far_hop(hop, peer);
     });
   }
 }
 
 void SimNode::doubt(MemberNumber peer, bool is_quiet) {
+  if (is_removed(peer)) return;
   peers_.quiet(peer, is_quiet);
   use_view();
 }
 
 void SimNode::lose(MemberNumber peer) {
   ++losses_[peer];
-  peers_.lost(peer);
+  if (!is_removed(peer)) peers_.lost(peer);
+  if (replication_) replication_->lose(peer);
   clocks_.erase(peer);
   informed_.erase(peer);
   routes_.lose(peer);
@@ -216,7 +266,12 @@ void SimNode::lose(MemberNumber peer) {
   use_view();
 }
 
+bool SimNode::is_removed(MemberNumber peer) const {
+  return replication_ && !cluster::is_member(options_.file->directory, peer);
+}
+
 void SimNode::learn_death(MemberNumber peer) {
+  if (is_removed(peer)) return;
   peers_.died(peer);
   use_view();
 }

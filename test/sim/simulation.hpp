@@ -26,6 +26,7 @@ struct SimOptions {
   // Of a cluster: how many nodes (0: the seed says), and how long it lasts instead of `steps`.
   std::size_t nodes = 0;
   Duration time{0};
+  bool is_replicated = false;  // Of a cluster.
   bool disk_may_fill = true;
   bool verbose = false;
   broker::PlantedFault planted = broker::PlantedFault::none;
@@ -39,6 +40,9 @@ struct SimResult {
   std::size_t commands = 0, commands_succeeded = 0;
   std::size_t shared = 0;  // Messages that members of groups got.
   std::size_t steps = 0;
+  struct Replication {
+    std::size_t leader_changes = 0, wipes = 0, restores = 0, joins = 0, drains = 0, upgrades = 0;
+  } replication;
 };
 
 class Simulation {

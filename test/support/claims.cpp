@@ -32,6 +32,13 @@ const Subscription* entitling(const Timeline& run, const Session& session, const
   return nullptr;
 }
 
+bool moved_between(const Timeline& run, std::size_t from, std::size_t to) {
+  const auto begin = run.history.records().begin();
+  return std::any_of(begin + static_cast<std::ptrdiff_t>(from),
+                     begin + static_cast<std::ptrdiff_t>(to),
+                     [](const Record& each) { return each.event == Event::lanes_moved; });
+}
+
 bool fault_between(const Timeline& run, std::size_t from, std::size_t to) {
   const auto first = std::lower_bound(run.faults.begin(), run.faults.end(), from);
   return first != run.faults.end() && *first < to;

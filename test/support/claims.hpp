@@ -22,6 +22,8 @@ std::size_t copies_allowed(const Timeline& run, const Session& session, const Pu
 // The subscription that entitles the session to a publish of that QoS; null if there is none.
 const Subscription* entitling(const Timeline& run, const Session& session, const Publish& publish,
                               std::size_t sent);
+// Whether a lane changed its leader.
+bool moved_between(const Timeline& run, std::size_t from, std::size_t to);
 // A crash or a power loss.
 bool fault_between(const Timeline& run, std::size_t from, std::size_t to);
 // Whether the disk was full at some time: what was refused then and sent again comes later.

@@ -29,7 +29,8 @@ struct Step {
 // What is known of one command, record by record.
 class Fate {
  public:
-  explicit Fate(StoreMillis on_the_way) : on_the_way_(on_the_way) {}
+  Fate(StoreMillis on_the_way, StoreMillis replicas_apart)
+      : on_the_way_(on_the_way), replicas_apart_(replicas_apart) {}
   // Empty, or what is wrong with this record.
   std::string on(const CommandRecord& record) {
     switch (record.event) {
@@ -88,8 +89,8 @@ class Fate {
     if (!first && !is_late && (broker::has_ended(before) || state <= before)) return "went back";
     const bool has_ended =
         on_the_way_ != 0 && expires_at_ <= record.at;  // Wherever its lane moves.
-    if (!has_ended &&
-        (record.expires_at < expires_at_ || record.expires_at > expires_at_ + on_the_way_)) {
+    if (!has_ended && (record.expires_at + replicas_apart_ < expires_at_ ||
+                       record.expires_at > expires_at_ + on_the_way_)) {
       return "is not the one that was there";
     }
     if (state == CommandState::delivered && !received_) return "was delivered to nobody";
@@ -97,7 +98,8 @@ class Fate {
       return "is what its device never said";
     }
     if (state == CommandState::cancelled && !cancel_asked_) return "was cancelled by nobody";
-    if (state == CommandState::expired && record.at < expires_at_) return "expired too early";
+    if (state == CommandState::expired && record.at + replicas_apart_ < expires_at_)
+      return "expired too early";
     return {};
   }
 
@@ -124,7 +126,7 @@ class Fate {
     return record.number == 0 ? "" : "is not what was sent";
   }
 
-  StoreMillis on_the_way_;
+  StoreMillis on_the_way_, replicas_apart_;
   std::size_t asked_ = 0, refused_ = 0;
   bool promised_ = false, cancel_asked_ = false;
   bool left_ = false, received_ = false;
@@ -148,11 +150,13 @@ std::string line_of(const CommandRecord& record) {
   return line;
 }
 
-Violations check_commands(const CommandHistory& history, StoreMillis on_the_way) {
+Violations check_commands(const CommandHistory& history, StoreMillis on_the_way,
+                          StoreMillis replicas_apart) {
   std::map<std::string, Fate> fates;
   std::map<std::string, std::string> wrong;  // The first of each command.
   for (const CommandRecord& record : history) {
-    const std::string what = fates.try_emplace(record.command, on_the_way).first->second.on(record);
+    const std::string what =
+        fates.try_emplace(record.command, on_the_way, replicas_apart).first->second.on(record);
     if (!what.empty()) wrong.emplace(record.command, what);
   }
   for (const auto& [command, fate] : fates) {

@@ -55,6 +55,8 @@ std::string line_of(const CommandRecord& record);
 // what was refused is not there.
 // In a cluster each of them may be on its way between two nodes: a device's word, for as long as
 // the home of its commands is away, and what is told of time or of a cancellation for `on_the_way`.
-Violations check_commands(const CommandHistory& history, StoreMillis on_the_way = 0);
+// A replica's expiry time may be earlier than another's by `replicas_apart`.
+Violations check_commands(const CommandHistory& history, StoreMillis on_the_way = 0,
+                          StoreMillis replicas_apart = 0);
 
 }  // namespace naru::test

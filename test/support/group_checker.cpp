@@ -252,6 +252,8 @@ class GroupCheck {
   void check_settled(const Publish& publish, const std::vector<const Copy*>& copies) {
     // What was on its way when something broke is seen behind that.
     if (copies.empty() || fault_between(run_, publish.sent, copies.back()->received)) return;
+    if (run_.history.is_replicated && moved_between(run_, publish.sent, copies.back()->received))
+      return;
     std::set<std::size_t> settled;
     for (const Copy* const copy : copies) {
       const Record& record = records_[copy->received];

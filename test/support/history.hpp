@@ -101,6 +101,8 @@ class History {
   void merge(const History& other);
   std::string line(std::size_t index) const;  // One record for people.
   std::uint64_t digest() const;               // Equal for equal runs.
+  // A new leader does not know the acknowledgements that its predecessor had not committed.
+  bool is_replicated = false;
   bool several_nodes = false;  // Who changes its node may overtake what it sent with QoS 0.
   // Then a DISCONNECT is on disk, which no fault can undo; and how far clocks of nodes differ.
   Duration settled_after = Millis{100}, clocks_apart{0};

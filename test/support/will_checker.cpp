@@ -14,13 +14,6 @@ struct WillFate {
   std::size_t registered = never, due = never, cancelled = never;
 };
 
-bool moved_between(const Timeline& run, std::size_t from, std::size_t to) {
-  const auto begin = run.history.records().begin();
-  return std::any_of(begin + static_cast<std::ptrdiff_t>(from),
-                     begin + static_cast<std::ptrdiff_t>(to),
-                     [](const Record& each) { return each.event == Event::lanes_moved; });
-}
-
 // After a crash the broker waits ten seconds for a client to return, and where its lane has moved;
 // who returns may keep or lose the will, so nothing is certain then. The crash may have come before
 // it knew of the client's end. Each crash meanwhile begins that wait anew, after the time it is

@@ -127,6 +127,7 @@ std::vector<MetricEntry> metric_list() {
   list.push_back({info_name, gauge, info_help, {"version"}});
   list_rows(list, node_rows);
   list_rows(list, member_rows());
+  list_rows(list, replica_rows());
   list_rows(list, counter_rows());
   list_rows(list, command_rows());
   list_rows(list, stream_rows, "stream");
@@ -144,6 +145,7 @@ Bytes metrics_text(const Scrape& scrape) {
   expose_sample(out, info_name, {{"version", scrape.version}}, 1);
   expose(out, node_rows, scrape.node);
   expose(out, member_rows(), scrape.members);
+  expose(out, replica_rows(), scrape.replicas);
   expose(out, counter_rows(), scrape.counters);
   expose(out, command_rows(), scrape.commands);
   expose(out, stream_rows, scrape.streams);

@@ -10,6 +10,7 @@
 
 #include "broker/api/query/lane_tally.hpp"
 #include "broker/api/query/member_facts.hpp"
+#include "broker/api/query/replication_facts.hpp"
 
 namespace naru::broker {
 
@@ -44,6 +45,7 @@ struct SourceStats {
 struct Scrape {
   NodeStats node;
   MemberTally members;
+  ReplicaTally replicas;
   ShardCounters counters;
   CommandTally commands;
   std::vector<LabelledStats<StreamTotals>> streams;

@@ -149,6 +149,7 @@ awaitable<Scrape> gather_scrape(Control* control) {
   add_sources(scrape, facts.sources);
   add_store(scrape, store);
   scrape.members = tally_members(control->members());
+  scrape.replicas = tally_replicas(control->replication());
   co_return scrape;
 }
 

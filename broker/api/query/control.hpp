@@ -37,12 +37,21 @@ class Control {
   virtual ~Control() = default;
   virtual std::vector<MemberFacts> members() const { return {}; }  // Of no cluster: none.
   // It will not come back, and what it kept is lost: its lanes begin anew on other nodes.
-  virtual void give_up_member(std::uint16_t) {}
-  virtual LaneControl* lanes() { return nullptr; }                    // Of no cluster: none.
+  // `is_forced`: in a replicated cluster, without the consent of a majority.
+  virtual void give_up_member(std::uint16_t, bool /*is_forced*/) {}
+  // Raises the cluster to the replicated level. Only the leader of lane 0 can.
+  virtual void begin_replication() {}
+  virtual LaneControl* lanes() { return nullptr; }  // Of no cluster: none.
+  // Returns nothing unless the cluster is replicated.
+  std::optional<ReplicationStatus> replication() {
+    return lanes() == nullptr ? std::nullopt : lanes()->replication();
+  }
   virtual FarRoutes far_routes(const FarQuery&) const { return {}; }  // Of other nodes.
   virtual std::uint16_t shards() const = 0;
   virtual std::uint16_t shard_of(BytesView device_or_key) const = 0;  // Of its lane.
   // The number of another node that is home to the lane of this key; 0: this one is.
+  // Returns no_leader while a replicated lane has none.
+  static constexpr std::uint16_t no_leader = 0xffff;
   virtual std::uint16_t home_elsewhere(BytesView) const { return 0; }
   // What that node answers. Empty: it cannot be reached, or was lost before it had answered.
   virtual awaitable<std::optional<HttpResponse>> pass_on(std::uint16_t, HttpRequest) {

@@ -6,8 +6,10 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
+#include "broker/replication/replication_status.hpp"
 
 namespace naru::broker {
 
@@ -28,6 +30,8 @@ class LaneControl {
   // does, and keeps what it has.
   virtual void drain(bool begins) = 0;
   virtual MovingFacts moving() const = 0;
+  // Returns nothing unless the cluster is replicated.
+  virtual std::optional<ReplicationStatus> replication() const { return std::nullopt; }
 };
 
 }  // namespace naru::broker

@@ -50,6 +50,7 @@ constexpr auto rows = std::to_array<RouteRow>({
   {"DELETE", "v1/drain",                   end_drain},
   {"GET",    "v1/routes",                  list_routes, "limit after node topic"},
   {"POST",   "v1/cluster",                 found_cluster},
+  {"POST",   "v1/cluster/upgrade",         upgrade_cluster},
   {"GET",    "v1/clients",                 list_clients, "limit after connected local", no_key, merge_clients},
   {"GET",    "v1/clients/*",               get_client, "guest", owner},
   {"DELETE", "v1/clients/*/connection",    kick_client, "reason", owner},
@@ -75,6 +76,10 @@ constexpr auto rows = std::to_array<RouteRow>({
   {"GET",    "v1/streams/*/consumers",     list_consumers, "local"},
   {"PUT",    "v1/streams/*/consumers/*",   put_consumer, "local", consumer},
   {"DELETE", "v1/streams/*/consumers/*",   forget_consumer, "", consumer},
+  {"GET",    "v1/records/*",               list_records, "limit after", key_of_record_set},
+  {"GET",    "v1/records/*/*",             get_record, "", key_of_record_set},
+  {"PUT",    "v1/records/*/*",             put_record, "if_version", key_of_record_set},
+  {"DELETE", "v1/records/*/*",             delete_record, "if_version", key_of_record_set},
   {"GET",    "v1/sinks",                   list_sinks, "local", no_key, merge_sinks},
   {"POST",   "v1/sinks/*/pause",           pause_sink, "local"},
   {"POST",   "v1/sinks/*/resume",          resume_sink, "local"},
@@ -99,6 +104,9 @@ Bytes written(const std::vector<Bytes>& path) {
 }
 
 HttpResponse no_answer(const Control& control, std::uint16_t home) {
+  if (home == Control::no_leader) {
+    return refuse(503, "the lane of this resource has no leader; try again, or see naru status");
+  }
   const std::vector<MemberFacts> members = control.members();
   const auto member = std::ranges::find(members, home, &MemberFacts::number);
   const Bytes address = member != members.end() ? " (" + member->address + ")" : "";
@@ -108,6 +116,7 @@ HttpResponse no_answer(const Control& control, std::uint16_t home) {
 }
 
 Answer pass_on(Call call, std::uint16_t home) {
+  if (home == Control::no_leader) co_return no_answer(*call.control, home);
   if (call.request.passed_on) {
     co_return refuse(421, "node " + std::to_string(home) +
                               " owns this resource, but the request went to another node; try "

@@ -10,6 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/query/control.hpp"
+#include "broker/api/query/replication_facts.hpp"
 #include "broker/api/v1/routes.hpp"
 #include "broker/session/shard_core.hpp"
 
@@ -62,7 +63,12 @@ std::vector<std::string> reasons_not_ready(Control& control, const ShardHealths&
     reasons.push_back("shard " + std::to_string(shard) + " did not answer within " +
                       std::to_string(tick_seconds) + " s");
   }
-  if (std::ranges::count(shards, ShardHealth::paused) != 0) {
+  const std::optional<ReplicationStatus> replication = control.replication();
+  if (replication && !replication->has_majority) {
+    reasons.push_back(minority_problem(*replication));
+  } else if (replication && replication->is_witness) {
+    reasons.emplace_back("this node is a witness and accepts no clients");
+  } else if (std::ranges::count(shards, ShardHealth::paused) != 0) {
     reasons.emplace_back(
         "QoS 1 and 2 publishes are paused until this node knows the subscriptions of all members; "
         "see naru nodes");

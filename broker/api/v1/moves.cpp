@@ -9,6 +9,7 @@
 
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/control.hpp"
+#include "broker/api/query/replication_facts.hpp"
 #include "broker/api/v1/routes.hpp"
 #include "broker/session/shard_core.hpp"
 #include "cluster/lanes/lane_id.hpp"
@@ -53,6 +54,30 @@ Json moving_json(const MovingFacts& moving) {
   return json;
 }
 
+HttpResponse no_such_lane(std::uint16_t lane) {
+  return refuse(404, "there is no lane " + std::to_string(lane) + "; lanes are numbered 0 to " +
+                         std::to_string(cluster::lane_count - 1));
+}
+
+std::uint16_t own_number(const std::vector<MemberFacts>& members) {
+  return std::ranges::find(members, "self", &MemberFacts::state)->number;
+}
+
+// Any node can ask the cluster log to change the lanes' preferred leader.
+HttpResponse move_replicated(LaneControl& control, const ReplicationStatus& status,
+                             const Wanted& wanted, const std::vector<MemberFacts>& members) {
+  const std::uint16_t highest = std::ranges::max(wanted.lanes);
+  if (highest >= cluster::lane_count) return no_such_lane(highest);
+  if (!status.has_majority) return refuse(503, minority_problem(status));
+  const MemberFacts& to = *std::ranges::find(members, wanted.to, &MemberFacts::number);
+  if (std::ranges::count(status.may_lead, wanted.to) == 0 || (!to.linked && to.state != "self")) {
+    return refuse(409, "node " + std::to_string(wanted.to) +
+                           " cannot lead lanes: it is a witness, drained or unreachable");
+  }
+  control.move(wanted.lanes, wanted.to);
+  return reply(Json{{"from", {own_number(members)}}}, 202);
+}
+
 }  // namespace
 
 // POST /v1/lanes/moves {"lanes": [...], "to": NODE}: each is given away by the node it is on.
@@ -66,14 +91,13 @@ Answer move_lanes(Call call) {
   if (to == members.end()) {
     co_return refuse(404, "there is no node " + std::to_string(wanted->to) + "; see naru nodes");
   }
+  if (const auto status = control->replication()) {
+    co_return move_replicated(*control, *status, *wanted, members);
+  }
   std::map<std::uint16_t, std::vector<std::uint16_t>> homes;
   for (const std::uint16_t lane : wanted->lanes) {
     const MemberFacts* const home = find_home(members, lane);
-    if (home == nullptr) {
-      co_return refuse(404, "there is no lane " + std::to_string(lane) +
-                                "; lanes are numbered 0 to " +
-                                std::to_string(cluster::lane_count - 1));
-    }
+    if (home == nullptr) co_return no_such_lane(lane);
     if (home->number != wanted->to)
       homes[home->state == "self" ? std::uint16_t{0} : home->number].push_back(lane);
   }
@@ -96,9 +120,7 @@ Answer move_lanes(Call call) {
                                              ", which leads some of these lanes, is unreachable");
       }
     }
-    const auto self = std::ranges::find_if(
-        members, [](const MemberFacts& member) { return member.state == "self"; });
-    from.push_back(home == 0 ? self->number : home);
+    from.push_back(home == 0 ? own_number(members) : home);
   }
   co_return reply(body, 202);
 }
@@ -138,12 +160,20 @@ Answer get_drain(Call call) {
   auto asking = ask_all<std::uint64_t>(call.control, question);
   const std::vector<std::uint64_t> waiting = co_await std::move(asking);
   const std::uint64_t spooled = std::accumulate(waiting.begin(), waiting.end(), std::uint64_t{0});
+  const auto status = control->replication();
+  const std::size_t needing =
+      status ? groups_needing(*status, own_number(call.control->members())) : 0;
   Json body = moving_json(moving);
+  if (needing != 0) {
+    body["failure"] =
+        std::to_string(needing) + " lanes would lose their majority without this node";
+  }
   body["draining"] = moving.draining;
   body["lanes"] = lanes;
   body["connections"] = moving.connections;
   body["spooled"] = spooled;  // Of its clients, for nodes that are away.
-  body["safe"] = moving.draining && lanes == 0 && moving.connections == 0 && spooled == 0;
+  body["safe"] =
+      moving.draining && lanes == 0 && moving.connections == 0 && spooled == 0 && needing == 0;
   co_return reply(body);
 }
 

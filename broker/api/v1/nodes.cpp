@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/query/control.hpp"
+#include "broker/api/query/replication_facts.hpp"
 #include "broker/api/v1/routes.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
@@ -42,6 +43,40 @@ awaitable<bool> await_gone(Control* control, std::uint16_t number, Patience pati
   }
 }
 
+// With a majority, the cluster log removes it and nothing is lost.
+Answer forget_replica(Call call, std::uint16_t number, ReplicationStatus status, bool is_forced) {
+  const std::string name = std::to_string(number);
+  if (!status.has_majority && !is_forced) {
+    co_return refuse(409,
+                     "this node does not reach a majority, so the others may still be running "
+                     "across a network partition. If node " +
+                         name + " is permanently lost, run `naru nodes --forget " + name +
+                         " --force`; messages that only lost nodes had stored are then lost");
+  }
+  // A lane can lose its majority while the cluster log keeps its own.
+  const std::vector<MemberFacts> members = call.control->members();
+  const auto is_reached = [&](std::uint16_t voter) {
+    const auto member = std::ranges::find(members, voter, &MemberFacts::number);
+    return member != members.end() && (member->state == "self" || member->linked);
+  };
+  const auto cannot_elect = [&](const LaneStatus& lane) {
+    return lane.leader == 0 &&
+           2 * std::ranges::count_if(lane.voters, is_reached) <= std::ssize(lane.voters);
+  };
+  const bool forces =
+      is_forced && (!status.has_majority || std::ranges::any_of(status.groups, cannot_elect));
+  call.control->give_up_member(number, forces);
+  if (!forces) {
+    auto waiting = await_gone(call.control, number, Patience{call.request, gone_seconds});
+    const bool is_gone = co_await std::move(waiting);
+    if (!is_gone) co_return refuse(503, "node " + name + " is still a member; try again");
+  }
+  co_return reply(Json{{"forgotten", number},
+                       {"lanes", 0},
+                       {"replicas", replicas_on(status, number)},
+                       {"forced", forces}});
+}
+
 }  // namespace
 
 Json nodes_json(const std::vector<MemberFacts>& members) {
@@ -71,6 +106,10 @@ Answer forget_node(Call call) {
   }
   const auto forced = flag_parameter(call.request.query, "force");
   if (!forced) co_return refuse(forced.error());
+  if (auto status = call.control->replication()) {
+    Answer forgetting = forget_replica(call, lost->number, std::move(*status), *forced);
+    co_return co_await std::move(forgetting);
+  }
   const auto seen = std::ranges::count_if(
       members, [](const MemberFacts& each) { return each.state == "self" || each.linked; });
   const auto away = std::ranges::count(members, "left", &MemberFacts::state);  // In good order.
@@ -97,7 +136,7 @@ Answer forget_node(Call call) {
                               ", which assigns the lanes, is unreachable");
   }
   const std::size_t lanes = lost->lanes.size();
-  call.control->give_up_member(lost->number);
+  call.control->give_up_member(lost->number, false);
   auto waiting = await_gone(call.control, lost->number, Patience{call.request, gone_seconds});
   const bool is_gone = co_await std::move(waiting);
   if (!is_gone)
@@ -112,16 +151,35 @@ Answer list_lanes(Call call) {
   for (const MemberFacts& member : call.control->members()) {
     for (const std::uint16_t lane : member.lanes) homes.at(lane) = member.number;
   }
+  const std::optional<ReplicationStatus> status = call.control->replication();
   Json json;
   Json& lanes = json["lanes"] = Json::array();
   for (std::size_t lane = 0; lane < homes.size(); ++lane) {
     if (!key.empty() && cluster::lane_of(key) != lane) continue;
     lanes.push_back({{"lane", lane}, {"node", homes[lane]}});
+    if (!status) continue;
+    lanes.back()["replicas"] = status->groups[lane].voters;
+    lanes.back()["in_sync"] = status->groups[lane].in_sync;
   }
   co_return reply(json);
 }
 
-Answer list_nodes(Call call) { co_return reply(nodes_json(call.control->members())); }
+Answer list_nodes(Call call) {
+  Json json = nodes_json(call.control->members());
+  const std::optional<ReplicationStatus> status = call.control->replication();
+  if (!status) co_return reply(json);
+  for (Json& node : json["nodes"])
+    node["replicas"] = replicas_on(*status, node["number"].get<std::uint16_t>());
+  const ReplicaTally tally = tally_replicas(status);
+  json["replication"] = {{"has_majority", status->has_majority},
+                         {"complete", tally.complete},
+                         {"degraded", tally.degraded},
+                         {"leaderless", tally.leaderless},
+                         {"settled", replication_problems(*status).empty()}};
+  for (const std::string& problem : replication_problems(*status))
+    json["problems"].push_back(problem);
+  co_return reply(json);
+}
 
 // A node that belongs to none yet answers by broker/api/v1/waiting_api.cpp.
 Answer found_cluster(Call call) {

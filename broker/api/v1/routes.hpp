@@ -26,6 +26,7 @@ Answer list_nodes(Call call);
 Answer list_lanes(Call call);
 Answer forget_node(Call call);
 Answer found_cluster(Call call);
+Answer upgrade_cluster(Call call);
 
 // moves.cpp
 Answer move_lanes(Call call);
@@ -82,6 +83,13 @@ inline constexpr BytesView redriver = "redrive";  // The consumer that remembers
 Answer list_sinks(Call call);
 Answer pause_sink(Call call);
 Answer resume_sink(Call call);
+
+// record_set.cpp
+BytesView key_of_record_set(const HttpRequest& request);
+Answer list_records(Call call);
+Answer get_record(Call call);
+Answer put_record(Call call);
+Answer delete_record(Call call);
 
 // configuration.cpp
 Answer reload_configuration(Call call);

@@ -26,6 +26,7 @@ struct FarMail {
   StoreMillis sent_at = 0;  // By this node's store time.
   // Of their stream. Set by a shard that cannot read hops of it; then it takes none behind them.
   std::shared_ptr<std::atomic<bool>> is_unreadable;
+  MemberNumber sender = 0;
 };
 
 class ClusterHost {

@@ -58,6 +58,7 @@ std::uint64_t digest_of(const ClusterConfig& config) {
   std::ranges::sort(members);
   Bytes text = config.name;
   for (const std::string& each : members) text += '\n' + each;
+  if (config.founds_replicated()) text += "\nreplicated";
   return std::uint64_t{crc32c(text)} << 32 | crc32c(text + '\n');
 }
 
@@ -215,8 +216,11 @@ void NodeCluster::begin() {
   if (kept_.joined) cluster_ = kept_.joined->cluster;
   const std::size_t places = finder_.is_listed(here_) ? config_.members.size() : 0;
   gossip_->start(cluster_, self_, row_.incarnation, here_, rng_.fork());
-  const cluster::Founding::Settings settings{
-      {self_, here_}, config_.name, digest_of(config_), static_cast<std::uint16_t>(places)};
+  const cluster::Founding::Settings settings{{self_, here_},
+                                             config_.name,
+                                             digest_of(config_),
+                                             static_cast<std::uint16_t>(places),
+                                             config_.founds_replicated()};
   founding_ =
       std::make_unique<cluster::Founding>(settings, std::move(kept_), rng_.fork(), clock_.now());
   if (places == 1) founding_->found_alone();
@@ -318,12 +322,12 @@ void NodeCluster::on_gossip() {
 void NodeCluster::follow_members() {
   const std::set<NodeId> gone_before = std::exchange(gone_, {});
   std::vector<cluster::PeerAddress> wanted;
-  follow_at_ = Instant::never();
+  due_.follow = Instant::never();
   for (const auto& [node, each] : gossip_->membership().members()) {
     const Instant relies_until = peers_->peer_leased_until(node);
     const bool is_doubtful =
         each.row.state == cluster::MemberState::dead && clock_.now() < relies_until;
-    if (is_doubtful) follow_at_ = std::min(follow_at_, relies_until);
+    if (is_doubtful) due_.follow = std::min(due_.follow, relies_until);
     if (is_doubtful || each.row.state <= cluster::MemberState::suspect) {
       wanted.push_back({node, each.row.address});
       continue;

@@ -24,6 +24,7 @@
 
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/steady_timer.hpp>
+#include <csignal>
 
 #include "broker/api/query/member_facts.hpp"
 #include "broker/app/cluster/cluster_file.hpp"
@@ -41,6 +42,11 @@
 
 namespace naru::broker {
 
+class NodeReplication;
+
+// A node sends itself this signal to be started again within its process.
+inline int restart_signal() { return SIGRTMIN + 1; }
+
 class NodeCluster final : public cluster::PeersHost {
  public:
   struct Places {
@@ -55,13 +61,19 @@ class NodeCluster final : public cluster::PeersHost {
   const cluster::NodeId& self() const { return self_; }
   cluster::move::Kept moving() const;  // Lanes, when the last run ended. Before serve().
   void serve(ClusterHost& host, LaneCarrier& carrier, const ClusterMoves::Start& start);
-  LaneControl* lanes() { return moves_.get(); }  // Behind serve().
+  void serve(ClusterHost& host, NodeReplication& replication, const ClusterMoves::Start& start);
+  LaneControl* lanes() { return moves_.get(); }  // Behind serve(); null if it is replicated.
+  boost::asio::io_context& context() { return context_; }
+  // Raises the directory to the replicated level. Every node then restarts; see restart_signal().
+  void begin_replication();
   void stop();
 
   void send(Place place, std::uint32_t losses, std::vector<Hop>& hops, StoreMillis now);
   void ask(MemberNumber member, passed::Request request, NodeCalls::Told told);
   std::vector<MemberFacts> members() const;
-  void give_up(MemberNumber member);  // It will not come back: its lanes begin anew elsewhere.
+  // It will not come back. Without replication its lanes begin anew elsewhere. `is_forced` skips
+  // the cluster log, which has lost its majority.
+  void give_up(MemberNumber member, bool is_forced);
   MemberNumber home_of(LaneId lane) const;
   void set_keys(std::vector<Bytes> keys);
 
@@ -70,7 +82,7 @@ class NodeCluster final : public cluster::PeersHost {
   void peer_lost(const cluster::NodeId& node, cluster::LinkClass kind) override;
   void peer_message(const cluster::NodeId& node, cluster::LinkClass kind,
                     BytesView message) override;
-  void peer_acknowledged(const cluster::NodeId&) override { tell_on(); }
+  void peer_acknowledged(const cluster::NodeId&) override;
   void link_reset(const cluster::NodeId& node) override;
 
  private:
@@ -86,6 +98,10 @@ class NodeCluster final : public cluster::PeersHost {
   void carry_out();
   void on_directory(const cluster::Directory& directory);
   void on_directory_applied(const cluster::Directory& directory, bool gains, bool inherits);
+  void on_replicated_directory(const cluster::Directory& directory);
+  void forget_removed(const cluster::Directory& directory);
+  void on_mail(const cluster::NodeId& node, MemberNumber peer, NodeMail& mail, std::size_t bytes);
+  const cluster::NodeId& node_of(MemberNumber member) const;
   void tell_what_is_wanted();
   void greet(const cluster::NodeId& node);
   void follow_service(const cluster::NodeId& node);
@@ -142,9 +158,13 @@ class NodeCluster final : public cluster::PeersHost {
   ClusterHost* host_ = nullptr;
   std::uint16_t shards_ = 0;
   std::optional<PeerStates> states_;
+  // One of the two is set once the node serves, by the feature level at its start.
   std::unique_ptr<ClusterMoves> moves_;
+  NodeReplication* replication_ = nullptr;
   bool facts_changed_ = true;  // Since note_facts().
-  Instant look_at_, ask_at_, health_at_, leave_at_ = Instant::never(), follow_at_ = leave_at_;
+  struct Deadlines {
+    Instant look, ask, health, leave = Instant::never(), follow = Instant::never();
+  } due_;
   // Of several threads.
   std::atomic<bool> stopping_ = false;
   std::atomic<int> views_open_ = 0;  // That not every shard has taken over yet.

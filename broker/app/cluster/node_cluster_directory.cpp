@@ -8,7 +8,9 @@
 #include <boost/asio/post.hpp>
 
 #include "broker/app/cluster/node_cluster.hpp"
+#include "broker/app/cluster/node_replication.hpp"
 #include "cluster/lanes/lane_places.hpp"
+#include "cluster/lanes/replica_plan.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
@@ -18,6 +20,7 @@ using cluster::LinkClass, cluster::NodeId;
 
 namespace {
 
+constexpr Millis restart_delay{200};
 constexpr Seconds leave_after{10};  // A cluster that does not take this node.
 
 // Who leads a lane rests on it, and votes do.
@@ -33,6 +36,7 @@ void write_row(const std::string& directory, const ClusterRow& row) {
 ClusterView first_view(const cluster::Directory& directory, const NodeId& self,
                        std::uint16_t shards) {
   PeerStates states{directory.find(self)->number, shards};
+  states.hold(directory.is_replicated());
   states.place(directory);
   return states.view();
 }
@@ -50,12 +54,14 @@ void NodeCluster::carry_out() {
         founding_->on_stored();
       } else if (auto* const belongs = std::get_if<cluster::Founding::Belongs>(&output)) {
         on_directory(belongs->directory);
+      } else if (auto* const applies = std::get_if<cluster::Founding::Applies>(&output)) {
+        if (replication_ != nullptr) replication_->core().controller().admit(applies->node);
       } else {
         const auto& refused = std::get<cluster::Founding::Refused>(output);
         log(Severity::warning, "another cluster",
             {{"node", to_text(refused.peer)}, {"why", refused.reason}});
         const bool waits_in_vain = !founding_->directory() && !cluster_.is_nobody();
-        if (waits_in_vain) leave_at_ = std::min(leave_at_, clock_.now() + leave_after);
+        if (waits_in_vain) due_.leave = std::min(due_.leave, clock_.now() + leave_after);
       }
     }
     outputs = founding_->take_outputs();
@@ -87,6 +93,7 @@ void NodeCluster::on_directory(const cluster::Directory& directory) {
     ::kill(::getpid(), SIGTERM);
     return;
   }
+  if (directory.is_replicated()) return on_replicated_directory(directory);
   const std::vector<MemberNumber> homes = states_->homes();
   states_->place(directory);
   const bool has_moved = !homes.empty() && homes != states_->homes();
@@ -114,15 +121,41 @@ void NodeCluster::on_directory(const cluster::Directory& directory) {
   note_facts();  // Whoever has seen lanes arrive may ask for the next move at once.
 }
 
-// Every shard has the new view. Until then a publish had to match the routes of a removed member,
-// or it would have been acknowledged without being stored.
-void NodeCluster::on_directory_applied(const cluster::Directory& directory, bool gains,
-                                       bool inherits) {
+void NodeCluster::on_replicated_directory(const cluster::Directory& directory) {
+  if (replication_ == nullptr || replication_->core().needs_restart_for(directory)) {
+    const char* const reason =
+        replication_ == nullptr ? "the cluster is now replicated" : "a member was removed by force";
+    log(Severity::notice, "restarting", {{"reason", reason}});
+    // The response to the operator's request, and the directory for the peers, leave first.
+    const auto timer = std::make_shared<asio::steady_timer>(context_, restart_delay);
+    return timer->async_wait(
+        [timer](const boost::system::error_code&) { ::kill(::getpid(), restart_signal()); });
+  }
+  states_->place(directory);
+  replication_->core().on_directory(directory);
+  for (const NodeId& node : gone_) {
+    if (member(node) != nullptr) states_->died(member(node)->number);
+  }
+  use_view([this, directory] {
+    asio::post(context_, [this, directory] { forget_removed(directory); });
+  });
+  for (const NodeId& node : std::set{open_}) greet(node);
+  note_facts();
+}
+
+void NodeCluster::forget_removed(const cluster::Directory& directory) {
   const std::vector<RouteNews> nothing_wanted{{.kind = RouteNews::Kind::all, .filter = {}},
                                               {.kind = RouteNews::Kind::all_told, .filter = {}}};
   for (const cluster::DirectoryMember& each : directory.members) {
     if (each.removed) hear(each.number, nothing_wanted);
   }
+}
+
+// Every shard has the new view. Until then a publish had to match the routes of a removed member,
+// or it would have been acknowledged without being stored.
+void NodeCluster::on_directory_applied(const cluster::Directory& directory, bool gains,
+                                       bool inherits) {
+  forget_removed(directory);
   if (inherits) {
     moves_->await_groups([this] {
       states_->end_rebuild();
@@ -173,6 +206,60 @@ void NodeCluster::serve(ClusterHost& host, LaneCarrier& carrier, const ClusterMo
   });
 }
 
+const NodeId& NodeCluster::node_of(MemberNumber number) const {
+  static const NodeId nobody;
+  const cluster::DirectoryMember* const known = founding_->directory()->find(number);
+  return known == nullptr ? nobody : known->at.node;
+}
+
+void NodeCluster::serve(ClusterHost& host, NodeReplication& replication,
+                        const ClusterMoves::Start& start) {
+  NodeReplication::Cluster cluster;
+  cluster.frames.send = [this](MemberNumber to, BytesView piece) {
+    return peers_->send(node_of(to), LinkClass::bulk, piece);
+  };
+  cluster.frames.unacknowledged = [this](MemberNumber to) -> std::optional<std::uint64_t> {
+    if (!calls_.is_open(node_of(to))) return std::nullopt;
+    const auto [acknowledged, end] = peers_->progress(node_of(to), LinkClass::bulk);
+    return end - acknowledged;
+  };
+  cluster.send_mail = [this](MemberNumber to, Bytes mail) {
+    const std::lock_guard lock{mutex_};
+    put_news();
+    put(to, std::move(mail));
+  };
+  cluster.use_leaders = [this](const std::vector<MemberNumber>& leaders, bool is_paused,
+                               std::function<void()> done) {
+    states_->use_leaders(leaders);
+    states_->hold(is_paused);
+    use_view(std::move(done));
+  };
+  cluster.adopt = [this](const cluster::Directory& committed) {
+    founding_->adopt(committed);
+    carry_out();
+  };
+  cluster.store_now = [&host] { return host.store_now(); };
+  cluster.listen = start.listen;
+  asio::post(context_, [this, &host, &replication, cluster, start] {
+    host_ = &host;
+    shards_ = start.shards;
+    states_.emplace(start.self, shards_).hold(true);
+    replication_ = &replication;
+    replication.start(cluster, start.directory);
+    on_directory(*founding_->directory());
+  });
+}
+
+void NodeCluster::begin_replication() {
+  asio::post(context_, [this] {
+    cluster::Directory next = *founding_->directory();
+    if (next.is_replicated()) return;
+    cluster::begin_replication(next, false);
+    ++next.number;
+    if (founding_->change(next)) carry_out();
+  });
+}
+
 // By lanes that have come, too: nobody publishes before it knows that. Who is still being told of
 // everything hears it in the end.
 void NodeCluster::tell_what_is_wanted() {
@@ -183,9 +270,15 @@ void NodeCluster::tell_what_is_wanted() {
   }
 }
 
-void NodeCluster::give_up(MemberNumber number) {
-  asio::post(context_, [this, number] {
+void NodeCluster::give_up(MemberNumber number, bool is_forced) {
+  asio::post(context_, [this, number, is_forced] {
     cluster::Directory next = *founding_->directory();
+    if (replication_ != nullptr) {
+      if (!is_forced) return replication_->core().controller().remove(number);
+      cluster::abandon_member(next, number);
+      founding_->adopt(next);
+      return carry_out();
+    }
     std::vector<MemberNumber> heirs;
     for (const cluster::DirectoryMember& each : next.members) {
       const bool is_there = each.at.node == self_ || open_.contains(each.at.node);

@@ -7,6 +7,7 @@
 
 #include <boost/asio/post.hpp>
 
+#include "broker/app/cluster/node_replication.hpp"
 #include "cluster/lanes/lane_places.hpp"
 #include "storage/base/log.hpp"
 #include "storage/base/tagged.hpp"
@@ -49,6 +50,11 @@ void NodeCluster::peer_opened(const NodeId& node, LinkClass kind, std::uint32_t)
   }
 }
 
+void NodeCluster::peer_acknowledged(const NodeId&) {
+  tell_on();
+  if (replication_ != nullptr) replication_->on_acknowledged();
+}
+
 // What it had said before it was a member, or while it hung, counts now.
 void NodeCluster::greet(const NodeId& node) {
   const cluster::DirectoryMember* const known = member(node);
@@ -80,6 +86,10 @@ void NodeCluster::peer_lost(const NodeId& node, LinkClass kind) {
     founding_->on_peer_gone(node);
     return carry_out();
   }
+  const cluster::DirectoryMember* const ever =
+      states_ ? founding_->directory()->find(node) : nullptr;
+  const bool replicates = replication_ != nullptr && ever != nullptr;
+  if (kind == LinkClass::bulk && replicates) replication_->close_frames(ever->number);
   if (kind == LinkClass::bulk) return calls_.lost(node);
   if (open_.erase(node) == 0) return;
   facts_changed_ = true;
@@ -89,6 +99,7 @@ void NodeCluster::peer_lost(const NodeId& node, LinkClass kind) {
   greeted_.erase(node);
   early_.erase(node);
   const cluster::DirectoryMember* const known = member(node);
+  if (known == nullptr && replicates) replication_->core().lose(ever->number);
   if (!states_ || known == nullptr) return;
   std::erase_if(telling_, [&](const auto& each) { return each.first.first == known->number; });
   {
@@ -99,6 +110,7 @@ void NodeCluster::peer_lost(const NodeId& node, LinkClass kind) {
   }
   log(Severity::notice, "peer lost", {{"number", known->number}, {"node", to_text(node)}});
   states_->lost(known->number);
+  if (replicates) replication_->core().lose(known->number);
   // Its routes go when every shard knows that it is lost. Until then a publish must match them, or
   // nothing would record that its subscribers missed the message.
   use_view([this, past = routes_.past_of_lost(known->number)] {
@@ -109,6 +121,8 @@ void NodeCluster::peer_lost(const NodeId& node, LinkClass kind) {
 void NodeCluster::link_reset(const NodeId& node) {
   gossip_->with(
       [&](cluster::Membership& membership, Instant now) { membership.suspect_link(node, now); });
+  const cluster::DirectoryMember* const known = replication_ != nullptr ? member(node) : nullptr;
+  if (known != nullptr) replication_->core().suspect(known->number);
 }
 
 void NodeCluster::peer_message(const NodeId& node, LinkClass kind, BytesView message) {
@@ -130,7 +144,11 @@ void NodeCluster::peer_message(const NodeId& node, LinkClass kind, BytesView mes
     }
     return;
   }
-  const MemberNumber peer = known->number;
+  on_mail(node, known->number, mail, message.size());
+}
+
+void NodeCluster::on_mail(const NodeId& node, MemberNumber peer, NodeMail& mail,
+                          std::size_t bytes) {
   if (const auto* const greeting = std::get_if<mail::Greeting>(&mail)) {
     greeted(peer, greeting->shards);
   } else if (const auto* const routes = std::get_if<mail::Routes>(&mail)) {
@@ -156,17 +174,22 @@ void NodeCluster::peer_message(const NodeId& node, LinkClass kind, BytesView mes
     if (!cluster::decode_directory(placed->directory, told.directory)) {
       return peers_->refuse(node);
     }
-    states_->placed(peer, cluster::homes_of(told.directory));
+    if (!told.directory.is_replicated()) states_->placed(peer, cluster::homes_of(told.directory));
     founding_->on_message(node, told, clock_.now());
     carry_out();
   } else if (const auto* const busy = std::get_if<mail::Busy>(&mail)) {
     traffic_.said(node, busy->is_busy);
     use_view();
   } else if (const auto* const moving = std::get_if<mail::Moving>(&mail)) {
-    const bool is_read = moves_->on_message(peer, moving->message, traffic_.clock_of(node));
+    const bool is_read =
+        !moves_ || moves_->on_message(peer, moving->message, traffic_.clock_of(node));
+    if (!is_read) peers_->refuse(node);
+  } else if (const auto* const leading = std::get_if<mail::Leading>(&mail)) {
+    const bool is_read =
+        replication_ == nullptr || replication_->core().on_mail(peer, leading->message);
     if (!is_read) peers_->refuse(node);
   } else {
-    put_far(node, std::move(std::get<mail::Hops>(mail)), message.size());
+    put_far(node, std::move(std::get<mail::Hops>(mail)), bytes);
   }
 }
 
@@ -180,13 +203,15 @@ void NodeCluster::put_far(const NodeId& node, mail::Hops&& mail, std::size_t byt
       asio::post(context_, [this, node, open] { traffic_.worked_off(node, open); });
     };
   }
-  host_->put_far({std::move(mail), sent_at, traffic_.unreadable(node)}, std::move(done));
+  host_->put_far({std::move(mail), sent_at, traffic_.unreadable(node), member(node)->number},
+                 std::move(done));
 }
 
 // First our shards count it in: a fence from then on goes there, too. Then it gets what there is.
 void NodeCluster::greeted(MemberNumber peer, std::uint16_t shards) {
   if (shards == 0 || shards > limits::shards) return;
   states_->greeted(peer, shards);
+  if (replication_ != nullptr) replication_->core().meet(peer);
   use_view([this, peer] { asio::post(context_, [this, peer] { tell_all(peer, 0); }); });
 }
 
@@ -209,13 +234,10 @@ void NodeCluster::tell_all(MemberNumber peer, MemberNumber of) {
 // all of them would take longer than others wait for a word of this thread, and on a slow link all
 // else would wait behind them. News of what changes meanwhile go between the parts.
 void NodeCluster::tell_on() {
-  const auto node_of = [&](const auto& telling) {
-    return founding_->directory()->find(telling.first.first)->at.node;
-  };
   const auto next = std::ranges::find_if(
-      telling_, [&](const auto& each) { return traffic_.is_near_mark(node_of(each)); });
+      telling_, [&](const auto& each) { return traffic_.is_near_mark(node_of(each.first.first)); });
   if (next == telling_.end()) return;
-  const NodeId node = node_of(*next);
+  const NodeId node = node_of(next->first.first);
   const auto [peer, of] = next->first;
   const std::size_t part = next->second++;
   const bool is_last = part + 1 == NodeRoutes::parts;
@@ -262,7 +284,7 @@ void NodeCluster::use_view(std::function<void()> done) {
     --views_open_;
     done();
   });
-  moves_->on_peers(std::move(reachable));
+  if (moves_) moves_->on_peers(std::move(reachable));
 }
 
 // ---- what is sent ------------------------------------------------------------------------------
@@ -318,6 +340,11 @@ void NodeCluster::ask(MemberNumber to, passed::Request request, NodeCalls::Told 
 }
 
 void NodeCluster::hear_call(const NodeId& node, BytesView message) {
+  if (FrameLinks::is_piece(message)) {
+    const cluster::DirectoryMember* const known = replication_ != nullptr ? member(node) : nullptr;
+    if (known != nullptr && !replication_->on_piece(known->number, message)) peers_->refuse(node);
+    return;
+  }
   PassedCall call;
   if (!decode_variant(message, call)) return peers_->refuse(node);
   if (host_ == nullptr || member(node) == nullptr) return;

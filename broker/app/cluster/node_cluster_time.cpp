@@ -7,6 +7,7 @@
 #include <boost/asio/post.hpp>
 
 #include "broker/app/cluster/node_cluster.hpp"
+#include "broker/app/cluster/node_replication.hpp"
 #include "cluster/net/addresses.hpp"
 #include "storage/base/log.hpp"
 
@@ -28,26 +29,27 @@ constexpr Seconds absence_most{10};    // Of one that others may still reach.
 
 void NodeCluster::on_time() {
   const Instant now = clock_.now();
-  if (now >= leave_at_) {
-    leave_at_ = Instant::never();
+  if (now >= due_.leave) {
+    due_.leave = Instant::never();
     if (!founding_->directory()) join({});  // Another one may answer.
   }
-  if (now >= look_at_) {
-    look_at_ = now + look_around_every;
+  if (now >= due_.look) {
+    due_.look = now + look_around_every;
     look_around();
   }
   if (now >= founding_->next_deadline()) {
     founding_->on_time(now);
     carry_out();
   }
-  if (now >= follow_at_) follow_members();
+  if (now >= due_.follow) follow_members();
   follow_links(now);
   miss_unlinked(now);
   calls_.on_time(now);
   ask_for_unheard(now);
-  if (states_) moves_->on_time();
-  if (host_ != nullptr && now >= health_at_) {
-    health_at_ = now + health_every;
+  if (states_ && moves_) moves_->on_time();
+  if (replication_ != nullptr) replication_->tick();
+  if (host_ != nullptr && now >= due_.health) {
+    due_.health = now + health_every;
     const std::uint32_t before = gossip_->membership().own().health.number;
     gossip_->with(
         [&](cluster::Membership& membership, Instant) { membership.set_health(host_->health()); });
@@ -137,15 +139,15 @@ void NodeCluster::look_around() {
 // What the lanes of a dead member want, whoever has heard it is asked.
 void NodeCluster::ask_for_unheard(Instant now) {
   const MemberNumber of = states_ ? states_->unheard() : MemberNumber{0};
-  if (of == 0 || now < ask_at_ || open_.empty()) return;
-  ask_at_ = now + ask_again;
+  if (of == 0 || now < due_.ask || open_.empty()) return;
+  due_.ask = now + ask_again;
   asked_ = *std::next(open_.begin(), static_cast<std::ptrdiff_t>(rng_.below(open_.size())));
   traffic_.send(asked_, encode_mail(mail::RoutesAsk{of}));
 }
 
 void NodeCluster::hear_of(const NodeId& from, const mail::RoutesOf& routes) {
   if (from != asked_ || routes.of != states_->unheard() || routes.news.empty()) return;
-  ask_at_ = clock_.now() + ask_again;  // There is more.
+  due_.ask = clock_.now() + ask_again;  // There is more.
   hear(routes.of, routes.news);
   if (routes.news.back().kind != RouteNews::Kind::all_told) return;
   log(Severity::notice, "dead member known", {{"number", routes.of}, {"by", to_text(from)}});
@@ -171,7 +173,9 @@ void NodeCluster::note_facts() {
       if (states_ && states_->is_dead(each.number)) one.state = "dead";
       one.unheard = states_ && states_->unheard() == each.number;
       for (LaneId lane = 0; lane < directory->lanes.size(); ++lane) {
-        if (directory->lanes[lane].home == each.number) one.lanes.push_back(lane);
+        const MemberNumber leader =
+            replication_ != nullptr ? states_->homes()[lane] : directory->lanes[lane].home;
+        if (leader == each.number) one.lanes.push_back(lane);
       }
       if (const auto found = members.find(each.at.node); found != members.end()) {
         one.state = to_text(found->second.row.state);

@@ -1,4 +1,5 @@
 #include "broker/app/node/bridge_services.hpp"
+#include "broker/session/context/bridge_lock_id.hpp"
 
 #include <sys/socket.h>
 
@@ -16,7 +17,7 @@ int BridgeServices::connect_here(const Bytes& client_id, const Bytes& user) {
   Handed handed;
   handed.fd = ends[1];
   handed.listener = &listener_;
-  handed.peer.address = "bridge";
+  handed.peer.address = own_bridge_address;
   handed.peer.names = std::make_shared<const PeerNames>(PeerNames{user, {}, {}});
   handed.peer.own_bridge = true;
   shards_[shard_of_key(shards_, client_id)]->put_handed(std::move(handed));

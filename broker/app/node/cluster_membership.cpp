@@ -6,6 +6,7 @@
 
 #include "broker/config/shared_settings.hpp"
 #include "storage/base/log.hpp"
+#include "storage/tables/schema.hpp"
 
 namespace naru::broker {
 
@@ -46,6 +47,36 @@ Result<void> ClusterMembership::join(const Config& config, const NodeStore& stor
   member = directory->find(cluster->self())->number;
   log(Severity::notice, "member of the cluster", {{"name", directory->name}, {"number", member}});
   return {};
+}
+
+Result<void> ClusterMembership::open_replicas(const Config& config, NodeStore& store,
+                                              SharedRoutes& routes, const Shards& shards) {
+  const bool has_logs = store.node.format == storage::replicated_store_format;
+  if (!directory || !directory->is_replicated()) {
+    if (!has_logs) return {};
+    return Error{Errc::invalid,
+                 "this store belongs to a replicated cluster, and may lack that cluster's newest "
+                 "data; start it with its cluster section and its file 'cluster'"};
+  }
+  ReplicationSettings own;
+  own.raft.self = member;
+  own.raft.election_timeout += 2 * config.commit_interval;  // A vote waits for two commits.
+  own.zone = config.cluster.zone;
+  own.is_witness = config.cluster.witness;
+  own.replace_after = config.cluster.replace_after;
+  if (config.memory_limit != 0) {
+    own.log_bytes =
+        static_cast<std::size_t>(std::min<std::uint64_t>(own.log_bytes, config.memory_limit / 8));
+  }
+  replication = std::make_unique<NodeReplication>(cluster->context(), own, store, routes, shards);
+  store.node.format = storage::replicated_store_format;
+  store.first_rows.put(storage::Family::meta, storage::node_key, storage::encode_row(store.node));
+  return replication->recovery().read(*store.look, *directory, store.node.incarnation);
+}
+
+LaneControl* ClusterMembership::lanes() const {
+  if (replication) return replication.get();
+  return cluster ? cluster->lanes() : nullptr;
 }
 
 std::vector<MemberFacts> ClusterMembership::members() const {

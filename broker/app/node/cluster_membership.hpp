@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "broker/app/cluster/node_cluster.hpp"
+#include "broker/app/cluster/node_replication.hpp"
 #include "broker/app/node/settings_watch.hpp"
 #include "broker/app/store/node_store.hpp"
 
@@ -20,8 +21,15 @@ struct ClusterMembership {
   // is a member. Returns Errc::unavailable if SIGTERM or SIGINT arrives first.
   Result<void> join(const Config& config, const NodeStore& store, SharedRoutes& routes);
 
+  // Reads the Raft logs, if the cluster is replicated. REQUIRES: join() has succeeded.
+  Result<void> open_replicas(const Config& config, NodeStore& store, SharedRoutes& routes,
+                             const Shards& shards);
+  // Returns null on a single node.
+  LaneControl* lanes() const;
   // Returns the lane moves that were in progress when the last run ended.
-  cluster::move::Kept moving() const { return cluster ? cluster->moving() : cluster::move::Kept{}; }
+  cluster::move::Kept moving() const {
+    return cluster && !replication ? cluster->moving() : cluster::move::Kept{};
+  }
   std::vector<MemberFacts> members() const;
   // Call when the configuration and its access files have been loaded.
   void use_settings(const Config& config) const;
@@ -29,8 +37,9 @@ struct ClusterMembership {
   std::unique_ptr<NodeCluster> cluster;
   std::unique_ptr<SettingsWatch> settings;
   std::unique_ptr<LaneCarrier> carrier;
-  std::optional<cluster::Directory> directory;  // As it was at the start.
-  MemberNumber member = 0;                      // This node's number.
+  std::unique_ptr<NodeReplication> replication;  // Null unless the cluster is replicated.
+  std::optional<cluster::Directory> directory;   // As it was at the start.
+  MemberNumber member = 0;                       // This node's number.
 };
 
 }  // namespace naru::broker

@@ -42,7 +42,7 @@ void ClusterServices::put_far(FarMail&& mail, std::function<void()> done) {
     if (!decode_hops(remote->hops, remote->sent_at, hops)) *remote->is_unreadable = true;
     if (*remote->is_unreadable) hops.clear();
     const bool is_stored = done && std::ranges::any_of(hops, adds_to_disk);
-    for (Hop& hop : hops) core.on_far_hop(hop);
+    for (Hop& hop : hops) core.on_far_hop(hop, remote->sender);
     if (done) pressure_.after_relief(is_stored, done);
   });
 }

@@ -35,6 +35,10 @@ std::int64_t last_clock_step_s(const storage::ClockRow& clock) {
 }  // namespace
 
 void Housekeeper::start() {
+  if (NodeReplication* const replication = membership_.replication.get()) {
+    journal_.ask_instead(
+        [replication](auto then) { replication->ask_journal_need(std::move(then)); });
+  }
   thread_ = std::thread([this] { run(); });
 }
 

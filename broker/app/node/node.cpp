@@ -8,6 +8,7 @@
 #include "broker/api/metrics/sys_topics.hpp"
 #include "broker/api/v1/api.hpp"
 #include "broker/app/store/stream_keeper.hpp"
+#include "broker/session/context/bridge_lock_id.hpp"
 #include "broker/session/state/recovery.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "cluster/lanes/lane_places.hpp"
@@ -92,6 +93,9 @@ ShardSettings Node::settings_of(const Config& config, std::uint16_t shard) const
   settings.command_prefix = config.command_prefix;
   settings.response_information = config.response_information;
   settings.bridge_clients = bridge_clients(config_.bridges);
+  for (const BridgeConfig& one : config_.bridges) {
+    if (membership_.cluster) settings.bridge_clients.push_back(bridge_lock_id(local_id(one)));
+  }
   settings.tables = rules_.tables();
   settings.disabled_rules = rules_.disabled();
   for (const StreamConfig& stream : config.streams) {
@@ -105,8 +109,11 @@ Result<void> Node::start() {
   config_.shards = shard_count(config_);
   auto step = look_at_store(config_, clock_.system(), store_, variation_.file_system);
   if (step) step = membership_.join(config_, store_, routes_);
+  if (step) step = membership_.open_replicas(config_, store_, routes_, shards_);
   if (step) step = load_rules_and_access();
   if (!step) return step;
+  // Raft counts on what a replica has acknowledged.
+  if (membership_.replication) config_.durability = storage::Durability::synced;
   membership_.use_settings(config_);
   create_shards();
   const auto recovered = recover_lanes();
@@ -153,7 +160,7 @@ Result<Recovered> Node::recover_lanes() {
     return shards_[lane % shards_.size()]->core().lanes();
   };
   const cluster::move::Kept moving = membership_.moving();
-  const RecoveryTarget target{
+  RecoveryTarget target{
       [&](LaneId lane) -> LaneState& { return home(lane).lane(lane); },
       [&](BytesView topic, std::uint64_t version, storage::MessageRef message) {
         home(cluster::lane_of(topic)).load_retained(topic, version, std::move(message));
@@ -171,9 +178,13 @@ Result<Recovered> Node::recover_lanes() {
         if (hop) home(lane_of_sender(*hop)).spool().load(node, number, std::move(*hop));
         return hop.has_value();
       }};
+  if (membership_.replication) membership_.replication->recovery().adapt(target);
   const auto recovered = recover(*store_.look, target);
   if (!recovered) return recovered.error();
-  if (store_.last_run.rollback != Rollback::none) {
+  const bool is_rolled_back = store_.last_run.rollback != Rollback::none;
+  if (membership_.replication) {
+    membership_.replication->recovery().finish(*recovered, is_rolled_back, store_.first_rows);
+  } else if (is_rolled_back) {
     log(Severity::notice, "store_rolled_back",
         {{"effect", "stream offsets and sequences continue at higher numbers"}});
     skip_rolled_back_offsets(target, store_.wall_at_start, store_.first_rows);
@@ -210,13 +221,15 @@ void Node::start_committer(std::uint64_t first_journal_number) {
   };
   threads_.committer =
       std::make_unique<storage::Committer>(*store_.kv, options, first_journal_number);
+  const auto check = [](const std::vector<storage::CommitOutcome>& outcomes) {
+    for (const storage::CommitOutcome& each : outcomes) {
+      if (each.failure && *each.failure != Errc::no_space) exit_on_store_failure(*each.failure);
+    }
+  };
   for (const auto& shard : shards_) {
     threads_.committer->add_source(
-        [this, &shard = *shard](std::vector<storage::CommitOutcome>&& outcomes) {
-          for (const storage::CommitOutcome& each : outcomes) {
-            if (each.failure && *each.failure != Errc::no_space)
-              exit_on_store_failure(*each.failure);
-          }
+        [this, check, &shard = *shard](std::vector<storage::CommitOutcome>&& outcomes) {
+          check(outcomes);
           shard.put_outcomes(std::move(outcomes));
           sinks_.wake();
           resources_.check_disk_for_less();  // A second is long for a fast writer.
@@ -226,18 +239,28 @@ void Node::start_committer(std::uint64_t first_journal_number) {
     membership_.carrier = std::make_unique<LaneCarrier>(store_, shards_, exit_on_store_failure);
     membership_.carrier->use(*threads_.committer);
   }
+  if (membership_.replication) {
+    const auto on_written = [this, check](const std::vector<storage::CommitOutcome>& outcomes) {
+      check(outcomes);
+      resources_.check_disk_for_less();
+    };
+    membership_.replication->use(*threads_.committer, *membership_.carrier, on_written,
+                                 [this] { sinks_.wake(); });
+  }
   threads_.committer->start();
 }
 
 void Node::start_shards() {
+  const auto store_time = [this](WallMillis received_at) {
+    return storage::latest_store_time(store_.clock, received_at, clock_.store_now());
+  };
+  if (membership_.replication) membership_.replication->recovery().date_streams(store_time);
   const cluster::move::Kept moving = membership_.moving();
   for (const auto& shard : shards_) {
     ShardCore& core = shard->core();
     if (moving.given) core.lanes().handover().close(moving.given->lanes);
     core.begin_turn(clock_.now(), clock_.store_now(), clock_.wall());
-    core.lanes().date_streams([this](WallMillis received_at) {
-      return storage::latest_store_time(store_.clock, received_at, clock_.store_now());
-    });
+    core.lanes().date_streams(store_time);
     core.start();
     shard->start();
   }
@@ -249,14 +272,23 @@ void Node::serve_cluster(const Recovered& recovered) {
       shard->post([edge = shard.get(), accepts](ShardCore&) { edge->set_listening(accepts); });
     }
   };
-  membership_.cluster->serve(cluster_services_, *membership_.carrier,
-                             {*membership_.directory, membership_.member, store_.node.incarnation,
-                              control_.shards(), listen, recovered.left_behind});
+  const ClusterMoves::Start start{*membership_.directory,
+                                  membership_.member,
+                                  store_.node.incarnation,
+                                  control_.shards(),
+                                  listen,
+                                  recovered.left_behind};
+  if (membership_.replication) {
+    membership_.cluster->serve(cluster_services_, *membership_.replication, start);
+  } else {
+    membership_.cluster->serve(cluster_services_, *membership_.carrier, start);
+  }
 }
 
 Result<void> Node::start_pipeline() {
-  auto step = bridges_.start(config_, store_);
-  if (step) step = sinks_.start(config_, *store_.kv, store_.node.node);
+  auto step = bridges_.start(config_, store_, membership_.cluster != nullptr);
+  if (step)
+    step = sinks_.start(config_, *store_.kv, store_.node.node, membership_.replication != nullptr);
   if (!step) return step;
   sources_.prepare(
       config_, store_.node.node, [this] { return clock_.store_now(); },
@@ -320,6 +352,7 @@ void Node::stop() {
   if (membership_.cluster) membership_.cluster->stop();
   if (threads_.committer) threads_.committer->stop();
   if (membership_.carrier) membership_.carrier->stop();
+  if (membership_.replication) membership_.replication->stop();
   access_.stop();
   if (threads_.reader) threads_.reader->join();
   if (threads_.copier) threads_.copier->join();

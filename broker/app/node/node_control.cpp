@@ -157,17 +157,23 @@ awaitable<Result<BackupTold>> NodeControl::backup(std::string directory) {
 
 // ---- other nodes -------------------------------------------------------------------------------
 
-void NodeControl::give_up_member(std::uint16_t number) {
-  if (node_.membership.cluster) node_.membership.cluster->give_up(number);
+void NodeControl::give_up_member(std::uint16_t number, bool is_forced) {
+  if (node_.membership.cluster) node_.membership.cluster->give_up(number, is_forced);
 }
 
-LaneControl* NodeControl::lanes() {
-  return node_.membership.cluster ? node_.membership.cluster->lanes() : nullptr;
+void NodeControl::begin_replication() {
+  if (node_.membership.cluster) node_.membership.cluster->begin_replication();
 }
+
+LaneControl* NodeControl::lanes() { return node_.membership.lanes(); }
 
 std::uint16_t NodeControl::home_elsewhere(BytesView key) const {
   if (!node_.membership.cluster) return 0;
-  const MemberNumber leader = node_.membership.cluster->home_of(cluster::lane_of(key));
+  const LaneId lane = cluster::lane_of(key);
+  const auto& replication = node_.membership.replication;
+  const MemberNumber leader =
+      replication ? replication->leader_of(lane) : node_.membership.cluster->home_of(lane);
+  if (leader == 0) return no_leader;
   return leader == node_.membership.member ? MemberNumber{0} : leader;
 }
 

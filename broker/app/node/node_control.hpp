@@ -20,7 +20,8 @@ class NodeControl final : public Control {
       : node_(node), shards_(shards), rules_(rules), sinks_(sinks), reloader_(reloader) {}
 
   std::vector<MemberFacts> members() const override { return node_.membership.members(); }
-  void give_up_member(std::uint16_t number) override;
+  void give_up_member(std::uint16_t number, bool is_forced) override;
+  void begin_replication() override;
   LaneControl* lanes() override;
   FarRoutes far_routes(const FarQuery& query) const override { return node_.routes.far(query); }
   std::uint16_t home_elsewhere(BytesView key) const override;

@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <utility>
 
+#include "broker/api/query/replication_facts.hpp"
 #include "storage/tables/journal.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -29,6 +30,10 @@ std::vector<std::string> gather_problems(const NodeStatus& node, const NodeFacts
   for (const SinkFacts& each : facts.sinks) add({problem_of(each)});
   for (const SourceFacts& each : facts.sources) add({problem_of(each)});
   add(member_problems(node.membership.members()));
+  if (node.membership.replication) {
+    if (const auto status = node.membership.replication->replication())
+      add(replication_problems(*status));
+  }
   return problems;
 }
 

@@ -39,19 +39,7 @@ void ShardServices::deliver(Place place, std::uint32_t losses, std::vector<Hop>&
 }
 
 void ShardServices::change_horizon(const std::vector<HorizonChange>& changes) {
-  using Kind = HorizonChange::Kind;
-  storage::Horizon& horizon = store_.horizon;
-  for (const HorizonChange& each : changes) {
-    switch (each.kind) {
-      case Kind::session_opened: horizon.open_session(each.lane, each.number); break;
-      case Kind::session_passed: horizon.pass(each.lane, each.number, each.through); break;
-      case Kind::session_ended: horizon.end_session(each.lane, each.number); break;
-      case Kind::outbox_opened: horizon.open_outbox(each.lane, each.number, each.origin); break;
-      case Kind::outbox_closed: horizon.close_outbox(each.lane, each.number, each.origin); break;
-      case Kind::origin_opened: horizon.open_origin(each.lane, each.origin); break;
-      case Kind::origin_closed: horizon.close_origin(each.lane, each.origin); break;
-    }
-  }
+  for (const HorizonChange& each : changes) broker::change_horizon(store_.horizon, each);
 }
 
 bool ShardServices::read_cached(Fetched& fetched) {

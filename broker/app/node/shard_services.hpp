@@ -43,6 +43,9 @@ class ShardServices final : public ShardHost {
   void submit(std::uint16_t shard, std::vector<storage::CommitUnit>&& units) override {
     threads_.committer->submit(shard, std::move(units));
   }
+  void propose(std::vector<LaneProposal> proposals) override {
+    membership_.replication->propose(std::move(proposals));
+  }
   void resume_commits(std::uint16_t shard) override { threads_.committer->resume(shard); }
   void change_horizon(const std::vector<HorizonChange>& changes) override;
   bool read_cached(Fetched& fetched) override;

@@ -10,6 +10,7 @@
 #include "broker/app/access/listeners.hpp"
 #include "broker/app/store/node_store.hpp"
 #include "broker/mqtt/bridge_path.hpp"
+#include "broker/session/context/bridge_lock_id.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
@@ -122,6 +123,17 @@ std::vector<std::string> faults_of_bridge_files(const Config& config, WallMillis
   std::vector<std::string> faults;
   for (const BridgeConfig& one : config.bridges) {
     if (!faults_of(one).empty()) continue;  // Its lines do not fit together, and that is told.
+    if (!config.cluster.name.empty() && one.remote_clientid.empty()) {
+      Problem& notice = notices.emplace_back();
+      notice.kind = Problem::Kind::notice;
+      notice.text = "connection " + one.name +
+                    ": its client id contains the host name, so each node of the cluster runs a "
+                    "bridge of its own; for one bridge, set the same remote_clientid on all nodes";
+      if (const SourceLine* const place = find_place(one.places, "connection")) {
+        notice.file = place->file;
+        notice.line = place->line;
+      }
+    }
     std::shared_ptr<const TlsContext> context;
     for (std::string& each : make_tls(one, context)) faults.push_back(std::move(each));
     if (context) add_tls_notices(notices, *context, one.places, now);
@@ -129,8 +141,8 @@ std::vector<std::string> faults_of_bridge_files(const Config& config, WallMillis
   return faults;
 }
 
-Result<void> Bridges::start(const Config& config, const NodeStore& store) {
-  if (config.bridges.empty()) return {};
+Result<void> Bridges::start(const Config& config, const NodeStore& store, bool is_in_cluster) {
+  if (config.bridges.empty() || config.cluster.witness) return {};
   std::random_device device;
   for (std::size_t i = 0; i < config.bridges.size(); ++i) {
     const BridgeConfig& one = config.bridges[i];
@@ -141,10 +153,16 @@ Result<void> Bridges::start(const Config& config, const NodeStore& store) {
     links_.push_back(std::make_unique<BridgeLink>(
         context_, host_, settings_of(config, one, store.node.node, store.bridge_remains[i]),
         std::move(route), one.local_username, rng));
+    if (!is_in_cluster) continue;
+    locks_.push_back(std::make_unique<BridgeLock>(context_, host_, *links_.back(),
+                                                  bridge_lock_id(local_id(one))));
   }
   thread_ = std::thread([this] {
     const auto work = asio::make_work_guard(context_);
-    for (const auto& link : links_) link->start();
+    for (const auto& lock : locks_) lock->start();
+    for (const auto& link : links_) {
+      if (locks_.empty()) link->start();
+    }
     context_.run();
   });
   wait_until(&BridgeLink::is_prepared, prepare_limit);
@@ -187,6 +205,7 @@ void Bridges::stop() {
   if (!thread_.joinable()) return;
   asio::post(context_, [this] {
     for (const auto& link : links_) link->stop();
+    for (const auto& lock : locks_) lock->stop();
   });
   wait_until(&BridgeLink::is_quiet, goodbye_limit);
   context_.stop();

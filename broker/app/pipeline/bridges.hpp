@@ -13,6 +13,7 @@
 
 #include "broker/config/config_file.hpp"
 #include "broker/net/bridge/bridge_link.hpp"
+#include "broker/net/bridge/bridge_lock.hpp"
 
 namespace naru::broker {
 
@@ -31,7 +32,7 @@ class Bridges {
   Bridges& operator=(const Bridges&) = delete;
 
   // When it returns the session of every bridge is there: nothing published later misses it.
-  Result<void> start(const Config& config, const NodeStore& store);
+  Result<void> start(const Config& config, const NodeStore& store, bool is_in_cluster);
   void stop();
   std::vector<BridgeFacts> facts() const;
   // For `naru status`: what of the certificates in use does not hold now.
@@ -43,6 +44,7 @@ class Bridges {
   BridgeHost& host_;
   boost::asio::io_context context_{1};
   std::vector<std::unique_ptr<BridgeLink>> links_;
+  std::vector<std::unique_ptr<BridgeLock>> locks_;  // In a cluster, one for each link.
   std::thread thread_;
 };
 

@@ -43,6 +43,28 @@ class Gathered {
   const std::function<void(std::vector<Part>)> then_;
 };
 
+// Gives each shard the items of its lanes, and calls `then` when all have answered.
+template <class Item, class LaneOf, class Put>
+void commit_in_lanes(const Shards& shards, const SinkIdentity& sink, const std::vector<Item>& items,
+                     LaneOf lane_of, Put put, std::function<void(bool)> then) {
+  const auto all = std::make_shared<Gathered<bool>>(
+      shards.size(), [then = std::move(then)](const std::vector<bool>& failures) {
+        then(std::ranges::count(failures, true) == 0);
+      });
+  for (std::size_t shard = 0; shard < shards.size(); ++shard) {
+    std::vector<Item> here;
+    std::ranges::copy_if(items, std::back_inserter(here), [&](const Item& each) {
+      return std::invoke(lane_of, each) % shards.size() == shard;
+    });
+    Shard* const edge = shards[shard].get();
+    edge->post([all, edge, sink, put, here = std::move(here)](ShardCore& core) {
+      const std::uint64_t request = edge->expect_answer([all](bool failed) { all->add({failed}); });
+      LaneStreams& streams = core.lanes().streams();
+      if (!(streams.*put)(sink.stream, sink.name, here, request)) edge->answer_now(request);
+    });
+  }
+}
+
 SinkSettings settings_of(const SinkConfig& one) {
   SinkSettings settings;
   settings.records_max = one.in_flight_records;
@@ -150,7 +172,8 @@ std::vector<std::string> faults_of_sinks(const Config& config) {
   return faults;
 }
 
-Result<void> Sinks::start(const Config& config, const storage::KvStore& store, std::uint64_t node) {
+Result<void> Sinks::start(const Config& config, const storage::KvStore& store, std::uint64_t node,
+                          bool is_replicated) {
   const std::vector<std::string> faults = faults_of_sinks(config);
   if (!faults.empty()) return Error{Errc::invalid, faults.front()};
   const auto paused = storage::read_paused_sinks(store);
@@ -161,6 +184,13 @@ Result<void> Sinks::start(const Config& config, const storage::KvStore& store, s
   for (const SinkConfig& one : config.sinks) {
     SinkLink::Plan plan = plan_of(one, node);
     plan.paused = std::ranges::find(paused_, one.name) != paused_.end();
+    if (is_replicated && one.kind == SinkKind::kafka && one.exactly_once) {
+      plan.node = node;
+      plan.make_former = [one](boost::asio::io_context& context, SinkTargetOwner& owner,
+                               std::uint64_t former) {
+        return kafka_maker(one, former)(context, owner, {});
+      };
+    }
     const Rng rng{std::uint64_t{device()} << 32 | device()};
     links_.push_back(std::make_unique<SinkLink>(*this, std::move(plan), rng));
   }
@@ -219,22 +249,14 @@ void Sinks::look_at_lanes(const SinkIdentity& sink,
 
 void Sinks::commit_offsets(const SinkIdentity& sink, std::vector<SinkPlace> offsets,
                            std::function<void(bool)> then) {
-  const auto all = std::make_shared<Gathered<bool>>(
-      shards_.size(), [then = std::move(then)](const std::vector<bool>& failures) {
-        then(std::ranges::count(failures, true) == 0);
-      });
-  for (std::size_t shard = 0; shard < shards_.size(); ++shard) {
-    std::vector<SinkPlace> here;
-    std::ranges::copy_if(offsets, std::back_inserter(here), [&](const SinkPlace& each) {
-      return each.lane % shards_.size() == shard;
-    });
-    Shard* const edge = shards_[shard].get();
-    edge->post([all, edge, sink, here = std::move(here)](ShardCore& core) {
-      const std::uint64_t request = edge->expect_answer([all](bool failed) { all->add({failed}); });
-      LaneStreams& streams = core.lanes().streams();
-      if (!streams.put_offsets(sink.stream, sink.name, here, request)) edge->answer_now(request);
-    });
-  }
+  commit_in_lanes(shards_, sink, offsets, &SinkPlace::lane, &LaneStreams::put_offsets,
+                  std::move(then));
+}
+
+void Sinks::commit_claims(const SinkIdentity& sink, std::vector<SinkClaim> claims,
+                          std::function<void(bool)> then) {
+  const auto lane_of = [](const SinkClaim& claim) { return claim.place.lane; };
+  commit_in_lanes(shards_, sink, claims, lane_of, &LaneStreams::put_claims, std::move(then));
 }
 
 void Sinks::bury(const SinkIdentity& sink, const storage::StreamRow& row, const SinkCore::Bury& why,

@@ -23,7 +23,8 @@ class Sinks final : public SinkHost {
   Sinks(const Clock& clock, const Shards& shards) : clock_(clock), shards_(shards) {}
 
   // node: its id in the store, which a new store has not.
-  Result<void> start(const Config& config, const storage::KvStore& store, std::uint64_t node);
+  Result<void> start(const Config& config, const storage::KvStore& store, std::uint64_t node,
+                     bool is_replicated);
   void stop();  // At once, whatever the targets do.
   // When all else is saved: ends the process, if the thread of a sink is stuck in its target.
   void end();
@@ -39,6 +40,8 @@ class Sinks final : public SinkHost {
                      std::function<void(std::vector<SinkLane>)> then) override;
   void commit_offsets(const SinkIdentity& sink, std::vector<SinkPlace> offsets,
                       std::function<void(bool ok)> then) override;
+  void commit_claims(const SinkIdentity& sink, std::vector<SinkClaim> claims,
+                     std::function<void(bool ok)> then) override;
   void bury(const SinkIdentity& sink, const storage::StreamRow& row, const SinkCore::Bury& why,
             std::function<void(bool ok)> then) override;
 

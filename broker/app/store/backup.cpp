@@ -238,7 +238,9 @@ Result<BackupFacts> take_backup(storage::RocksKv& store, const std::string& data
       return Error{Errc::refused, path.string() + " already exists; choose a new directory"};
     }
   }
-  facts.format = storage::store_format;
+  const auto node = storage::next_incarnation(store, 0);  // Reads the node's row.
+  if (!node) return node.error();
+  facts.format = node->format;
   auto taken = fill(store, data, partial, facts);
   if (taken) taken = rename_synced(partial, directory);
   if (taken) return facts;
@@ -257,7 +259,7 @@ Result<BackupFacts> restore_backup(const std::string& backup, const std::string&
   }
   const auto files = read_manifest(from / manifest_name, facts);
   if (!files) return Error{Errc::io, backup + "/backup.json cannot be read"};
-  if (facts.format > storage::store_format) {
+  if (facts.format > storage::replicated_store_format) {
     return Error{Errc::newer, backup + " has format " + std::to_string(facts.format) +
                                   ", written by release " + facts.version +
                                   "; restore it with that release"};

@@ -50,6 +50,12 @@ void JournalKeeper::sweep() {
 }
 
 void JournalKeeper::ask_shards() {
+  if (ask_instead_) {
+    return ask_instead_([this](LaneShard::JournalNeed need) {
+      next_floor_ = need.needed;
+      next_committed_ = need.committed;
+    });
+  }
   struct Answers {
     std::atomic<std::size_t> open;
     std::mutex mutex;

@@ -30,6 +30,9 @@ class JournalKeeper {
   void trim(bool pressed);
   // Goes on with it.
   void sweep();
+  // In a replicated cluster the replicas need all that the shards do, and are asked instead.
+  using Ask = std::function<void(std::function<void(LaneShard::JournalNeed)>)>;
+  void ask_instead(Ask ask) { ask_instead_ = std::move(ask); }
 
  private:
   void ask_shards();
@@ -37,6 +40,7 @@ class JournalKeeper {
   const Clock& clock_;
   NodeStore& store_;
   const std::vector<std::unique_ptr<Shard>>& shards_;
+  Ask ask_instead_;
   // Journal numbers as they were a trim ago, so that the cursors they rest on have long been
   // synced.
   std::uint64_t floor_ = 0, committed_ = 0;

@@ -37,7 +37,20 @@ BridgeLink::BridgeLink(boost::asio::io_context& context, BridgeHost& host, Bridg
   facts_.state = "starting";
 }
 
+void BridgeLink::stand_by(bool is_elsewhere) {
+  core_.stop("this node has lost the bridge's lock");
+  turn();
+  const std::lock_guard lock{facts_mutex_};
+  facts_.is_elsewhere = is_elsewhere;
+  facts_.state = is_elsewhere ? "running on another node" : "waiting for the cluster";
+}
+
 void BridgeLink::start() {
+  {
+    const std::lock_guard lock{facts_mutex_};
+    facts_.is_elsewhere = false;
+    facts_.state = "starting";
+  }
   core_.start(host_.now());
   turn();
 }

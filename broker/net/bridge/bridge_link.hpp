@@ -37,7 +37,8 @@ struct BridgeFacts {
   std::string address;  // In use, or tried last.
   std::string local_client_id;
   bool connected = false;
-  std::string state;  // "connected", or why it is not.
+  bool is_elsewhere = false;  // Another node of the cluster runs it.
+  std::string state;          // "connected", or why it is not.
   RelayCounters counters;
 };
 
@@ -59,7 +60,9 @@ class BridgeLink {
 
   void start();
   void stop();
-  bool is_prepared() const { return core_.is_prepared(); }
+  // Stops it because this node does not hold its lock. start() may follow.
+  void stand_by(bool is_elsewhere);
+  bool is_prepared() const { return core_.is_prepared() || facts().is_elsewhere; }
   // Its last words are sent.
   bool is_quiet() const;
   BridgeFacts facts() const;

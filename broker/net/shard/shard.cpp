@@ -198,6 +198,9 @@ bool Shard::carry_out() {
   std::vector<HopBatches::Batch>& hops = output.hops.here();
   if (std::exchange(output.resume_commits, false)) host_.resume_commits(self);
   if (!output.units.empty()) host_.submit(self, std::exchange(output.units, {}));
+  if (auto proposals = core_.lanes().take_proposals(); !proposals.empty()) {
+    host_.propose(std::move(proposals));
+  }
   for (std::uint16_t shard = 0; shard < hops.size(); ++shard) {
     if (shard == self || hops[shard].empty()) continue;
     deliver(place_of(core_.settings().cluster.member, shard), hops[shard]);

@@ -35,6 +35,7 @@ class ShardHost {
   virtual void deliver(Place place, std::uint32_t losses, std::vector<Hop>& hops) = 0;
   virtual void hand_over(std::uint16_t shard, Handed handed) = 0;
   virtual void submit(std::uint16_t shard, std::vector<storage::CommitUnit>&& units) = 0;
+  virtual void propose(std::vector<LaneProposal> proposals) = 0;
   virtual void resume_commits(std::uint16_t shard) = 0;
   virtual void change_horizon(const std::vector<HorizonChange>& changes) = 0;
   // Fills fetched.messages from memory; false: not all of it is there.

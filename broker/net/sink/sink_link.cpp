@@ -30,11 +30,29 @@ SinkLink::SinkLink(SinkHost& host, Plan plan, Rng rng)
   facts_.kind = plan_.kind;
   facts_.stream = plan_.identity.stream;
   facts_.target = plan_.target;
+  if (plan_.make_former) make_fence(rng.fork());
+}
+
+void SinkLink::make_fence(Rng rng) {
+  const auto commit = [this](std::vector<SinkClaim> claims, std::function<void()> then) {
+    host_.commit_claims(plan_.identity, std::move(claims),
+                        [this, then = std::move(then)](bool) { asio::post(context_, then); });
+  };
+  const auto warn = [this](BytesView why) {
+    log(Severity::warning, "sink_fence_failed", {{"sink", plan_.identity.name}, {"why", why}});
+  };
+  fence_.emplace(context_, plan_.node,
+                 WriterFence::Calls{plan_.make_former, commit, [this] { wake(); }, warn}, rng);
+}
+
+void SinkLink::on_target_ready(const std::vector<SinkPlace>& held) {
+  if (fence_ && fence_->on_own_marks(held)) core_.on_claims_lost();
+  core_.on_ready(held, host_.now());
 }
 
 void SinkLink::start() {
   core_.begin(plan_.paused, host_.now());
-  told_state_ = core_.state();
+  logged_.state = core_.state();
   keep_facts();
   beat_ = host_.now();
   thread_ = std::thread([this] {
@@ -45,6 +63,7 @@ void SinkLink::start() {
     });
     context_.run();
     target_.reset();
+    fence_.reset();
     ended_.set_value();
   });
   pthread_setname_np(thread_.native_handle(),
@@ -112,7 +131,8 @@ void SinkLink::turn() {
 
 void SinkLink::perform(SinkCore::Look) {
   host_.look_at_lanes(plan_.identity, [this](std::vector<SinkLane> lanes) {
-    asio::post(context_, [this, lanes = std::move(lanes)] {
+    asio::post(context_, [this, lanes = std::move(lanes)]() mutable {
+      if (fence_) fence_->screen(lanes);
       core_.on_looked(lanes, host_.now());
       if (target_) target_->on_lanes(lanes);
       turn();
@@ -121,6 +141,7 @@ void SinkLink::perform(SinkCore::Look) {
 }
 
 void SinkLink::perform(const SinkCore::Open& open) {
+  if (fence_) fence_->on_target_opened();
   target_ = plan_.make_target(context_, *this, open.batches);
 }
 
@@ -150,6 +171,7 @@ void SinkLink::perform(SinkCore::Commit& commit) {
       turn();
     });
   };
+  if (fence_) return host_.commit_claims(plan_.identity, fence_->claims_for(commit.offsets), told);
   host_.commit_offsets(plan_.identity, std::move(commit.offsets), told);
 }
 
@@ -176,14 +198,14 @@ void SinkLink::perform(const SinkCore::Bury& bury) {
 
 void SinkLink::tell_state() {
   const std::uint64_t lost = core_.counters().lost;
-  if (lost != told_lost_) {
+  if (lost != logged_.lost) {
     log(Severity::error, "sink_lost",
         {{"sink", plan_.identity.name},
-         {"records", lost - std::exchange(told_lost_, lost)},
+         {"records", lost - std::exchange(logged_.lost, lost)},
          {"why", "the records expired from the stream before they were delivered"}});
   }
   const SinkCore::State state = core_.state();
-  if (state == std::exchange(told_state_, state)) return;
+  if (state == std::exchange(logged_.state, state)) return;
   const bool is_stalled = state == SinkCore::State::stalled;
   log(is_stalled ? Severity::warning : Severity::notice, "sink_" + std::string{name(state)},
       {{"sink", plan_.identity.name},

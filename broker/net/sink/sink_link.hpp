@@ -21,6 +21,7 @@
 #include "broker/connector/sink_facts.hpp"
 #include "broker/net/sink/letter_log.hpp"
 #include "broker/net/sink/sink_target.hpp"
+#include "broker/net/sink/writer_fence.hpp"
 #include "storage/kv/kv_store.hpp"
 
 namespace naru::broker {
@@ -40,6 +41,8 @@ class SinkHost {
                              std::function<void(std::vector<SinkLane>)> then) = 0;
   virtual void commit_offsets(const SinkIdentity& sink, std::vector<SinkPlace> offsets,
                               std::function<void(bool ok)> then) = 0;
+  virtual void commit_claims(const SinkIdentity& sink, std::vector<SinkClaim> claims,
+                             std::function<void(bool ok)> then) = 0;
   virtual void bury(const SinkIdentity& sink, const storage::StreamRow& row,
                     const SinkCore::Bury& why, std::function<void(bool ok)> then) = 0;
 };
@@ -55,6 +58,9 @@ class SinkLink final : public SinkTargetOwner {
     SinkRecords records;
     MakeTarget make_target;
     bool paused = false;
+    // Both are set only for an exactly-once sink of a replicated cluster.
+    WriterFence::MakeFormer make_former{};
+    std::uint64_t node = 0;
   };
 
   SinkLink(SinkHost& host, Plan plan, Rng rng);
@@ -70,9 +76,7 @@ class SinkLink final : public SinkTargetOwner {
   bool stop();  // False: its target hangs, and its thread goes on using the host and this.
 
   // ---- SinkTargetOwner ----
-  void on_target_ready(const std::vector<SinkPlace>& held) override {
-    core_.on_ready(held, host_.now());
-  }
+  void on_target_ready(const std::vector<SinkPlace>& held) override;
   void on_target_failed(BytesView why) override { core_.on_failed(why, host_.now()); }
   void on_target_trouble(BytesView why) override { core_.on_trouble(why); }
   void on_target_away() override { core_.on_away(host_.now()); }
@@ -83,6 +87,7 @@ class SinkLink final : public SinkTargetOwner {
   void on_told() override { turn(); }
 
  private:
+  void make_fence(Rng rng);
   void beat();
   void turn();
   void perform(SinkCore::Look);
@@ -104,8 +109,11 @@ class SinkLink final : public SinkTargetOwner {
   SinkCore core_;
   LetterLog letters_;
   std::unique_ptr<SinkTarget> target_;
-  SinkCore::State told_state_ = SinkCore::State::connecting;
-  std::uint64_t told_lost_ = 0;
+  std::optional<WriterFence> fence_;
+  struct Logged {
+    SinkCore::State state = SinkCore::State::connecting;
+    std::uint64_t lost = 0;
+  } logged_;
   std::atomic<bool> awake_{false};  // It has been told that there is news.
   std::atomic<Instant> beat_{};     // When its thread was last free.
   mutable std::mutex facts_mutex_;

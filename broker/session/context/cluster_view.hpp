@@ -37,7 +37,12 @@ struct ClusterView {
   std::vector<MemberNumber> unknown;
   // Lanes that began anew when a lost member was removed.
   std::bitset<cluster::lane_count> inherited;
+  // The lanes are Raft groups. A lane's home is then 0 while it has no reachable leader, and it is
+  // 0 in at least one view between two terms.
+  bool is_replicated = false;
+  bool needs_second_copy = false;  // It is replicated, and has at least three members.
 
+  bool has_leaderless_lane() const { return std::ranges::find(homes, 0) != homes.end(); }
   bool can_publish() const { return knows_all && !is_late; }
   bool reaches(MemberNumber node) const { return node < shards.size() && shards[node] != 0; }
   bool is_unknown(MemberNumber node) const {

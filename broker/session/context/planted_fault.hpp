@@ -39,6 +39,13 @@ enum class PlantedFault : std::uint8_t {
   reorder_news,       // News of routes reach other nodes in another order.
   keep_unwanted,      // Nobody tells other nodes that a filter is wanted no more.
   publish_unasked,    // A publish is taken though it is not known what every node wants.
+  // Of a replicated cluster.
+  ack_before_majority,    // A lane answers a publish as soon as it has proposed its records.
+  resend_unmarked,        // A publish that is sent to a new leader does not say that it may repeat.
+  resend_reversed,        // Publishes reach a new leader in another order.
+  forget_arrivals,        // A new leader does not know which publishes its predecessor committed.
+  serve_before_applied,   // A new leader serves before it has applied its predecessor's entries.
+  skip_snapshot_streams,  // A snapshot lacks the lane's stream records.
 };
 
 }  // namespace naru::broker

@@ -19,9 +19,11 @@
 #include "broker/mqtt/types.hpp"
 #include "broker/routing/filter_index.hpp"
 #include "broker/session/context/connection_change.hpp"
+#include "broker/session/context/horizon_change.hpp"
 #include "broker/session/context/shard_counters.hpp"
 #include "broker/session/context/shard_settings.hpp"
 #include "broker/session/hop/hop_batches.hpp"
+#include "storage/base/blocks.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/kv/commit_unit.hpp"
 
@@ -53,24 +55,6 @@ struct Peer {
   std::shared_ptr<const PeerNames> names{};
   BytesView user() const { return names ? BytesView{names->user} : BytesView{}; }
   BytesView common_name() const { return names ? BytesView{names->common_name} : BytesView{}; }
-};
-
-// What the store may let go of: the journal keeps an entry until every place it names has passed.
-struct HorizonChange {
-  enum class Kind : std::uint8_t {
-    session_opened,
-    session_passed,
-    session_ended,
-    outbox_opened,
-    outbox_closed,
-    origin_opened,  // Its message may come again to that lane, from another node.
-    origin_closed
-  };
-  Kind kind = Kind::session_opened;
-  LaneId lane = 0;
-  std::uint64_t number = 0;   // Session number or outbox id.
-  std::uint64_t through = 0;  // session_passed: the queue number.
-  storage::Origin origin;     // Of its message.
 };
 
 // Messages a queue or an outbox needs back in memory.
@@ -125,6 +109,20 @@ struct Denial {
   Bytes topic;  // Or filter; empty: connect.
   Bytes why;
   std::uint64_t more = 0;  // Of the same client, user and kind, since the last that was told.
+};
+
+// The records that a lane's leader has made in one turn. They become one entry of its Raft log.
+struct LaneProposal {
+  LaneId lane = 0;
+  std::uint32_t term = 0;
+  Blocks records;  // Each encoded.
+};
+
+// The lane's next records are committed, and their rows are on this node's disk.
+struct LaneCommit {
+  LaneId lane = 0;
+  std::uint32_t term = 0;
+  std::vector<std::uint64_t> journal_numbers;  // One for each record; 0 if it has no entry.
 };
 
 struct ShardOutput {

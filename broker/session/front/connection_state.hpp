@@ -21,6 +21,7 @@
 #include "broker/session/front/send_window.hpp"
 #include "broker/session/front/throttle.hpp"
 #include "broker/session/front/waiting_messages.hpp"
+#include "broker/session/front/written_deliveries.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/base/lazy_map.hpp"
 
@@ -43,6 +44,9 @@ enum class ReadBlock : std::uint8_t {
   permissions = 16,
   // Set when a publish of an MQTT 3 client could not be stored. The connection ends at held_until.
   disk_full = 32,
+  // Set from the loss of a replicated lane's leader until the next one has taken over the session.
+  // The connection ends at held_until.
+  failover = 64,
 };
 
 // Belongs to ReadGate. The other parts set and clear their own ReadBlock.
@@ -91,13 +95,14 @@ struct AccessState {
   bool in_review : 1 = false;        // Set until acl_http_url has answered for those filters.
 };
 
-// Belongs to Outbound. Used by clean sessions only: a persistent session's queue is in its lane.
+// Belongs to Outbound. Mostly for clean sessions: a persistent session's queue is in its lane.
 struct OutboundState {
   SendWindow window;
-  WaitingMessages waiting;                  // For room in the window or in the output buffer.
-  LazyMap<mqtt::PacketId, Lent> lent;       // Messages of groups that are in flight.
-  LazyMap<mqtt::PacketId, Bytes> commands;  // The ids of the commands that are in flight.
-  bool has_deferred_commands = false;       // Set when a command found the window full.
+  WaitingMessages waiting;                     // For room in the window or in the output buffer.
+  LazyMap<mqtt::PacketId, Lent> lent;          // Messages of groups that are in flight.
+  LazyMap<mqtt::PacketId, Bytes> commands;     // The ids of the commands that are in flight.
+  std::unique_ptr<WrittenDeliveries> written;  // Of a persistent session in a replicated cluster.
+  bool has_deferred_commands = false;          // Set when a command found the window full.
 };
 
 // A clean session's QoS 2 message between PUBLISH and PUBREL.
@@ -115,6 +120,7 @@ struct InboundState {
   LazyMap<mqtt::PacketId, UnreleasedMessage> unreleased;
   std::uint64_t unreleased_bytes = 0;
   std::uint16_t repeats = 0;    // Retransmissions of a publish in `storing`; each awaits a PUBREC.
+  std::uint32_t releases = 0;   // PUBRELs that the lane has not answered.
   std::uint16_t open_qos2 = 0;  // Accepted QoS 2 publishes that have no PUBCOMP yet.
 };
 

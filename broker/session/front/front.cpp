@@ -180,6 +180,8 @@ void Front::on_deadline(Connection& c) {
   if (c.access.expires_at() != 0 && context_.wall >= c.access.expires_at()) {
     context_.report_denial(c, Denial::Kind::connect, {}, "JWT has expired");
     disconnector_.disconnect(c, ReasonCode::not_authorized, "the token has expired");
+  } else if (c.reading.held_until <= context_.now && Resumption::is_suspended(c)) {
+    disconnector_.disconnect(c, ReasonCode::server_busy, leader_unreachable);
   } else if (c.reading.held_until <= context_.now) {
     disconnector_.disconnect(c, ReasonCode::quota_exceeded);
   } else if (keep_alive_deadline(c) <= context_.now) {
@@ -233,7 +235,7 @@ void Front::withdraw(ConnectionId id, BytesView why) {
 }
 
 void Front::leaders_changed(const ClusterView& before) {
-  LeaderChange{before, context_, disconnector_, handshake_, subscriptions_}.apply();
+  LeaderChange{before, context_, disconnector_, handshake_, subscriptions_, resumption_}.apply();
 }
 
 }  // namespace naru::broker

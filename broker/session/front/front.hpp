@@ -12,6 +12,7 @@
 #include "broker/session/front/inbound.hpp"
 #include "broker/session/front/missed_subscribers.hpp"
 #include "broker/session/front/outbound.hpp"
+#include "broker/session/front/resumption.hpp"
 #include "broker/session/front/subscriptions.hpp"
 
 namespace naru::broker {
@@ -70,6 +71,7 @@ class Front {
   Subscriptions& subscriptions() { return subscriptions_; }
   Outbound& outbound() { return outbound_; }
   Inbound& inbound() { return inbound_; }
+  Resumption& resumption() { return resumption_; }
   MissedSubscribers& missed_subscribers() { return missed_subscribers_; }
 
  private:
@@ -90,6 +92,7 @@ class Front {
   Outbound outbound_;
   Inbound inbound_;
   MissedSubscribers missed_subscribers_;
+  Resumption resumption_{context_, timers_, authorizer_};
 };
 
 }  // namespace naru::broker

@@ -5,6 +5,7 @@
 
 #include "broker/mqtt/bridge_path.hpp"
 #include "broker/mqtt/varint.hpp"
+#include "broker/session/context/bridge_lock_id.hpp"
 #include "broker/session/front/answers.hpp"
 #include "broker/session/front/connection_events.hpp"
 #include "broker/session/front/connection_values.hpp"
@@ -240,7 +241,8 @@ void Handshake::attach(Connection& c, const mqtt::Connect& connect) {
 }
 
 void Handshake::attach_without_leader(Connection& c) {
-  if (!needs_no_leader(c)) return reject(c, ReasonCode::server_unavailable, leader_unreachable);
+  if (!needs_no_leader(c) || is_bridge_lock(c.client_id, c.peer.address))
+    return reject(c, ReasonCode::server_unavailable, leader_unreachable);
   // Unread packets of the older connection must not be processed after this one's.
   if (Connection* const older = context_.connections.find_unled(c.client_id)) {
     disconnector_.disconnect(*older, ReasonCode::session_taken_over);
@@ -299,7 +301,7 @@ void Handshake::on_connect_timeout(Connection& c) {
 }
 
 void Handshake::reject(Connection& c, ReasonCode reason, BytesView text) {
-  ++context_.counters.refused_connects;
+  if (!is_bridge_lock(c.client_id, c.peer.address)) ++context_.counters.refused_connects;
   disconnector_.reject(c, reason, text);
 }
 

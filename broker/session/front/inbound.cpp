@@ -220,7 +220,9 @@ void Inbound::store_until_release(Connection& c, mqtt::PacketId id, const Messag
   // A command's state is a record of the same lane. The message follows it and is stored too, so
   // PUBREC means that both are on disk.
   auto reply = parse_command_reply(c, context_.settings.command_prefix, view.topic, view.payload);
-  const bool is_durable = reply || publisher_.has_durable_target(view);
+  // In a replicated cluster the session outlives its leader's memory.
+  const bool is_durable =
+      reply || context_.settings.cluster.is_replicated || publisher_.has_durable_target(view);
   if (reply) hops.emplace_back(std::move(*reply));
   hops.emplace_back(hop::Receive{c.lane, c.id, c.session, id, is_durable, message});
 }
@@ -253,6 +255,7 @@ void Inbound::on(const hop::Received& received) {
 
 bool Inbound::on_pubrel(Connection& c, mqtt::PacketId id) {
   if (c.is_persistent()) {
+    ++c.inbound.releases;
     context_.to_leader(c.lane).emplace_back(hop::Release{c.lane, c.id, c.session, id});
     return true;
   }
@@ -285,6 +288,7 @@ bool Inbound::on_pubrel(Connection& c, mqtt::PacketId id) {
 void Inbound::on(const hop::Completed& completed) {
   Connection* const c = context_.connections.find(completed.connection);
   if (c == nullptr) return;
+  if (c->inbound.releases > 0) --c->inbound.releases;
   if (completed.known && c->inbound.open_qos2 > 0) --c->inbound.open_qos2;
   write_ack(*c, {completed.packet_id, PacketType::pubcomp,
                  completed.known ? ReasonCode::success : ReasonCode::packet_identifier_not_found});

@@ -1,6 +1,7 @@
 #include "broker/session/front/leader_change.hpp"
 
 #include "broker/mqtt/topics.hpp"
+#include "broker/session/context/bridge_lock_id.hpp"
 #include "broker/session/context/command_topic.hpp"
 #include "broker/session/context/group_identity.hpp"
 #include "broker/session/front/connection_values.hpp"
@@ -31,6 +32,7 @@ void LeaderChange::apply() {
       c.reading.unblock(ReadBlock::presence);
       context_.connections.add_unled(c);
     }
+    if (is_bridge_lock(c.client_id, c.peer.address)) resumption_.watch_bridge_lock(c);
     finish_lost_joins(c);
     announce(c);
   }
@@ -59,7 +61,7 @@ void LeaderChange::on_leader_lost(Connection& c) {
   } else if (is_attaching) {
     // The old leader may have stored a session, and a failure CONNACK would deny that.
     disconnector_.close(c);
-  } else if (c.is_persistent() || c.handshake.has_will) {
+  } else if ((c.is_persistent() || c.handshake.has_will) && !resumption_.suspend(c)) {
     disconnector_.disconnect(c, mqtt::ReasonCode::server_busy,
                              has_no_leader ? leader_unreachable : leader_moved);
   }
@@ -79,7 +81,9 @@ void LeaderChange::finish_lost_joins(Connection& c) {
 // Reports the connection to the new leaders of its lane and of its groups.
 void LeaderChange::announce(Connection& c) {
   const FilterList& filters = c.subscriptions.filters;
-  if (has_new_leader(c.lane)) {
+  if (has_new_leader(c.lane) && Resumption::is_suspended(c)) {
+    resumption_.request(c);
+  } else if (has_new_leader(c.lane)) {
     c.reading.block(ReadBlock::presence);
     context_.to_leader(c.lane).emplace_back(hop::Present{attach_of(c)});
     const Bytes own_commands = command_topic(context_.settings.command_prefix, c.client_id, "x");

@@ -2,7 +2,7 @@
 //
 // LeaderChange applies one change of lane leaders to the front's connections. A clean session
 // without a will stays connected and is announced to its new leader. A persistent session or a
-// will is state of the lane, so its client is disconnected and connects again.
+// will is state of the lane: its client is kept by Resumption, or else disconnected.
 //
 // No IO. Front makes one on the stack for each change.
 #pragma once
@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "broker/session/front/handshake.hpp"
+#include "broker/session/front/resumption.hpp"
 #include "broker/session/front/subscriptions.hpp"
 
 namespace naru::broker {
@@ -18,12 +19,13 @@ class LeaderChange {
  public:
   // The context's settings already have the new view.
   LeaderChange(const ClusterView& before, FrontContext& context, Disconnector& disconnector,
-               Handshake& handshake, Subscriptions& subscriptions)
+               Handshake& handshake, Subscriptions& subscriptions, Resumption& resumption)
       : before_(before),
         context_(context),
         disconnector_(disconnector),
         handshake_(handshake),
-        subscriptions_(subscriptions) {}
+        subscriptions_(subscriptions),
+        resumption_(resumption) {}
 
   void apply();
 
@@ -40,6 +42,7 @@ class LeaderChange {
   Disconnector& disconnector_;
   Handshake& handshake_;
   Subscriptions& subscriptions_;
+  Resumption& resumption_;
   // Attached last, when the table knows every client id that is connected without a leader.
   std::vector<Connection*> to_attach_;
 };

@@ -7,6 +7,7 @@
 #include "broker/session/context/command_topic.hpp"
 #include "broker/session/context/group_identity.hpp"
 #include "broker/session/front/answers.hpp"
+#include "broker/session/front/resumption.hpp"
 #include "broker/session/hop/subscription_options.hpp"
 
 namespace naru::broker {
@@ -184,6 +185,11 @@ void Outbound::on(hop::QueueDeliver& deliver) {
     return on(lend);
   }
   if (!is_current) return;
+  const bool is_numbered = deliver.packet_id == hop::QueueDeliver::numbered;
+  if (is_numbered) {
+    if (!Resumption::takes_deliveries(*c, deliver.leader, context_.settings)) return;
+    deliver.packet_id = SessionQueue::packet_id_of(deliver.number);
+  }
   // The message expired between two nodes. A queued one is sent all the same: if the hop that
   // reports the drop were lost, it would be sent again after later ones. A command is never late.
   if (deliver.message.message->expired(context_.store_now) &&
@@ -208,12 +214,19 @@ void Outbound::on(hop::QueueDeliver& deliver) {
     ++context_.counters.dropped_slow;
     return;
   }
+  if (is_numbered) {
+    if (!c->outbound.written) c->outbound.written = std::make_unique<WrittenDeliveries>();
+    c->outbound.written->add(deliver.number);
+  }
   write(*c, view, deliver.packet_id, deliver.options, deliver.dup, deliver.subscription_ids);
 }
 
 void Outbound::on(const hop::QueueRelease& release) {
   Connection* const c = context_.find_live(release.connection);
-  if (c == nullptr) return;
+  if (c == nullptr || c->reading.is_blocked_by(ReadBlock::failover)) return;
+  if (c->outbound.written) {
+    c->outbound.written->advance(release.packet_id, WrittenDeliveries::Stage::released);
+  }
   mqtt::encode_ack(c->output, c->version, PacketType::pubrel, release.packet_id,
                    ReasonCode::success);
   context_.mark_dirty(*c);
@@ -285,6 +298,11 @@ void Outbound::on_ack(Connection& c, PacketType type, const mqtt::Ack& ack) {
   if (type == PacketType::pubcomp) kind = hop::AckKind::pubcomp;
   if (type == PacketType::pubrec) {
     kind = mqtt::is_failure(ack.reason) ? hop::AckKind::pubrec_refused : hop::AckKind::pubrec;
+  }
+  if (WrittenDeliveries* const written = c.outbound.written.get()) {
+    kind == hop::AckKind::pubrec
+        ? written->advance(ack.packet_id, WrittenDeliveries::Stage::received)
+        : written->finish(ack.packet_id);
   }
   ack_to_lane(c, ack.packet_id, kind);
 }

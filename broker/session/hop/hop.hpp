@@ -15,6 +15,7 @@
 //   shard -> shard: OriginForget RouteFence
 //   to a shard of another node: Forward RetainedCopy RetainedWalk RetainedWalked RetainedCleared
 //                               RetainedHeard OriginsAsk OriginsForget
+//   in a replicated cluster: Enqueue RetainedStore RetainedStored
 //   front or lane -> its own shard: RoutesAdded
 //   groups:        GroupMember GroupAnswer LentFound to the lane of a group; GroupJoined GroupLend
 //                  GroupTaken LentQuery from there
@@ -25,6 +26,7 @@
 #include <variant>
 
 #include "broker/session/hop/hops_of_delayed.hpp"
+#include "broker/session/hop/hops_of_failover.hpp"
 #include "broker/session/hop/hops_of_groups.hpp"
 #include "broker/session/hop/hops_of_nodes.hpp"
 #include "broker/session/hop/hops_of_retained.hpp"
@@ -45,7 +47,8 @@ using HopKinds = std::variant<
     hop::GroupAnswer, hop::GroupTaken, hop::PublishLater, hop::Refused, hop::RetainedRest,
     hop::Forward, hop::RoutesAdded, hop::Present, hop::RetainedCopy, hop::RetainedWalk,
     hop::RetainedWalked, hop::FiltersQuery, hop::FiltersFound, hop::OriginsAsk, hop::OriginsForget,
-    hop::RetainedCleared, hop::RetainedHeard, hop::PublishLive, hop::LentQuery, hop::LentFound>;
+    hop::RetainedCleared, hop::RetainedHeard, hop::PublishLive, hop::LentQuery, hop::LentFound,
+    hop::Enqueue, hop::RetainedStore, hop::RetainedStored, hop::Resume, hop::Resumed>;
 
 // One of them: a std::variant whose copying, moving and ending is compiled in hop.cpp alone. In
 // each file that holds hops the compiler took three seconds for it.

@@ -24,6 +24,31 @@ struct Forward {
     a(message, from, from_kind, live, lanes, repeat, reply);
   }
 };
+// In a replicated cluster: a publish for the sessions and groups of lanes that one shard leads.
+// That shard matches it again, and answers for each lane separately.
+struct Enqueue {
+  struct Lane {
+    LaneId lane = 0;
+    std::uint64_t number = 0;  // Takes the place of reply.number.
+
+    template <class Archive>
+    void fields(Archive& a) {
+      a(lane, number);
+    }
+  };
+  Carried message;
+  Route::Kind from_kind = Route::Kind::connection;  // With reply.publisher, for No Local.
+  bool live = false;  // Also for subscriptions with QoS 0, which get it at most once.
+  Repeat repeat = Repeat::none;
+  std::vector<Lane> lanes;  // Ascending.
+  ReplyTo reply;
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(message, from_kind, live, repeat, lanes, reply);
+  }
+};
+
 struct RoutesAdded {  // In this node's table; `then` follows when other nodes have them, too.
   Place to = 0;
   Subscribed then;
@@ -74,6 +99,31 @@ struct RetainedCleared {  // Long ago: to be on disk before any node forgets it.
     a(to, number, copies);
   }
 };
+// In a replicated cluster: a RetainedCopy that is confirmed by RetainedStored once it is on disk.
+struct RetainedStore {
+  Place to = 0;
+  std::uint64_t number = 0;
+  std::uint64_t version = 0;
+  Bytes topic;
+  Carried message;  // Empty if the topic was cleared.
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(to, number, version, topic, message);
+  }
+};
+
+struct RetainedStored {
+  std::uint64_t number = 0;
+  MemberNumber by = 0;
+  bool is_stored = false;
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(number, by, is_stored);
+  }
+};
+
 struct RetainedHeard {
   std::uint64_t number = 0;
   bool is_stored = false;  // All of it; else it is to be asked again.

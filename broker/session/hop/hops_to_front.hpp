@@ -57,9 +57,14 @@ struct QueueDeliver {
   bool dup = false;
   Carried message;
   std::vector<std::uint32_t> subscription_ids;
+  // In a replicated cluster packet_id is `numbered`, and the id follows from the queue number.
+  static constexpr std::uint16_t numbered = 0xffff;
+  std::uint64_t number = 0;
+  Place leader = 0;
   template <class Archive>
   void fields(Archive& a) {
     a(connection, epoch, packet_id, options, dup, message, subscription_ids);
+    if (packet_id == numbered) a(number, leader);
   }
 };
 struct QueueRelease {  // PUBREL to the subscriber.

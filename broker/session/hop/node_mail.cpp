@@ -38,6 +38,7 @@ struct Shift {
 // Only a cleared retained message has none.
 struct HasItsMessages {
   bool operator()(const hop::RetainedCopy&) const { return true; }
+  bool operator()(const hop::RetainedStore&) const { return true; }
   template <class Word>
   bool operator()(const Word& hop) const {
     if constexpr (requires { hop.message.message; }) return hop.message.message != nullptr;

@@ -90,6 +90,15 @@ struct Busy {  // The sender's shards are behind with what they have been sent, 
     a(is_busy);
   }
 };
+struct Leading {  // broker/replication/leader_messages.hpp
+  Bytes message;
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(message);
+  }
+};
+
 struct Moving {  // cluster/lanes/move_messages.hpp
   Bytes message;
   template <class Archive>
@@ -100,8 +109,9 @@ struct Moving {  // cluster/lanes/move_messages.hpp
 
 }  // namespace mail
 
-using NodeMail = std::variant<mail::Greeting, mail::Routes, mail::Hops, mail::RoutesAsk,
-                              mail::RoutesOf, mail::Placed, mail::Moving, mail::Busy>;
+using NodeMail =
+    std::variant<mail::Greeting, mail::Routes, mail::Hops, mail::RoutesAsk, mail::RoutesOf,
+                 mail::Placed, mail::Moving, mail::Busy, mail::Leading>;
 
 Bytes encode_mail(const NodeMail& mail);
 std::vector<Bytes> encode_hops(Place to, StoreMillis now, const std::vector<Hop>& hops);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/session/context/bridge_lock_id.hpp"
 #include "broker/session/context/planted_fault.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 #include "cluster/lanes/lane_id.hpp"
@@ -13,6 +14,10 @@ namespace naru::broker {
 void LaneClients::on(hop::Attach& attach) {
   const auto busy = busy_.find(attach.client_id);
   if (busy != busy_.end()) return line_up(busy->second, attach);
+  if (is_bridge_lock(attach.client_id, attach.address) && find(attach.client_id) != nullptr) {
+    const hop::Attached is_held{attach.connection, hop::AttachResult::overtaken, false, 0, 0};
+    return context_.to_front(attach.connection, is_held);
+  }
   if (!waits_for_goodbye(attach)) attach_now(attach);
 }
 
@@ -77,6 +82,8 @@ void LaneClients::lose(MemberNumber node) {
   // Who waited to come in there has been turned away meanwhile.
   const auto is_gone = [&](const ClientHop& hop) {
     const auto* const attach = std::get_if<hop::Attach>(&hop);
+    const auto* const resume = std::get_if<hop::Resume>(&hop);
+    if (resume != nullptr) return member_of(place_of(resume->as.connection)) == node;
     return attach != nullptr && member_of(place_of(attach->connection)) == node;
   };
   for (auto& [client_id, waiting] : busy_) std::erase_if(waiting, is_gone);
@@ -107,6 +114,7 @@ void LaneClients::forget(LaneId lane) {
   erase_if(busy_, is_its);
   erase_if(leaving_, is_its);
   erase_if(parting_, is_its);
+  erase_if(resuming_, is_its);
 }
 
 // The record of this client is committed, or has failed: what waited for it goes on.
@@ -125,6 +133,7 @@ void LaneClients::settle(const Bytes& client_id) {
 void LaneClients::go_on(ClientHop& hop) {
   if (auto* const attach = std::get_if<hop::Attach>(&hop)) return on(*attach);
   if (auto* const detach = std::get_if<hop::Detach>(&hop)) return on(*detach);
+  if (auto* const resume = std::get_if<hop::Resume>(&hop)) return on(*resume);
   parts_.groups.on(std::get<hop::GroupMember>(hop));
 }
 

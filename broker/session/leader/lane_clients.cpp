@@ -15,12 +15,27 @@ namespace {
 constexpr std::uint8_t sent_elsewhere = 0x9c;
 }  // namespace
 
-Presence& LaneClients::make_present(const Bytes& client_id) {
-  const auto found = present_.find(client_id);
-  if (found != present_.end()) return **found;
-  auto made = std::make_unique<Presence>();
-  made->client_id = client_id;
-  return **present_.insert(std::move(made)).first;
+void LaneClients::make_present(hop::Attach& attach, std::uint64_t epoch) {
+  const auto window = std::min(attach.receive_maximum, context_.settings.max_inflight);
+  Presence presence{attach.client_id,
+                    attach.connection,
+                    epoch,
+                    attach.keep_alive_s,
+                    window,
+                    attach.protocol,
+                    attach.clean_start,
+                    context_.wall,
+                    std::move(attach.address),
+                    attach.identity};
+  const auto found = present_.find(attach.client_id);
+  if (found != present_.end()) {
+    **found = std::move(presence);
+  } else {
+    present_.insert(std::make_unique<Presence>(std::move(presence)));
+  }
+  const LaneId lane = cluster::lane_of(attach.client_id);
+  context_.dues.cancel(DueKind::expiry, lane, attach.client_id);
+  context_.dues.cancel(DueKind::will, lane, attach.client_id);
 }
 
 const Presence* LaneClients::find(BytesView client_id) const {
@@ -101,11 +116,11 @@ void LaneClients::attach_now(hop::Attach& attach) {
     answer.result = hop::AttachResult::no_space;
     return context_.to_front(attach.connection, answer);
   }
-  Presence& presence = make_present(attach.client_id);
+  const Presence* const older = find(attach.client_id);
   const bool takes_over = context_.settings.planted != PlantedFault::keep_older_connection;
-  if (presence.connection != 0 && takes_over) {
+  if (older != nullptr && takes_over) {
     ++context_.counters.takeovers;
-    context_.to_front(presence.connection, hop::Evict{presence.connection, taken_over});
+    context_.to_front(older->connection, hop::Evict{older->connection, taken_over});
   }
   if (has_session) {
     part(lane, *client->session);
@@ -131,19 +146,7 @@ void LaneClients::attach_now(hop::Attach& attach) {
   answer.session_present = resumes;
   answer.session = row.number;
   answer.epoch = row.epoch;
-  const auto window = std::min(attach.receive_maximum, context_.settings.max_inflight);
-  presence = Presence{attach.client_id,
-                      attach.connection,
-                      row.epoch,
-                      attach.keep_alive_s,
-                      window,
-                      attach.protocol,
-                      attach.clean_start,
-                      context_.wall,
-                      std::move(attach.address),
-                      attach.identity};
-  context_.dues.cancel(DueKind::expiry, lane.lane(), attach.client_id);
-  context_.dues.cancel(DueKind::will, lane.lane(), attach.client_id);
+  make_present(attach, row.epoch);
   if (row.number == 0 && !row.will && client == nullptr) {
     return context_.to_front(attach.connection, answer);  // Nothing of it outlives the connection.
   }
@@ -203,6 +206,11 @@ void LaneClients::committed(LaneState& lane, const Bytes& client_id) {
       parts_.groups.tell_all(lane, session);
       parts_.queues.touch(lane, session);
     }
+  }
+  if (const auto found = resuming_.find(client_id); found != resuming_.end()) {
+    const hop::Resume resume = std::move(found->second);
+    resuming_.erase(found);
+    finish_resume(lane, *client, resume);
   }
   settle(client_id);
 }

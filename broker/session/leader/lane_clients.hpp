@@ -22,7 +22,7 @@ namespace naru::broker {
 
 struct LaneParts;
 
-using ClientHop = std::variant<hop::Attach, hop::Detach, hop::GroupMember>;
+using ClientHop = std::variant<hop::Attach, hop::Detach, hop::GroupMember, hop::Resume>;
 
 class LaneClients {
  public:
@@ -32,6 +32,7 @@ class LaneClients {
   void on(hop::Attach& attach);
   void on(hop::Detach& detach);
   void on(hop::Present& present);
+  void on(hop::Resume& resume);
   // A node cannot be reached any more: whoever is connected there is as good as gone.
   void lose(MemberNumber node);
 
@@ -72,8 +73,9 @@ class LaneClients {
   void line_up(std::deque<ClientHop>& waiting, hop::Attach& attach);
   void attach_now(hop::Attach& attach);
   bool waits_for_goodbye(hop::Attach& attach);
-  Presence& make_present(const Bytes& client_id);
   void connect_row(const LaneState& lane, storage::SessionRow& row, hop::Attach& attach);
+  void make_present(hop::Attach& attach, std::uint64_t epoch);
+  void finish_resume(LaneState& lane, Client& client, const hop::Resume& resume);
   void detach_now(hop::Detach& detach);
   void hear_goodbye(const hop::Detach& detach);
   void leave(Leave& left);
@@ -94,6 +96,7 @@ class LaneClients {
   // Who is connected on another node and has been sent away, and who comes after it. What it said
   // last is on its way, and decides about its will.
   TextMap<std::deque<ClientHop>> parting_;
+  TextMap<hop::Resume> resuming_;  // Until the row says again that the client is connected.
   std::uint64_t epochs_ = 0;
 };
 

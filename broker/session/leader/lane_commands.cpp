@@ -273,6 +273,12 @@ void LaneCommands::failed(LaneState& lane, const CommandRow& row) {
   failed_.push_back({lane.lane(), row.device, row.id, state_of(row)});
 }
 
+void LaneCommands::forget(LaneId lane) {
+  std::erase_if(latest_, [lane](const auto& each) {
+    return cluster::lane_of(each.second.row.device) == lane;
+  });
+}
+
 void LaneCommands::retry() {
   for (const FailedCommand& each : std::exchange(failed_, {})) retry_one(each);
 }

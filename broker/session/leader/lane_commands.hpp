@@ -41,6 +41,7 @@ class LaneCommands {
   // Its record was not written: tried again by retry().
   void failed(LaneState& lane, const storage::CommandRow& row);
   void retry();
+  void forget(LaneId lane);  // Another node leads it.
   // Those that wait in the ledger alone enter the session, where it has subscribed to them.
   void queue_all(LaneState& lane, BytesView device);
   bool is_ending(LaneState& lane, const storage::CommandRow& row);  // Or has ended.

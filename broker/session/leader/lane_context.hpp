@@ -38,6 +38,12 @@ struct LaneContext {
   bool decides(LaneId id) const {
     return !closed.test(id) && settings.leader_of(id) == settings.place();
   }
+  // Names the lane in notes about messages that may be resent. In a replicated cluster it includes
+  // the term, since the next leader may lack what this one has noted.
+  std::uint64_t arrival_scope(LaneId id) const {
+    return id | (units.is_replicated() ? std::uint64_t{lanes[id]->log().term()} << 16 : 0);
+  }
+
   template <class Visitor>
   void each_lane(Visitor&& visit) const {
     for (const auto& lane : lanes) {

@@ -194,10 +194,12 @@ void LaneGroups::settle() {
       if (!is_all && is_twice(session, number)) continue;
       on(answer_of({lane.lane(), session.number, number}, AnswerKind::returned));
     }
-    const bool ends = is_all && session.group->empty();
+    // A lane without a leader cannot announce its members.
+    const bool ends = is_all && session.group->empty() && !cluster.has_leaderless_lane();
     if (ends && !parts_.clients.is_busy(session.client_id)) end(lane, session);
   });
   if (is_all) doubts_until_ = 0;
+  if (is_all && cluster.has_leaderless_lane()) wait_for_members();
 }
 
 // ---- who comes ---------------------------------------------------------------------------------
@@ -242,6 +244,7 @@ void LaneGroups::leaders_changed(const ClusterView& before) {
   const ClusterView& now = context_.settings.cluster;
   if (now.is_whole && !before.is_whole) wait_for_members();
   if (before.homes != now.homes) {
+    if (now.is_replicated) wait_for_members();
     const auto has_moved = [&](LaneId lane) { return before.home_of(lane) != now.home_of(lane); };
     lose([&](const Group::Holder& holder) {
       return holder.kind == Route::Kind::session && has_moved(holder.place);

@@ -83,6 +83,17 @@ bool LaneHandover::is_ahead_of_view(Hop& hop) {
   return true;
 }
 
+// Another shard has the view in which this one leads a lane. An Enqueue can name several lanes, so
+// later ones wait behind it.
+bool LaneHandover::waits_for_view(Hop& hop) {
+  const auto* const enqueue = std::get_if<hop::Enqueue>(&hop);
+  if (enqueue == nullptr || prepared_.empty()) return false;
+  const auto is_prepared = [&](const auto& each) { return prepared_.contains(each.lane); };
+  if (waiting_.empty() && std::ranges::none_of(enqueue->lanes, is_prepared)) return false;
+  waiting_.push_back(std::move(hop));
+  return true;
+}
+
 bool LaneHandover::turns_away(Hop& hop) {
   if (std::holds_alternative<hop::PublishLive>(hop)) return false;  // For connections alone.
   if (!is_for_shard(hop, context_.settings)) {
@@ -107,8 +118,10 @@ void LaneHandover::lose(MemberNumber node) {
   std::erase_if(waiting_, [&](const Hop& hop) {
     const auto* const attach = std::get_if<hop::Attach>(&hop);
     const auto* const present = std::get_if<hop::Present>(&hop);
+    const auto* const resume = std::get_if<hop::Resume>(&hop);
     const ConnectionId connection = attach    ? attach->connection
                                     : present ? present->as.connection
+                                    : resume  ? resume->as.connection
                                               : 0;
     return connection != 0 && member_of(place_of(connection)) == node;
   });
@@ -133,6 +146,7 @@ void LaneHandover::refuse(const Hop& hop) {
     if (lane < cluster::lane_count) context_.to_leader_of(lane, *answer);
   }
   if (const auto* const publish = std::get_if<hop::PublishTo>(&hop)) refuse_lent(*publish);
+  if (context_.settings.cluster.is_replicated) return;  // The sender's relay finds the next leader.
   std::visit(
       [&](const auto& word) {
         if constexpr (requires { word.reply.publisher; }) context_.units.refuse(word.reply);
@@ -160,7 +174,7 @@ void LaneHandover::forget(LaneId id) {
   discard({id});
   LaneState& lane = context_.led(id);
   for (const auto& [client_id, client] : lane.clients()) {
-    if (!client.session) continue;
+    if (!client.session || context_.units.is_replicated()) continue;  // A replica keeps its routes.
     for (const FilterView row : client.session->filters) {
       if (mqtt::is_shared(row.filter)) continue;
       routes_.abandon(row.filter,
@@ -173,6 +187,8 @@ void LaneHandover::forget(LaneId id) {
   parts_.outboxes.forget(lane);
   parts_.paces.forget(lane);
   parts_.origins.forget(id);
+  parts_.commands.forget(id);
+  context_.units.replicated().abandon(id);
   context_.closed.reset(id);
   context_.begin_lane(id);
 }
@@ -204,27 +220,22 @@ void LaneHandover::discard(const std::vector<LaneId>& lanes) {
 
 std::uint64_t LaneHandover::oldest_journal_number() const {
   std::uint64_t oldest = 0;
-  const auto need = [&](std::uint64_t number) {
-    if (number != 0 && (oldest == 0 || number < oldest)) oldest = number;
-  };
   for (const auto& [id, lane] : prepared_) {
-    for (const auto& [client_id, client] : std::as_const(*lane.state).clients()) {
-      if (client.session) need(client.session->queue.oldest_journal_number());
-    }
-    for (const auto& [number, outbox] : lane.state->outboxes()) need(outbox.journal_number);
+    oldest = older_entry(oldest, lane.state->oldest_journal_number());
   }
   return oldest;
 }
 
 void LaneHandover::adopt(LoadedLane loaded, LiveSink& live) {
   const LaneId id = loaded.state->lane();
-  loaded.state->log() = context_.new_log(id);
+  const bool is_replicated = loaded.term != 0;
+  loaded.state->log() = is_replicated ? cluster::LaneLog{loaded.term, 0} : context_.new_log(id);
   context_.lanes[id] = std::move(loaded.state);
   routes_.change(changes_of(loaded, true));
   for (const Arrived& each : loaded.arrived) {
     each.stream.empty() ? parts_.queues.load(each) : parts_.streams.load(each);
   }
-  begin(context_.led(id), live, true);
+  begin(context_.led(id), live, !is_replicated);
 }
 
 void LaneHandover::begin(LaneState& lane, LiveSink& live, bool sent) {

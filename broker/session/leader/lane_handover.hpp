@@ -30,6 +30,7 @@ struct LoadedLane {
   std::unique_ptr<LaneState> state;
   std::vector<std::pair<Bytes, Route>> routes;
   std::vector<Arrived> arrived;
+  std::uint32_t term = 0;  // The Raft term in which it is led; 0 if the lane is not replicated.
 };
 
 class LaneHandover {
@@ -58,6 +59,7 @@ class LaneHandover {
   // True: nobody is to act on it now. It is for a lane that is closed, or comes, and waits; or for
   // one that has gone.
   bool keeps(Hop& hop) {
+    if (context_.settings.cluster.is_replicated) return waits_for_view(hop) || turns_away(hop);
     if (!context_.settings.cluster.is_whole && is_ahead_of_view(hop)) return true;
     return (has_given_ || context_.closed.any() || !prepared_.empty()) && turns_away(hop);
   }
@@ -73,6 +75,7 @@ class LaneHandover {
   void refuse_lent(const hop::PublishTo& publish);
   bool turns_away(Hop& hop);
   bool is_ahead_of_view(Hop& hop);
+  bool waits_for_view(Hop& hop);
   bool is_quiet(LaneState& lane);
   void adopt(LoadedLane lane, LiveSink& live);
   void skip_lost_offsets(LaneState& lane);

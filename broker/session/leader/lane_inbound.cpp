@@ -43,7 +43,7 @@ void LaneOutboxes::on(hop::Receive& receive) {
   const bool inherits = session->volatile_bytes == 0 && put_off_.has_client(session->client_id);
   const bool behind = !session->inbound.empty() || !session->receiving.empty() || inherits ||
                       is_behind_failed(lane, newest, session->client_id);
-  if (!receive.durable && !behind) {
+  if (!receive.durable && !behind && !context_.units.is_replicated()) {
     return context_.to_front(
         receive.connection,
         hop::Received{receive.connection, id, keep(*session, id, receive.message.message)});

@@ -61,9 +61,10 @@ CommitUnit erase_lanes(const std::vector<LaneId>& lanes) {
   return unit;
 }
 
-Result<std::vector<LoadedLane>> load_lanes(
-    const KvStore& store, Horizon& horizon, std::uint64_t node, const LaneSelection& only,
-    const std::function<StoreMillis(WallMillis)>& store_time) {
+Result<std::vector<LoadedLane>> load_lanes(const KvStore& store, Horizon& horizon,
+                                           std::uint64_t node, const LaneSelection& only,
+                                           const std::function<StoreMillis(WallMillis)>& store_time,
+                                           bool is_replicated) {
   std::vector<LoadedLane> loaded;
   for (const LaneId lane : only.lanes)
     loaded.push_back({std::make_unique<LaneState>(lane), {}, {}});
@@ -73,7 +74,7 @@ Result<std::vector<LoadedLane>> load_lanes(
   };
   LaneState other;  // Whatever is elsewhere has nothing to say.
   LaterRoutes routes{loaded};
-  const RecoveryTarget target{
+  RecoveryTarget target{
       [&](LaneId lane) -> LaneState& {
         const auto found = find(lane);
         return found == loaded.end() ? other : *found->state;
@@ -84,6 +85,7 @@ Result<std::vector<LoadedLane>> load_lanes(
       [](LaneId) { return false; },
       node,
       [&](const Arrived& arrived) { find(arrived.lane)->arrived.push_back(arrived); }};
+  target.is_replicated = is_replicated;
   const auto recovered = recover(store, target, only);
   if (!recovered) return recovered.error();
   if (recovered->unreadable != 0 || recovered->gaps != 0) {

@@ -15,6 +15,7 @@
 #include "broker/session/leader/lane_queues.hpp"
 #include "broker/session/leader/lane_retained.hpp"
 #include "broker/session/leader/lane_streams.hpp"
+#include "broker/session/leader/record_set.hpp"
 #include "broker/session/leader/spool.hpp"
 
 namespace naru::broker {
@@ -31,7 +32,8 @@ struct LaneParts {
         outboxes(context, *this, publisher),
         commands(context, *this, publisher),
         clients(context, *this, publisher),
-        spool(context, publisher) {
+        spool(context, publisher),
+        records(context) {
     publisher.use_lanes(spool, context.units.failures());
   }
 
@@ -46,6 +48,7 @@ struct LaneParts {
   LaneCommands commands;
   LaneClients clients;
   Spool spool;
+  RecordSet records;
 };
 
 }  // namespace naru::broker

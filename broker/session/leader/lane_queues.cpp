@@ -91,6 +91,17 @@ void LaneQueues::enqueue_lent(LaneState& lane, const Delivery& delivery, const M
   }
 }
 
+// Counts it, too.
+bool LaneQueues::is_repeated(LaneState& lane, const hop::PublishTo& publish) {
+  const Origin& origin = publish.message.message->view().origin;
+  const bool repeated = publish.repeat != Repeat::none &&
+                        context_.settings.planted != PlantedFault::forget_dedup &&
+                        (lane.has_seen({origin, {}, {}}) ||
+                         arrived_.find({origin, context_.arrival_scope(lane.lane())}) != nullptr);
+  if (repeated) ++context_.counters.repeated;
+  return repeated;
+}
+
 void LaneQueues::on(hop::PublishTo& publish, LiveSink& live) {
   MessageRef kept = publish.message.message;
   const MessageView& view = kept->view();
@@ -110,11 +121,8 @@ void LaneQueues::on(hop::PublishTo& publish, LiveSink& live) {
       continue;
     }
     LaneState& lane = context_.led(first.place);
-    const bool repeated = publish.repeat != Repeat::none &&
-                          context_.settings.planted != PlantedFault::forget_dedup &&
-                          (lane.has_seen({view.origin, {}, {}}) ||
-                           arrived_.find({view.origin, lane.lane()}) != nullptr);
-    if (repeated) ++context_.counters.repeated;
+    const bool repeated = is_repeated(lane, publish);
+    if (repeated && context_.units.is_replicated()) unit.follow_earlier(lane);
     std::vector<Reference> references;
     for (; at < publish.deliveries.size() && publish.deliveries[at].place == lane.lane() &&
            publish.deliveries[at].kind == Route::Kind::session;
@@ -142,6 +150,7 @@ void LaneQueues::on(hop::PublishTo& publish, LiveSink& live) {
     if (references.empty()) continue;
     const bool is_owed = publish.repeat == Repeat::owed;
     if (is_owed) parts_.origins.note(view, lane.lane());
+    if (LaneRelay::is_its_number(publish.reply.number)) note_arrival(view.origin, lane.lane());
     unit.add(lane, Enqueued{Message::encoded_of(kept), std::move(references), is_owed}, kept);
   }
   if (refused && !context_.room.sessions) ++context_.counters.refused_disk_full;

@@ -48,9 +48,13 @@ class LaneQueues {
   // It was not written: tried again by retry().
   void cursor_failed(LaneState& lane, SessionNumber number);
   void retry();
-  void load(const Arrived& arrived) { arrived_.put({arrived.origin, arrived.lane}) = true; }
+  void load(const Arrived& arrived) { note_arrival(arrived.origin, arrived.lane); }
 
  private:
+  void note_arrival(const storage::Origin& origin, LaneId lane) {
+    arrived_.put({origin, context_.arrival_scope(lane)}) = true;
+  }
+  bool is_repeated(LaneState& lane, const hop::PublishTo& publish);
   bool over_limit(const Session& session, std::size_t size);
   void drop_oldest(Session& session);
   bool enqueue_one(LaneState& lane, const Delivery& delivery, const storage::MessageView& view,
@@ -72,7 +76,7 @@ class LaneQueues {
   std::vector<std::pair<LaneId, SessionNumber>> failed_cursors_;
   // It comes again where that node could not hear that it is on disk, and then only to the lanes
   // that lack it. Of this run Publisher knows.
-  RecentMap<std::pair<storage::Origin, LaneId>, bool> arrived_{32'768};
+  RecentMap<std::pair<storage::Origin, std::uint64_t>, bool> arrived_{32'768};
 };
 
 }  // namespace naru::broker

@@ -60,11 +60,12 @@ void LaneRetained::store(BytesView topic, const MessageRef& message, ReplyTo rep
   const std::uint64_t version = next_version();
   index_.put(topic, {version, message});
   write(topic, version, message, reply);
-  tell(topic, version, message);
+  if (!needs_quorum(reply)) tell(topic, version, message);
 }
 
 void LaneRetained::write(BytesView topic, std::uint64_t version, const MessageRef& message,
                          ReplyTo reply) {
+  if (needs_quorum(reply)) return on(quorum_.begin(topic, version, message, reply));
   UnitDraft unit{context_.units};
   write_retained(unit.rows(), topic, version, message, context_.settings.cluster.member != 0);
   unit.reply(reply);
@@ -95,8 +96,24 @@ void LaneRetained::on(hop::RetainedCopy& copy) {
   }
 }
 
+// A newer version may be known here. Whichever is current has to be on disk.
+void LaneRetained::on(const hop::RetainedStore& store) {
+  see(store.version);
+  index_.put(store.topic, {store.version, store.message.message});
+  const RetainedMessage* const current = index_.find(store.topic);
+  const MemberNumber self = context_.settings.cluster.member;
+  UnitDraft unit{context_.units};
+  write_retained(unit.rows(), store.topic, index_.version_of(store.topic),
+                 current == nullptr ? nullptr : current->message, true);
+  unit.reply(store.to, hop::RetainedStored{store.number, self, true},
+             hop::RetainedStored{store.number, self, false});
+  unit.retains(store.topic);
+  unit.submit(true);
+}
+
 // Each shard of the other node is asked by one of ours.
 void LaneRetained::find(MemberNumber node) {
+  quorum_.find(node);
   const ShardSettings& settings = context_.settings;
   for (const auto& [to, walk] : std::exchange(early_, {})) on(walk);
   for (std::uint16_t shard = 0; shard < settings.cluster.shards[node]; ++shard) {
@@ -242,6 +259,7 @@ void LaneRetained::expire() {
 
 // What was visible and found no room is tried again, so that a start finds what readers saw.
 void LaneRetained::retry() {
+  quorum_.retry();
   for (const Bytes& topic : std::exchange(failed_, {})) {
     const auto* const entry = index_.find(topic);
     write(topic, index_.version_of(topic), entry == nullptr ? nullptr : entry->message, {});

@@ -19,6 +19,7 @@
 
 #include "broker/routing/retained_index.hpp"
 #include "broker/session/leader/lane_context.hpp"
+#include "broker/session/leader/retained_quorum.hpp"
 #include "storage/base/recent_map.hpp"
 
 namespace naru::broker {
@@ -29,6 +30,8 @@ class LaneRetained {
 
   // ---- with other nodes ----
   void on(hop::RetainedCopy& copy);
+  void on(const hop::RetainedStore& store);
+  void on(const hop::RetainedStored& stored) { quorum_.on(stored); }
   void on(const hop::RetainedWalk& walk);
   void on(hop::RetainedWalked& walked);
   void find(MemberNumber node);
@@ -53,6 +56,9 @@ class LaneRetained {
   void store(BytesView topic, const storage::MessageRef& message, ReplyTo reply);
   void write(BytesView topic, std::uint64_t version, const storage::MessageRef& message,
              ReplyTo reply);
+  bool needs_quorum(const ReplyTo& reply) const {
+    return reply.number != 0 && context_.settings.cluster.needs_second_copy;
+  }
   void tell(BytesView topic, std::uint64_t version, const storage::MessageRef& message);
   void end_clears();
 
@@ -81,6 +87,7 @@ class LaneRetained {
   Asked asked_;
   std::map<Place, hop::RetainedWalk> early_;  // Of nodes that this one has not found yet.
   std::uint64_t questions_ = 0;
+  RetainedQuorum quorum_{context_};
 };
 
 }  // namespace naru::broker

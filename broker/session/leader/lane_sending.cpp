@@ -130,11 +130,14 @@ bool LaneQueues::send_waiting(LaneState& lane, Session& session, std::uint64_t n
     if (parts_.commands.is_ending(lane, *row)) return false;
     parts_.commands.step(lane, session.client_id, command->second, CommandState::sent, false);
   }
+  const std::uint16_t packet_id = context_.settings.cluster.is_replicated
+                                      ? hop::QueueDeliver::numbered
+                                      : SessionQueue::packet_id_of(number);
   context_.to_front(
       session.connection,
-      hop::QueueDeliver{session.connection, session.epoch, SessionQueue::packet_id_of(number),
-                        entry.options, session.queue.sent_before(number), Carried{entry.message},
-                        session.queue.subscription_ids(entry)});
+      hop::QueueDeliver{session.connection, session.epoch, packet_id, entry.options,
+                        session.queue.sent_before(number), Carried{entry.message},
+                        session.queue.subscription_ids(entry), number, context_.settings.place()});
   session.queue.on_sent(number);
   return true;
 }

@@ -25,18 +25,10 @@ LaneShard::JournalNeed LaneShard::journal_need() const {
   const std::uint64_t committed = context_.units.journal_committed();
   JournalNeed need{std::numeric_limits<std::uint64_t>::max(), committed};
   if (!context_.units.empty()) need.needed = committed + 1;
-  context_.each_lane([&](LaneState& lane) {
-    for (const auto& [id, client] : std::as_const(lane).clients()) {
-      if (!client.session) continue;
-      const std::uint64_t oldest = client.session->queue.oldest_journal_number();
-      if (oldest != 0) need.needed = std::min(need.needed, oldest);
-    }
-    for (const auto& [id, outbox] : lane.outboxes()) {
-      need.needed = std::min(need.needed, outbox.journal_number);
-    }
-  });
-  const std::uint64_t prepared = handover_.oldest_journal_number();
-  if (prepared != 0) need.needed = std::min(need.needed, prepared);
+  std::uint64_t oldest = handover_.oldest_journal_number();
+  context_.each_lane(
+      [&](LaneState& lane) { oldest = older_entry(oldest, lane.oldest_journal_number()); });
+  if (oldest != 0) need.needed = std::min(need.needed, oldest);
   return need;
 }
 
@@ -68,19 +60,28 @@ void LaneShard::on_committed(const std::vector<CommitOutcome>& outcomes, LiveSin
       units.begin_failing();
       fail(pending);
     } else {
-      apply(pending, outcome, live);
+      apply(pending, live);
     }
   }
-  if (!units.failing() || !units.empty()) return;
+  if (!units.failing() || units.awaits_committer()) return;
   // Everything behind the first failure has failed too: what it had reserved is given back.
-  context_.each_lane([](LaneState& lane) { lane.rewind(); });
+  if (!units.is_replicated()) context_.each_lane([](LaneState& lane) { lane.rewind(); });
   units.end_failing();
 }
 
-void LaneShard::apply(PendingUnit& pending, const CommitOutcome& outcome, LiveSink& live) {
+void LaneShard::on_replicated(const std::vector<LaneCommit>& commits, LiveSink& live) {
+  for (const LaneCommit& commit : commits) {
+    const bool is_current =
+        context_.decides(commit.lane) && context_.led(commit.lane).log().term() == commit.term;
+    if (is_current) context_.units.replicated().on_committed(commit);
+  }
+  while (auto pending = context_.units.take_replicated()) apply(*pending, live);
+}
+
+void LaneShard::apply(PendingUnit& pending, LiveSink& live) {
   for (PendingRecord& each : pending.records) {
     LaneState& lane = context_.led(each.record.head.lane);
-    lane.apply(each.record, outcome.journal_number, each.message, effects_);
+    lane.apply(each.record, each.journal_number, each.message, effects_);
     if (on_applied) on_applied(each.record);
     follow(lane, each.record, live);
     take_effects(lane);
@@ -161,6 +162,8 @@ void LaneShard::take_effects(LaneState& lane) {
       }
       parts_.groups.tell(state, lane.lane(), route.owner,
                          {change.filter, route.options, route.subscription_id});
+    } else if (context_.units.is_replicated()) {
+      continue;  // The lane's replica has changed the routes already.
     } else if (change.add || effects_.ended.empty()) {
       changes.push_back({change.add, change.filter, change.route});
     } else {
@@ -197,6 +200,7 @@ bool LaneShard::decides(BytesView key, std::uint64_t request) {
 
 void LaneShard::leaders_changed(const ClusterView& before, LiveSink& live) {
   handover_.follow(before, live);
+  on_replicated({}, live);  // Abandoned units no longer hold up those after them.
   parts_.origins.leaders_changed(before);
   parts_.groups.leaders_changed(before);
 }

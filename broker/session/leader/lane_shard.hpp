@@ -25,6 +25,7 @@ class LaneShard {
   void on(hop::Attach& attach) { parts_.clients.on(attach); }
   void on(hop::Detach& detach) { parts_.clients.on(detach); }
   void on(hop::Present& present) { parts_.clients.on(present); }
+  void on(hop::Resume& resume) { parts_.clients.on(resume); }
   void on(hop::Subscribe& subscribe) { parts_.filters.on(subscribe); }
   void on(hop::Unsubscribe& unsubscribe) { parts_.filters.on(unsubscribe); }
   void on(const hop::FiltersQuery& query) { parts_.filters.on(query); }
@@ -65,6 +66,7 @@ class LaneShard {
     return parts_.retained.clear(topics, request);
   }
   LaneStreams& streams() { return parts_.streams; }  // For consumers and sinks.
+  RecordSet& records() { return parts_.records; }
 
   // Of a client that is away, as if its time were over. False: it has none, or is not away.
   bool end_session(BytesView client_id, std::uint64_t request) {
@@ -81,6 +83,11 @@ class LaneShard {
   LaneHandover& handover() { return handover_; }
   void reload() { parts_.clients.reload(); }  // session_expiry_max_s has changed.
   void on_committed(const std::vector<storage::CommitOutcome>& outcomes, LiveSink& live);
+  // In a replicated cluster, the edge takes these at the end of each turn.
+  std::vector<LaneProposal> take_proposals() {
+    return context_.units.replicated().take_proposals();
+  }
+  void on_replicated(const std::vector<LaneCommit>& commits, LiveSink& live);
   void on_fetched(const Fetched& fetched, LiveSink& live);
   void on_outbox_published(LaneId lane, std::uint64_t id, bool failed) {
     parts_.outboxes.on_published(lane, id, failed);
@@ -133,7 +140,7 @@ class LaneShard {
 
  private:
   bool decides(BytesView key, std::uint64_t request);  // False: it is answered, as not done.
-  void apply(PendingUnit& pending, const storage::CommitOutcome& outcome, LiveSink& live);
+  void apply(PendingUnit& pending, LiveSink& live);
   void fail(PendingUnit& pending);
   void fail(const PendingRecord& each);
   void follow(LaneState& lane, const storage::Record& record, LiveSink& live);

@@ -26,7 +26,8 @@ LaneStreams::Name LaneStreams::name_of(const storage::Origin& origin, LaneId lan
   Bytes name{stream};
   name.append(1, '\0').append(rule);
   const auto next = static_cast<std::uint32_t>(names_.size());
-  return {origin, lane, names_.try_emplace(std::move(name), next).first->second};
+  return {origin, context_.arrival_scope(lane),
+          names_.try_emplace(std::move(name), next).first->second};
 }
 
 // Answers it, too.
@@ -37,6 +38,11 @@ bool LaneStreams::has_arrived(LaneState& lane, const hop::StreamAppend& append) 
   if (offset == nullptr) return false;
   if (*offset < lane.stream(append.stream).end()) {
     context_.units.accept(append.reply);
+  } else if (context_.units.is_replicated()) {
+    UnitDraft unit{context_.units};
+    unit.follow_earlier(lane);
+    unit.reply(append.reply);
+    unit.submit(true);
   } else {
     context_.units.refuse(append.reply);  // Not yet: it comes again.
   }
@@ -75,7 +81,9 @@ void LaneStreams::to_dead_letters(hop::StreamAppend append) {
   // Another node must not get it: the sender's waits for an answer of this one.
   const LaneId home = cluster::lane_of(append.key);
   const Place leader = context_.settings.leader_of(home);
-  if (member_of(leader) == context_.settings.cluster.member) append.lane = home;
+  const bool is_here = member_of(leader) == context_.settings.cluster.member;
+  // A relay resends it only when this lane changes its leader.
+  if (is_here && !context_.units.is_replicated()) append.lane = home;
   context_.to_leader_of(append.lane, std::move(append));
 }
 
@@ -105,7 +113,8 @@ void LaneStreams::on(hop::StreamAppend& append) {
   const StreamLane::Place place = reserve_position(lane, append.stream, append.key, unit);
   const storage::Origin& origin = message->view().origin;
   // Our own come from another node where their publisher's lane is led there.
-  const bool is_far = !is_from_node(origin, context_.settings.node) ||
+  const bool is_far = context_.units.is_replicated() ||
+                      !is_from_node(origin, context_.settings.node) ||
                       member_of(append.reply.place) != context_.settings.cluster.member;
   const bool may_break_off =
       append.reply.number != 0 && (is_far || append.repeat == Repeat::in_doubt);
@@ -207,15 +216,28 @@ void LaneStreams::put_consumer(BytesView stream, BytesView consumer, BytesView c
 
 // ---- sinks -------------------------------------------------------------------------------------
 
+namespace {
+
+// The cursor is "OFFSET", or "OFFSET NODE PRODUCER" once the lane has been claimed.
+void read_sink_cursor(const Bytes* text, SinkLane& lane) {
+  if (text == nullptr) return;
+  const char* at = text->data();
+  const char* const end = at + text->size();
+  for (std::uint64_t* const number : {&lane.next, &lane.writer.node, &lane.writer.producer}) {
+    at = std::from_chars(at, end, *number).ptr;
+    if (at != end) ++at;
+  }
+}
+
+}  // namespace
+
 std::vector<SinkLane> LaneStreams::sink_lanes(BytesView stream, BytesView sink) const {
   const Bytes consumer = consumer_of(sink);
   std::vector<SinkLane> lanes;
   context_.each_lane([&](const LaneState& lane) {
     if (!context_.decides(lane.lane())) return;
     SinkLane told{lane.lane()};
-    if (const Bytes* const text = lane.consumer(stream, consumer)) {
-      std::from_chars(text->data(), text->data() + text->size(), told.next);
-    }
+    read_sink_cursor(lane.consumer(stream, consumer), told);
     const auto found = lane.streams().find(stream);
     if (found != lane.streams().end()) {
       told.first = found->second.first();
@@ -240,6 +262,26 @@ bool LaneStreams::put_offsets(BytesView stream, BytesView sink,
   if (unit.empty()) return false;
   unit.request(request);
   unit.submit(false);
+  return true;
+}
+
+bool LaneStreams::put_claims(BytesView stream, BytesView sink, const std::vector<SinkClaim>& claims,
+                             std::uint64_t request) {
+  const Bytes consumer = consumer_of(sink);
+  UnitDraft unit{context_.units};
+  for (const auto& [place, replaces, writer] : claims) {
+    if (!context_.decides(place.lane)) continue;
+    LaneState& lane = context_.led(place.lane);
+    SinkLane stored;
+    read_sink_cursor(lane.consumer(stream, consumer), stored);
+    if (stored.writer.producer != replaces) continue;
+    unit.add(lane, ConsumerPut{Bytes{stream}, consumer,
+                               std::to_string(place.offset) + ' ' + std::to_string(writer.node) +
+                                   ' ' + std::to_string(writer.producer)});
+  }
+  if (unit.empty()) return false;
+  unit.request(request);
+  unit.submit(true);
   return true;
 }
 

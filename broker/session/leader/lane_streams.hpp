@@ -49,13 +49,16 @@ class LaneStreams {
   // Each in its own lane. False: none of them is led here any more.
   bool put_offsets(BytesView stream, BytesView sink, const std::vector<SinkPlace>& offsets,
                    std::uint64_t request);
+  // The same for claims. One whose condition fails is left out.
+  bool put_claims(BytesView stream, BytesView sink, const std::vector<SinkClaim>& claims,
+                  std::uint64_t request);
   // A record of that lane becomes a dead letter under its own key. False: there is no room.
   bool bury(LaneId lane, storage::StreamRow row, std::uint64_t request);
 
  private:
   // Where it lies what another node has sent: it comes again where the link broke before that node
   // could hear that it is on disk. Two rules may put one message into one stream.
-  using Name = std::tuple<storage::Origin, LaneId, std::uint32_t>;
+  using Name = std::tuple<storage::Origin, std::uint64_t, std::uint32_t>;
   using Arrivals = RecentMap<Name, std::uint64_t>;
   static constexpr std::size_t arrived_most = 32'768;
   Name name_of(const storage::Origin& origin, LaneId lane, BytesView stream, BytesView rule);

@@ -23,7 +23,7 @@ cluster::LanePosition UnitDraft::add(LaneState& lane, Body body, MessageRef mess
   pending.record.head = {lane.lane(), position.term, position.index};
   pending.record.body = std::move(body);
   pending.message = std::move(message);
-  write_record(pending.record, unit_);
+  if (!units_.is_replicated()) write_record(pending.record, unit_);
   return position;
 }
 
@@ -48,8 +48,10 @@ LaneUnits::LaneUnits(const ShardSettings& settings, ShardOutput& output)
     : settings_(settings), output_(output) {}
 
 void LaneUnits::submit(PendingUnit pending, CommitUnit unit, bool urgent) {
-  if (failing_) return on_failed(pending);
-  if (settings_.planted == PlantedFault::ack_before_commit) {
+  const bool is_proposed = is_replicated() && !pending.records.empty();
+  if (failing_ && !is_proposed) return on_failed(pending);
+  if (settings_.planted ==
+      (is_proposed ? PlantedFault::ack_before_majority : PlantedFault::ack_before_commit)) {
     std::erase_if(pending.replies, [this](PendingReply& reply) {
       if (!std::holds_alternative<hop::Committed>(reply.on_success)) return false;
       output_.hops[reply.place].push_back(reply.on_success);
@@ -58,8 +60,10 @@ void LaneUnits::submit(PendingUnit pending, CommitUnit unit, bool urgent) {
   }
   pending.bytes = unit_bytes + unit.rows.size_bytes() + unit.parts.size() +
                   (unit.message ? unit.message->size() : 0);
+  if (is_proposed) pending.bytes += replicated_.propose(pending);
   bytes_ += pending.bytes;
   filters_ += pending.filters;
+  if (is_proposed) return replicated_.add(std::move(pending));
   unit.ticket = ++submitted_;
   unit.urgent = urgent;
   output_.units.push_back(std::move(unit));
@@ -74,6 +78,15 @@ PendingUnit LaneUnits::take(const CommitOutcome& outcome) {
   pending_.pop_front();
   bytes_ -= pending.bytes;
   filters_ -= pending.filters;
+  for (PendingRecord& each : pending.records) each.journal_number = outcome.journal_number;
+  return pending;
+}
+
+std::optional<PendingUnit> LaneUnits::take_replicated() {
+  std::optional<PendingUnit> pending = replicated_.take_finished();
+  if (!pending) return pending;
+  bytes_ -= pending->bytes;
+  filters_ -= pending->filters;
   return pending;
 }
 
@@ -82,7 +95,18 @@ void LaneUnits::end_failing() {
   output_.resume_commits = true;
 }
 
+// Clients of the lane are disconnected, and publishes are sent again to its next leader. A query
+// that only waited for earlier units goes on.
+void LaneUnits::answer_abandoned(PendingUnit& pending) {
+  for (PendingReply& reply : pending.replies) {
+    if (!std::holds_alternative<hop::LentQuery>(reply.on_success)) continue;
+    output_.hops[reply.place].push_back(std::move(reply.on_success));
+  }
+  if (pending.request != 0) output_.answered.push_back({pending.request, true});
+}
+
 void LaneUnits::answer_committed(PendingUnit& pending) {
+  if (pending.is_abandoned) return answer_abandoned(pending);
   for (PendingReply& reply : pending.replies) {
     output_.hops[reply.place].push_back(std::move(reply.on_success));
   }

@@ -19,6 +19,7 @@
 #include "broker/session/context/failed_publishes.hpp"
 #include "broker/session/context/shard_output.hpp"
 #include "broker/session/leader/pending_unit.hpp"
+#include "broker/session/leader/replicated_units.hpp"
 #include "broker/session/state/lane_state.hpp"
 
 namespace naru::broker {
@@ -34,6 +35,10 @@ class LaneUnits {
   void submit(PendingUnit pending, storage::CommitUnit unit, bool urgent);
   // The unit that this outcome is of. REQUIRES: outcomes come in the order of their units.
   PendingUnit take(const storage::CommitOutcome& outcome);
+  // In a replicated cluster, units with records go there instead of to the committer.
+  bool is_replicated() const { return settings_.cluster.is_replicated; }
+  ReplicatedUnits& replicated() { return replicated_; }
+  std::optional<PendingUnit> take_replicated();
   // Tells whoever waits for it.
   void answer_committed(PendingUnit& pending);
   void answer_failed(PendingUnit& pending);
@@ -51,14 +56,16 @@ class LaneUnits {
   void begin_failing() { failing_ = true; }
   void end_failing();  // Everything that was behind the failure has come back.
 
-  bool empty() const { return pending_.empty(); }
+  bool empty() const { return pending_.empty() && replicated_.empty(); }
+  bool awaits_committer() const { return !pending_.empty(); }
   std::size_t bytes() const { return bytes_; }
   std::size_t filters() const { return filters_; }  // As changes_filters() has told.
   std::uint64_t journal_committed() const { return journal_committed_; }  // The highest told.
   // The newest on its way with a record that holds(record); nullptr: there is none.
   template <class Holds>
   PendingUnit* newest_with(Holds&& holds) {
-    for (auto unit = pending_.rbegin(); unit != pending_.rend(); ++unit) {
+    std::deque<PendingUnit>& units = is_replicated() ? replicated_.units() : pending_;
+    for (auto unit = units.rbegin(); unit != units.rend(); ++unit) {
       for (const PendingRecord& each : unit->records) {
         if (holds(each.record)) return &*unit;
       }
@@ -68,6 +75,8 @@ class LaneUnits {
   Place place() const { return settings_.place(); }
 
  private:
+  void answer_abandoned(PendingUnit& pending);
+
   const ShardSettings& settings_;
   ShardOutput& output_;
   std::deque<PendingUnit> pending_;  // Submitted, in order, not committed yet.
@@ -75,6 +84,7 @@ class LaneUnits {
   std::size_t bytes_ = 0, filters_ = 0;
   std::uint64_t journal_committed_ = 0;
   FailedPublishers failed_;
+  ReplicatedUnits replicated_;
   bool failing_ = false;
 };
 
@@ -89,6 +99,8 @@ class UnitDraft {
   // What to tell a shard when it is committed, and when it is not.
   void reply(Place place, Hop on_success, Hop on_failure);
   void reply(const ReplyTo& to);  // hop::Committed to who publishes.
+  // Makes the unit finish only after the lane's earlier records are committed.
+  void follow_earlier(LaneState& lane) { add(lane, storage::OriginForgotten{}); }
   void request(std::uint64_t number) { pending_.request = number; }  // Of the API.
   void changes_filters(std::size_t count) { pending_.filters = count; }
   void retains(BytesView topic) { pending_.retained = Bytes{topic}; }

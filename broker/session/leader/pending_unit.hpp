@@ -17,6 +17,7 @@ namespace naru::broker {
 struct PendingRecord {
   storage::Record record;
   storage::MessageRef message;
+  std::uint64_t journal_number = 0;  // Set when it is committed.
 };
 struct PendingReply {
   Place place = 0;
@@ -34,6 +35,7 @@ struct PendingUnit {
   Bytes retained;                     // The topic whose retained message it stores.
   std::optional<SpoolPlace> spooled;  // What it takes out of the spool.
   std::size_t bytes = 0, filters = 0;
+  bool is_abandoned = false;  // A lane of it is no longer led here, so its outcome is unknown.
 };
 struct Leave {
   hop::Detach detach;

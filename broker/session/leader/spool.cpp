@@ -107,7 +107,9 @@ MemberNumber Spool::holds_up(LaneId lane, MemberNumber home) const {
 
 void Spool::send(MemberNumber home, Queue& queue) {
   if (queue.failed || queue.rests) return;
-  for (; queue.unsent < queue.entries.size() && queue.open < open_most; ++queue.unsent) {
+  // Left from before the cluster was replicated: new publishes follow these only in the relay.
+  const std::size_t most = context_.settings.cluster.is_replicated ? size_ : open_most;
+  for (; queue.unsent < queue.entries.size() && queue.open < most; ++queue.unsent) {
     const Entry& entry = queue.entries[queue.unsent];
     if (entry.done) continue;
     if (!publisher_.can_send(entry.hop)) return;

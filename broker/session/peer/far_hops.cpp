@@ -30,6 +30,7 @@ struct IsLedHere {
   bool operator()(const hop::Attach& h) const { return leads_client(h.client_id); }
   bool operator()(const hop::Detach& h) const { return leads_client(h.client_id); }
   bool operator()(const hop::Present& h) const { return leads_client(h.as.client_id); }
+  bool operator()(const hop::Resume& h) const { return leads_client(h.as.client_id); }
   bool operator()(const hop::CommandOffer& h) const { return leads_client(h.device); }
   bool operator()(const hop::CommandAcked& h) const { return leads_client(h.device); }
   bool operator()(const hop::CommandReply& h) const { return leads_client(h.device); }
@@ -55,6 +56,10 @@ struct IsLedHere {
   bool operator()(const hop::QueueDeliver& h) const { return is_answerable(h.options, h.message); }
   bool operator()(const hop::GroupLend& h) const { return is_lane(h.place.lane); }
   bool operator()(const hop::Forward& h) const { return std::ranges::all_of(h.lanes, is_lane); }
+  // Its lanes that are not led here are left out later, and the others must not lose their order.
+  bool operator()(const hop::Enqueue& h) const {
+    return std::ranges::all_of(h.lanes, is_lane, &hop::Enqueue::Lane::lane);
+  }
   bool operator()(const hop::RetainedQuery& h) const { return is_lane(h.lane); }
   bool operator()(const hop::RetainedRest& h) const { return is_lane(h.query.lane); }
   bool operator()(const hop::RetainedFound& h) const {
@@ -95,11 +100,40 @@ bool is_for_lane(const Hop& hop, const ShardSettings& settings,
   return !std::visit(IsLedHere{settings, &lanes, nullptr}, hop);
 }
 
+bool is_from_deposed_leader(const Hop& hop, MemberNumber sender, const ClusterView& view) {
+  if (!view.is_replicated) return false;
+  const auto is_deposed = [&](LaneId lane) {
+    return lane < cluster::lane_count && view.home_of(lane) != sender;
+  };
+  const auto check = [&]<class Kind>(const Kind& each) {
+    if constexpr (std::is_same_v<Kind, hop::GroupLend>) {
+      return is_deposed(each.place.lane);
+    } else if constexpr (std::is_same_v<Kind, hop::PublishTo>) {  // Only groups send it this far.
+      const auto is_lent = [](const Delivery& to) { return (to.options & lent_flag) != 0; };
+      return std::ranges::any_of(each.deliveries, is_lent) &&
+             is_deposed(place_of(each.message.message->view().origin).lane);
+    } else if constexpr (requires {
+                           each.repeat == Repeat::owed;
+                           each.reply;
+                         }) {
+      return !std::is_same_v<Kind, hop::Forward> && each.repeat == Repeat::owed &&
+             is_deposed(cluster::lane_of(each.message.message->view().sender));
+    } else {
+      return false;
+    }
+  };
+  return std::visit(check, static_cast<const HopKinds&>(hop));
+}
+
 bool adds_to_disk(const Hop& hop) {
   if (const auto* const forward = std::get_if<hop::Forward>(&hop)) {
     return !forward->lanes.empty() && forward->message.message->view().qos != 0;
   }
+  if (const auto* const enqueue = std::get_if<hop::Enqueue>(&hop)) {
+    return enqueue->message.message->view().qos != 0;
+  }
   return std::holds_alternative<hop::StreamAppend>(hop) ||
+         std::holds_alternative<hop::RetainedStore>(hop) ||
          std::holds_alternative<hop::RetainedCopy>(hop) ||
          std::holds_alternative<hop::PublishLater>(hop) ||
          std::holds_alternative<hop::Receive>(hop);

@@ -22,6 +22,10 @@ bool is_for_shard(const Hop& hop, const ShardSettings& settings,
 bool is_for_lane(const Hop& hop, const ShardSettings& settings,
                  const std::bitset<cluster::lane_count>& lanes);
 
+// Returns true if the sender acts for a replicated lane that it no longer leads. Its successor
+// dispatches or publishes the same messages, which would otherwise arrive twice.
+bool is_from_deposed_leader(const Hop& hop, MemberNumber sender, const ClusterView& view);
+
 // Whether it may bring a message that is to be stored.
 bool adds_to_disk(const Hop& hop);
 

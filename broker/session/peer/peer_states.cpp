@@ -27,6 +27,11 @@ void PeerStates::place(const cluster::Directory& directory) {
   for (const cluster::DirectoryMember& each : directory.members) {
     if (!each.removed) members.push_back(each.number);
   }
+  is_replicated_ = directory.is_replicated();
+  if (is_replicated_) {
+    homes_.resize(cluster::lane_count);
+    return place(homes_, members);
+  }
   inherited_ = cluster::inherited_lanes(directory);
   place(cluster::homes_of(directory), members);
 }
@@ -48,7 +53,8 @@ bool PeerStates::is_dead(MemberNumber peer) const {
 
 // Nobody is connected to a dead one: all that it may want is for its lanes.
 bool PeerStates::is_settled(MemberNumber number, const Peer& peer) const {
-  return peer.dead && (peer.heard_of || std::ranges::find(homes_, number) == homes_.end());
+  const auto may_be_its = [number](MemberNumber home) { return home == number || home == 0; };
+  return peer.dead && (peer.heard_of || std::ranges::none_of(homes_, may_be_its));
 }
 
 MemberNumber PeerStates::unheard() const {
@@ -69,13 +75,16 @@ ClusterView PeerStates::view() const {
   view.member = self_;
   view.homes = homes_;
   view.inherited = inherited_;
+  view.is_replicated = is_replicated_;
+  view.needs_second_copy = is_replicated_ && peers_.size() >= 2;
   if (rebuilds_ != 0) view.unknown.push_back(self_);
   view.knows_all = !held_ && rebuilds_ == 0 && std::ranges::all_of(peers_, [&](const auto& each) {
     const Peer& peer = each.second;
     return (peer.known && !peer.quiet) || is_settled(each.first, peer);
   });
-  view.is_whole =
-      std::ranges::all_of(peers_, [](const auto& each) { return each.second.shards != 0; });
+  view.is_whole = !view.has_leaderless_lane() && std::ranges::all_of(peers_, [](const auto& each) {
+    return each.second.shards != 0;
+  });
   for (const auto& [number, peer] : peers_) {
     if (view.shards.size() <= number) view.shards.resize(number + 1u);
     view.shards[number] = peer.shards;

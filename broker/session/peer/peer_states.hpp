@@ -38,6 +38,8 @@ class PeerStates {
   void place(std::vector<MemberNumber> homes, const std::vector<MemberNumber>& members);
   // Takes the members and the leaders from a directory.
   void place(const cluster::Directory& directory);
+  // In a replicated cluster the leaders come from here instead; 0 means none.
+  void use_leaders(std::vector<MemberNumber> leaders) { homes_ = std::move(leaders); }
   void greeted(MemberNumber peer, std::uint16_t shards) {
     peers_[peer] = {shards, false, false, false, peers_[peer].heard_of, {}};
   }
@@ -84,6 +86,7 @@ class PeerStates {
   std::bitset<cluster::lane_count> inherited_;
   unsigned rebuilds_ = 0;
   bool held_ = false;
+  bool is_replicated_ = false;
 };
 
 }  // namespace naru::broker

@@ -48,7 +48,9 @@ Publisher::Publisher(const ShardSettings& settings, const RouteTable& routes, co
       durable_(settings.shards),
       base_(std::uint64_t{settings.incarnation} << 32 | 1),
       last_origin_{origin_node(settings.node, rng.next()), settings.incarnation, settings.shard,
-                   0} {}
+                   0} {
+  relay_.follow_leaders();
+}
 
 std::uint16_t Publisher::shard_of_topic(BytesView topic) const {
   return settings_.shard_of_lane(cluster::lane_of(topic));
@@ -122,6 +124,7 @@ void Publisher::sort_out(const MessageView& view, MessageRef& kept, const Route&
   merged_ids_.clear();
   if (matches_.filters > 1) merge_owners();
   std::vector<std::uint32_t> ids;
+  std::optional<bool> is_repeat;
   for (const Route& route : matches_.routes) {
     if (route.kind == Route::Kind::rule) {
       rule_hits_.push_back(static_cast<std::size_t>(route.owner));
@@ -141,6 +144,10 @@ void Publisher::sort_out(const MessageView& view, MessageRef& kept, const Route&
       add_target(view, route, static_cast<std::uint8_t>(options | (is_late ? not_to_sender : 0)));
       continue;
     }
+    if (attempt == Attempt::first && settings_.cluster.is_replicated) {
+      if (!is_repeat) is_repeat = !undelivered_.once.is_first(view.origin, LiveOnce::connections);
+      if (*is_repeat) continue;
+    }
     if (view.retain) watch_.came_live({route.place, route.owner}, view.topic);
     const auto place = static_cast<std::size_t>(&route - matches_.routes.data());
     if (place < merged_ids_.size()) {
@@ -159,10 +166,15 @@ void Publisher::send(const MessageView& view, const MessageRef& kept, Repeat rep
     return ReplyTo{reply.place, reply.number, reply.publisher, heard_.tell(reply.publisher, place)};
   };
   const auto put_in_lane = [&](LaneId lane, auto hop) {
+    if (settings_.cluster.is_replicated && view.qos != 0) {
+      hop.reply = reply;
+      if (waits_for_lane(lane, repeat, open)) relay_.send(lane, std::move(hop));
+      return;
+    }
     const MemberNumber node = waits_for(view, repeat, lane);
     const Place place = node != 0 ? settings_.place() : settings_.leader_of(lane);
     if (place == nowhere) {
-      away_ = away_ || view.qos != 0;
+      remote_.away = remote_.away || view.qos != 0;
       return;
     }
     if (view.qos == 0 && settings_.cluster.is_slow(member_of(place))) {
@@ -219,6 +231,7 @@ void Publisher::begin_turn(StoreMillis now) {
   budget_.begin_turn();
   rules_.on_time(now);
   undelivered_.live.on_time(now);
+  if (settings_.cluster.is_replicated) fail_unavailable(now);
 }
 
 Publisher::Outcome Publisher::publish(const MessageView& view, MessageRef kept, const Route& from,
@@ -238,7 +251,7 @@ Publisher::Outcome Publisher::publish(const MessageView& view, MessageRef kept, 
       view.qos != 0 && !missed_.empty() && missed_.contains({from.place, from.owner});
   if (overtakes) {
     command_reply_.reset();
-    away_ = true;
+    remote_.away = true;
     // An outbox repeats only what is stored, so clean sessions get its message now or never.
     std::erase_if(matches_.routes, [attempt](const Route& route) {
       const bool is_live = route.kind == Route::Kind::connection || route.kind == Route::Kind::node;
@@ -250,7 +263,7 @@ Publisher::Outcome Publisher::publish(const MessageView& view, MessageRef kept, 
     if (is_live && view.qos != 0 && node != settings_.cluster.member)
       undelivered_.live.note(node, view.topic);
   }
-  join_what_waits(view, attempt);
+  settings_.cluster.is_replicated ? take_replicated_lanes() : join_what_waits(view, attempt);
   sort_out(view, kept, from, attempt, live);
   const bool retains = view.retain && !overtakes;
   return {matched, hand_on(view, std::move(kept), from, attempt, retains, std::move(open))};
@@ -270,19 +283,22 @@ void Publisher::pass_live(const MessageView& view) {
 // What is not done at once goes to other shards and nodes. True: something has to be committed.
 bool Publisher::hand_on(const MessageView& view, MessageRef kept, const Route& from,
                         Attempt attempt, bool retains, Open open) {
-  if (!view.retain) pass_live(view);
-  const bool hops = retains || !rule_hits_.empty() || command_reply_ || away_ ||
+  const bool may_be_repeated = attempt == Attempt::first && settings_.cluster.is_replicated;
+  if (!view.retain && !may_be_repeated) pass_live(view);
+  const bool hops = retains || !rule_hits_.empty() || command_reply_ || remote_.away ||
                     !remote_.direct.empty() || !remote_.spooled.empty() ||
+                    !remote_.replicated.empty() ||
                     std::ranges::any_of(targets_, [](const auto& list) { return !list.empty(); });
   if (!hops) return false;
   if (!kept) kept = storage::Message::make(view);
   const Repeat repeat = repeat_of(attempt);
   const ReplyTo reply{settings_.place(), base_ + open_.size(), {from.place, from.owner}, 0};
   send(view, kept, repeat, retains, reply, open);
+  if (!remote_.replicated.empty()) relay_to_queues(kept, from, attempt, reply, open);
   if (!remote_.direct.empty()) send_far(view, kept, from, attempt, reply, open);
   if (!remote_.spooled.empty()) spool(kept, from, reply, open);
   open.publisher = reply.publisher;
-  if (std::exchange(away_, false)) {
+  if (std::exchange(remote_.away, false)) {
     ++open.parts;
     miss(open);
     output_.hops[settings_.place()].emplace_back(hop::Refused{reply.number});
@@ -300,11 +316,16 @@ void Publisher::publish_later(hop::PublishLater later, const Waiter& waiter) {
     const PublisherId publisher = later.session != 0
                                       ? PublisherId{later.lane, later.session}
                                       : PublisherId{settings_.place(), later.connection};
-    later.reply = {settings_.place(), base_ + open_.size(), publisher,
-                   heard_.tell(publisher, place)};
+    later.reply = {settings_.place(), base_ + open_.size(), publisher, 0};
     Open& open = open_.emplace_back();
     open.waiter = waiter;
     open.publisher = publisher;
+    if (settings_.cluster.is_replicated && relay_.accepts(later.lane)) {
+      ++open.parts;
+      const LaneId lane = later.lane;
+      return relay_.send(lane, std::move(later));
+    }
+    later.reply.heard = heard_.tell(publisher, place);
     if (place == nowhere) {
       ++open.parts;
       output_.hops[settings_.place()].emplace_back(hop::Refused{later.reply.number});
@@ -354,6 +375,12 @@ Redriven Publisher::redrive(const std::vector<DeadLetter>& letters, const Waiter
   for (hop::StreamAppend& append : appends) {
     const Place place = settings_.leader_of(append.lane);
     append.reply = reply;
+    if (settings_.cluster.is_replicated) {
+      ++open.parts;
+      const LaneId lane = append.lane;
+      relay_.send(lane, std::move(append));
+      continue;
+    }
     open.wait_for(place, settings_.cluster.member);
     output_.hops[place].emplace_back(std::move(append));
   }
@@ -367,9 +394,11 @@ Publisher::Open* Publisher::find_open(std::uint64_t number) {
 }
 
 void Publisher::on(const hop::Committed& committed, LiveSink& live) {
-  Open* const open = find_open(committed.number);
+  const bool is_relayed = LaneRelay::is_its_number(committed.number);
+  Open* const open =
+      find_open(is_relayed ? relay_.take_answer(committed.number) : committed.number);
   if (open == nullptr) return;
-  if (member_of(committed.by) != settings_.cluster.member) {
+  if (!is_relayed && member_of(committed.by) != settings_.cluster.member) {
     if (!open->answered_by(member_of(committed.by))) return;  // Given up with its node already.
   }
   if (committed.failure != 0) {
@@ -380,7 +409,8 @@ void Publisher::on(const hop::Committed& committed, LiveSink& live) {
 }
 
 void Publisher::on(const hop::Refused& refused, LiveSink& live) {
-  Open* const open = find_open(refused.number);
+  const bool is_relayed = LaneRelay::is_its_number(refused.number);
+  Open* const open = find_open(is_relayed ? relay_.take_answer(refused.number) : refused.number);
   if (open == nullptr) return;
   open->refused = true;
   settle(*open, live);

@@ -25,6 +25,8 @@
 #include "broker/session/context/turn_budget.hpp"
 #include "broker/session/hop/live_sink.hpp"
 #include "broker/session/publish/forwarded_publishes.hpp"
+#include "broker/session/publish/lane_relay.hpp"
+#include "broker/session/publish/live_once.hpp"
 #include "broker/session/publish/missed_publishes.hpp"
 #include "broker/session/publish/open_publish.hpp"
 #include "broker/session/publish/rule_engine.hpp"
@@ -81,6 +83,13 @@ class Publisher {
   void on(const hop::Committed& committed, LiveSink& live);
   void on(const hop::Refused& refused, LiveSink& live);
   void on(hop::Forward& forward, LiveSink& live);  // From another node's Publisher.
+  // Matches the publish for the lanes that this shard leads. Returns one hop for each of them.
+  std::vector<hop::PublishTo> expand(const hop::Enqueue& enqueue, LiveSink& live);
+  // Removes the deliveries that are not stored and that an earlier leader's attempt has made.
+  void drop_repeated_live(hop::PublishTo& publish);
+  const LaneRelay& relay() const { return relay_; }
+  // In a replicated cluster, sends publishes again to new leaders. Call after each change of view.
+  void follow_leaders(const ClusterView& before, LiveSink& live);
   // It cannot be reached any more: what it has not answered has failed.
   void lose(MemberNumber node, LiveSink& live);
   // Sends a MissedReport to each node that is known again. Call after each change of the view.
@@ -114,6 +123,13 @@ class Publisher {
             bool retains, const ReplyTo& reply, Open& open);
   void send_far(const storage::MessageView& view, const storage::MessageRef& kept,
                 const Route& from, Attempt attempt, const ReplyTo& reply, Open& open);
+  void relay_spooled(const SpooledHop& hop, std::uint64_t number, Open& open);
+  void fail_unavailable(StoreMillis now);
+  void take_replicated_lanes();  // Out of matches_.
+  void relay_to_queues(const storage::MessageRef& kept, const Route& from, Attempt attempt,
+                       const ReplyTo& reply, Open& open);
+  // Returns false if the publish fails because the lane is unavailable.
+  bool waits_for_lane(LaneId lane, Repeat repeat, Open& open);
   void answer(const ReplyTo& forwarded, bool failed);
   // Counts the inherited lanes among these in which nothing in matches_ wants the message any more.
   void count_unwanted(const std::vector<LaneId>& lanes);
@@ -147,18 +163,21 @@ class Publisher {
   struct RemoteTargets {  // Of the current publish: its lanes, by node.
     std::map<MemberNumber, std::vector<LaneId>> direct;
     std::map<MemberNumber, std::vector<LaneId>> spooled;
+    std::vector<LaneId> replicated;  // In a replicated cluster, all its lanes.
+    bool away = false;               // Somebody's lane has no leader now.
   } remote_;
   struct Undelivered {
     // The unreachable lanes that an outbox's message is for. Only to count what is lost with them.
     RecentMap<storage::Origin, std::set<LaneId>> owed_lanes{16'384};
     MissedPublishes live;
+    LiveOnce once;
   } undelivered_;
   PublishSpool* spool_ = nullptr;
-  bool away_ = false;      // Somebody's lane has no leader now.
   std::deque<Open> open_;  // open_[0] has number base_.
   std::uint64_t base_;     // No answer to an earlier start fits a number from here on.
   storage::Origin last_origin_;
   HeardFailures heard_;
+  LaneRelay relay_{settings_, output_, heard_};
   FailedPublishers* failed_ = nullptr;
   ForwardedPublishes forwarded_;
   // Who has not been told yet that somebody could not be reached, and how often that was: what it

@@ -22,7 +22,7 @@ void Publisher::add_far(const MessageView& view, const Route& route, Attempt att
   if (const MemberNumber node = waits_for(view, repeat_of(attempt), route.place)) {
     remote_.spooled[node].push_back(route.place);
   } else if (leader == nowhere) {
-    away_ = away_ || view.qos != 0;
+    remote_.away = remote_.away || view.qos != 0;
     if (attempt != Attempt::only) undelivered_.owed_lanes.put(view.origin).insert(route.place);
   } else if (member_of(leader) != settings_.cluster.member) {
     remote_.direct[member_of(leader)].push_back(route.place);
@@ -134,6 +134,7 @@ std::map<Place, SpooledHop> Publisher::ways_of(const SpooledHop& hop) const {
 }
 
 bool Publisher::can_send(const SpooledHop& hop) const {
+  if (settings_.cluster.is_replicated) return true;  // The relay waits for leaders.
   // The heir of a lost lane is unknown until the lane's groups exist again.
   const ClusterView& cluster = settings_.cluster;
   return std::ranges::none_of(lanes_of(hop), [&](LaneId lane) {
@@ -146,6 +147,7 @@ void Publisher::send_spooled(const SpooledHop& hop, const Waiter& waiter) {
   const std::uint64_t number = base_ + open_.size();
   Open& open = open_.emplace_back();
   open.waiter = waiter;
+  if (settings_.cluster.is_replicated) return relay_spooled(hop, number, open);
   for (auto& [place, part] : ways_of(hop)) {
     std::visit(
         [&, to = place](auto& each) {

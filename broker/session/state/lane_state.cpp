@@ -247,6 +247,37 @@ const Bytes* LaneState::consumer(BytesView stream, BytesView consumer) const {
   return found == consumers_.end() ? nullptr : &found->second;
 }
 
+std::uint64_t LaneState::oldest_journal_number() const {
+  std::uint64_t oldest = 0;
+  for (const auto& [number, session] : sessions_) {
+    oldest = older_entry(oldest, session->queue.oldest_journal_number());
+  }
+  for (const auto& [id, outbox] : outboxes_) oldest = older_entry(oldest, outbox.journal_number);
+  return oldest;
+}
+
+std::unique_ptr<LaneState> LaneState::copy() const {
+  auto lane = std::make_unique<LaneState>(lane_);
+  for (const auto& [client_id, client] : clients_) {
+    lane->load_client(client_id, client.row);
+    if (!client.session) continue;
+    Session& session = *lane->find_session(client.row.number);
+    for (const FilterView row : client.session->filters) session.filters.put(row);
+    session.queue = client.session->queue;
+    session.inbound = client.session->inbound;
+    session.lent = client.session->lent;
+  }
+  lane->outboxes_ = outboxes_;
+  lane->seen_ = seen_;
+  lane->ledger_ = ledger_;
+  lane->streams_ = streams_;
+  lane->consumers_ = consumers_;
+  lane->paces_ = paces_;
+  lane->offset_floor_ = offset_floor_;
+  lane->rewind();  // Nothing is reserved beyond what is applied.
+  return lane;
+}
+
 void LaneState::rewind() {
   log_.rewind();
   for (auto& [number, session] : sessions_) session->queue.rewind();

@@ -42,6 +42,11 @@ Bytes rule_of(const storage::StreamRow& row);
 // A stream, a zero, and a key or a consumer of it.
 Bytes name_in(BytesView stream, BytesView name);
 
+// Returns the lower of two journal numbers, where 0 stands for none.
+inline std::uint64_t older_entry(std::uint64_t a, std::uint64_t b) {
+  return a == 0 || (b != 0 && b < a) ? b : a;
+}
+
 // What applying a record asks of the shard.
 struct Effects {
   struct RouteChange {
@@ -111,6 +116,11 @@ class LaneState {
   TextMap<StreamLane>& streams() { return streams_; }
   const TextMap<Bytes>& consumers() const { return consumers_; }
   TextMap<Pace>& paces() { return paces_; }  // By name_in().
+
+  // Returns the oldest journal entry that a queue or an outbox needs, or 0.
+  std::uint64_t oldest_journal_number() const;
+  // Returns a copy of the durable state, for a new leader to start from.
+  std::unique_ptr<LaneState> copy() const;
 
   // Everything a failed commit had reserved is given back.
   void rewind();

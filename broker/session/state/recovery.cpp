@@ -188,11 +188,12 @@ class Loader {
 
   // This node's own spool sends here too, once its lanes have moved here.
   bool may_be_resent(const MessageView& view) const {
-    return has_spool_ || target_.was_sent_here(view);
+    return target_.is_replicated || has_spool_ || target_.was_sent_here(view);
   }
 
   // Its publisher's lane owes it to whoever has not got it yet.
   bool may_come_again(LaneId lane, const MessageView& view) {
+    if (target_.is_replicated) return false;
     const bool is_owed_here = only_ == nullptr && target_.leads(cluster::lane_of(view.sender));
     if (is_owed_here && !open_origins_.contains(view.origin)) return false;
     target_.horizon.open_origin(lane, view.origin);

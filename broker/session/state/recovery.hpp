@@ -39,6 +39,9 @@ struct RecoveryTarget {
   std::function<bool(MemberNumber node, std::uint64_t number, BytesView row)> spooled =
       [](MemberNumber, std::uint64_t, BytesView) { return true; };
 
+  // The lanes are replicas: any message may be resent, and remembered origins have their own rows.
+  bool is_replicated = false;
+
   // By another node: the one of its publisher's connection, or of its publisher's session.
   bool was_sent_here(const storage::MessageView& view) const {
     return !is_from_node(view.origin, node) || !leads(cluster::lane_of(view.sender));

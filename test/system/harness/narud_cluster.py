@@ -19,6 +19,9 @@ def free_ports(count):
 
 
 class Cluster:
+    """An unreplicated cluster. ReplicatedCluster is the same with the default replication."""
+    replicas_line = "cluster_replicas 1\n"
+
     def __init__(self, count, settings="", sections=""):
         ports = free_ports(count)
         self.addresses = " ".join(f"127.0.0.1:{port}" for port in ports)
@@ -34,7 +37,7 @@ cluster test
 cluster_address 127.0.0.1:{port}
 {others} {self.addresses}
 cluster_key_file {key}
-{sections}"""
+{self.replicas_line}{sections}"""
         return node
 
     def newcomer(self):

@@ -157,11 +157,12 @@ class Machine(Server):
 class Lan:
     """A cluster of machines that was founded by a list of all of them."""
 
-    def __init__(self, machines, spare=0, network=some_network):
+    def __init__(self, machines, spare=0, network=some_network, replicas=1):
         self.network = network(machines + spare)
         members = " ".join(self.network.address(number) for number in range(1, machines + 1))
         self.nodes = [Machine(self.network, number,
-                              f"{self.network.own_lines(number)}\ncluster_members {members}")
+                              f"{self.network.own_lines(number)}\ncluster_members {members}\n"
+                              f"cluster_replicas {replicas}")
                       for number in range(1, machines + 1)]
 
     def start(self):

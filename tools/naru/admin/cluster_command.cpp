@@ -13,6 +13,8 @@ namespace {
 
 constexpr std::chrono::milliseconds answer_every{100};
 constexpr int answers_awaited = 100;
+constexpr std::chrono::milliseconds progress_every{500};
+constexpr std::chrono::minutes restart_patience{5};
 
 Outcome run_init(const Invocation& invocation) {
   auto broker = ControlClient::open(invocation.socket);
@@ -35,10 +37,38 @@ Outcome run_init(const Invocation& invocation) {
   return ExitCode::done;
 }
 
+// Every node restarts once, so a missing answer only means that it has to be asked again.
+Outcome run_upgrade(const Invocation& invocation) {
+  auto broker = ControlClient::open(invocation.socket);
+  if (!broker) return broker.error();
+  const auto answer = broker->call({.method = "POST", .path = "/v1/cluster/upgrade"});
+  if (!answer) return answer.error();
+  const bool prints_progress = output_shape(invocation.json) != Shape::json;
+  std::string printed;
+  for (auto answered = std::chrono::steady_clock::now();;
+       std::this_thread::sleep_for(progress_every)) {
+    auto node = ControlClient::open(invocation.socket);
+    const auto nodes = node ? node->get("/v1/nodes") : Result<Json>{node.error()};
+    if (!nodes && std::chrono::steady_clock::now() > answered + restart_patience)
+      return nodes.error();
+    if (!nodes) continue;
+    answered = std::chrono::steady_clock::now();
+    const Json replication = find_member(*nodes, "replication");
+    if (!replication.is_object()) continue;
+    if (find_member(replication, "settled") == Json(true)) {
+      prints_progress ? print("the cluster is replicated\n") : print_json(*answer);
+      return ExitCode::done;
+    }
+    const std::string progress =
+        member_cell(replication, "complete") + " of 256 lanes are complete\n";
+    if (prints_progress && std::exchange(printed, progress) != progress) print(progress);
+  }
+}
+
 }  // namespace
 
 void add_cluster_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* cluster = app.add_subcommand("cluster", "Create a cluster");
+  CLI::App* cluster = app.add_subcommand("cluster", "Create a cluster, or turn replication on");
   cluster->require_subcommand(1);
   cluster->fallthrough();
   cluster->footer("Example: naru cluster init");
@@ -48,6 +78,15 @@ void add_cluster_command(CLI::App& app, Invocation& invocation) {
   init->footer("Example: naru cluster init");
   init->callback(
       [&invocation] { invocation.run = [&invocation] { return run_init(invocation); }; });
+  CLI::App* upgrade = cluster->add_subcommand(
+      "upgrade",
+      "Turn replication on, so that every lane is kept on three nodes; cannot be undone");
+  upgrade->footer(
+      "Every member must be running this release. Each restarts once, and its clients reconnect.\n"
+      "If you interrupt the command, the copying continues.\n"
+      "Example: naru cluster upgrade");
+  upgrade->callback(
+      [&invocation] { invocation.run = [&invocation] { return run_upgrade(invocation); }; });
 }
 
 }  // namespace naru::tools

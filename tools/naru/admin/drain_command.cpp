@@ -54,6 +54,11 @@ Outcome run_undo(const Invocation& invocation) {
   if (!broker) return broker.error();
   const auto ended = broker->call({.method = "DELETE", .path = "/v1/drain"});
   if (!ended) return ended.error();
+  const auto nodes = broker->get("/v1/nodes");
+  if (nodes && nodes->contains("replication")) {
+    print("this node accepts clients again and gets its share of lanes back\n");
+    return ExitCode::done;
+  }
   print(
       "this node accepts clients again and keeps its current lanes; run naru lanes move --share to "
       "rebalance\n");

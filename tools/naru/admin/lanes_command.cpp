@@ -45,7 +45,8 @@ Outcome run_lanes(const Invocation& invocation, const std::string& key) {
   }
   Table table{{"NODE", "LANES", "NUMBERS"}};
   for (const auto& [node, numbers] : by_node) {
-    table.add({node_cell(node), std::to_string(numbers.size()), in_runs(numbers)});
+    table.add({node == 0 && lanes.front().contains("replicas") ? "none" : node_cell(node),
+               std::to_string(numbers.size()), in_runs(numbers)});
   }
   std::string others;
   if (key.empty()) {

@@ -18,6 +18,15 @@ Outcome run_forget(const Invocation& invocation, const std::string& number, bool
       broker->call({.method = "DELETE",
                     .path = "/v1/nodes/" + url_encode(number) + (is_forced ? "?force=true" : "")});
   if (!told) return told.error();
+  if (told->contains("replicas")) {
+    const bool was_forced = find_member(*told, "forced") == Json(true);
+    print("node " + number + " was removed" +
+          (was_forced
+               ? " by force: the nodes restart, and messages that only lost nodes had stored are "
+                 "lost\n"
+               : ": its replicas are copied to the other nodes where there are enough of them\n"));
+    return ExitCode::done;
+  }
   print("node " + number + " was removed: its " + find_member(*told, "lanes").dump() +
         " lanes restart empty on the other nodes\n");
   return ExitCode::done;
@@ -43,9 +52,10 @@ void add_nodes_command(CLI::App& app, Invocation& invocation) {
   CLI::App* command = app.add_subcommand("nodes", "List cluster members and their problems");
   const auto number = std::make_shared<std::string>();
   command
-      ->add_option("--forget", *number,
-                   "Remove a permanently lost node and abandon its data: its lanes restart empty "
-                   "on the other nodes, and its clients can reconnect")
+      ->add_option(
+          "--forget", *number,
+          "Remove a permanently lost node. Without replication this abandons its data: its "
+          "lanes restart empty on the other nodes, and its clients can reconnect")
       ->type_name("NUMBER");
   const auto is_forced = std::make_shared<bool>(false);
   command->add_flag("--force", *is_forced,

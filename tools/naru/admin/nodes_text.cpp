@@ -13,6 +13,7 @@ std::string link_cell(const Json& node) {
 
 std::string laneless_text(const Json& answer) {
   std::string text;
+  if (answer.contains("replication")) return text;  // It assigns the lanes by itself.
   for (const Json& node : find_member(answer, "nodes")) {
     const std::string state = member_cell(node, "state");
     const bool is_there =
@@ -29,10 +30,16 @@ std::string nodes_text(const Json& answer, Shape shape) {
   std::string problems;
   for (const Json& problem : find_member(answer, "problems")) problems += cell(problem) + "\n";
   if (nodes.empty()) return problems.empty() ? "this node belongs to no cluster\n" : problems;
-  Table table{{"NUMBER", "ADDRESS", "STATE", "LINK", "LANES"}};
+  const bool is_replicated = answer.contains("replication");
+  std::vector<std::string> heads{"NUMBER", "ADDRESS", "STATE", "LINK", "LANES"};
+  if (is_replicated) heads.emplace_back("REPLICAS");
+  Table table{heads};
   for (const Json& node : nodes) {
-    table.add({member_cell(node, "number"), member_cell(node, "address"),
-               member_cell(node, "state"), link_cell(node), member_cell(node, "lanes")});
+    std::vector<std::string> cells{member_cell(node, "number"), member_cell(node, "address"),
+                                   member_cell(node, "state"), link_cell(node),
+                                   member_cell(node, "lanes")};
+    if (is_replicated) cells.push_back(member_cell(node, "replicas"));
+    table.add(cells);
   }
   return table.text(shape) + laneless_text(answer) + problems;
 }

@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <map>
 
+#include "broker/replication/log_rows.hpp"
 #include "broker/session/state/recovery.hpp"
 #include "storage/kv/rocks_look.hpp"
 #include "storage/tables/meta.hpp"
@@ -75,6 +76,10 @@ Result<StoreFindings> check_rows(const storage::KvStore& store) {
   if (!streams) return streams.error();
   const auto meta = check_meta(store, found);
   if (!meta) return meta.error();
+  if (const auto logs = broker::read_logs(store); !logs) {
+    if (logs.error().code != Errc::corrupt) return logs.error();
+    ++found.unreadable;
+  }
   return found;
 }
 

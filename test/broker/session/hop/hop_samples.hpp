@@ -45,6 +45,16 @@ inline std::vector<broker::Hop> sample_cluster_hops() {
       hop::LentQuery{3, 900, {7, 200}, true},
       hop::LentFound{
           3, 900, {7, 200}, {{{31, session, 7}, AnswerKind::held, 0, 0, 32, session + 1, 12}}},
+      hop::Enqueue{
+          carried, Route::Kind::session, true, broker::Repeat::owed, {{7, 900}, {200, 901}}, reply},
+      hop::RetainedStore{3, 900, 70'000, "a/b", carried},
+      hop::RetainedStored{900, 3, true},
+      hop::Resume{{connection, "car", "user", "10.0.0.1:5", 5, true, 0, 20, 30, {}},
+                  8,
+                  true,
+                  70'000,
+                  {{69'999, hop::OpenDelivery::Stage::released}}},
+      hop::Resumed{connection, 3},
   };
 }
 

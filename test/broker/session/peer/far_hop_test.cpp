@@ -19,7 +19,7 @@ namespace {
 using test::encoded;
 
 void hear(test::HalfShard& shard, Hop hop) {
-  shard.core.on_far_hop(hop);
+  shard.core.on_far_hop(hop, 2);
   shard.core.end_turn();
   shard.core.output().hops.here()[1].clear();
   shard.commit();

@@ -1,0 +1,104 @@
+// broker/api/query/replication_facts.cpp
+#include "broker/api/query/replication_facts.hpp"
+#include "cluster/lanes/replica_plan.hpp"
+
+#include <algorithm>
+#include <array>
+
+namespace naru::broker {
+namespace {
+
+constexpr std::string_view replicated_lanes_help =
+    "Lanes of a replicated cluster as this node sees them: complete, degraded (served, but a "
+    "replica is missing or behind) or leaderless. All 0 without replication.";
+constexpr auto replica_table = std::to_array<MetricRow<ReplicaTally>>({
+    {&ReplicaTally::complete,
+     "naru_replicated_lanes",
+     MetricKind::gauge,
+     replicated_lanes_help,
+     {"state", "complete"}},
+    {&ReplicaTally::degraded,
+     "naru_replicated_lanes",
+     MetricKind::gauge,
+     replicated_lanes_help,
+     {"state", "degraded"}},
+    {&ReplicaTally::leaderless,
+     "naru_replicated_lanes",
+     MetricKind::gauge,
+     replicated_lanes_help,
+     {"state", "leaderless"}},
+});
+
+std::span<const LaneStatus> lanes_in(const ReplicationStatus& status) {
+  return std::span{status.groups}.first(cluster::lane_count);
+}
+
+std::string lanes_text(std::uint64_t count) {
+  return std::to_string(count) + " of " + std::to_string(cluster::lane_count) + " lanes";
+}
+
+}  // namespace
+
+ReplicaTally tally_replicas(const std::optional<ReplicationStatus>& status) {
+  ReplicaTally tally;
+  if (!status) return tally;
+  for (const LaneStatus& lane : lanes_in(*status)) {
+    ++(lane.leader == 0 ? tally.leaderless : lane.is_complete ? tally.complete : tally.degraded);
+  }
+  return tally;
+}
+
+std::span<const MetricRow<ReplicaTally>> replica_rows() { return replica_table; }
+
+std::string minority_problem(const ReplicationStatus& status) {
+  if (status.has_majority) return {};
+  return "this node does not reach a majority of the cluster, so it accepts no clients and "
+         "acknowledges no publishes; see naru nodes";
+}
+
+std::vector<std::string> replication_problems(const ReplicationStatus& status) {
+  if (!status.has_majority) return {minority_problem(status)};
+  std::vector<std::string> problems;
+  const ReplicaTally tally = tally_replicas(status);
+  if (tally.leaderless != 0) {
+    problems.push_back(lanes_text(tally.leaderless) +
+                       " have no leader, so their sessions, streams and commands are unavailable; "
+                       "a lane needs a majority of its replicas");
+  }
+  if (tally.degraded != 0) {
+    problems.push_back(lanes_text(tally.degraded) + " lack a replica or are being copied; " +
+                       std::to_string(tally.complete) + " are complete");
+  }
+  const auto has_too_few = [](const LaneStatus& lane) {
+    return lane.voters.size() < cluster::lane_replicas;
+  };
+  if (problems.empty() && std::ranges::any_of(lanes_in(status), has_too_few)) {
+    problems.emplace_back(
+        "lanes have fewer than three replicas, so the loss of a node can lose data; a replicated "
+        "cluster needs three nodes, or two and a witness");
+  }
+  if (problems.empty() && !status.groups[cluster::cluster_log].is_complete) {
+    problems.emplace_back("the cluster's own log lacks a leader or a replica");
+  }
+  if (problems.empty() && !status.are_roles_known) {
+    problems.emplace_back("a member has not reported its zone yet, so replicas may still move");
+  }
+  return problems;
+}
+
+std::size_t replicas_on(const ReplicationStatus& status, cluster::MemberNumber member) {
+  return static_cast<std::size_t>(std::ranges::count_if(
+      lanes_in(status),
+      [&](const LaneStatus& lane) { return std::ranges::count(lane.voters, member) != 0; }));
+}
+
+std::size_t groups_needing(const ReplicationStatus& status, cluster::MemberNumber member) {
+  const auto needs = [member](const LaneStatus& group) {
+    const auto others = std::ssize(group.in_sync) - std::ranges::count(group.in_sync, member);
+    return std::ranges::count(group.voters, member) != 0 &&
+           (group.leader == 0 || 2 * others <= std::ssize(group.voters));
+  };
+  return static_cast<std::size_t>(std::ranges::count_if(status.groups, needs));
+}
+
+}  // namespace naru::broker

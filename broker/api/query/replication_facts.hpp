@@ -1,0 +1,37 @@
+// broker/api/query/replication_facts.hpp
+//
+// What operators are shown of a replicated cluster: counts, problems and metrics.
+//
+// No IO; pure functions of a ReplicationStatus.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "broker/replication/replication_status.hpp"
+#include "storage/base/metrics.hpp"
+
+namespace naru::broker {
+
+// Lanes by state. All are 0 unless the cluster is replicated.
+struct ReplicaTally {
+  std::uint64_t complete = 0;
+  std::uint64_t degraded = 0;  // Served, but a planned replica is missing or behind.
+  std::uint64_t leaderless = 0;
+};
+ReplicaTally tally_replicas(const std::optional<ReplicationStatus>& status);
+std::span<const MetricRow<ReplicaTally>> replica_rows();
+
+// Returns an empty string if this node reaches a majority.
+std::string minority_problem(const ReplicationStatus& status);
+std::vector<std::string> replication_problems(const ReplicationStatus& status);
+
+// Returns the number of lanes of which the member is a voter.
+std::size_t replicas_on(const ReplicationStatus& status, cluster::MemberNumber member);
+// Returns the number of groups that would lose their majority if the member stopped.
+std::size_t groups_needing(const ReplicationStatus& status, cluster::MemberNumber member);
+
+}  // namespace naru::broker

@@ -1,0 +1,231 @@
+// broker/app/cluster/node_replication.cpp
+#include "broker/app/cluster/node_replication.hpp"
+
+#include <algorithm>
+#include <boost/asio/post.hpp>
+#include <cstdlib>
+#include <random>
+#include <utility>
+
+#include "storage/base/log.hpp"
+
+namespace naru::broker {
+namespace {
+
+// A link that returns within this time costs no client its connection.
+constexpr Seconds minority_grace{2};
+constexpr std::size_t disconnects_per_tick = 200;  // On each shard.
+
+}  // namespace
+
+NodeReplication::NodeReplication(boost::asio::io_context& context,
+                                 const ReplicationSettings& settings, NodeStore& store,
+                                 RouteTable& routes, const Shards& shards)
+    : context_(context),
+      store_(store),
+      shards_(shards),
+      recovery_(std::make_unique<ReplicaRecovery>(*this, settings, store.horizon, routes)) {
+  shared_.status.groups.resize(cluster::group_count);
+}
+
+void NodeReplication::use(
+    storage::Committer& committer, LaneCarrier& carrier,
+    std::function<void(const std::vector<storage::CommitOutcome>&)> on_written,
+    std::function<void()> on_applied) {
+  writing_.on_applied = std::move(on_applied);
+  clients_.carrier = &carrier;
+  writing_.committer = &committer;
+  writing_.source = committer.add_source(
+      [this, on_written = std::move(on_written)](std::vector<storage::CommitOutcome>&& outcomes) {
+        on_written(outcomes);
+        post([this, written = std::move(outcomes)] { core_->on_outcomes(written); });
+      });
+}
+
+void NodeReplication::start(Cluster cluster, const cluster::Directory& directory) {
+  cluster_ = std::move(cluster);
+  frames_.emplace(cluster_.frames);
+  clients_.majority_at = now();
+  std::random_device device;
+  const Rng rng{std::uint64_t{device()} << 32 | device()};
+  core_ = std::make_unique<Replication>(std::move(recovery_), *store_.kv, directory, rng);
+}
+
+// ---- inputs ------------------------------------------------------------------------------------
+
+Replication& NodeReplication::core() {
+  if (!std::exchange(is_pump_posted_, true)) {
+    boost::asio::post(context_, [this] {
+      is_pump_posted_ = false;
+      core_->pump();
+    });
+  }
+  return *core_;
+}
+
+void NodeReplication::post(std::function<void()> work) {
+  boost::asio::post(context_, [this, work = std::move(work)] {
+    core();
+    work();
+  });
+}
+
+void NodeReplication::tick() {
+  frames_->send_queued();
+  core().tick();
+  follow_status();
+}
+
+void NodeReplication::close_frames(MemberNumber peer) {
+  frames_->close(peer);
+  core().lose_frames(peer);
+}
+
+bool NodeReplication::on_piece(MemberNumber from, BytesView piece) {
+  return frames_->receive(from, piece,
+                          [&](BytesView frame) { return core().on_frame(from, frame); });
+}
+
+void NodeReplication::on_acknowledged() {
+  frames_->send_queued();
+  core();
+}
+
+void NodeReplication::propose(std::vector<LaneProposal> proposals) {
+  post([this, moved = std::move(proposals)]() mutable { core_->propose(std::move(moved)); });
+}
+
+void NodeReplication::ask_journal_need(std::function<void(LaneShard::JournalNeed)> then) {
+  post([this, then = std::move(then)] {
+    then({core_->journal_needed(), core_->journal_committed()});
+  });
+}
+
+// ---- what the core asks for --------------------------------------------------------------------
+
+void NodeReplication::submit(std::vector<storage::CommitUnit> units, bool resumes) {
+  if (resumes) writing_.committer->resume(writing_.source);
+  writing_.committer->submit(writing_.source, std::move(units));
+}
+
+void NodeReplication::run_in_background(std::function<void()> work, std::function<void()> then) {
+  boost::asio::post(background_, [this, work = std::move(work), then = std::move(then)]() mutable {
+    work();
+    post(std::move(then));
+  });
+}
+
+void NodeReplication::prepare_lane(std::shared_ptr<LoadedLane> lane) {
+  Shard& shard = *shards_[lane->state->lane() % shards_.size()];
+  shard.post([lane = std::move(lane)](ShardCore& core) {
+    core.lanes().handover().prepare(std::move(*lane));
+  });
+}
+
+void NodeReplication::discard_lane(LaneId lane) {
+  shards_[lane % shards_.size()]->post(
+      [lane](ShardCore& core) { core.lanes().handover().discard({lane}); });
+}
+
+void NodeReplication::report_commits(std::vector<LaneCommit> commits) {
+  std::vector<std::vector<LaneCommit>> by_shard(shards_.size());
+  for (LaneCommit& each : commits) by_shard[each.lane % shards_.size()].push_back(std::move(each));
+  for (std::size_t shard = 0; shard < shards_.size(); ++shard) {
+    if (by_shard[shard].empty()) continue;
+    shards_[shard]->post(
+        [own = std::move(by_shard[shard])](ShardCore& core) { core.on_replicated(own); });
+  }
+  writing_.on_applied();
+}
+
+void NodeReplication::use_leaders(const std::vector<MemberNumber>& leaders, bool is_paused,
+                                  std::function<void()> done) {
+  // The API must not ask a shard about a lane that it does not have yet.
+  cluster_.use_leaders(leaders, is_paused, [this, done = std::move(done)] { post(done); });
+  const std::lock_guard lock{mutex_};
+  shared_.leaders = leaders;
+}
+
+void NodeReplication::use_directory(const cluster::Directory& directory) {
+  post([this, directory] { cluster_.adopt(directory); });
+}
+
+void NodeReplication::fail(const Error& error) {
+  log(Severity::error, "replication_failed", {{"reason", error.text}});
+  std::_Exit(1);
+}
+
+// ---- clients and operators ---------------------------------------------------------------------
+
+void NodeReplication::follow_status() {
+  ReplicationStatus status = core_->status();
+  steer_clients(status);
+  const std::lock_guard lock{mutex_};
+  if (shared_.requests == 0) shared_.status = std::move(status);
+}
+
+void NodeReplication::steer_clients(const ReplicationStatus& status) {
+  if (status.has_majority) clients_.majority_at = now();
+  const bool is_isolated = now() - clients_.majority_at > minority_grace;
+  const bool accepts = !is_isolated && !status.is_draining && !status.is_witness;
+  const bool has_changed = std::exchange(clients_.are_accepted, accepts) != accepts;
+  if (has_changed && !status.is_witness) {
+    log(Severity::notice, accepts ? "accepting_clients" : "refusing_clients",
+        {{"has_majority", status.has_majority}, {"draining", status.is_draining}});
+  }
+  // Repeated, since the listeners may have been opened after the first call.
+  if (has_changed || !accepts) cluster_.listen(accepts);
+  if (accepts) return;
+  clients_.carrier->send_away(disconnects_per_tick, [this](std::size_t left) {
+    const std::lock_guard lock{mutex_};
+    shared_.connections = left;
+  });
+}
+
+void NodeReplication::obey(std::function<void(Controller&)> request) {
+  post([this, request = std::move(request)] {
+    request(core_->controller());
+    {
+      const std::lock_guard lock{mutex_};
+      --shared_.requests;
+    }
+    follow_status();
+  });
+}
+
+void NodeReplication::move(std::vector<std::uint16_t> lanes, std::uint16_t to) {
+  const std::lock_guard lock{mutex_};
+  ++shared_.requests;
+  shared_.status.moves_pending += lanes.size();
+  obey([lanes = std::move(lanes), to](Controller& controller) { controller.move(lanes, to); });
+}
+
+void NodeReplication::drain(bool begins) {
+  const std::lock_guard lock{mutex_};
+  ++shared_.requests;
+  shared_.status.is_draining = begins;
+  shared_.connections = 1;  // Until they are counted.
+  obey([begins](Controller& controller) { controller.drain(begins); });
+}
+
+MovingFacts NodeReplication::moving() const {
+  const std::lock_guard lock{mutex_};
+  const ReplicationStatus& status = shared_.status;
+  return {status.moves_pending == 0 ? "resting" : "copying",
+          status.moves_pending,
+          shared_.connections,
+          {},
+          status.is_draining};
+}
+
+std::optional<ReplicationStatus> NodeReplication::replication() const {
+  const std::lock_guard lock{mutex_};
+  return shared_.status;
+}
+
+MemberNumber NodeReplication::leader_of(LaneId lane) const {
+  const std::lock_guard lock{mutex_};
+  return shared_.leaders[lane];
+}
+
+}  // namespace naru::broker

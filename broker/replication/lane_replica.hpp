@@ -1,0 +1,98 @@
+// broker/replication/lane_replica.hpp
+//
+// LaneReplica is the state machine of one lane. It writes the rows of committed records, applies
+// them to its own LaneState, and keeps the routes and the journal's horizon in step.
+//
+// Every replica does the same, also on the leader. A shard that leads the lane works on a copy of
+// the state, which it drops when it stops leading. So nothing has to be undone or reloaded.
+//
+// No IO. Used on the replication thread. Owned by Replication.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "broker/replication/lane_snapshot.hpp"
+#include "broker/replication/recent_arrivals.hpp"
+#include "broker/replication/replication_host.hpp"
+#include "broker/session/context/shard_routes.hpp"
+
+namespace naru::broker {
+
+// What the lane replicas of a node share.
+struct LaneReplicaContext {
+  ReplicationHost& host;
+  const ReplicationSettings& settings;
+  storage::Horizon& horizon;
+  ShardRoutes routes;
+  const storage::KvStore* store = nullptr;  // Set when the store is open for writing.
+  RecentArrivals arrivals{};
+  std::vector<LaneCommit> commits{};    // For the shards; the owner takes them.
+  std::uint64_t journal_committed = 0;  // The highest number written.
+};
+
+// The data of a lane's Raft entry.
+struct LaneEntry {
+  StoreMillis proposed_at = 0;  // By the clock of the leader, which its records use too.
+  Blocks records;
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(proposed_at, records);
+  }
+};
+
+class LaneReplica final : public StateMachine {
+ public:
+  LaneReplica(LaneReplicaContext& context, LaneId lane)
+      : context_(context), state_(std::make_unique<LaneState>(lane)) {}
+
+  // Recovery fills it before the first entry is applied.
+  LaneState& state() { return *state_; }
+  // Returns a copy for a shard. The records of this term are reported as LaneCommit.
+  LoadedLane lead(raft::Term term);
+  // Returns 0 if it needs none.
+  std::uint64_t oldest_journal_number() const;
+
+  bool prepare_entry(BytesView data, StoreMillis proposed_at) override;
+  void prepare_erase() override;
+  bool prepare_chunk(BytesView chunk, const storage::TimeShift& shift) override;
+  void write(std::vector<storage::CommitUnit>& units) const override;
+  void apply(std::span<const storage::CommitOutcome> outcomes) override;
+  std::shared_ptr<SnapshotSource> open_snapshot() override;
+  void load_snapshot(std::function<void(bool)> done) override;
+
+ private:
+  struct Prepared {
+    storage::Record record;
+    storage::MessageRef message;  // Null if the record carries none.
+  };
+  // A snapshot that is being received.
+  struct Incoming {
+    std::vector<OriginRow> origins;
+    std::vector<std::uint64_t> entries;  // Of the journal, ascending.
+  };
+
+  bool prepare_record(BytesView bytes, const storage::TimeShift& shift);
+  void apply_record(const Prepared& prepared, std::uint64_t journal_number);
+  void note_arrival(const Prepared& prepared);
+  void take_effects();
+  void release(const HorizonChange& change);
+  void adopt(LoadedLane loaded);
+  LaneId lane() const { return state_->lane(); }
+
+  LaneReplicaContext& context_;
+  std::unique_ptr<LaneState> state_;
+  raft::Term led_term_ = 0;
+  bool erases_ = false;                   // The next write starts by erasing the lane's rows.
+  std::vector<OriginRow> new_origins_;    // Prepared.
+  std::vector<OriginRow> stale_origins_;  // Forgotten; their rows go with the next write.
+  std::vector<Prepared> prepared_;
+  std::optional<Incoming> incoming_;
+  Effects effects_;
+  // While a snapshot of this replica is read, the journal keeps what it needs.
+  std::vector<std::weak_ptr<LaneSnapshot>> snapshots_;
+  std::vector<HorizonChange> postponed_;
+};
+
+}  // namespace naru::broker

@@ -1,0 +1,91 @@
+// broker/replication/log_rows.cpp
+#include "broker/replication/log_rows.hpp"
+
+#include "storage/tables/schema.hpp"
+
+namespace naru::broker {
+namespace {
+
+Error damaged_log(const std::string& what) {
+  return {Errc::corrupt, "the replication log is damaged: " + what};
+}
+
+bool read_block(std::uint64_t number, BytesView value, StoredLogs& logs) {
+  if (logs.is_new()) logs.first_block = logs.next_block = number;
+  LogBlock block;
+  if (number != logs.next_block++ || !storage::decode_row(value, block)) return false;
+  logs.bytes += value.size();
+  for (GroupSave& save : block.saves) {
+    if (save.group >= cluster::group_count) return false;
+    cluster::raft::Stored& stored = logs.groups[save.group];
+    cluster::raft::restore(stored, std::move(save.raft));
+    stored.applied = save.applied.value_or(stored.applied);
+  }
+  return true;
+}
+
+bool read_log_row(BytesView key, BytesView value, StoredLogs& logs) {
+  if (key == directory_key) return cluster::decode_directory(value, logs.directory.emplace());
+  if (key == witness_key) return logs.is_witness = true;
+  ByteReader in{key};
+  const std::uint8_t tag = in.u8();
+  if (tag == 'b') {
+    const std::uint64_t number = in.u64();
+    return in.done() && read_block(number, value, logs);
+  }
+  auto& [lane, row] = logs.origins.emplace_back(in.u16(), OriginRow{});
+  return tag == 'o' && in.ok() && lane < cluster::lane_count && storage::decode_row(value, row);
+}
+
+bool is_consistent(const cluster::raft::Stored& stored) {
+  const cluster::raft::Index base = stored.state.base.index;
+  if (!stored.entries.empty() && stored.first != base + 1) return false;
+  return !stored.state.is_complete ||
+         (stored.applied >= base && stored.applied <= base + stored.entries.size());
+}
+
+}  // namespace
+
+OriginRow OriginRow::of(const Seen& step) {
+  const storage::Origin& from = step.origin;
+  return {{from.node, from.incarnation, from.shard, from.number},
+          step.stream,
+          step.rule,
+          step.offset,
+          step.owed_by};
+}
+
+Bytes block_key(std::uint64_t number) {
+  Bytes key{'b'};
+  ByteWriter{key}.u64(number);
+  return key;
+}
+
+Bytes origin_prefix(LaneId lane) { return 'o' + storage::lane_prefix(lane); }
+
+Bytes origin_key(LaneId lane, const OriginRow& row) {
+  Bytes key = origin_prefix(lane);
+  encode_fields(row.origin, key);
+  return key + name_in(row.stream, row.rule);
+}
+
+Result<StoredLogs> read_logs(const storage::KvStore& store) {
+  StoredLogs logs;
+  logs.groups.resize(cluster::group_count);
+  const auto rows = store.scan(storage::Family::log, {}, {});
+  for (; rows->valid(); rows->next()) {
+    if (!read_log_row(rows->key(), rows->value(), logs)) {
+      return damaged_log("a row is missing or unreadable near block " +
+                         std::to_string(logs.next_block - 1));
+    }
+  }
+  if (const auto status = rows->status(); !status) return status.error();
+  for (cluster::GroupId id = 0; id < cluster::group_count; ++id) {
+    if (!is_consistent(logs.groups[id])) {
+      return damaged_log("group " + std::to_string(id) + " lacks entries");
+    }
+  }
+  return logs;
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,84 @@
+// broker/replication/log_rows.hpp
+//
+// The rows of storage::Family::log, which store format 2 adds.
+//
+//   key                                    value
+//   'b' number                             a LogBlock
+//   'd'                                    the directory, as the cluster log has applied it
+//   'o' lane origin stream 0 rule          a remembered origin: its offset and the lane that owes
+//   it 'w'                                    empty; the node is a witness
+//
+// A block holds what all Raft groups saved in one write, so a write costs one row however many
+// lanes it touches. A start reads the blocks in order. Blocks are erased from the front only.
+//
+// Reads through KvStore only.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "broker/session/state/lane_state.hpp"
+#include "cluster/lanes/directory.hpp"
+#include "cluster/raft/group.hpp"
+#include "storage/kv/kv_store.hpp"
+
+namespace naru::broker {
+
+struct GroupSave {
+  cluster::GroupId group = 0;
+  cluster::raft::Unsaved raft;
+  // The same write holds the state machine's rows up to this index.
+  std::optional<cluster::raft::Index> applied;
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(group, raft, applied);
+  }
+};
+
+struct LogBlock {
+  std::vector<GroupSave> saves;
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(saves);
+  }
+};
+
+struct OriginRow {
+  storage::OriginForgotten origin;
+  Bytes stream, rule;
+  std::uint64_t offset = 0;
+  LaneId owed_by = 0;
+
+  static OriginRow of(const Seen& step);
+  Seen seen() const { return {origin_of(origin), stream, rule, offset, owed_by}; }
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(origin, stream, rule, offset, owed_by);
+  }
+};
+
+inline constexpr BytesView directory_key = "d";
+inline constexpr BytesView witness_key = "w";
+Bytes block_key(std::uint64_t number);
+Bytes origin_prefix(LaneId lane);
+Bytes origin_key(LaneId lane, const OriginRow& row);
+
+struct StoredLogs {
+  std::vector<cluster::raft::Stored> groups;  // By GroupId.
+  std::uint64_t first_block = 1, next_block = 1;
+  std::size_t bytes = 0;  // Of the blocks.
+  bool is_witness = false;
+  std::optional<cluster::Directory> directory;
+  std::vector<std::pair<LaneId, OriginRow>> origins;
+
+  // Returns true if the node has never run at the replicated level.
+  bool is_new() const { return next_block == first_block; }
+};
+
+// Errc::corrupt if a block is missing or cannot be read.
+Result<StoredLogs> read_logs(const storage::KvStore& store);
+
+}  // namespace naru::broker

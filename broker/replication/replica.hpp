@@ -1,0 +1,37 @@
+// broker/replication/replica.hpp
+//
+// Replica is one Raft group on this node, with its state machine. Every node has one for each
+// group; where it holds no copy, the group is incomplete and idle.
+#pragma once
+
+#include <optional>
+
+#include "broker/replication/replication_host.hpp"
+#include "broker/replication/state_machine.hpp"
+#include "cluster/raft/group.hpp"
+
+namespace naru::broker {
+
+struct Replica {
+  // Work for the state machine besides entries. ReplicaWriter does it in its next write.
+  struct Work {
+    bool erases = false;
+    std::optional<Bytes> chunk;  // Of a snapshot.
+    storage::TimeShift shift;
+    std::function<void()> on_chunk;  // Called when it is synced.
+    // Called between two writes, when the store holds exactly the state at `applied`.
+    std::vector<std::function<void()>> when_idle;
+
+    bool empty() const { return !erases && !chunk && when_idle.empty(); }
+  };
+
+  raft::Group group;
+  StateMachine& machine;
+  raft::Index applied = 0;
+  Work work{};
+  bool is_loading = false;       // The state machine reads a snapshot back, and takes no work.
+  bool is_newly_loaded = false;  // `applied` is a snapshot's index, which has to be saved.
+  bool is_touched = false;       // It is in ReplicaSet's list of groups that may have output.
+};
+
+}  // namespace naru::broker

@@ -1,0 +1,78 @@
+// broker/replication/replica_set.cpp
+#include "broker/replication/replica_set.hpp"
+
+#include <utility>
+
+namespace naru::broker {
+
+ReplicaSet::ReplicaSet(ReplicationHost& host, const ReplicationSettings& settings,
+                       FrameOutbox& outbox, StoredLogs& logs,
+                       const std::vector<StateMachine*>& machines, Rng& rng)
+    : host_(host), settings_(settings), outbox_(outbox), writer_(host, settings, replicas_, logs) {
+  for (GroupId id = 0; id < cluster::group_count; ++id) {
+    const raft::Index applied = logs.groups[id].applied;
+    replicas_.push_back(
+        {raft::Group{settings.raft, std::move(logs.groups[id]), rng.fork(), host.now()},
+         *machines[id], applied});
+  }
+}
+
+Replica& ReplicaSet::touch(GroupId id) {
+  Replica& replica = replicas_[id];
+  if (!std::exchange(replica.is_touched, true)) touched_.push_back(id);
+  return replica;
+}
+
+void ReplicaSet::erase(GroupId id) {
+  Replica& replica = touch(id);
+  replica.group.erase(host_.now());
+  replica.work.erases = true;
+}
+
+void ReplicaSet::on_outcomes(const std::vector<storage::CommitOutcome>& outcomes) {
+  for (const GroupId id : writer_.on_outcomes(outcomes)) touch(id);
+}
+
+void ReplicaSet::suspect(MemberNumber peer) {
+  for (Replica& replica : replicas_) replica.group.suspect(peer, host_.now());
+}
+
+// A node whose disk is stalled or full could send heartbeats for ever and commit nothing. It gives
+// up its lanes and does not campaign.
+void ReplicaSet::tick() {
+  const Instant now = host_.now();
+  const bool is_stalled = writer_.waited() > settings_.raft.election_timeout;
+  for (GroupId id = 0; id < cluster::group_count; ++id) {
+    raft::Group& group = touch(id).group;
+    if (!is_stalled) {
+      group.tick(now);
+    } else if (group.role() != raft::Group::Role::follower) {
+      // A lane with one voter has no other node to go to.
+      group.log().configuration().voters.size() > 1 ? group.step_down(now) : group.tick(now);
+    }
+  }
+  writer_.tick();
+}
+
+std::vector<GroupId> ReplicaSet::flush() {
+  const std::function<bool(raft::Node)> has_room = [this](raft::Node to) {
+    return host_.has_room(to);
+  };
+  std::vector<GroupId> touched = std::exchange(touched_, {});
+  for (const GroupId id : touched) {
+    Replica& replica = replicas_[id];
+    replica.is_touched = false;
+    if (replica.group.take_messages(outgoing_, has_room)) touch(id);
+    for (raft::Outgoing& each : outgoing_) {
+      std::visit([&](auto& message) { outbox_.add(each.to, id, std::move(message)); },
+                 each.message);
+    }
+    outgoing_.clear();
+    writer_.mark(id);
+  }
+  outbox_.flush();
+  writer_.write();
+  return touched;
+}
+
+}  // namespace naru::broker

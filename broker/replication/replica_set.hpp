@@ -1,0 +1,47 @@
+// broker/replication/replica_set.hpp
+//
+// ReplicaSet runs the Raft groups of a node: it gives them their messages and the time, sends their
+// output, and has it written. Only groups that had an input are looked at, so an idle lane costs
+// its heartbeats and nothing else.
+//
+// No IO. Used on the replication thread. Owned by Replication.
+#pragma once
+
+#include <deque>
+#include <vector>
+
+#include "broker/replication/frame_outbox.hpp"
+#include "broker/replication/replica_writer.hpp"
+
+namespace naru::broker {
+
+class ReplicaSet {
+ public:
+  // `machines` is by GroupId, and must outlive the set.
+  ReplicaSet(ReplicationHost& host, const ReplicationSettings& settings, FrameOutbox& outbox,
+             StoredLogs& logs, const std::vector<StateMachine*>& machines, Rng& rng);
+
+  const Replica& operator[](GroupId id) const { return replicas_[id]; }
+  // For any change. The group's output follows in the next flush().
+  Replica& touch(GroupId id);
+  // Gives up this node's copy of the group.
+  void erase(GroupId id);
+
+  void on_outcomes(const std::vector<storage::CommitOutcome>& outcomes);
+  void suspect(MemberNumber peer);
+  void tick();
+  // Returns the groups that were touched since the last call.
+  std::vector<GroupId> flush();
+  bool is_idle() const { return writer_.is_idle(); }
+
+ private:
+  ReplicationHost& host_;
+  const ReplicationSettings& settings_;
+  FrameOutbox& outbox_;
+  std::deque<Replica> replicas_;  // By GroupId.
+  ReplicaWriter writer_;
+  std::vector<GroupId> touched_;
+  std::vector<raft::Outgoing> outgoing_;
+};
+
+}  // namespace naru::broker

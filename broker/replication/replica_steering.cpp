@@ -1,0 +1,131 @@
+// broker/replication/replica_steering.cpp
+#include "broker/replication/replica_steering.hpp"
+
+#include <algorithm>
+
+#include "cluster/lanes/replica_plan.hpp"
+
+namespace naru::broker {
+namespace {
+
+// Each transfer costs a commit for every connected persistent session, so they are spread out.
+constexpr std::size_t transfers_per_tick = 8;
+// A removed replica keeps announcing its routes for longer than a route lease. By then every peer
+// that may still publish has them from the other replicas.
+constexpr Seconds erase_delay{3};
+
+bool lists(const std::vector<MemberNumber>& members, MemberNumber member) {
+  return std::ranges::find(members, member) != members.end();
+}
+
+}  // namespace
+
+void ReplicaSteering::tick(const cluster::Directory& directory) {
+  std::size_t transfers = 0;
+  for (GroupId id = 0; id < cluster::group_count; ++id) {
+    const raft::Group& group = replicas_[id].group;
+    if (group.accepts_proposals()) {
+      steer(id, directory, transfers);
+    } else {
+      erase_if_removed(id);
+    }
+  }
+}
+
+void ReplicaSteering::steer(GroupId id, const cluster::Directory& directory,
+                            std::size_t& transfers) {
+  raft::Group& group = replicas_.touch(id).group;
+  if (auto next = next_configuration(group, directory.groups[id].replicas)) {
+    group.change_configuration(std::move(*next), host_.now());
+    return;
+  }
+  // A lane that a witness leads is served by nobody, so it does not wait for its turn.
+  if (transfers >= transfers_per_tick && !settings_.is_witness) return;
+  if (const MemberNumber to = successor(id, directory)) {
+    group.transfer(to, host_.now());
+    ++transfers;
+  }
+}
+
+std::optional<raft::Configuration> ReplicaSteering::next_configuration(
+    const raft::Group& group, const Members& wanted) const {
+  const Instant now = host_.now();
+  const raft::Configuration& current = group.log().configuration();
+  const auto is_voter = [&](MemberNumber each) { return current.is_voter(each); };
+  if (current.learners.empty() && current.voters.size() == wanted.size() &&
+      std::ranges::all_of(wanted, is_voter)) {
+    return std::nullopt;
+  }
+  raft::Configuration next = current;
+  std::erase_if(next.learners, [&](MemberNumber each) { return !lists(wanted, each); });
+  for (const MemberNumber each : wanted) {
+    if (!next.contains(each) && peers_.reaches(each)) next.learners.push_back(each);
+  }
+  if (next != current) return next;
+  const auto is_ready = [&](const raft::FollowerProgress& each) {
+    return current.is_learner(each.node()) && each.match() >= current.index &&
+           group.is_in_sync(each.node(), now);
+  };
+  const auto in_sync = [&](MemberNumber each) { return group.is_in_sync(each, now); };
+  const auto ready = std::ranges::find_if(group.followers(), is_ready);
+  const auto surplus = std::ranges::find_if(current.voters, [&](MemberNumber each) {
+    return each != settings_.self() && !lists(wanted, each);
+  });
+  if (ready != group.followers().end()) {
+    std::erase(next.learners, ready->node());
+    next.voters.push_back(ready->node());
+    std::ranges::sort(next.voters);
+  } else if (surplus != current.voters.end() && std::ranges::all_of(wanted, is_voter)) {
+    std::erase(next.voters, *surplus);
+  }
+  const bool keeps_majority =
+      std::cmp_greater_equal(std::ranges::count_if(next.voters, in_sync), next.majority());
+  return next != current && keeps_majority ? std::optional{next} : std::nullopt;
+}
+
+// Returns 0 if this node should go on leading the group.
+MemberNumber ReplicaSteering::successor(GroupId id, const cluster::Directory& directory) const {
+  const Instant now = host_.now();
+  const raft::Group& group = replicas_[id].group;
+  const Members& wanted = directory.groups[id].replicas;
+  const bool is_lane = id != cluster::cluster_log;
+  const auto can_take_over = [&](MemberNumber each) {
+    return each != settings_.self() && group.log().configuration().is_voter(each) &&
+           group.is_in_sync(each, now) && peers_.reaches(each) &&
+           !(is_lane && directory.roles[each - 1u].is_witness);
+  };
+  const bool must_leave =
+      !lists(wanted, settings_.self()) ||
+      (is_lane && (settings_.is_witness || directory.roles[settings_.self() - 1u].is_draining));
+  if (is_lane) {
+    const MemberNumber home = directory.lanes[id].home;
+    const bool is_settled = peers_.unchanged_for(home, now) >= settings_.settle_time;
+    const bool is_wanted = cluster::may_lead(directory, home) && (is_settled || must_leave);
+    if (is_wanted && can_take_over(home)) return home;
+    // The preferred leader is still being filled. One handover is enough.
+    if (!settings_.is_witness && group.log().configuration().is_learner(home) &&
+        peers_.reaches(home))
+      return 0;
+  }
+  if (!must_leave) return 0;
+  // A witness cannot fill a new replica, so any voter is a better leader.
+  const Members& candidates = settings_.is_witness ? group.log().configuration().voters : wanted;
+  const auto other = std::ranges::find_if(candidates, [&](MemberNumber each) {
+    return can_take_over(each) && (settings_.is_witness || !directory.roles[each - 1u].is_draining);
+  });
+  return other == candidates.end() ? MemberNumber{0} : *other;
+}
+
+// Only a committed configuration, newer than any in this replica's log, proves its removal.
+void ReplicaSteering::erase_if_removed(GroupId id) {
+  const raft::Group& group = replicas_[id].group;
+  const raft::Configuration& committed = leadership_.known(id).claim.configuration;
+  const bool is_removed = group.is_complete() && !committed.voters.empty() &&
+                          !committed.contains(settings_.self()) &&
+                          committed.index >= group.log().configuration().index;
+  if (!is_removed) return void(removed_since_.erase(id));
+  const Instant since = removed_since_.try_emplace(id, host_.now()).first->second;
+  if (host_.now() - since >= erase_delay) replicas_.erase(id);
+}
+
+}  // namespace naru::broker

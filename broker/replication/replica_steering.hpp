@@ -1,0 +1,46 @@
+// broker/replication/replica_steering.hpp
+//
+// ReplicaSteering moves the groups that this node leads towards the directory's plan, one safe step
+// at a time. To replace a replica it adds a learner, promotes it once it has caught up, and then
+// removes the old voter. It also erases this node's copies of groups that have removed it.
+//
+// No IO. Used on the replication thread. Owned by Replication.
+#pragma once
+
+#include <map>
+
+#include "broker/replication/leadership.hpp"
+#include "broker/replication/peer_times.hpp"
+
+namespace naru::broker {
+
+class ReplicaSteering {
+ public:
+  ReplicaSteering(ReplicationHost& host, const ReplicationSettings& settings, ReplicaSet& replicas,
+                  const Leadership& leadership, const PeerTimes& peers)
+      : host_(host),
+        settings_(settings),
+        replicas_(replicas),
+        leadership_(leadership),
+        peers_(peers) {}
+
+  void tick(const cluster::Directory& directory);
+
+ private:
+  using Members = std::vector<MemberNumber>;
+
+  void steer(GroupId id, const cluster::Directory& directory, std::size_t& transfers);
+  std::optional<raft::Configuration> next_configuration(const raft::Group& group,
+                                                        const Members& wanted) const;
+  MemberNumber successor(GroupId id, const cluster::Directory& directory) const;
+  void erase_if_removed(GroupId id);
+
+  ReplicationHost& host_;
+  const ReplicationSettings& settings_;
+  ReplicaSet& replicas_;
+  const Leadership& leadership_;
+  const PeerTimes& peers_;
+  std::map<GroupId, Instant> removed_since_;
+};
+
+}  // namespace naru::broker

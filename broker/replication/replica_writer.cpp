@@ -1,0 +1,188 @@
+// broker/replication/replica_writer.cpp
+#include "broker/replication/replica_writer.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "storage/tables/schema.hpp"
+
+namespace naru::broker {
+namespace {
+
+// Of the entries applied in one write, so that catching up does not stall the other groups.
+constexpr std::size_t applied_bytes_max = std::size_t{2} << 20;
+
+}  // namespace
+
+ReplicaWriter::ReplicaWriter(ReplicationHost& host, const ReplicationSettings& settings,
+                             std::deque<Replica>& replicas, const StoredLogs& logs)
+    : host_(host),
+      settings_(settings),
+      replicas_(replicas),
+      first_block_(logs.first_block),
+      next_block_(logs.next_block),
+      block_bytes_(logs.bytes) {}
+
+void ReplicaWriter::mark(GroupId id) {
+  const Replica& replica = replicas_[id];
+  const bool has_work = replica.group.has_unsaved() || replica.group.commit() > replica.applied ||
+                        !replica.work.empty();
+  if (!has_work || is_marked_.test(id)) return;
+  is_marked_.set(id);
+  marked_.push_back(id);
+}
+
+Duration ReplicaWriter::waited() const { return write_ ? host_.now() - write_->since : Duration{}; }
+
+void ReplicaWriter::write() {
+  if (write_ || marked_.empty()) return;
+  is_marked_.reset();
+  Write next{{}, {}, host_.now()};
+  LogBlock block;
+  std::size_t budget = applied_bytes_max;
+  for (const GroupId id : std::exchange(marked_, {})) {
+    Part part;
+    part.id = id;
+    GroupSave save{id, {}, {}};
+    if (!prepare(part, save, budget)) continue;
+    next.parts.push_back(std::move(part));
+    block.saves.push_back(std::move(save));
+  }
+  if (next.parts.empty()) return;
+  // Rewriting the live entries costs at most as much as was written since the last time.
+  const bool is_mostly_obsolete = block_bytes_ > 2 * log_bytes_ + settings_.log_bytes / 32;
+  if (is_mostly_obsolete) {
+    add_checkpoint(block);
+    next.block.erase_range(storage::Family::log, block_key(first_block_), block_key(next_block_));
+    first_block_ = next_block_;
+    block_bytes_ = 0;
+  }
+  const Bytes value = storage::encode_row(block);
+  block_bytes_ += value.size();
+  next.block.put(storage::Family::log, block_key(next_block_++), value);
+  submit(write_.emplace(std::move(next)), false);
+}
+
+// Returns false if the group has nothing to write.
+bool ReplicaWriter::prepare(Part& part, GroupSave& save, std::size_t& budget) {
+  Replica& replica = replicas_[part.id];
+  for (const auto& each : std::exchange(replica.work.when_idle, {})) each();
+  if (!replica.is_loading) prepare_work(replica, part);
+  if (std::exchange(replica.is_newly_loaded, false)) part.applied = replica.applied;
+  if (replica.group.is_complete()) prepare_entries(replica, part, budget);
+  if (!part.has_rows && !part.applied && !replica.group.has_unsaved()) {
+    mark(part.id);  // It may have found the budget used up.
+    return false;
+  }
+  save.raft = replica.group.begin_save();
+  save.applied = part.applied;
+  return true;
+}
+
+// The erasure is written alone, so that it is complete before the first chunk is prepared.
+void ReplicaWriter::prepare_work(Replica& replica, Part& part) {
+  Replica::Work& work = replica.work;
+  if (std::exchange(work.erases, false)) {
+    replica.machine.prepare_erase();
+    replica.applied = 0;
+    part.has_rows = true;
+  } else if (work.chunk) {
+    part.has_rows = true;
+    part.on_chunk = std::exchange(work.on_chunk, {});
+    const bool is_valid = replica.machine.prepare_chunk(*work.chunk, work.shift);
+    work.chunk.reset();
+    if (!is_valid) host_.fail({Errc::newer, "a snapshot from another node cannot be read"});
+  }
+}
+
+void ReplicaWriter::prepare_entries(Replica& replica, Part& part, std::size_t& budget) {
+  for (raft::Index index = replica.applied + 1; index <= replica.group.commit() && budget != 0;
+       ++index) {
+    const raft::Entry& entry = replica.group.log().at(index);
+    budget -= std::min(budget, entry.bytes());
+    part.applied = index;
+    if (!entry.data) continue;
+    part.has_rows = true;
+    if (!replica.machine.prepare_entry(*entry.data, entry.time)) {
+      host_.fail(
+          {Errc::newer, "group " + std::to_string(part.id) + " has an unreadable log entry"});
+    }
+  }
+}
+
+// Replaces the saves in the block by every group as a whole.
+void ReplicaWriter::add_checkpoint(LogBlock& block) {
+  std::vector<std::optional<raft::Index>> applied(cluster::group_count);
+  for (const GroupSave& save : block.saves) applied[save.group] = save.applied;
+  block.saves.clear();
+  for (GroupId id = 0; id < cluster::group_count; ++id) {
+    const raft::Group& group = replicas_[id].group;
+    const raft::Log& log = group.log();
+    GroupSave& save = block.saves.emplace_back();
+    save = {
+        id, {group.state(), log.base().index + 1, {}}, applied[id].value_or(replicas_[id].applied)};
+    for (raft::Index index = save.raft.first; index <= log.last().index; ++index) {
+      save.raft.entries.push_back(log.at(index));
+    }
+  }
+}
+
+void ReplicaWriter::submit(Write& write, bool resumes) {
+  std::vector<storage::CommitUnit> units;
+  for (Part& part : write.parts) {
+    const std::size_t before = units.size();
+    if (part.has_rows) replicas_[part.id].machine.write(units);
+    part.units = units.size() - before;
+  }
+  for (storage::CommitUnit& unit : units) unit.joins_next = true;
+  units.emplace_back().rows = write.block;
+  write.units = units.size();
+  write.has_failed = false;
+  host_.submit(std::move(units), resumes);
+}
+
+std::vector<GroupId> ReplicaWriter::on_outcomes(
+    const std::vector<storage::CommitOutcome>& outcomes) {
+  NARU_CHECK(write_ && outcomes.size() == write_->units);  // They were one batch.
+  write_->has_failed = outcomes.back().failure.has_value();
+  if (write_->has_failed) return {};
+  const std::vector<Part> parts = std::move(write_->parts);
+  write_.reset();
+  std::vector<GroupId> written;
+  std::span<const storage::CommitOutcome> rest{outcomes};
+  for (const Part& part : parts) {
+    Replica& replica = replicas_[part.id];
+    if (part.has_rows) replica.machine.apply(rest.first(part.units));
+    rest = rest.subspan(part.units);
+    replica.applied = part.applied.value_or(replica.applied);
+    replica.group.end_save(host_.now());
+    if (part.on_chunk) part.on_chunk();
+    written.push_back(part.id);
+  }
+  return written;
+}
+
+void ReplicaWriter::tick() {
+  if (write_ && write_->has_failed) submit(*write_, true);
+  compact();
+}
+
+void ReplicaWriter::compact() {
+  const auto compact_to = [this](const auto& limit_of) {
+    log_bytes_ = 0;
+    for (Replica& replica : replicas_) {
+      raft::Group& group = replica.group;
+      if (group.is_complete()) group.compact(std::min(replica.applied, limit_of(group)));
+      log_bytes_ += group.log().bytes();
+    }
+  };
+  compact_to([](const raft::Group& group) { return group.replicated(); });
+  if (log_bytes_ <= settings_.log_bytes) return;
+  // Only the longest logs are cut, so that the others can still catch up without a snapshot.
+  const std::size_t average = log_bytes_ / cluster::group_count;
+  compact_to([average](const raft::Group& group) {
+    return group.log().bytes() >= average ? group.not_pinned() : 0;
+  });
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,75 @@
+// broker/replication/replica_writer.hpp
+//
+// ReplicaWriter stores what the Raft groups of this node have to save, together with the rows of
+// their committed entries. Each write is one atomic batch, and one is in progress at a time, so the
+// rows always match the applied index in the log. A write that finds the disk full is repeated.
+//
+// It also bounds the logs. Entries stay in memory until every replica has them or the budget is
+// used up. When most of the stored blocks are obsolete, it stores what remains anew and erases
+// them.
+//
+// No IO. Used on the replication thread. Owned by ReplicaSet.
+#pragma once
+
+#include <bitset>
+#include <deque>
+#include <vector>
+
+#include "broker/replication/log_rows.hpp"
+#include "broker/replication/replica.hpp"
+
+namespace naru::broker {
+
+class ReplicaWriter {
+ public:
+  ReplicaWriter(ReplicationHost& host, const ReplicationSettings& settings,
+                std::deque<Replica>& replicas, const StoredLogs& logs);
+
+  // The group may have something to write.
+  void mark(GroupId id);
+  // Starts a write, unless one is in progress or nothing is due.
+  void write();
+  // Returns the groups whose write is complete; none if it has failed.
+  std::vector<GroupId> on_outcomes(const std::vector<storage::CommitOutcome>& outcomes);
+  // Repeats a failed write and compacts the logs. Call several times a second.
+  void tick();
+
+  // Returns how long the write in progress has taken, or 0.
+  Duration waited() const;
+  bool is_idle() const { return !write_ && marked_.empty(); }
+
+ private:
+  struct Part {
+    GroupId id = 0;
+    std::optional<raft::Index> applied;
+    bool has_rows = false;
+    std::function<void()> on_chunk;
+    std::size_t units = 0;
+  };
+  struct Write {
+    std::vector<Part> parts;
+    storage::Batch block;
+    Instant since;
+    std::size_t units = 0;
+    bool has_failed = false;
+  };
+
+  bool prepare(Part& part, GroupSave& save, std::size_t& budget);
+  void prepare_work(Replica& replica, Part& part);
+  void prepare_entries(Replica& replica, Part& part, std::size_t& budget);
+  void add_checkpoint(LogBlock& block);
+  void submit(Write& write, bool resumes);
+  void compact();
+
+  ReplicationHost& host_;
+  const ReplicationSettings& settings_;
+  std::deque<Replica>& replicas_;
+  std::vector<GroupId> marked_;
+  std::bitset<cluster::group_count> is_marked_;
+  std::optional<Write> write_;
+  std::uint64_t first_block_, next_block_;
+  std::size_t block_bytes_;    // Of the stored blocks.
+  std::size_t log_bytes_ = 0;  // Of the entries in memory, as of the last tick.
+};
+
+}  // namespace naru::broker

@@ -1,0 +1,216 @@
+// broker/replication/replication.cpp
+#include "broker/replication/replication.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "cluster/lanes/replica_plan.hpp"
+#include "storage/base/tagged.hpp"
+
+namespace naru::broker {
+
+Replication::Replication(std::unique_ptr<ReplicaRecovery> recovery, const storage::KvStore& store,
+                         cluster::Directory directory, Rng rng)
+    : parts_(std::move(recovery)),
+      directory_(std::move(directory)),
+      directory_replica_(parts_->logs.directory,
+                         [this](const cluster::Directory& next) { commit_directory(next); }),
+      peers_(settings().self(), host().now()),
+      outbox_(host()),
+      replicas_(host(), settings(), outbox_, parts_->logs, machines(), rng),
+      sender_(host(), settings(), replicas_, outbox_),
+      receiver_(host(), replicas_, outbox_),
+      leadership_(host(), settings(), replicas_, parts_->lanes),
+      steering_(host(), settings(), replicas_, leadership_, peers_),
+      controller_(host(), settings(), replicas_, outbox_, leadership_, peers_, directory_) {
+  parts_->context.store = &store;
+  // The last run may have ended before its host had stored this one.
+  if (const auto& stored = parts_->logs.directory) commit_directory(*stored);
+  rank_replicas();
+  // The preferred leader campaigns at once and keeps trying, so it usually wins after a start.
+  for (GroupId id = 0; id < cluster::group_count; ++id) {
+    const MemberNumber preferred = id == cluster::cluster_log
+                                       ? directory_.groups[id].replicas.front()
+                                       : directory_.lanes[id].home;
+    if (preferred == settings().self()) replicas_.touch(id).group.campaign_soon(host().now());
+  }
+}
+
+std::vector<StateMachine*> Replication::machines() {
+  std::vector<StateMachine*> all(cluster::group_count, &no_state_);
+  for (std::size_t lane = 0; lane < parts_->lanes.size(); ++lane) all[lane] = &parts_->lanes[lane];
+  all[cluster::cluster_log] = &directory_replica_;
+  return all;
+}
+
+bool Replication::needs_restart_for(const cluster::Directory& directory) const {
+  const auto abandoned = [](const cluster::Directory& each) {
+    return std::ranges::count(each.roles, true, &cluster::MemberRole::is_abandoned);
+  };
+  return abandoned(directory) > abandoned(directory_);
+}
+
+void Replication::on_directory(const cluster::Directory& directory) {
+  if (directory.number <= directory_.number) return;
+  directory_ = directory;
+  rank_replicas();
+}
+
+void Replication::commit_directory(const cluster::Directory& directory) {
+  on_directory(directory);
+  host().use_directory(directory);
+}
+
+// The preferred leader campaigns first. The order of the others differs from lane to lane, so they
+// share the lanes of a dead node. A witness comes last.
+void Replication::rank_replicas() {
+  for (GroupId id = 0; id < cluster::group_count; ++id) {
+    std::vector<MemberNumber> others = directory_.groups[id].replicas;
+    const MemberNumber home =
+        id == cluster::cluster_log ? others.front() : directory_.lanes[id].home;
+    std::erase(others, home);
+    if (id % 2 == 1) std::ranges::reverse(others);
+    const auto place =
+        static_cast<unsigned>(std::ranges::find(others, settings().self()) - others.begin());
+    const unsigned rank = settings().is_witness ? 4 : home == settings().self() ? 0 : 1 + place;
+    replicas_.touch(id).group.set_rank(rank);
+  }
+}
+
+// ---- other nodes -------------------------------------------------------------------------------
+
+bool Replication::on_frame(MemberNumber from, BytesView bytes) {
+  peer::Frame frame;
+  if (!decode_fields(bytes, frame)) return false;
+  const storage::TimeShift shift{frame.sent_at,
+                                 clocks_[from].when(frame.sent_at, host().store_now())};
+  return frame.messages.each([&](BytesView encoded) {
+    GroupId id = 0;
+    peer::Message message;
+    if (!peer::decode_message(encoded, id, message)) return false;
+    receive(from, id, message, shift);
+    return true;
+  });
+}
+
+void Replication::receive(MemberNumber from, GroupId id, peer::Message& message,
+                          const storage::TimeShift& shift) {
+  if (auto* const append = std::get_if<raft::Append>(&message)) {
+    // An entry from before this node's store time began gets a "negative" time, modulo 2^64.
+    for (raft::Entry& entry : append->entries) entry.time += shift.to - shift.from;
+  }
+  const auto dispatch = [&]<class Kind>(Kind& each) {
+    if constexpr (std::is_constructible_v<raft::Message, Kind>) {
+      replicas_.touch(id).group.receive(from, std::move(each), host().now());
+    } else if constexpr (std::is_same_v<Kind, peer::SnapshotChunk>) {
+      receiver_.on(from, id, std::move(each), shift);
+    } else if constexpr (std::is_same_v<Kind, peer::SnapshotAck>) {
+      sender_.on(from, each, directory_);
+    } else {
+      controller_.on(from, each);
+    }
+  };
+  std::visit(dispatch, message);
+}
+
+bool Replication::on_mail(MemberNumber from, BytesView bytes) {
+  peer::LeaderMessage message;
+  if (!peer::decode_leader_message(bytes, message)) return false;
+  std::visit([&](const auto& each) { leadership_.on(from, each); }, message);
+  return true;
+}
+
+void Replication::meet(MemberNumber peer) {
+  peers_.set(peer, true, host().now());
+  leadership_.meet(peer);
+}
+
+void Replication::lose(MemberNumber peer) {
+  if (peers_.reaches(peer)) peers_.set(peer, false, host().now());
+  leadership_.tick(has_majority());
+  leadership_.lose(peer);
+}
+
+void Replication::lose_frames(MemberNumber peer) {
+  clocks_.erase(peer);
+  replicas_.suspect(peer);
+  sender_.lose(peer);
+}
+
+bool Replication::has_majority() const {
+  const std::vector<MemberNumber>& voters = directory_.groups[cluster::cluster_log].replicas;
+  const auto reached =
+      std::ranges::count_if(voters, [this](MemberNumber each) { return peers_.reaches(each); });
+  return 2 * reached > std::ssize(voters);
+}
+
+// ---- this node ---------------------------------------------------------------------------------
+
+void Replication::propose(std::vector<LaneProposal> proposals) {
+  const StoreMillis now = host().store_now();
+  for (LaneProposal& each : proposals) {
+    raft::Group& group = replicas_.touch(each.lane).group;
+    // Otherwise the shard is about to drop the lane, with these records.
+    if (!group.accepts_proposals() || group.term() != each.term ||
+        !leadership_.serves(each.lane, each.term)) {
+      continue;
+    }
+    auto data = std::make_shared<Bytes>();
+    encode_fields(LaneEntry{now, std::move(each.records)}, *data);
+    group.propose(std::move(data), now);
+  }
+}
+
+void Replication::tick() {
+  ShardRoutes& routes = parts_->context.routes;
+  routes.begin_turn();
+  routes.end_turn();
+  replicas_.tick();
+  steering_.tick(directory_);
+  sender_.tick(directory_);
+  controller_.tick();
+  leadership_.tick(has_majority());
+}
+
+void Replication::pump() {
+  std::vector<LaneCommit>& commits = parts_->context.commits;
+  if (!commits.empty()) host().report_commits(std::exchange(commits, {}));
+  leadership_.update(replicas_.flush());
+}
+
+std::uint64_t Replication::journal_needed() const {
+  std::uint64_t needed = journal_committed() + 1;
+  for (const LaneReplica& lane : parts_->lanes)
+    needed = older_entry(needed, lane.oldest_journal_number());
+  return needed;
+}
+
+LaneState* Replication::replica_of(LaneId lane) {
+  const bool is_held = !parts_->lanes.empty() && replicas_[lane].group.is_complete();
+  return is_held ? &parts_->lanes[lane].state() : nullptr;
+}
+
+ReplicationStatus Replication::status() const {
+  ReplicationStatus status;
+  status.has_majority = has_majority();
+  status.is_draining = controller_.is_draining();
+  status.moves_pending = controller_.moves_pending();
+  status.is_witness = settings().is_witness;
+  status.are_roles_known = true;
+  for (const cluster::DirectoryMember& each : directory_.members) {
+    if (!each.removed && !directory_.roles[each.number - 1u].has_logs)
+      status.are_roles_known = false;
+    if (cluster::may_lead(directory_, each.number)) status.may_lead.push_back(each.number);
+  }
+  status.groups.reserve(cluster::group_count);
+  for (GroupId id = 0; id < cluster::group_count; ++id) {
+    const auto& [leader, claim, is_missed] = leadership_.known(id);
+    const std::vector<MemberNumber>& planned = directory_.groups[id].replicas;
+    const bool is_complete =
+        leader != 0 && claim.in_sync == planned && claim.configuration.voters == planned;
+    status.groups.push_back({leader, claim.configuration.voters, claim.in_sync, is_complete});
+  }
+  return status;
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,35 @@
+// broker/replication/replication_status.hpp
+//
+// How far a replicated cluster is from its plan, as one node sees it.
+#pragma once
+
+#include <cstddef>
+#include <vector>
+
+#include "cluster/lanes/directory.hpp"
+
+namespace naru::broker {
+
+struct LaneStatus {
+  cluster::MemberNumber leader = 0;  // 0 if this node knows of none.
+  // As the latest known leader reported them.
+  std::vector<cluster::MemberNumber> voters;
+  std::vector<cluster::MemberNumber> in_sync;
+  bool is_complete = false;  // It has a leader, and exactly the planned replicas are in sync.
+
+  bool operator==(const LaneStatus&) const = default;
+};
+
+struct ReplicationStatus {
+  std::vector<LaneStatus> groups;               // By GroupId.
+  std::vector<cluster::MemberNumber> may_lead;  // Neither witnesses, drained nor replaced.
+  bool has_majority = false;  // This node reaches a majority of the cluster log's voters.
+  bool is_draining = false;
+  std::size_t moves_pending = 0;
+  bool is_witness = false;
+  bool are_roles_known = false;  // Until every member has reported its role, the plan may change.
+
+  bool operator==(const ReplicationStatus&) const = default;
+};
+
+}  // namespace naru::broker

@@ -1,0 +1,56 @@
+// broker/replication/snapshot_receiver.cpp
+#include "broker/replication/snapshot_receiver.hpp"
+
+#include <utility>
+
+namespace naru::broker {
+
+void SnapshotReceiver::on(MemberNumber from, GroupId id, peer::SnapshotChunk chunk,
+                          const storage::TimeShift& shift) {
+  const std::uint64_t number = chunk.transfer;
+  if (!accept(from, id, chunk)) return outbox_.add(from, id, peer::SnapshotAck{number, false});
+  Replica::Work& work = replicas_.touch(id).work;
+  work.chunk = std::exchange(chunk.data, {});
+  work.shift = shift;
+  work.on_chunk = [this, id, number] { on_written(id, number); };
+  transfers_[id] = {from, std::move(chunk)};
+}
+
+bool SnapshotReceiver::accept(MemberNumber from, GroupId id, const peer::SnapshotChunk& chunk) {
+  Replica& replica = replicas_.touch(id);
+  if (replica.is_loading) return false;
+  if (chunk.sequence == 0) {
+    if (!replica.group.accept_snapshot(from, chunk.term, chunk.position, host_.now())) return false;
+    replica.work.erases = true;
+    return true;
+  }
+  const auto found = transfers_.find(id);
+  return found != transfers_.end() && found->second.from == from && !replica.work.chunk &&
+         found->second.latest.transfer == chunk.transfer &&
+         found->second.latest.sequence + 1 == chunk.sequence;
+}
+
+void SnapshotReceiver::on_written(GroupId id, std::uint64_t number) {
+  const auto found = transfers_.find(id);
+  if (found == transfers_.end() || found->second.latest.transfer != number) return;
+  if (!found->second.latest.is_last) {
+    return outbox_.add(found->second.from, id, peer::SnapshotAck{number, true});
+  }
+  Replica& replica = replicas_.touch(id);
+  replica.is_loading = true;
+  replica.machine.load_snapshot([this, id](bool is_loaded) { on_loaded(id, is_loaded); });
+}
+
+void SnapshotReceiver::on_loaded(GroupId id, bool is_loaded) {
+  const Transfer transfer = std::move(transfers_.extract(id).mapped());
+  Replica& replica = replicas_.touch(id);
+  replica.is_loading = false;
+  if (is_loaded) {
+    replica.group.install_snapshot(transfer.latest.position, transfer.latest.configuration);
+    replica.applied = transfer.latest.position.index;
+    replica.is_newly_loaded = true;
+  }
+  outbox_.add(transfer.from, id, peer::SnapshotAck{transfer.latest.transfer, is_loaded});
+}
+
+}  // namespace naru::broker

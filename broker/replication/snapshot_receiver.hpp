@@ -1,0 +1,44 @@
+// broker/replication/snapshot_receiver.hpp
+//
+// SnapshotReceiver replaces this node's copy of a group by the leader's snapshot:
+//
+//   mark the group incomplete and erase it --> write each chunk --> read it back --> mark it
+//   complete
+//
+// After a crash in between, the group is incomplete and the leader starts again.
+//
+// No IO. Used on the replication thread. Owned by Replication. Bounded by one chunk for each group.
+#pragma once
+
+#include <map>
+
+#include "broker/replication/replica_set.hpp"
+
+namespace naru::broker {
+
+class SnapshotReceiver {
+ public:
+  SnapshotReceiver(ReplicationHost& host, ReplicaSet& replicas, FrameOutbox& outbox)
+      : host_(host), replicas_(replicas), outbox_(outbox) {}
+
+  // `shift` converts the sender's store time.
+  void on(MemberNumber from, GroupId id, peer::SnapshotChunk chunk,
+          const storage::TimeShift& shift);
+
+ private:
+  struct Transfer {
+    MemberNumber from = 0;
+    peer::SnapshotChunk latest;  // Without its data.
+  };
+
+  bool accept(MemberNumber from, GroupId id, const peer::SnapshotChunk& chunk);
+  void on_written(GroupId id, std::uint64_t number);
+  void on_loaded(GroupId id, bool is_loaded);
+
+  ReplicationHost& host_;
+  ReplicaSet& replicas_;
+  FrameOutbox& outbox_;
+  std::map<GroupId, Transfer> transfers_;
+};
+
+}  // namespace naru::broker

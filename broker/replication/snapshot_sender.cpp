@@ -1,0 +1,116 @@
+// broker/replication/snapshot_sender.cpp
+#include "broker/replication/snapshot_sender.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace naru::broker {
+namespace {
+
+constexpr Seconds chunk_timeout{60};
+
+}  // namespace
+
+void SnapshotSender::tick(const cluster::Directory& directory) {
+  end_where([&](const Transfer& each) { return !is_wanted(each) || host_.now() > each.deadline; });
+  start_due(directory);
+}
+
+bool SnapshotSender::is_wanted(const Transfer& transfer) const {
+  const raft::Group& group = replicas_[transfer.group].group;
+  return group.term() == transfer.chunk.term &&
+         std::ranges::any_of(group.followers(), [&](const raft::FollowerProgress& each) {
+           return each.node() == transfer.to && each.needs_snapshot();
+         });
+}
+
+void SnapshotSender::start_due(const cluster::Directory& directory) {
+  const Instant now = host_.now();
+  for (GroupId id = 0; id < cluster::group_count; ++id) {
+    const raft::Group& group = replicas_[id].group;
+    for (const raft::FollowerProgress& follower : group.followers()) {
+      const MemberNumber to = follower.node();
+      const bool answers = now - follower.heard() < settings_.raft.election_timeout;
+      if (!follower.needs_snapshot() || !answers || to > directory.roles.size()) continue;
+      const bool has_data = id == cluster::cluster_log || !directory.roles[to - 1u].is_witness;
+      std::size_t running = 0;
+      bool is_running = false;
+      for (const auto& [number, each] : transfers_) {
+        running += each.to == to ? 1 : 0;
+        is_running = is_running || (each.to == to && each.group == id);
+      }
+      if (is_running || running >= transfers_max) continue;
+      Transfer& transfer = transfers_[++last_id_] = {id, to, has_data, now + chunk_timeout};
+      transfer.chunk.term = group.term();
+      transfer.chunk.transfer = last_id_;
+      replicas_.touch(id).work.when_idle.emplace_back([this, number = last_id_] { open(number); });
+    }
+  }
+}
+
+void SnapshotSender::open(std::uint64_t id) {
+  const auto found = transfers_.find(id);
+  if (found == transfers_.end() || !is_wanted(found->second)) return;
+  Transfer& transfer = found->second;
+  Replica& replica = replicas_.touch(transfer.group);
+  if (transfer.has_data) transfer.source = replica.machine.open_snapshot();
+  if (transfer.has_data && !transfer.source) return void(transfers_.erase(found));
+  transfer.chunk.position = replica.group.log().position_at(replica.applied);
+  transfer.chunk.configuration = replica.group.log().configuration_at(replica.applied);
+  replica.group.begin_snapshot(transfer.to, replica.applied);
+  read(id);
+}
+
+void SnapshotSender::read(std::uint64_t id) {
+  const std::shared_ptr<SnapshotSource> source = transfers_.at(id).source;
+  const auto data = std::make_shared<Result<Bytes>>();
+  host_.run_in_background(
+      [source = source.get(), data, bytes = settings_.snapshot_chunk_bytes] {
+        if (source != nullptr) *data = source->read(bytes);
+      },
+      [this, id, source, data] {
+        const auto found = transfers_.find(id);
+        if (found == transfers_.end() || !is_wanted(found->second)) return;
+        if (!*data) return host_.fail(data->error());
+        send(found->second, std::move(**data), !source || source->is_at_end());
+      });
+}
+
+void SnapshotSender::send(Transfer& transfer, Bytes data, bool is_last) {
+  transfer.chunk.is_last = is_last;
+  transfer.deadline = host_.now() + chunk_timeout;
+  peer::SnapshotChunk chunk = transfer.chunk;
+  chunk.data = std::move(data);
+  outbox_.add(transfer.to, transfer.group, std::move(chunk));
+  ++transfer.chunk.sequence;
+}
+
+void SnapshotSender::on(MemberNumber from, const peer::SnapshotAck& ack,
+                        const cluster::Directory& directory) {
+  const auto found = transfers_.find(ack.transfer);
+  if (found == transfers_.end() || found->second.to != from) return;
+  if (!ack.is_stored) {
+    // The next heartbeat shows whether the follower needs another one.
+    return end_where([&](const Transfer& each) { return each.chunk.transfer == ack.transfer; });
+  }
+  if (!found->second.chunk.is_last) return read(ack.transfer);
+  // It stays until the follower has acknowledged the log, which is about to happen.
+  found->second.source.reset();
+  found->second.deadline = host_.now() + 2 * settings_.raft.election_timeout;
+  tick(directory);
+}
+
+void SnapshotSender::lose(MemberNumber peer) {
+  end_where([peer](const Transfer& each) { return each.to == peer; });
+}
+
+void SnapshotSender::end_where(const std::function<bool(const Transfer&)>& ends) {
+  std::erase_if(transfers_, [&](const auto& each) {
+    const Transfer& transfer = each.second;
+    if (!ends(transfer)) return false;
+    replicas_.touch(transfer.group).group.cancel_snapshot(transfer.to);
+    return true;
+  });
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,95 @@
+// broker/session/leader/lane_resumes.cpp
+//
+// How LaneClients takes over a connection that an earlier leader accepted. The committed cursor can
+// be behind what the client has, so the front reports where the deliveries stand. Nothing is sent
+// twice on one connection, as MQTT 5 requires.
+#include <algorithm>
+#include <utility>
+
+#include "broker/session/leader/lane_clients.hpp"
+#include "broker/session/leader/lane_parts.hpp"
+#include "cluster/lanes/lane_id.hpp"
+
+namespace naru::broker {
+namespace {
+
+using Stage = hop::OpenDelivery::Stage;
+
+constexpr std::uint8_t resume_refused = 0x89;
+constexpr BytesView session_changed = "the session has changed during a failover; reconnect";
+
+// A delivery that the queue has dropped would use the client's Receive Maximum unnoticed.
+bool knows_deliveries(const Client& client, const hop::Resume& resume) {
+  if (!client.session) return resume.open.empty();
+  const SessionQueue& queue = client.session->queue;
+  return resume.written_through <= queue.last() &&
+         std::ranges::all_of(resume.open, [&](const hop::OpenDelivery& each) {
+           return queue.is_open(each.number) && !client.session->lent.contains(each.number);
+         });
+}
+
+}  // namespace
+
+void LaneClients::on(hop::Resume& resume) {
+  const Bytes client_id = resume.as.client_id;
+  const ConnectionId connection = resume.as.connection;
+  if (is_busy(client_id)) return wait(client_id, std::move(resume));
+  LaneState& lane = context_.led(cluster::lane_of(client_id));
+  Client* const client = lane.find_client(client_id);
+  if (client != nullptr && client->row.epoch != resume.epoch) {
+    return context_.to_front(connection, hop::Evict{connection, taken_over});
+  }
+  const Presence* const present = find(client_id);
+  if (client == nullptr || client->row.will.has_value() != resume.has_will ||
+      (present != nullptr && present->connection != connection) || parting_.contains(client_id) ||
+      !knows_deliveries(*client, resume)) {
+    return context_.to_front(connection,
+                             hop::Evict{connection, resume_refused, Bytes{session_changed}});
+  }
+  if (client->session) part(lane, *client->session);
+  storage::SessionRow row = client->row;
+  row.connected = true;
+  row.changed_at = context_.store_now;
+  row.changed_wall = context_.wall;
+  row.reason = 0;
+  row.will_due_at = 0;
+  make_present(resume.as, row.epoch);
+  resuming_[client_id] = std::move(resume);
+  UnitDraft unit{context_.units};
+  put_row(lane, client_id, std::move(row), 0, unit);
+  begin(client_id);
+  unit.submit(true);
+}
+
+// Replays what the client has acknowledged, without sending anything.
+void LaneClients::finish_resume(LaneState& lane, Client& client, const hop::Resume& resume) {
+  const ConnectionId connection = resume.as.connection;
+  if (!knows_deliveries(client, resume)) {
+    return context_.to_front(connection,
+                             hop::Evict{connection, resume_refused, Bytes{session_changed}});
+  }
+  context_.to_front(connection, hop::Resumed{connection, context_.settings.place()});
+  if (!client.session) return;
+  SessionQueue& queue = client.session->queue;
+  auto open = resume.open.begin();
+  for (std::uint64_t number = queue.acked_through() + 1; number <= resume.written_through;
+       ++number) {
+    if (!queue.is_open(number)) continue;
+    const bool is_released = queue.at(number).state == SessionQueue::State::released;
+    const bool is_qos1 = (queue.at(number).options & 3) == 1;
+    queue.on_sent(number);
+    const auto acknowledge = [&](hop::AckKind kind) {
+      parts_.queues.on(hop::QueueAck{lane.lane(), client.row.number, resume.epoch,
+                                     SessionQueue::packet_id_of(number), kind});
+    };
+    if (open != resume.open.end() && open->number == number) {
+      if ((open++)->stage == Stage::received) acknowledge(hop::AckKind::pubrec);
+    } else if (is_released) {
+      acknowledge(hop::AckKind::pubcomp);
+    } else {
+      acknowledge(is_qos1 ? hop::AckKind::puback : hop::AckKind::pubrec_refused);
+    }
+  }
+}
+
+}  // namespace naru::broker

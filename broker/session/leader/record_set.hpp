@@ -1,0 +1,67 @@
+// broker/session/leader/record_set.hpp
+//
+// RecordSet is a small versioned table for what the API changes. It maps a kind and a name to a
+// value and to the version at which that was written. Versions come from one counter, so a record
+// that is deleted and created again never repeats one.
+//
+// Its rows are consumer rows of one lane. It is therefore stored, replicated, moved and backed up
+// like any lane, on one node and on many. Every call is linearizable: in a replicated cluster, one
+// that writes nothing commits an empty record, which a deposed leader cannot do.
+//
+// No IO. Used on the shard that leads its lane. Owned by LaneParts. Bounded by `capacity`.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "broker/session/leader/lane_context.hpp"
+
+namespace naru::broker {
+
+class RecordSet {
+ public:
+  static constexpr BytesView key = "$records";  // Its lane is the lane of this key.
+  static constexpr std::size_t capacity = 100'000;
+
+  struct Entry {
+    Bytes name;
+    std::uint64_t version = 0;  // 0 if there is no such record.
+    Bytes value;
+  };
+  struct Change {
+    Bytes kind, name;
+    std::optional<Bytes> value;               // Empty to delete the record.
+    std::optional<std::uint64_t> if_version;  // 0: the record must not exist.
+  };
+  enum class Outcome : std::uint8_t {
+    changed,
+    conflict,  // The record has another version.
+    missing,   // There is nothing to delete.
+    full,
+    busy,  // Another change is being committed. Try again when the request is answered.
+  };
+  struct Verdict {
+    Outcome outcome = Outcome::busy;
+    std::uint64_t version = 0;  // Of the change, or else of the record.
+  };
+
+  explicit RecordSet(LaneContext& context) : context_(context) {}
+
+  // Each call answers `request`. Its result is valid only if that answer is no failure.
+  Verdict change(const Change& change, std::uint64_t request);
+  Entry get(BytesView kind, BytesView name, std::uint64_t request);
+  // Returns up to `limit` records whose names follow `after`, in order.
+  std::vector<Entry> list(BytesView kind, BytesView after, std::size_t limit,
+                          std::uint64_t request);
+
+ private:
+  // Returns null, and fails the request, if this shard does not lead the lane.
+  LaneState* open(std::uint64_t request);
+  bool is_busy(LaneState& lane) const;
+  void confirm(LaneState& lane, std::uint64_t request);
+
+  LaneContext& context_;
+  cluster::LanePosition last_change_;
+};
+
+}  // namespace naru::broker

@@ -1,0 +1,165 @@
+// broker/session/publish/lane_relay.cpp
+#include "broker/session/publish/lane_relay.hpp"
+#include "broker/session/context/planted_fault.hpp"
+
+#include <algorithm>
+#include <boost/container/small_vector.hpp>
+#include <utility>
+
+namespace naru::broker {
+namespace {
+
+// A number is a flag, the lane, the low bits of the start count, and a count of attempts.
+constexpr unsigned relay_lane_shift = 55, relay_start_shift = 43;
+constexpr StoreMillis relay_check_interval = 100;
+
+std::size_t bytes_in(const LaneRelay::Part& part) {
+  const auto message_bytes = [](const auto& each) -> std::size_t {
+    if constexpr (requires { each.message; }) {
+      return each.message.message->encoded().size();
+    } else {
+      return each.result.size();
+    }
+  };
+  return sizeof part + std::visit(message_bytes, part);
+}
+
+}  // namespace
+
+bool LaneRelay::is_unavailable(LaneId lane) const {
+  return lanes_[lane].leader == nowhere && now_ >= lanes_[lane].leaderless_since + leaderless_max;
+}
+
+bool LaneRelay::accepts(LaneId lane) const {
+  if (lanes_[lane].leader != nowhere) return true;
+  return !is_unavailable(lane) && waiting_bytes_ < settings_.spool_bytes;
+}
+
+std::uint64_t LaneRelay::next_number(LaneId lane) {
+  const std::uint64_t start = settings_.incarnation & 0xfff;
+  return std::uint64_t{1} << 63 | std::uint64_t{lane} << relay_lane_shift |
+         start << relay_start_shift | ++attempts_;
+}
+
+LaneRelay::Entry& LaneRelay::add(LaneId lane, Part part) {
+  if (lanes_[lane].leader == nowhere) {
+    const std::size_t bytes = bytes_in(part);
+    lanes_[lane].waiting_bytes += bytes;
+    waiting_bytes_ += bytes;
+  }
+  ++size_;
+  const std::uint64_t open = std::visit([](const auto& each) { return each.reply.number; }, part);
+  return lanes_[lane].entries.emplace_back(Entry{0, open, std::move(part)});
+}
+
+void LaneRelay::send(LaneId lane, Part part) {
+  Entry& entry = add(lane, std::move(part));
+  if (lanes_[lane].leader != nowhere) transmit(lane, entry);
+}
+
+void LaneRelay::send(const hop::Enqueue& enqueue, std::span<const LaneId> lanes) {
+  boost::container::small_vector<std::pair<Place, hop::Enqueue>, 2> by_leader;
+  for (const LaneId lane : lanes) {
+    const Place leader = lanes_[lane].leader;
+    std::uint64_t number = 0;
+    if (enqueue.reply.number != 0) {
+      Entry& entry = add(lane, enqueue);
+      if (leader != nowhere) number = entry.number = next_number(lane);
+    }
+    if (leader == nowhere) continue;
+    auto found = std::ranges::find(by_leader, leader, &std::pair<Place, hop::Enqueue>::first);
+    if (found == by_leader.end()) found = by_leader.emplace(found, leader, enqueue);
+    found->second.lanes.push_back({lane, number});
+  }
+  for (auto& [leader, hop] : by_leader) {
+    if (hop.reply.number != 0) hop.reply.heard = heard_.tell(hop.reply.publisher, leader);
+    output_.hops[leader].emplace_back(std::move(hop));
+  }
+}
+
+void LaneRelay::transmit(LaneId lane, Entry& entry) {
+  const Place leader = lanes_[lane].leader;
+  const bool is_resend = std::exchange(entry.number, next_number(lane)) != 0;
+  if (entry.open == 0) return;
+  const auto send_copy = [&]<class Kind>(Kind copy) {
+    copy.reply.number = entry.number;
+    copy.reply.heard = heard_.tell(copy.reply.publisher, leader);
+    if constexpr (std::is_same_v<Kind, hop::Enqueue>) {
+      copy.lanes = {{lane, entry.number}};
+      copy.live = copy.live && !is_resend;
+    }
+    if constexpr (requires { copy.repeat; }) {
+      const bool is_marked = is_resend && settings_.planted != PlantedFault::resend_unmarked;
+      if (is_marked && copy.repeat == Repeat::none) copy.repeat = Repeat::in_doubt;
+    }
+    output_.hops[leader].emplace_back(std::move(copy));
+  };
+  std::visit(send_copy, entry.part);
+}
+
+std::uint64_t LaneRelay::take_answer(std::uint64_t number) {
+  if (lanes_.empty()) return 0;
+  Lane& lane = lanes_[(number >> relay_lane_shift) % cluster::lane_count];
+  if (lane.leader == nowhere) return 0;
+  const auto entry = std::ranges::lower_bound(lane.entries, number, {}, &Entry::number);
+  if (entry == lane.entries.end() || entry->number != number || entry->open == 0) return 0;
+  const std::uint64_t open = std::exchange(entry->open, 0);
+  --size_;
+  while (!lane.entries.empty() && lane.entries.front().open == 0) lane.entries.pop_front();
+  return open;
+}
+
+bool LaneRelay::has_resends() const {
+  return std::ranges::any_of(lanes_, [](const Lane& lane) {
+    return !lane.entries.empty() &&
+           (lane.leader == nowhere || lane.entries.front().number <= lane.resent_through);
+  });
+}
+
+void LaneRelay::follow_leaders() {
+  if (!settings_.cluster.is_replicated) return;
+  lanes_.resize(cluster::lane_count);
+  for (LaneId id = 0; id < cluster::lane_count; ++id) {
+    Lane& lane = lanes_[id];
+    const Place leader = settings_.leader_of(id);
+    if (std::exchange(lane.leader, leader) == leader) continue;
+    lane.leaderless_since = now_;
+    if (leader == nowhere) continue;
+    waiting_bytes_ -= std::exchange(lane.waiting_bytes, 0);
+    if (settings_.planted == PlantedFault::resend_reversed) std::ranges::reverse(lane.entries);
+    for (Entry& entry : lane.entries) transmit(id, entry);
+    lane.resent_through = lane.entries.empty() ? 0 : lane.entries.back().number;
+  }
+}
+
+bool LaneRelay::on_time(StoreMillis now) {
+  if (std::exchange(now_, now) == 0) {
+    for (Lane& lane : lanes_) lane.leaderless_since = now;
+  }
+  if (size_ == 0 || now < check_at_) return false;
+  check_at_ = now + relay_check_interval;
+  for (LaneId id = 0; id < cluster::lane_count; ++id) {
+    if (is_unavailable(id) && !lanes_[id].entries.empty()) return true;
+  }
+  return false;
+}
+
+std::vector<std::uint64_t> LaneRelay::drop(
+    const std::function<bool(LaneId, std::uint64_t)>& drops) {
+  std::vector<std::uint64_t> dropped;
+  for (LaneId id = 0; id < cluster::lane_count && size_ != 0; ++id) {
+    Lane& lane = lanes_[id];
+    std::erase_if(lane.entries, [&](const Entry& entry) {
+      if (entry.open != 0 && drops(id, entry.open)) {
+        dropped.push_back(entry.open);
+        --size_;
+        return true;
+      }
+      return entry.open == 0;
+    });
+    if (lane.entries.empty()) waiting_bytes_ -= std::exchange(lane.waiting_bytes, 0);
+  }
+  return dropped;
+}
+
+}  // namespace naru::broker

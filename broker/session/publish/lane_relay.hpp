@@ -1,0 +1,87 @@
+// broker/session/publish/lane_relay.hpp
+//
+// LaneRelay carries the stored parts of publishes to the leaders of replicated lanes. It keeps each
+// part until the leader has answered. When a lane gets a new leader, its parts go there again, in
+// order; the leader recognizes by their origin those that its predecessor had committed.
+//
+// A part's number changes each time it is sent, so an answer to an earlier attempt is ignored.
+//
+// No IO. Used on one shard. Owned by Publisher. Bounded by the publishes in flight, and for lanes
+// without a leader by ShardSettings::spool_bytes and by leaderless_max.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <optional>
+#include <span>
+#include <variant>
+#include <vector>
+
+#include "broker/session/context/failed_publishes.hpp"
+#include "broker/session/context/shard_output.hpp"
+#include "broker/session/context/shard_settings.hpp"
+
+namespace naru::broker {
+
+class LaneRelay {
+ public:
+  // Its `reply` names the open publish that it belongs to.
+  using Part = std::variant<hop::Enqueue, hop::StreamAppend, hop::CommandReply, hop::PublishLater>;
+
+  // A lane that has had no leader for this long is unavailable.
+  static constexpr StoreMillis leaderless_max = 10'000;
+
+  LaneRelay(const ShardSettings& settings, ShardOutput& output, HeardFailures& heard)
+      : settings_(settings), output_(output), heard_(heard) {}
+
+  // Returns false if a part should be rejected rather than wait for a leader.
+  bool accepts(LaneId lane) const;
+  // Adds one part for each lane. A leader gets one hop for all its lanes.
+  void send(const hop::Enqueue& enqueue, std::span<const LaneId> lanes);
+  void send(LaneId lane, Part part);
+
+  static bool is_its_number(std::uint64_t number) { return number >> 63 != 0; }
+  // Ends the part that was sent under this number. Returns the number of its open publish, or 0.
+  std::uint64_t take_answer(std::uint64_t number);
+
+  // Call after each change of the view.
+  void follow_leaders();
+  // Returns true if a lane that has parts is unavailable.
+  bool on_time(StoreMillis now);
+  bool is_unavailable(LaneId lane) const;
+  // Ends the parts for which drops(lane, open publish) is true, and returns their open publishes.
+  std::vector<std::uint64_t> drop(const std::function<bool(LaneId, std::uint64_t)>& drops);
+
+  std::size_t size() const { return size_; }
+  // Returns true if a part waits for a leader, or for the answer to a repeated attempt.
+  bool has_resends() const;
+
+ private:
+  struct Entry {
+    std::uint64_t number = 0;  // Of the latest attempt; 0 if it has never been sent.
+    std::uint64_t open = 0;    // 0 once it is answered.
+    Part part;
+  };
+  struct Lane {
+    Place leader = nowhere;
+    StoreMillis leaderless_since = 0;
+    std::size_t waiting_bytes = 0;  // Added while it has had no leader.
+    std::uint64_t resent_through = 0;
+    std::deque<Entry> entries;  // Their numbers ascend while it has a leader.
+  };
+
+  Entry& add(LaneId lane, Part part);
+  std::uint64_t next_number(LaneId lane);
+  void transmit(LaneId lane, Entry& entry);
+
+  const ShardSettings& settings_;
+  ShardOutput& output_;
+  HeardFailures& heard_;
+  std::vector<Lane> lanes_;  // Empty unless the cluster is replicated.
+  std::uint64_t attempts_ = 0;
+  std::size_t size_ = 0;
+  std::size_t waiting_bytes_ = 0;
+  StoreMillis now_ = 0, check_at_ = 0;
+};
+
+}  // namespace naru::broker

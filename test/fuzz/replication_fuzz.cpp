@@ -1,0 +1,51 @@
+// test/fuzz/replication_fuzz.cpp
+//
+// Goal: no replication frame and no row of the log is read out of bounds or trips a check. Method:
+// the input is tried as a frame, as a leader's mail, and as the first block of a stored log.
+
+#include <cstddef>
+#include <cstdint>
+
+#include "broker/replication/log_rows.hpp"
+#include "broker/replication/peer_messages.hpp"
+#include "storage/base/check.hpp"
+#include "storage/kv/mem_kv.hpp"
+
+namespace naru::broker {
+namespace {
+
+void as_frame(BytesView bytes) {
+  peer::Frame frame;
+  if (!decode_fields(bytes, frame)) return;
+  frame.messages.each([](BytesView encoded) {
+    cluster::GroupId group = 0;
+    peer::Message message;
+    if (!peer::decode_message(encoded, group, message)) return false;
+    NARU_CHECK(group < cluster::group_count);
+    return true;
+  });
+}
+
+void as_log(BytesView bytes) {
+  storage::Batch rows;
+  rows.put(storage::Family::log, block_key(1), bytes);
+  storage::MemKv store;
+  NARU_CHECK(store.commit(rows, storage::Durability::synced).has_value());
+  const auto logs = read_logs(store);
+  NARU_CHECK(logs ? logs->next_block == 2 : logs.error().code == Errc::corrupt);
+}
+
+}  // namespace
+}  // namespace naru::broker
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  using namespace naru;
+  const BytesView bytes{reinterpret_cast<const char*>(data), size};
+  broker::as_frame(bytes);
+  broker::as_log(bytes);
+  broker::peer::LeaderMessage message;
+  static_cast<void>(broker::peer::decode_leader_message(bytes, message));
+  cluster::Directory directory;
+  static_cast<void>(cluster::decode_directory(bytes, directory));
+  return 0;
+}

@@ -1,0 +1,193 @@
+// test/sim/replica_faults.cpp
+//
+// What happens only to a replicated cluster: an upgrade, lost and restored disks, joins, drains and
+// moves of leaders. A disk is lost only while every lane has all its replicas, since Naru promises
+// to survive one such loss at a time.
+#include <algorithm>
+
+#include "cluster/lanes/replica_plan.hpp"
+#include "test/sim/cluster_simulation.hpp"
+
+namespace naru::test {
+namespace {
+
+using storage::Family;
+
+// Retained messages and the start count stay out of a backup: an old copy of the first would bring
+// cleared topics back, and a real restore moves the second forward.
+constexpr std::array restored_families{Family::journal, Family::session, Family::cursor,
+                                       Family::inbound, Family::ledger,  Family::stream,
+                                       Family::log};
+
+}  // namespace
+
+void ClusterSimulation::set_up_replication(cluster::Directory& directory) {
+  replicated_.rate = rng_.chance(0.8) ? (rng_.chance(0.5) ? 0.01 : 0.002) : 0;
+  replicated_.nodes_made = static_cast<std::uint8_t>(directory.members.size());
+  for (cluster::DirectoryMember& each : directory.members) each.at.address.port = each.number;
+  if (rng_.chance(0.2)) {
+    replicated_.upgrade_at = 1 + rng_.below(options_.steps / 2);
+    return;
+  }
+  cluster::begin_replication(directory, true);
+  replicated_.loses_disks = rng_.chance(0.4);
+  if (!replicated_.loses_disks) return;
+  replicated_.rate = 0.02;
+  crash_ /= 10;
+}
+
+void ClusterSimulation::tune_replica(Member& member) {
+  broker::ReplicationSettings& settings = member.options.replication;
+  settings.log_bytes = rng_.chance(0.5) ? 20'000 : 2'000'000;  // A small one forces snapshots.
+  settings.snapshot_chunk_bytes = rng_.chance(0.5) ? 500 : 100'000;
+  settings.settle_time = Seconds{2};
+  settings.is_witness =
+      options_.seed % 5 == 0 && member.options.member == 3 && replicated_.upgrade_at == 0;
+  if (options_.seed % 3 == 0) settings.zone = std::to_string(member.options.member % 3);
+  member.sync_time = std::min<Duration>(member.sync_time, Millis{150});
+}
+
+std::string ClusterSimulation::missing_replicas() const {
+  if (replicated_.joiner) return " a joining node";
+  for (const auto& member : members_) {
+    const std::string node = " node " + std::to_string(member->options.member);
+    if (!member->node) return node;
+    const cluster::Directory& directory = member->file.directory;
+    if (member->node->replication() == nullptr || directory != members_.front()->file.directory ||
+        !directory.roles[member->options.member - 1u].has_logs) {
+      return node + "'s directory";
+    }
+    const broker::ReplicationStatus status = member->node->replication()->core().status();
+    if (status.moves_pending != 0) return node + "'s moves";
+    const auto group = std::ranges::find_if(status.groups, [](const broker::LaneStatus& each) {
+      return !each.is_complete || each.voters.size() < cluster::lane_replicas;
+    });
+    if (group == status.groups.end()) continue;
+    return node + "'s group " + std::to_string(group - status.groups.begin()) + ", with leader " +
+           std::to_string(group->leader) + " and " + std::to_string(group->in_sync.size()) +
+           " of " + std::to_string(group->voters.size()) + " voters in sync";
+  }
+  return all_are_met() ? "" : " the links";
+}
+
+void ClusterSimulation::disturb_replicas() {
+  if (replicated_.upgrade_at != 0) {
+    if (result_.steps >= replicated_.upgrade_at) upgrade();
+    return;
+  }
+  if (replicated_.joiner) admit_joiner();
+  if (calm_ || !rng_.chance(replicated_.rate)) return;
+  Member& member = *members_[rng_.below(members_.size())];
+  if (!member.node) return;
+  broker::Controller& controller = member.node->replication()->core().controller();
+  const bool has_number = replicated_.nodes_made < network_->size();
+  const std::uint64_t kind = replicated_.loses_disks ? 3 + rng_.below(3) : rng_.below(6);
+  if (kind == 0) {
+    std::vector<broker::LaneId> lanes;
+    for (broker::LaneId lane = 0; lane < cluster::lane_count; ++lane) {
+      if (rng_.chance(0.2)) lanes.push_back(lane);
+    }
+    // Two nodes that move one lane to different leaders would take turns for ever.
+    if (&member == members_.front().get())
+      controller.move(lanes, members_[rng_.below(members_.size())]->options.member);
+  } else if (kind == 1) {
+    controller.drain(!controller.is_draining());
+    ++result_.replication.drains;
+  } else if (kind == 2 && has_number && !replicated_.joiner) {
+    replace_or_add(nullptr);
+  } else if (kind == 3 && has_number && missing_replicas().empty()) {
+    replace_or_add(&member);
+  } else if (kind >= 4 && missing_replicas().empty()) {
+    back_up_or_restore(member);
+  }
+}
+
+// Every node restarts once.
+void ClusterSimulation::upgrade() {
+  replicated_.upgrade_at = 0;
+  ++result_.replication.upgrades;
+  for (const auto& member : members_) {
+    if (member->node) crash(*member);
+    member->down_until = now_ + Millis{static_cast<std::int64_t>(rng_.below(500))};
+    cluster::begin_replication(member->file.directory, false);
+    ++member->file.directory.number;
+  }
+}
+
+// A node with an empty disk asks to join: at a new address, or at that of a member that is lost.
+void ClusterSimulation::replace_or_add(Member* replaced) {
+  auto joiner = std::make_unique<Member>();
+  const Member& model = replaced != nullptr ? *replaced : *members_.front();
+  joiner->options = model.options;
+  joiner->options.file = &joiner->file;
+  joiner->sync_time = model.sync_time;
+  cluster::NodeAt at;
+  at.node.bytes[0] = ++replicated_.nodes_made;
+  at.address.port = replicated_.nodes_made;
+  if (replaced != nullptr) {
+    at.address = replaced->file.directory.find(replaced->options.member)->at.address;
+    crash(*replaced);
+    network_->set_unused(replaced->options.member, true);
+    std::erase_if(members_, [&](const auto& each) { return each.get() == replaced; });
+    ++result_.replication.wipes;
+  } else {
+    joiner->options.replication.is_witness = false;
+    ++result_.replication.joins;
+  }
+  // A restore is safe only while the voters are those of the backup.
+  replicated_.backup.reset();
+  replicated_.joiner = std::move(joiner);
+  replicated_.joiner_at = at;
+}
+
+void ClusterSimulation::admit_joiner() {
+  const Member& asked = *members_[rng_.below(members_.size())];
+  if (!asked.node || now_ < asked.paused_until) return;
+  const cluster::DirectoryMember* const admitted =
+      asked.file.directory.find(replicated_.joiner_at.node);
+  if (admitted == nullptr) {
+    if (rng_.chance(0.05))
+      asked.node->replication()->core().controller().admit(replicated_.joiner_at);
+    return;
+  }
+  Member& joiner = *members_.emplace_back(std::move(replicated_.joiner));
+  joiner.options.member = admitted->number;
+  joiner.file.directory = asked.file.directory;
+  network_->set_unused(admitted->number, false);
+  start(joiner);
+}
+
+void ClusterSimulation::back_up_or_restore(Member& member) {
+  if (!replicated_.backup) {
+    storage::Batch& rows =
+        replicated_.backup.emplace(member.options.member, storage::Batch{}).second;
+    for (const Family family : restored_families) {
+      rows.erase_range(family, {}, Bytes(16, '\xff'));
+      for (auto row = member.disk.scan(family, {}, {}); row->valid(); row->next()) {
+        rows.put(family, row->key(), row->value());
+      }
+    }
+    return;
+  }
+  Member& restored = **std::ranges::find(members_, replicated_.backup->first,
+                                         [](const auto& each) { return each->options.member; });
+  crash(restored);
+  NARU_CHECK(
+      restored.disk.commit(replicated_.backup->second, storage::Durability::synced).has_value());
+  restored.options.is_restored = true;
+  replicated_.backup.reset();
+  ++result_.replication.restores;
+}
+
+void ClusterSimulation::note_leader_changes() {
+  bool has_changed = false;
+  for (const auto& member : members_) {
+    if (!member->node || member->node->replication() == nullptr) continue;
+    const std::size_t changes = member->node->replication()->take_leader_changes();
+    result_.replication.leader_changes += changes;
+    has_changed = has_changed || changes != 0;
+  }
+  if (has_changed) note(Event::lanes_moved);
+}
+
+}  // namespace naru::test
