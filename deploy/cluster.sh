@@ -5,8 +5,8 @@
 #
 #   N        how many nodes, 3 to 9 (by default 3)
 #   DATA     where they keep their data (by default ./var/cluster)
-#   --once   show what the cluster does, also without one of its nodes, check it, and stop it;
-#            exit 0 only if all was seen
+#   --once   kill a node under a driving fleet and delete its disk, count the lost messages, and
+#            stop; exit 0 only if none was lost
 #   --help   this text
 #
 # Node 1 listens for MQTT on port 1891, node 2 on 1892 and so on, and for the others on 7891, 7892
@@ -184,34 +184,53 @@ for node in $(seq "$nodes"); do
 done
 show_fleet
 
-hears() { grep -q "$1" "$data/heard"; }
-say_on() { "$bin/naru" pub -p "$(port_of "$1")" -q 1 -t news -m "$2"; }
+leader_of() { naru 1 --json lanes "$1" | sed -n 's/.*"\(home\|node\)": *\([0-9]*\).*/\2/p' | head -n 1; }
+number_of() { naru "$1" nodes | awk -F '\t' '$3 == "self" { print $1 }'; }
+is_green() { naru "$1" --json status | grep -q '"health": *"green"'; }
+is_ready() { naru "$1" health > /dev/null 2>&1; }
+sleeper() { "$bin/naru" sub -p "$(port_of "$1")" -c -i "$car" -q 1 -v "${@:2}"; }
 
-title "A client on node $nodes hears what is published on node 1"
-"$bin/naru" sub -p "$(port_of "$nodes")" -q 1 -t news > "$data/heard" 2>&1 &
-listener=$!
-gets_through() { say_on 1 first && hears first; }  # Again, until it has subscribed.
-wait_for 10 gets_through || die "it was not heard"
-say "heard"
+wait_for 60 is_green 1 || die "the lanes did not get their replicas"
+for number in $(seq 200); do
+  car=sleeper-$number
+  [ "$(leader_of "$car")" != "$(number_of 2)" ] || break
+done
+[ "$(leader_of "$car")" = "$(number_of 2)" ] || die "node 2 leads none of the lanes that were tried"
 
-title "Killing node 2"
-kill -KILL "$(pid_of 2)"
-wait_for 10 sees 1 $((nodes - 2)) || die "nobody noticed"
+title "$car subscribes and goes to sleep; node 2 leads its lane"
+topics=(-t news -t "vehicles/$car/commands/#")
+sleeper 1 "${topics[@]}" -W 1 > /dev/null
+naru 1 cmd send "$car" unlock > /dev/null
+say "the command 'unlock' is queued"
+
+messages=2000
+title "Publishing $messages messages for it; node 2 is killed meanwhile and its disk is deleted"
+{
+  seq $((messages / 2))
+  kill -KILL "$(pid_of 2)"
+  seq $((messages / 2 + 1)) "$messages"
+} | "$bin/naru" pub -p "$(port_of 1)" -q 1 -t news -l || die "a publish was not acknowledged"
+wait_for 10 is_gone 2 || die "node 2 is still running"
+find "$data/2" -mindepth 1 ! -name 'narud.*' -delete
+wait_for 30 sees 1 $((nodes - 2)) || die "nobody noticed"
+wait_for 30 is_ready "$nodes" || die "the others do not go on"
 show_nodes
-say_on 1 second
-wait_for 10 hears second || die "the others do not go on"
-show_fleet
-say "the others go on"
 
-title "Starting it again"
+title "$car wakes up on node $nodes"
+sleeper "$nodes" "${topics[@]}" -C $((messages + 1)) -W 30 > "$data/received" || true
+grep -q '/commands/.*unlock' "$data/received" || die "the command did not arrive"
+say "the command arrived"
+received=$(awk '$1 == "news" { print $2 }' "$data/received" | sort -u | wc -l)
+say "acknowledged: $messages, received: $received, lost: $((messages - received))"
+[ "$received" -eq "$messages" ] || die "messages were lost"
+
+title "Starting node 2 with its empty disk"
 start_node 2
 await_node 2
-wait_for 30 is_whole || die "it was not taken back"
-say_on 2 third
-wait_for 10 hears third || die "what is published on it is not heard"
+wait_for 60 is_green 2 || die "it was not refilled"
 for node in $(seq "$nodes"); do
   wait_for 60 drives "$node" || die "the vehicles of node $node did not come back"
 done
+show_nodes
 show_fleet
-kill "$listener"
-say "all seen: $nodes nodes, one killed and back, every message heard"
+say "every lane has three replicas again"

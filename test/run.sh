@@ -28,6 +28,7 @@ STAGES=(
   "unit              | unit tests"
   "simulator         | one node's cores, from seeds"
   "cluster-simulator | the cores of several nodes, whose links break"
+  "replica-simulator | replicated nodes, whose leaders change and whose disks are lost"
   "planted-faults    | the checkers find each fault that is planted on purpose"
   "system            | real clients against the real broker"
   "kill-loop         | kill -9 under load loses nothing acknowledged"
@@ -36,6 +37,7 @@ STAGES=(
   "kafka4            | the same against Kafka 4"
   "faults            | nodes in network namespaces, with network and process faults"
   "proxy-faults      | the same faults through a proxy"
+  "replica-faults    | a replicated cluster, with such faults and lost disks in a random order"
   "demo              | deploy/run.sh --once and deploy/cluster.sh --once"
   "build-asan        | narud with AddressSanitizer and UBSan"
   "system-asan       | system tests under them, on one shard, with hops as bytes"
@@ -61,8 +63,8 @@ STAGES=(
 )
 
 QUICK="tidy format lint build-release unit system"
-GATE="tidy format lint build-release unit simulator cluster-simulator planted-faults system
-      kill-loop power-loop kafka faults demo build-asan system-asan"
+GATE="tidy format lint build-release unit simulator cluster-simulator replica-simulator
+      planted-faults system kill-loop power-loop kafka faults demo build-asan system-asan"
 
 # The groups of --long: name | stages. NAME:K/N is the Kth of N parts of a stage.
 LONG=(
@@ -72,6 +74,7 @@ LONG=(
   "kafka           | build-release kafka"
   "kafka4          | build-release kafka4"
   "faults          | build-release faults proxy-faults"
+  "replica-faults  | build-release replica-faults"
   "kills           | build-release kill-loop"
   "power-losses    | build-release power-loop"
   "seeds-1         | build-release simulator:1/4"
@@ -79,6 +82,8 @@ LONG=(
   "seeds-3         | build-release simulator:3/4"
   "seeds-4         | build-release simulator:4/4"
   "cluster-seeds   | build-release cluster-simulator"
+  "replica-seeds-1 | build-release replica-simulator:1/2"
+  "replica-seeds-2 | build-release replica-simulator:2/2"
   "asan            | build-release build-asan unit-asan system-asan"
   "tsan            | build-release build-tsan unit-tsan system-tsan"
   "fuzz-1          | build-fuzz fuzz:1/2"

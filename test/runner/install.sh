@@ -13,6 +13,9 @@ install_debian_packages() {
   if command -v npm > /dev/null; then  # The nodejs package of Node's makers contains it.
     mapfile -t missing < <(printf '%s\n' "${missing[@]}" | grep -vxE 'npm|')
   fi
+  if command -v go > /dev/null; then
+    mapfile -t missing < <(printf '%s\n' "${missing[@]}" | grep -vxE 'golang-go|')
+  fi
   [ "${#missing[@]}" -gt 0 ] || return 0
   echo "installing: ${missing[*]}"
   # The tests start these on free ports. Debian would start them on their default ports.
@@ -58,8 +61,16 @@ install_kafka() {
     { cat $from; echo "$*"; } > "$to/.of"
 }
 
+install_linearizability_checker() {
+  local from=test/linearizability to=$PWD/build/go
+  cmp -s <(cat $from/*) "$to/.of" && return 0
+  echo "installing: Porcupine"
+  (cd $from && GOCACHE=$to/cache GOPATH=$to/path go build -buildvcs=false -modcacherw \
+    -o "$to/linearizability") > "$LOGS/go.log" 2>&1 && cat $from/* > "$to/.of"
+}
+
 install_everything() {
-  install_debian_packages && install_node_modules &&
+  install_debian_packages && install_node_modules && install_linearizability_checker &&
     install_python_packages test/system/requirements.txt build/python --no-deps &&
     install_python_packages tools/requirements.txt build/linters && install_kafka build/kafka
 }

@@ -7,8 +7,9 @@ RELEASE=build/release/bin
 KAFKA=test/system/kafka
 KAFKA4_VERSION=4.3.1
 FAULTS=test/system/cluster/66_faults_test.py
+REPLICATED_FAULTS=test/system/cluster/replicated_faults_test.py
 # The system tests without those that need Kafka or network faults.
-FUNCTIONAL=(test/system --ignore "$KAFKA" --ignore "$FAULTS")
+FUNCTIONAL=(test/system --ignore "$KAFKA" --ignore "$FAULTS" --ignore "$REPLICATED_FAULTS")
 # Most system tests wait for timers and sockets, so they get more workers than there are cores.
 WORKERS=${WORKERS:-$((4 * JOBS))}
 # The faults that a power loss reveals. naru_sim --plants lists those of the simulators.
@@ -86,6 +87,7 @@ simulate() {
 
 stage_simulator() { simulate "$(by_mode 50 10000)" "${1:-1}" "${2:-1}"; }
 stage_cluster_simulator() { simulate "$(by_mode 30 3000)" "${1:-1}" "${2:-1}" --cluster; }
+stage_replica_simulator() { simulate "$(by_mode 12 1000)" "${1:-1}" "${2:-1}" --replicated; }
 
 # A power loss must fall into the gap that the fault leaves, so the search takes up to 48 rounds.
 find_by_power_loss() {
@@ -151,9 +153,11 @@ stage_kafka4() {
 
 stage_faults() {
   needs $RELEASE/narud || return 1
-  is_long || { run_pytest 2 $FAULTS -m smoke; return; }
+  is_long || { run_pytest 3 $FAULTS $REPLICATED_FAULTS -m smoke; return; }
   run_pytest 4 $FAULTS --timeout 3600
 }
+
+stage_replica_faults() { needs $RELEASE/narud && run_pytest 0 $REPLICATED_FAULTS -s --timeout 3600; }
 
 # The same faults as on a machine that permits no network namespaces.
 stage_proxy_faults() { NARU_NETWORK=proxy stage_faults; }

@@ -24,8 +24,12 @@ def read_contents(release):
 
 
 def unpack(release, name, destination):
+    extract(RELEASES_DIRECTORY / release / f"{name}.tar.xz", destination)
+
+
+def extract(file, destination):
     """Extracts an archive into a directory. The files get the current user and time."""
-    with tarfile.open(RELEASES_DIRECTORY / release / f"{name}.tar.xz") as archive:
+    with tarfile.open(file) as archive:
         for member in archive:
             path = destination / member.name
             path.parent.mkdir(parents=True, exist_ok=True)

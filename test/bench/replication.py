@@ -1,0 +1,191 @@
+#!/usr/bin/python3
+"""replication.py [--small] [--only PART,PART]: what replication costs, and how fast it fails over.
+
+Prints a Markdown table. Three nodes run on loopback and share the machine's processors and disk.
+Nothing else should run. --small only shows that each part works.
+"""
+import argparse
+import concurrent.futures
+import contextlib
+import json
+import pathlib
+import signal
+import statistics
+import subprocess
+import sys
+import time
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system" / "harness"))
+
+from cluster_actions import lane_of, number_of
+from narud_server import DEFAULT_SECTIONS, Server, naru_binary, wait_until
+from raw_mqtt import V5, Client, keep
+from replicated_cluster import ReplicatedCluster, await_balance, await_green, wipe
+
+STREAM = "stream bench\n\nrule bench\nfrom bench/#\nto bench\nkey ${topic}\n"
+
+
+def row(what, figure, target):
+    print(f"| {what} | {figure} | {target} |", flush=True)
+
+
+@contextlib.contextmanager
+def three_nodes(sections=DEFAULT_SECTIONS):
+    with contextlib.closing(ReplicatedCluster(sections=sections)) as cluster:
+        await_balance(cluster.start().nodes)
+        yield cluster.nodes
+
+
+def bench(node, *words):
+    done = subprocess.run([naru_binary(), "--json", "bench", *map(str, words), "-p", str(node.port)],
+                          capture_output=True, text=True, check=False)
+    if done.returncode != 0:
+        raise SystemExit(f"the bench failed: {done.stdout}{done.stderr}")
+    return json.loads(done.stdout)
+
+
+def sleep(node, name, topic):
+    with contextlib.closing(Client(node.port, V5)) as client:
+        client.connect(name, **keep(V5))
+        client.subscribe(topic, 1)
+        client.disconnect()
+
+
+def publish_all(node, topics, size=200):
+    """Keeps up to 100 publishes in flight."""
+    with contextlib.closing(Client(node.port, V5)) as client:
+        client.connect("")
+        for first in range(0, len(topics), 100):
+            some = topics[first:first + 100]
+            for topic in some:
+                client.publish_unanswered(topic, bytes(size))
+            assert all(client.receive(60).code < 0x80 for _ in some)
+
+
+def cpu_per_message(nodes, count):
+    """Microseconds of all nodes for each message that goes to one of 100 topics."""
+    before = sum(node.cpu_seconds() for node in nodes)
+    publishers = [subprocess.Popen([naru_binary(), "pub", "-p", str(nodes[0].port), "-t",
+                                    f"bench/{number}", "-l"], stdin=subprocess.PIPE)
+                  for number in range(100)]
+    lines = (b"x" * 200 + b"\n") * (count // 100)
+    with concurrent.futures.ThreadPoolExecutor(100) as pool:
+        list(pool.map(lambda each: each.communicate(lines), publishers))
+    assert not any(each.returncode for each in publishers)
+    return (sum(node.cpu_seconds() for node in nodes) - before) * 1e6 / count
+
+
+def measure_cpu(small):
+    count = 10_000 if small else 200_000
+    for what, sections in ("100 offline sessions", ""), ("a stream", STREAM):
+        with contextlib.closing(Server("", sections)) as single, three_nodes(sections) as nodes:
+            single.start()
+            for number in range(0 if sections else 100):
+                for node in single, nodes[0]:
+                    sleep(node, f"sleeper{number}", f"bench/{number}")
+            rounds = [(cpu_per_message([single], count), cpu_per_message(nodes, count))
+                      for _ in range(3)]
+        one, three = map(statistics.median, zip(*rounds, strict=True))
+        row(f"CPU per QoS 1 message to {what}, three nodes against one",
+            f"{three:.1f} us / {one:.1f} us = {three / one:.1f}", "3.5")
+
+
+def seconds_until_served(node, names, begun):
+    """Until each of these sessions has been resumed through this node."""
+    def resume(name):
+        with contextlib.closing(Client(node.port, V5)) as client:
+            with contextlib.suppress(AssertionError):
+                client.connect(name, **keep(V5))
+                return client.connack.session_present
+        return False
+
+    for name in names:
+        wait_until(lambda name=name: resume(name), 60, "the session")
+    return time.monotonic() - begun
+
+
+def measure_failover(small):
+    sessions = 2_000 if small else 100_000
+    with three_nodes() as nodes, concurrent.futures.ThreadPoolExecutor(16) as pool:
+        names = [f"car{number}" for number in range(sessions)]
+        list(pool.map(lambda name: sleep(nodes[lane_of(name) % 3], name, f"all/{lane_of(name)}"),
+                      names))
+        publish_all(nodes[0], [f"all/{lane}" for lane in range(256)] * 10)
+        lost, survivor = nodes[:2]
+        faults = (("kill -9", lost.kill9, lost.start, "1.5 s"),
+                  ("a freeze", lambda: lost.send_signal(signal.SIGSTOP),
+                   lambda: lost.send_signal(signal.SIGCONT), "3 s"))
+        for what, fail, repair, target in faults:
+            times = []
+            for _ in range(3):
+                await_balance(nodes)
+                leaders = [each["node"] for each in survivor.get("/v1/lanes")["lanes"]]
+                number = number_of(lost)
+                probes = {lane_of(name): name for name in names[:5_000]
+                          if leaders[lane_of(name)] == number}
+                begun = time.monotonic()
+                fail()
+                times.append(seconds_until_served(survivor, probes.values(), begun))
+                repair()
+            row(f"{what} until every lane resumes sessions, with {sessions:,} sessions and "
+                f"{sessions * 10:,} queued messages",
+                f"{statistics.median(times):.1f} s (at most {max(times):.1f} s)", target)
+
+
+def measure_refill(small):
+    megabytes = 20 if small else 1_000
+
+    def p99(node, seconds):
+        result = bench(node, "pairs", "--publishers", 20, "--rate", 1000, "--open-loop",
+                       "--duration", f"{seconds}s", "--prefix", "bench/load")
+        return result["ack_us_p99"] / 1000
+
+    with three_nodes(STREAM) as nodes:
+        publish_all(nodes[0], [f"bench/{number}" for number in range(megabytes * 100)], 10_000)
+        quiet = p99(nodes[0], 10)
+        wipe(nodes[2])
+        begun = time.monotonic()
+        nodes[2].start()
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            loaded = pool.submit(p99, nodes[0], 10)
+            await_green(nodes)
+            seconds = time.monotonic() - begun
+        row(f"Publishers' p99 in the first 10 s of a refill of {megabytes:,} MB, against before",
+            f"{loaded.result():.0f} ms / {quiet:.0f} ms; the refill took {seconds:.0f} s", "2 times")
+
+
+def measure_idle(small):
+    def written(node):
+        lines = pathlib.Path(f"/proc/{node.process.pid}/io").read_text().splitlines()
+        return int(dict(line.split(": ") for line in lines)["write_bytes"])
+
+    seconds = 3 if small else 30
+    with three_nodes() as nodes:
+        time.sleep(5)
+        before = [(node.cpu_seconds(), written(node)) for node in nodes]
+        time.sleep(seconds)
+        cpu = max(node.cpu_seconds() - old[0] for node, old in zip(nodes, before, strict=True))
+        disk = max(written(node) - old[1] for node, old in zip(nodes, before, strict=True))
+    row(f"An idle node, over {seconds} s", f"{100 * cpu / seconds:.1f} % of a core, {disk:,} bytes "
+        "written", "2 %, none")
+
+
+PARTS = {"cpu": measure_cpu, "failover": measure_failover, "refill": measure_refill,
+         "idle": measure_idle}
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--small", action="store_true")
+    parser.add_argument("--only", default=",".join(PARTS), metavar="PART,PART")
+    options = parser.parse_args()
+    wanted = options.only.split(",")
+    if unknown := set(wanted) - set(PARTS):
+        parser.error(f"there is no part {', '.join(sorted(unknown))}")
+    print("| What | Measured | Target |\n|---|---|---|")
+    for name in wanted:
+        PARTS[name](options.small)
+
+
+if __name__ == "__main__":
+    main()

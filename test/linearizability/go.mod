@@ -1,0 +1,5 @@
+module naru/test/linearizability
+
+go 1.19
+
+require github.com/anishathalye/porcupine v1.0.0

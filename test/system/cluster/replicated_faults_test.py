@@ -1,0 +1,88 @@
+"""A replicated cluster on machines of its own goes through faults in a random order, under clients
+that keep going. Nothing acknowledged is lost, and each publisher's order holds, and the record
+set is linearizable."""
+import contextlib
+import os
+import random
+import signal
+import time
+
+import pytest
+
+from narud_network import Lan
+from narud_server import let_pass, wait_until
+from other_travellers import others
+from record_writers import RecordWriters
+from replicated_cluster import await_green, replication_of, wipe
+from travellers import Travellers
+
+MINUTES = float(os.environ.get("NARU_FAULT_MINUTES", "30"))
+IS_LONG = os.environ.get("NARU_TEST_MODE") == "long"
+NUMBERS = (1, 2, 3)
+
+
+@contextlib.contextmanager
+def killed(lan, node):
+    node.kill9()
+    yield
+    node.start()
+
+
+@contextlib.contextmanager
+def wiped(lan, node):
+    wipe(node)
+    yield
+    node.start()
+
+
+@contextlib.contextmanager
+def frozen(lan, node):
+    node.send_signal(signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        node.send_signal(signal.SIGCONT)
+
+
+@contextlib.contextmanager
+def isolated(lan, node):
+    lan.split([node.number], [number for number in NUMBERS if number != node.number])
+    wait_until(lambda: not replication_of(node)["has_majority"], 30, "the partition")
+    assert node.api("GET", "/v1/health/ready")[0] == 503
+    yield
+    lan.network.heal()
+
+
+@contextlib.contextmanager
+def deaf(lan, node):
+    for number in NUMBERS:
+        if number != node.number:
+            lan.network.deafen(node.number, number)
+    yield
+    lan.network.heal()
+
+
+FAULTS = (killed, wiped, frozen, isolated, deaf)
+
+
+@pytest.mark.smoke
+def test_faults_in_a_random_order(servers):
+    choices = random.Random(32)
+    with contextlib.closing(Lan(len(NUMBERS), replicas=3)) as lan:
+        servers.extend(lan.nodes)
+        await_green(lan.start().nodes)
+        travellers = Travellers(lan.nodes, pairs=6, others=others(lan.nodes)).start()
+        travellers.go_on()
+        writers = RecordWriters(lan.nodes).start()
+        end = time.monotonic() + MINUTES * 60
+        rounds = 0
+        while time.monotonic() < end if IS_LONG else rounds == 0:
+            for fault in choices.sample(FAULTS, len(FAULTS)) if IS_LONG else [isolated]:
+                with fault(lan, choices.choice(lan.nodes)):
+                    travellers.go_on(seconds=60)
+                    let_pass(choices.uniform(0, 5) if IS_LONG else 0)
+                await_green(lan.nodes)
+            rounds += 1
+        writes = writers.finish()
+        assert writes["ok"]
+        print(f"{rounds} rounds; record writes: {writes};", travellers.finish(is_replicated=True))

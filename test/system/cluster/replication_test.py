@@ -1,0 +1,398 @@
+"""A replicated cluster survives the loss of any node and its disk, with no operator's action."""
+import contextlib
+import os
+import signal
+
+import pytest
+
+from cluster_actions import lane_of, names_on, naru, number_of, restore
+from narud_cluster import Cluster
+from narud_server import DEFAULT_SECTIONS, wait_until
+from raw_mqtt import V5, Kind, Will, ack_packet, keep, let_quiet, publish_packet
+from replicated_cluster import (
+    ReplicatedCluster,
+    await_balance,
+    await_green,
+    await_leaders,
+    replication_of,
+    wipe,
+)
+from travellers import Travellers
+
+TELEMETRY = "vehicles/{}/telemetry"
+
+
+@pytest.fixture
+def found(servers):
+    """Starts a cluster of this test's own: found(cluster) returns it."""
+    with contextlib.ExitStack() as clusters:
+        def start(cluster):
+            clusters.enter_context(contextlib.closing(cluster))
+            servers.extend(cluster.nodes)
+            return cluster.start()
+        yield start
+
+
+@pytest.fixture
+def cluster(found):
+    made = found(ReplicatedCluster())
+    await_balance(made.nodes)
+    return made
+
+
+@pytest.fixture
+def nodes(cluster):
+    return cluster.nodes
+
+
+def publish(client, topic, numbers, qos=1, size=0):
+    for number in numbers:
+        assert client.publish(topic, str(number).encode().ljust(size), qos).code < 0x80
+
+
+def take(client, count):
+    return [int(client.take(30).payload) for _ in range(count)]
+
+
+def sleep(join, node, client_id, topic, qos=1):
+    """Leaves an offline session with this subscription."""
+    client = join(node, V5, client_id, **keep(V5))
+    client.subscribe(topic, qos)
+    client.disconnect()
+
+
+def wake(join, node, client_id):
+    client = join(node, V5, client_id, **keep(V5))
+    assert client.connack.session_present
+    return client
+
+
+def stream_numbers(node, key):
+    return [int(each["payload"]) for each in node.records("telemetry") if each["key"] == key]
+
+
+def test_a_new_cluster_keeps_every_lane_on_three_nodes(nodes):
+    answer = nodes[0].get("/v1/nodes")
+    assert answer["feature_level"] == 2
+    assert [each["replicas"] for each in answer["nodes"]] == [256] * 3
+    lanes = nodes[1].get("/v1/lanes")["lanes"]
+    assert all(each["replicas"] == each["in_sync"] == [1, 2, 3] for each in lanes)
+
+
+@pytest.mark.smoke
+@pytest.mark.parametrize("qos", [1, 2])
+def test_sessions_streams_and_commands_outlive_their_node(nodes, join, qos):
+    lost, *others = nodes
+    car, sleeper = names_on(lost, "car", 2)
+    sleep(join, lost, car, "news", qos)
+    sleep(join, lost, sleeper, f"vehicles/{sleeper}/commands/#")
+    publisher = join(lost, V5)
+    publish(publisher, "news", range(20), qos)
+    publish(publisher, TELEMETRY.format(car), range(20), qos)
+    publisher.publish("state", b"kept", 1, retain=True)
+    command = {"id": "c1", "name": "unlock"}
+    assert others[0].api("POST", f"/v1/devices/{sleeper}/commands", command)[0] == 201
+    wipe(lost)
+    await_leaders(others)
+    publisher = join(others[0], V5)
+    publish(publisher, "news", range(20, 30), qos)
+    publish(publisher, TELEMETRY.format(car), range(20, 30), qos)
+    reader = wake(join, others[1], car)
+    assert take(reader, 30) == list(range(30))
+    assert let_quiet(reader) == []
+    assert stream_numbers(others[1], car) == list(range(30))
+    assert b'"unlock"' in wake(join, others[0], sleeper).take().payload
+    publisher.subscribe("state", 1)
+    assert publisher.take().payload == b"kept"
+    assert others[0].status()["health"] == "red"
+
+
+def test_publishes_in_flight_are_stored_once_and_their_client_stays(nodes, join):
+    frozen, here, there = nodes
+    [car] = names_on(frozen, "car")
+    sleep(join, here, car, "news")
+    publisher = join(here, V5, names_on(here, "publisher")[0], **keep(V5))
+    sent = []
+    for number in range(200):
+        if number == 100:
+            frozen.send_signal(signal.SIGSTOP)
+        sent.append(publisher.publish_unanswered("news", str(number).encode()))
+    for packet_id in sent:
+        answer = publisher.await_kind(Kind.PUBACK, 30)
+        assert (answer.packet_id, answer.code) == (packet_id, 0)
+    frozen.send_signal(signal.SIGCONT)
+    await_balance(nodes)
+    reader = wake(join, there, car)
+    assert take(reader, 200) == list(range(200))
+    assert let_quiet(reader) == []
+
+
+@pytest.mark.parametrize("qos", [1, 2])
+def test_a_subscriber_stays_connected_and_gets_nothing_twice(nodes, join, qos):
+    lost, here, there = nodes
+    car, leaving = names_on(lost, "car", 2)
+    reader = join(here, V5, car, **keep(V5))
+    reader.subscribe("news", qos)
+    with_will = join(here, V5, leaving, will=Will("gone", qos=1))
+    publisher = join(there, V5)
+    publisher.subscribe("gone", 1)
+    publish(publisher, "news", range(50), qos)
+    assert take(reader, 45) == list(range(45))  # The others are in flight.
+    wipe(lost)
+    publish(publisher, "news", range(50, 100), qos)
+    assert take(reader, 55) == list(range(45, 100))
+    assert let_quiet(reader) == []
+    with_will.publish("alive", b"", 1)
+    assert let_quiet(publisher) == []
+    with_will.close()
+    assert publisher.take(30).payload == b"gone"
+
+
+def test_one_bridge_runs_in_the_cluster_and_moves_with_its_queue(found, start_broker, join):
+    remote = start_broker()
+    section = (f"connection cloud\naddress 127.0.0.1:{remote.port}\nremote_clientid depot\n"
+               "restart_timeout 1\ntopic up/# out 1\n")
+    nodes = found(ReplicatedCluster(sections=section)).nodes
+    await_balance(nodes)
+
+    def running(among):
+        return [node for node in among if node.status()["bridges"][0]["connected"]]
+
+    [first] = wait_until(lambda: running(nodes), 30, "the bridge")
+    others = [node for node in nodes if node is not first]
+    sleep(join, remote, "app", "up/#")
+    publish(join(others[0], V5), "up/a", range(5))
+    assert take(reader := wake(join, remote, "app"), 5) == list(range(5))
+    wait_until(lambda: sum(node.status()["bridges"][0]["queued"] for node in nodes) == 0, 30,
+               "an empty queue")
+    assert [node.status()["bridges"][0]["state"] for node in others] == [
+        "running on another node"] * 2
+    wipe(first)
+    await_leaders(others)
+    publish(join(others[0], V5), "up/a", range(5, 10))
+    arrived = []
+    while 9 not in arrived:
+        arrived += take(reader, 1)
+    assert [number for number in arrived if number >= 5] == list(range(5, 10))
+    assert len(running(others)) == 1
+    assert not any("session_taken_over" in node.log(10**7) for node in others)
+    [last] = running(others)
+    next(node for node in others if node is not last).kill9()
+    wait_until(lambda: last.status()["bridges"][0]["state"] == "waiting for the cluster", 30,
+               "the end of the lock")
+
+
+def test_a_qos_2_publish_is_released_once_by_the_next_leader(nodes, join):
+    lost, *others = nodes
+    [sender] = names_on(lost, "sender")
+    [car] = names_on(others[0], "car")
+    sleep(join, others[0], car, "news", 2)
+    client = join(lost, V5, sender, **keep(V5))
+    client.await_ack(Kind.PUBREC, client.publish_unanswered("news", b"7", 2))
+    lost.kill9()
+    await_leaders(others)
+    client = wake(join, others[1], sender)
+    client.send(publish_packet("news", b"7", 2, 1, dup=True))
+    client.await_ack(Kind.PUBREC, 1)
+    client.send(ack_packet(Kind.PUBREL, 1))
+    assert client.await_ack(Kind.PUBCOMP, 1).code == 0
+    reader = wake(join, others[0], car)
+    assert take(reader, 1) == [7]
+    assert let_quiet(reader) == []
+
+
+def test_a_will_and_a_shared_subscription_move_to_the_next_leader(nodes, join):
+    lost, *others = nodes
+    [group] = names_on(lost, "$share/g", key=lambda name: f"{name}/jobs")
+    [worker] = names_on(others[0], "worker")
+    sleep(join, others[0], worker, f"{group}/jobs")
+    publish(join(others[1], V5), "jobs", range(5))
+    watcher = join(others[1], V5)
+    watcher.subscribe("gone", 1)
+    join(lost, V5, names_on(lost, "car")[0], will=Will("gone", qos=1))
+    wipe(lost)
+    await_leaders(others)
+    publish(join(others[1], V5), "jobs", range(5, 10))
+    assert sorted(take(wake(join, others[0], worker), 10)) == list(range(10))
+    assert watcher.take(60).payload == b"gone"
+
+
+def test_every_disk_is_lost_in_turn_under_load(nodes):
+    travellers = Travellers(nodes).start()
+    for node in nodes:
+        travellers.go_on()
+        wipe(node)
+        travellers.go_on()
+        node.start()
+        await_green(nodes)
+    travellers.finish(is_replicated=True)
+    assert sorted(number_of(node) for node in nodes) == [4, 5, 6]
+
+
+def test_all_nodes_are_killed_at_once(nodes, join):
+    travellers = Travellers(nodes).start()
+    travellers.go_on()
+    for node in nodes:
+        node.kill9()
+    for node in nodes:
+        node.launch()
+    for node in nodes:
+        node.wait_for_ports()
+    travellers.go_on(seconds=60)
+    travellers.finish(is_replicated=True)
+
+
+def test_a_node_that_lags_beyond_the_log_gets_a_snapshot(found, join):
+    nodes = found(ReplicatedCluster(settings="memory_limit 256M")).nodes  # A log of 32 MB.
+    await_balance(nodes)
+    late, first, second = nodes
+    [car] = names_on(first, "car")
+    sleep(join, first, car, "news")
+    late.kill9()
+    await_leaders([first, second])
+    publish(join(first, V5), "news", range(50), size=1_000_000)
+    late.start()
+    await_green(nodes)
+    wipe(first)
+    await_leaders([late, second])
+    naru(late, "lanes", "move", lane_of(car), "--to", number_of(late))
+    assert take(wake(join, late, car), 50) == list(range(50))
+
+
+def test_a_node_from_a_backup_catches_up(nodes, join, tmp_path):
+    restored, lost, other = nodes
+    [car] = names_on(restored, "car")
+    sleep(join, other, car, "news")
+    publisher = join(other, V5)
+    publish(publisher, "news", range(10))
+    naru(restored, "store", "backup", tmp_path / "backup")
+    publish(publisher, "news", range(10, 20))
+    restore(restored, tmp_path / "backup")
+    await_balance(nodes)
+    wipe(lost)
+    await_leaders([restored, other])
+    assert take(wake(join, restored, car), 20) == list(range(20))
+
+
+def test_a_node_joins_while_another_is_down_and_takes_its_share(cluster, join):
+    down, *others = cluster.nodes
+    cars = [f"car{number}" for number in range(40)]
+    for car in cars:
+        sleep(join, others[0], car, "news")
+    publish(join(others[0], V5), "news", range(3))
+    down.kill9()
+    newcomer = cluster.newcomer().start()
+    down.start()
+    await_balance(cluster.nodes)
+    assert [each["replicas"] for each in newcomer.get("/v1/nodes")["nodes"]] == [192] * 4
+    assert "safe to stop" in naru(down, "drain")
+    assert down.api("GET", "/v1/health/ready")[0] == 503
+    number = number_of(down)
+    assert down.terminate() == 0
+    rest = [*others, newcomer]
+    wait_until(lambda: all(Cluster.sees(node, 2) for node in rest), 30, "the node's departure")
+    naru(newcomer, "nodes", "--forget", number)
+    await_balance(rest)
+    for car in cars:
+        assert take(wake(join, newcomer, car), 3) == [0, 1, 2]
+
+
+def test_replicas_lie_in_different_zones_and_an_absent_node_is_replaced(found):
+    zones = ["a", "a", "b", "c"]
+    lines = [f"cluster_zone {zone}\ncluster_replace_after 5s" for zone in zones]
+    nodes = found(ReplicatedCluster(4, own_lines=lines)).nodes
+    await_green(nodes)
+    zone_of = {number_of(node): zone for node, zone in zip(nodes, zones, strict=True)}
+
+    def is_spread(without=None):
+        return all(sorted(zone_of[number] for number in lane["in_sync"]) == ["a", "b", "c"] and
+                   without not in lane["replicas"] for lane in nodes[2].get("/v1/lanes")["lanes"])
+
+    wait_until(is_spread, 60, "one replica in each zone")
+    absent = number_of(nodes[0])
+    nodes[0].kill9()
+    wait_until(lambda: is_spread(absent), 120, "the replacement")
+    assert replication_of(nodes[2])["complete"] == 256
+
+
+def test_a_node_without_a_majority_lets_its_clients_go(nodes, join):
+    alone, *others = nodes
+    client = join(alone, V5)
+    for node in others:
+        node.send_signal(signal.SIGSTOP)
+        os.waitpid(node.process.pid, os.WUNTRACED)
+    client.publish_unanswered(TELEMETRY.format("car"), b"1")
+    assert client.receive(30).kind == Kind.DISCONNECT
+    status, health = alone.api("GET", "/v1/health/ready")
+    assert status == 503 and "majority" in health["reasons"][0]
+    assert alone.api("POST", "/v1/devices/car/commands", {"name": "unlock"})[0] == 503
+    for node in others:
+        node.send_signal(signal.SIGCONT)
+    await_leaders(nodes)
+    publish(join(alone, V5), TELEMETRY.format("car"), [2])
+
+
+def test_the_last_node_goes_on_only_by_force(nodes, join):
+    survivor, *lost = nodes
+    [car] = names_on(survivor, "car")
+    sleep(join, survivor, car, "news")
+    publish(join(survivor, V5), "news", range(5))
+    numbers = [number_of(node) for node in lost]
+    for node in lost:
+        wipe(node)
+    wait_until(lambda: not replication_of(survivor)["has_majority"], 30, "the loss")
+    status, answer = survivor.api("DELETE", f"/v1/nodes/{numbers[0]}")
+    assert status == 409 and "--force" in answer["error"]
+    for restarts, number in enumerate(numbers, 2):
+        assert "by force" in naru(survivor, "nodes", "--forget", number, "--force")
+        wait_until(lambda n=restarts: survivor.log(10**7).count(" started") == n, 30, "a restart")
+    await_leaders([survivor.wait_for_ports()])
+    assert take(wake(join, survivor, car), 5) == list(range(5))
+
+
+def test_two_nodes_and_a_witness_survive_the_loss_of_any_one(found, join):
+    nodes = found(ReplicatedCluster(own_lines=["", "", "cluster_witness true"])).nodes
+    first, second, witness = nodes
+    await_green([witness])
+    await_balance([first, second])
+    assert "witness" in witness.api("GET", "/v1/health/ready")[1]["reasons"][0]
+    [car] = names_on(first, "car")
+    sleep(join, first, car, "news")
+    sent = 0
+    for lost, entry in (witness, first), (second, first), (first, second):
+        wipe(lost)
+        await_leaders([node for node in (first, second) if node is not lost])
+        publish(join(entry, V5), "news", range(sent, sent + 5))
+        sent += 5
+        lost.start()
+        await_green(nodes)
+    await_balance([first, second])
+    assert take(wake(join, first, car), sent) == list(range(sent))
+    assert witness.get("/v1/store")["journal"]["next"] == 1
+
+
+def test_an_upgrade_under_load_turns_replication_on(found, join):
+    nodes = found(Cluster(3, sections=DEFAULT_SECTIONS)).nodes
+    [car] = names_on(nodes[0], "car")
+    sleep(join, nodes[0], car, "news")
+    publish(join(nodes[1], V5), "news", range(10))
+    publish(join(nodes[1], V5), TELEMETRY.format(car), range(10))
+    nodes[2].kill9()
+    wait_until(lambda: Cluster.sees(nodes[0], 1), 30, "the loss")
+    status, answer = nodes[0].api("POST", "/v1/cluster/upgrade")
+    assert status == 409 and "unreachable" in answer["error"]
+    nodes[2].start()
+    travellers = Travellers(nodes).start()
+    travellers.go_on()
+    wait_until(lambda: all(each.get("feature_level_max") == 2 for node in nodes
+                           for each in node.get("/v1/nodes")["nodes"]), 30, "the gossip")
+    assert "the cluster is replicated" in naru(nodes[1], "cluster", "upgrade")
+    await_green(nodes)
+    for node in nodes:
+        node.wait_for_ports()
+    travellers.go_on()
+    wipe(nodes[0])
+    travellers.go_on()
+    travellers.finish(is_replicated=True)
+    assert take(wake(join, nodes[1], car), 10) == list(range(10))
+    assert stream_numbers(nodes[2], car) == list(range(10))

@@ -1,0 +1,72 @@
+"""A replicated cluster on loopback, and the faults that only such a cluster survives."""
+import itertools
+import shutil
+
+from cluster_actions import number_of
+from narud_cluster import Cluster
+from narud_server import DEFAULT_SECTIONS, wait_until
+
+SETTLE_SECONDS = 120
+
+
+def replication_of(node):
+    """Returns None while the node is restarting or its cluster is not replicated."""
+    try:
+        status, answer = node.api("GET", "/v1/nodes")
+    except OSError:
+        return None
+    return answer.get("replication") if status == 200 else None
+
+
+def await_leaders(nodes):
+    """Waits until these nodes lead all lanes, and each of them knows that and takes publishes."""
+    def serves(node):
+        state = replication_of(node)
+        if not state or state["leaderless"] != 0:
+            return False
+        leaders = {each["number"] for each in node.get("/v1/nodes")["nodes"] if each["lanes"]}
+        is_ready = node.api("GET", "/v1/health/ready")[0] == 200
+        return is_ready and leaders <= set(map(number_of, nodes))
+    wait_until(lambda: all(map(replication_of, nodes)) and all(map(serves, nodes)), SETTLE_SECONDS,
+               "a leader for every lane")
+
+
+def await_green(nodes):
+    def is_green(node):
+        return (replication_of(node) or {}).get("settled") and node.status()["health"] == "green"
+    wait_until(lambda: all(map(is_green, nodes)), SETTLE_SECONDS, "all replicas")
+
+
+def await_balance(nodes):
+    """Waits until the nodes are green and lead equal shares, so that no further handover is due."""
+    def is_balanced(node):
+        shares = sorted(each["lanes"] for each in node.get("/v1/nodes")["nodes"])[-len(nodes):]
+        return sum(shares) == 256 and shares[-1] - shares[0] <= 1
+    await_green(nodes)
+    wait_until(lambda: all(map(is_balanced, nodes)), SETTLE_SECONDS, "equal shares of leaders")
+    await_leaders(nodes)
+
+
+def wipe(node):
+    """Kills the node and deletes its disk."""
+    node.kill9()
+    shutil.rmtree(node.data)
+    node.data.mkdir()
+
+
+class ReplicatedCluster(Cluster):
+    """own_lines has further lines for the cluster section of each node."""
+
+    replicas_line = ""
+
+    def __init__(self, count=3, settings="", sections=DEFAULT_SECTIONS, own_lines=()):
+        super().__init__(count, settings)
+        self.settings, self.sections = settings, sections
+        for node, lines in itertools.zip_longest(self.nodes, own_lines, fillvalue=""):
+            node.sections += f"{lines}\n{sections}"
+
+    def newcomer(self, lines=""):
+        node = super().newcomer()
+        node.settings = self.settings
+        node.sections += f"{lines}\n{self.sections}"
+        return node
