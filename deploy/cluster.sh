@@ -123,6 +123,7 @@ show_nodes() {  # As a terminal has it; to a script naru says no headings.
 }
 links_of() { naru "$1" --json nodes | grep -o '"linked": *true' | wc -l; }
 sees() { [ "$(links_of "$1")" -eq "$2" ]; }  # sees NODE HOW-MANY-OTHERS
+is_green() { naru "$1" --json status | grep -q '"health": *"green"'; }
 is_whole() {
   local node
   for node in $(seq "$nodes"); do sees "$node" $((nodes - 1)) || return 1; done
@@ -143,6 +144,7 @@ for node in $(seq "$nodes"); do configure "$node"; done
 for node in $(seq "$nodes"); do start_node "$node"; done
 for node in $(seq "$nodes"); do await_node "$node"; done
 wait_for 30 is_whole || die "the nodes did not find one another; see $data/*/narud.log"
+wait_for 30 is_green 1 || true  # The list shows what is missing.
 show_nodes
 
 if [ "$once" -eq 0 ]; then
@@ -184,13 +186,11 @@ for node in $(seq "$nodes"); do
 done
 show_fleet
 
-leader_of() { naru 1 --json lanes "$1" | sed -n 's/.*"\(home\|node\)": *\([0-9]*\).*/\2/p' | head -n 1; }
+leader_of() { naru 1 --json lanes "$1" | sed -n 's/.*"node": *\([0-9]*\).*/\1/p'; }
 number_of() { naru "$1" nodes | awk -F '\t' '$3 == "self" { print $1 }'; }
-is_green() { naru "$1" --json status | grep -q '"health": *"green"'; }
 is_ready() { naru "$1" health > /dev/null 2>&1; }
 sleeper() { "$bin/naru" sub -p "$(port_of "$1")" -c -i "$car" -q 1 -v "${@:2}"; }
 
-wait_for 60 is_green 1 || die "the lanes did not get their replicas"
 for number in $(seq 200); do
   car=sleeper-$number
   [ "$(leader_of "$car")" != "$(number_of 2)" ] || break

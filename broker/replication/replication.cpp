@@ -207,7 +207,8 @@ ReplicationStatus Replication::status() const {
     const auto& [leader, claim, is_missed] = leadership_.known(id);
     const std::vector<MemberNumber>& planned = directory_.groups[id].replicas;
     const bool is_complete =
-        leader != 0 && claim.in_sync == planned && claim.configuration.voters == planned;
+        leader != 0 && claim.in_sync == planned && claim.configuration.voters == planned &&
+        std::ranges::all_of(planned, [this](MemberNumber each) { return peers_.reaches(each); });
     status.groups.push_back({leader, claim.configuration.voters, claim.in_sync, is_complete});
   }
   return status;

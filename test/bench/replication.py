@@ -37,8 +37,8 @@ def three_nodes(sections=DEFAULT_SECTIONS):
 
 
 def bench(node, *words):
-    done = subprocess.run([naru_binary(), "--json", "bench", *map(str, words), "-p", str(node.port)],
-                          capture_output=True, text=True, check=False)
+    command = [naru_binary(), "--json", "bench", *map(str, words), "-p", str(node.port)]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
     if done.returncode != 0:
         raise SystemExit(f"the bench failed: {done.stdout}{done.stderr}")
     return json.loads(done.stdout)
@@ -151,7 +151,8 @@ def measure_refill(small):
             await_green(nodes)
             seconds = time.monotonic() - begun
         row(f"Publishers' p99 in the first 10 s of a refill of {megabytes:,} MB, against before",
-            f"{loaded.result():.0f} ms / {quiet:.0f} ms; the refill took {seconds:.0f} s", "2 times")
+            f"{loaded.result():.0f} ms / {quiet:.0f} ms; the refill took {seconds:.0f} s",
+            "2 times")
 
 
 def measure_idle(small):

@@ -230,17 +230,17 @@ def test_a_release_below_the_feature_level_of_its_cluster_does_not_start(own_clu
     """Each node tells which level it can read, and the cluster's is on every disk."""
     node = own_cluster.nodes[1]
     wait_until(lambda: [each.get("feature_level_max") for each in node.get("/v1/nodes")["nodes"]]
-               == [1] * NODES, 10, "the word of each")
+               == [2] * NODES, 10, "the word of each")
     assert node.get("/v1/nodes")["feature_level"] == 1
     node.terminate()
     file = node.data / "cluster"
     raised = bytearray(file.read_bytes())
-    raised[raised.index(b"\4test") - 17] = 2  # In front of the cluster's id and name.
+    raised[raised.index(b"\4test") - 17] = 3  # In front of the cluster's id and name.
     file.write_bytes(raised)
     node.launch()
     node.expected_to_run = False
     assert node.process.wait(20) == 1
-    assert "at feature level 2, and this release supports up to 1; upgrade this node" in node.log()
+    assert "at feature level 3, and this release supports up to 2; upgrade this node" in node.log()
     assert file.read_bytes() == raised
 
 

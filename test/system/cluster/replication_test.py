@@ -14,6 +14,7 @@ from replicated_cluster import (
     await_balance,
     await_green,
     await_leaders,
+    await_upgradable,
     replication_of,
     wipe,
 )
@@ -174,9 +175,8 @@ def test_one_bridge_runs_in_the_cluster_and_moves_with_its_queue(found, start_br
     while 9 not in arrived:
         arrived += take(reader, 1)
     assert [number for number in arrived if number >= 5] == list(range(5, 10))
-    assert len(running(others)) == 1
+    [last] = wait_until(lambda: running(others), 30, "the bridge")
     assert not any("session_taken_over" in node.log(10**7) for node in others)
-    [last] = running(others)
     next(node for node in others if node is not last).kill9()
     wait_until(lambda: last.status()["bridges"][0]["state"] == "waiting for the cluster", 30,
                "the end of the lock")
@@ -368,7 +368,7 @@ def test_two_nodes_and_a_witness_survive_the_loss_of_any_one(found, join):
         await_green(nodes)
     await_balance([first, second])
     assert take(wake(join, first, car), sent) == list(range(sent))
-    assert witness.get("/v1/store")["journal"]["next"] == 1
+    assert witness.get("/v1/store")["journal"]["last"] is None
 
 
 def test_an_upgrade_under_load_turns_replication_on(found, join):
@@ -384,8 +384,7 @@ def test_an_upgrade_under_load_turns_replication_on(found, join):
     nodes[2].start()
     travellers = Travellers(nodes).start()
     travellers.go_on()
-    wait_until(lambda: all(each.get("feature_level_max") == 2 for node in nodes
-                           for each in node.get("/v1/nodes")["nodes"]), 30, "the gossip")
+    await_upgradable(nodes)
     assert "the cluster is replicated" in naru(nodes[1], "cluster", "upgrade")
     await_green(nodes)
     for node in nodes:

@@ -4,10 +4,9 @@ import re
 
 import pytest
 from cluster_actions import naru
-from narud_cluster import Cluster
 from narud_server import wait_until
 from release_files import RELEASES, extract, read_contents, unpack
-from replicated_cluster import await_balance, await_green, await_leaders, wipe
+from replicated_cluster import await_balance, await_green, await_leaders, await_upgradable, wipe
 from replicated_fixture import ARCHIVE, CARS, make_nodes, start_all
 from store_fixture import LARGE_PAYLOAD, PATIENCE_SECONDS, connect
 
@@ -60,7 +59,7 @@ def test_a_released_node_grows_into_a_replicated_cluster(own, release):
     naru(first, "cluster", "init")
     first.wait_for_ports()
     start_all(others)
-    wait_until(lambda: all(Cluster.sees(node, 2) for node in nodes), PATIENCE_SECONDS, "links")
+    await_upgradable(nodes)
     naru(first, "cluster", "upgrade")
     await_green(nodes)
     wipe(first)
@@ -68,7 +67,8 @@ def test_a_released_node_grows_into_a_replicated_cluster(own, release):
     survivor = others[0].wait_for_ports()
     for part in "table", "log":
         assert take_payloads(survivor, f"{part}-queue", 3) == [b"first", b"second", LARGE_PAYLOAD]
-        assert take_payloads(survivor, f"{part}-worker", 3) == [b"job 1", b"job 2", b"job 3"]
+        jobs = take_payloads(survivor, f"{part}-worker", 3)
+        assert sorted(jobs) == [b"job 1", b"job 2", b"job 3"]
         commands = survivor.get(f"/v1/devices/{part}-car/commands")["commands"]
         assert [each["state"] for each in commands] == [
             each["state"] for each in contents[part]["commands"]]

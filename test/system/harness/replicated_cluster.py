@@ -47,6 +47,14 @@ def await_balance(nodes):
     await_leaders(nodes)
 
 
+def await_upgradable(nodes):
+    def knows_all(node):
+        members = node.get("/v1/nodes")["nodes"]
+        return Cluster.sees(node, len(nodes) - 1) and all(
+            each.get("feature_level_max") == 2 for each in members)
+    wait_until(lambda: all(map(knows_all, nodes)), SETTLE_SECONDS, "the feature levels of all")
+
+
 def wipe(node):
     """Kills the node and deletes its disk."""
     node.kill9()
