@@ -75,8 +75,9 @@ bool LaneReplica::prepare_chunk(BytesView bytes, const storage::TimeShift& shift
   if (!decode_fields(bytes, chunk)) return false;
   if (!incoming_) incoming_.emplace();
   new_origins_.insert(new_origins_.end(), chunk.origins.begin(), chunk.origins.end());
-  for (const OriginRow& each : chunk.arrivals) {
-    context_.arrivals.add({lane(), origin_of(each.origin), each.stream, each.rule, each.offset});
+  for (OriginRow& each : chunk.arrivals) {
+    context_.arrivals.add(each.arrived(lane()));
+    incoming_->arrivals.arrivals.push_back(std::move(each));
   }
   return chunk.records.each([&](BytesView record) { return prepare_record(record, shift); });
 }
@@ -137,6 +138,11 @@ void LaneReplica::write(std::vector<storage::CommitUnit>& units) const {
     const Bytes prefix = origin_prefix(lane());
     units.push_back(erase_lanes({lane()}));
     units.back().rows.erase_range(storage::Family::log, prefix, storage::end_of_prefix(prefix));
+    units.back().rows.erase(storage::Family::log, arrivals_key(lane()));
+  }
+  if (incoming_ && !incoming_->arrivals.arrivals.empty()) {
+    units.emplace_back().rows.put(storage::Family::log, arrivals_key(lane()),
+                                  storage::encode_row(incoming_->arrivals));
   }
   if (!new_origins_.empty() || !stale_origins_.empty()) {
     storage::Batch& rows = units.emplace_back().rows;
@@ -152,8 +158,10 @@ void LaneReplica::write(std::vector<storage::CommitUnit>& units) const {
 void LaneReplica::apply(std::span<const storage::CommitOutcome> outcomes) {
   // Until the erasure is synced, a restart would still need the lane's journal entries.
   if (std::exchange(erases_, false)) context_.horizon.forget_lane(lane());
-  if (incoming_)
+  if (incoming_) {
     incoming_->origins.insert(incoming_->origins.end(), new_origins_.begin(), new_origins_.end());
+    incoming_->arrivals = {};
+  }
   new_origins_.clear();
   stale_origins_.clear();
   LaneCommit commit{lane(), led_term_, {}};

@@ -70,6 +70,7 @@ class LaneReplica final : public StateMachine {
   // A snapshot that is being received.
   struct Incoming {
     std::vector<OriginRow> origins;
+    ArrivalsRow arrivals;                // Until they are written.
     std::vector<std::uint64_t> entries;  // Of the journal, ascending.
   };
 

@@ -33,6 +33,13 @@ bool read_log_row(BytesView key, BytesView value, StoredLogs& logs) {
     const std::uint64_t number = in.u64();
     return in.done() && read_block(number, value, logs);
   }
+  if (tag == 'a') {
+    const LaneId lane = in.u16();
+    ArrivalsRow row;
+    if (!in.done() || lane >= cluster::lane_count || !storage::decode_row(value, row)) return false;
+    for (const OriginRow& each : row.arrivals) logs.arrivals.push_back(each.arrived(lane));
+    return true;
+  }
   auto& [lane, row] = logs.origins.emplace_back(in.u16(), OriginRow{});
   return tag == 'o' && in.ok() && lane < cluster::lane_count && storage::decode_row(value, row);
 }
@@ -60,6 +67,8 @@ Bytes block_key(std::uint64_t number) {
   ByteWriter{key}.u64(number);
   return key;
 }
+
+Bytes arrivals_key(LaneId lane) { return 'a' + storage::lane_prefix(lane); }
 
 Bytes origin_prefix(LaneId lane) { return 'o' + storage::lane_prefix(lane); }
 

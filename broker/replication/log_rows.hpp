@@ -2,11 +2,12 @@
 //
 // The rows of storage::Family::log, which store format 2 adds.
 //
-//   key                                    value
-//   'b' number                             a LogBlock
-//   'd'                                    the directory, as the cluster log has applied it
-//   'o' lane origin stream 0 rule          a remembered origin: its offset and the lane that owes
-//   it 'w'                                    empty; the node is a witness
+//   key                             value
+//   'a' lane                        the recent arrivals that the lane's last snapshot brought
+//   'b' number                      a LogBlock
+//   'd'                             the directory, as the cluster log has applied it
+//   'o' lane origin stream 0 rule   a remembered origin, with its offset and its outbox's lane
+//   'w'                             empty; the node is a witness
 //
 // A block holds what all Raft groups saved in one write, so a write costs one row however many
 // lanes it touches. A start reads the blocks in order. Blocks are erased from the front only.
@@ -17,6 +18,7 @@
 #include <optional>
 #include <vector>
 
+#include "broker/session/state/arrived.hpp"
 #include "broker/session/state/lane_state.hpp"
 #include "cluster/lanes/directory.hpp"
 #include "cluster/raft/group.hpp"
@@ -53,6 +55,7 @@ struct OriginRow {
 
   static OriginRow of(const Seen& step);
   Seen seen() const { return {origin_of(origin), stream, rule, offset, owed_by}; }
+  Arrived arrived(LaneId lane) const { return {lane, origin_of(origin), stream, rule, offset}; }
 
   template <class Archive>
   void fields(Archive& a) {
@@ -60,9 +63,20 @@ struct OriginRow {
   }
 };
 
+// A start finds other arrivals in the journal, but a snapshot omits delivered messages.
+struct ArrivalsRow {
+  std::vector<OriginRow> arrivals;
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(arrivals);
+  }
+};
+
 inline constexpr BytesView directory_key = "d";
 inline constexpr BytesView witness_key = "w";
 Bytes block_key(std::uint64_t number);
+Bytes arrivals_key(LaneId lane);
 Bytes origin_prefix(LaneId lane);
 Bytes origin_key(LaneId lane, const OriginRow& row);
 
@@ -73,6 +87,7 @@ struct StoredLogs {
   bool is_witness = false;
   std::optional<cluster::Directory> directory;
   std::vector<std::pair<LaneId, OriginRow>> origins;
+  std::vector<Arrived> arrivals;
 
   // Returns true if the node has never run at the replicated level.
   bool is_new() const { return next_block == first_block; }

@@ -53,6 +53,7 @@ Result<void> ReplicaRecovery::read(const storage::KvStore& store,
                  "cluster_witness cannot be changed on a member; remove the node from the cluster "
                  "and join it again with an empty persistence_location"};
   }
+  for (Arrived& each : std::exchange(logs.arrivals, {})) context.arrivals.add(std::move(each));
   // Otherwise its logs were lost with a restore from before the cluster was replicated.
   const bool founds = logs.is_new() && !directory.roles[settings.self() - 1u].has_logs;
   for (GroupId id = 0; id < cluster::group_count && founds; ++id) {

@@ -233,10 +233,14 @@ CommandLoad::Broker ClusterSimulation::broker() const {
   }
   broker.home = [this, newest, running = broker.nodes](LaneId lane) -> SimNode* {
     if (newest->file.directory.is_replicated()) {
-      const auto leader = std::ranges::find_if(running, [lane](SimNode* node) {
+      const auto leader = std::ranges::find_if(running, [this, lane](SimNode* node) {
         const auto& settings =
             node->shard(static_cast<std::uint16_t>(lane % node->shards())).settings();
-        return settings.leader_of(lane) == settings.place();
+        if (settings.leader_of(lane) != settings.place()) return false;
+        // A deposed leader shows an old state until it notices.
+        const std::uint32_t term = node->home_of(lane).lane(lane).log().term();
+        return term ==
+               (replicated_.terms_seen[lane] = std::max(replicated_.terms_seen[lane], term));
       });
       return leader == running.end() ? nullptr : *leader;
     }

@@ -43,6 +43,7 @@ class ClusterSimulation {
     std::unique_ptr<Member> joiner;  // It asks to be admitted.
     cluster::NodeAt joiner_at;
     std::uint8_t nodes_made = 0;
+    mutable std::array<std::uint32_t, cluster::lane_count> terms_seen{};
     std::optional<std::pair<broker::MemberNumber, storage::Batch>> backup;
   };
 

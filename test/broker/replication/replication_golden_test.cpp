@@ -80,6 +80,8 @@ TEST_CASE("Replication messages and log rows keep their bytes", "[replication][g
   const OriginRow origin{{1, 2, 3, 4}, "stream", "rule", 900, 31};
   golden.compare("origin key", origin_key(200, origin));
   golden.compare("origin", storage::encode_row(origin));
+  golden.compare("arrivals key", arrivals_key(200));
+  golden.compare("arrivals", storage::encode_row(ArrivalsRow{{origin}}));
   CHECK(golden.left_over().empty());
 }
 
