@@ -332,6 +332,38 @@ def test_a_node_without_a_majority_lets_its_clients_go(nodes, join):
     publish(join(alone, V5), TELEMETRY.format("car"), [2])
 
 
+def test_a_lane_without_a_majority_holds_up_only_its_own_messages(found, join):
+    nodes = found(ReplicatedCluster(5)).nodes
+    await_balance(nodes)
+    here, *_, first, second = nodes
+    down = {number_of(first), number_of(second)}
+    lanes = here.get("/v1/lanes")["lanes"]
+    names = [f"car{number}" for number in range(500)]
+    stuck = next(name for name in names if down <= set(lanes[lane_of(name)]["replicas"]))
+    sender, reader, *_ = (name for name in names
+                          if not down <= set(lanes[lane_of(name)]["replicas"]))
+    sleep(join, here, stuck, "stuck", 2)
+    sleep(join, here, reader, "news", 2)
+    first.kill9()
+    second.kill9()
+
+    def has_failed_over():
+        now = here.get("/v1/lanes")["lanes"]
+        return all(now[lane_of(name)]["node"] not in (None, 0, *down) for name in (sender, reader))
+
+    wait_until(lambda: has_failed_over() and here.api("GET", "/v1/health/ready")[0] == 200, 60,
+               "the failover")
+    client = join(here, V5, sender, **keep(V5))
+    waiting = client.publish_unanswered("stuck", b"1", 2)
+    client.await_ack(Kind.PUBREC, waiting)
+    client.send(ack_packet(Kind.PUBREL, waiting))
+    publish(client, "news", range(3), 2)
+    assert take(wake(join, here, reader), 3) == [0, 1, 2]
+    first.start()
+    assert client.await_kind(Kind.PUBCOMP, 60).packet_id == waiting
+    assert take(wake(join, here, stuck), 1) == [1]
+
+
 def test_the_last_node_goes_on_only_by_force(nodes, join):
     survivor, *lost = nodes
     [car] = names_on(survivor, "car")
