@@ -92,7 +92,7 @@ void ReplicaRecovery::date_streams(const std::function<StoreMillis(WallMillis)>&
 
 void ReplicaRecovery::finish(const Recovered& recovered, bool is_restored, storage::Batch& rows) {
   context.journal_committed = recovered.next_journal_number - 1;
-  for (LaneId lane = 0; lane < lanes.size(); ++lane) {
+  for (LaneId lane = 0; lane < cluster::lane_count && !lanes.empty(); ++lane) {
     if (recovered.left_behind.test(lane)) rows.append(erase_lanes({lane}).rows);
     if (!logs.is_new()) continue;
     for (const Seen& step : lanes[lane].state().seen()) {

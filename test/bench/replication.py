@@ -5,9 +5,11 @@ Prints a Markdown table. Three nodes run on loopback and share the machine's pro
 Nothing else should run. --small only shows that each part works.
 """
 import argparse
+import base64
 import concurrent.futures
 import contextlib
 import json
+import os
 import pathlib
 import signal
 import statistics
@@ -19,7 +21,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system" / 
 
 from cluster_actions import lane_of, number_of
 from narud_server import DEFAULT_SECTIONS, Server, naru_binary, wait_until
-from raw_mqtt import V5, Client, keep
+from raw_mqtt import V5, Client, Kind, connect_packet, keep, subscribe_packet
 from replicated_cluster import ReplicatedCluster, await_balance, await_green, wipe
 
 STREAM = "stream bench\n\nrule bench\nfrom bench/#\nto bench\nkey ${topic}\n"
@@ -44,34 +46,47 @@ def bench(node, *words):
     return json.loads(done.stdout)
 
 
-def sleep(node, name, topic):
-    with contextlib.closing(Client(node.port, V5)) as client:
-        client.connect(name, **keep(V5))
-        client.subscribe(topic, 1)
-        client.disconnect()
+def sleep(node, topics):
+    """Leaves an offline session for each {client id: topic}, 500 at a time."""
+    sessions = list(topics.items())
+    for first in range(0, len(sessions), 500):
+        clients = []
+        for name, topic in sessions[first:first + 500]:
+            clients.append(Client(node.port, V5))
+            clients[-1].send(connect_packet(name, V5, **keep(V5)) +
+                             subscribe_packet(1, [(topic, 1)], V5))
+        for client in clients:
+            assert [client.receive(60).kind for _ in range(2)] == [Kind.CONNACK, Kind.SUBACK]
+            client.close()
 
 
-def publish_all(node, topics, size=200):
+def publish_all(node, topics):
     """Keeps up to 100 publishes in flight."""
     with contextlib.closing(Client(node.port, V5)) as client:
         client.connect("")
         for first in range(0, len(topics), 100):
             some = topics[first:first + 100]
             for topic in some:
-                client.publish_unanswered(topic, bytes(size))
+                client.publish_unanswered(topic, bytes(200))
             assert all(client.receive(60).code < 0x80 for _ in some)
 
 
-def cpu_per_message(nodes, count):
-    """Microseconds of all nodes for each message that goes to one of 100 topics."""
-    before = sum(node.cpu_seconds() for node in nodes)
-    publishers = [subprocess.Popen([naru_binary(), "pub", "-p", str(nodes[0].port), "-t",
-                                    f"bench/{number}", "-l"], stdin=subprocess.PIPE)
-                  for number in range(100)]
-    lines = (b"x" * 200 + b"\n") * (count // 100)
+def publish_to_100_topics(node, count, size):
+    """Each topic has a publisher of its own. The payloads are random text."""
+    def publish(number):
+        lines = b"".join(base64.b64encode(os.urandom(size * 3 // 4)) + b"\n"
+                         for _ in range(count // 100))
+        subprocess.run([naru_binary(), "pub", "-p", str(node.port), "-t", f"bench/{number}", "-l"],
+                       input=lines, check=True)
+
     with concurrent.futures.ThreadPoolExecutor(100) as pool:
-        list(pool.map(lambda each: each.communicate(lines), publishers))
-    assert not any(each.returncode for each in publishers)
+        list(pool.map(publish, range(100)))
+
+
+def cpu_per_message(nodes, count):
+    """Returns the microseconds of all nodes together."""
+    before = sum(node.cpu_seconds() for node in nodes)
+    publish_to_100_topics(nodes[0], count, 200)
     return (sum(node.cpu_seconds() for node in nodes) - before) * 1e6 / count
 
 
@@ -80,9 +95,8 @@ def measure_cpu(small):
     for what, sections in ("100 offline sessions", ""), ("a stream", STREAM):
         with contextlib.closing(Server("", sections)) as single, three_nodes(sections) as nodes:
             single.start()
-            for number in range(0 if sections else 100):
-                for node in single, nodes[0]:
-                    sleep(node, f"sleeper{number}", f"bench/{number}")
+            for node in () if sections else (single, nodes[0]):
+                sleep(node, {f"sleeper{number}": f"bench/{number}" for number in range(100)})
             rounds = [(cpu_per_message([single], count), cpu_per_message(nodes, count))
                       for _ in range(3)]
         one, three = map(statistics.median, zip(*rounds, strict=True))
@@ -93,10 +107,10 @@ def measure_cpu(small):
 def seconds_until_served(node, names, begun):
     """Until each of these sessions has been resumed through this node."""
     def resume(name):
-        with contextlib.closing(Client(node.port, V5)) as client:
-            with contextlib.suppress(AssertionError):
-                client.connect(name, **keep(V5))
-                return client.connack.session_present
+        with contextlib.closing(Client(node.port, V5)) as client, \
+                contextlib.suppress(AssertionError):
+            client.connect(name, **keep(V5))
+            return client.connack.session_present
         return False
 
     for name in names:
@@ -106,11 +120,10 @@ def seconds_until_served(node, names, begun):
 
 def measure_failover(small):
     sessions = 2_000 if small else 100_000
-    with three_nodes() as nodes, concurrent.futures.ThreadPoolExecutor(16) as pool:
+    with three_nodes() as nodes:
         names = [f"car{number}" for number in range(sessions)]
-        list(pool.map(lambda name: sleep(nodes[lane_of(name) % 3], name, f"all/{lane_of(name)}"),
-                      names))
-        publish_all(nodes[0], [f"all/{lane}" for lane in range(256)] * 10)
+        sleep(nodes[0], {name: f"all/{number % 250}" for number, name in enumerate(names)})
+        publish_all(nodes[0], [f"all/{number}" for number in range(250)] * 10)
         lost, survivor = nodes[:2]
         faults = (("kill -9", lost.kill9, lost.start, "1.5 s"),
                   ("a freeze", lambda: lost.send_signal(signal.SIGSTOP),
@@ -141,7 +154,7 @@ def measure_refill(small):
         return result["ack_us_p99"] / 1000
 
     with three_nodes(STREAM) as nodes:
-        publish_all(nodes[0], [f"bench/{number}" for number in range(megabytes * 100)], 10_000)
+        publish_to_100_topics(nodes[0], megabytes * 100, 10_000)
         quiet = p99(nodes[0], 10)
         wipe(nodes[2])
         begun = time.monotonic()

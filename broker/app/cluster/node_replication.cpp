@@ -44,7 +44,7 @@ void NodeReplication::use(
 
 void NodeReplication::start(Cluster cluster, const cluster::Directory& directory) {
   cluster_ = std::move(cluster);
-  frames_.emplace(cluster_.frames);
+  frames_ = std::make_unique<FrameLinks>(cluster_.frames);
   clients_.majority_at = now();
   std::random_device device;
   const Rng rng{std::uint64_t{device()} << 32 | device()};

@@ -121,7 +121,7 @@ class NodeReplication final : public ReplicationHost, public LaneControl {
   Clients clients_;
   std::unique_ptr<ReplicaRecovery> recovery_;  // Until start().
   std::unique_ptr<Replication> core_;
-  std::optional<FrameLinks> frames_;
+  std::unique_ptr<FrameLinks> frames_;
   bool is_pump_posted_ = false;
   mutable std::mutex mutex_;
   Shared shared_;  // Guarded by mutex_.

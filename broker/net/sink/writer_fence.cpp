@@ -39,7 +39,8 @@ void WriterFence::screen(std::vector<SinkLane>& lanes) {
 
 void WriterFence::on_told() {
   if (former_marks_) {
-    claim(*std::exchange(former_marks_, {}));
+    claim(*former_marks_);
+    former_marks_.reset();
   } else if (!failure_.empty()) {
     calls_.warn(failure_);
     finish_after(Millis{static_cast<std::int64_t>(rng_.below(fence_retry_ms_max))});

@@ -37,7 +37,7 @@ std::ptrdiff_t leaders_on(const Directory& directory, MemberNumber member) {
 }  // namespace
 
 TEST_CASE("A plan gives each lane three replicas and each member its share", "[replica_plan]") {
-  const auto members = GENERATE(range<std::size_t>(3, 10));
+  const auto members = GENERATE(range<MemberNumber>(3, 10));
   Directory directory = planned(members);
   REQUIRE(is_valid(directory));
   for (LaneId lane = 0; lane < lane_count; ++lane) {
