@@ -23,6 +23,8 @@ namespace {
 
 // An epoch has the node's incarnation above this many bits, as in the epochs that a leader gives.
 constexpr unsigned epoch_counter_bits = 40;
+// How long a CONNECT waits for a replicated lane to elect a leader.
+constexpr Seconds leader_wait_max{5};
 
 std::uint16_t shard_of_client(const ShardSettings& settings, BytesView client_id) {
   if (client_id.empty()) return settings.shard;
@@ -232,12 +234,25 @@ void Handshake::attach(Connection& c, const mqtt::Connect& connect) {
     return disconnector_.reject(c, reason_of(kind), why_of(kind));
   }
   c.state = Connection::State::attaching;
-  if (settings.leader_of(c.lane) == nowhere) return attach_without_leader(c);
+  const bool has_leader = settings.leader_of(c.lane) != nowhere;
+  const bool may_wait = settings.cluster.is_replicated && !needs_no_leader(c);
+  if (!has_leader && !may_wait) return attach_without_leader(c);
   hop::Attach request = attach_of(c);
   if (connect.will) {
     request.will = encode_will(c, *connect.will, publisher_.next_origin(), context_.wall);
   }
-  context_.to_leader(c.lane).emplace_back(std::move(request));
+  if (has_leader) return void(context_.to_leader(c.lane).emplace_back(std::move(request)));
+  // LeaderChange sends the request to the next leader.
+  Connection* const older = context_.connections.find_unled(c.client_id);
+  if (older != nullptr && older->state == Connection::State::attaching) {
+    reject(*older, ReasonCode::server_busy, "a newer connection has this client id");
+  }
+  if (older == nullptr || older->is_closing()) context_.connections.add_unled(c);
+  pending_connect(c).packet.clear();
+  encode_fields(request, pending_connect(c).packet);
+  c.reading.block(ReadBlock::failover);
+  c.reading.held_until = context_.now + leader_wait_max;
+  timers_.schedule(c);
 }
 
 void Handshake::attach_without_leader(Connection& c) {
@@ -292,6 +307,9 @@ void Handshake::on_attach_refused(Connection& c, hop::AttachResult result) {
 }
 
 void Handshake::on_connect_timeout(Connection& c) {
+  if (c.reading.is_blocked_by(ReadBlock::failover)) {
+    return reject(c, ReasonCode::server_unavailable, leader_unreachable);
+  }
   if (c.state == Connection::State::attaching) return;  // Its lane will answer.
   if (c.state == Connection::State::judging) return reject(c, ReasonCode::server_busy);
   if (c.peer.refusal == ReasonCode::success) {

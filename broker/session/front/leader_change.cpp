@@ -5,12 +5,22 @@
 #include "broker/session/context/command_topic.hpp"
 #include "broker/session/context/group_identity.hpp"
 #include "broker/session/front/connection_values.hpp"
+#include "storage/base/check.hpp"
 
 namespace naru::broker {
 
 namespace {
 
 constexpr BytesView leader_moved = "the session has moved to another node; reconnect";
+
+// Handshake has kept the request of a CONNECT that found its lane without a leader.
+void send_waiting_attach(Connection& c, FrontContext& context) {
+  hop::Attach attach;
+  NARU_CHECK(decode_fields(c.handshake.pending->packet, attach));
+  c.reading.unblock(ReadBlock::failover);
+  c.reading.held_until = Instant::never();
+  context.to_leader(c.lane).emplace_back(std::move(attach));
+}
 
 }  // namespace
 
@@ -82,7 +92,7 @@ void LeaderChange::finish_lost_joins(Connection& c) {
 void LeaderChange::announce(Connection& c) {
   const FilterList& filters = c.subscriptions.filters;
   if (has_new_leader(c.lane) && Resumption::is_suspended(c)) {
-    resumption_.request(c);
+    c.is_live() ? resumption_.request(c) : send_waiting_attach(c, context_);
   } else if (has_new_leader(c.lane)) {
     c.reading.block(ReadBlock::presence);
     context_.to_leader(c.lane).emplace_back(hop::Present{attach_of(c)});

@@ -149,6 +149,17 @@ def test_a_subscriber_stays_connected_and_gets_nothing_twice(nodes, join, qos):
     assert publisher.take(30).payload == b"gone"
 
 
+def test_a_connect_waits_for_the_next_leader(nodes, join):
+    lost, here, _ = nodes
+    [car] = names_on(lost, "car")
+    number = number_of(lost)
+    sleep(join, here, car, "news")
+    lost.kill9()
+    wait_until(lambda: here.get(f"/v1/lanes?of={car}")["lanes"][0]["node"] != number, 30,
+               "the loss")
+    wake(join, here, car)
+
+
 def test_one_bridge_runs_in_the_cluster_and_moves_with_its_queue(found, start_broker, join):
     remote = start_broker()
     section = (f"connection cloud\naddress 127.0.0.1:{remote.port}\nremote_clientid depot\n"
@@ -418,7 +429,7 @@ def test_an_upgrade_under_load_turns_replication_on(found, join):
     travellers.go_on()
     await_upgradable(nodes)
     assert "the cluster is replicated" in naru(nodes[1], "cluster", "upgrade")
-    await_green(nodes)
+    await_balance(nodes)
     for node in nodes:
         node.wait_for_ports()
     travellers.go_on()
