@@ -50,7 +50,7 @@ void ClusterSimulation::tune_replica(Member& member) {
 std::string ClusterSimulation::missing_replicas() const {
   if (replicated_.joiner) return " a joining node";
   for (const auto& member : members_) {
-    const std::string node = " node " + std::to_string(member->options.member);
+    std::string node = " node " + std::to_string(member->options.member);
     if (!member->node) return node;
     const cluster::Directory& directory = member->file.directory;
     if (member->node->replication() == nullptr || directory != members_.front()->file.directory ||

@@ -45,7 +45,8 @@ void SimReplication::step() {
   // The model has one link. A replicated cluster does not use mail::Moving, so frames travel in it.
   for (auto& [to, frames] : frames_) {
     if (frames.empty() || rng_.chance(0.2)) continue;
-    for (Bytes& frame : frames) node_.send(to, encode_mail(broker::mail::Moving{std::move(frame)}));
+    for (Bytes& frame : frames)
+      node_.send(to, broker::encode_mail(broker::mail::Moving{std::move(frame)}));
     frames.clear();
   }
 }

@@ -2,7 +2,11 @@
 //
 // POST /v1/cluster/upgrade: turns replication on in a cluster that has one copy of each lane.
 #include <algorithm>
+#include <nlohmann/json.hpp>
 
+#include "broker/api/query/control.hpp"
+#include "broker/api/query/lane_control.hpp"
+#include "broker/api/query/member_facts.hpp"
 #include "broker/api/v1/routes.hpp"
 #include "broker/http/json_text.hpp"
 #include "cluster/lanes/directory.hpp"
