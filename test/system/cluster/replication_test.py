@@ -6,7 +6,7 @@ import signal
 import pytest
 
 from cluster_actions import lane_of, names_on, naru, number_of, restore
-from narud_cluster import Cluster
+from narud_cluster import Cluster, free_ports
 from narud_server import DEFAULT_SECTIONS, wait_until
 from raw_mqtt import V5, Kind, Will, ack_packet, keep, let_quiet, publish_packet
 from replicated_cluster import (
@@ -415,7 +415,10 @@ def test_two_nodes_and_a_witness_survive_the_loss_of_any_one(found, join):
 
 
 def test_an_upgrade_under_load_turns_replication_on(found, join):
-    nodes = found(Cluster(3, sections=DEFAULT_SECTIONS)).nodes
+    cluster = Cluster(3, sections=DEFAULT_SECTIONS)
+    for node, port in zip(cluster.nodes, free_ports(3), strict=True):
+        node.settings = f"listener {port} 127.0.0.1"  # Clients find it again after its restart.
+    nodes = found(cluster).nodes
     [car] = names_on(nodes[0], "car")
     sleep(join, nodes[0], car, "news")
     publish(join(nodes[1], V5), "news", range(10))
@@ -425,16 +428,18 @@ def test_an_upgrade_under_load_turns_replication_on(found, join):
     status, answer = nodes[0].api("POST", "/v1/cluster/upgrade")
     assert status == 409 and "unreachable" in answer["error"]
     nodes[2].start()
+    # Without replication, a subscription takes effect on another node only once they have met.
+    wait_until(lambda: all(node.log(10**7).count("peer known") >= count
+                           for node, count in zip(nodes, (3, 3, 4), strict=True)), 30, "the return")
     travellers = Travellers(nodes).start()
     travellers.go_on()
     await_upgradable(nodes)
     assert "the cluster is replicated" in naru(nodes[1], "cluster", "upgrade")
     await_balance(nodes)
-    for node in nodes:
-        node.wait_for_ports()
     travellers.go_on()
     wipe(nodes[0])
     travellers.go_on()
-    travellers.finish(is_replicated=True)
+    travellers.finish()
+    await_leaders(nodes[1:])
     assert take(wake(join, nodes[1], car), 10) == list(range(10))
     assert stream_numbers(nodes[2], car) == list(range(10))
