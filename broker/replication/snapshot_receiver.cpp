@@ -7,13 +7,14 @@ namespace naru::broker {
 
 void SnapshotReceiver::on(MemberNumber from, GroupId id, peer::SnapshotChunk chunk,
                           const storage::TimeShift& shift) {
-  const std::uint64_t number = chunk.transfer;
-  if (!accept(from, id, chunk)) return outbox_.add(from, id, peer::SnapshotAck{number, false});
+  if (!accept(from, id, chunk)) {
+    return outbox_.add(from, id, peer::SnapshotAck{chunk.transfer, false});
+  }
   Replica::Work& work = replicas_.touch(id).work;
   work.chunk = std::exchange(chunk.data, {});
   work.shift = shift;
-  work.on_chunk = [this, id, number] { on_written(id, number); };
-  transfers_[id] = {from, std::move(chunk)};
+  work.on_chunk = [this, id, serial = ++last_serial_] { on_written(id, serial); };
+  transfers_[id] = {from, std::move(chunk), last_serial_};
 }
 
 bool SnapshotReceiver::accept(MemberNumber from, GroupId id, const peer::SnapshotChunk& chunk) {
@@ -30,11 +31,12 @@ bool SnapshotReceiver::accept(MemberNumber from, GroupId id, const peer::Snapsho
          found->second.latest.sequence + 1 == chunk.sequence;
 }
 
-void SnapshotReceiver::on_written(GroupId id, std::uint64_t number) {
+void SnapshotReceiver::on_written(GroupId id, std::uint64_t serial) {
   const auto found = transfers_.find(id);
-  if (found == transfers_.end() || found->second.latest.transfer != number) return;
-  if (!found->second.latest.is_last) {
-    return outbox_.add(found->second.from, id, peer::SnapshotAck{number, true});
+  if (found == transfers_.end() || found->second.serial != serial) return;
+  const peer::SnapshotChunk& chunk = found->second.latest;
+  if (!chunk.is_last) {
+    return outbox_.add(found->second.from, id, peer::SnapshotAck{chunk.transfer, true});
   }
   Replica& replica = replicas_.touch(id);
   replica.is_loading = true;

@@ -29,16 +29,19 @@ class SnapshotReceiver {
   struct Transfer {
     MemberNumber from = 0;
     peer::SnapshotChunk latest;  // Without its data.
+    // Identifies `latest` here. Two leaders can give their transfers the same number.
+    std::uint64_t serial = 0;
   };
 
   bool accept(MemberNumber from, GroupId id, const peer::SnapshotChunk& chunk);
-  void on_written(GroupId id, std::uint64_t number);
+  void on_written(GroupId id, std::uint64_t serial);
   void on_loaded(GroupId id, bool is_loaded);
 
   ReplicationHost& host_;
   ReplicaSet& replicas_;
   FrameOutbox& outbox_;
   std::map<GroupId, Transfer> transfers_;
+  std::uint64_t last_serial_ = 0;
 };
 
 }  // namespace naru::broker
