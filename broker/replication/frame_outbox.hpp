@@ -6,6 +6,7 @@
 #pragma once
 
 #include <map>
+#include <utility>
 
 #include "broker/replication/peer_messages.hpp"
 #include "broker/replication/replication_host.hpp"
@@ -19,7 +20,7 @@ class FrameOutbox {
 
   void add(MemberNumber to, GroupId group, const peer::Message& message) {
     peer::Frame& frame = frames_[to];
-    frame.add(group, message);
+    frame.add(group, message, scratch_);
     if (frame.messages.bytes().size() >= frame_bytes) send(to, frame);
   }
 
@@ -36,13 +37,19 @@ class FrameOutbox {
   void send(MemberNumber to, peer::Frame& frame) {
     frame.sent_at = host_.store_now();
     Bytes bytes;
+    bytes.reserve(frame.messages.bytes().size() + 2 * ByteWriter::leb_bytes_max);
     encode_fields(frame, bytes);
     frame.messages.clear();
+    if (bytes.size() > 8 * frame_bytes) {  // Their capacity would stay for ever.
+      std::exchange(frame.messages, {});
+      Bytes{}.swap(scratch_);
+    }
     host_.send_frame(to, std::move(bytes));
   }
 
   ReplicationHost& host_;
   std::map<MemberNumber, peer::Frame> frames_;
+  Bytes scratch_;
 };
 
 }  // namespace naru::broker

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/mqtt/topics.hpp"
+#include "broker/replication/timed_blocks.hpp"
 #include "broker/session/context/planted_fault.hpp"
 #include "broker/session/leader/lane_loading.hpp"
 #include "storage/tables/schema.hpp"
@@ -15,8 +16,8 @@ namespace {
 using Change = HorizonChange::Kind;
 
 // Returns null if the record has no place for a message.
-const SharedBytes* carried_message(const storage::Body& body) {
-  const auto find = []<class Kind>(const Kind& each) -> const SharedBytes* {
+SharedBytes* carried_message(storage::Body& body) {
+  const auto find = []<class Kind>(Kind& each) -> SharedBytes* {
     if constexpr (std::is_same_v<Kind, storage::StreamAppended>) {
       return &each.row.message;
     } else if constexpr (requires { each.message; }) {
@@ -62,12 +63,11 @@ std::uint64_t LaneReplica::oldest_journal_number() const {
 // ---- preparing ---------------------------------------------------------------------------------
 
 bool LaneReplica::prepare_entry(BytesView data, StoreMillis proposed_at) {
-  LaneEntry entry;
-  if (!decode_fields(data, entry)) return false;
+  TimedBlocks entry{data};
   // The entry may be older than this node's store time, so the shift names a later moment.
   const StoreMillis later = static_cast<std::int64_t>(proposed_at) < 1 ? 1 - proposed_at : 0;
-  const storage::TimeShift shift{entry.proposed_at + later, proposed_at + later};
-  return entry.records.each([&](BytesView record) { return prepare_record(record, shift); });
+  const storage::TimeShift shift{entry.time() + later, proposed_at + later};
+  return entry.each([&](BytesView record) { return prepare_record(record, shift); });
 }
 
 bool LaneReplica::prepare_chunk(BytesView bytes, const storage::TimeShift& shift) {
@@ -87,10 +87,11 @@ bool LaneReplica::prepare_record(BytesView bytes, const storage::TimeShift& shif
   Prepared next;
   if (!storage::decode_record(bytes, next.record) || next.record.head.lane != lane()) return false;
   storage::shift_times(next.record, shift);
-  const storage::Body& body = next.record.body;
-  if (const SharedBytes* const message = carried_message(body)) {
+  storage::Body& body = next.record.body;
+  if (SharedBytes* const message = carried_message(body)) {
     if (*message) next.message = storage::Message::decode(**message);
     if (!next.message) return false;
+    *message = storage::Message::encoded_of(next.message);  // Frees the copy while it is cached.
     const storage::MessageView& view = next.message->view();
     const auto* const queued = std::get_if<storage::Enqueued>(&body);
     const auto* const appended = std::get_if<storage::StreamAppended>(&body);

@@ -62,6 +62,20 @@ OriginRow OriginRow::of(const Seen& step) {
           step.owed_by};
 }
 
+// As storage::encode_row(), in a buffer that does not have to grow.
+Bytes encode_block(const LogBlock& block) {
+  std::size_t bytes = 0;
+  for (const GroupSave& save : block.saves) {
+    bytes += sizeof save;
+    for (const cluster::raft::Entry& entry : save.raft.entries) bytes += entry.bytes();
+  }
+  Bytes row = storage::encode_row(LogBlock{});
+  row.resize(1);  // The row's version.
+  row.reserve(bytes);
+  encode_fields(block, row);
+  return row;
+}
+
 Bytes block_key(std::uint64_t number) {
   Bytes key{'b'};
   ByteWriter{key}.u64(number);

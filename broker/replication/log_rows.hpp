@@ -75,6 +75,7 @@ struct ArrivalsRow {
 
 inline constexpr BytesView directory_key = "d";
 inline constexpr BytesView witness_key = "w";
+Bytes encode_block(const LogBlock& block);
 Bytes block_key(std::uint64_t number);
 Bytes arrivals_key(LaneId lane);
 Bytes origin_prefix(LaneId lane);

@@ -10,11 +10,11 @@ namespace naru::broker {
 
 namespace peer {
 
-void Frame::add(cluster::GroupId group, const Message& message) {
-  Bytes bytes;
-  ByteWriter{bytes}.u16(group);
-  encode_variant(message, bytes);
-  messages.add(bytes);
+void Frame::add(cluster::GroupId group, const Message& message, Bytes& scratch) {
+  scratch.clear();
+  ByteWriter{scratch}.u16(group);
+  encode_variant(message, scratch);
+  messages.add(scratch);
 }
 
 bool decode_message(BytesView bytes, cluster::GroupId& group, Message& message) {

@@ -96,7 +96,8 @@ struct Frame {
   StoreMillis sent_at = 0;
   Blocks messages;
 
-  void add(cluster::GroupId group, const Message& message);
+  // `scratch` is overwritten. Reusing it saves an allocation for each message.
+  void add(cluster::GroupId group, const Message& message, Bytes& scratch);
 
   template <class Archive>
   void fields(Archive& a) {

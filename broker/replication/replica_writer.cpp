@@ -37,7 +37,7 @@ Duration ReplicaWriter::waited() const { return write_ ? host_.now() - write_->s
 void ReplicaWriter::write() {
   if (write_ || marked_.empty()) return;
   is_marked_.reset();
-  Write next{{}, {}, host_.now()};
+  Write next{{}, {}, {}, host_.now()};
   LogBlock block;
   std::size_t budget = applied_bytes_max;
   for (const GroupId id : std::exchange(marked_, {})) {
@@ -53,13 +53,14 @@ void ReplicaWriter::write() {
   const bool is_mostly_obsolete = block_bytes_ > 2 * log_bytes_ + settings_.log_bytes / 32;
   if (is_mostly_obsolete) {
     add_checkpoint(block);
-    next.block.erase_range(storage::Family::log, block_key(first_block_), block_key(next_block_));
+    next.erasures.erase_range(storage::Family::log, block_key(first_block_),
+                              block_key(next_block_));
     first_block_ = next_block_;
     block_bytes_ = 0;
   }
-  const Bytes value = storage::encode_row(block);
-  block_bytes_ += value.size();
-  next.block.put(storage::Family::log, block_key(next_block_++), value);
+  next.block = encode_block(block);
+  block_bytes_ += next.block.size();
+  ++next_block_;
   submit(write_.emplace(std::move(next)), false);
 }
 
@@ -129,14 +130,16 @@ void ReplicaWriter::add_checkpoint(LogBlock& block) {
 
 void ReplicaWriter::submit(Write& write, bool resumes) {
   std::vector<storage::CommitUnit> units;
+  units.reserve(last_units_ + last_units_ / 4);
   for (Part& part : write.parts) {
     const std::size_t before = units.size();
     if (part.has_rows) replicas_[part.id].machine.write(units);
     part.units = units.size() - before;
   }
   for (storage::CommitUnit& unit : units) unit.joins_next = true;
-  units.emplace_back().rows = write.block;
-  write.units = units.size();
+  units.emplace_back().rows = write.erasures;
+  units.back().rows.put(storage::Family::log, block_key(next_block_ - 1), write.block);
+  last_units_ = write.units = units.size();
   write.has_failed = false;
   host_.submit(std::move(units), resumes);
 }

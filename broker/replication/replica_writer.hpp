@@ -48,7 +48,8 @@ class ReplicaWriter {
   };
   struct Write {
     std::vector<Part> parts;
-    storage::Batch block;
+    Bytes block;              // Its number is the last one given.
+    storage::Batch erasures;  // Of obsolete blocks.
     Instant since;
     std::size_t units = 0;
     bool has_failed = false;
@@ -68,8 +69,9 @@ class ReplicaWriter {
   std::bitset<cluster::group_count> is_marked_;
   std::optional<Write> write_;
   std::uint64_t first_block_, next_block_;
-  std::size_t block_bytes_;    // Of the stored blocks.
-  std::size_t log_bytes_ = 0;  // Of the entries in memory, as of the last tick.
+  std::size_t block_bytes_;     // Of the stored blocks.
+  std::size_t last_units_ = 0;  // Of the previous write; the next is likely to have as many.
+  std::size_t log_bytes_ = 0;   // Of the entries in memory, as of the last tick.
 };
 
 }  // namespace naru::broker

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/replication/timed_blocks.hpp"
 #include "cluster/lanes/replica_plan.hpp"
 #include "storage/base/tagged.hpp"
 
@@ -80,11 +81,10 @@ void Replication::rank_replicas() {
 // ---- other nodes -------------------------------------------------------------------------------
 
 bool Replication::on_frame(MemberNumber from, BytesView bytes) {
-  peer::Frame frame;
-  if (!decode_fields(bytes, frame)) return false;
-  const storage::TimeShift shift{frame.sent_at,
-                                 clocks_[from].when(frame.sent_at, host().store_now())};
-  return frame.messages.each([&](BytesView encoded) {
+  TimedBlocks frame{bytes};
+  const storage::TimeShift shift{frame.time(),
+                                 clocks_[from].when(frame.time(), host().store_now())};
+  return frame.each([&](BytesView encoded) {
     GroupId id = 0;
     peer::Message message;
     if (!peer::decode_message(encoded, id, message)) return false;
@@ -156,6 +156,7 @@ void Replication::propose(std::vector<LaneProposal> proposals) {
       continue;
     }
     auto data = std::make_shared<Bytes>();
+    data->reserve(each.records.bytes().size() + 2 * ByteWriter::leb_bytes_max);
     encode_fields(LaneEntry{now, std::move(each.records)}, *data);
     group.propose(std::move(data), now);
   }

@@ -80,7 +80,8 @@ rocksdb::ColumnFamilyOptions family_options(const RocksOptions& options, const S
   // With dynamic levels, the default of newer RocksDB releases, files skip level 1 and so are
   // never rewritten on their way there.
   cf.level_compaction_dynamic_level_bytes = false;
-  cf.compression = best_compression();
+  // Raft's blocks are erased within seconds.
+  cf.compression = family == Family::log ? rocksdb::kNoCompression : best_compression();
   // Most tables of the journal are dropped whole, and the others swept.
   if (family != Family::journal) cf.sst_partitioner_factory = make_first_level_rewriter();
 

@@ -8,6 +8,7 @@
 
 #include "broker/replication/log_rows.hpp"
 #include "broker/replication/peer_messages.hpp"
+#include "broker/replication/timed_blocks.hpp"
 #include "storage/base/check.hpp"
 #include "storage/kv/mem_kv.hpp"
 
@@ -15,9 +16,7 @@ namespace naru::broker {
 namespace {
 
 void as_frame(BytesView bytes) {
-  peer::Frame frame;
-  if (!decode_fields(bytes, frame)) return;
-  frame.messages.each([](BytesView encoded) {
+  TimedBlocks{bytes}.each([](BytesView encoded) {
     cluster::GroupId group = 0;
     peer::Message message;
     if (!peer::decode_message(encoded, group, message)) return false;

@@ -60,7 +60,8 @@ TEST_CASE("Replication messages and log rows keep their bytes", "[replication][g
   REQUIRE(messages.size() == std::variant_size_v<peer::Message>);
   for (const peer::Message& message : messages) {
     peer::Frame frame{70'000, {}};
-    frame.add(200, message);
+    Bytes scratch;
+    frame.add(200, message, scratch);
     Bytes bytes;
     encode_fields(frame, bytes);
     golden.compare("frame " + std::to_string(message.index()), bytes);
