@@ -1,10 +1,11 @@
 // broker/session/publish/lane_relay.cpp
 #include "broker/session/publish/lane_relay.hpp"
-#include "broker/session/context/planted_fault.hpp"
 
 #include <algorithm>
 #include <boost/container/small_vector.hpp>
 #include <utility>
+
+#include "broker/session/context/planted_fault.hpp"
 
 namespace naru::broker {
 namespace {
@@ -97,13 +98,52 @@ void LaneRelay::transmit(LaneId lane, Entry& entry) {
   std::visit(send_copy, entry.part);
 }
 
+LaneRelay::Lane& LaneRelay::lane_of_number(std::uint64_t number) {
+  return lanes_[(number >> relay_lane_shift) % cluster::lane_count];
+}
+
+std::ranges::subrange<std::deque<LaneRelay::Entry>::iterator> LaneRelay::entries_from(
+    std::uint64_t number) {
+  if (lanes_.empty() || lane_of_number(number).leader == nowhere) return {};
+  std::deque<Entry>& entries = lane_of_number(number).entries;
+  const auto entry = std::ranges::lower_bound(entries, number, {}, &Entry::number);
+  if (entry == entries.end() || entry->number != number || entry->open == 0) return {};
+  return {entry, entries.end()};
+}
+
+std::vector<std::uint64_t> LaneRelay::doom_later(std::uint64_t number,
+                                                 const PublisherId& publisher) {
+  std::vector<std::uint64_t> doomed;
+  const auto entries = entries_from(number);
+  if (entries.empty() || entries.front().is_doomed) return doomed;
+  for (Entry& entry : entries) {
+    const auto is_its = [&](const auto& part) { return part.reply.publisher == publisher; };
+    if (entry.open == 0 || !std::visit(is_its, entry.part)) continue;
+    entry.is_doomed = true;
+    doomed.push_back(entry.open);
+  }
+  return doomed;
+}
+
+std::vector<std::uint64_t> LaneRelay::drop_doomed() {
+  std::vector<std::uint64_t> dropped;
+  for (LaneId id = 0; id < lanes_.size(); ++id) {
+    if (lanes_[id].leader == settings_.leader_of(id)) continue;
+    for (Entry& entry : lanes_[id].entries) {
+      if (!entry.is_doomed || entry.open == 0) continue;
+      dropped.push_back(std::exchange(entry.open, 0));
+      --size_;
+    }
+    std::erase_if(lanes_[id].entries, [](const Entry& entry) { return entry.open == 0; });
+  }
+  return dropped;
+}
+
 std::uint64_t LaneRelay::take_answer(std::uint64_t number) {
-  if (lanes_.empty()) return 0;
-  Lane& lane = lanes_[(number >> relay_lane_shift) % cluster::lane_count];
-  if (lane.leader == nowhere) return 0;
-  const auto entry = std::ranges::lower_bound(lane.entries, number, {}, &Entry::number);
-  if (entry == lane.entries.end() || entry->number != number || entry->open == 0) return 0;
-  const std::uint64_t open = std::exchange(entry->open, 0);
+  const auto entries = entries_from(number);
+  if (entries.empty()) return 0;
+  const std::uint64_t open = std::exchange(entries.front().open, 0);
+  Lane& lane = lane_of_number(number);
   --size_;
   while (!lane.entries.empty() && lane.entries.front().open == 0) lane.entries.pop_front();
   return open;

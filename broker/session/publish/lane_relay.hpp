@@ -13,6 +13,7 @@
 #include <deque>
 #include <functional>
 #include <optional>
+#include <ranges>
 #include <span>
 #include <variant>
 #include <vector>
@@ -43,8 +44,14 @@ class LaneRelay {
   static bool is_its_number(std::uint64_t number) { return number >> 63 != 0; }
   // Ends the part that was sent under this number. Returns the number of its open publish, or 0.
   std::uint64_t take_answer(std::uint64_t number);
+  // The leader has rejected that part, and so will reject the publisher's later parts for the lane.
+  // The next leader would accept them, out of order, so they are never resent. Returns their open
+  // publishes. Call before take_answer().
+  std::vector<std::uint64_t> doom_later(std::uint64_t number, const PublisherId& publisher);
+  // Ends the doomed parts of lanes whose leader has changed, and returns their open publishes.
+  std::vector<std::uint64_t> drop_doomed();
 
-  // Call after each change of the view.
+  // Call after each change of the view, and after drop_doomed().
   void follow_leaders();
   // Returns true if a lane that has parts is unavailable.
   bool on_time(StoreMillis now);
@@ -61,6 +68,7 @@ class LaneRelay {
     std::uint64_t number = 0;  // Of the latest attempt; 0 if it has never been sent.
     std::uint64_t open = 0;    // 0 once it is answered.
     Part part;
+    bool is_doomed = false;  // See doom_later().
   };
   struct Lane {
     Place leader = nowhere;
@@ -71,6 +79,9 @@ class LaneRelay {
   };
 
   Entry& add(LaneId lane, Part part);
+  // Returns the lane's unanswered entry with this number and those after it, or nothing.
+  std::ranges::subrange<std::deque<Entry>::iterator> entries_from(std::uint64_t number);
+  Lane& lane_of_number(std::uint64_t number);
   std::uint64_t next_number(LaneId lane);
   void transmit(LaneId lane, Entry& entry);
 

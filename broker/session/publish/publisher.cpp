@@ -395,6 +395,11 @@ Publisher::Open* Publisher::find_open(std::uint64_t number) {
 
 void Publisher::on(const hop::Committed& committed, LiveSink& live) {
   const bool is_relayed = LaneRelay::is_its_number(committed.number);
+  if (is_relayed && committed.failure != 0 && committed.publisher.owner != 0) {
+    for (const std::uint64_t later : relay_.doom_later(committed.number, committed.publisher)) {
+      miss(*find_open(later));
+    }
+  }
   Open* const open =
       find_open(is_relayed ? relay_.take_answer(committed.number) : committed.number);
   if (open == nullptr) return;

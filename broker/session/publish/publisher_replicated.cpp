@@ -126,7 +126,11 @@ void Publisher::follow_leaders(const ClusterView& before, LiveSink& live) {
     };
     for (const std::uint64_t open : relay_.drop(is_orphaned)) settle(*find_open(open), live);
   }
+  const std::vector<std::uint64_t> doomed = relay_.drop_doomed();
   relay_.follow_leaders();
+  for (const std::uint64_t number : doomed) {
+    output_.hops[settings_.place()].emplace_back(hop::Refused{number});
+  }
 }
 
 void Publisher::fail_unavailable(StoreMillis now) {
