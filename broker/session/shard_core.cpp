@@ -270,6 +270,7 @@ void ShardCore::let_in() {
 void ShardCore::on_far_hop(Hop& hop, MemberNumber sender) {
   // It gets no answer: its sender loses the lane, or sends it again on a new link.
   if (is_from_deposed_leader(hop, sender, settings_.cluster)) return;
+  if (front_.resumption().is_stale_answer(hop, sender)) return;
   if (is_for_shard(hop, settings_)) return dispatch(hop);
   if (!settings_.cluster.is_replicated) ++counters_.misdirected;
   lanes_.handover().refuse(hop);

@@ -31,6 +31,8 @@ struct Connection {
   bool is_closing() const { return state == State::closing; }
   bool is_v5() const { return version == mqtt::Version::v5; }
   bool is_persistent() const { return session != 0; }
+  // Returns true while it waits for the next leader of its lane; see Resumption.
+  bool is_suspended() const { return reading.is_blocked_by(ReadBlock::failover); }
 
   // The fields that every message touches come first, to share cache lines.
   ConnectionId id = 0;

@@ -20,6 +20,7 @@
 #include "broker/session/front/grants.hpp"
 #include "broker/session/front/send_window.hpp"
 #include "broker/session/front/throttle.hpp"
+#include "broker/session/front/unanswered_requests.hpp"
 #include "broker/session/front/waiting_messages.hpp"
 #include "broker/session/front/written_deliveries.hpp"
 #include "storage/base/clock.hpp"
@@ -120,8 +121,9 @@ struct InboundState {
   LazyMap<mqtt::PacketId, UnreleasedMessage> unreleased;
   std::uint64_t unreleased_bytes = 0;
   std::uint16_t repeats = 0;    // Retransmissions of a publish in `storing`; each awaits a PUBREC.
-  std::uint32_t releases = 0;   // PUBRELs that the lane has not answered.
   std::uint16_t open_qos2 = 0;  // Accepted QoS 2 publishes that have no PUBCOMP yet.
+  // Of a persistent session in a replicated cluster. Subscriptions uses it too.
+  std::unique_ptr<UnansweredRequests> unanswered;
 };
 
 // A SUBSCRIBE whose SUBACK waits until its groups have registered the new member.
@@ -155,6 +157,7 @@ struct PendingConnect {
   Bytes scram_user;     // The user that the client claims to be, not yet authenticated.
   Bytes scram_final;    // The server's final SCRAM message, which goes into the CONNACK.
   Admission admission;  // Kept while acl_http_url is asked about the will.
+  hop::Attach attach;   // Kept while a replicated lane has no leader for it.
 };
 
 // Belongs to Handshake: what CONNECT requested and CONNACK granted.

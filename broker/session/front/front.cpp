@@ -180,7 +180,7 @@ void Front::on_deadline(Connection& c) {
   if (c.access.expires_at() != 0 && context_.wall >= c.access.expires_at()) {
     context_.report_denial(c, Denial::Kind::connect, {}, "JWT has expired");
     disconnector_.disconnect(c, ReasonCode::not_authorized, "the token has expired");
-  } else if (c.reading.held_until <= context_.now && Resumption::is_suspended(c)) {
+  } else if (c.reading.held_until <= context_.now && c.is_suspended()) {
     disconnector_.disconnect(c, ReasonCode::server_busy, leader_unreachable);
   } else if (c.reading.held_until <= context_.now) {
     disconnector_.disconnect(c, ReasonCode::quota_exceeded);

@@ -1,5 +1,7 @@
 #include "broker/session/front/front_context.hpp"
 
+#include "broker/session/context/command_topic.hpp"
+
 namespace naru::broker {
 
 namespace {
@@ -9,6 +11,13 @@ Denial denial_of(const Connection& c, Denial::Kind kind, BytesView topic, BytesV
 }
 
 }  // namespace
+
+void FrontContext::offer_commands(const Connection& c) {
+  const Bytes own_commands = command_topic(settings.command_prefix, c.client_id, "x");
+  if (!c.is_persistent() && any_brings_command(c.subscriptions.filters, own_commands)) {
+    to_leader(c.lane).emplace_back(hop::CommandOffer{c.client_id, c.id});
+  }
+}
 
 void FrontContext::report_denial(const Connection& c, Denial::Kind kind, BytesView topic,
                                  BytesView why) {

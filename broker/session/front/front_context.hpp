@@ -34,6 +34,14 @@ struct FrontContext {
     output.dirty.push_back(c.id);
   }
   HopBatches::Batch& to_leader(LaneId lane) { return output.hops[settings.leader_of(lane)]; }
+  // Returns null unless the session's lane is replicated. REQUIRES: c.is_persistent().
+  UnansweredRequests* unanswered(Connection& c) const {
+    if (!settings.cluster.is_replicated) return nullptr;
+    if (!c.inbound.unanswered) c.inbound.unanswered = std::make_unique<UnansweredRequests>();
+    return c.inbound.unanswered.get();
+  }
+  // Lets the lane send commands to a clean session that subscribes to its own.
+  void offer_commands(const Connection& c);
   // Counts a denial and logs it, subject to the rate limit of Denials.
   void report_denial(const Connection& c, Denial::Kind kind, BytesView topic, BytesView why);
   // Counts and logs that an accepted client has lost its access, whatever was logged before.

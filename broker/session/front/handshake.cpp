@@ -242,14 +242,13 @@ void Handshake::attach(Connection& c, const mqtt::Connect& connect) {
     request.will = encode_will(c, *connect.will, publisher_.next_origin(), context_.wall);
   }
   if (has_leader) return void(context_.to_leader(c.lane).emplace_back(std::move(request)));
-  // LeaderChange sends the request to the next leader.
+  // Resumption sends the request to the next leader.
   Connection* const older = context_.connections.find_unled(c.client_id);
   if (older != nullptr && older->state == Connection::State::attaching) {
     reject(*older, ReasonCode::server_busy, "a newer connection has this client id");
   }
   if (older == nullptr || older->is_closing()) context_.connections.add_unled(c);
-  pending_connect(c).packet.clear();
-  encode_fields(request, pending_connect(c).packet);
+  pending_connect(c).attach = std::move(request);
   c.reading.block(ReadBlock::failover);
   c.reading.held_until = context_.now + leader_wait_max;
   timers_.schedule(c);
@@ -307,7 +306,7 @@ void Handshake::on_attach_refused(Connection& c, hop::AttachResult result) {
 }
 
 void Handshake::on_connect_timeout(Connection& c) {
-  if (c.reading.is_blocked_by(ReadBlock::failover)) {
+  if (c.is_suspended()) {
     return reject(c, ReasonCode::server_unavailable, leader_unreachable);
   }
   if (c.state == Connection::State::attaching) return;  // Its lane will answer.

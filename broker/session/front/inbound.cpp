@@ -212,24 +212,25 @@ void Inbound::store_until_release(Connection& c, mqtt::PacketId id, const Messag
   }
   state.storing[id] = position;
   const Carried message{storage::Message::make(view)};
-  HopBatches::Batch& hops = context_.to_leader(c.lane);
-  if (due_at != 0) {
-    hops.emplace_back(hop::PublishLater{c.lane, c.id, c.session, id, due_at, message, {}});
-    return;
-  }
+  UnansweredRequests* const unanswered = context_.unanswered(c);
+  const auto send = [&, &hops = context_.to_leader(c.lane)](auto request) {
+    if (unanswered != nullptr) unanswered->add_publish(id, request);
+    hops.emplace_back(std::move(request));
+  };
+  if (due_at != 0) return send(hop::PublishLater{c.lane, c.id, c.session, id, due_at, message, {}});
   // A command's state is a record of the same lane. The message follows it and is stored too, so
   // PUBREC means that both are on disk.
   auto reply = parse_command_reply(c, context_.settings.command_prefix, view.topic, view.payload);
   // In a replicated cluster the session outlives its leader's memory.
   const bool is_durable =
       reply || context_.settings.cluster.is_replicated || publisher_.has_durable_target(view);
-  if (reply) hops.emplace_back(std::move(*reply));
-  hops.emplace_back(hop::Receive{c.lane, c.id, c.session, id, is_durable, message});
+  if (reply) send(std::move(*reply));
+  send(hop::Receive{c.lane, c.id, c.session, id, is_durable, message});
 }
 
 void Inbound::on(const hop::Received& received) {
   Connection* const c = context_.connections.find(received.connection);
-  if (c == nullptr || c->is_closing()) return;
+  if (c == nullptr || c->is_closing() || c->is_suspended()) return;
   InboundState& state = c->inbound;
   const auto storing = state.storing.find(received.packet_id);
   if (storing == state.storing.end()) return;
@@ -243,6 +244,7 @@ void Inbound::on(const hop::Received& received) {
   }
   const std::uint64_t position = storing->second;
   state.storing.erase(storing);
+  if (state.unanswered) state.unanswered->finish_publish(received.packet_id);
   if (is_taken) ++state.open_qos2;
   const ReasonCode reason = is_taken ? ReasonCode::success : ReasonCode::quota_exceeded;
   const AckText text = is_over_quota ? AckText::unreleased : AckText::not_stored;
@@ -255,8 +257,9 @@ void Inbound::on(const hop::Received& received) {
 
 bool Inbound::on_pubrel(Connection& c, mqtt::PacketId id) {
   if (c.is_persistent()) {
-    ++c.inbound.releases;
-    context_.to_leader(c.lane).emplace_back(hop::Release{c.lane, c.id, c.session, id});
+    const hop::Release release{c.lane, c.id, c.session, id};
+    if (auto* const unanswered = context_.unanswered(c)) unanswered->add_release(release);
+    context_.to_leader(c.lane).emplace_back(release);
     return true;
   }
   InboundState& state = c.inbound;
@@ -287,11 +290,13 @@ bool Inbound::on_pubrel(Connection& c, mqtt::PacketId id) {
 
 void Inbound::on(const hop::Completed& completed) {
   Connection* const c = context_.connections.find(completed.connection);
-  if (c == nullptr) return;
-  if (c->inbound.releases > 0) --c->inbound.releases;
-  if (completed.known && c->inbound.open_qos2 > 0) --c->inbound.open_qos2;
+  if (c == nullptr || c->is_suspended()) return;
+  InboundState& state = c->inbound;
+  const bool was_resent = state.unanswered && state.unanswered->finish_release(completed.packet_id);
+  const bool is_known = completed.known || was_resent;
+  if (is_known && state.open_qos2 > 0) --state.open_qos2;
   write_ack(*c, {completed.packet_id, PacketType::pubcomp,
-                 completed.known ? ReasonCode::success : ReasonCode::packet_identifier_not_found});
+                 is_known ? ReasonCode::success : ReasonCode::packet_identifier_not_found});
   context_.mark_dirty(*c);
 }
 

@@ -2,25 +2,14 @@
 
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/context/bridge_lock_id.hpp"
-#include "broker/session/context/command_topic.hpp"
 #include "broker/session/context/group_identity.hpp"
 #include "broker/session/front/connection_values.hpp"
-#include "storage/base/check.hpp"
 
 namespace naru::broker {
 
 namespace {
 
 constexpr BytesView leader_moved = "the session has moved to another node; reconnect";
-
-// Handshake has kept the request of a CONNECT that found its lane without a leader.
-void send_waiting_attach(Connection& c, FrontContext& context) {
-  hop::Attach attach;
-  NARU_CHECK(decode_fields(c.handshake.pending->packet, attach));
-  c.reading.unblock(ReadBlock::failover);
-  c.reading.held_until = Instant::never();
-  context.to_leader(c.lane).emplace_back(std::move(attach));
-}
 
 }  // namespace
 
@@ -29,7 +18,9 @@ void LeaderChange::apply() {
   context_.connections.clear_unled();
   for (const auto& connection : context_.connections) {
     Connection& c = *connection;
-    if (settings.cluster.can_publish() && c.subscriptions.pending_subscribes == 0) {
+    const bool has_started = before_.is_starting && !settings.cluster.is_starting;
+    if (has_started ||
+        (settings.cluster.can_publish() && c.subscriptions.pending_subscribes == 0)) {
       c.reading.unblock(ReadBlock::packet_order);
     }
     if (!c.is_accepted()) continue;
@@ -90,18 +81,14 @@ void LeaderChange::finish_lost_joins(Connection& c) {
 
 // Reports the connection to the new leaders of its lane and of its groups.
 void LeaderChange::announce(Connection& c) {
-  const FilterList& filters = c.subscriptions.filters;
-  if (has_new_leader(c.lane) && Resumption::is_suspended(c)) {
-    c.is_live() ? resumption_.request(c) : send_waiting_attach(c, context_);
+  if (has_new_leader(c.lane) && c.is_suspended()) {
+    resumption_.request(c);
   } else if (has_new_leader(c.lane)) {
     c.reading.block(ReadBlock::presence);
     context_.to_leader(c.lane).emplace_back(hop::Present{attach_of(c)});
-    const Bytes own_commands = command_topic(context_.settings.command_prefix, c.client_id, "x");
-    if (!c.is_persistent() && any_brings_command(filters, own_commands)) {
-      context_.to_leader(c.lane).emplace_back(hop::CommandOffer{c.client_id, c.id});
-    }
+    context_.offer_commands(c);
   }
-  for (const FilterView& row : filters) {
+  for (const FilterView& row : c.subscriptions.filters) {
     if (mqtt::is_shared(row.filter) && has_new_leader(lane_of_group(row.filter))) {
       subscriptions_.announce_member(c, MemberState::connected, row.row());
     }

@@ -223,7 +223,7 @@ void Outbound::on(hop::QueueDeliver& deliver) {
 
 void Outbound::on(const hop::QueueRelease& release) {
   Connection* const c = context_.find_live(release.connection);
-  if (c == nullptr || c->reading.is_blocked_by(ReadBlock::failover)) return;
+  if (c == nullptr || c->is_suspended()) return;
   if (c->outbound.written) {
     c->outbound.written->advance(release.packet_id, WrittenDeliveries::Stage::released);
   }

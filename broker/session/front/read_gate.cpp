@@ -31,9 +31,11 @@ bool begins_with_ack(BytesView input, const OutboundState& outbound) {
 
 // Returns true if the packet would be acknowledged before the other nodes' subscriptions are
 // known, or if this process has stalled and the client may have published newer messages elsewhere.
+// A SUBSCRIBE waits until the other nodes can learn of it.
 bool must_wait_for_cluster(const ClusterView& cluster, const mqtt::Frame& frame) {
   if (cluster.can_publish()) return false;
   const PacketType type = mqtt::type_of(frame);
+  if (type == PacketType::subscribe) return cluster.is_starting;
   const bool is_acknowledged = (frame.first_byte & 6) != 0;
   return type == PacketType::pubrel ||
          (type == PacketType::publish && (is_acknowledged || cluster.is_late));

@@ -4,19 +4,14 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/session/context/command_topic.hpp"
+#include "broker/session/context/planted_fault.hpp"
 #include "broker/session/front/connection_values.hpp"
 
 namespace naru::broker {
 
 bool Resumption::suspend(Connection& c) {
-  if (is_suspended(c)) return true;
-  const bool awaits_leader =
-      c.is_persistent() &&
-      (!c.inbound.storing.empty() || c.inbound.releases != 0 ||
-       c.subscriptions.pending_subscribes != 0 || c.subscriptions.pending_unsubscribes != 0);
-  if (!context_.settings.cluster.is_replicated || awaits_leader ||
-      c.reading.is_blocked_by(ReadBlock::disk_full)) {
+  if (c.is_suspended()) return true;
+  if (!context_.settings.cluster.is_replicated || c.reading.is_blocked_by(ReadBlock::disk_full)) {
     return false;
   }
   c.reading.block(ReadBlock::failover);
@@ -33,7 +28,13 @@ void Resumption::watch_bridge_lock(Connection& c) {
   timers_.schedule(c);
 }
 
-void Resumption::request(const Connection& c) {
+void Resumption::request(Connection& c) {
+  if (!c.is_live()) {
+    c.reading.unblock(ReadBlock::failover);
+    c.reading.held_until = Instant::never();
+    context_.to_leader(c.lane).emplace_back(std::exchange(c.handshake.pending->attach, {}));
+    return;
+  }
   hop::Resume resume{attach_of(c), c.epoch, c.handshake.has_will, 0, {}};
   if (c.outbound.written) {
     resume.written_through = c.outbound.written->through();
@@ -44,21 +45,32 @@ void Resumption::request(const Connection& c) {
 
 void Resumption::on(const hop::Resumed& resumed) {
   Connection* const c = context_.find_live(resumed.connection);
-  if (c == nullptr || !is_suspended(*c) || context_.settings.leader_of(c->lane) != resumed.leader) {
+  if (c == nullptr || !c->is_suspended() ||
+      context_.settings.leader_of(c->lane) != resumed.leader) {
     return;
   }
   c->reading.unblock(ReadBlock::failover);
   c->reading.last_received = context_.now;
   if (!c->reading.is_blocked_by(ReadBlock::disk_full)) c->reading.held_until = Instant::never();
   timers_.schedule(*c);
-  if (c->is_persistent()) {
-    if (c->access.asks_service) authorizer_.review(*c);  // The last review may be unanswered.
-    return;
+  context_.offer_commands(*c);
+  if (c->inbound.unanswered && context_.settings.planted != PlantedFault::drop_requests) {
+    HopBatches::Batch& hops = context_.to_leader(c->lane);
+    for (Hop& each : c->inbound.unanswered->resend()) hops.push_back(std::move(each));
   }
-  const Bytes own_commands = command_topic(context_.settings.command_prefix, c->client_id, "x");
-  if (any_brings_command(c->subscriptions.filters, own_commands)) {
-    context_.to_leader(c->lane).emplace_back(hop::CommandOffer{c->client_id, c->id});
-  }
+  // The last review may be unanswered.
+  if (c->is_persistent() && c->access.asks_service) authorizer_.review(*c);
+}
+
+bool Resumption::is_stale_answer(const Hop& hop, MemberNumber sender) const {
+  const ClusterView& cluster = context_.settings.cluster;
+  if (!cluster.is_replicated) return false;
+  const auto is_stale = [&](const auto* answer) {
+    const Connection* const c =
+        answer == nullptr ? nullptr : context_.connections.find(answer->connection);
+    return c != nullptr && cluster.home_of(c->lane) != sender;
+  };
+  return is_stale(std::get_if<hop::Received>(&hop)) || is_stale(std::get_if<hop::Completed>(&hop));
 }
 
 }  // namespace naru::broker

@@ -2,7 +2,7 @@
 //
 // Resumption keeps a client with a persistent session or a will connected while its replicated lane
 // changes its leader. The connection is not read until the next leader has taken over the session.
-// A client whose request the lost leader has not answered must reconnect and send it again.
+// That leader is then sent the requests that its predecessor has not answered.
 //
 // No IO. Used on one shard. Owned by Front.
 #pragma once
@@ -22,11 +22,9 @@ class Resumption {
 
   // Call when the connection's lane has lost its leader. Returns false if it cannot be kept.
   bool suspend(Connection& c);
-  static bool is_suspended(const Connection& c) {
-    return c.reading.is_blocked_by(ReadBlock::failover);
-  }
-  // Call when the lane of a suspended connection has a new leader.
-  void request(const Connection& c);
+  // Call when the lane of a suspended connection has a new leader. That includes a CONNECT which
+  // has found no leader.
+  void request(Connection& c);
   void on(const hop::Resumed& resumed);
 
   // Ends a bridge's lock that has had no leader for a while, since another node may have it by
@@ -35,8 +33,11 @@ class Resumption {
 
   // Returns false for a queued message that a deposed leader has sent.
   static bool takes_deliveries(const Connection& c, Place sender, const ShardSettings& settings) {
-    return !is_suspended(c) && settings.leader_of(c.lane) == sender;
+    return !c.is_suspended() && settings.leader_of(c.lane) == sender;
   }
+  // Returns true for a PUBREC or PUBCOMP that a deposed leader on another node has sent. The client
+  // may have reused the packet id.
+  bool is_stale_answer(const Hop& hop, MemberNumber sender) const;
 
  private:
   FrontContext& context_;

@@ -42,6 +42,26 @@ bool was_removed(const SubscriptionState& state, const Bytes& filter) {
   return state.removed && state.removed->contains(filter);
 }
 
+// Sends a persistent session's hop::Subscribe or hop::Unsubscribe.
+template <class Request>
+void send_to_lane(FrontContext& context, Connection& c, Request request) {
+  if (UnansweredRequests* const unanswered = context.unanswered(c)) {
+    const mqtt::PacketId id = std::exchange(request.packet_id, unanswered->new_token());
+    unanswered->add_filters(request.packet_id, id, request);
+  }
+  context.to_leader(c.lane).emplace_back(std::move(request));
+}
+
+// Restores the client's packet id in the lane's answer. Returns false if the answer is to be
+// dropped: it is the second one, or the request is about to be resent.
+bool take_answer(Connection& c, mqtt::PacketId& packet_id) {
+  if (!c.inbound.unanswered) return true;
+  if (c.is_suspended()) return false;
+  const auto own = c.inbound.unanswered->finish_filters(packet_id);
+  if (own) packet_id = *own;
+  return own.has_value();
+}
+
 }  // namespace
 
 // ---- SUBSCRIBE ---------------------------------------------------------------------------------
@@ -82,7 +102,7 @@ bool Subscriptions::on_subscribe(Connection& c, const mqtt::Frame& frame) {
   ++state.pending_subscribes;
   budget_.spend_on_filters(request.filters.size());
   if (c.is_persistent()) {
-    context_.to_leader(c.lane).emplace_back(std::move(request));
+    send_to_lane(context_, c, std::move(request));
   } else {
     subscribe_clean(c, std::move(request));
   }
@@ -145,7 +165,7 @@ void Subscriptions::subscribe_clean(Connection& c, hop::Subscribe request) {
 
 void Subscriptions::on(hop::Subscribed& subscribed) {
   Connection* const c = context_.find_live(subscribed.connection);
-  if (c != nullptr) join_groups(*c, std::move(subscribed));
+  if (c != nullptr && take_answer(*c, subscribed.packet_id)) join_groups(*c, std::move(subscribed));
 }
 
 void Subscriptions::join_groups(Connection& c, hop::Subscribed subscribed) {
@@ -255,9 +275,8 @@ void Subscriptions::unsubscribe(Connection& c, mqtt::PacketId reply, std::vector
   }
   if (c.is_persistent()) {
     for (const Bytes& filter : filters) retained_.watch().unsubscribed({c.lane, c.session}, filter);
-    context_.to_leader(c.lane).emplace_back(
-        hop::Unsubscribe{c.lane, c.id, c.session, reply, std::move(filters)});
-    return;
+    return send_to_lane(context_, c,
+                        hop::Unsubscribe{c.lane, c.id, c.session, reply, std::move(filters)});
   }
   const Place here = context_.settings.place();
   hop::Unsubscribed done{c.id, reply, {}};
@@ -280,9 +299,9 @@ void Subscriptions::unsubscribe(Connection& c, mqtt::PacketId reply, std::vector
 }
 
 void Subscriptions::on(const hop::Unsubscribed& unsubscribed) {
-  if (unsubscribed.packet_id == 0) return;
   Connection* const c = context_.find_live(unsubscribed.connection);
-  if (c == nullptr) return;
+  mqtt::PacketId packet_id = unsubscribed.packet_id;
+  if (c == nullptr || !take_answer(*c, packet_id) || packet_id == 0) return;
   --c->subscriptions.pending_unsubscribes;
   c->reading.unblock(ReadBlock::packet_order);
   // An MQTT 3 UNSUBACK cannot report a failure.
@@ -290,7 +309,7 @@ void Subscriptions::on(const hop::Unsubscribed& unsubscribed) {
     return disconnector_.on_not_stored(*c);
   }
   const std::size_t before = c->output.size();
-  write_unsuback(*c, unsubscribed.packet_id, unsubscribed.codes);
+  write_unsuback(*c, packet_id, unsubscribed.codes);
   disconnector_.disconnect_if_too_large(*c, before);
   context_.mark_dirty(*c);
 }

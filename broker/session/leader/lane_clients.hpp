@@ -33,6 +33,9 @@ class LaneClients {
   void on(hop::Detach& detach);
   void on(hop::Present& present);
   void on(hop::Resume& resume);
+  // The client has finished a delivery that its queue does not know. Returns true if it was one of
+  // an earlier leader, which has now left the window.
+  bool finish_orphan(Session& session);
   // A node cannot be reached any more: whoever is connected there is as good as gone.
   void lose(MemberNumber node);
 

@@ -227,8 +227,11 @@ void LaneQueues::on(const hop::QueueAck& ack) {
   if (session == nullptr || session->epoch != ack.epoch || session->connection == 0) return;
   const std::uint64_t number = session->queue.find(ack.packet_id);
   if (number == 0) {
+    if (ack.kind != hop::AckKind::pubrec) {
+      if (parts_.clients.finish_orphan(*session)) touch(lane, *session);
+      return;
+    }
     // A client that still asks for a release gets one: its message has long been let go.
-    if (ack.kind != hop::AckKind::pubrec) return;
     return context_.to_front(session->connection,
                              hop::QueueRelease{session->connection, ack.packet_id});
   }

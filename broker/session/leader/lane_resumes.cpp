@@ -3,8 +3,8 @@
 // How LaneClients takes over a connection that an earlier leader accepted. The committed cursor can
 // be behind what the client has, so the front reports where the deliveries stand. Nothing is sent
 // twice on one connection, as MQTT 5 requires.
-#include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "broker/session/leader/lane_clients.hpp"
 #include "broker/session/leader/lane_parts.hpp"
@@ -18,14 +18,8 @@ using Stage = hop::OpenDelivery::Stage;
 constexpr std::uint8_t resume_refused = 0x89;
 constexpr BytesView session_changed = "the session has changed during a failover; reconnect";
 
-// A delivery that the queue has dropped would use the client's Receive Maximum unnoticed.
 bool knows_deliveries(const Client& client, const hop::Resume& resume) {
-  if (!client.session) return resume.open.empty();
-  const SessionQueue& queue = client.session->queue;
-  return resume.written_through <= queue.last() &&
-         std::ranges::all_of(resume.open, [&](const hop::OpenDelivery& each) {
-           return queue.is_open(each.number) && !client.session->lent.contains(each.number);
-         });
+  return resume.written_through <= (client.session ? client.session->queue.last() : 0);
 }
 
 }  // namespace
@@ -61,17 +55,37 @@ void LaneClients::on(hop::Resume& resume) {
   unit.submit(true);
 }
 
+bool LaneClients::finish_orphan(Session& session) {
+  const auto presence = present_.find(session.client_id);
+  if (presence == present_.end() || (*presence)->orphans == 0) return false;
+  --(*presence)->orphans;
+  session.queue.finish_orphan();
+  return true;
+}
+
 // Replays what the client has acknowledged, without sending anything.
 void LaneClients::finish_resume(LaneState& lane, Client& client, const hop::Resume& resume) {
   const ConnectionId connection = resume.as.connection;
-  if (!knows_deliveries(client, resume)) {
-    return context_.to_front(connection,
-                             hop::Evict{connection, resume_refused, Bytes{session_changed}});
-  }
+  const auto presence = present_.find(resume.as.client_id);
+  if (presence == present_.end() || (*presence)->connection != connection) return;
   context_.to_front(connection, hop::Resumed{connection, context_.settings.place()});
   if (!client.session) return;
   SessionQueue& queue = client.session->queue;
-  auto open = resume.open.begin();
+  std::vector<hop::OpenDelivery> known;
+  for (const hop::OpenDelivery& each : resume.open) {
+    if (queue.is_open(each.number)) {
+      known.push_back(each);
+      continue;
+    }
+    // A group's QoS 1 message, for example, has gone back to its group.
+    queue.add_orphan();
+    ++(*presence)->orphans;
+    if (each.stage == Stage::received) {
+      const auto packet_id = SessionQueue::packet_id_of(each.number);
+      context_.to_front(connection, hop::QueueRelease{connection, packet_id});
+    }
+  }
+  auto open = known.begin();
   for (std::uint64_t number = queue.acked_through() + 1; number <= resume.written_through;
        ++number) {
     if (!queue.is_open(number)) continue;
@@ -82,7 +96,7 @@ void LaneClients::finish_resume(LaneState& lane, Client& client, const hop::Resu
       parts_.queues.on(hop::QueueAck{lane.lane(), client.row.number, resume.epoch,
                                      SessionQueue::packet_id_of(number), kind});
     };
-    if (open != resume.open.end() && open->number == number) {
+    if (open != known.end() && open->number == number) {
       if ((open++)->stage == Stage::received) acknowledge(hop::AckKind::pubrec);
     } else if (is_released) {
       acknowledge(hop::AckKind::pubcomp);

@@ -25,6 +25,8 @@ struct Presence {
   bool clean_start = true;
   WallMillis connected_at = 0;
   Bytes address, identity;
+  // Deliveries of an earlier leader that the client has not finished and the queue has dropped.
+  std::uint16_t orphans = 0;
 };
 
 using PresenceSet = KeyedSet<std::unique_ptr<Presence>, &Presence::client_id>;

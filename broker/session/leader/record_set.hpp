@@ -47,7 +47,7 @@ class RecordSet {
 
   explicit RecordSet(LaneContext& context) : context_(context) {}
 
-  // Each call answers `request`. Its result is valid only if that answer is no failure.
+  // Each call completes `request` later. The returned value is valid only if that succeeds.
   Verdict change(const Change& change, std::uint64_t request);
   Entry get(BytesView kind, BytesView name, std::uint64_t request);
   // Returns up to `limit` records whose names follow `after`, in order.

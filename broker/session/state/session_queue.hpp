@@ -78,6 +78,9 @@ class SessionQueue {
   // A connection begins: everything not done is to be sent again, oldest first.
   void attach(std::uint16_t window);
   void detach();
+  // The client holds a delivery that is not in the queue. It takes a place in the window.
+  void add_orphan() { ++in_flight_; }
+  void finish_orphan() { --in_flight_; }
   bool attached() const { return window_ != 0; }
 
   // The next number to send, 0 when the window is full or nothing waits. Skips what is done.
