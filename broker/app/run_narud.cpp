@@ -10,6 +10,7 @@
 #include <ctime>
 #include <memory>
 
+#include "broker/app/cluster/cluster_file.hpp"
 #include "broker/app/code_pages.hpp"
 #include "broker/app/command_line.hpp"
 #include "broker/app/node/node.hpp"
@@ -129,7 +130,10 @@ class Start {
     auto started = node->start();
     if (!started && started.error().code == Errc::corrupt) {
       node.reset();
-      const auto answered = answer_corruption(*line_.config, SystemClock{}, started.error());
+      const Config& config = *line_.config;
+      const bool has_replicas =
+          !config.cluster.name.empty() && has_replicas_elsewhere(config.persistence_location);
+      const auto answered = answer_corruption(config, SystemClock{}, started.error(), has_replicas);
       if (!answered) return answered.error();
       node = make();
       started = node->start();

@@ -29,7 +29,7 @@ namespace naru::broker {
 
 enum class QueueDrop : std::uint8_t { newest, oldest };
 enum class FrontHop : std::uint8_t { direct, encode };
-enum class OnCorrupt : std::uint8_t { refuse, start_empty };
+enum class OnCorrupt : std::uint8_t { refuse, start_empty, automatic };
 enum class DowntimeCounts : std::uint8_t { automatic, always, never };
 // In the order of the words in the table, which are mosquitto's.
 enum class LogType : std::uint8_t {
@@ -58,7 +58,7 @@ struct Config : AccessConfig, LimitConfig {
   std::string persistence_location;  // The data directory.
   storage::Durability durability = storage::Durability::synced;
   Millis commit_interval{0};
-  OnCorrupt store_on_corrupt = OnCorrupt::refuse;
+  OnCorrupt store_on_corrupt = OnCorrupt::automatic;
   DowntimeCounts downtime_counts = DowntimeCounts::automatic;
   std::uint64_t write_buffer = 0;
   std::uint8_t stream_disk_percent = 0;  // Above it that much is refused.

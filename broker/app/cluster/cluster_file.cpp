@@ -1,5 +1,6 @@
 #include "broker/app/cluster/cluster_file.hpp"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <fstream>
@@ -32,6 +33,14 @@ Result<ClusterRow> read_cluster_row(const std::string& directory) {
   if (row.format < 1 || row.format > 2)
     return Error{Errc::newer, path + " was written by a later release"};
   return row;
+}
+
+bool has_replicas_elsewhere(const std::string& directory) {
+  const auto row = read_cluster_row(directory);
+  cluster::founding::Kept kept;
+  if (!row || !cluster::founding::decode_kept(row->kept, kept) || !kept.joined) return false;
+  return kept.joined->is_replicated() &&
+         std::ranges::count(kept.joined->members, false, &cluster::DirectoryMember::removed) >= 3;
 }
 
 Result<void> write_cluster_row(const std::string& directory, const ClusterRow& row) {

@@ -28,6 +28,9 @@ constexpr Millis answer_most{300};  // Of who may run with a copy of this node's
 constexpr BytesView given_up_remedy =
     "its lanes restart empty on other nodes; back up its persistence_location if you need the "
     "data, then empty it to rejoin";
+constexpr BytesView awaits_former_cluster =
+    "this node has lost its store, and waits for a majority of its cluster to admit it again; to "
+    "create a new cluster instead, delete the file 'cluster' in persistence_location";
 constexpr Seconds find_again{3};  // A way to the others, while there is none.
 
 std::uint64_t random_number() {
@@ -121,7 +124,7 @@ NodeCluster::NodeCluster(const ClusterConfig& config, Places places, SharedRoute
                 [this](const NodeId& peer) { peers_->give_up(peer); },
                 [this](const NodeId& peer, bool held) {
                   peers_->hold(peer, LinkClass::data, held);
-                  if (open_.contains(peer)) traffic_.send(peer, encode_mail(mail::Busy{held}));
+                  if (is_linked(peer)) traffic_.send(peer, encode_mail(mail::Busy{held}));
                 },
                 [this](const NodeId& to) { return peers_->progress(to, LinkClass::data); }}),
       calls_(rng_.next() >> 1, [this](const NodeId& node, BytesView call) {
@@ -145,7 +148,12 @@ Result<void> NodeCluster::start(std::uint64_t node, bool has_data) {
     return unreadable(places_.directory + "/cluster", kept_);
   }
   self_ = node_id(node);
-  if (kept_.joined && kept_.joined->find(self_) == nullptr) kept_ = {};  // The store is a new one.
+  if (kept_.joined && kept_.joined->find(self_) == nullptr) {  // The store is a new one.
+    // Two such nodes would found an empty cluster beside the one that has their data.
+    may_found_ = !kept_.joined->is_replicated();
+    finder_.know(*kept_.joined, self_);
+    kept_ = {};
+  }
   if (kept_.joined && kept_.joined->find(self_)->removed) {
     return Error{Errc::refused,
                  "this node was removed from the cluster: " + Bytes{given_up_remedy}};
@@ -159,7 +167,7 @@ Result<void> NodeCluster::start(std::uint64_t node, bool has_data) {
     }
   }
   has_data_ = has_data && !kept_.joined;
-  awaited_ = awaited_by(config_, has_data_);
+  awaited_ = may_found_ ? awaited_by(config_, has_data_) : Bytes{awaits_former_cluster};
   const bool is_to_join = config_.members.size() > 1 || !config_.seeds.empty();
   if (has_data_ && is_to_join && config_.members.size() != 1) return has_data_of_its_own();
   // By the clock, since a node that was restored from a backup has lost count.
@@ -214,7 +222,7 @@ void NodeCluster::begin() {
     });
   }
   if (kept_.joined) cluster_ = kept_.joined->cluster;
-  const std::size_t places = finder_.is_listed(here_) ? config_.members.size() : 0;
+  const std::size_t places = may_found_ && finder_.is_listed(here_) ? config_.members.size() : 0;
   gossip_->start(cluster_, self_, row_.incarnation, here_, rng_.fork());
   const cluster::Founding::Settings settings{{self_, here_},
                                              config_.name,
@@ -256,6 +264,7 @@ std::optional<cluster::Directory> NodeCluster::wait_until_member(
 // ---- while it belongs to none ------------------------------------------------------------------
 
 Result<std::string> NodeCluster::found_alone() {
+  if (!may_found_) return Error{Errc::busy, awaited_};
   if (config_.members.size() > 1) {
     return Error{Errc::busy,
                  awaited_ + ". To create a cluster with only this node, remove cluster_members"};
@@ -317,26 +326,14 @@ void NodeCluster::on_gossip() {
   follow_members();
 }
 
-// Whom others call dead may only stand still, and go on with what it has been told. So until it
-// cannot rely on that any more it stays a peer, and who waits for its answer goes on waiting.
 void NodeCluster::follow_members() {
-  const std::set<NodeId> gone_before = std::exchange(gone_, {});
+  using cluster::MemberState;
   std::vector<cluster::PeerAddress> wanted;
-  due_.follow = Instant::never();
   for (const auto& [node, each] : gossip_->membership().members()) {
-    const Instant relies_until = peers_->peer_leased_until(node);
-    const bool is_doubtful =
-        each.row.state == cluster::MemberState::dead && clock_.now() < relies_until;
-    if (is_doubtful) due_.follow = std::min(due_.follow, relies_until);
-    if (is_doubtful || each.row.state <= cluster::MemberState::suspect) {
+    const MemberState state = each.row.state;
+    if (liveness_.keeps_links(node, state >= MemberState::dead, state > MemberState::dead)) {
       wanted.push_back({node, each.row.address});
-      continue;
     }
-    gone_.insert(node);
-    const cluster::DirectoryMember* const known = member(node);
-    if (!states_ || known == nullptr || gone_before.contains(node)) continue;
-    states_->died(known->number);
-    use_view();
   }
   peers_->want(wanted);
 }
@@ -344,10 +341,8 @@ void NodeCluster::follow_members() {
 // Speaks to the nodes of that cluster from now on; links are made anew.
 void NodeCluster::join(const cluster::ClusterId& id) {
   cluster_ = id;
-  for (const NodeId& node : std::exchange(talking_, {})) founding_->on_peer_gone(node);
-  open_.clear();
-  greeted_.clear();
-  early_.clear();
+  for (const NodeId& node : std::exchange(control_linked_, {})) founding_->on_peer_gone(node);
+  liveness_.forget_links();
   traffic_.lose_all();
   calls_.lose_all();
   peers_.reset();

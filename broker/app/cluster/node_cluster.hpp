@@ -35,7 +35,7 @@
 #include "broker/app/cluster/peer_traffic.hpp"
 #include "broker/http/http_server.hpp"
 #include "broker/net/shard/shared_routes.hpp"
-#include "broker/session/peer/peer_states.hpp"
+#include "broker/session/peer/peer_liveness.hpp"
 #include "cluster/lanes/founding.hpp"
 #include "cluster/net/gossip_socket.hpp"
 #include "cluster/net/peers.hpp"
@@ -47,7 +47,7 @@ class NodeReplication;
 // A node sends itself this signal to be started again within its process.
 inline int restart_signal() { return SIGRTMIN + 1; }
 
-class NodeCluster final : public cluster::PeersHost {
+class NodeCluster final : public cluster::PeersHost, private LivenessHost {
  public:
   struct Places {
     std::string directory, api_socket;
@@ -103,9 +103,6 @@ class NodeCluster final : public cluster::PeersHost {
   void on_mail(const cluster::NodeId& node, MemberNumber peer, NodeMail& mail, std::size_t bytes);
   const cluster::NodeId& node_of(MemberNumber member) const;
   void tell_what_is_wanted();
-  void greet(const cluster::NodeId& node);
-  void follow_service(const cluster::NodeId& node);
-  void greeted(MemberNumber peer, std::uint16_t shards);
   void tell_all(MemberNumber peer, MemberNumber of);
   void tell_on();
   void hear(MemberNumber from, const std::vector<RouteNews>& news);
@@ -116,14 +113,34 @@ class NodeCluster final : public cluster::PeersHost {
   void flush();
   void put_far(const cluster::NodeId& node, mail::Hops&& mail, std::size_t bytes);
   void on_time();
-  void follow_links(Instant now);
-  void miss_unlinked(Instant now);
+  void follow_traffic(Instant now);
   void look_around();
   void ask_for_unheard(Instant now);
   void hear_of(const cluster::NodeId& from, const mail::RoutesOf& routes);
   void note_facts();
   void hear_call(const cluster::NodeId& node, BytesView message);
-  const cluster::DirectoryMember* member(const cluster::NodeId& node) const;
+  PeerStates& states() { return liveness_.states(); }
+  bool is_linked(const cluster::NodeId& node) const { return liveness_.linked().contains(node); }
+
+  // LivenessHost.
+  Instant now() const override { return clock_.now(); }
+  const cluster::DirectoryMember* member(const cluster::NodeId& node) const override;
+  bool hangs(const cluster::NodeId& node) const override;
+  Instant leased_until(const cluster::NodeId& node) const override {
+    return peers_->leased_until(node);
+  }
+  Instant peer_leased_until(const cluster::NodeId& node) const override {
+    return peers_->peer_leased_until(node);
+  }
+  void lend(const cluster::NodeId& node, bool lends) override { peers_->lend(node, lends); }
+  void give_up_links(const cluster::NodeId& node) override { peers_->give_up(node); }
+  void send_greeting(const cluster::NodeId& node) override;
+  void update_view() override { use_view(); }
+  bool has_pending_view() const override { return views_open_ != 0; }
+  void set_good_until(Instant until) override { routes_.set_good_until(until); }
+  void on_greeted(MemberNumber peer) override;
+  void on_lost(const cluster::DirectoryMember& peer) override;
+  void on_absent(const cluster::DirectoryMember& peer, Absence why) override;
 
   const ClusterConfig config_;
   const Places places_;
@@ -143,27 +160,25 @@ class NodeCluster final : public cluster::PeersHost {
   cluster::Address listens_at_, here_;  // The latter is where the others reach it.
   std::unique_ptr<HttpServer> door_;    // While it belongs to no cluster.
   bool has_data_ = false;               // Then it joins nobody: most of it would be out of reach.
+  bool may_found_ = true;  // False if its cluster has the data of a store that it has lost.
   std::string awaited_;
   std::optional<cluster::GossipSocket> gossip_;
   std::unique_ptr<cluster::Peers> peers_;
   std::unique_ptr<cluster::Founding> founding_;
-  std::set<cluster::NodeId> talking_, open_, quiet_, gone_;  // Linked: control, data; silent; dead.
-  std::map<cluster::NodeId, Instant> greeted_;      // On its data link; trusted at least until.
-  std::map<cluster::NodeId, std::uint16_t> early_;  // Greetings of who is no member yet, or hangs.
-  std::map<Telling, std::size_t> telling_;          // And the part that is next.
-  std::map<MemberNumber, Instant> unlinked_;        // Members without one, since when.
+  std::set<cluster::NodeId> control_linked_;  // Peers with an open control link.
+  PeerLiveness liveness_{*this};
+  std::map<Telling, std::size_t> telling_;  // And the part that is next.
   PeerTraffic traffic_;
   std::vector<cluster::NodeId> slow_;  // As our shards know.
   NodeCalls calls_;
   ClusterHost* host_ = nullptr;
   std::uint16_t shards_ = 0;
-  std::optional<PeerStates> states_;
   // One of the two is set once the node serves, by the feature level at its start.
   std::unique_ptr<ClusterMoves> moves_;
   NodeReplication* replication_ = nullptr;
   bool facts_changed_ = true;  // Since note_facts().
   struct Deadlines {
-    Instant look, ask, health, leave = Instant::never(), follow = Instant::never();
+    Instant look, ask, health, leave = Instant::never();
   } due_;
   // Of several threads.
   std::atomic<bool> stopping_ = false;

@@ -87,37 +87,34 @@ void NodeCluster::on_directory(const cluster::Directory& directory) {
   changed_.notify_all();
   facts_changed_ = true;
   finder_.know(directory, self_);
-  if (!states_) return;
+  if (!liveness_.is_started()) return;
   if (member(self_) == nullptr) {
     log(Severity::error, "given up by the cluster", {{"why", "other nodes now lead its lanes"}});
     ::kill(::getpid(), SIGTERM);
     return;
   }
   if (directory.is_replicated()) return on_replicated_directory(directory);
-  const std::vector<MemberNumber> homes = states_->homes();
-  states_->place(directory);
-  const bool has_moved = !homes.empty() && homes != states_->homes();
+  const std::vector<MemberNumber> homes = states().homes();
+  states().place(directory);
+  const bool has_moved = !homes.empty() && homes != states().homes();
   if (has_moved) {  // Others hear of it ahead of whatever rests on it.
     const Bytes placed = encode_mail(mail::Placed{cluster::encode_directory(directory)});
-    for (const NodeId& node : std::set{open_}) traffic_.send(node, placed);
+    for (const NodeId& node : std::set{liveness_.linked()}) traffic_.send(node, placed);
   }
   moves_->on_directory(directory);
-  for (const NodeId& node : gone_) {
-    if (member(node) != nullptr) states_->died(member(node)->number);
-  }
   const MemberNumber self = member(self_)->number;
   bool gains = false;
   bool inherits = false;
   for (std::size_t lane = 0; has_moved && lane < homes.size(); ++lane) {
-    if (states_->homes()[lane] != self || homes[lane] == self) continue;
+    if (states().homes()[lane] != self || homes[lane] == self) continue;
     gains = true;
     inherits = inherits || directory.find(homes[lane])->removed;
   }
-  if (inherits) states_->begin_rebuild();
+  if (inherits) states().begin_rebuild();
+  liveness_.on_members_changed();
   use_view([=, this] {
     asio::post(context_, [=, this] { on_directory_applied(directory, gains, inherits); });
   });
-  for (const NodeId& node : std::set{open_}) greet(node);
   note_facts();  // Whoever has seen lanes arrive may ask for the next move at once.
 }
 
@@ -131,15 +128,12 @@ void NodeCluster::on_replicated_directory(const cluster::Directory& directory) {
     return timer->async_wait(
         [timer](const boost::system::error_code&) { ::kill(::getpid(), restart_signal()); });
   }
-  states_->place(directory);
+  states().place(directory);
   replication_->core().on_directory(directory);
-  for (const NodeId& node : gone_) {
-    if (member(node) != nullptr) states_->died(member(node)->number);
-  }
+  liveness_.on_members_changed();
   use_view([this, directory] {
     asio::post(context_, [this, directory] { forget_removed(directory); });
   });
-  for (const NodeId& node : std::set{open_}) greet(node);
   note_facts();
 }
 
@@ -158,7 +152,7 @@ void NodeCluster::on_directory_applied(const cluster::Directory& directory, bool
   forget_removed(directory);
   if (inherits) {
     moves_->await_groups([this] {
-      states_->end_rebuild();
+      states().end_rebuild();
       use_view([this] { asio::post(context_, [this] { tell_what_is_wanted(); }); });
     });
   } else if (gains) {
@@ -178,7 +172,7 @@ void NodeCluster::serve(ClusterHost& host, LaneCarrier& carrier, const ClusterMo
   ClusterMoves::Ways ways;
   ways.send = [this](MemberNumber to, Bytes mail) {
     const cluster::DirectoryMember* const known = founding_->directory()->find(to);
-    if (known != nullptr && open_.contains(known->at.node)) {
+    if (known != nullptr && is_linked(known->at.node)) {
       traffic_.send(known->at.node, std::move(mail));
     }
   };
@@ -191,7 +185,7 @@ void NodeCluster::serve(ClusterHost& host, LaneCarrier& carrier, const ClusterMo
     if (founding_->change(next)) asio::post(context_, [this] { carry_out(); });
   };
   ways.hold = [this](bool is_held, std::function<void()> done) {
-    states_->hold(is_held);
+    states().hold(is_held);
     use_view(std::move(done));
   };
   ways.store_now = [&host] { return host.store_now(); };
@@ -200,7 +194,7 @@ void NodeCluster::serve(ClusterHost& host, LaneCarrier& carrier, const ClusterMo
   asio::post(context_, [this, &host, start] {
     host_ = &host;
     shards_ = start.shards;
-    states_.emplace(start.self, shards_);
+    liveness_.start(start.self, shards_);
     on_directory(start.directory);
     on_directory(*founding_->directory());  // It may be a newer one.
   });
@@ -230,8 +224,8 @@ void NodeCluster::serve(ClusterHost& host, NodeReplication& replication,
   };
   cluster.use_leaders = [this](const std::vector<MemberNumber>& leaders, bool is_paused,
                                std::function<void()> done) {
-    states_->use_leaders(leaders);
-    states_->hold(is_paused);
+    states().use_leaders(leaders);
+    states().hold(is_paused);
     use_view(std::move(done));
   };
   cluster.adopt = [this](const cluster::Directory& committed) {
@@ -243,7 +237,8 @@ void NodeCluster::serve(ClusterHost& host, NodeReplication& replication,
   asio::post(context_, [this, &host, &replication, cluster, start] {
     host_ = &host;
     shards_ = start.shards;
-    states_.emplace(start.self, shards_).hold(true);
+    liveness_.start(start.self, shards_);
+    states().hold(true);
     replication_ = &replication;
     replication.start(cluster, start.directory);
     on_directory(*founding_->directory());
@@ -281,7 +276,7 @@ void NodeCluster::give_up(MemberNumber number, bool is_forced) {
     }
     std::vector<MemberNumber> heirs;
     for (const cluster::DirectoryMember& each : next.members) {
-      const bool is_there = each.at.node == self_ || open_.contains(each.at.node);
+      const bool is_there = each.at.node == self_ || is_linked(each.at.node);
       if (is_there && !each.removed && each.number != number) heirs.push_back(each.number);
     }
     // Who writes the directory has lane 0.

@@ -17,34 +17,19 @@ namespace naru::broker {
 namespace asio = boost::asio;
 using cluster::Address, cluster::LinkClass, cluster::NodeId;
 
-namespace {
-
-constexpr Seconds greeting_lease{1};  // Until heartbeats have come, which give more.
-
-// Its shards have stopped answering, though it is alive.
-bool hangs(const cluster::Membership& membership, const NodeId& node) {
-  const auto found = membership.members().find(node);
-  if (found == membership.members().end()) return false;
-  const cluster::Health& health = found->second.row.health;
-  return health.number != 0 && !health.serving;
-}
-
-}  // namespace
-
 // ---- peers -------------------------------------------------------------------------------------
 
 void NodeCluster::peer_opened(const NodeId& node, LinkClass kind, std::uint32_t) {
   if (kind == LinkClass::control) {
-    talking_.insert(node);
+    control_linked_.insert(node);
     const auto& members = gossip_->membership().members();
     const auto found = members.find(node);
     const Address address = found == members.end() ? Address{} : found->second.row.address;
     founding_->on_peer({{node, address}, finder_.place_in_list(address)}, clock_.now());
     carry_out();
   } else if (kind == LinkClass::data) {
-    open_.insert(node);
     facts_changed_ = true;
-    greet(node);
+    liveness_.on_link_opened(node);
   } else {
     calls_.opened(node, clock_.now());
   }
@@ -55,65 +40,60 @@ void NodeCluster::peer_acknowledged(const NodeId&) {
   if (replication_ != nullptr) replication_->on_acknowledged();
 }
 
-// What it had said before it was a member, or while it hung, counts now.
-void NodeCluster::greet(const NodeId& node) {
-  const cluster::DirectoryMember* const known = member(node);
-  if (!states_ || known == nullptr || hangs(gossip_->membership(), node)) return;
-  if (greeted_.try_emplace(node, clock_.now() + greeting_lease).second) {
-    routes_.set_good_until(std::min(routes_.good_until(), greeted_[node]));
-    traffic_.send(node, encode_mail(mail::Greeting{shards_}));
-  }
-  facts_changed_ = true;
-  const auto early = early_.find(node);
-  if (early != early_.end()) greeted(known->number, early_.extract(early).mapped());
+bool NodeCluster::hangs(const NodeId& node) const {
+  const auto& members = gossip_->membership().members();
+  const auto found = members.find(node);
+  if (found == members.end()) return false;
+  const cluster::Health& health = found->second.row.health;
+  return health.number != 0 && !health.serving;
 }
 
-// Whoever hangs is done without, like a dead one, until it answers again.
-void NodeCluster::follow_service(const NodeId& node) {
-  const cluster::DirectoryMember* const known = member(node);
-  const bool is_stuck = hangs(gossip_->membership(), node);
-  if (!states_ || known == nullptr || is_stuck != greeted_.contains(node)) return;
-  if (!is_stuck) return greet(node);
-  log(Severity::warning, "member hangs", {{"number", known->number}, {"node", to_text(node)}});
-  peers_->give_up(node);
-  states_->died(known->number);
-  use_view();
+void NodeCluster::send_greeting(const NodeId& node) {
+  traffic_.send(node, encode_mail(mail::Greeting{shards_}));
+  facts_changed_ = true;
+}
+
+void NodeCluster::on_absent(const cluster::DirectoryMember& peer, Absence why) {
+  if (why == Absence::hangs) {
+    log(Severity::warning, "member hangs",
+        {{"number", peer.number}, {"node", to_text(peer.at.node)}});
+  } else {
+    log(Severity::warning, "member out of reach",
+        {{"number", peer.number}, {"address", to_text(peer.at.address)}});
+  }
 }
 
 void NodeCluster::peer_lost(const NodeId& node, LinkClass kind) {
   if (kind == LinkClass::control) {
-    talking_.erase(node);
+    control_linked_.erase(node);
     founding_->on_peer_gone(node);
     return carry_out();
   }
   const cluster::DirectoryMember* const ever =
-      states_ ? founding_->directory()->find(node) : nullptr;
+      liveness_.is_started() ? founding_->directory()->find(node) : nullptr;
   const bool replicates = replication_ != nullptr && ever != nullptr;
   if (kind == LinkClass::bulk && replicates) replication_->close_frames(ever->number);
   if (kind == LinkClass::bulk) return calls_.lost(node);
-  if (open_.erase(node) == 0) return;
+  if (!is_linked(node)) return;
   facts_changed_ = true;
-  peers_->lend(node, false);
   traffic_.lost(node);
-  quiet_.erase(node);
-  greeted_.erase(node);
-  early_.erase(node);
-  const cluster::DirectoryMember* const known = member(node);
-  if (known == nullptr && replicates) replication_->core().lose(ever->number);
-  if (!states_ || known == nullptr) return;
-  std::erase_if(telling_, [&](const auto& each) { return each.first.first == known->number; });
+  if (replicates && ever->removed) replication_->core().lose(ever->number);
+  liveness_.on_link_lost(node);
+}
+
+void NodeCluster::on_lost(const cluster::DirectoryMember& peer) {
+  std::erase_if(telling_, [&](const auto& each) { return each.first.first == peer.number; });
   {
     const std::lock_guard lock{mutex_};
-    ++losses_[known->number];
-    told_.erase(known->number);
-    std::erase_if(outbox_, [&](const auto& each) { return each.first == known->number; });
+    ++losses_[peer.number];
+    told_.erase(peer.number);
+    std::erase_if(outbox_, [&](const auto& each) { return each.first == peer.number; });
   }
-  log(Severity::notice, "peer lost", {{"number", known->number}, {"node", to_text(node)}});
-  states_->lost(known->number);
-  if (replicates) replication_->core().lose(known->number);
+  log(Severity::notice, "peer lost", {{"number", peer.number}, {"node", to_text(peer.at.node)}});
+  if (replication_ != nullptr) replication_->core().lose(peer.number);
   // Its routes go when every shard knows that it is lost. Until then a publish must match them, or
   // nothing would record that its subscribers missed the message.
-  use_view([this, past = routes_.past_of_lost(known->number)] {
+  use_view([this, past = routes_.past_of_lost(peer.number)] {
     asio::post(context_, [this, past] { forget(past, 0); });
   });
 }
@@ -134,24 +114,18 @@ void NodeCluster::peer_message(const NodeId& node, LinkClass kind, BytesView mes
     return carry_out();
   }
   if (kind == LinkClass::bulk) return hear_call(node, message);
-  const cluster::DirectoryMember* const known = member(node);
   NodeMail mail;
   if (!decode_mail(message, mail)) return peers_->refuse(node);
-  if (std::holds_alternative<mail::Greeting>(mail)) peers_->lend(node, true);
-  if (!states_ || known == nullptr || hangs(gossip_->membership(), node)) {
-    if (const auto* const greeting = std::get_if<mail::Greeting>(&mail)) {
-      early_[node] = greeting->shards;
-    }
-    return;
+  if (const auto* const greeting = std::get_if<mail::Greeting>(&mail)) {
+    liveness_.on_greeting(node, greeting->shards);
+  } else if (const cluster::DirectoryMember* const known = liveness_.accepted(node)) {
+    on_mail(node, known->number, mail, message.size());
   }
-  on_mail(node, known->number, mail, message.size());
 }
 
 void NodeCluster::on_mail(const NodeId& node, MemberNumber peer, NodeMail& mail,
                           std::size_t bytes) {
-  if (const auto* const greeting = std::get_if<mail::Greeting>(&mail)) {
-    greeted(peer, greeting->shards);
-  } else if (const auto* const routes = std::get_if<mail::Routes>(&mail)) {
+  if (const auto* const routes = std::get_if<mail::Routes>(&mail)) {
     hear(peer, routes->news);
     if (routes_.take_wrong(peer)) {
       log(Severity::error, "routes of a node are not what it wants, and are asked for anew",
@@ -163,10 +137,10 @@ void NodeCluster::on_mail(const NodeId& node, MemberNumber peer, NodeMail& mail,
       if (routes->news.back().kind != RouteNews::Kind::all_told) return;
       log(Severity::notice, "peer known", {{"number", peer}, {"node", to_text(node)}});
     }
-    states_->told(peer);
+    states().told(peer);
     use_view();
   } else if (const auto* const ask = std::get_if<mail::RoutesAsk>(&mail)) {
-    if (ask->of == 0 || states_->can_tell_of(ask->of)) tell_all(peer, ask->of);
+    if (ask->of == 0 || states().can_tell_of(ask->of)) tell_all(peer, ask->of);
   } else if (const auto* const others = std::get_if<mail::RoutesOf>(&mail)) {
     hear_of(node, *others);
   } else if (const auto* const placed = std::get_if<mail::Placed>(&mail)) {
@@ -174,7 +148,7 @@ void NodeCluster::on_mail(const NodeId& node, MemberNumber peer, NodeMail& mail,
     if (!cluster::decode_directory(placed->directory, told.directory)) {
       return peers_->refuse(node);
     }
-    if (!told.directory.is_replicated()) states_->placed(peer, cluster::homes_of(told.directory));
+    if (!told.directory.is_replicated()) states().placed(peer, cluster::homes_of(told.directory));
     founding_->on_message(node, told, clock_.now());
     carry_out();
   } else if (const auto* const busy = std::get_if<mail::Busy>(&mail)) {
@@ -208,9 +182,7 @@ void NodeCluster::put_far(const NodeId& node, mail::Hops&& mail, std::size_t byt
 }
 
 // First our shards count it in: a fence from then on goes there, too. Then it gets what there is.
-void NodeCluster::greeted(MemberNumber peer, std::uint16_t shards) {
-  if (shards == 0 || shards > limits::shards) return;
-  states_->greeted(peer, shards);
+void NodeCluster::on_greeted(MemberNumber peer) {
   if (replication_ != nullptr) replication_->core().meet(peer);
   use_view([this, peer] { asio::post(context_, [this, peer] { tell_all(peer, 0); }); });
 }
@@ -271,7 +243,7 @@ void NodeCluster::forget(const NodeRoutes::Past& past, std::size_t part) {
 
 void NodeCluster::use_view(std::function<void()> done) {
   facts_changed_ = true;
-  ClusterView view = states_->view();
+  ClusterView view = states().view();
   view.losses = losses_;
   slow_ = traffic_.slow();
   for (const NodeId& node : slow_) {
@@ -323,7 +295,7 @@ void NodeCluster::flush() {
   const auto& directory = founding_->directory();
   for (auto& [to, mail] : mails) {
     const cluster::DirectoryMember* const known = directory->find(to);
-    if (known == nullptr || !open_.contains(known->at.node)) continue;
+    if (known == nullptr || !is_linked(known->at.node)) continue;
     traffic_.send(known->at.node, std::move(mail));
   }
 }
@@ -334,7 +306,7 @@ void NodeCluster::ask(MemberNumber to, passed::Request request, NodeCalls::Told 
   asio::post(context_, [this, to, request = std::move(request), told = std::move(told)]() mutable {
     const cluster::DirectoryMember* const known = founding_->directory()->find(to);
     if (known == nullptr) return told(std::nullopt);
-    calls_.ask(known->at.node, open_.contains(known->at.node), std::move(request), std::move(told),
+    calls_.ask(known->at.node, is_linked(known->at.node), std::move(request), std::move(told),
                clock_.now());
   });
 }

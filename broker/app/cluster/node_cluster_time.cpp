@@ -18,12 +18,9 @@ using cluster::LinkClass, cluster::NodeId;
 
 namespace {
 
-constexpr Duration look_every = Millis{100};
 constexpr Seconds look_around_every{10};
 constexpr Seconds health_every{1};
 constexpr Seconds ask_again{1};
-constexpr Millis silence_most{3'000};  // Of a peer; the lease is half of that.
-constexpr Seconds absence_most{10};    // Of one that others may still reach.
 
 }  // namespace
 
@@ -41,12 +38,12 @@ void NodeCluster::on_time() {
     founding_->on_time(now);
     carry_out();
   }
-  if (now >= due_.follow) follow_members();
-  follow_links(now);
-  miss_unlinked(now);
+  if (now >= liveness_.recheck_at()) follow_members();
+  follow_traffic(now);
+  if (const auto& directory = founding_->directory()) liveness_.tick(*directory);
   calls_.on_time(now);
   ask_for_unheard(now);
-  if (states_ && moves_) moves_->on_time();
+  if (liveness_.is_started() && moves_) moves_->on_time();
   if (replication_ != nullptr) replication_->tick();
   if (host_ != nullptr && now >= due_.health) {
     due_.health = now + health_every;
@@ -60,56 +57,19 @@ void NodeCluster::on_time() {
     put_news();
   }
   if (std::exchange(facts_changed_, false)) note_facts();
-  timer_.expires_after(look_every);
+  timer_.expires_after(PeerLiveness::tick_interval);
   timer_.async_wait([this](const boost::system::error_code& error) {
     if (!error) on_time();
   });
 }
 
-// What waits goes on, and who is silent is doubted, then given up.
-void NodeCluster::follow_links(Instant now) {
+void NodeCluster::follow_traffic(Instant now) {
   if (traffic_.go_on()) tell_on();
-  for (const NodeId& node : std::set{open_}) {
+  for (const NodeId& node : std::set{liveness_.linked()}) {
     traffic_.time_link(node, now);
     if (*traffic_.unreadable(node)) peers_->refuse(node);
   }
-  if (traffic_.slow() != slow_ && states_) use_view();
-  Instant good_until = Instant::never();  // Who is quiet already is in the shards' view.
-  for (const NodeId& node : std::set{open_}) follow_service(node);
-  for (const auto& [node, trusted_until] : std::map{greeted_}) {
-    const Instant leased = std::max(peers_->leased_until(node), trusted_until);
-    const bool is_quiet = now > leased;
-    if (!is_quiet) good_until = std::min(good_until, leased);
-    const cluster::DirectoryMember* const known = member(node);
-    if (is_quiet && now > std::max(leased + silence_most / 2, peers_->peer_leased_until(node))) {
-      peers_->give_up(node);
-    } else if (known != nullptr && states_ && is_quiet != quiet_.contains(node)) {
-      is_quiet ? quiet_.insert(node), void() : void(quiet_.erase(node));
-      states_->quiet(known->number, is_quiet);
-      use_view();
-    }
-  }
-  // For longer not before every shard knows who is lost or quiet.
-  if (views_open_ == 0 || good_until < routes_.good_until()) routes_.set_good_until(good_until);
-}
-
-// Dead, though nobody says so: it has not come since this node is up, or lives on the far side of a
-// broken network. This side goes on without it.
-void NodeCluster::miss_unlinked(Instant now) {
-  if (!states_) return;
-  for (const cluster::DirectoryMember& each : founding_->directory()->members) {
-    const bool is_there = each.removed || each.at.node == self_ || open_.contains(each.at.node);
-    if (is_there) {
-      unlinked_.erase(each.number);
-      continue;
-    }
-    const Instant since = unlinked_.try_emplace(each.number, now).first->second;
-    if (now - since < absence_most || states_->is_dead(each.number)) continue;
-    log(Severity::warning, "member out of reach",
-        {{"number", each.number}, {"address", to_text(each.at.address)}});
-    states_->died(each.number);
-    use_view();
-  }
+  if (traffic_.slow() != slow_ && liveness_.is_started()) use_view();
 }
 
 void NodeCluster::look_around() {
@@ -138,20 +98,21 @@ void NodeCluster::look_around() {
 
 // What the lanes of a dead member want, whoever has heard it is asked.
 void NodeCluster::ask_for_unheard(Instant now) {
-  const MemberNumber of = states_ ? states_->unheard() : MemberNumber{0};
-  if (of == 0 || now < due_.ask || open_.empty()) return;
+  const MemberNumber of = liveness_.is_started() ? states().unheard() : MemberNumber{0};
+  const std::set<NodeId>& linked = liveness_.linked();
+  if (of == 0 || now < due_.ask || linked.empty()) return;
   due_.ask = now + ask_again;
-  asked_ = *std::next(open_.begin(), static_cast<std::ptrdiff_t>(rng_.below(open_.size())));
+  asked_ = *std::next(linked.begin(), static_cast<std::ptrdiff_t>(rng_.below(linked.size())));
   traffic_.send(asked_, encode_mail(mail::RoutesAsk{of}));
 }
 
 void NodeCluster::hear_of(const NodeId& from, const mail::RoutesOf& routes) {
-  if (from != asked_ || routes.of != states_->unheard() || routes.news.empty()) return;
+  if (from != asked_ || routes.of != states().unheard() || routes.news.empty()) return;
   due_.ask = clock_.now() + ask_again;  // There is more.
   hear(routes.of, routes.news);
   if (routes.news.back().kind != RouteNews::Kind::all_told) return;
   log(Severity::notice, "dead member known", {{"number", routes.of}, {"by", to_text(from)}});
-  states_->heard_of(routes.of);
+  states().heard_of(routes.of);
   use_view();
 }
 
@@ -169,12 +130,12 @@ void NodeCluster::note_facts() {
       one.node = to_text(each.at.node);
       one.address = to_text(each.at.address);
       one.state = each.at.node == self_ ? "self" : "unknown";
-      one.linked = greeted_.contains(each.at.node);  // Who hangs is of no use.
-      if (states_ && states_->is_dead(each.number)) one.state = "dead";
-      one.unheard = states_ && states_->unheard() == each.number;
+      one.linked = liveness_.is_greeted(each.at.node);  // Who hangs is of no use.
+      if (liveness_.is_started() && states().is_dead(each.number)) one.state = "dead";
+      one.unheard = liveness_.is_started() && states().unheard() == each.number;
       for (LaneId lane = 0; lane < directory->lanes.size(); ++lane) {
         const MemberNumber leader =
-            replication_ != nullptr ? states_->homes()[lane] : directory->lanes[lane].home;
+            replication_ != nullptr ? states().homes()[lane] : directory->lanes[lane].home;
         if (leader == each.number) one.lanes.push_back(lane);
       }
       if (const auto found = members.find(each.at.node); found != members.end()) {

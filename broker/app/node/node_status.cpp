@@ -24,7 +24,7 @@ std::vector<std::string> gather_problems(const NodeStatus& node, const NodeFacts
   add({facts.commits.stall});
   add(node.resources.disk().problems());
   add(node.resources.memory().problems());
-  add(problems_of(node.store.set_aside));
+  add(problems_of(node.store.set_aside, node.membership.replication != nullptr));
   add(tls_problems(node.config, node.listeners, node.clock.wall()));
   add(node.bridges.tls_problems(node.clock.wall()));
   for (const SinkFacts& each : facts.sinks) add({problem_of(each)});

@@ -61,13 +61,19 @@ std::vector<std::string> find_set_aside(const std::string& data_directory) {
   return found;
 }
 
-std::string corrupt_store_problem(const std::string& aside) {
+std::string corrupt_store_problem(const std::string& aside, bool has_replicas) {
+  if (has_replicas) {
+    return "the store was corrupt and was moved to " + aside +
+           "; the other nodes refill this one. Check the disk, and delete that directory to clear "
+           "this problem";
+  }
   return "the store was corrupt and was moved to " + aside +
          "; this node started empty: " + what_is_lost +
          " is unavailable. Move that directory elsewhere to clear this problem";
 }
 
-Result<void> set_aside(const std::string& directory, const std::string& why, const Clock& clock) {
+Result<void> set_aside(const std::string& directory, const std::string& why, const Clock& clock,
+                       bool has_replicas) {
   const std::string aside = dated_name(directory, clock.wall());
   std::error_code error;
   fs::rename(directory, aside, error);
@@ -75,7 +81,8 @@ Result<void> set_aside(const std::string& directory, const std::string& why, con
     return Error{Errc::io, "cannot move the corrupt store to " + aside + ": " + error.message()};
   }
   log(Severity::error, "store_set_aside", {{"directory", aside}, {"reason", why}});
-  std::fprintf(stderr, "narud: %s (%s)\n", corrupt_store_problem(aside).c_str(), why.c_str());
+  std::fprintf(stderr, "narud: %s (%s)\n", corrupt_store_problem(aside, has_replicas).c_str(),
+               why.c_str());
   return {};
 }
 
@@ -238,11 +245,11 @@ Result<void> read_node(const Config& config, const Clock& clock, NodeStore& stor
 
 }  // namespace
 
-std::vector<std::string> problems_of(const std::vector<std::string>& set_aside) {
+std::vector<std::string> problems_of(const std::vector<std::string>& set_aside, bool has_replicas) {
   std::vector<std::string> problems;
   for (const std::string& each : set_aside) {
     std::error_code ignored;
-    if (fs::exists(each, ignored)) problems.push_back(corrupt_store_problem(each));
+    if (fs::exists(each, ignored)) problems.push_back(corrupt_store_problem(each, has_replicas));
   }
   return problems;
 }
@@ -315,10 +322,14 @@ void add_store_time(NodeStore& store, storage::Batch& batch, StoreMillis time, W
             storage::encode_row(storage::TimeRow{time, wall}));
 }
 
-Result<void> answer_corruption(const Config& config, const Clock& clock, const Error& found) {
+Result<void> answer_corruption(const Config& config, const Clock& clock, const Error& found,
+                               bool has_replicas) {
+  if (has_replicas && config.store_on_corrupt != OnCorrupt::refuse) {
+    return set_aside(store_directory(config), found.text, clock, true);
+  }
   if (config.store_on_corrupt == OnCorrupt::start_empty) {
     const auto marked = mark_rolled_back(config.persistence_location);
-    return marked ? set_aside(store_directory(config), found.text, clock) : marked;
+    return marked ? set_aside(store_directory(config), found.text, clock, false) : marked;
   }
   return Error{Errc::corrupt, found.text +
                                   "; nothing was changed. Move the directory away and restore a "

@@ -73,11 +73,12 @@ void add_store_time(NodeStore& store, storage::Batch& batch, StoreMillis time, W
 
 // What to do where a start has found damage: an error with the remedies, or, where the
 // configuration says so, the store is set aside under a dated name, and another start finds none.
-// REQUIRES: nobody has the store open.
-Result<void> answer_corruption(const Config& config, const Clock& clock, const Error& found);
+// `has_replicas` means that other nodes will refill this one. REQUIRES: nobody has the store open.
+Result<void> answer_corruption(const Config& config, const Clock& clock, const Error& found,
+                               bool has_replicas);
 
 // A sentence for each store that is still where it was set aside: moving it away acknowledges it.
-std::vector<std::string> problems_of(const std::vector<std::string>& set_aside);
+std::vector<std::string> problems_of(const std::vector<std::string>& set_aside, bool has_replicas);
 
 // True where the kernel's clock is synchronised.
 bool is_clock_synchronised();

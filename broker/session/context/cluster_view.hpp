@@ -40,6 +40,9 @@ struct ClusterView {
   // The lanes are Raft groups. A lane's home is then 0 while it has no reachable leader, and it is
   // 0 in at least one view between two terms.
   bool is_replicated = false;
+  // Set from this node's start until each member has been greeted or counts as dead. Such a member
+  // may still take this node for dead, and would not wait for a new subscription.
+  bool is_starting = false;
   bool needs_second_copy = false;  // It is replicated, and has at least three members.
 
   bool has_leaderless_lane() const { return std::ranges::find(homes, 0) != homes.end(); }

@@ -39,7 +39,9 @@ enum class PlantedFault : std::uint8_t {
   reorder_news,       // News of routes reach other nodes in another order.
   keep_unwanted,      // Nobody tells other nodes that a filter is wanted no more.
   publish_unasked,    // A publish is taken though it is not known what every node wants.
+  ignore_peer_lease,  // A node that membership calls dead is dropped while it holds a lease.
   // Of a replicated cluster.
+  drop_requests,          // A new leader is not sent the requests that the old one left unanswered.
   ack_before_majority,    // A lane answers a publish as soon as it has proposed its records.
   resend_unmarked,        // A publish that is sent to a new leader does not say that it may repeat.
   resend_reversed,        // Publishes reach a new leader in another order.

@@ -20,6 +20,8 @@ void PeerStates::place(std::vector<MemberNumber> homes, const std::vector<Member
   std::erase_if(peers_, [&](const auto& each) {
     return std::ranges::find(members, each.first) == members.end();
   });
+  if (!std::exchange(is_placed_, true)) unmet_.insert(members.begin(), members.end());
+  std::erase_if(unmet_, [this](MemberNumber member) { return !peers_.contains(member); });
 }
 
 void PeerStates::place(const cluster::Directory& directory) {
@@ -76,6 +78,7 @@ ClusterView PeerStates::view() const {
   view.homes = homes_;
   view.inherited = inherited_;
   view.is_replicated = is_replicated_;
+  view.is_starting = !unmet_.empty();
   view.needs_second_copy = is_replicated_ && peers_.size() >= 2;
   if (rebuilds_ != 0) view.unknown.push_back(self_);
   view.knows_all = !held_ && rebuilds_ == 0 && std::ranges::all_of(peers_, [&](const auto& each) {

@@ -17,6 +17,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <utility>
 
 #include "broker/session/context/cluster_view.hpp"
@@ -42,6 +43,7 @@ class PeerStates {
   void use_leaders(std::vector<MemberNumber> leaders) { homes_ = std::move(leaders); }
   void greeted(MemberNumber peer, std::uint16_t shards) {
     peers_[peer] = {shards, false, false, false, peers_[peer].heard_of, {}};
+    unmet_.erase(peer);
   }
   // Where the lanes are, as that peer says. Ahead of what it tells of those it has got.
   void placed(MemberNumber peer, std::vector<MemberNumber> homes) {
@@ -55,7 +57,10 @@ class PeerStates {
   }
   // By the word of the other nodes, or for having been out of reach for long; until it greets
   // again.
-  void died(MemberNumber peer) { peers_[peer].dead = true; }
+  void died(MemberNumber peer) {
+    peers_[peer].dead = true;
+    unmet_.erase(peer);
+  }
   // Another node has told what its lanes want.
   void heard_of(MemberNumber peer) { peers_[peer].heard_of = true; }
 
@@ -83,6 +88,8 @@ class PeerStates {
   std::uint16_t shards_;
   std::vector<MemberNumber> homes_;
   std::map<MemberNumber, Peer> peers_;
+  std::set<MemberNumber> unmet_;  // The members of the start that are neither greeted nor dead.
+  bool is_placed_ = false;        // Set by the first place().
   std::bitset<cluster::lane_count> inherited_;
   unsigned rebuilds_ = 0;
   bool held_ = false;

@@ -1,14 +1,25 @@
 """A replicated cluster survives the loss of any node and its disk, with no operator's action."""
 import contextlib
 import os
+import shutil
 import signal
 
 import pytest
 
 from cluster_actions import lane_of, names_on, naru, number_of, restore
 from narud_cluster import Cluster, free_ports
-from narud_server import DEFAULT_SECTIONS, wait_until
-from raw_mqtt import V5, Kind, Will, ack_packet, keep, let_quiet, publish_packet
+from narud_server import DEFAULT_SECTIONS, let_pass, wait_until
+from raw_mqtt import (
+    V5,
+    Kind,
+    Will,
+    ack_packet,
+    keep,
+    let_quiet,
+    publish_packet,
+    subscribe_packet,
+    unsubscribe_packet,
+)
 from replicated_cluster import (
     ReplicatedCluster,
     await_balance,
@@ -149,6 +160,59 @@ def test_a_subscriber_stays_connected_and_gets_nothing_twice(nodes, join, qos):
     assert publisher.take(30).payload == b"gone"
 
 
+def test_requests_that_a_frozen_leader_leaves_unanswered_reach_the_next(nodes, join):
+    frozen, here, there = nodes
+    [car] = names_on(frozen, "car")
+    reader = join(there, V5)
+    reader.subscribe("up", 2)
+    client = join(here, V5, car, **keep(V5))
+    client.subscribe("old", 1)
+    stored = client.publish_unanswered("up", b"1", 2)
+    client.await_ack(Kind.PUBREC, stored)
+    frozen.send_signal(signal.SIGSTOP)
+    os.waitpid(frozen.process.pid, os.WUNTRACED)
+    client.send(ack_packet(Kind.PUBREL, stored) + publish_packet("up", b"2", 2, 100, version=V5) +
+                unsubscribe_packet(101, ["old"], V5) + subscribe_packet(102, [("new", 1)], V5))
+    answers = {(answer.kind, answer.packet_id) for answer in (client.receive(30) for _ in range(4))}
+    assert answers == {(Kind.PUBCOMP, stored), (Kind.PUBREC, 100), (Kind.UNSUBACK, 101),
+                       (Kind.SUBACK, 102)}
+    client.send(ack_packet(Kind.PUBREL, 100))
+    assert client.await_ack(Kind.PUBCOMP, 100).code == 0
+    assert take(reader, 2) == [1, 2]
+    frozen.send_signal(signal.SIGCONT)
+    await_balance(nodes)
+    publisher = join(there, V5)
+    publish(publisher, "old", [3])
+    publish(publisher, "new", [4])
+    assert take(client, 1) == [4]
+    assert let_quiet(client) == let_quiet(reader) == []
+
+
+@pytest.mark.parametrize("qos", [1, 2])
+def test_a_worker_with_jobs_in_flight_stays_within_its_receive_maximum(nodes, join, qos):
+    lost, here, there = nodes
+    [name] = names_on(lost, "worker")
+    [group] = names_on(there, "$share/g", key=lambda each: f"{each}/jobs")
+    worker = join(here, V5, name, **keep(V5, receive_maximum=3))
+    worker.subscribe(f"{group}/jobs", qos)
+    publish(join(there, V5), "jobs", range(10), qos)
+    held = [worker.receive(30) for _ in range(3)]
+    wipe(lost)
+    await_leaders([here, there])
+    assert let_quiet(worker) == []
+    for job in held:
+        worker.send(ack_packet(Kind.PUBACK if qos == 1 else Kind.PUBREC, job.packet_id))
+    done = [int(job.payload) for job in held]
+    while len(set(done)) < 10:
+        packet = worker.receive(30)
+        if packet.kind == Kind.PUBREL:
+            worker.send(ack_packet(Kind.PUBCOMP, packet.packet_id))
+        else:
+            done.append(int(packet.payload))
+            worker.send(ack_packet(Kind.PUBACK if qos == 1 else Kind.PUBREC, packet.packet_id))
+    assert qos == 1 or len(done) == 10
+
+
 def test_a_connect_waits_for_the_next_leader(nodes, join):
     lost, here, _ = nodes
     [car] = names_on(lost, "car")
@@ -268,6 +332,46 @@ def test_a_node_that_lags_beyond_the_log_gets_a_snapshot(found, join):
     await_leaders([late, second])
     naru(late, "lanes", "move", lane_of(car), "--to", number_of(late))
     assert take(wake(join, late, car), 50) == list(range(50))
+
+
+def damage(node):
+    node.kill9()
+    (node.data / "store" / "CURRENT").write_text("garbage\n")
+
+
+def test_a_damaged_store_is_set_aside_and_refilled(nodes, join):
+    damaged, lost, other = nodes
+    [car] = names_on(damaged, "car")
+    sleep(join, other, car, "news")
+    publish(join(other, V5), "news", range(10))
+    damage(damaged)
+    damaged.start()
+    [aside] = damaged.data.glob("store.corrupt-*")
+    assert any("refill" in problem for problem in damaged.status()["problems"])
+    shutil.rmtree(aside)
+    await_balance(nodes)
+    wipe(lost)
+    await_leaders([damaged, other])
+    assert take(wake(join, damaged, car), 10) == list(range(10))
+
+
+def test_two_damaged_nodes_do_not_found_an_empty_cluster(nodes):
+    survivor, *damaged = nodes
+    survivor.kill9()
+    for node in damaged:
+        damage(node)
+        node.launch()
+
+    def is_waiting(node):
+        with contextlib.suppress(OSError):
+            return len(node.get("/v1/nodes")["nodes"]) == 1
+        return False
+
+    wait_until(lambda: all(map(is_waiting, damaged)), 30, "the meeting of the two")
+    let_pass(3)  # A founding takes a fraction of that.
+    for node in damaged:
+        status, answer = node.api("GET", "/v1/status")
+        assert status == 503 and "has lost its store" in answer["error"]
 
 
 def test_a_node_from_a_backup_catches_up(nodes, join, tmp_path):
@@ -428,9 +532,6 @@ def test_an_upgrade_under_load_turns_replication_on(found, join):
     status, answer = nodes[0].api("POST", "/v1/cluster/upgrade")
     assert status == 409 and "unreachable" in answer["error"]
     nodes[2].start()
-    # Without replication, a subscription takes effect on another node only once they have met.
-    wait_until(lambda: all(node.log(10**7).count("peer known") >= count
-                           for node, count in zip(nodes, (3, 3, 4), strict=True)), 30, "the return")
     travellers = Travellers(nodes).start()
     travellers.go_on()
     await_upgradable(nodes)
