@@ -43,12 +43,13 @@ add_library(naru_simulation STATIC
   sim_moves.cpp
   sim_network.cpp
   sim_node.cpp
+  sim_node_liveness.cpp
   sim_node_peers.cpp
   sim_replication.cpp
   simulation.cpp
   stream_check.cpp)
 target_link_libraries(naru_simulation
-  PUBLIC naru_test_support broker_replication cluster_membership)
+  PUBLIC naru_test_support broker_replication cluster_links cluster_membership)
 target_precompile_headers(naru_simulation REUSE_FROM pch_standard)
 compile_together(naru_simulation lane_copy.cpp member_story.cpp member_sim.cpp)
 

@@ -22,13 +22,11 @@ constexpr std::uint64_t step_most = 5'000, long_step_most = 30'000;
 constexpr double calm_publish = 0.01;
 constexpr double flush_chance = 0.02;  // Per node and step.
 
-constexpr Millis wall_off_most{3'000};
-
-SimClock some_clock(Rng& rng, bool is_set_wrong) {
+SimClock some_clock(Rng& rng, Millis wall_off) {
   SimClock clock;
   clock.ahead = Seconds{static_cast<std::int64_t>(rng.below(100'000))};
   clock.drift = static_cast<std::int64_t>(rng.below(2 * drift_most)) - drift_most;
-  if (is_set_wrong) clock.wall_ahead = (rng.chance(0.5) ? 1 : -1) * wall_off_most.count();
+  clock.wall_ahead = (rng.chance(0.5) ? 1 : -1) * wall_off.count();
   return clock;
 }
 
@@ -68,6 +66,7 @@ ClusterSimulation::ClusterSimulation(SimOptions options) : options_(options), rn
   id.bytes[0] = 1;
   cluster::Directory directory = cluster::create_directory(id, "sim", first);
   for (cluster::LanePlace& lane : directory.lanes) lane.home = members[rng_.below(nodes)];
+  replicated_.has_wrong_walls = is_set_wrong;
   if (options.is_replicated) set_up_replication(directory);
   for (const MemberNumber number : members) {
     Member& member = *members_.emplace_back(std::make_unique<Member>());
@@ -79,7 +78,8 @@ ClusterSimulation::ClusterSimulation(SimOptions options) : options_(options), rn
     if (stores_telemetry_) member.options.rules = telemetry_rules();
     member.options.settings.planted = options.planted;
     member.options.settings.clears_kept = 2'000;
-    member.options.clock = some_clock(rng_, is_set_wrong && rng_.chance(0.5));
+    member.options.clock =
+        some_clock(rng_, is_set_wrong && rng_.chance(0.5) ? wall_off_most : Millis{});
     if (commands != 0)
       member.options.clock.drift = 0;  // What expires is judged to the millisecond.
     member.sync_time = rng_.chance(0.1) ? worn_sync : rng_.chance(0.3) ? slow_sync : quick_sync;
@@ -87,14 +87,18 @@ ClusterSimulation::ClusterSimulation(SimOptions options) : options_(options), rn
     start(member);
   }
   double stall = rng_.chance(0.7) || is_drill ? (rng_.chance(0.3) ? 0.01 : 0.001) : 0;
-  if (replicated_.loses_disks) stall = pause_ = full_ = 0;
+  if (replicated_.loses_disks || options.is_scripted) stall = pause_ = full_ = 0;
   const std::size_t numbers = nodes + (options.is_replicated ? spare_numbers : 0);
   network_ = std::make_unique<PeerNetwork>(numbers, options.is_replicated ? 2 * stall : stall,
                                            rng_.fork());
   for (std::size_t unused = nodes + 1; unused <= numbers; ++unused) {
     network_->set_unused(static_cast<MemberNumber>(unused), true);
   }
-  clients_ = std::make_unique<SimClients>(options.clients, weather_, history_, rng_.fork());
+  // Small runs find more faults per second, and replicated ones are costly.
+  const bool is_small = options.is_replicated && options.seed % 8 != 0 && !is_drill;
+  const std::size_t clients =
+      is_small ? std::min<std::size_t>(options.clients, 24) : options.clients;
+  clients_ = std::make_unique<SimClients>(clients, weather_, history_, rng_.fork());
   if (rng_.chance(0.5)) groups_ = std::make_unique<GroupLoad>(weather_, history_, rng_.fork());
   if (commands == 0) return;
   const SimDevice::Faults faults{weather_.cut, weather_.leave, weather_.partial};
@@ -137,7 +141,7 @@ void ClusterSimulation::crash(Member& member) {
   member.node.reset();
   member.disk.heal();
   member.full_until = Instant::never();
-  member.paused_until = {};
+  member.paused_until = member.disk_stalled_until = {};
   member.down_until = now_ + Millis{static_cast<std::int64_t>(rng_.below(8'000))};
 }
 
@@ -187,12 +191,16 @@ void ClusterSimulation::disturb() {
       result_.journal_drops += member->node->drop_journal();
     if (member->full_until == Instant::never() && rng_.chance(full_)) fill_disk(*member);
     if (now_ < member->paused_until || !rng_.chance(pause_)) continue;
-    member->paused_until = now_ + Millis{static_cast<std::int64_t>(rng_.below(8'000))};
-    network_->pause(member->options.member, *member->node, member->paused_until, now_);
-    clients_->freeze(*member->node);
-    if (groups_) groups_->freeze(*member->node);
-    if (commands_) commands_->freeze(*member->node);
+    pause(*member, now_ + Millis{static_cast<std::int64_t>(rng_.below(8'000))});
   }
+}
+
+void ClusterSimulation::pause(Member& member, Instant until) {
+  member.paused_until = until;
+  network_->pause(member.options.member, until);
+  clients_->freeze(*member.node);
+  if (groups_) groups_->freeze(*member.node);
+  if (commands_) commands_->freeze(*member.node);
 }
 
 // Lanes to another node, wherever they are.
@@ -270,8 +278,8 @@ bool ClusterSimulation::all_are_met() const {
 }
 
 // After a restart, a node recognizes a resent message by its journal entry. Once a flush has
-// dropped that entry, the message is stored twice, as the guide says. The checkers do not allow for
-// that.
+// dropped that entry, the message is stored twice, as the guide says. The checkers would report
+// the duplicate, so flushes wait until no resend is possible.
 bool ClusterSimulation::is_nothing_in_doubt() const {
   if (!all_are_met() || network_->stands_still(now_)) return false;
   for (const auto& member : members_) {
@@ -284,7 +292,8 @@ bool ClusterSimulation::is_nothing_in_doubt() const {
 }
 
 void ClusterSimulation::step() {
-  const std::uint64_t most = options_.time == Duration{0} ? step_most : long_step_most;
+  const bool is_long = options_.time != Duration{0} || replicated_.is_resting;
+  const std::uint64_t most = is_long ? long_step_most : step_most;
   now_ =
       now_ + Duration{static_cast<std::int64_t>(1 + rng_.below(rng_.chance(0.1) ? 100'000 : most))};
   if (!calm_) disturb();
@@ -321,7 +330,7 @@ void ClusterSimulation::step() {
     for (std::uint16_t shard = 0; shard < node->shards(); ++shard) {
       if (calm_ || rng_.chance(0.8)) node->turn(shard, now_);
     }
-    node->step_committer(now_, member->sync_time);
+    if (now_ >= member->disk_stalled_until) node->step_committer(now_, member->sync_time);
   }
   if (options_.is_replicated) note_leader_changes();
   if (commands_) commands_->hear(broker(), now_);
@@ -339,7 +348,6 @@ std::string ClusterSimulation::unsettled() const {
   for (const auto& member : members_) {
     if (!member->node->idle()) who += " node " + std::to_string(member->options.member);
   }
-  if (options_.is_replicated && who.empty()) who = missing_replicas();
   return who;
 }
 
@@ -350,17 +358,26 @@ bool ClusterSimulation::rest(Duration quiet) {
     return history_.records().size() + (commands_ ? commands_->history().size() : 0);
   };
   std::size_t seen = events();
+  Instant count_replicas_at = now_;
+  bool has_replicas = true;
   while (now_ < limit) {
     step();
     if (commands_) commands_->note_waiting(now_);
     // The links of a replicated cluster always carry heartbeats.
     const bool is_quiet = options_.is_replicated ? network_->is_whole() : network_->idle();
-    const bool resting = is_quiet && unsettled().empty();
+    if (options_.is_replicated && now_ >= count_replicas_at) {
+      count_replicas_at = now_ + Millis{300};  // It costs as much as a hundred steps.
+      has_replicas = missing_replicas().empty();
+    }
+    const bool resting = is_quiet && has_replicas && unsettled().empty();
     if (events() != seen) last_event = now_;
     if (!resting || last_event == now_) quiet_since = now_;
+    replicated_.is_resting = options_.is_replicated && now_ - quiet_since > Seconds{1};
     if (now_ - last_event > cluster_stuck_after) return false;
     seen = events();
-    if (now_ - quiet_since > quiet) return true;
+    if (now_ - quiet_since <= quiet) continue;
+    if (!options_.is_replicated || missing_replicas().empty()) return true;
+    quiet_since = now_;
   }
   return false;
 }
@@ -375,7 +392,9 @@ void ClusterSimulation::settle() {
   clients_->calm();
   if (groups_) groups_->calm(now_);
   if (commands_) commands_->calm();
-  if (!rest(cluster_quiet_time)) return fail("no rest:" + unsettled());
+  if (!rest(cluster_quiet_time)) {
+    return fail("no rest:" + unsettled() + (options_.is_replicated ? missing_replicas() : ""));
+  }
   clients_->note_drained(now_);
   if (groups_) groups_->note_drained(now_);
   clients_->add_reader();
@@ -399,7 +418,12 @@ void ClusterSimulation::clean_up() {
 SimResult ClusterSimulation::run() {
   const bool by_time = options_.time != Duration{0};
   while (by_time ? now_ < Instant{options_.time} : result_.steps < options_.steps) step();
+  return finish();
+}
+
+SimResult ClusterSimulation::finish() {
   settle();
+  for (const std::string& why : network_->violations()) fail(why);
   if (result_.failures.empty()) check_queues();
   if (result_.failures.empty()) check_retained();
   if (result_.failures.empty()) check_routes();

@@ -24,21 +24,27 @@ class ClusterSimulation {
   SimResult run();
 
  private:
+  friend class ScriptedReplicas;
+
   struct Member {
     storage::FaultKv disk;
     SimNodeOptions options;
     SimClusterFile file;
     std::unique_ptr<SimNode> node;
     Instant down_until{}, paused_until{}, full_until = Instant::never();
+    Instant disk_stalled_until{};
     Duration sync_time{};  // At most.
   };
 
+  static constexpr Millis wall_off_most{3'000};
   static constexpr std::size_t spare_numbers = 2;  // For nodes that join a replicated cluster.
 
   // The faults of a replicated cluster, and their progress.
   struct Replicated {
     double rate = 0;                 // Per step.
     bool loses_disks = false;        // Other faults are rare then, so that refills finish.
+    bool is_resting = false;         // Only heartbeats are sent, so steps are long.
+    bool has_wrong_walls = false;    // The checkers allow for wall clocks that are set wrong.
     std::size_t upgrade_at = 0;      // The step at which it becomes replicated; 0 if it is already.
     std::unique_ptr<Member> joiner;  // It asks to be admitted.
     cluster::NodeAt joiner_at;
@@ -51,6 +57,7 @@ class ClusterSimulation {
   void set_up_replication(cluster::Directory& directory);
   void tune_replica(Member& member);
   void disturb_replicas();
+  void stall_or_jump(Member& member);
   void upgrade();
   void replace_or_add(Member* replaced);
   void admit_joiner();
@@ -62,6 +69,8 @@ class ClusterSimulation {
   void check_replicated_stream();
 
   void step();
+  void pause(Member& member, Instant until);
+  SimResult finish();
   void start(Member& member);
   void note(Event event);
   void crash(Member& member);

@@ -1,8 +1,8 @@
 // test/sim/replica_faults.cpp
 //
 // What happens only to a replicated cluster: an upgrade, lost and restored disks, joins, drains and
-// moves of leaders. A disk is lost only while every lane has all its replicas, since Naru promises
-// to survive one such loss at a time.
+// moves of leaders, stalled disks and clock jumps. A disk is lost only while every lane has all its
+// replicas, since Naru promises to survive one such loss at a time.
 #include <algorithm>
 
 #include "cluster/lanes/replica_plan.hpp"
@@ -25,6 +25,10 @@ void ClusterSimulation::set_up_replication(cluster::Directory& directory) {
   replicated_.rate = rng_.chance(0.8) ? (rng_.chance(0.5) ? 0.01 : 0.002) : 0;
   replicated_.nodes_made = static_cast<std::uint8_t>(directory.members.size());
   for (cluster::DirectoryMember& each : directory.members) each.at.address.port = each.number;
+  if (options_.is_scripted) {
+    crash_ = replicated_.rate = 0;
+    return cluster::begin_replication(directory, true);
+  }
   if (rng_.chance(0.2)) {
     replicated_.upgrade_at = 1 + rng_.below(options_.steps / 2);
     return;
@@ -81,8 +85,10 @@ void ClusterSimulation::disturb_replicas() {
   if (!member.node) return;
   broker::Controller& controller = member.node->replication()->core().controller();
   const bool has_number = replicated_.nodes_made < network_->size();
-  const std::uint64_t kind = replicated_.loses_disks ? 3 + rng_.below(3) : rng_.below(6);
-  if (kind == 0) {
+  const std::uint64_t kind = replicated_.loses_disks ? 3 + rng_.below(3) : rng_.below(7);
+  if (kind == 6) {
+    stall_or_jump(member);
+  } else if (kind == 0) {
     std::vector<broker::LaneId> lanes;
     for (broker::LaneId lane = 0; lane < cluster::lane_count; ++lane) {
       if (rng_.chance(0.2)) lanes.push_back(lane);
@@ -100,6 +106,18 @@ void ClusterSimulation::disturb_replicas() {
   } else if (kind >= 4 && missing_replicas().empty()) {
     back_up_or_restore(member);
   }
+}
+
+void ClusterSimulation::stall_or_jump(Member& member) {
+  const Millis time{static_cast<std::int64_t>(rng_.below(6'000))};
+  if (rng_.chance(0.5)) {
+    member.disk_stalled_until = now_ + time;
+    ++result_.replication.disk_stalls;
+    return;
+  }
+  const auto off = static_cast<std::int64_t>(rng_.below(2 * wall_off_most.count()));
+  member.node->jump_clocks(time, replicated_.has_wrong_walls ? off - wall_off_most.count() : 0);
+  ++result_.replication.clock_jumps;
 }
 
 // Every node restarts once.

@@ -59,6 +59,8 @@ constexpr auto plants = std::to_array<Plant>({
     {"reorder_news", reorder_news},
     {"keep_unwanted", keep_unwanted},
     {"publish_unasked", publish_unasked},
+    {"ignore_peer_lease", ignore_peer_lease},
+    {"drop_requests", drop_requests, true, true},
     {"ack_before_majority", ack_before_majority, true, true},
     {"resend_unmarked", resend_unmarked, true, true},
     {"resend_reversed", resend_reversed, true, true},
@@ -145,8 +147,10 @@ class Series {
         total_.commands_succeeded, total_.shared, static_cast<long long>(took.count()));
     if (const SimResult::Replication& all = total_.replication; arguments_.sim.is_replicated) {
       std::printf(
-          "%zu leader changes, %zu upgrades, %zu wipes, %zu restores, %zu joins, %zu drains\n",
-          all.leader_changes, all.upgrades, all.wipes, all.restores, all.joins, all.drains);
+          "%zu leader changes, %zu upgrades, %zu wipes, %zu restores, %zu joins, %zu drains,\n"
+          "%zu disk stalls, %zu clock jumps\n",
+          all.leader_changes, all.upgrades, all.wipes, all.restores, all.joins, all.drains,
+          all.disk_stalls, all.clock_jumps);
     }
     for (const std::uint64_t seed : failed_) {
       std::printf("failed: --seed %llu\n", static_cast<unsigned long long>(seed));
@@ -201,8 +205,9 @@ class Series {
     total_.commands_succeeded += result.commands_succeeded;
     total_.shared += result.shared;
     using Counts = SimResult::Replication;
-    for (const auto count : {&Counts::leader_changes, &Counts::upgrades, &Counts::wipes,
-                             &Counts::restores, &Counts::joins, &Counts::drains}) {
+    for (const auto count :
+         {&Counts::leader_changes, &Counts::upgrades, &Counts::wipes, &Counts::restores,
+          &Counts::joins, &Counts::drains, &Counts::disk_stalls, &Counts::clock_jumps}) {
       total_.replication.*count += result.replication.*count;
     }
     total_.summary.sent += result.summary.sent;

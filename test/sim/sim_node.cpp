@@ -29,7 +29,7 @@ SimNode::SimNode(storage::FaultKv& disk, SimNodeOptions options, Rng rng)
     : disk_(disk),
       options_(std::move(options)),
       rng_(rng),
-      peers_(options_.member, options_.shards),
+      liveness_(*this, options_.settings.planted),
       boxes_(options_.shards),
       submitted_(options_.shards),
       told_(options_.shards),
@@ -105,15 +105,7 @@ void SimNode::start(Instant at) {
   const Instant now = now_ = options_.clock.local(at);
   const auto node = storage::begin_incarnation(disk_, node_id << 16 | options_.member);
   NARU_CHECK(node.has_value());
-  if (options_.member != 0) {
-    routes_.begin_telling();
-    if (options_.file != nullptr) {
-      place(options_.file->directory);
-      peers_.hold(options_.file->directory.is_replicated());
-    } else {
-      peers_.place(options_.homes, options_.members);
-    }
-  }
+  if (options_.member != 0) start_peers();
   for (std::size_t i = 0; i < options_.rules.size(); ++i) {
     for (const Bytes& filter : options_.rules[i].from) {
       routes_.add(filter, {i, 0, 0, Route::Kind::rule, 2});
@@ -125,7 +117,7 @@ void SimNode::start(Instant at) {
     settings.incarnation = node->incarnation;
     settings.shard = shard;
     settings.shards = options_.shards;
-    if (options_.member != 0) settings.cluster = peers_.view();
+    if (options_.member != 0) settings.cluster = states().view();
     shards_.push_back(std::make_unique<ShardCore>(std::move(settings), routes_, gate_,
                                                   options_.rules, rng_.fork()));
     shards_.back()->encode_hops = options_.encode_hops;

@@ -19,10 +19,11 @@
 #include "broker/routing/node_routes.hpp"
 #include "broker/session/hop/node_mail.hpp"
 #include "broker/session/peer/peer_clock.hpp"
-#include "broker/session/peer/peer_states.hpp"
+#include "broker/session/peer/peer_liveness.hpp"
 #include "broker/session/shard_core.hpp"
 #include "broker/session/state/recovery.hpp"
 #include "storage/tables/horizon.hpp"
+#include "test/sim/link_ends.hpp"
 #include "test/sim/model_committer.hpp"
 #include "test/sim/sim_mail.hpp"
 #include "test/sim/sim_moves.hpp"
@@ -31,7 +32,7 @@
 
 namespace naru::test {
 
-class SimNode {
+class SimNode final : private broker::LivenessHost {
  public:
   SimNode(storage::FaultKv& disk, SimNodeOptions options, Rng rng);
 
@@ -58,12 +59,24 @@ class SimNode {
   // Drops what nobody needs from the journal, as the store does when it writes files.
   std::size_t drop_journal();
   bool idle() const;
+
+  // ---- other nodes, as NodeCluster has them ----
+  static cluster::NodeId id_of(broker::MemberNumber member);
+  void use_links(LinkEnds& links) { peers_.links = &links; }
+  void set_time(Instant now) { now_ = options_.clock.local(now); }
+  Instant time() const { return now_; }  // By its own clock.
   // A link to that one is open: what is said on it from now on arrives in order, until lose().
   void meet(broker::MemberNumber peer);
   void hear(broker::MemberNumber peer, BytesView mail, Instant now);
-  void doubt(broker::MemberNumber peer, bool is_quiet);
   void lose(broker::MemberNumber peer);
-  void learn_death(broker::MemberNumber peer);
+  void on_link_reset(broker::MemberNumber peer);
+  // Takes membership's verdict. Returns false if the link is to be given up.
+  bool keeps_links(broker::MemberNumber peer, bool is_dead);
+  void check_liveness();
+  // Returns true if a shard would then acknowledge a publish by the routes that it has of the peer.
+  bool relies_on(broker::MemberNumber peer, Instant at) const;
+  // Raft's clock jumps ahead, and the wall clock is set anew.
+  void jump_clocks(Duration ahead, std::int64_t wall_ahead);
   // As `naru nodes --forget`. REQUIRES: this node knows that the peer is dead.
   void remove_member(broker::MemberNumber peer);
   const broker::NodeRoutes& routes() const { return routes_; }
@@ -106,6 +119,35 @@ class SimNode {
   };
   using Sockets = std::map<broker::ConnectionId, Socket>;
 
+  struct Peers {
+    LinkEnds* links = nullptr;
+    cluster::Directory fixed;  // The members of a cluster without SimClusterFile.
+    std::map<broker::MemberNumber, broker::PeerClock> clocks;
+    std::set<broker::MemberNumber> informed;               // They get the route updates.
+    std::map<broker::MemberNumber, std::uint32_t> losses;  // As ClusterView has them.
+    std::size_t pending_views = 0;
+    Instant check_at;
+    Duration raft_ahead{};
+  };
+
+  Instant now() const override { return now_; }
+  const cluster::DirectoryMember* member(const cluster::NodeId& node) const override;
+  bool hangs(const cluster::NodeId&) const override { return false; }
+  Instant leased_until(const cluster::NodeId& node) const override;
+  Instant peer_leased_until(const cluster::NodeId& node) const override;
+  void lend(const cluster::NodeId& node, bool lends) override;
+  void give_up_links(const cluster::NodeId& node) override;
+  void send_greeting(const cluster::NodeId& node) override;
+  void update_view() override { use_view(); }
+  bool has_pending_view() const override { return peers_.pending_views != 0; }
+  void set_good_until(Instant until) override { routes_.set_good_until(until); }
+  void on_greeted(broker::MemberNumber peer) override;
+  void on_lost(const cluster::DirectoryMember& peer) override;
+  void on_absent(const cluster::DirectoryMember&, Absence) override {}
+
+  const cluster::Directory& directory() const;
+  broker::PeerStates& states() { return liveness_.states(); }
+  void start_peers();
   WallMillis wall(Instant local) const;
   std::function<StoreMillis(WallMillis)> store_time_of(Instant now) const;
   void follow(const storage::Record& record);
@@ -123,7 +165,6 @@ class SimNode {
   void make_replication(std::uint32_t incarnation);
   void recover_lanes(std::uint64_t node, Instant now);
   void on_replicated_directory(const cluster::Directory& directory);
-  bool is_removed(broker::MemberNumber peer) const;
   void forget_removed(const cluster::Directory& directory);
   void on_directory(const cluster::Directory& directory);
   void place(const cluster::Directory& directory);
@@ -135,12 +176,10 @@ class SimNode {
   Rng rng_;
   storage::Horizon horizon_;
   broker::NodeRoutes routes_;
-  broker::PeerStates peers_;
-  std::map<broker::MemberNumber, broker::PeerClock> clocks_;
-  std::set<broker::MemberNumber> informed_;     // Who gets the news of our routes.
+  broker::PeerLiveness liveness_;
+  Peers peers_;
   std::vector<std::function<void()>> settled_;  // What use_view() was given, when it is due.
   std::vector<std::pair<broker::MemberNumber, Bytes>> away_;  // Mail.
-  std::map<broker::MemberNumber, std::uint32_t> losses_;      // As ClusterView has them.
   broker::OpenGate gate_;
   std::vector<std::unique_ptr<broker::ShardCore>> shards_;
   std::vector<broker::LaneState> followers_;     // By lane.

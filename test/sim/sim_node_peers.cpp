@@ -38,7 +38,7 @@ void SimNode::send(std::uint16_t from, Place place, std::vector<Hop> hops, Insta
   if (place == nowhere) return;
   if (member != options_.member) {
     const std::uint32_t known = shards_[from]->settings().cluster.losses_of(member);
-    if (known != losses_[member]) return;
+    if (known != peers_.losses[member]) return;
     for (Bytes& mail : encode_hops(place, store_now(now), hops)) {
       away_.emplace_back(member, std::move(mail));
     }
@@ -57,30 +57,33 @@ void SimNode::tell_news() {
     std::erase_if(news, [](const auto& each) { return each.kind == RouteNews::Kind::unwanted; });
   }
   const Bytes mail = encode_mail(mail::Routes{std::move(news)});
-  for (const MemberNumber peer : informed_) away_.emplace_back(peer, mail);
+  for (const MemberNumber peer : peers_.informed) away_.emplace_back(peer, mail);
 }
 
 void SimNode::use_view(std::function<void()> done) {
-  ClusterView view = peers_.view();
-  view.losses = losses_;
+  ClusterView view = states().view();
+  view.losses = peers_.losses;
   const bool asks = options_.settings.planted != PlantedFault::publish_unasked;
   view.knows_all = view.knows_all || !asks;
+  ++peers_.pending_views;
   const auto open = std::make_shared<std::size_t>(shards_.size());
   for (SimMail& box : boxes_) {
     box.posted.emplace_back([this, view, open, done](ShardCore& core) {
       core.set_cluster(view);
-      if (--*open == 0) settled_.push_back(done);
+      if (--*open != 0) return;
+      --peers_.pending_views;
+      settled_.push_back(done);
     });
   }
   if (!moves_) return;
   std::set<MemberNumber> reachable;
-  peers_.view().each_node([&](MemberNumber peer) { reachable.insert(peer); });
+  states().view().each_node([&](MemberNumber peer) { reachable.insert(peer); });
   moves_->on_peers(std::move(reachable), now_);
 }
 
 void SimNode::place(const cluster::Directory& directory) {
   options_.homes = cluster::homes_of(directory);
-  peers_.place(directory);
+  states().place(directory);
   if (directory.is_replicated()) return;
   for (const auto& shard : shards_) shard->lanes().handover().set_terms(terms_of(directory));
 }
@@ -102,7 +105,7 @@ void SimNode::make_moves(std::uint64_t id, std::uint32_t incarnation) {
                       [this](MemberNumber to, Bytes mail) { away_.emplace_back(to, mail); },
                       [this](const cluster::Directory& next) { on_directory(next); },
                       [this](bool is_held, std::function<void()> done) {
-                        peers_.hold(is_held);
+                        states().hold(is_held);
                         use_view(std::move(done));
                       }};
   moves_ = std::make_unique<SimMoves>(std::move(node), options_.member, rng_.fork());
@@ -110,7 +113,8 @@ void SimNode::make_moves(std::uint64_t id, std::uint32_t incarnation) {
 
 void SimNode::make_replication(std::uint32_t incarnation) {
   SimReplication::Node node;
-  node.now = [this] { return now_; };
+  node.now = [this] { return now_ + peers_.raft_ahead; };
+  node.store_now = [this] { return store_now(now_); };
   node.wall = [this] { return wall(now_); };
   node.send = [this](MemberNumber to, Bytes mail) {
     tell_news();
@@ -125,8 +129,8 @@ void SimNode::make_replication(std::uint32_t incarnation) {
   };
   node.use_leaders = [this](const std::vector<MemberNumber>& leaders, bool is_paused,
                             std::function<void()> done) {
-    peers_.use_leaders(leaders);
-    peers_.hold(is_paused);
+    states().use_leaders(leaders);
+    states().hold(is_paused);
     use_view(std::move(done));
   };
   node.adopt = [this](const cluster::Directory& directory) { on_directory(directory); };
@@ -141,8 +145,9 @@ void SimNode::make_replication(std::uint32_t incarnation) {
 void SimNode::on_replicated_directory(const cluster::Directory& directory) {
   place(directory);
   replication_->core().on_directory(directory);
+  liveness_.on_members_changed();
   const Bytes placed = encode_mail(mail::Placed{cluster::encode_directory(directory)});
-  peers_.view().each_node([&](MemberNumber peer) { away_.emplace_back(peer, placed); });
+  states().view().each_node([&](MemberNumber peer) { away_.emplace_back(peer, placed); });
   use_view([this, directory] { forget_removed(directory); });
 }
 
@@ -165,18 +170,20 @@ void SimNode::on_directory(const cluster::Directory& directory) {
     inherits = inherits || (was_lost && directory.lanes[lane].home == options_.member);
   }
   place(directory);
-  if (inherits) peers_.begin_rebuild();
+  if (inherits) states().begin_rebuild();
+  liveness_.on_members_changed();
   const Bytes placed = encode_mail(mail::Placed{cluster::encode_directory(directory)});
-  peers_.view().each_node([&](MemberNumber peer) { away_.emplace_back(peer, placed); });
+  states().view().each_node([&](MemberNumber peer) { away_.emplace_back(peer, placed); });
   const auto announce = [this] {
     tell_news();
-    for (const MemberNumber peer : informed_) away_.emplace_back(peer, encode_mail(mail::Routes{}));
+    for (const MemberNumber peer : peers_.informed)
+      away_.emplace_back(peer, encode_mail(mail::Routes{}));
   };
   use_view([=, this] {
     forget_removed(directory);
     if (!inherits) return announce();
     moves_->await_groups([this, announce] {
-      peers_.end_rebuild();
+      states().end_rebuild();
       use_view(announce);
     });
   });
@@ -186,17 +193,9 @@ void SimNode::on_directory(const cluster::Directory& directory) {
 void SimNode::remove_member(MemberNumber peer) {
   cluster::Directory next = options_.file->directory;
   std::vector<MemberNumber> heirs{options_.member};
-  peers_.view().each_node([&](MemberNumber heir) { heirs.push_back(heir); });
+  states().view().each_node([&](MemberNumber heir) { heirs.push_back(heir); });
   NARU_CHECK(cluster::give_up_member(next, peer, heirs));
   on_directory(next);
-}
-
-void SimNode::meet(MemberNumber peer) {
-  if (options_.file != nullptr) {
-    const Bytes directory = cluster::encode_directory(options_.file->directory);
-    away_.emplace_back(peer, encode_mail(mail::Placed{directory}));
-  }
-  away_.emplace_back(peer, encode_mail(mail::Greeting{options_.shards}));
 }
 
 void SimNode::tell_all(MemberNumber peer) {
@@ -206,7 +205,7 @@ void SimNode::tell_all(MemberNumber peer) {
     away_.emplace_back(peer, encode_mail(mail::Placed{directory}));
   }
   away_.emplace_back(peer, encode_mail(mail::Routes{routes_.tell_all()}));
-  informed_.insert(peer);
+  peers_.informed.insert(peer);
 }
 
 void SimNode::hear(MemberNumber peer, BytesView bytes, Instant at) {
@@ -214,66 +213,37 @@ void SimNode::hear(MemberNumber peer, BytesView bytes, Instant at) {
   now_ = now;
   NodeMail mail;
   NARU_CHECK(decode_mail(bytes, mail));
+  const bool is_accepted = liveness_.accepted(id_of(peer)) != nullptr;
+  if (!is_accepted && !std::holds_alternative<mail::Placed>(mail) &&
+      !std::holds_alternative<mail::Greeting>(mail)) {
+    return;
+  }
   if (const auto* const greeting = std::get_if<mail::Greeting>(&mail)) {
-    peers_.greeted(peer, greeting->shards);
-    if (replication_) replication_->meet(peer);
-    use_view([this, peer] { tell_all(peer); });  // Every fence from now on goes there, too.
+    liveness_.on_greeting(id_of(peer), greeting->shards);
   } else if (const auto* const routes = std::get_if<mail::Routes>(&mail)) {
     for (const RouteNews& news : routes->news) routes_.hear(peer, news);
     if (!routes->news.empty() && routes->news.back().kind != RouteNews::Kind::all_told) return;
-    peers_.told(peer);
+    states().told(peer);
     use_view();
   } else if (const auto* const placed = std::get_if<mail::Placed>(&mail)) {
     cluster::Directory directory;
     NARU_CHECK(cluster::decode_directory(placed->directory, directory));
-    if (!replication_) peers_.placed(peer, cluster::homes_of(directory));
+    if (!replication_ && is_accepted) states().placed(peer, cluster::homes_of(directory));
     on_directory(directory);
   } else if (const auto* const moving = std::get_if<mail::Moving>(&mail)) {
-    if (moves_) return moves_->on_message(peer, moving->message, clocks_[peer], now);
+    if (moves_) return moves_->on_message(peer, moving->message, peers_.clocks[peer], now);
     NARU_CHECK(replication_->core().on_frame(peer, moving->message));
   } else if (const auto* const leading = std::get_if<mail::Leading>(&mail)) {
     NARU_CHECK(replication_->core().on_mail(peer, leading->message));
   } else {
     const auto& hops = std::get<mail::Hops>(mail);
-    const StoreMillis sent_at = clocks_[peer].when(hops.sent_at, store_now(now));
+    const StoreMillis sent_at = peers_.clocks[peer].when(hops.sent_at, store_now(now));
     auto came = std::make_shared<std::vector<Hop>>();
     NARU_CHECK(decode_hops(hops, sent_at, *came));
     boxes_[hops.shard].posted.emplace_back([came, peer](ShardCore& core) {
       for (Hop& hop : *came) core.on_far_hop(hop, peer);
     });
   }
-}
-
-void SimNode::doubt(MemberNumber peer, bool is_quiet) {
-  if (is_removed(peer)) return;
-  peers_.quiet(peer, is_quiet);
-  use_view();
-}
-
-void SimNode::lose(MemberNumber peer) {
-  ++losses_[peer];
-  if (!is_removed(peer)) peers_.lost(peer);
-  if (replication_) replication_->lose(peer);
-  clocks_.erase(peer);
-  informed_.erase(peer);
-  routes_.lose(peer);
-  if (options_.settings.planted == PlantedFault::forget_lost_lanes) {
-    using Kind = RouteNews::Kind;
-    for (const Kind kind : {Kind::all, Kind::all_told}) {
-      routes_.hear(peer, {.kind = kind, .filter = {}});
-    }
-  }
-  use_view();
-}
-
-bool SimNode::is_removed(MemberNumber peer) const {
-  return replication_ && !cluster::is_member(options_.file->directory, peer);
-}
-
-void SimNode::learn_death(MemberNumber peer) {
-  if (is_removed(peer)) return;
-  peers_.died(peer);
-  use_view();
 }
 
 }  // namespace naru::test

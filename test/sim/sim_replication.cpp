@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "broker/session/hop/node_mail.hpp"
-#include "test/sim/sim_node.hpp"
+#include "storage/base/check.hpp"
 
 namespace naru::test {
 
@@ -17,8 +17,6 @@ SimReplication::SimReplication(Node node, const broker::ReplicationSettings& set
 void SimReplication::start(const storage::KvStore& disk, const cluster::Directory& directory) {
   core_ = std::make_unique<broker::Replication>(std::move(recovery_), disk, directory, rng_.fork());
 }
-
-StoreMillis SimReplication::store_now() const { return SimNode::store_now(now()); }
 
 void SimReplication::meet(MemberNumber peer) {
   frames_[peer];

@@ -23,6 +23,7 @@ class SimReplication final : public broker::ReplicationHost {
 
   struct Node {
     std::function<Instant()> now;
+    std::function<StoreMillis()> store_now;
     std::function<WallMillis()> wall;
     std::function<void(MemberNumber, Bytes mail)> send;
     std::function<void(std::vector<storage::CommitUnit>, bool resumes)> submit;
@@ -48,7 +49,7 @@ class SimReplication final : public broker::ReplicationHost {
 
  private:
   Instant now() const override { return node_.now(); }
-  StoreMillis store_now() const override;
+  StoreMillis store_now() const override { return node_.store_now(); }
   WallMillis wall() const override { return node_.wall(); }
   void send_frame(MemberNumber to, Bytes frame) override;
   bool has_room(MemberNumber) override { return !rng_.chance(0.05); }

@@ -27,6 +27,7 @@ struct SimOptions {
   std::size_t nodes = 0;
   Duration time{0};
   bool is_replicated = false;  // Of a cluster.
+  bool is_scripted = false;    // A replicated cluster has no random faults.
   bool disk_may_fill = true;
   bool verbose = false;
   broker::PlantedFault planted = broker::PlantedFault::none;
@@ -42,6 +43,7 @@ struct SimResult {
   std::size_t steps = 0;
   struct Replication {
     std::size_t leader_changes = 0, wipes = 0, restores = 0, joins = 0, drains = 0, upgrades = 0;
+    std::size_t disk_stalls = 0, clock_jumps = 0;
   } replication;
 };
 

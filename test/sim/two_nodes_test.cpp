@@ -51,8 +51,11 @@ class TwoNodes {
 
   void link() {
     is_linked_ = true;
-    node(first).meet(second);
-    node(second).meet(first);
+    for (const auto& [member, peer] : {std::pair{first, second}, std::pair{second, first}}) {
+      CHECK(node(member).keeps_links(peer, false));
+      node(member).meet(peer);
+      hear_again(member);
+    }
     turn();
   }
   // Both give up what was under way, and hear that the other one is dead.
@@ -61,8 +64,8 @@ class TwoNodes {
     mail_.clear();
     node(first).lose(second);
     node(second).lose(first);
-    node(first).learn_death(second);
-    node(second).learn_death(first);
+    CHECK_FALSE(node(first).keeps_links(second, true));
+    CHECK_FALSE(node(second).keeps_links(first, true));
     turn();
   }
   // The oldest mail arrives. False: there was none.
@@ -203,6 +206,19 @@ TEST_CASE("B17 B38: a filter counts on the other node, whenever it came and thei
       REQUIRE(has(both.heard(reader), "told"));
     }
   }
+}
+
+TEST_CASE("A SUBSCRIBE after a start waits until the other node is met", "[sim][cluster]") {
+  TwoNodes both;
+  const auto reader = both.connect(second, client_at(second, "reader"), GENERATE(false, true));
+  both.settle();
+  REQUIRE_FALSE(both.heard(reader).empty());
+  both.subscribe(reader, "news");
+  both.settle();
+  CHECK(both.heard(reader).empty());
+  both.link();
+  both.settle();
+  CHECK(both.heard(reader).starts_with('\x90'));
 }
 
 TEST_CASE("What a node reads when it goes on waits for the word of the other", "[sim][cluster]") {

@@ -223,7 +223,8 @@ class GroupCheck {
         const bool ended = has_ended(*(*first)->session, later);
         // What was on its way when the broker died is seen behind that.
         const std::size_t since = std::min((*first)->session->begin, publish.sent);
-        const bool forgotten = ended && fault_between(run_, since, later);
+        const bool has_new_leader = run_.history.is_replicated && moved_between(run_, since, later);
+        const bool forgotten = ended && (has_new_leader || fault_between(run_, since, later));
         const bool moved = !may_be_one(**first, **other) && !forgotten;
         if (!moved && (*first)->completed > later) continue;
         findings_.add(name_of(run_, publish) + " with QoS 2 was " +

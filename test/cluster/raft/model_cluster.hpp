@@ -139,7 +139,7 @@ class ModelCluster {
   }
 
  private:
-  // A snapshot on its way from a leader.
+  // A snapshot in flight from a leader.
   struct Copy {
     enum class Stage : std::uint8_t { offered, accepted, ended };
     std::uint64_t id = 0;
