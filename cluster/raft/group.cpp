@@ -141,6 +141,9 @@ void Group::on(Node from, const VoteRequest& request, Instant now) {
     state_.vote = from;
     restart_timer(now, settings_.election_timeout);
   }
+  // Two pre-votes that cross would both succeed and split the vote, so one candidate yields.
+  const bool is_ahead = request.last > log_.last() || from < settings_.self;
+  if (is_granted && is_ahead && role_ == Role::pre_candidate) role_ = Role::follower;
   // A refusal carries this replica's term. Without it, the only candidate with a current log might
   // never learn that its term is too low.
   const bool echoes_term =

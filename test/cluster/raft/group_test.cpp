@@ -93,6 +93,20 @@ TEST_CASE("raft: a refusal does not displace a vote request that waits for the d
         }) == 2);
 }
 
+TEST_CASE("raft: two pre-votes that cross do not split the vote", "[raft]") {
+  ScriptedCluster cluster;
+  const Term term = cluster.group(1).term();
+  cluster.crash(1);
+  cluster.step();
+  for (const Node node : {Node{2}, Node{3}}) {
+    cluster.group(node).suspect(1, cluster.now() - Seconds{1});
+    cluster.group(node).tick(cluster.now());
+    REQUIRE(cluster.group(node).role() == Group::Role::pre_candidate);
+  }
+  CHECK(cluster.run_until([&] { return cluster.leader() > 1; }, Millis{500}));
+  CHECK(cluster.group(2).term() == term + 1);
+}
+
 // ---- replication -------------------------------------------------------------------------------
 
 TEST_CASE("raft: a stalled disk counts for no commit, though its node answers", "[raft]") {
