@@ -75,10 +75,10 @@ class Planner {
 
   Members choose(const Members& current, std::size_t wanted) const {
     Members candidates = members_;
-    // An unavailable member keeps a replica that nobody can take over, and gets no new one.
-    std::erase_if(candidates, [&](MemberNumber each) {
-      return !is_available(directory_, each) && !has(current, each);
-    });
+    // An unavailable member holds only replicas that nobody else can. One that is away gets no new
+    // ones.
+    std::erase_if(candidates,
+                  [&](MemberNumber each) { return role(each).is_away && !has(current, each); });
     if (candidates.empty()) candidates = members_;
     const auto kept = static_cast<std::size_t>(
         std::ranges::count_if(current, [&](MemberNumber each) { return has(members_, each); }));

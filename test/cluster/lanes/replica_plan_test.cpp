@@ -59,6 +59,19 @@ TEST_CASE("A plan gives each lane three replicas and each member its share", "[r
   CHECK((decode_directory(encode_directory(directory), decoded) && decoded == directory));
 }
 
+TEST_CASE("A draining member gets the third replica if nobody else can", "[replica_plan]") {
+  const auto members = GENERATE(as<MemberNumber>{}, 3, 4);
+  Directory directory = planned(members);
+  begin_replication(directory, false);
+  directory.roles[0].is_draining = true;
+  plan_replicas(directory);
+  for (LaneId lane = 0; lane < lane_count; ++lane) {
+    CHECK(directory.groups[lane].replicas.size() == 3);
+  }
+  CHECK(replicas_on(directory, 1) == (members == 3 ? lane_count : 0));
+  CHECK(leaders_on(directory, 1) == 0);
+}
+
 TEST_CASE("The replicas of a lane lie in different zones", "[replica_plan]") {
   Directory directory = planned(6);
   const std::array zones{"a", "a", "a", "b", "b", "c"};
