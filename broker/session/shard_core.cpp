@@ -303,6 +303,7 @@ void ShardCore::dispatch(Hop& hop) {
     void operator()(hop::Detach& h) const { shard.lanes_.on(h); }
     void operator()(hop::Present& h) const { shard.lanes_.on(h); }
     void operator()(hop::Resume& h) const { shard.lanes_.on(h); }
+    void operator()(hop::ReleasePending& h) const { shard.front_.resumption().on(h); }
     void operator()(hop::Resumed& h) const { shard.front_.resumption().on(h); }
     void operator()(hop::Subscribe& h) const { shard.lanes_.on(h); }
     void operator()(hop::Unsubscribe& h) const { shard.lanes_.on(h); }

@@ -94,10 +94,8 @@ ClusterSimulation::ClusterSimulation(SimOptions options) : options_(options), rn
   for (std::size_t unused = nodes + 1; unused <= numbers; ++unused) {
     network_->set_unused(static_cast<MemberNumber>(unused), true);
   }
-  // Small runs find more faults per second, and replicated ones are costly.
-  const bool is_small = options.is_replicated && options.seed % 8 != 0 && !is_drill;
   const std::size_t clients =
-      is_small ? std::min<std::size_t>(options.clients, 24) : options.clients;
+      is_small() ? std::min<std::size_t>(options.clients, 24) : options.clients;
   clients_ = std::make_unique<SimClients>(clients, weather_, history_, rng_.fork());
   if (rng_.chance(0.5)) groups_ = std::make_unique<GroupLoad>(weather_, history_, rng_.fork());
   if (commands == 0) return;

@@ -55,6 +55,10 @@ class ClusterSimulation {
 
   // ---- replica_faults.cpp
   void set_up_replication(cluster::Directory& directory);
+  // Small runs find more faults per second, and replicated ones are costly.
+  bool is_small() const {
+    return options_.is_replicated && options_.seed % 8 != 0 && options_.time == Duration{0};
+  }
   void tune_replica(Member& member);
   void disturb_replicas();
   void stall_or_jump(Member& member);

@@ -43,7 +43,8 @@ void ClusterSimulation::set_up_replication(cluster::Directory& directory) {
 void ClusterSimulation::tune_replica(Member& member) {
   broker::ReplicationSettings& settings = member.options.replication;
   settings.log_bytes = rng_.chance(0.5) ? 20'000 : 2'000'000;  // A small one forces snapshots.
-  settings.snapshot_chunk_bytes = rng_.chance(0.5) ? 500 : 100'000;
+  // The lanes of a large run would take minutes in the smallest chunks.
+  settings.snapshot_chunk_bytes = rng_.chance(0.5) ? (is_small() ? 500 : 5'000) : 100'000;
   settings.settle_time = Seconds{2};
   settings.is_witness =
       options_.seed % 5 == 0 && member.options.member == 3 && replicated_.upgrade_at == 0;

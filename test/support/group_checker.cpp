@@ -320,6 +320,7 @@ class GroupCheck {
     const auto move = std::ranges::lower_bound(
         moves_, from, {}, [this](std::size_t index) { return records_[index].at; });
     return (move != moves_.end() && *move < received) ||
+           (run_.history.is_replicated && moved_between(run_, publish.sent, received)) ||
            fault_between(run_, publish.sent, received);
   }
 

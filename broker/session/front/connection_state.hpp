@@ -104,6 +104,11 @@ struct OutboundState {
   LazyMap<mqtt::PacketId, Bytes> commands;     // The ids of the commands that are in flight.
   std::unique_ptr<WrittenDeliveries> written;  // Of a persistent session in a replicated cluster.
   bool has_deferred_commands = false;          // Set when a command found the window full.
+
+  WrittenDeliveries& written_deliveries() {
+    if (!written) written = std::make_unique<WrittenDeliveries>();
+    return *written;
+  }
 };
 
 // A clean session's QoS 2 message between PUBLISH and PUBREL.

@@ -166,9 +166,10 @@ void Inbound::on_published(const Waiter& waiter, bool failed) {
   // Neither MQTT 3 nor PUBCOMP can report a failure. The client retries when it has reconnected.
   if (failed && (is_pubcomp || !c->is_v5())) return disconnector_.on_not_stored(*c);
   if (is_pubcomp) {
+    const auto id = static_cast<mqtt::PacketId>(waiter.place);
+    if (c->inbound.unanswered) return on(hop::Completed{c->id, id, true});
     if (c->inbound.open_qos2 > 0) --c->inbound.open_qos2;
-    mqtt::encode_ack(c->output, c->version, PacketType::pubcomp,
-                     static_cast<mqtt::PacketId>(waiter.place), ReasonCode::success);
+    mqtt::encode_ack(c->output, c->version, PacketType::pubcomp, id, ReasonCode::success);
     return context_.mark_dirty(*c);
   }
   if (failed) c->reading.block(ReadBlock::draining_acks);
@@ -292,8 +293,11 @@ void Inbound::on(const hop::Completed& completed) {
   Connection* const c = context_.connections.find(completed.connection);
   if (c == nullptr || c->is_suspended()) return;
   InboundState& state = c->inbound;
-  const bool was_resent = state.unanswered && state.unanswered->finish_release(completed.packet_id);
-  const bool is_known = completed.known || was_resent;
+  using Release = UnansweredRequests::Release;
+  const Release release =
+      state.unanswered ? state.unanswered->finish_release(completed.packet_id) : Release::sent_once;
+  if (release == Release::none) return;
+  const bool is_known = completed.known || release == Release::resent;
   if (is_known && state.open_qos2 > 0) --state.open_qos2;
   write_ack(*c, {completed.packet_id, PacketType::pubcomp,
                  is_known ? ReasonCode::success : ReasonCode::packet_identifier_not_found});

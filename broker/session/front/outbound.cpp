@@ -215,8 +215,7 @@ void Outbound::on(hop::QueueDeliver& deliver) {
     return;
   }
   if (is_numbered) {
-    if (!c->outbound.written) c->outbound.written = std::make_unique<WrittenDeliveries>();
-    c->outbound.written->add(deliver.number);
+    c->outbound.written_deliveries().add(deliver.number, WrittenDeliveries::Stage::published);
   }
   write(*c, view, deliver.packet_id, deliver.options, deliver.dup, deliver.subscription_ids);
 }

@@ -62,6 +62,12 @@ void Resumption::on(const hop::Resumed& resumed) {
   if (c->is_persistent() && c->access.asks_service) authorizer_.review(*c);
 }
 
+void Resumption::on(const hop::ReleasePending& pending) {
+  Connection* const c = context_.find_live(pending.connection);
+  if (c == nullptr || !takes_deliveries(*c, pending.leader, context_.settings)) return;
+  c->outbound.written_deliveries().add(pending.number, WrittenDeliveries::Stage::received);
+}
+
 bool Resumption::is_stale_answer(const Hop& hop, MemberNumber sender) const {
   const ClusterView& cluster = context_.settings.cluster;
   if (!cluster.is_replicated) return false;

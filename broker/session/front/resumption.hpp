@@ -26,6 +26,7 @@ class Resumption {
   // has found no leader.
   void request(Connection& c);
   void on(const hop::Resumed& resumed);
+  void on(const hop::ReleasePending& pending);
 
   // Ends a bridge's lock that has had no leader for a while, since another node may have it by
   // then.

@@ -36,9 +36,12 @@ void UnansweredRequests::add_release(const hop::Release& release) {
   if (request.hops.empty()) request.hops.emplace_back(release);
 }
 
-bool UnansweredRequests::finish_release(mqtt::PacketId id) {
-  const auto request = requests_.extract({Kind::release, id});
-  return request && request.mapped().was_resent;
+UnansweredRequests::Release UnansweredRequests::finish_release(mqtt::PacketId id) {
+  const auto found = requests_.find({Kind::release, id});
+  if (found == requests_.end()) return Release::none;
+  const Release result = found->second.was_resent ? Release::resent : Release::sent_once;
+  requests_.erase(found);
+  return result;
 }
 
 std::vector<Hop> UnansweredRequests::resend() {

@@ -31,9 +31,11 @@ class UnansweredRequests {
   void add_publish(mqtt::PacketId id, Hop request);
   void finish_publish(mqtt::PacketId id) { requests_.erase({Kind::publish, id}); }
 
+  // A PUBREL that the client repeats before the answer shares that answer.
   void add_release(const hop::Release& release);
-  // Returns true if the PUBREL was resent. An earlier leader may then have completed it.
-  bool finish_release(mqtt::PacketId id);
+  // `resent`: an earlier leader may have completed the PUBREL. `none`: it is answered already.
+  enum class Release : std::uint8_t { none, sent_once, resent };
+  Release finish_release(mqtt::PacketId id);
 
   // Returns the hops in the order in which they were first sent.
   std::vector<Hop> resend();

@@ -20,9 +20,9 @@ class WrittenDeliveries {
   using Stage = hop::OpenDelivery::Stage;
 
   // REQUIRES: number > through().
-  void add(std::uint64_t number) {
+  void add(std::uint64_t number, Stage stage) {
     through_ = number;
-    open_.push_back({number, Stage::published});
+    open_.push_back({number, stage});
   }
   // Both ignore an unknown packet id.
   void advance(std::uint16_t packet_id, Stage stage) {

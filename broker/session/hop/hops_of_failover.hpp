@@ -47,4 +47,17 @@ struct Resumed {
   }
 };
 
+// The client answered this queued message with PUBREC on an earlier connection. Without this hop,
+// the front would count it as finished once it has written a later one.
+struct ReleasePending {
+  ConnectionId connection = 0;
+  std::uint64_t number = 0;
+  Place leader = 0;
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(connection, number, leader);
+  }
+};
+
 }  // namespace naru::broker::hop

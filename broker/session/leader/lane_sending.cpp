@@ -93,6 +93,10 @@ void LaneQueues::pump(LaneState& lane, Session& session) {
       if (!send_waiting(lane, session, number)) return;
       continue;
     }
+    if (context_.settings.cluster.is_replicated) {
+      context_.to_front(session.connection,
+                        hop::ReleasePending{session.connection, number, context_.settings.place()});
+    }
     if (state == SessionQueue::State::released) {
       context_.to_front(session.connection,
                         hop::QueueRelease{session.connection, SessionQueue::packet_id_of(number)});

@@ -188,6 +188,38 @@ def test_requests_that_a_frozen_leader_leaves_unanswered_reach_the_next(nodes, j
     assert let_quiet(client) == let_quiet(reader) == []
 
 
+def test_a_completed_pubrel_is_not_answered_again_after_a_handover(nodes, join):
+    here, there, _ = nodes
+    [car] = names_on(here, "car")
+    client = join(here, V5, car, **keep(V5))
+    for number in range(4):
+        assert client.publish("unread", str(number), 2).code < 0x80
+    naru(here, "lanes", "move", lane_of(car), "--to", number_of(there))
+    client.subscribe("news", 1)
+    assert let_quiet(client) == []
+
+
+def test_a_pubrel_of_an_earlier_connection_stays_open_across_a_handover(nodes, join):
+    first, second, here = nodes
+    [car] = names_on(first, "car")
+    sleep(join, here, car, "news", 2)
+    publisher = join(here, V5)
+    publish(publisher, "news", [1], 2)
+    client = wake(join, here, car)
+    open_id = client.receive(30).packet_id
+    client.send(ack_packet(Kind.PUBREC, open_id))
+    client.await_ack(Kind.PUBREL, open_id)
+    client.close()
+    client = wake(join, here, car)
+    client.await_ack(Kind.PUBREL, open_id)
+    publish(publisher, "news", [2])
+    assert take(client, 1) == [2]
+    naru(here, "lanes", "move", lane_of(car), "--to", number_of(second))
+    client.subscribe("more", 1)
+    client.close()
+    wake(join, here, car).await_ack(Kind.PUBREL, open_id)
+
+
 @pytest.mark.parametrize("qos", [1, 2])
 def test_a_worker_with_jobs_in_flight_stays_within_its_receive_maximum(nodes, join, qos):
     lost, here, there = nodes
@@ -199,7 +231,9 @@ def test_a_worker_with_jobs_in_flight_stays_within_its_receive_maximum(nodes, jo
     held = [worker.receive(30) for _ in range(3)]
     wipe(lost)
     await_leaders([here, there])
-    assert let_quiet(worker) == []
+    worker.subscribe("other", 1)  # Its SUBACK follows whatever the next leader sends at once.
+    worker.ping()
+    assert worker.set_aside == []
     for job in held:
         worker.send(ack_packet(Kind.PUBACK if qos == 1 else Kind.PUBREC, job.packet_id))
     done = [int(job.payload) for job in held]

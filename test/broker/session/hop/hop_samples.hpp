@@ -55,6 +55,7 @@ inline std::vector<broker::Hop> sample_cluster_hops() {
                   70'000,
                   {{69'999, hop::OpenDelivery::Stage::released}}},
       hop::Resumed{connection, 3},
+      hop::ReleasePending{connection, 70'000, 3},
   };
 }
 
