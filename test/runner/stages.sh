@@ -8,8 +8,10 @@ KAFKA=test/system/kafka
 KAFKA4_VERSION=4.3.1
 FAULTS=test/system/cluster/66_faults_test.py
 REPLICATED_FAULTS=test/system/cluster/replicated_faults_test.py
-# The system tests without those that need Kafka or network faults.
-FUNCTIONAL=(test/system --ignore "$KAFKA" --ignore "$FAULTS" --ignore "$REPLICATED_FAULTS")
+UPGRADE=test/system/compatibility/rolling_upgrade_test.py
+# The system tests without those that need Kafka, network faults or an earlier release.
+FUNCTIONAL=(test/system --ignore "$KAFKA" --ignore "$FAULTS" --ignore "$REPLICATED_FAULTS"
+  --ignore "$UPGRADE")
 # Most system tests wait for timers and sockets, so they get more workers than there are cores.
 WORKERS=${WORKERS:-$((4 * JOBS))}
 # The faults that a power loss reveals. naru_sim --plants lists those of the simulators.
@@ -67,6 +69,9 @@ simulate() {
   skipped=$((($2 - 1) * seeds))
   shift 3
   needs $RELEASE/naru_sim || return 1
+  # The simulator allocates and frees many small blocks; this keeps them in glibc's fast cache.
+  local -x GLIBC_TUNABLES=glibc.malloc.tcache_count=60000:glibc.malloc.mxfast=0
+  GLIBC_TUNABLES+=:glibc.malloc.trim_threshold=1000000000:glibc.malloc.top_pad=64000000
   for ((worker = 0; worker < JOBS && worker < seeds; worker++)); do
     from=$((skipped + (worker * seeds + JOBS - 1) / JOBS))
     to=$((skipped + ((worker + 1) * seeds + JOBS - 1) / JOBS))
@@ -88,7 +93,7 @@ simulate() {
 
 stage_simulator() { simulate "$(by_mode 50 10000)" "${1:-1}" "${2:-1}"; }
 stage_cluster_simulator() { simulate "$(by_mode 30 3000)" "${1:-1}" "${2:-1}" --cluster; }
-stage_replica_simulator() { simulate "$(by_mode 12 1000)" "${1:-1}" "${2:-1}" --replicated; }
+stage_replica_simulator() { simulate "$(by_mode 12 10000)" "${1:-1}" "${2:-1}" --replicated; }
 
 # A power loss must fall into the gap that the fault leaves, so the search takes up to 48 rounds.
 find_by_power_loss() {
@@ -159,6 +164,15 @@ stage_faults() {
 }
 
 stage_replica_faults() { needs $RELEASE/narud && run_pytest 0 $REPLICATED_FAULTS -s --timeout 3600; }
+
+# Builds the released narud without optimization, to save time.
+stage_upgrade() {
+  local build=build/2e6de90
+  needs $RELEASE/narud && mkdir -p $build/source && git archive 2e6de90 | tar -x -C $build/source &&
+    cmake -S $build/source -B $build -G Ninja -Wno-dev -DCMAKE_BUILD_TYPE=None \
+      -DCMAKE_CXX_FLAGS=-DNDEBUG &&
+    cmake --build $build --parallel "$JOBS" --target narud && run_pytest 0 $UPGRADE --timeout 600
+}
 
 # The same faults as on a machine that permits no network namespaces.
 stage_proxy_faults() { NARU_NETWORK=proxy stage_faults; }

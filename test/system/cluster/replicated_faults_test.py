@@ -1,6 +1,7 @@
 """A replicated cluster on machines of its own goes through faults in a random order, under clients
-that keep going. Nothing acknowledged is lost, and each publisher's order holds, and the record
-set is linearizable."""
+that keep going. Nothing acknowledged is lost, each publisher's order holds, the record set is
+linearizable, and Kafka gets each record once."""
+import collections
 import contextlib
 import os
 import random
@@ -9,7 +10,9 @@ import time
 
 import pytest
 
-from narud_network import Lan
+from kafka_checks import await_drained
+from kafka_server import Wire
+from narud_network import Lan, Network
 from narud_server import let_pass, wait_until
 from other_travellers import others
 from record_writers import RecordWriters
@@ -19,6 +22,20 @@ from travellers import Travellers
 MINUTES = float(os.environ.get("NARU_FAULT_MINUTES", "30"))
 IS_LONG = os.environ.get("NARU_TEST_MODE") == "long"
 NUMBERS = (1, 2, 3)
+SINK = """
+stream sent
+
+rule sent
+from to/+
+to sent
+key ${{topic[1]}}
+
+sink kafka main
+from sent
+brokers {brokers}
+topic {topic}
+exactly_once true
+"""
 
 
 @contextlib.contextmanager
@@ -65,10 +82,35 @@ def deaf(lan, node):
 FAULTS = (killed, wiped, frozen, isolated, deaf)
 
 
+@contextlib.contextmanager
+def kafka_sink(lan, kafka, topic):
+    """No fault cuts a node off from Kafka, so a deposed leader can still write to it."""
+    with contextlib.ExitStack() as wires:
+        for node in lan.nodes:
+            node.sections += SINK.format(brokers=kafka.address, topic=topic)
+            if isinstance(lan.network, Network):
+                wire = Wire(kafka.address, lan.network.listen(node.number, kafka.port))
+                wires.callback(wire.close)
+        yield
+
+
+def check_kafka(records, senders):
+    """A sender's retry is a record of its own, with the next sequence number of its key."""
+    by_key = collections.defaultdict(list)
+    for record in records:
+        by_key[record["key"]].append(record)
+    for sender in senders:
+        own = by_key[sender.client_id]
+        assert [int(each["headers"]["sequence"]) for each in own] == list(range(1, len(own) + 1))
+        first = list(dict.fromkeys(int(each["payload"]) for each in own))
+        assert first[:len(sender.acknowledged)] == sender.acknowledged
+
+
 @pytest.mark.smoke
-def test_faults_in_a_random_order(servers):
+def test_faults_in_a_random_order(servers, kafka, unique):
     choices = random.Random(32)
-    with contextlib.closing(Lan(len(NUMBERS), replicas=3)) as lan:
+    topic = kafka.create_topic(unique("faults"))
+    with contextlib.closing(Lan(len(NUMBERS), replicas=3)) as lan, kafka_sink(lan, kafka, topic):
         servers.extend(lan.nodes)
         await_green(lan.start().nodes)
         travellers = Travellers(lan.nodes, pairs=6, others=others(lan.nodes)).start()
@@ -86,3 +128,7 @@ def test_faults_in_a_random_order(servers):
         writes = writers.finish()
         assert writes["ok"]
         print(f"{rounds} rounds; record writes: {writes};", travellers.finish(is_replicated=True))
+        await_drained(lan.nodes[0])
+        records = kafka.records(topic, "-X", "isolation.level=read_committed")
+        check_kafka(records, travellers.senders)
+        print(f"{len(records)} records in Kafka")

@@ -86,14 +86,14 @@ class Wire:
     another as if the packets between them were lost. delay: how long bytes take, in seconds.
     relay: None, or an object whose on_request() and on_response() may change each message."""
 
-    def __init__(self, target):
+    def __init__(self, target, listener=None):
         host, port = target.split(":")
         self.target = host, int(port)
         self.delay = 0
         self.relay = None
         self.whole = threading.Event()
         self.whole.set()
-        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.listener = listener or socket.create_server(("127.0.0.1", 0))
         self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
         threading.Thread(target=self._accept, daemon=True).start()
 

@@ -5,7 +5,9 @@ into every namespace, so that a fault is between nodes alone. Faults are rules o
 datagrams and segments come in: whoever sends them does not notice. Where namespaces are not
 permitted, or with NARU_NETWORK=proxy, a Lan has fault_proxy.py in their place.
 """
+import concurrent.futures
 import contextlib
+import ctypes
 import itertools
 import os
 import pathlib
@@ -78,6 +80,16 @@ class Network:
                            f'{shlex.quote(node.binary)} "$@"\n')
         started.chmod(0o755)
         node.binary = str(started)
+
+    def listen(self, number, port):
+        """Returns a socket that listens on this port of the machine's loopback address."""
+        def inside():
+            with open(f"/run/netns/{self.machines[number - 1]}", "rb") as namespace:
+                if ctypes.CDLL(None, use_errno=True).setns(namespace.fileno(), 0) != 0:
+                    raise OSError(ctypes.get_errno(), "setns")
+            return socket.create_server(("127.0.0.1", port))
+        with concurrent.futures.ThreadPoolExecutor(1) as thread:  # setns affects only that thread.
+            return thread.submit(inside).result()
 
     # ---- faults; machines are counted from 1 ----
 
