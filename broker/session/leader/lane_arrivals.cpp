@@ -88,6 +88,10 @@ void LaneClients::lose(MemberNumber node) {
   };
   for (auto& [client_id, waiting] : busy_) std::erase_if(waiting, is_gone);
   for (auto& [client_id, waiting] : parting_) std::erase_if(waiting, is_gone);
+  // The front sends a new Resume, and would take the answer to this one for that one's.
+  erase_if(resuming_, [&](const auto& each) {
+    return member_of(place_of(each.second.as.connection)) == node;
+  });
   std::vector<hop::Detach> lost;
   for (const auto& presence : present_) {
     if (member_of(place_of(presence->connection)) != node) continue;

@@ -158,6 +158,26 @@ TEST_CASE("A session whose client was connected to a lost node lasts ten seconds
   CHECK_FALSE(is_kept(15'100));
 }
 
+TEST_CASE("A Resume from before a lost link is not answered on the next link",
+          "[session][cluster]") {
+  Node node;
+  hop::Attach attach;
+  attach.connection = std::uint64_t{there} << 48 | 1;
+  attach.client_id = test::client_of_shard(0, "car");
+  attach.expiry_s = 5;
+  node.take(attach);
+  node.commit();
+  const hop::Resume resume{attach, node.told<hop::Attached>().at(0).epoch, false, 0, {}};
+  node.take(resume);
+  node.core.set_cluster(view(false));
+  node.core.set_cluster(view(true));
+  node.take(resume);
+  node.commit_once();
+  CHECK(node.told<hop::Resumed>().empty());
+  node.commit();
+  CHECK(node.told<hop::Resumed>().size() == 1);
+}
+
 TEST_CASE("A node says that a topic is cleared when it has that on disk",
           "[session][cluster][retained]") {
   Node node;
