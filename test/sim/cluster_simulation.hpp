@@ -23,9 +23,7 @@ class ClusterSimulation {
   explicit ClusterSimulation(SimOptions options);
   SimResult run();
 
- private:
-  friend class ScriptedReplicas;
-
+  // For tests that script the faults: they call step() and finish() instead of run().
   struct Member {
     storage::FaultKv disk;
     SimNodeOptions options;
@@ -35,7 +33,16 @@ class ClusterSimulation {
     Instant disk_stalled_until{};
     Duration sync_time{};  // At most.
   };
+  void step();
+  SimResult finish();
+  Instant now() const { return now_; }
+  Member& member_at(broker::MemberNumber number) { return *members_[number - 1u]; }
+  PeerNetwork& network() { return *network_; }
+  void crash(Member& member);
+  void back_up_or_restore(Member& member);
+  std::string missing_replicas() const;  // Empty if every lane has all its replicas.
 
+ private:
   static constexpr Millis wall_off_most{3'000};
   static constexpr std::size_t spare_numbers = 2;  // For nodes that join a replicated cluster.
 
@@ -65,19 +72,14 @@ class ClusterSimulation {
   void upgrade();
   void replace_or_add(Member* replaced);
   void admit_joiner();
-  void back_up_or_restore(Member& member);
   void note_leader_changes();
-  std::string missing_replicas() const;  // Empty if every lane has all its replicas.
   // ---- replica_checks.cpp
   void check_replicas();
   void check_replicated_stream();
 
-  void step();
   void pause(Member& member, Instant until);
-  SimResult finish();
   void start(Member& member);
   void note(Event event);
-  void crash(Member& member);
   void excuse_clean();
   double crash_rate(const Member& member) const;
   void fill_disk(Member& member);

@@ -9,7 +9,8 @@
 
 #include "test/sim/cluster_simulation.hpp"
 
-namespace naru::test {
+namespace naru::test::replica_traps_test {
+namespace {
 
 // A ClusterSimulation whose only faults are those of the test.
 class ScriptedReplicas {
@@ -28,13 +29,13 @@ class ScriptedReplicas {
   }
 
   void pass(Duration time) {
-    for (const Instant end = run_.now_ + time; run_.now_ < end;) run_.step();
+    for (const Instant end = run_.now() + time; run_.now() < end;) run_.step();
   }
   void stall_disk(MemberNumber node, Duration time) {
-    member(node).disk_stalled_until = run_.now_ + time;
+    member(node).disk_stalled_until = run_.now() + time;
   }
   void stall_link(MemberNumber from, MemberNumber to, Duration time) {
-    run_.network_->stall(from, to, run_.now_ + time);
+    run_.network().stall(from, to, run_.now() + time);
   }
   void isolate(MemberNumber node, Duration time) {
     for (MemberNumber other = 1; other <= 3; ++other) {
@@ -45,12 +46,12 @@ class ScriptedReplicas {
   }
   void kill(MemberNumber node, Duration time) {
     run_.crash(member(node));
-    member(node).down_until = run_.now_ + time;
+    member(node).down_until = run_.now() + time;
   }
   // The first call takes a backup, and the second restores it.
   void back_up_or_restore(MemberNumber node) {
     run_.back_up_or_restore(member(node));
-    member(node).down_until = run_.now_;
+    member(node).down_until = run_.now();
   }
 
   // Returns how many lanes `leader` leads in the view of `node`. Leader 0 means none.
@@ -68,13 +69,10 @@ class ScriptedReplicas {
   std::vector<std::string> finish() { return run_.finish().failures; }
 
  private:
-  auto member(MemberNumber node) -> ClusterSimulation::Member& { return *run_.members_[node - 1u]; }
+  ClusterSimulation::Member& member(MemberNumber node) { return run_.member_at(node); }
 
   ClusterSimulation run_;
 };
-
-namespace replica_traps_test {
-namespace {
 
 constexpr std::size_t some_clients = 24;
 const std::vector<std::string> no_failures;
@@ -132,5 +130,4 @@ TEST_CASE("A node that is cut off erases no replica", "[simulation]") {
   CHECK(cluster.finish() == no_failures);
 }
 
-}  // namespace replica_traps_test
-}  // namespace naru::test
+}  // namespace naru::test::replica_traps_test
