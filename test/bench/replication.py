@@ -2,7 +2,8 @@
 """replication.py [--small] [--only PART,PART]: what replication costs, and how fast it fails over.
 
 Prints a Markdown table. Three nodes run on loopback and share the machine's processors and disk.
-Nothing else should run. --small only shows that each part works.
+Nothing else should run. --small only shows that each part works. The part `nats` needs
+nats-server 2.15 or later on the PATH.
 """
 import argparse
 import base64
@@ -11,6 +12,7 @@ import contextlib
 import json
 import os
 import pathlib
+import shutil
 import signal
 import statistics
 import subprocess
@@ -21,7 +23,8 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system" / 
 
 from cluster_actions import lane_of, number_of
 from narud_server import DEFAULT_SECTIONS, Server, naru_binary, wait_until
-from raw_mqtt import V5, Client, Kind, connect_packet, keep, subscribe_packet
+from nats_cluster import three_nats_nodes
+from raw_mqtt import V5, V311, Client, Kind, connect_packet, keep, subscribe_packet
 from replicated_cluster import ReplicatedCluster, await_balance, await_green, wipe
 
 STREAM = "stream bench\n\nrule bench\nfrom bench/#\nto bench\nkey ${topic}\n"
@@ -46,15 +49,15 @@ def bench(node, *words):
     return json.loads(done.stdout)
 
 
-def sleep(node, topics):
+def sleep(node, topics, version=V5):
     """Leaves an offline session for each {client id: topic}, 500 at a time."""
     sessions = list(topics.items())
     for first in range(0, len(sessions), 500):
         clients = []
         for name, topic in sessions[first:first + 500]:
-            clients.append(Client(node.port, V5))
-            clients[-1].send(connect_packet(name, V5, **keep(V5)) +
-                             subscribe_packet(1, [(topic, 1)], V5))
+            clients.append(Client(node.port, version))
+            clients[-1].send(connect_packet(name, version, **keep(version)) +
+                             subscribe_packet(1, [(topic, 1)], version))
         for client in clients:
             assert [client.receive(60).kind for _ in range(2)] == [Kind.CONNACK, Kind.SUBACK]
             client.close()
@@ -76,8 +79,8 @@ def publish_to_100_topics(node, count, size):
     def publish(number):
         lines = b"".join(base64.b64encode(os.urandom(size * 3 // 4)) + b"\n"
                          for _ in range(count // 100))
-        subprocess.run([naru_binary(), "pub", "-p", str(node.port), "-t", f"bench/{number}", "-l"],
-                       input=lines, check=True)
+        subprocess.run([naru_binary(), "pub", "-p", str(node.port), "-t", f"bench/{number}", "-l",
+                        "-V", "3.1.1", "-i", f"publisher{number}"], input=lines, check=True)
 
     with concurrent.futures.ThreadPoolExecutor(100) as pool:
         list(pool.map(publish, range(100)))
@@ -102,6 +105,21 @@ def measure_cpu(small):
         one, three = map(statistics.median, zip(*rounds, strict=True))
         row(f"CPU per QoS 1 message to {what}, three nodes against one",
             f"{three:.1f} us / {one:.1f} us = {three / one:.1f}", "3.5")
+
+
+def measure_nats(small):
+    if not shutil.which("nats-server"):
+        return row("CPU against NATS", "not measured: nats-server is not installed", "0.5")
+    count = 2_000 if small else 50_000
+    with three_nodes("") as nodes, three_nats_nodes() as nats:
+        for node in nodes[0], nats[0]:
+            sleep(node, {f"sleeper{number}": f"bench/{number}" for number in range(100)}, V311)
+        rounds = [(cpu_per_message(nodes, count), cpu_per_message(nats, count)) for _ in range(3)]
+        wait_until(lambda: all(node.stored_messages() == 3 * count for node in nats), 60,
+                   "every message on every NATS server")
+    own, other = map(statistics.median, zip(*rounds, strict=True))
+    return row("CPU per QoS 1 message to 100 offline sessions, three nodes against three of NATS",
+               f"{own:.1f} us / {other:.1f} us = {own / other:.2f}", "0.5")
 
 
 def seconds_until_served(node, names, begun):
@@ -184,8 +202,8 @@ def measure_idle(small):
         "written", "2 %, none")
 
 
-PARTS = {"cpu": measure_cpu, "failover": measure_failover, "refill": measure_refill,
-         "idle": measure_idle}
+PARTS = {"cpu": measure_cpu, "nats": measure_nats, "failover": measure_failover,
+         "refill": measure_refill, "idle": measure_idle}
 
 
 def main():
