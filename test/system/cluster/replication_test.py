@@ -224,7 +224,7 @@ def test_a_pubrel_of_an_earlier_connection_stays_open_across_a_handover(nodes, j
 def test_a_worker_with_jobs_in_flight_stays_within_its_receive_maximum(nodes, join, qos):
     lost, here, there = nodes
     [name] = names_on(lost, "worker")
-    [group] = names_on(there, "$share/g", key=lambda each: f"{each}/jobs")
+    [group] = names_on(there, "$share/g", key=lambda each: f"\0g{each}/jobs")
     worker = join(here, V5, name, **keep(V5, receive_maximum=3))
     worker.subscribe(f"{group}/jobs", qos)
     publish(join(there, V5), "jobs", range(10), qos)
@@ -312,7 +312,7 @@ def test_a_qos_2_publish_is_released_once_by_the_next_leader(nodes, join):
 
 def test_a_will_and_a_shared_subscription_move_to_the_next_leader(nodes, join):
     lost, *others = nodes
-    [group] = names_on(lost, "$share/g", key=lambda name: f"{name}/jobs")
+    [group] = names_on(lost, "$share/g", key=lambda name: f"\0g{name}/jobs")
     [worker] = names_on(others[0], "worker")
     sleep(join, others[0], worker, f"{group}/jobs")
     publish(join(others[1], V5), "jobs", range(5))
