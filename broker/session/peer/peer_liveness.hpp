@@ -68,7 +68,7 @@ class PeerLiveness {
   void start(MemberNumber self, std::uint16_t shards);
   bool is_started() const { return states_.has_value(); }
   // REQUIRES: is_started().
-  PeerStates& states() { return *states_; }
+  PeerStates& states() { return *states_; }  // NOLINT(bugprone-unchecked-optional-access)
 
   // ---- the data link
   void on_link_opened(const cluster::NodeId& node);

@@ -127,8 +127,8 @@ std::vector<std::uint64_t> LaneRelay::doom_later(std::uint64_t number,
 
 std::vector<std::uint64_t> LaneRelay::drop_doomed() {
   std::vector<std::uint64_t> dropped;
-  for (LaneId id = 0; id < lanes_.size(); ++id) {
-    if (lanes_[id].leader == settings_.leader_of(id)) continue;
+  for (std::size_t id = 0; id < lanes_.size(); ++id) {
+    if (lanes_[id].leader == settings_.leader_of(static_cast<LaneId>(id))) continue;
     for (Entry& entry : lanes_[id].entries) {
       if (!entry.is_doomed || entry.open == 0) continue;
       dropped.push_back(std::exchange(entry.open, 0));
