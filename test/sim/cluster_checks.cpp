@@ -1,6 +1,7 @@
 // ClusterSimulation's part that judges what the nodes know, beside what clients saw.
 
 #include <algorithm>
+#include <cstdio>
 #include <map>
 #include <set>
 #include <tuple>
@@ -109,6 +110,9 @@ void ClusterSimulation::check_queues() {
 void ClusterSimulation::check_ledger() {
   if (!commands_) return;
   commands_->read_all(broker(), now_);
+  for (std::size_t i = 0; options_.verbose && i < commands_->seen().records().size(); ++i) {
+    std::printf("device %s\n", commands_->seen().line(i).c_str());
+  }
   for (const Violation& violation : commands_->check()) {
     fail(violation.checker + ": " + violation.text);
   }

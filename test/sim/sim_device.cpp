@@ -63,7 +63,8 @@ void SimDevice::open(SimNode& node, Instant now) {
   Link& link = links_.emplace_back();
   link.id = first_link * client_.options().number + ++links_opened_;
   link.node = &node;
-  granted_ = granted_ && manner_.persistent;
+  // An unanswered CONNECT may have begun the session that the next CONNACK calls present.
+  granted_ = std::exchange(was_accepted_, false) && granted_ && manner_.persistent;
   asked_ = false;
   if (manner_.clean_start > 0) {
     client_.set_clean_start(!calm_ && rng_.chance(manner_.clean_start));
@@ -221,6 +222,7 @@ void SimDevice::scan() {
 void SimDevice::on_record(const Record& record) {
   switch (record.event) {
     case Event::connack:
+      was_accepted_ = record.reason == 0;
       if (record.has(flag::present) || record.reason != 0) break;
       // Nobody knows any more what it had said: it says it again.
       granted_ = false;

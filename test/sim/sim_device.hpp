@@ -97,6 +97,7 @@ class SimDevice {
   std::uint32_t links_opened_ = 0;
   std::size_t scanned_ = 0;
   bool granted_ = false, asked_ = false, awake_ = true, calm_ = false;
+  bool was_accepted_ = false;  // The latest CONNECT has had a successful CONNACK.
 };
 
 }  // namespace naru::test
