@@ -224,7 +224,11 @@ class GroupCheck {
         // What was on its way when the broker died is seen behind that.
         const std::size_t since = std::min((*first)->session->begin, publish.sent);
         const bool has_new_leader = run_.history.is_replicated && moved_between(run_, since, later);
-        const bool forgotten = ended && (has_new_leader || fault_between(run_, since, later));
+        // A new leader does not wait for clean sessions on a node that counts as dead.
+        const bool may_be_cut_off = !(*first)->session->persistent && has_new_leader;
+        const bool has_fault = fault_between(run_, since, later);
+        const bool forgotten =
+            (ended && (has_new_leader || has_fault)) || (may_be_cut_off && has_fault);
         const bool moved = !may_be_one(**first, **other) && !forgotten;
         if (!moved && (*first)->completed > later) continue;
         findings_.add(name_of(run_, publish) + " with QoS 2 was " +

@@ -55,6 +55,7 @@ bool LaneGroups::can_reach(Place place) const {
 void LaneGroups::lose(MemberNumber node) {
   std::erase_if(asked_, [&](const auto& each) { return member_of(each.first) == node; });
   lose_unreachable();
+  if (context_.settings.cluster.is_replicated) wait_for_members();  // It may never return.
 }
 
 void LaneGroups::lose_unreachable() {
@@ -176,22 +177,29 @@ void LaneGroups::doubt(LaneState& lane, Session& session) {
   parts_.queues.touch(lane, session);
 }
 
-// Everybody has spoken who can: what nobody has is for the members there are. QoS 2 waits for nodes
-// that are away, for a while.
+// Once every reachable shard has answered, requeues the messages that no member holds. QoS 2
+// messages wait up to `members_wait` for unreachable nodes.
+//
+// In a replicated cluster, the lanes' leaders answer for all persistent sessions. Only a clean
+// session on a dead node can then hold a message unreported, and a whole backlog does not wait for
+// that.
 void LaneGroups::settle() {
   if (doubts_until_ == 0) return;
   const ClusterView& cluster = context_.settings.cluster;
   const bool is_late = context_.store_now >= doubts_until_;
   if (!asked_.empty() && !is_late) return;
   const bool is_all = cluster.is_whole || is_late;
+  const bool has_failed_over =
+      cluster.is_replicated && cluster.knows_all && !cluster.has_leaderless_lane();
+  const bool ends_unreachable = cluster.is_whole || (has_failed_over && is_late);
   const auto is_nobody = [&](const Group::Holder& holder) {
-    const bool was_removed =
-        cluster.is_whole && holder.kind == Route::Kind::connection && !can_reach(holder.place);
-    return is_unknown(holder) || was_removed;
+    const bool has_ended =
+        ends_unreachable && holder.kind == Route::Kind::connection && !can_reach(holder.place);
+    return is_unknown(holder) || has_ended;
   };
   each_group([&](LaneState& lane, Session& session) {
     for (const std::uint64_t number : session.group->held_by(is_nobody, any_question)) {
-      if (!is_all && is_twice(session, number)) continue;
+      if (!is_all && !has_failed_over && is_twice(session, number)) continue;
       on(answer_of({lane.lane(), session.number, number}, AnswerKind::returned));
     }
     // A lane without a leader cannot announce its members.

@@ -5,7 +5,7 @@ import signal
 
 import pytest
 
-from cluster_actions import await_links, lane_of, names_on, naru, number_of, restore
+from cluster_actions import await_links, groups_on, lane_of, names_on, naru, number_of, restore
 from narud_cluster import Cluster
 from narud_server import DEFAULT_SECTIONS, wait_until
 from raw_mqtt import V5, Kind, ack_packet, keep, let_quiet
@@ -129,17 +129,15 @@ def test_consumers_and_sinks_get_all_new_records_after_forget(start_cluster, joi
 
 def test_forget_delivers_the_spooled_jobs_of_shared_subscriptions(start_cluster, join):
     *others, lost = start_cluster("shards 2")
-    groups = names_on(lost, "jobs", 6, key=lambda name: f"\0g$share/g/{name}")
+    groups = groups_on(lost, "jobs", 6)
     workers = [join(others[n % 2], V5) for n in range(len(groups))]
     for worker, group in zip(workers, groups, strict=True):
-        worker.subscribe(f"$share/g/{group}", 1)
+        worker.subscribe(group, 1)
     number = kill(lost, others)
     publisher = join(others[0], V5)
-    for group in groups:
-        publish(publisher, group, range(3))
+    publish(publisher, "jobs", range(3))
     assert others[0].api("DELETE", f"/v1/nodes/{number}")[0] == 200
-    for group in groups:
-        publish(publisher, group, [3])
+    publish(publisher, "jobs", [3])
     for worker in workers:
         assert numbers_in(worker.take_until(b"3", 30)) == [0, 1, 2]
     assert dropped(others, "node_removed") == 0

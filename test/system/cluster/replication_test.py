@@ -6,7 +6,7 @@ import signal
 
 import pytest
 
-from cluster_actions import lane_of, names_on, naru, number_of, restore
+from cluster_actions import groups_on, lane_of, names_on, naru, number_of, restore
 from narud_cluster import Cluster, free_ports
 from narud_server import DEFAULT_SECTIONS, let_pass, wait_until
 from raw_mqtt import (
@@ -221,12 +221,13 @@ def test_a_pubrel_of_an_earlier_connection_stays_open_across_a_handover(nodes, j
 
 
 @pytest.mark.parametrize("qos", [1, 2])
-def test_a_worker_with_jobs_in_flight_stays_within_its_receive_maximum(nodes, join, qos):
+@pytest.mark.parametrize("moves", ["session", "group", "session and group"])
+def test_a_worker_with_jobs_in_flight_stays_within_its_receive_maximum(nodes, join, qos, moves):
     lost, here, there = nodes
-    [name] = names_on(lost, "worker")
-    [group] = names_on(there, "$share/g", key=lambda each: f"\0g{each}/jobs")
+    [name] = names_on(lost if "session" in moves else there, "worker")
+    [group] = groups_on(lost if "group" in moves else there, "jobs")
     worker = join(here, V5, name, **keep(V5, receive_maximum=3))
-    worker.subscribe(f"{group}/jobs", qos)
+    worker.subscribe(group, qos)
     publish(join(there, V5), "jobs", range(10), qos)
     held = [worker.receive(30) for _ in range(3)]
     wipe(lost)
@@ -312,9 +313,9 @@ def test_a_qos_2_publish_is_released_once_by_the_next_leader(nodes, join):
 
 def test_a_will_and_a_shared_subscription_move_to_the_next_leader(nodes, join):
     lost, *others = nodes
-    [group] = names_on(lost, "$share/g", key=lambda name: f"\0g{name}/jobs")
+    [group] = groups_on(lost, "jobs")
     [worker] = names_on(others[0], "worker")
-    sleep(join, others[0], worker, f"{group}/jobs")
+    sleep(join, others[0], worker, group)
     publish(join(others[1], V5), "jobs", range(5))
     watcher = join(others[1], V5)
     watcher.subscribe("gone", 1)

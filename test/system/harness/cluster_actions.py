@@ -31,6 +31,12 @@ def names_on(node, stem, count=1, key=str):
     return list(itertools.islice(wanted, count))
 
 
+def groups_on(node, topic, count=1):
+    """Returns shared subscriptions to the topic whose lanes the node leads."""
+    names = names_on(node, "$share/g", count, key=lambda name: f"\0g{name}/{topic}")
+    return [f"{name}/{topic}" for name in names]
+
+
 def await_links(nodes):
     """Waits until these nodes are linked with each other and with no other."""
     for node in nodes:

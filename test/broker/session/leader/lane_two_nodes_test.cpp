@@ -158,6 +158,50 @@ TEST_CASE("A session whose client was connected to a lost node lasts ten seconds
   CHECK_FALSE(is_kept(15'100));
 }
 
+TEST_CASE("A QoS 2 job of a clean session on a dead node is requeued after a minute",
+          "[session][cluster]") {
+  ClusterView cluster = view(true);
+  cluster.shards.push_back(1);
+  cluster.leaders.assign(cluster::lane_count, here);
+  ShardSettings settings = Node::settings();
+  settings.cluster = cluster;
+  test::HalfShard leader{settings};
+  const Bytes group = "$share/g/t";
+  const auto join = [&](Place place) {
+    leader.take(hop::GroupMember{group, Route::Kind::connection, place,
+                                 std::uint64_t{place} << 48 | 1, MemberState::connected, 2, 0, 10});
+    leader.commit();
+  };
+  const auto lent_to = [&](Place place) {
+    return std::ranges::count_if(leader.core.output().hops[place], [](const Hop& hop) {
+      return std::holds_alternative<hop::GroupLend>(hop);
+    });
+  };
+  const auto pass = [&](WallMillis wall) {
+    leader.core.begin_turn(Instant{Millis{static_cast<std::int64_t>(wall)}}, wall, wall);
+    leader.core.end_turn();
+  };
+  join(there);
+  leader.take(hop::Forward{Carried{owed_by("")},
+                           {},
+                           Route::Kind::connection,
+                           false,
+                           {lane_of_group(group)},
+                           Repeat::none,
+                           {}});
+  leader.commit();
+  REQUIRE(lent_to(there) == 1);
+  join(place_of(3, 0));
+  cluster.is_replicated = true;
+  cluster.is_whole = false;
+  cluster.shards[2] = 0;
+  leader.core.set_cluster(cluster);
+  pass(59'000);
+  CHECK(lent_to(place_of(3, 0)) == 0);
+  pass(61'000);
+  CHECK(lent_to(place_of(3, 0)) == 1);
+}
+
 TEST_CASE("A Resume from before a lost link is not answered on the next link",
           "[session][cluster]") {
   Node node;
