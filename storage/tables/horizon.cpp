@@ -70,7 +70,9 @@ bool Horizon::droppable(Family family, BytesView, BytesView value) const {
   JournalEntry entry;
   // What this release cannot read is not this release's to drop.
   if (!decode_journal_entry(value, entry)) return false;
-  const MessageRef message = Message::decode(Bytes{entry.message});
+  const bool needs_origin = std::ranges::any_of(
+      entry.parts, [](const JournalPart& part) { return part.kind == PartKind::enqueued_once; });
+  const MessageRef message = needs_origin ? Message::decode(Bytes{entry.message}) : nullptr;
   const std::lock_guard lock{mutex_};
   if (!begun_ || held_) return false;
   for (const JournalPart& part : entry.parts) {
