@@ -120,7 +120,9 @@ def test_faults_in_a_random_order(servers, kafka, unique):
         rounds = 0
         while time.monotonic() < end if IS_LONG else rounds == 0:
             for fault in choices.sample(FAULTS, len(FAULTS)) if IS_LONG else [isolated]:
-                with fault(lan, choices.choice(lan.nodes)):
+                node = choices.choice(lan.nodes)
+                print(f"{time.strftime('%T')} node {node.number} is {fault.__name__}", flush=True)
+                with fault(lan, node):
                     travellers.go_on(seconds=60)
                     let_pass(choices.uniform(0, 5) if IS_LONG else 0)
                 await_green(lan.nodes)

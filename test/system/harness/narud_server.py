@@ -109,6 +109,7 @@ class Server:
         self.api_socket = str(self.directory / "api.sock")
         self.port_file = self.directory / "ports"
         self.log_file = self.directory / "narud.log"
+        self.last_log = ""  # Kept by close(), for the report of a failure.
         self.config_file = self.directory / "narud.conf"
         self.settings = settings
         self.sections = sections
@@ -218,6 +219,7 @@ class Server:
                 assert code == 0, f"narud ended with {code} on SIGTERM:\n{self.log()}"
         finally:
             self._kill_group()
+            self.last_log = self.log()
             shutil.rmtree(self.directory, ignore_errors=True)
 
     def _kill_group(self):
@@ -230,7 +232,7 @@ class Server:
 
     def log(self, limit=20000):
         if not self.log_file.exists():
-            return ""
+            return self.last_log
         return self.log_file.read_text(errors="replace")[-limit:]
 
     # ---------------------------------------------------------------- control

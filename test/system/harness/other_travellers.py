@@ -91,7 +91,7 @@ class AnyNode(paho.Client):
         super().__init__(client_id=traveller.client_id, clean_session=clean)
         self.traveller = traveller
         self.reconnect_delay_set(0.1, 0.5)
-        self.connect_async("any")
+        self.connect_async("any", keepalive=5)  # Only this detects a frozen node.
 
     def _create_socket_connection(self):
         stream = socket.socket(socket.AF_UNIX)

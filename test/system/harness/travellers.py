@@ -129,9 +129,15 @@ class Travellers:
     def go_on(self, messages=20, seconds=40):
         """Until every sender has been heard so many times more."""
         before = [len(sender.acknowledged) for sender in self.senders]
-        wait_until(lambda: all(len(sender.acknowledged) >= count + messages
-                               for sender, count in zip(self.senders, before)),
-                   seconds, "the senders going on")
+
+        def behind():
+            return [sender.client_id for sender, count in zip(self.senders, before)
+                    if len(sender.acknowledged) < count + messages]
+
+        try:
+            wait_until(lambda: not behind(), seconds, "the senders going on")
+        except AssertionError as error:
+            raise AssertionError(f"{error}: {behind()}") from None
 
     def finish(self, seconds=60, is_replicated=False):
         """Checks everything, and says what it came to. A replicated cluster keeps a sender's order
