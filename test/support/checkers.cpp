@@ -143,7 +143,10 @@ Violations check_order(const Timeline& run) {
       // for, or had let expire, is new to it then.
       const bool again = publish->attempts > 1 || publish->qos == 2;
       const auto is_new = [&] {
-        return (again && !asked_throughout(run, session, *publish, index)) ||
+        // A node resends an unanswered publish to a new leader, which matches it again.
+        const bool is_resent = run.history.is_replicated &&
+                               moved_between(run, publish->sent, std::min(publish->acked, index));
+        return ((again || is_resent) && !asked_throughout(run, session, *publish, index)) ||
                (publish->attempts > 1 && publish->has(flag::may_expire));
       };
       const auto behind = [&](std::size_t other) {
