@@ -68,6 +68,7 @@ LoadedLane LaneReplica::lead(raft::Term term) {
 }
 
 std::uint64_t LaneReplica::oldest_journal_number() const {
+  if (erases_) return 1;  // Until the erasure is synced, a restart needs the old state's entries.
   std::uint64_t oldest = state_->oldest_journal_number();
   if (incoming_ && !incoming_->entries.empty()) {
     oldest = older_entry(oldest, incoming_->entries.front());

@@ -27,6 +27,7 @@ void ReplicaSet::erase(GroupId id) {
   Replica& replica = touch(id);
   replica.group.erase(host_.now());
   replica.work.erases = true;
+  replica.has_partial_copy = replica.is_damaged = false;
 }
 
 void ReplicaSet::on_outcomes(const std::vector<storage::CommitOutcome>& outcomes) {

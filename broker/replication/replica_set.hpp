@@ -27,6 +27,7 @@ class ReplicaSet {
   // Gives up this node's copy of the group.
   void erase(GroupId id);
 
+  bool admit(const raft::Append& append) { return writer_.admit(append); }
   void on_outcomes(const std::vector<storage::CommitOutcome>& outcomes);
   void suspect(MemberNumber peer);
   void tick();

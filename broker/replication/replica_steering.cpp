@@ -28,6 +28,7 @@ void ReplicaSteering::tick(const cluster::Directory& directory) {
       steer(id, directory, transfers);
     } else {
       erase_if_removed(id);
+      if (replicas_[id].is_damaged) erase_if_replaceable(id, directory);
     }
   }
 }
@@ -95,7 +96,7 @@ MemberNumber ReplicaSteering::successor(GroupId id, const cluster::Directory& di
            !(is_lane && directory.roles[each - 1u].is_witness);
   };
   const bool must_leave =
-      !lists(wanted, settings_.self()) ||
+      !lists(wanted, settings_.self()) || replicas_[id].is_damaged ||
       (is_lane && (settings_.is_witness || directory.roles[settings_.self() - 1u].is_draining));
   if (is_lane) {
     const MemberNumber home = directory.lanes[id].home;
@@ -103,8 +104,8 @@ MemberNumber ReplicaSteering::successor(GroupId id, const cluster::Directory& di
     const bool is_wanted = cluster::may_lead(directory, home) && (is_settled || must_leave);
     if (is_wanted && can_take_over(home)) return home;
     // The preferred leader is still being filled. One handover is enough.
-    if (!settings_.is_witness && group.log().configuration().is_learner(home) &&
-        peers_.reaches(home))
+    if (!settings_.is_witness && !replicas_[id].is_damaged &&
+        group.log().configuration().is_learner(home) && peers_.reaches(home))
       return 0;
   }
   if (!must_leave) return 0;
@@ -116,11 +117,21 @@ MemberNumber ReplicaSteering::successor(GroupId id, const cluster::Directory& di
   return other == candidates.end() ? MemberNumber{0} : *other;
 }
 
+// A leader that holds the lane's data has every committed entry, and refills this replica.
+void ReplicaSteering::erase_if_replaceable(GroupId id, const cluster::Directory& directory) {
+  const MemberNumber leader = replicas_[id].group.leader();
+  if (leader == 0 || leader == settings_.self() || leader > directory.roles.size()) return;
+  if (!directory.roles[leader - 1u].is_witness) replicas_.erase(id);
+}
+
 // Only a committed configuration, newer than any in this replica's log, proves its removal.
 void ReplicaSteering::erase_if_removed(GroupId id) {
   const raft::Group& group = replicas_[id].group;
   const raft::Configuration& committed = leadership_.known(id).claim.configuration;
-  const bool is_removed = group.is_complete() && !committed.voters.empty() &&
+  const Replica& replica = replicas_[id];
+  const bool has_rows = group.is_complete() ||
+                        (replica.has_partial_copy && !replica.is_loading && replica.work.empty());
+  const bool is_removed = has_rows && !committed.voters.empty() &&
                           !committed.contains(settings_.self()) &&
                           committed.index >= group.log().configuration().index;
   if (!is_removed) return void(removed_since_.erase(id));

@@ -33,6 +33,7 @@ class ReplicaSteering {
   std::optional<raft::Configuration> next_configuration(const raft::Group& group,
                                                         const Members& wanted) const;
   MemberNumber successor(GroupId id, const cluster::Directory& directory) const;
+  void erase_if_replaceable(GroupId id, const cluster::Directory& directory);
   void erase_if_removed(GroupId id);
 
   ReplicationHost& host_;

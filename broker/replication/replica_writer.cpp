@@ -11,6 +11,8 @@ namespace {
 
 // Of the entries applied in one write, so that catching up does not stall the other groups.
 constexpr std::size_t applied_bytes_max = std::size_t{2} << 20;
+// However small the budget of the logs is, refills may keep this much beyond it.
+constexpr std::size_t pinned_bytes_min = std::size_t{64} << 20;
 
 }  // namespace
 
@@ -32,11 +34,18 @@ void ReplicaWriter::mark(GroupId id) {
   marked_.push_back(id);
 }
 
+bool ReplicaWriter::admit(const raft::Append& append) {
+  if (write_ && received_bytes_ > settings_.unsaved_bytes) return false;
+  for (const raft::Entry& entry : append.entries) received_bytes_ += entry.bytes();
+  return true;
+}
+
 Duration ReplicaWriter::waited() const { return write_ ? host_.now() - write_->since : Duration{}; }
 
 void ReplicaWriter::write() {
   if (write_ || marked_.empty()) return;
   is_marked_.reset();
+  received_bytes_ = 0;
   Write next{{}, {}, {}, host_.now()};
   LogBlock block;
   std::size_t budget = applied_bytes_max;
@@ -49,9 +58,8 @@ void ReplicaWriter::write() {
     block.saves.push_back(std::move(save));
   }
   if (next.parts.empty()) return;
-  // Rewriting the live entries costs at most as much as was written since the last time.
-  const bool is_mostly_obsolete = block_bytes_ > 2 * log_bytes_ + settings_.log_bytes / 32;
-  if (is_mostly_obsolete) {
+  if (is_checkpoint_due()) {
+    cut_longest_logs(settings_.log_bytes / 8, &raft::Group::not_pinned);
     add_checkpoint(block);
     next.erasures.erase_range(storage::Family::log, block_key(first_block_),
                               block_key(next_block_));
@@ -109,6 +117,15 @@ void ReplicaWriter::prepare_entries(Replica& replica, Part& part, std::size_t& b
           {Errc::newer, "group " + std::to_string(part.id) + " has an unreadable log entry"});
     }
   }
+}
+
+// Every commit waits for a checkpoint, so it must be small. Long logs get time to be sent to their
+// followers before they are cut for one.
+bool ReplicaWriter::is_checkpoint_due() const {
+  if (log_bytes_ > settings_.log_bytes / 8) {
+    return block_bytes_ > 2 * (log_bytes_ + settings_.log_bytes);
+  }
+  return block_bytes_ > 2 * log_bytes_ + settings_.log_bytes / 32;
 }
 
 // Replaces the saves in the block by every group as a whole.
@@ -171,21 +188,37 @@ void ReplicaWriter::tick() {
 }
 
 void ReplicaWriter::compact() {
-  const auto compact_to = [this](const auto& limit_of) {
-    log_bytes_ = 0;
-    for (Replica& replica : replicas_) {
-      raft::Group& group = replica.group;
-      if (group.is_complete()) group.compact(std::min(replica.applied, limit_of(group)));
-      log_bytes_ += group.log().bytes();
-    }
-  };
-  compact_to([](const raft::Group& group) { return group.replicated(); });
-  if (log_bytes_ <= settings_.log_bytes) return;
-  // Only the longest logs are cut, so that the others can still catch up without a snapshot.
-  const std::size_t average = log_bytes_ / cluster::group_count;
-  compact_to([average](const raft::Group& group) {
-    return group.log().bytes() >= average ? group.not_pinned() : 0;
-  });
+  log_bytes_ = 0;
+  for (Replica& replica : replicas_) {
+    raft::Group& group = replica.group;
+    if (group.is_complete()) group.compact(std::min(replica.applied, group.replicated()));
+    log_bytes_ += group.log().bytes();
+  }
+  const std::size_t budget = settings_.log_bytes;
+  if (log_bytes_ > budget) cut_longest_logs(budget / 2, &raft::Group::not_pinned);
+  // A refill that cannot keep up starts again. Its log would exhaust the leader's memory.
+  const std::size_t limit = budget + std::max(2 * budget, pinned_bytes_min);
+  if (log_bytes_ > limit) cut_longest_logs(limit, &raft::Group::commit);
+}
+
+// The followers of the other groups can still catch up without a snapshot.
+void ReplicaWriter::cut_longest_logs(std::size_t bytes, raft::Index (raft::Group::*limit)() const) {
+  if (log_bytes_ <= bytes) return;
+  std::vector<Replica*> longest;
+  log_bytes_ = 0;
+  for (Replica& replica : replicas_) {
+    log_bytes_ += replica.group.log().bytes();
+    if (replica.group.is_complete()) longest.push_back(&replica);
+  }
+  std::ranges::stable_sort(longest, std::greater{},
+                           [](const Replica* each) { return each->group.log().bytes(); });
+  for (Replica* const replica : longest) {
+    if (log_bytes_ <= bytes) return;
+    raft::Group& group = replica->group;
+    log_bytes_ -= group.log().bytes();
+    group.compact(std::min(replica->applied, (group.*limit)()));
+    log_bytes_ += group.log().bytes();
+  }
 }
 
 }  // namespace naru::broker

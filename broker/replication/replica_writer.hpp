@@ -27,6 +27,9 @@ class ReplicaWriter {
 
   // The group may have something to write.
   void mark(GroupId id);
+  // Returns false if too many received entries wait for the write in progress. The caller then
+  // ignores the Append, even a heartbeat, which would make its leader resend the entries at once.
+  bool admit(const raft::Append& append);
   // Starts a write, unless one is in progress or nothing is due.
   void write();
   // Returns the groups whose write is complete; none if it has failed.
@@ -58,9 +61,12 @@ class ReplicaWriter {
   bool prepare(Part& part, GroupSave& save, std::size_t& budget);
   void prepare_work(Replica& replica, Part& part);
   void prepare_entries(Replica& replica, Part& part, std::size_t& budget);
+  bool is_checkpoint_due() const;
   void add_checkpoint(LogBlock& block);
   void submit(Write& write, bool resumes);
   void compact();
+  // Compacts the longest logs, each up to its `limit`, until all logs together have `bytes`.
+  void cut_longest_logs(std::size_t bytes, raft::Index (raft::Group::*limit)() const);
 
   ReplicationHost& host_;
   const ReplicationSettings& settings_;
@@ -69,9 +75,10 @@ class ReplicaWriter {
   std::bitset<cluster::group_count> is_marked_;
   std::optional<Write> write_;
   std::uint64_t first_block_, next_block_;
-  std::size_t block_bytes_;     // Of the stored blocks.
-  std::size_t last_units_ = 0;  // Of the previous write; the next is likely to have as many.
-  std::size_t log_bytes_ = 0;   // Of the entries in memory, as of the last tick.
+  std::size_t block_bytes_;         // Of the stored blocks.
+  std::size_t last_units_ = 0;      // Of the previous write; the next is likely to have as many.
+  std::size_t log_bytes_ = 0;       // Of the entries in memory, as of the last tick.
+  std::size_t received_bytes_ = 0;  // Of the entries admitted since the latest write began.
 };
 
 }  // namespace naru::broker

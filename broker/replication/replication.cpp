@@ -96,6 +96,7 @@ bool Replication::on_frame(MemberNumber from, BytesView bytes) {
 void Replication::receive(MemberNumber from, GroupId id, peer::Message& message,
                           const storage::TimeShift& shift) {
   if (auto* const append = std::get_if<raft::Append>(&message)) {
+    if (!replicas_.admit(*append)) return;
     // An entry from before this node's store time began gets a "negative" time, modulo 2^64.
     for (raft::Entry& entry : append->entries) entry.time += shift.to - shift.from;
   }

@@ -26,6 +26,8 @@ struct ReplicationSettings {
   bool is_witness = false;
   // Of all Raft logs together. A replica that lags by more than this needs a snapshot.
   std::size_t log_bytes = std::size_t{256} << 20;
+  // Of the entries that a follower accepts while one write is in progress.
+  std::size_t unsaved_bytes = std::size_t{16} << 20;
   std::size_t snapshot_chunk_bytes = std::size_t{256} << 10;
   // A member that is unreachable for this long loses its replicas to the others.
   Duration replace_after = Seconds{600};

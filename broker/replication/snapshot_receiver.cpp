@@ -22,12 +22,13 @@ bool SnapshotReceiver::accept(MemberNumber from, GroupId id, const peer::Snapsho
   if (replica.is_loading) return false;
   if (chunk.sequence == 0) {
     if (!replica.group.accept_snapshot(from, chunk.term, chunk.position, host_.now())) return false;
-    replica.work.erases = true;
+    replica.work.erases = replica.has_partial_copy = true;
+    replica.is_damaged = false;
     return true;
   }
   const auto found = transfers_.find(id);
-  return found != transfers_.end() && found->second.from == from && !replica.work.chunk &&
-         found->second.latest.transfer == chunk.transfer &&
+  return replica.has_partial_copy && found != transfers_.end() && found->second.from == from &&
+         !replica.work.chunk && found->second.latest.transfer == chunk.transfer &&
          found->second.latest.sequence + 1 == chunk.sequence;
 }
 
@@ -35,10 +36,11 @@ void SnapshotReceiver::on_written(GroupId id, std::uint64_t serial) {
   const auto found = transfers_.find(id);
   if (found == transfers_.end() || found->second.serial != serial) return;
   const peer::SnapshotChunk& chunk = found->second.latest;
-  if (!chunk.is_last) {
-    return outbox_.add(found->second.from, id, peer::SnapshotAck{chunk.transfer, true});
-  }
   Replica& replica = replicas_.touch(id);
+  if (!chunk.is_last || !replica.has_partial_copy) {
+    const peer::SnapshotAck ack{chunk.transfer, replica.has_partial_copy};
+    return outbox_.add(found->second.from, id, ack);
+  }
   replica.is_loading = true;
   replica.machine.load_snapshot([this, id](bool is_loaded) { on_loaded(id, is_loaded); });
 }
@@ -48,6 +50,7 @@ void SnapshotReceiver::on_loaded(GroupId id, bool is_loaded) {
   Replica& replica = replicas_.touch(id);
   replica.is_loading = false;
   if (is_loaded) {
+    replica.has_partial_copy = false;
     replica.group.install_snapshot(transfer.latest.position, transfer.latest.configuration);
     replica.applied = transfer.latest.position.index;
     replica.is_newly_loaded = true;

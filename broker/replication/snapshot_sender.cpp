@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/base/log.hpp"
+
 namespace naru::broker {
 namespace {
 
@@ -27,6 +29,7 @@ bool SnapshotSender::is_wanted(const Transfer& transfer) const {
 void SnapshotSender::start_due(const cluster::Directory& directory) {
   const Instant now = host_.now();
   for (GroupId id = 0; id < cluster::group_count; ++id) {
+    if (replicas_[id].is_damaged) continue;
     const raft::Group& group = replicas_[id].group;
     for (const raft::FollowerProgress& follower : group.followers()) {
       const MemberNumber to = follower.node();
@@ -71,14 +74,25 @@ void SnapshotSender::read(std::uint64_t id) {
       [this, id, source, data] {
         const auto found = transfers_.find(id);
         if (found == transfers_.end() || !is_wanted(found->second)) return;
-        if (!*data) return host_.fail(data->error());
+        if (!*data) return on_unreadable(found->second, data->error());
         send(found->second, std::move(**data), !source || source->is_at_end());
       });
 }
 
+// After a restart this node would lead the lane and read the same rows again, so it does not exit
+// over damage. ReplicaSteering replaces its copy.
+void SnapshotSender::on_unreadable(const Transfer& transfer, const Error& error) {
+  const GroupId id = transfer.group;
+  log(Severity::error, "replica_damaged", {{"lane", id}, {"reason", error.text}});
+  replicas_.touch(id).is_damaged = true;
+  end_where([id](const Transfer& each) { return each.group == id; });
+}
+
 void SnapshotSender::send(Transfer& transfer, Bytes data, bool is_last) {
   transfer.chunk.is_last = is_last;
-  transfer.deadline = host_.now() + chunk_timeout;
+  // The receiver answers the last chunk after it has read the whole replica back, however long that
+  // takes. A lost link or a new term still ends the transfer.
+  transfer.deadline = is_last ? Instant::never() : host_.now() + chunk_timeout;
   peer::SnapshotChunk chunk = transfer.chunk;
   chunk.data = std::move(data);
   outbox_.add(transfer.to, transfer.group, std::move(chunk));

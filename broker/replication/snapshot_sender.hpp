@@ -45,6 +45,7 @@ class SnapshotSender {
   bool is_wanted(const Transfer& transfer) const;
   void open(std::uint64_t id);
   void read(std::uint64_t id);
+  void on_unreadable(const Transfer& transfer, const Error& error);
   void send(Transfer& transfer, Bytes data, bool is_last);
   void end_where(const std::function<bool(const Transfer&)>& ends);
 

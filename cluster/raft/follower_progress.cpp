@@ -60,6 +60,9 @@ bool FollowerProgress::has_entries_to_send(const Log& log, const Settings& setti
 std::optional<Append> FollowerProgress::take_append(const Log& log, const Settings& settings,
                                                     bool with_entries) {
   if (next_ <= log.base().index) restart(Mode::snapshot, log.base().index + 1);
+  if (mode_ == Mode::replicating && next_ > std::min(send_through_, log.last().index)) {
+    has_snapshot_backlog_ = false;
+  }
   with_entries = with_entries && has_entries_to_send(log, settings);
   if (!std::exchange(is_heartbeat_due_, false) && !with_entries) return std::nullopt;
   Append append;

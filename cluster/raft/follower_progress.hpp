@@ -38,12 +38,22 @@ class FollowerProgress {
   }
   bool needs_snapshot() const { return mode_ == Mode::snapshot || is_receiving_snapshot(); }
   bool is_receiving_snapshot() const { return mode_ == Mode::receiving; }
+  // Returns true from the start of a snapshot until every entry after it has been sent.
+  bool is_being_refilled() const {
+    return is_receiving_snapshot() || (has_snapshot_backlog_ && !needs_snapshot());
+  }
   // Returns the index after which the follower still needs the log.
-  Index needs_after() const { return needs_snapshot() ? next_ - 1 : match_; }
+  Index needs_after() const {
+    if (mode_ == Mode::snapshot) return std::numeric_limits<Index>::max();
+    return is_receiving_snapshot() ? next_ - 1 : match_;
+  }
 
   void on_response(const AppendResponse& response, const Log& log, Instant now);
   // The follower is being sent a snapshot at this index.
-  void begin_snapshot(Index index) { restart(Mode::receiving, index + 1); }
+  void begin_snapshot(Index index) {
+    restart(Mode::receiving, index + 1);
+    has_snapshot_backlog_ = true;
+  }
   void cancel_snapshot() { mode_ = is_receiving_snapshot() ? Mode::snapshot : mode_; }
   void request_heartbeat(Index commit, Instant now);
   // Entries after this index are not sent.
@@ -62,6 +72,7 @@ class FollowerProgress {
   Node node_;
   Mode mode_ = Mode::probing;
   bool is_restored_ = false;
+  bool has_snapshot_backlog_ = false;  // See is_being_refilled().
   Index match_ = 0;
   Index trusted_match_ = 0;
   Index next_;

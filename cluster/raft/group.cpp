@@ -421,7 +421,7 @@ Index Group::replicated() const {
 Index Group::not_pinned() const {
   Index index = commit_;
   for (const FollowerProgress& each : followers()) {
-    if (each.is_receiving_snapshot()) index = std::min(index, each.needs_after());
+    if (each.is_being_refilled()) index = std::min(index, each.needs_after());
   }
   return index;
 }

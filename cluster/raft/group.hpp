@@ -117,7 +117,7 @@ class Group {
 
   // Returns the index up to which no replica needs the log.
   Index replicated() const;
-  // Returns the index up to which no snapshot in progress needs the log.
+  // Returns the index up to which no follower needs the log to continue from its snapshot.
   Index not_pinned() const;
   // REQUIRES: the entries up to `index` are applied.
   void compact(Index index) { log_.compact(std::min(index, log_.synced())); }

@@ -181,6 +181,21 @@ TEST_CASE("raft: one snapshot catches up with a log that is compacted meanwhile"
   CHECK(cluster.snapshots_installed == 1);
 }
 
+TEST_CASE("raft: the log after a snapshot stays pinned until it has been sent", "[raft]") {
+  ScriptedCluster cluster;
+  cluster.isolate(3);
+  Group& leader = cluster.group(1);
+  REQUIRE(cluster.commits(1));
+  const Index snapshot = leader.commit();
+  leader.begin_snapshot(3, snapshot);
+  for (int i = 0; i < 10; ++i) REQUIRE(cluster.commits(1));
+  leader.receive(3, AppendResponse{leader.term(), AppendResponse::Result::synced, snapshot},
+                 cluster.now());
+  CHECK(leader.not_pinned() == snapshot);
+  cluster.run(Millis{300});
+  CHECK(leader.not_pinned() == leader.commit());
+}
+
 // ---- transfer ----------------------------------------------------------------------------------
 
 TEST_CASE("raft: a transfer waits for the successor's log, and for no timeout", "[raft]") {

@@ -1,0 +1,100 @@
+// test/broker/replication/replica_rig.hpp
+//
+// ReplicaRig is the ReplicaSet of node 3, whose messages and disk a test drives by hand.
+#pragma once
+
+#include <catch2/catch.hpp>
+
+#include "broker/replication/snapshot_receiver.hpp"
+
+namespace naru::broker::replica_rig {
+
+// Holds the chunks that were written since the last erasure.
+class ChunkMachine final : public StateMachine {
+ public:
+  bool prepare_entry(BytesView, StoreMillis) override { return true; }
+  void prepare_erase() override { written.clear(); }
+  bool prepare_chunk(BytesView chunk, const storage::TimeShift&) override {
+    written += chunk;
+    return true;
+  }
+  void write(std::vector<storage::CommitUnit>&) const override {}
+  void apply(std::span<const storage::CommitOutcome>) override {}
+  std::shared_ptr<SnapshotSource> open_snapshot() override { return nullptr; }
+  void load_snapshot(std::function<void(bool)> done) override {
+    loaded.push_back(written);
+    done(true);
+  }
+
+  Bytes written;
+  std::vector<Bytes> loaded;
+};
+
+class WritingHost final : public ReplicationHost {
+ public:
+  Instant now() const override { return {}; }
+  StoreMillis store_now() const override { return 1; }
+  WallMillis wall() const override { return 1; }
+  void send_frame(MemberNumber, Bytes) override {}
+  bool has_room(MemberNumber) override { return true; }
+  void send_mail(MemberNumber, Bytes) override {}
+  void submit(std::vector<storage::CommitUnit> units, bool) override {
+    unanswered = units.size();
+    largest_block = std::max(largest_block, units.back().rows.size_bytes());
+  }
+  void run_in_background(std::function<void()>, std::function<void()>) override {}
+  void prepare_lane(std::shared_ptr<LoadedLane>) override {}
+  void discard_lane(LaneId) override {}
+  void report_commits(std::vector<LaneCommit>) override {}
+  void use_leaders(const std::vector<MemberNumber>&, bool, std::function<void()>) override {}
+  void use_directory(const cluster::Directory&) override {}
+  void fail(const Error& error) override { FAIL(error.text); }
+
+  std::size_t unanswered = 0;  // The units of the write in progress.
+  std::size_t largest_block = 0;
+};
+
+inline const raft::Configuration three_voters{1, {1, 2, 3}, {}};
+
+// Group 0 is empty. Group 1 has a copy, whose log ends at term 1, index 1.
+inline StoredLogs stored_logs() {
+  StoredLogs logs;
+  logs.groups.resize(cluster::group_count);
+  logs.groups[1].state = {1, 0, false, true, {1, 1}, three_voters};
+  logs.groups[1].applied = 1;
+  return logs;
+}
+
+inline ReplicationSettings settings_with(std::size_t log_bytes) {
+  ReplicationSettings settings;
+  settings.raft.self = 3;
+  settings.log_bytes = log_bytes;
+  return settings;
+}
+
+struct ReplicaRig {
+  explicit ReplicaRig(std::size_t log_bytes = ReplicationSettings{}.log_bytes)
+      : settings(settings_with(log_bytes)) {}
+
+  void finish_write() {
+    replicas.on_outcomes(std::vector<storage::CommitOutcome>(std::exchange(host.unanswered, 0)));
+    replicas.flush();
+  }
+  void finish_writes() {
+    replicas.flush();
+    while (host.unanswered != 0) finish_write();
+  }
+
+  WritingHost host;
+  ReplicationSettings settings;
+  FrameOutbox outbox{host};
+  StoredLogs logs = stored_logs();
+  ChunkMachine machine;
+  Rng rng{1};
+  ReplicaSet replicas{
+      host, settings, outbox, logs, std::vector<StateMachine*>(cluster::group_count, &machine),
+      rng};
+  SnapshotReceiver receiver{host, replicas, outbox};
+};
+
+}  // namespace naru::broker::replica_rig

@@ -1,0 +1,68 @@
+// test/broker/replication/replica_writer_test.cpp
+//
+// The logs, and each write of them, stay bounded while a follower or the disk lags.
+#include "broker/replication/replica_writer.hpp"
+
+#include <catch2/catch.hpp>
+
+#include "test/broker/replication/replica_rig.hpp"
+
+namespace naru::broker::replica_writer_test {
+namespace {
+
+using replica_rig::ReplicaRig;
+
+constexpr std::size_t mebibyte = std::size_t{1} << 20;
+
+// Node 3 leads group 1. Node 1 acknowledges everything, and node 2 nothing.
+struct Leader : ReplicaRig {
+  explicit Leader(std::size_t log_bytes) : ReplicaRig{log_bytes} {
+    group().receive(1, raft::Append{1, {1, 1}, 1, 1, 0, {}}, {});
+    group().receive(1, raft::TimeoutNow{1}, {});
+    finish_writes();
+    group().receive(1, raft::VoteResponse{2, false, true, false}, {});
+    REQUIRE(group().accepts_proposals());
+  }
+  raft::Group& group() { return replicas.touch(1).group; }
+  void commit(std::size_t bytes) {
+    const raft::Index index = group().propose(std::make_shared<const Bytes>(bytes, 'x'), 0);
+    group().receive(1, raft::AppendResponse{2, raft::AppendResponse::Result::synced, index}, {});
+    finish_writes();
+    replicas.tick();
+    REQUIRE(replicas[1].applied == index);
+  }
+};
+
+}  // namespace
+
+TEST_CASE("A follower with a stalled disk stops accepting entries", "[replication]") {
+  ReplicaRig rig;
+  const raft::Entry entry{1, 0, std::make_shared<const Bytes>(mebibyte, 'x'), {}};
+  const raft::Append append{1, {1, 1}, 1, 2, 0, {entry}};
+  rig.replicas.touch(1).group.receive(1, append, {});
+  rig.replicas.flush();
+  std::size_t admitted = 0;
+  while (admitted < 100 && rig.replicas.admit(append)) ++admitted;
+  CHECK(admitted == rig.settings.unsaved_bytes / mebibyte);
+  rig.finish_writes();
+  CHECK(rig.replicas.admit(append));
+}
+
+TEST_CASE("A refill keeps the log beyond the budget, up to a limit", "[replication]") {
+  Leader leader{mebibyte};
+  leader.commit(1);
+  leader.group().begin_snapshot(2, leader.group().commit());
+  for (int i = 0; i < 60; ++i) leader.commit(mebibyte);
+  CHECK(leader.group().log().bytes() > 60 * mebibyte);
+  for (int i = 0; i < 10; ++i) leader.commit(mebibyte);
+  CHECK(leader.group().log().bytes() < mebibyte);
+}
+
+TEST_CASE("No log is kept for a follower that needs a snapshot anyway", "[replication]") {
+  Leader leader{mebibyte};
+  for (int i = 0; i < 15; ++i) leader.commit(100'000);
+  CHECK(leader.group().log().bytes() == 0);
+  CHECK(leader.host.largest_block < mebibyte / 4);
+}
+
+}  // namespace naru::broker::replica_writer_test
