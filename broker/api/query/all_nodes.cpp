@@ -77,8 +77,11 @@ bool is_local(const HttpRequest& request) {
 awaitable<OtherNodes> ask_others(Control* control, Bytes target, const char* method) {
   target += target.find('?') == Bytes::npos ? "?local=true" : "&local=true";
   OtherNodes others;
+  // A replicated node that leads no lanes now can lead some at any time, so changes reach it too.
+  const bool is_for_all = BytesView{method} == "POST" && control->replication();
   for (const MemberFacts& member : control->members()) {
-    if (member.number == 0 || member.state == "self" || member.lanes.empty()) continue;
+    if (member.number == 0 || member.state == "self") continue;
+    if (member.lanes.empty() && !is_for_all) continue;
     std::optional<HttpResponse> response;
     if (member.linked) {
       HttpRequest request;
@@ -89,7 +92,7 @@ awaitable<OtherNodes> ask_others(Control* control, Bytes target, const char* met
     }
     if (response && response->status == 200) {
       others.told.push_back({member.number, std::move(response->body)});
-    } else {
+    } else if (!response || !member.lanes.empty()) {  // A witness may have no such object.
       others.silent.push_back(member.number);
     }
   }

@@ -233,6 +233,8 @@ Page put_together(const PageRequest& request, const StreamState& state, const Pa
     page.more = page.more || body->at("more").get<bool>();
     Line& line = lines.emplace_back();
     for (const Json& record : body->at("records")) {
+      // The node may have taken this lane over since `state`; its cursor for the lane is not used.
+      if (state.nodes.at(record.at("lane").get<std::size_t>()) != each.node) continue;
       add_record(record, dump(record), request.since, line);
     }
   }

@@ -115,6 +115,10 @@ HttpResponse no_answer(const Control& control, std::uint16_t home) {
                          "reachable, then try again");
 }
 
+HttpResponse leader_changed() {
+  return refuse(503, "the lane of this resource has changed its leader; try again");
+}
+
 Answer pass_on(Call call, std::uint16_t home) {
   if (home == Control::no_leader) co_return no_answer(*call.control, home);
   if (call.request.passed_on) {
@@ -124,6 +128,8 @@ Answer pass_on(Call call, std::uint16_t home) {
   }
   auto passing = call.control->pass_on(home, std::move(call.request));
   std::optional<HttpResponse> response = co_await std::move(passing);
+  if (response && response->status == 421 && call.control->replication())
+    co_return leader_changed();
   co_return response ? std::move(*response) : no_answer(*call.control, home);
 }
 
@@ -142,6 +148,23 @@ Answer answer_here(Call call, RouteChoice choice) {
   co_return whole;
 }
 
+// A lane that leaves this node during a request looks empty from then on. A read is repeated at the
+// next leader, unless it has waited for a change and has a result.
+Answer answer_for_lane(Call call, RouteChoice choice, Bytes key) {
+  const bool is_read = call.request.method == "GET";
+  const bool waits = call.request.query.contains("wait");
+  Call again{call.control, is_read ? call.request : HttpRequest{}};
+  Answer answering = answer_here(std::move(call), choice);
+  HttpResponse response = co_await std::move(answering);
+  const bool is_doubtful = response.status == 404 || (is_read && !waits);
+  const std::uint16_t home = is_doubtful ? again.control->home_elsewhere(key) : 0;
+  if (home == 0) co_return response;
+  if (!is_read) co_return leader_changed();
+  Answer passing = pass_on(std::move(again), home);
+  response = co_await std::move(passing);
+  co_return response;
+}
+
 Answer dispatch(Call call) {
   RouteChoice choice = choose_route(call.request.method, call.request.path);
   if (choice.route != nullptr) {
@@ -155,11 +178,12 @@ Answer dispatch(Call call) {
     call.request.target = call.request.target.substr(0, call.request.target.find('#'));
     const bool is_guest = is_known_parameter(choice.parameters, of_guest) &&
                           call.request.query.contains(of_guest);  // It is known here.
-    const BytesView key = is_guest ? BytesView{} : choice.key(call.request);
+    const Bytes key{is_guest ? BytesView{} : choice.key(call.request)};
     const std::uint16_t home = key.empty() ? 0 : call.control->home_elsewhere(key);
     if (!key.empty() || is_guest) choice.merge = nullptr;
-    Answer answering =
-        home != 0 ? pass_on(std::move(call), home) : answer_here(std::move(call), choice);
+    Answer answering = home != 0     ? pass_on(std::move(call), home)
+                       : key.empty() ? answer_here(std::move(call), choice)
+                                     : answer_for_lane(std::move(call), choice, key);
     HttpResponse response = co_await std::move(answering);
     response.warning = std::move(warning);
     co_return response;

@@ -91,7 +91,7 @@ awaitable<bool> submit(Control* control, NewCommand command, std::shared_ptr<May
 // For a request whose id another one has on its way to the disk at this moment.
 awaitable<MaybeCommand> await_command(Control* control, Bytes device, Bytes id, Patience patience) {
   MaybeCommand command;
-  while (!command && !patience.over()) {
+  while (!command && !patience.over() && control->home_elsewhere(device) == 0) {
     auto pausing = Patience::pause();
     co_await std::move(pausing);
     auto asking = ask_command(control, device, id);

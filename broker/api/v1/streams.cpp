@@ -62,6 +62,17 @@ StreamCursor begin_at(const Start& start, const StreamSpans& spans) {
   return cursor;
 }
 
+// A lane of a replicated cluster that is between two leaders is in no node's answer, and `missing`
+// could not name it.
+bool lacks_lanes(Control& control, const StreamWish& wish, const StreamState& state) {
+  const auto is_unknown = [](const LaneSpan& span) { return span.end == 0; };
+  return !wish.is_local && std::ranges::any_of(state.spans, is_unknown) && control.replication();
+}
+
+HttpResponse lanes_unavailable() {
+  return refuse(503, "some lanes of this stream have no leader; try again, or see naru status");
+}
+
 FirstId first_id_of(const Start& start) {
   if (start.kind == Start::Kind::latest) return FirstId::event;
   return start.kind == Start::Kind::cursor ? FirstId::field : FirstId::none;
@@ -172,6 +183,7 @@ Answer read_records(Call call) {
   if (from.empty() && !consumer.empty()) {
     auto asking = ask_committed(call.control, wish.name, consumer);
     from = co_await std::move(asking);
+    if (call.control->home_elsewhere(consumer) != 0) co_return lanes_unavailable();
   }
   if (from.empty()) from = "earliest";
   auto asking = ask_state(call.control, wish, parse_number(from).value_or(0));
@@ -179,6 +191,8 @@ Answer read_records(Call call) {
   if (!exists(*call.control, wish.name, state)) co_return no_such_stream(wish.name);
   const auto start = parse_start(wish.name, from);
   if (!start) co_return refuse(start.error());
+  const bool skips = start->kind == Start::Kind::latest || start->kind == Start::Kind::time;
+  if (skips && lacks_lanes(*call.control, wish, state)) co_return lanes_unavailable();
   const Bytes until = text_parameter(query, "until");
   if (!until.empty()) {
     const auto end = decode_cursor(wish.name, until);
@@ -212,6 +226,7 @@ Answer clear_stream(Call call) {
   if (!wish.is_local && !exists(*call.control, wish.name, state)) {
     co_return no_such_stream(wish.name);
   }
+  if (lacks_lanes(*call.control, wish, state)) co_return lanes_unavailable();
   for (std::uint16_t shard = 0; shard < call.control->shards(); ++shard) {
     std::function<bool(ShardCore&, std::uint64_t)> clear = [stream = wish.name](ShardCore& core,
                                                                                 std::uint64_t id) {

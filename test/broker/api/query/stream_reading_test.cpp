@@ -76,6 +76,14 @@ TEST_CASE("Pages of two nodes are one page", "[http][cluster]") {
   CHECK(seen.size() == all.size());
 }
 
+TEST_CASE("A page omits the records of a lane that has changed its leader", "[http][cluster]") {
+  const Node own{3, {10, 20}}, next_leader{3, {10, 20}};
+  const PageRequest request{"s", {}, {}, 0, 10};
+  const Page page = put_together(request, StreamState{}, own.page(request.from, 10),
+                                 {{2, next_leader.answer(request.from, 10)}});
+  CHECK(page.records.size() == 2);
+}
+
 TEST_CASE("Parts of one envelope stay in one page, whichever node has them", "[http][cluster]") {
   const Node own{3, {10, 20, 30}, 3}, other{7, {10, 20, 20, 40}, 2};
   StreamState state;
