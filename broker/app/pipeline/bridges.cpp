@@ -150,9 +150,10 @@ Result<void> Bridges::start(const Config& config, const NodeStore& store, bool i
     const std::vector<std::string> faults = make_tls(one, route.tls);
     if (!faults.empty()) return Error{Errc::invalid, faults.front()};
     const Rng rng{std::uint64_t{device()} << 32 | device()};
-    links_.push_back(std::make_unique<BridgeLink>(
-        context_, host_, settings_of(config, one, store.node.node, store.bridge_remains[i]),
-        std::move(route), one.local_username, rng));
+    BridgeSettings settings = settings_of(config, one, store.node.node, store.bridge_remains[i]);
+    settings.is_clustered = is_in_cluster;
+    links_.push_back(std::make_unique<BridgeLink>(context_, host_, std::move(settings),
+                                                  std::move(route), one.local_username, rng));
     if (!is_in_cluster) continue;
     locks_.push_back(std::make_unique<BridgeLock>(context_, host_, *links_.back(),
                                                   bridge_lock_id(local_id(one))));
