@@ -390,6 +390,7 @@ void ClusterSimulation::settle() {
   clients_->calm();
   if (groups_) groups_->calm(now_);
   if (commands_) commands_->calm();
+  if (options_.is_replicated && options_.seed % 3 == 1) outlast_one_node();
   if (!rest(cluster_quiet_time)) {
     return fail("no rest:" + unsettled() + (options_.is_replicated ? missing_replicas() : ""));
   }

@@ -73,6 +73,7 @@ class ClusterSimulation {
   void replace_or_add(Member* replaced);
   void admit_joiner();
   void note_leader_changes();
+  void outlast_one_node();
   // ---- replica_checks.cpp
   void check_replicas();
   void check_replicated_stream();

@@ -45,6 +45,7 @@ void ClusterSimulation::tune_replica(Member& member) {
   settings.log_bytes = rng_.chance(0.5) ? 20'000 : 2'000'000;  // A small one forces snapshots.
   // The lanes of a large run would take minutes in the smallest chunks.
   settings.snapshot_chunk_bytes = rng_.chance(0.5) ? (is_small() ? 500 : 5'000) : 100'000;
+  if (options_.seed % 7 == 0) settings.unsaved_bytes = 50'000;
   settings.settle_time = Seconds{2};
   settings.is_witness =
       options_.seed % 5 == 0 && member.options.member == 3 && replicated_.upgrade_at == 0;
@@ -196,6 +197,36 @@ void ClusterSimulation::back_up_or_restore(Member& member) {
   restored.options.is_restored = true;
   replicated_.backup.reset();
   ++result_.replication.restores;
+}
+
+// All other faults end by themselves, so only this one shows a lane that waits for a lost node. It
+// needs three full replicas of each lane.
+void ClusterSimulation::outlast_one_node() {
+  constexpr Seconds recovery_time{12}, outage{22};
+  const bool has_witness = members_[2]->options.replication.is_witness;
+  if (has_witness || replicated_.loses_disks || result_.replication.upgrades != 0) return;
+  if (options_.is_scripted || result_.replication.wipes + result_.replication.restores != 0) return;
+  Member& lost = *members_[rng_.below(members_.size())];
+  const Instant end = now_ + outage;
+  // The checker of commands does not allow for a pause this long.
+  commands_ || rng_.chance(0.5) ? crash(lost) : pause(lost, end);
+  while (now_ < end - Seconds{1}) {
+    replicated_.is_resting = now_ > end - outage + recovery_time;
+    step();
+  }
+  replicated_.is_resting = false;
+  for (const auto& member : members_) {
+    if (member.get() == &lost) continue;
+    const std::string node = "node " + std::to_string(member->options.member);
+    for (std::uint16_t index = 0; index < member->node->shards(); ++index) {
+      const broker::ClusterView& view = member->node->shard(index).settings().cluster;
+      if (view.has_leaderless_lane() || !view.can_publish()) {
+        fail(node + " does not serve all lanes without node " +
+             std::to_string(lost.options.member));
+      }
+    }
+  }
+  if (!lost.node) start(lost);
 }
 
 void ClusterSimulation::note_leader_changes() {
