@@ -87,15 +87,19 @@ std::string awaited_by(const ClusterConfig& config, bool has_data) {
            "the leader of lane 0, which admits new nodes";
   }
   return text +
-         "searching for one; joining requires the leader of lane 0 to be running. If no cluster "
-         "exists yet, run 'naru cluster init' on one node. If one exists, its log shows why it "
-         "rejects this node: a different key or cluster name";
+         "searching for one. If one exists, check that this node has the same cluster name and "
+         "key; "
+         "the log of a member shows why it rejects this node. Joining also needs a majority of a "
+         "replicated cluster, or the leader of lane 0 of an unreplicated one. If no cluster exists "
+         "yet, run 'naru cluster init' on one node";
 }
 
 // kept: as far as it could be read.
 Error unreadable(const std::string& path, const cluster::founding::Kept& kept) {
   if (!kept.joined || kept.joined->feature_level <= cluster::feature_level_max) {
-    return {Errc::corrupt, path + " is damaged; restore a backup"};
+    return {Errc::corrupt, path +
+                               " is damaged; restore a backup, or, in a replicated cluster, start "
+                               "this node with an empty data directory"};
   }
   return {Errc::newer, path + ": the cluster is at feature level " +
                            std::to_string(kept.joined->feature_level) +

@@ -89,7 +89,10 @@ void NodeCluster::on_directory(const cluster::Directory& directory) {
   finder_.know(directory, self_);
   if (!liveness_.is_started()) return;
   if (member(self_) == nullptr) {
-    log(Severity::error, "given up by the cluster", {{"why", "other nodes now lead its lanes"}});
+    log(Severity::error, "given up by the cluster",
+        {{"why", "other nodes now lead its lanes"},
+         {"remedy",
+          "this node was removed; to join again, start it with an empty data directory"}});
     ::kill(::getpid(), SIGTERM);
     return;
   }
