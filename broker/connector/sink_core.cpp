@@ -137,8 +137,9 @@ void SinkCore::on_looked(const std::vector<SinkLane>& lanes, Instant now) {
   if (overlaps) drop_target();
   std::erase_if(feeds_, [&](const auto& feed) {
     if (!is_gone(feed)) return false;
-    // The lane can return before this has been committed.
-    if (settings_.is_atomic && feed.second.wants_commit()) held_[feed.first] = feed.second.done();
+    // The lane can return without this offset. A commit also succeeds when it skips a lost lane.
+    const bool may_be_ahead = feed.second.wants_commit() || !lanes_.unclaimed.test(feed.first);
+    if (settings_.is_atomic && may_be_ahead) held_[feed.first] = feed.second.done();
     return true;
   });
   for (const SinkLane& each : lanes) {

@@ -140,8 +140,17 @@ void NodeReplication::report_commits(std::vector<LaneCommit> commits) {
 
 void NodeReplication::use_leaders(const std::vector<MemberNumber>& leaders, bool is_paused,
                                   std::function<void()> done) {
-  // The API must not ask a shard about a lane that it does not have yet.
-  cluster_.use_leaders(leaders, is_paused, [this, done = std::move(done)] { post(done); });
+  // The API must not ask a shard about a lane that it has given up, or does not have yet.
+  {
+    const std::lock_guard lock{mutex_};
+    for (std::size_t lane = 0; lane < leaders.size(); ++lane) {
+      if (shared_.leaders[lane] != leaders[lane]) shared_.leaders[lane] = 0;
+    }
+  }
+  cluster_.use_leaders(leaders, is_paused, [this, done = std::move(done)] {
+    writing_.on_applied();  // A new lane may have a backlog for the sinks, and no further commits.
+    post(done);
+  });
   const std::lock_guard lock{mutex_};
   shared_.leaders = leaders;
 }
@@ -167,6 +176,10 @@ void NodeReplication::follow_status() {
 void NodeReplication::steer_clients(const ReplicationStatus& status) {
   if (status.has_majority) clients_.majority_at = now();
   const bool is_isolated = now() - clients_.majority_at > minority_grace;
+  {
+    const std::lock_guard lock{mutex_};
+    shared_.is_isolated = is_isolated;
+  }
   const bool accepts = !is_isolated && !status.is_draining && !status.is_witness;
   const bool has_changed = std::exchange(clients_.are_accepted, accepts) != accepts;
   if (has_changed && !status.is_witness) {
@@ -221,6 +234,11 @@ MovingFacts NodeReplication::moving() const {
 std::optional<ReplicationStatus> NodeReplication::replication() const {
   const std::lock_guard lock{mutex_};
   return shared_.status;
+}
+
+bool NodeReplication::is_isolated() const {
+  const std::lock_guard lock{mutex_};
+  return shared_.is_isolated;
 }
 
 MemberNumber NodeReplication::leader_of(LaneId lane) const {

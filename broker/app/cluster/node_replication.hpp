@@ -65,6 +65,8 @@ class NodeReplication final : public ReplicationHost, public LaneControl {
   void ask_journal_need(std::function<void(LaneShard::JournalNeed)> then);
   // Returns 0 while the lane has no leader.
   MemberNumber leader_of(LaneId lane) const;
+  // Returns true while this node rejects clients because it reaches no majority.
+  bool is_isolated() const;
 
   void move(std::vector<std::uint16_t> lanes, std::uint16_t to) override;
   void drain(bool begins) override;
@@ -86,6 +88,7 @@ class NodeReplication final : public ReplicationHost, public LaneControl {
   struct Shared {
     ReplicationStatus status;
     std::vector<MemberNumber> leaders = std::vector<MemberNumber>(cluster::lane_count);
+    bool is_isolated = false;
     std::size_t connections = 0;
     std::size_t requests = 0;  // Of operators, not yet reflected in `status`.
   };

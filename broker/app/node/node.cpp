@@ -292,6 +292,7 @@ Result<void> Node::start_pipeline() {
   if (!step) return step;
   sources_.prepare(
       config_, store_.node.node, [this] { return clock_.store_now(); },
+      [this] { return membership_.replication && membership_.replication->is_isolated(); },
       [this](HttpRequest request, std::function<void(HttpResponse)> done) {
         api_.answer(shards_, std::move(request), std::move(done));
       });

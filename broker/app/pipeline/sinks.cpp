@@ -93,14 +93,15 @@ SinkLink::MakeTarget kafka_maker(const SinkConfig& one, std::uint64_t node) {
       };
 }
 
-SinkLink::MakeTarget file_maker(const SinkConfig& one, std::uint64_t node) {
+SinkLink::MakeTarget file_maker(const SinkConfig& one, std::uint64_t node, bool is_replicated) {
   FileSettings settings{one.directory,
                         one.partition,
                         name_of_writer(one, node),
                         one.rotate_after,
                         one.rotate_size,
                         one.file_compression,
-                        SinkFormat::make(one.format, one.columns, one.csv_text).value()};
+                        SinkFormat::make(one.format, one.columns, one.csv_text).value(),
+                        is_replicated};
   return [settings = std::move(settings)](boost::asio::io_context& context, SinkTargetOwner& owner,
                                           const SinkBatches&) -> std::unique_ptr<SinkTarget> {
     return std::make_unique<FileTarget>(context, owner, settings);
@@ -118,14 +119,14 @@ SinkRecords kafka_records(const SinkConfig& one) {
   return SinkRecords{KeyTemplate::parse(one.topic).value(), std::move(headers)};
 }
 
-SinkLink::Plan plan_of(const SinkConfig& one, std::uint64_t node) {
+SinkLink::Plan plan_of(const SinkConfig& one, std::uint64_t node, bool is_replicated) {
   const bool is_kafka = one.kind == SinkKind::kafka;
   return {{one.name, one.from},
           std::string{name(one.kind)},
           is_kafka ? one.brokers : one.directory,
           settings_of(one),
           is_kafka ? kafka_records(one) : SinkRecords{std::nullopt},
-          is_kafka ? kafka_maker(one, node) : file_maker(one, node)};
+          is_kafka ? kafka_maker(one, node) : file_maker(one, node, is_replicated)};
 }
 
 // It is made when the sink starts: what there is of its path has to let that happen.
@@ -182,7 +183,7 @@ Result<void> Sinks::start(const Config& config, const storage::KvStore& store, s
   store_ = &store;
   std::random_device device;
   for (const SinkConfig& one : config.sinks) {
-    SinkLink::Plan plan = plan_of(one, node);
+    SinkLink::Plan plan = plan_of(one, node, is_replicated);
     plan.paused = std::ranges::find(paused_, one.name) != paused_.end();
     if (is_replicated && one.kind == SinkKind::kafka && one.exactly_once) {
       plan.node = node;

@@ -82,7 +82,8 @@ Bytes reason_of(const HttpResponse& response) {
 
 SourceAnswer answer_of(unsigned status) {
   if (status == 200 || status == 201) return SourceAnswer::done;
-  return status >= 400 && status < 500 && status != 429 ? SourceAnswer::refused
+  const bool is_temporary = status == 421 || status == 429;  // 421: the lane has just moved.
+  return status >= 400 && status < 500 && !is_temporary ? SourceAnswer::refused
                                                         : SourceAnswer::failed;
 }
 
@@ -101,7 +102,9 @@ std::vector<std::string> faults_of_sources(const Config& config) {
 }
 
 void Sources::prepare(const Config& config, std::uint64_t node,
-                      std::function<StoreMillis()> store_now, AskApi ask) {
+                      std::function<StoreMillis()> store_now, std::function<bool()> is_cut_off,
+                      AskApi ask) {
+  is_cut_off_ = std::move(is_cut_off);
   store_now_ = std::move(store_now);
   ask_ = std::move(ask);
   std::random_device device;

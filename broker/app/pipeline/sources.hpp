@@ -29,7 +29,7 @@ class Sources final : public SourceHost {
 
   // Before facts(). node: its id in the store. store_now: the time that expiry goes by.
   void prepare(const Config& config, std::uint64_t node, std::function<StoreMillis()> store_now,
-               AskApi ask);
+               std::function<bool()> is_cut_off, AskApi ask);
   void start();
   void stop();
   std::vector<SourceFacts> facts() const;
@@ -37,6 +37,7 @@ class Sources final : public SourceHost {
   // ---- SourceHost ----
   Instant now() const override { return clock_.now(); }
   WallMillis wall() const override { return clock_.wall(); }
+  bool is_cut_off() const override { return is_cut_off_(); }
   void publish(const SourceRunRef& run, const SourceRecord& record, const SourcePublish& publish,
                Told then) override;
   void command(const SourceRecord& record, Told then) override;
@@ -48,6 +49,7 @@ class Sources final : public SourceHost {
   const Shards& shards_;
   NodePressure& pressure_;
   std::function<StoreMillis()> store_now_;
+  std::function<bool()> is_cut_off_;
   AskApi ask_;
   std::vector<std::unique_ptr<SourceLink>> links_;
 };

@@ -310,4 +310,21 @@ TEST_CASE("What retention took before the sink's first look at a new key's lane 
   CHECK(stage.received.size() == 9);
 }
 
+TEST_CASE("An atomic sink repeats nothing when a lane returns without its last offset", "[sink]") {
+  SinkSettings settings = small();
+  settings.is_atomic = true;
+  SinkStage stage{settings};
+  stage.append(3, 20);
+  stage.run();
+  const SinkLane lane = stage.lanes.extract(3).mapped();
+  stage.core->on_news();
+  stage.run();
+  stage.committed[3] = 11;
+  stage.lanes[3] = lane;
+  stage.core->on_news();
+  stage.run();
+  CHECK(stage.received.size() == 20);
+  CHECK(stage.committed[3] == 21);
+}
+
 }  // namespace naru::broker::sink_core_test

@@ -106,6 +106,16 @@ def check_kafka(records, senders):
         assert first[:len(sender.acknowledged)] == sender.acknowledged
 
 
+def go_on(travellers, healthy):
+    try:
+        travellers.go_on(seconds=60)
+    except AssertionError:
+        for node in healthy:
+            print(node.number, replication_of(node), node.status()["problems"], [
+                lane for lane in node.get("/v1/lanes")["lanes"] if len(lane["in_sync"]) != 2])
+        raise
+
+
 @pytest.mark.smoke
 def test_faults_in_a_random_order(servers, kafka, unique):
     choices = random.Random(32)
@@ -123,7 +133,7 @@ def test_faults_in_a_random_order(servers, kafka, unique):
                 node = choices.choice(lan.nodes)
                 print(f"{time.strftime('%T')} node {node.number} is {fault.__name__}", flush=True)
                 with fault(lan, node):
-                    travellers.go_on(seconds=60)
+                    go_on(travellers, [each for each in lan.nodes if each is not node])
                     let_pass(choices.uniform(0, 5) if IS_LONG else 0)
                 await_green(lan.nodes)
             rounds += 1

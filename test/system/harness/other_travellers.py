@@ -19,14 +19,17 @@ class Traveller(threading.Thread):
     def __init__(self, name, nodes, seed):
         super().__init__(daemon=True)
         self.client_id = name
-        self.nodes = nodes
+        self.nodes, self.node = nodes, None
         self.random = random.Random(seed)
         self.ended = threading.Event()
         self.acknowledged, self.begins = [], []  # As of travellers.Sender.
 
     def any_socket(self):
         self.begins.append(len(self.acknowledged))
-        return self.random.choice(self.nodes).mqtt_socket
+        # Not the same node again: a frozen one would cost another timeout.
+        others = [each for each in self.nodes if each is not self.node]
+        self.node = self.random.choice(others or self.nodes)
+        return self.node.mqtt_socket
 
 
 class MosquittoSender(Traveller):

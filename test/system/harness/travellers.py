@@ -32,10 +32,12 @@ class Traveller(threading.Thread):
         self.connections = 0
 
     def run(self):
+        node = None
         while not self.ended.is_set():
             client = None
             try:
-                node = self.random.choice(self.nodes)
+                # Not the same node again: a frozen one would cost another timeout.
+                node = self.random.choice([each for each in self.nodes if each is not node] or [node])
                 client = raw_mqtt.Client(node.port, V5, stream=node.connected_socket())
                 client.connect(self.client_id, **self.session())
                 self.connections += 1

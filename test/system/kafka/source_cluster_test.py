@@ -1,7 +1,10 @@
 """A source in a cluster commits no record that the sessions on another node have missed."""
+import contextlib
+
 from cluster_actions import names_on
 from narud_server import wait_until
 from raw_mqtt import V5, keep
+from replicated_cluster import ReplicatedCluster, await_balance
 
 
 def test_a_source_waits_for_the_subscriptions_of_all_nodes(kafka, start_cluster, join, unique):
@@ -26,3 +29,29 @@ def test_a_source_waits_for_the_subscriptions_of_all_nodes(kafka, start_cluster,
     for node in others:
         node.start()
     assert join(others[0], V5, name, **keep(V5)).take(60).payload == b"unlock"
+
+
+def test_a_node_without_a_majority_leaves_the_consumer_group(kafka, servers, unique):
+    topic = kafka.create_topic(unique("orders"), 6)
+    source = (f"source kafka orders\nbrokers {kafka.address}\nfrom {topic}\ngroup {topic}\n"
+              "session_timeout 6s\nto inbox\n")
+    with contextlib.closing(ReplicatedCluster(sections=source)) as cluster:
+        servers.extend(cluster.nodes)
+        await_balance(cluster.start().nodes)
+        survivor, *lost = cluster.nodes
+
+        def own_source():
+            return survivor.get("/v1/sinks?local=true")["sources"][0]
+
+        for node in lost:
+            node.kill9()
+        wait_until(lambda: "majority" in own_source()["last_error"], 30, "the source's stop")
+        for node in lost:
+            node.start()
+        await_balance(cluster.nodes)
+
+        def reads_again():
+            kafka.write(topic, [(f"car{number}", "unlock") for number in range(30)])
+            return own_source()["published"]
+
+        wait_until(reads_again, 60, "the node's share of the records")

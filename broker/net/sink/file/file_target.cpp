@@ -81,6 +81,9 @@ FileTarget::FileTarget(boost::asio::io_context& context, SinkTargetOwner& owner,
                        FileSettings settings)
     : owner_(owner), settings_(std::move(settings)), timer_(context) {
   take_up_all();
+  if (settings_.adopts_orphans) {
+    orphans_.emplace(settings_.directory, settings_.stem, settings_.rotate_after);
+  }
   is_ready_ = failure_.empty();
   arm(Duration{0});
 }
@@ -121,7 +124,7 @@ void FileTarget::take_up_all() {
 
 // Whole lines count, and of a record that became several only all of them. What was written in
 // another format is finished as it is.
-void FileTarget::take_up(const fs::path& path) {
+void FileTarget::take_up(const fs::path& path, bool is_orphan) {
   std::error_code failure;
   for (const FileCompression each : file_compressions) {
     if (!fs::exists(finished(path, each), failure)) continue;
@@ -137,6 +140,10 @@ void FileTarget::take_up(const fs::path& path) {
   if (!file || ::truncate(path.c_str(), static_cast<off_t>(part->size)) != 0 || !file.sync()) {
     fail("cannot write", path);
     return;
+  }
+  if (is_orphan) {  // The lanes have gone on without it, so it is only finished.
+    part->behind.clear();
+    part->is_full = true;
   }
   for (const auto& [lane, behind] : part->behind) held_[lane] = std::max(held_[lane], behind);
   parts_.push_back(std::move(part));
@@ -260,6 +267,9 @@ bool FileTarget::is_committed(const Part& part) const {
 
 void FileTarget::rotate() {
   const Instant now = clock_.now();
+  if (orphans_) {
+    for (const fs::path& path : orphans_->adopt(now)) take_up(path, true);
+  }
   for (const PartRef& part : parts_) {
     part->is_full = part->is_full || part->size >= settings_.rotate_size ||
                     now - part->opened_at >= settings_.rotate_after;

@@ -17,12 +17,14 @@
 
 #include <array>
 #include <filesystem>
+#include <optional>
 #include <string>
 
 #include <boost/asio/steady_timer.hpp>
 
 #include "broker/connector/sink_format.hpp"
 #include "broker/net/sink/file/compressed_file.hpp"
+#include "broker/net/sink/file/orphan_parts.hpp"
 #include "broker/net/sink/sink_target.hpp"
 #include "storage/base/clock.hpp"
 
@@ -36,6 +38,7 @@ struct FileSettings {
   std::uint64_t rotate_size = 0;
   FileCompression compression = FileCompression::none;
   SinkFormat format = {};
+  bool adopts_orphans = false;  // See OrphanParts.
 };
 
 class FileTarget final : public SinkTarget {
@@ -54,7 +57,7 @@ class FileTarget final : public SinkTarget {
   using PartRef = std::unique_ptr<Part>;
 
   void take_up_all();
-  void take_up(const std::filesystem::path& path);
+  void take_up(const std::filesystem::path& path, bool is_orphan = false);
   bool read_lines(Part& part) const;
   // Its last name.
   static std::filesystem::path finished(const std::filesystem::path& part,
@@ -75,6 +78,7 @@ class FileTarget final : public SinkTarget {
   const SystemClock clock_;
   boost::asio::steady_timer timer_;
   std::vector<PartRef> parts_;
+  std::optional<OrphanParts> orphans_;
   Part* writing_ = nullptr;  // The only one that has lines which are not on disk.
   std::array<std::uint64_t, cluster::lane_count> held_{};  // The offset behind what parts hold.
   std::array<std::uint64_t, cluster::lane_count> committed_{};  // 0: another node leads it.

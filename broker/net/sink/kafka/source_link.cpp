@@ -81,8 +81,19 @@ void SourceLink::connect() {
   if (consumer_->client().get() == nullptr) on_fatal(0, consumer_->client().fault());
 }
 
+// Kafka gives this node's partitions to the nodes that can store their records.
+void SourceLink::leave_group() {
+  if (!is_lost_) consumer_->commit_and_wait(core_.done());
+  on_fatal(0, "this node does not reach a majority of the cluster");
+  consumer_.reset();
+}
+
 void SourceLink::beat() {
-  if (is_lost_) connect();
+  if (host_.is_cut_off()) {
+    if (consumer_) leave_group();
+  } else if (is_lost_) {
+    connect();
+  }
   if (!is_lost_) core_.on_reached(consumer_->client().reaches_cluster(), host_.now());
   poll_consumer();  // Also when idle or paused: a consumer that does not poll leaves its group.
   lag_ = is_lost_ ? 0 : find_lag();
@@ -216,7 +227,8 @@ void SourceLink::bury(const SourcePlace& place, const SourceRecord& record, Byte
 }
 
 void SourceLink::end_one(const SourcePlace& place, Outcome outcome, const Bytes& why) {
-  if (!core_.polls()) consumer_->client().look_again();  // What waits there wakes nobody.
+  if (consumer_ && !core_.polls())
+    consumer_->client().look_again();  // What waits there wakes nobody.
   core_.on_done(place, outcome, why, host_.now());
   turn();
 }

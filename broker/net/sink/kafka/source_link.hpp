@@ -52,6 +52,8 @@ class SourceHost {
   virtual ~SourceHost() = default;
   virtual Instant now() const = 0;
   virtual WallMillis wall() const = 0;
+  // Returns true while this node is in the minority of a replicated cluster, and stores nothing.
+  virtual bool is_cut_off() const = 0;
   virtual void publish(const SourceRunRef& run, const SourceRecord& record,
                        const SourcePublish& publish, Told then) = 0;
   // For the device that is the record's key.
@@ -87,6 +89,7 @@ class SourceLink final : private KafkaClientOwner {
   void on_assignment(bool is_given, rd_kafka_topic_partition_list_s& partitions) override;
 
   void connect();
+  void leave_group();
   void beat();
   void turn();
   void perform(const SourceCore::Seek& seek);
