@@ -143,8 +143,6 @@ Bytes BridgeCore::on_remote_connack(const mqtt::Connack& connack, Instant now) {
 void BridgeCore::on_local_connack(bool session_present, Instant now) {
   unanswered_ = 0;
   if (state_ == State::preparing) {
-    // Another node has made the session, so its filters are not new.
-    sent_new_ = session_present && settings_.is_clustered && settings_.kept_filters.empty();
     subscribe(Side::local);
     if (session_present) unsubscribe(Side::local);
     notify(Side::local, false);

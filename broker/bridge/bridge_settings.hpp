@@ -42,7 +42,6 @@ struct BridgeSettings {
 
   bool outgoing_retain = true;
   bool attempt_unsubscribe = true;
-  bool is_clustered = false;                 // Another node may have run this bridge before.
   std::vector<Bytes> kept_filters;           // Of its session here, as this start has found them.
   std::vector<Bytes> former_remote_filters;  // Of lines that are gone; the remote may have them.
   std::uint32_t packet_size_max = 0;         // Of what goes to the remote broker; 0: its own limit.

@@ -112,7 +112,9 @@ MemberNumber ReplicaSteering::successor(GroupId id, const cluster::Directory& di
   // A witness cannot fill a new replica, so any voter is a better leader.
   const Members& candidates = settings_.is_witness ? group.log().configuration().voters : wanted;
   const auto other = std::ranges::find_if(candidates, [&](MemberNumber each) {
-    return can_take_over(each) && (settings_.is_witness || !directory.roles[each - 1u].is_draining);
+    // A leader outside the plan must go even if all others drain, or its replica would stay.
+    const bool takes_any = settings_.is_witness || !lists(wanted, settings_.self());
+    return can_take_over(each) && (takes_any || !directory.roles[each - 1u].is_draining);
   });
   return other == candidates.end() ? MemberNumber{0} : *other;
 }
@@ -131,9 +133,11 @@ void ReplicaSteering::erase_if_removed(GroupId id) {
   const Replica& replica = replicas_[id];
   const bool has_rows = group.is_complete() ||
                         (replica.has_partial_copy && !replica.is_loading && replica.work.empty());
-  const bool is_removed = has_rows && !committed.voters.empty() &&
-                          !committed.contains(settings_.self()) &&
-                          committed.index >= group.log().configuration().index;
+  // A configuration in this log may be uncommitted, and have been replaced in a later term.
+  const bool is_newer = committed.index >= group.log().configuration().index ||
+                        leadership_.known(id).claim.term > group.log().last().term;
+  const bool is_removed =
+      has_rows && !committed.voters.empty() && !committed.contains(settings_.self()) && is_newer;
   if (!is_removed) return void(removed_since_.erase(id));
   const Instant since = removed_since_.try_emplace(id, host_.now()).first->second;
   if (host_.now() - since >= erase_delay) replicas_.erase(id);

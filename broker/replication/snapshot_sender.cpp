@@ -10,6 +10,7 @@ namespace naru::broker {
 namespace {
 
 constexpr Seconds chunk_timeout{60};
+constexpr std::uint64_t read_back_rate_min = 200'000;  // Bytes a second, for small messages.
 
 }  // namespace
 
@@ -90,9 +91,13 @@ void SnapshotSender::on_unreadable(const Transfer& transfer, const Error& error)
 
 void SnapshotSender::send(Transfer& transfer, Bytes data, bool is_last) {
   transfer.chunk.is_last = is_last;
-  // The receiver answers the last chunk after it has read the whole replica back, however long that
-  // takes. A lost link or a new term still ends the transfer.
-  transfer.deadline = is_last ? Instant::never() : host_.now() + chunk_timeout;
+  transfer.deadline = host_.now() + chunk_timeout;
+  if (is_last) {  // The receiver reads the whole replica back before it answers.
+    const std::uint64_t bytes =
+        std::uint64_t{transfer.chunk.sequence} * settings_.snapshot_chunk_bytes;
+    transfer.deadline =
+        transfer.deadline + Seconds{static_cast<std::int64_t>(bytes / read_back_rate_min)};
+  }
   peer::SnapshotChunk chunk = transfer.chunk;
   chunk.data = std::move(data);
   outbox_.add(transfer.to, transfer.group, std::move(chunk));

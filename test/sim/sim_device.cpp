@@ -63,8 +63,7 @@ void SimDevice::open(SimNode& node, Instant now) {
   Link& link = links_.emplace_back();
   link.id = first_link * client_.options().number + ++links_opened_;
   link.node = &node;
-  // An unanswered CONNECT may have begun the session that the next CONNACK calls present.
-  granted_ = std::exchange(was_accepted_, false) && granted_ && manner_.persistent;
+  grant_ = grant_ == Grant::current && manner_.persistent ? Grant::before_connack : Grant::none;
   asked_ = false;
   if (manner_.clean_start > 0) {
     client_.set_clean_start(!calm_ && rng_.chance(manner_.clean_start));
@@ -176,12 +175,13 @@ void SimDevice::carry(Link& link, Instant now) {
 void SimDevice::act(Instant now) {
   client_.on_time(now);
   if (client_.state() != State::online) return;
-  if (!asked_ && !granted_) {
+  if (!asked_ && grant_ == Grant::none) {
     const std::string filter =
         std::string(topic_start) + manner_.id + std::string(topic_middle) + '+';
     asked_ = client_.subscribe({filter, manner_.takes}, now);
   } else if (!calm_ && rng_.chance(0.005)) {
-    asked_ = granted_ = false;  // Asks again for what it has, as some do.
+    grant_ = Grant::none;
+    asked_ = false;  // Asks again for what it has, as some do.
   }
   speak(now);
   if (calm_) return;
@@ -222,15 +222,15 @@ void SimDevice::scan() {
 void SimDevice::on_record(const Record& record) {
   switch (record.event) {
     case Event::connack:
-      was_accepted_ = record.reason == 0;
+      if (record.reason == 0 && grant_ == Grant::before_connack) grant_ = Grant::current;
       if (record.has(flag::present) || record.reason != 0) break;
       // Nobody knows any more what it had said: it says it again.
-      granted_ = false;
+      grant_ = Grant::none;
       for (Word& word : words_) word.sent.reset();
       break;
     case Event::suback:
-      granted_ = record.reason <= 2;
-      if (!granted_) asked_ = false;
+      grant_ = record.reason <= 2 ? Grant::current : Grant::none;
+      if (grant_ == Grant::none) asked_ = false;
       break;
     case Event::received: on_command(record); break;
     case Event::pubrec:

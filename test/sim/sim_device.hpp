@@ -52,7 +52,9 @@ class SimDevice {
   void calm();
   bool is_settled() const;
   // It can be given commands.
-  bool is_ready() const { return client_.state() == ModelClient::State::online && granted_; }
+  bool is_ready() const {
+    return client_.state() == ModelClient::State::online && grant_ != Grant::none;
+  }
   std::string id() const { return manner_.id; }
   // What a command's message has to be, told by its id. 0: it is not known.
   std::map<std::string, std::uint64_t>& sums() { return sums_; }
@@ -96,8 +98,10 @@ class SimDevice {
   std::map<std::string, std::uint64_t> sums_;
   std::uint32_t links_opened_ = 0;
   std::size_t scanned_ = 0;
-  bool granted_ = false, asked_ = false, awake_ = true, calm_ = false;
-  bool was_accepted_ = false;  // The latest CONNECT has had a successful CONNACK.
+  // A subscription survives only a connection that was accepted: an unanswered CONNECT may have
+  // begun the session that the next CONNACK calls present.
+  enum class Grant : std::uint8_t { none, before_connack, current } grant_ = Grant::none;
+  bool asked_ = false, awake_ = true, calm_ = false;
 };
 
 }  // namespace naru::test

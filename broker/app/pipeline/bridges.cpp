@@ -87,6 +87,14 @@ BridgeSettings settings_of(const Config& config, const BridgeConfig& one, std::u
   return settings;
 }
 
+std::vector<Bytes> local_filters(const BridgeSettings& settings) {
+  std::vector<Bytes> filters;
+  for (const TopicRule& rule : settings.topics) {
+    if (rule.leads_from(Side::local)) filters.push_back(rule.filter(Side::local));
+  }
+  return filters;
+}
+
 std::string place_text(const BridgeConfig& one, const std::string& key) {
   const auto& places = one.places.by_key;
   auto found = places.find(key);
@@ -151,7 +159,9 @@ Result<void> Bridges::start(const Config& config, const NodeStore& store, bool i
     if (!faults.empty()) return Error{Errc::invalid, faults.front()};
     const Rng rng{std::uint64_t{device()} << 32 | device()};
     BridgeSettings settings = settings_of(config, one, store.node.node, store.bridge_remains[i]);
-    settings.is_clustered = is_in_cluster;
+    // Another node may make the session, and has then sent the retained messages of its filters.
+    if (is_in_cluster && settings.kept_filters.empty())
+      settings.kept_filters = local_filters(settings);
     links_.push_back(std::make_unique<BridgeLink>(context_, host_, std::move(settings),
                                                   std::move(route), one.local_username, rng));
     if (!is_in_cluster) continue;

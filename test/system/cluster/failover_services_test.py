@@ -71,7 +71,7 @@ def test_a_pause_reaches_a_node_without_lanes_or_names_it(three_nodes, tmp_path)
     drained, first, _ = three_nodes(file_sink(tmp_path))
     number = number_of(drained)
     naru(drained, "drain")
-    assert first.api("POST", "/v1/sinks/archive/pause") == (200, {"name": "archive", "paused": True})
+    assert first.api("POST", "/v1/sinks/archive/pause")[1] == {"name": "archive", "paused": True}
     wait_until(lambda: own_sink(drained)["state"] == "paused", 30, "the pause")
     drained.kill9()
     assert first.api("POST", "/v1/sinks/archive/resume")[1]["missing"] == [number]

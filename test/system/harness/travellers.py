@@ -37,7 +37,8 @@ class Traveller(threading.Thread):
             client = None
             try:
                 # Not the same node again: a frozen one would cost another timeout.
-                node = self.random.choice([each for each in self.nodes if each is not node] or [node])
+                others = [each for each in self.nodes if each is not node]
+                node = self.random.choice(others or self.nodes)
                 client = raw_mqtt.Client(node.port, V5, stream=node.connected_socket())
                 client.connect(self.client_id, **self.session())
                 self.connections += 1
