@@ -49,6 +49,8 @@ void ClusterSimulation::tune_replica(Member& member) {
   settings.settle_time = Seconds{2};
   settings.is_witness =
       options_.seed % 5 == 0 && member.options.member == 3 && replicated_.upgrade_at == 0;
+  // What a witness cuts from its log is lost with the leader's disk, if the other node lacks it.
+  if (settings.is_witness) settings.log_bytes = broker::ReplicationSettings{}.log_bytes;
   if (options_.seed % 3 == 0) settings.zone = std::to_string(member.options.member % 3);
   member.sync_time = std::min<Duration>(member.sync_time, Millis{150});
 }
