@@ -203,13 +203,20 @@ sleeper 1 "${topics[@]}" -W 1 > /dev/null
 naru 1 cmd send "$car" unlock > /dev/null
 say "the command 'unlock' is queued"
 
+# The kill can come before the publisher's CONNACK, and a failover closes such a connection.
+for number in $(seq 200); do
+  publisher=publisher-$number
+  [ "$(leader_of "$publisher")" = "$(number_of 2)" ] || break
+done
+
 messages=2000
 title "Publishing $messages messages for it; node 2 is killed meanwhile and its disk is deleted"
 {
   seq $((messages / 2))
   kill -KILL "$(pid_of 2)"
   seq $((messages / 2 + 1)) "$messages"
-} | "$bin/naru" pub -p "$(port_of 1)" -q 1 -t news -l || die "a publish was not acknowledged"
+} | "$bin/naru" pub -p "$(port_of 1)" -i "$publisher" -q 1 -t news -l ||
+  die "a publish was not acknowledged"
 wait_for 10 is_gone 2 || die "node 2 is still running"
 find "$data/2" -mindepth 1 ! -name 'narud.*' -delete
 wait_for 30 sees 1 $((nodes - 2)) || die "nobody noticed"
