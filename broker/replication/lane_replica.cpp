@@ -29,21 +29,12 @@ SharedBytes* carried_message(storage::Body& body) {
   return std::visit(find, body);
 }
 
-// Shifts the record's times, and decodes its message if it has one. Returns false if that message
-// is malformed.
-bool shift_and_decode(storage::Record& record, const storage::TimeShift& shift,
-                      storage::MessageRef& message) {
-  SharedBytes* const carried = carried_message(record.body);
-  if (carried == nullptr) {
-    storage::shift_times(record, shift);
-    return true;
-  }
+// Decodes the record's message if it has one. Returns false if that message is malformed.
+bool decode_carried(storage::Body& body, storage::MessageRef& message) {
+  SharedBytes* const carried = carried_message(body);
+  if (carried == nullptr) return true;
   if (*carried) message = storage::Message::decode(**carried);
   if (!message) return false;
-  // Most messages never expire. shift_times() would copy and decode them only to find that out.
-  if (message->view().expires_at == 0) carried->reset();
-  storage::shift_times(record, shift);
-  if (*carried) message = storage::Message::decode(**carried);
   *carried = storage::Message::encoded_of(message);  // The record shares the message's bytes.
   return true;
 }
@@ -107,7 +98,8 @@ bool LaneReplica::prepare_record(BytesView bytes, const storage::TimeShift& shif
   Prepared next;
   if (!storage::decode_record(bytes, next.record) || next.record.head.lane != lane()) return false;
   const storage::Body& body = next.record.body;
-  if (!shift_and_decode(next.record, shift, next.message)) return false;
+  storage::shift_times(next.record, shift);
+  if (!decode_carried(next.record.body, next.message)) return false;
   if (next.message) {
     const storage::MessageView& view = next.message->view();
     const auto* const queued = std::get_if<storage::Enqueued>(&body);

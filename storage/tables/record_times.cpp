@@ -1,9 +1,17 @@
 #include "storage/tables/record_times.hpp"
 
+#include "storage/base/byte_reader.hpp"
 #include "storage/tables/message.hpp"
 
 namespace naru::storage {
 namespace {
+
+// Reads the third field of the stored form, so that a message without expiry is never copied.
+bool may_expire(BytesView encoded) {
+  ByteReader in{encoded};
+  in.bytes(2);  // Version and flags.
+  return in.leb() != 0;
+}
 
 struct Shifter {
   const TimeShift& shift;
@@ -18,8 +26,8 @@ struct Shifter {
     at = ago < shift.to ? shift.to - ago : 1;
   }
   void message(SharedBytes& bytes) const {
-    const MessageRef known = bytes ? Message::decode(*bytes) : nullptr;
-    if (!known || known->view().expires_at == 0) return;
+    const MessageRef known = bytes && may_expire(*bytes) ? Message::decode(*bytes) : nullptr;
+    if (!known) return;
     MessageView view = known->view();
     due(view.expires_at);
     bytes = Message::encoded_of(Message::make(view));
