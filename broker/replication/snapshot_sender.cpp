@@ -27,6 +27,14 @@ bool SnapshotSender::is_wanted(const Transfer& transfer) const {
          });
 }
 
+// A chunk that is sent without a link is dropped, and its transfer would wait for chunk_timeout.
+bool SnapshotSender::is_linked(const raft::FollowerProgress& follower) const {
+  const auto lost = link_lost_at_.find(follower.node());
+  return follower.has_answered() &&
+         host_.now() - follower.heard() < settings_.raft.election_timeout &&
+         (lost == link_lost_at_.end() || follower.heard() > lost->second);
+}
+
 void SnapshotSender::start_due(const cluster::Directory& directory) {
   const Instant now = host_.now();
   for (GroupId id = 0; id < cluster::group_count; ++id) {
@@ -34,8 +42,9 @@ void SnapshotSender::start_due(const cluster::Directory& directory) {
     const raft::Group& group = replicas_[id].group;
     for (const raft::FollowerProgress& follower : group.followers()) {
       const MemberNumber to = follower.node();
-      const bool answers = now - follower.heard() < settings_.raft.election_timeout;
-      if (!follower.needs_snapshot() || !answers || to > directory.roles.size()) continue;
+      if (!follower.needs_snapshot() || !is_linked(follower) || to > directory.roles.size()) {
+        continue;
+      }
       const bool has_data = id == cluster::cluster_log || !directory.roles[to - 1u].is_witness;
       std::size_t running = 0;
       bool is_running = false;
@@ -120,6 +129,7 @@ void SnapshotSender::on(MemberNumber from, const peer::SnapshotAck& ack,
 }
 
 void SnapshotSender::lose(MemberNumber peer) {
+  link_lost_at_[peer] = host_.now();
   end_where([peer](const Transfer& each) { return each.to == peer; });
 }
 

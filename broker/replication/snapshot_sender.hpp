@@ -42,6 +42,7 @@ class SnapshotSender {
   };
 
   void start_due(const cluster::Directory& directory);
+  bool is_linked(const raft::FollowerProgress& follower) const;
   bool is_wanted(const Transfer& transfer) const;
   void open(std::uint64_t id);
   void read(std::uint64_t id);
@@ -54,6 +55,7 @@ class SnapshotSender {
   ReplicaSet& replicas_;
   FrameOutbox& outbox_;
   std::map<std::uint64_t, Transfer> transfers_;  // By id.
+  std::map<MemberNumber, Instant> link_lost_at_;
   std::uint64_t last_id_;  // Starts from the clock, so that no id of an earlier run returns.
 };
 

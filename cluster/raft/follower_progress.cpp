@@ -14,6 +14,7 @@ void FollowerProgress::restart(Mode mode, Index next) {
 
 void FollowerProgress::on_response(const AppendResponse& response, const Log& log, Instant now) {
   heard_ = now;
+  has_answered_ = true;
   is_restored_ = response.catches_up_at != 0;
   if (response.index > log.last().index) return;
   switch (response.result) {

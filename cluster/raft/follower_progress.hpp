@@ -31,7 +31,9 @@ class FollowerProgress {
   // Like match(), but without what it has acknowledged while it was restored.
   Index trusted_match() const { return std::min(trusted_match_, match_); }
   bool is_restored() const { return is_restored_; }  // According to its last response.
+  // The time of its last response, or of the leader's election if it has not answered since.
   Instant heard() const { return heard_; }
+  bool has_answered() const { return has_answered_; }
   // Returns true if it has held every committed entry at some moment since then.
   bool is_in_sync(Instant since) const {
     return mode_ == Mode::replicating && !is_restored_ && caught_up_ > since;
@@ -71,6 +73,7 @@ class FollowerProgress {
 
   Node node_;
   Mode mode_ = Mode::probing;
+  bool has_answered_ = false;
   bool is_restored_ = false;
   bool has_snapshot_backlog_ = false;  // See is_being_refilled().
   Index match_ = 0;

@@ -97,4 +97,23 @@ struct ReplicaRig {
   SnapshotReceiver receiver{host, replicas, outbox};
 };
 
+// Node 3 leads group 1. Node 1 acknowledges everything, and node 2 nothing.
+struct Leader : ReplicaRig {
+  explicit Leader(std::size_t log_bytes = ReplicationSettings{}.log_bytes) : ReplicaRig{log_bytes} {
+    group().receive(1, raft::Append{1, {1, 1}, 1, 1, 0, {}}, {});
+    group().receive(1, raft::TimeoutNow{1}, {});
+    finish_writes();
+    group().receive(1, raft::VoteResponse{2, false, true, false}, {});
+    REQUIRE(group().accepts_proposals());
+  }
+  raft::Group& group() { return replicas.touch(1).group; }
+  void commit(std::size_t bytes) {
+    const raft::Index index = group().propose(std::make_shared<const Bytes>(bytes, 'x'), 0);
+    group().receive(1, raft::AppendResponse{2, raft::AppendResponse::Result::synced, index}, {});
+    finish_writes();
+    replicas.tick();
+    REQUIRE(replicas[1].applied == index);
+  }
+};
+
 }  // namespace naru::broker::replica_rig
