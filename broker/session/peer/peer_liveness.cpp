@@ -24,8 +24,10 @@ void PeerLiveness::start(MemberNumber self, std::uint16_t shards) {
 
 // ---- the data link -----------------------------------------------------------------------------
 
+// A greeted peer that hangs is accepted until tick() ends its link. If it recovered before that,
+// nothing would resend the dropped messages.
 const DirectoryMember* PeerLiveness::accepted(const NodeId& node) const {
-  return states_ && !host_.hangs(node) ? host_.member(node) : nullptr;
+  return states_ && (is_greeted(node) || !host_.hangs(node)) ? host_.member(node) : nullptr;
 }
 
 void PeerLiveness::on_link_opened(const NodeId& node) {
@@ -50,11 +52,8 @@ void PeerLiveness::greet(const NodeId& node) {
 // A peer that greets no longer relies on an earlier link, so it may have a lease.
 void PeerLiveness::on_greeting(const NodeId& node, std::uint16_t shards) {
   host_.lend(node, true);
-  if (const DirectoryMember* const peer = accepted(node)) {
-    accept_greeting(peer->number, shards);
-  } else {
-    early_greetings_[node] = shards;
-  }
+  early_greetings_[node] = shards;
+  greet(node);  // This node's greeting goes first, since it resets what the peer knows.
 }
 
 void PeerLiveness::accept_greeting(MemberNumber peer, std::uint16_t shards) {
@@ -159,12 +158,12 @@ void PeerLiveness::check_leases() {
   host_.set_good_until(good_until);
 }
 
-// A member that was not linked since this node's start, or is behind one broken link, is not dead
-// for membership. It would block QoS 1 publishes here for ever.
+// A member that was not linked since this node's start, is behind one broken link, or is still
+// reading its store, is not dead for membership. It would block QoS 1 publishes here for ever.
 void PeerLiveness::check_unlinked(const cluster::Directory& directory) {
   const Instant now = host_.now();
   for (const DirectoryMember& each : directory.members) {
-    if (each.removed || each.number == self_ || linked_.contains(each.at.node)) {
+    if (each.removed || each.number == self_ || states().has_greeted(each.number)) {
       unlinked_since_.erase(each.number);
       continue;
     }

@@ -53,6 +53,11 @@ bool PeerStates::is_dead(MemberNumber peer) const {
   return found != peers_.end() && found->second.dead;
 }
 
+bool PeerStates::has_greeted(MemberNumber peer) const {
+  const auto found = peers_.find(peer);
+  return found != peers_.end() && found->second.shards != 0;
+}
+
 // Nobody is connected to a dead one: all that it may want is for its lanes.
 bool PeerStates::is_settled(MemberNumber number, const Peer& peer) const {
   const auto may_be_its = [number](MemberNumber home) { return home == number || home == 0; };

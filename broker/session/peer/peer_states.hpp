@@ -66,6 +66,7 @@ class PeerStates {
 
   const std::vector<MemberNumber>& homes() const { return homes_; }
   bool is_dead(MemberNumber peer) const;
+  bool has_greeted(MemberNumber peer) const;  // On its current link.
   // A dead one of which nobody has told that; 0: there is none.
   MemberNumber unheard() const;
   // What its lanes want is known here.
