@@ -186,7 +186,7 @@ void ClusterSimulation::disturb() {
     }
     if (now_ >= member->full_until) make_room(*member);
     if (rng_.chance(flush_chance) && is_nothing_in_doubt())
-      result_.journal_drops += member->node->drop_journal();
+      result_.journal_drops += member->node->drop_journal(clients_->unanswered());
     if (member->full_until == Instant::never() && rng_.chance(full_)) fill_disk(*member);
     if (now_ < member->paused_until || !rng_.chance(pause_)) continue;
     pause(*member, now_ + Millis{static_cast<std::int64_t>(rng_.below(8'000))});
@@ -277,7 +277,7 @@ bool ClusterSimulation::all_are_met() const {
 
 // After a restart, a node recognizes a resent message by its journal entry. Once a flush has
 // dropped that entry, the message is stored twice, as the guide says. The checkers would report
-// the duplicate, so flushes wait until no resend is possible.
+// the duplicate, so flushes wait while a resend is pending, and spare the unanswered publishes.
 bool ClusterSimulation::is_nothing_in_doubt() const {
   if (!all_are_met() || network_->stands_still(now_)) return false;
   for (const auto& member : members_) {

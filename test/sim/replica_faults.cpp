@@ -4,6 +4,8 @@
 // moves of leaders, stalled disks and clock jumps. A disk is lost only while every lane has all its
 // replicas, since Naru promises to survive one such loss at a time.
 #include <algorithm>
+#include <bitset>
+#include <map>
 
 #include "cluster/lanes/replica_plan.hpp"
 #include "test/sim/cluster_simulation.hpp"
@@ -12,6 +14,8 @@ namespace naru::test {
 namespace {
 
 using storage::Family;
+
+constexpr std::size_t small_log_bytes = 20'000;  // Forces snapshots.
 
 // Retained messages and the start count stay out of a backup: an old copy of the first would bring
 // cleared topics back, and a real restore moves the second forward.
@@ -42,7 +46,7 @@ void ClusterSimulation::set_up_replication(cluster::Directory& directory) {
 
 void ClusterSimulation::tune_replica(Member& member) {
   broker::ReplicationSettings& settings = member.options.replication;
-  settings.log_bytes = rng_.chance(0.5) ? 20'000 : 2'000'000;  // A small one forces snapshots.
+  settings.log_bytes = rng_.chance(0.5) ? small_log_bytes : 2'000'000;
   // The lanes of a large run would take minutes in the smallest chunks.
   settings.snapshot_chunk_bytes = rng_.chance(0.5) ? (is_small() ? 500 : 5'000) : 100'000;
   if (options_.seed % 7 == 0) settings.unsaved_bytes = 50'000;
@@ -204,30 +208,41 @@ void ClusterSimulation::back_up_or_restore(Member& member) {
 // All other faults end by themselves, so only this one shows a lane that waits for a lost node. It
 // needs three full replicas of each lane.
 void ClusterSimulation::outlast_one_node() {
-  constexpr Seconds recovery_time{12}, outage{22};
+  // Earlier faults end within recovery_time. Refills may take longer, but not a chunk's timeout.
+  constexpr Seconds recovery_time{12}, freeze_time{22}, outage_max{55};
+  if (options_.is_scripted || result_.replication.wipes + result_.replication.restores != 0) return;
   const bool has_witness = members_[2]->options.replication.is_witness;
   if (has_witness || replicated_.loses_disks || result_.replication.upgrades != 0) return;
-  if (options_.is_scripted || result_.replication.wipes + result_.replication.restores != 0) return;
   Member& lost = *members_[rng_.below(members_.size())];
-  const Instant end = now_ + outage;
-  // The checker of commands does not allow for a pause this long.
-  commands_ || rng_.chance(0.5) ? crash(lost) : pause(lost, end);
-  while (now_ < end - Seconds{1}) {
-    replicated_.is_resting = now_ > end - outage + recovery_time;
+  const bool needs_refills = std::ranges::any_of(members_, [](const auto& each) {
+    return each->options.replication.log_bytes == small_log_bytes;
+  });
+  // The checker of commands does not allow for a freeze this long.
+  const bool freezes = !commands_ && !needs_refills;
+  const Instant begin = now_, end = now_ + (freezes ? freeze_time : outage_max);
+  freezes ? pause(lost, end) : crash(lost);
+  while (now_ < begin + recovery_time) step();
+
+  // Leaders may still be handed over, so each node must only have seen each lane served once.
+  std::map<const Member*, std::bitset<cluster::lane_count>> served;
+  const auto is_served = [&](const auto& member) {
+    if (member.get() == &lost) return true;
+    const broker::ClusterView& view = member->node->shard(0).settings().cluster;
+    std::bitset<cluster::lane_count>& lanes = served[member.get()];
+    for (broker::LaneId lane = 0; lane < cluster::lane_count && view.can_publish(); ++lane) {
+      if (view.leaders[lane] != broker::nowhere) lanes.set(lane);
+    }
+    return lanes.all();
+  };
+  replicated_.is_resting = true;
+  while (std::ranges::count_if(members_, is_served) != std::ssize(members_)) {
+    if (now_ > end - Seconds{1}) {
+      fail("not all lanes are served without node " + std::to_string(lost.options.member));
+      break;
+    }
     step();
   }
   replicated_.is_resting = false;
-  for (const auto& member : members_) {
-    if (member.get() == &lost) continue;
-    const std::string node = "node " + std::to_string(member->options.member);
-    for (std::uint16_t index = 0; index < member->node->shards(); ++index) {
-      const broker::ClusterView& view = member->node->shard(index).settings().cluster;
-      if (view.has_leaderless_lane() || !view.can_publish()) {
-        fail(node + " does not serve all lanes without node " +
-             std::to_string(lost.options.member));
-      }
-    }
-  }
   if (!lost.node) start(lost);
 }
 

@@ -89,6 +89,10 @@ void SimClients::scan() {
   const auto& records = history_.records();
   for (; scanned_ < records.size(); ++scanned_) {
     const Record& record = records[scanned_];
+    if (record.event == Event::publish_sent && record.qos != 0) unanswered_.insert(record.message);
+    if (record.event == Event::puback || record.event == Event::pubcomp) {
+      unanswered_.erase(record.message);
+    }
     if (record.client == 0 || record.client > actors_.size()) continue;
     Actor& actor = *actors_[record.client - 1];
     if (record.event == Event::connack && !record.has(flag::present)) actor.granted.clear();

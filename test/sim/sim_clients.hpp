@@ -46,6 +46,9 @@ class SimClients {
   void note_drained(Instant now);
   void note_retained_read(Instant now);
 
+  // The QoS 1 and 2 publishes, of any client in the history, without a PUBACK or PUBCOMP so far.
+  const std::set<MessageId>& unanswered() const { return unanswered_; }
+
   std::size_t size() const { return actors_.size(); }
 
  private:
@@ -90,6 +93,7 @@ class SimClients {
   std::vector<std::unique_ptr<Actor>> actors_;
   SimNetwork network_;
   std::size_t scanned_ = 0;
+  std::set<MessageId> unanswered_;
   bool calm_ = false;
 };
 

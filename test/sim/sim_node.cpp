@@ -23,6 +23,18 @@ void skip_restored_offsets(storage::KvStore& disk, const RecoveryTarget& target,
   NARU_CHECK(disk.commit(rows, storage::Durability::synced).has_value());
 }
 
+// Returns true if a restarted node needs this journal entry to recognize one of those publishes.
+bool is_only_record_of(BytesView value, const std::set<MessageId>& publishes) {
+  storage::JournalEntry entry;
+  if (publishes.empty() || !storage::decode_journal_entry(value, entry)) return false;
+  const auto is_plain = [](const auto& part) { return part.kind == storage::PartKind::enqueued; };
+  if (std::ranges::none_of(entry.parts, is_plain)) return false;
+  const storage::MessageRef message = storage::Message::decode(Bytes{entry.message});
+  MessageId id;
+  return parse_payload(message->view().payload, message->view().topic, id) &&
+         publishes.contains(id);
+}
+
 }  // namespace
 
 SimNode::SimNode(storage::FaultKv& disk, SimNodeOptions options, Rng rng)
@@ -357,11 +369,12 @@ void SimNode::step_committer(Instant now, Duration sync_time) {
   }
 }
 
-std::size_t SimNode::drop_journal() {
+std::size_t SimNode::drop_journal(const std::set<MessageId>& unanswered) {
   storage::Batch batch;
   const auto rows = disk_.scan(storage::Family::journal, {}, {});
   for (; rows->valid(); rows->next()) {
-    if (horizon_.droppable(storage::Family::journal, rows->key(), rows->value())) {
+    if (horizon_.droppable(storage::Family::journal, rows->key(), rows->value()) &&
+        !is_only_record_of(rows->value(), unanswered)) {
       batch.erase(storage::Family::journal, rows->key());
     }
   }

@@ -29,6 +29,7 @@
 #include "test/sim/sim_moves.hpp"
 #include "test/sim/sim_node_options.hpp"
 #include "test/sim/sim_replication.hpp"
+#include "test/support/history.hpp"
 
 namespace naru::test {
 
@@ -57,7 +58,8 @@ class SimNode final : private broker::LivenessHost {
   void set_room(bool room);  // What looking at the disk says.
   void step_committer(Instant now, Duration sync_time);
   // Drops what nobody needs from the journal, as the store does when it writes files.
-  std::size_t drop_journal();
+  // It keeps the entries of the publishes in `unanswered`, unless the horizon tracks their origin.
+  std::size_t drop_journal(const std::set<MessageId>& unanswered = {});
   bool idle() const;
 
   // ---- other nodes, as NodeCluster has them ----

@@ -275,7 +275,15 @@ void find_replays(const Timeline& run, const Session& session, Findings& finding
     // A replay with QoS > 0 may still be on its way from an earlier SUBSCRIBE; but not a message
     // that is younger than the last SUBACK, and one with QoS 0 is never queued.
     const std::size_t asked = newest_subscribe.rbegin()->second;
-    if (record.qos == 0 || publish->sent > last_answer(run, at(run, asked)))
+    // Another node may still work on the SUBSCRIBE of an earlier connection, if it never answered.
+    const auto is_unanswered = [&](const auto& each) {
+      return last_answer(run, at(run, each.second)) == never;
+    };
+    const auto is_too_new = [&] {
+      return publish->sent > last_answer(run, at(run, asked)) &&
+             !(run.history.several_nodes && std::ranges::any_of(newest_subscribe, is_unanswered));
+    };
+    if (record.qos == 0 || is_too_new())
       findings.add(name_of(session) + " got a retained replay at resume", publish, {asked, index});
   }
 }
