@@ -91,9 +91,11 @@ MemberNumber ReplicaSteering::successor(GroupId id, const cluster::Directory& di
   const Members& wanted = directory.groups[id].replicas;
   const bool is_lane = id != cluster::cluster_log;
   const auto can_take_over = [&](MemberNumber each) {
-    return each != settings_.self() && group.log().configuration().is_voter(each) &&
-           group.is_in_sync(each, now) && peers_.reaches(each) &&
-           !(is_lane && directory.roles[each - 1u].is_witness);
+    // Right after an election, a node with a stalled disk still has every committed entry.
+    const auto follower = std::ranges::find(group.followers(), each, &raft::FollowerProgress::node);
+    return follower != group.followers().end() && follower->match() >= group.term_start() &&
+           group.log().configuration().is_voter(each) && group.is_in_sync(each, now) &&
+           peers_.reaches(each) && !(is_lane && directory.roles[each - 1u].is_witness);
   };
   const bool must_leave =
       !lists(wanted, settings_.self()) || replicas_[id].is_damaged ||
