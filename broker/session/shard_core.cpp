@@ -249,7 +249,7 @@ void ShardCore::set_cluster(ClusterView view) {
     watch_.lose(node);
   });
   settings_.cluster.each_node([&](MemberNumber node) {
-    if (!before.reaches(node)) lanes_.find(node);
+    if (!before.reaches(node)) lanes_.find(node, before);
   });
   publisher_.report_missed();
   publisher_.follow_leaders(before, live_);
@@ -301,6 +301,7 @@ void ShardCore::dispatch(Hop& hop) {
     void operator()(hop::CommandDeliver& h) const { shard.front_.outbound().on(h); }
     void operator()(hop::Attach& h) const { shard.lanes_.on(h); }
     void operator()(hop::Detach& h) const { shard.lanes_.on(h); }
+    void operator()(hop::DetachAgain& h) const { shard.lanes_.on(h); }
     void operator()(hop::Present& h) const { shard.lanes_.on(h); }
     void operator()(hop::Resume& h) const { shard.lanes_.on(h); }
     void operator()(hop::ReleasePending& h) const { shard.front_.resumption().on(h); }
@@ -327,7 +328,7 @@ void ShardCore::dispatch(Hop& hop) {
     void operator()(hop::OriginForget& h) const { shard.lanes_.on(h); }
     void operator()(hop::OriginsForget& h) const { shard.lanes_.on(h); }
     void operator()(hop::OriginsAsk& h) const { shard.lanes_.on(h); }
-    void operator()(hop::RouteFence& h) const { shard.output_.fences.push_back(h); }
+    void operator()(const hop::RouteFence& h) const { shard.lanes_.on(h); }
     void operator()(hop::FencePassed& h) const { shard.pass(shard.fences_.passed(h)); }
     void operator()(hop::RoutesAdded& h) const { shard.on(h); }
     void operator()(hop::GroupMember& h) const { shard.lanes_.on(h); }

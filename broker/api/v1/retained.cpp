@@ -114,6 +114,14 @@ awaitable<bool> clear_on(Control* control, std::uint16_t shard,
   co_return committed;
 }
 
+HttpResponse refuse_unfinished_clear(Control& control) {
+  const auto replication = control.replication();
+  if (replication && !replication->has_majority) {
+    return refuse(503, "no other node has confirmed the deletion; try again, or see naru status");
+  }
+  return refuse(507, "only some of the messages were cleared; free some disk space and try again");
+}
+
 Json retained_json(const RetainedFacts& facts, Control& control) {
   Json json;
   json["topic"] = facts.topic;
@@ -166,9 +174,7 @@ Answer clear_retained(Call call) {
     const auto topics = std::make_shared<const std::vector<Bytes>>(std::move(by_shard[shard]));
     auto clearing = clear_on(call.control, shard, topics);
     const bool cleared = co_await std::move(clearing);
-    if (!cleared)
-      co_return refuse(
-          507, "only some of the messages were cleared; free some disk space and try again");
+    if (!cleared) co_return refuse_unfinished_clear(*call.control);
   }
   co_return reply(page_json(page, *call.control));
 }

@@ -24,8 +24,7 @@ class Fences {
   Fences(const ShardSettings& settings, ShardOutput& output)
       : settings_(settings), output_(output) {}
 
-  // Says under which ticket passed() and lose() will name it. REQUIRES: there are places, none of
-  // them our own.
+  // Says under which ticket passed() and lose() will name it. REQUIRES: there are places.
   std::uint64_t raise(const std::vector<Place>& places) {
     const std::uint64_t ticket = ++tickets_;
     for (const Place place : places) {

@@ -71,8 +71,12 @@ void Disconnector::detach(Connection& c, bool publish_will, ReasonCode reason,
                           std::optional<std::uint32_t> expiry_s) {
   if (!c.is_accepted()) return;
   ++context_.counters.disconnects;
-  context_.to_leader(c.lane).emplace_back(
-      hop::Detach{c.id, c.client_id, publish_will, static_cast<std::uint8_t>(reason), expiry_s});
+  hop::Detach detach{c.id, c.client_id, publish_will, static_cast<std::uint8_t>(reason), expiry_s};
+  const bool changes_session = (c.handshake.has_will && !publish_will) || expiry_s;
+  if (changes_session && context_.settings.cluster.is_replicated) {
+    recent_.add({detach, c.epoch}, context_.now);
+  }
+  context_.to_leader(c.lane).emplace_back(std::move(detach));
 }
 
 void Disconnector::on_protocol_error(Connection& c, ReasonCode reason, PacketType in,

@@ -13,6 +13,7 @@
 
 #include "broker/mqtt/decoder.hpp"
 #include "broker/session/front/connection_timers.hpp"
+#include "broker/session/front/recent_detaches.hpp"
 
 namespace naru::broker {
 
@@ -53,6 +54,7 @@ class Disconnector {
   void on_socket_closed(ConnectionId id);
   // Closes all connections with 0x8B (Server shutting down).
   void shut_down();
+  RecentDetaches& recent_detaches() { return recent_; }
 
  private:
   void detach(Connection& c, bool publish_will, mqtt::ReasonCode reason,
@@ -61,6 +63,7 @@ class Disconnector {
   FrontContext& context_;
   ConnectionTimers& timers_;
   ReleaseSession release_session_;
+  RecentDetaches recent_;
   bool has_disk_space_ = true;
 };
 

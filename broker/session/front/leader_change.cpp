@@ -15,6 +15,9 @@ constexpr BytesView leader_moved = "the session has moved to another node; recon
 
 void LeaderChange::apply() {
   const ShardSettings& settings = context_.settings;
+  disconnector_.recent_detaches().each(context_.now, [this](LaneId lane, const auto& again) {
+    if (has_new_leader(lane)) context_.to_leader(lane).emplace_back(again);
+  });
   context_.connections.clear_unled();
   for (const auto& connection : context_.connections) {
     Connection& c = *connection;

@@ -76,6 +76,11 @@ bool Resumption::is_stale_answer(const Hop& hop, MemberNumber sender) const {
         answer == nullptr ? nullptr : context_.connections.find(answer->connection);
     return c != nullptr && cluster.home_of(c->lane) != sender;
   };
+  // The next leader may have sent newer QoS 0 messages already.
+  const auto* const deliver = std::get_if<hop::QueueDeliver>(&hop);
+  if (deliver != nullptr && (deliver->options & (3 | lent_flag)) == 0 && is_stale(deliver)) {
+    return cluster.home_of(context_.connections.find(deliver->connection)->lane) != 0;
+  }
   return is_stale(std::get_if<hop::Received>(&hop)) || is_stale(std::get_if<hop::Completed>(&hop));
 }
 

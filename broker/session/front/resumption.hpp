@@ -36,8 +36,8 @@ class Resumption {
   static bool takes_deliveries(const Connection& c, Place sender, const ShardSettings& settings) {
     return !c.is_suspended() && settings.leader_of(c.lane) == sender;
   }
-  // Returns true for a PUBREC or PUBCOMP that a deposed leader on another node has sent. The client
-  // may have reused the packet id.
+  // Returns true for a PUBREC or PUBCOMP from a deposed leader on another node, since the client
+  // may have reused the packet id. Also for its QoS 0 messages, once the lane has a new leader.
   bool is_stale_answer(const Hop& hop, MemberNumber sender) const;
 
  private:

@@ -22,7 +22,9 @@ bool RetainedAsker::go_on(Waiting waiting) {
       continue;
     }
     for (std::uint16_t shard = 0; shard < settings_.shards; ++shard) {
-      if (shard != settings_.shard) others.push_back(place_of(settings_.cluster.member, shard));
+      // RetainedCatchUp may have to hold this shard's fence too.
+      if (shard == settings_.shard && !settings_.cluster.is_replicated) continue;
+      others.push_back(place_of(settings_.cluster.member, shard));
     }
   }
   if (others.empty()) {

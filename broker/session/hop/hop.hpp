@@ -15,7 +15,7 @@
 //   shard -> shard: OriginForget RouteFence
 //   to a shard of another node: Forward RetainedCopy RetainedWalk RetainedWalked RetainedCleared
 //                               RetainedHeard OriginsAsk OriginsForget
-//   in a replicated cluster: Enqueue RetainedStore RetainedStored
+//   in a replicated cluster: Enqueue RetainedStore RetainedStored DetachAgain
 //   front or lane -> its own shard: RoutesAdded
 //   groups:        GroupMember GroupAnswer LentFound to the lane of a group; GroupJoined GroupLend
 //                  GroupTaken LentQuery from there
@@ -37,20 +37,19 @@
 namespace naru::broker {
 
 // The tag of a hop between nodes is its place here. Append only.
-using HopKinds =
-    std::variant<hop::Attach, hop::Detach, hop::Subscribe, hop::Unsubscribe, hop::PublishTo,
-                 hop::QueueAck, hop::Receive, hop::Release, hop::StreamAppend, hop::RetainedPut,
-                 hop::RetainedQuery, hop::CommandOffer, hop::CommandAcked, hop::CommandReply,
-                 hop::Attached, hop::Evict, hop::Subscribed, hop::Unsubscribed, hop::QueueDeliver,
-                 hop::QueueRelease, hop::Received, hop::Completed, hop::Committed,
-                 hop::RetainedFound, hop::CommandDeliver, hop::OriginForget, hop::RouteFence,
-                 hop::FencePassed, hop::GroupMember, hop::GroupJoined, hop::GroupLend,
-                 hop::GroupAnswer, hop::GroupTaken, hop::PublishLater, hop::Refused,
-                 hop::RetainedRest, hop::Forward, hop::RoutesAdded, hop::Present, hop::RetainedCopy,
-                 hop::RetainedWalk, hop::RetainedWalked, hop::FiltersQuery, hop::FiltersFound,
-                 hop::OriginsAsk, hop::OriginsForget, hop::RetainedCleared, hop::RetainedHeard,
-                 hop::PublishLive, hop::LentQuery, hop::LentFound, hop::Enqueue, hop::RetainedStore,
-                 hop::RetainedStored, hop::Resume, hop::Resumed, hop::ReleasePending>;
+using HopKinds = std::variant<
+    hop::Attach, hop::Detach, hop::Subscribe, hop::Unsubscribe, hop::PublishTo, hop::QueueAck,
+    hop::Receive, hop::Release, hop::StreamAppend, hop::RetainedPut, hop::RetainedQuery,
+    hop::CommandOffer, hop::CommandAcked, hop::CommandReply, hop::Attached, hop::Evict,
+    hop::Subscribed, hop::Unsubscribed, hop::QueueDeliver, hop::QueueRelease, hop::Received,
+    hop::Completed, hop::Committed, hop::RetainedFound, hop::CommandDeliver, hop::OriginForget,
+    hop::RouteFence, hop::FencePassed, hop::GroupMember, hop::GroupJoined, hop::GroupLend,
+    hop::GroupAnswer, hop::GroupTaken, hop::PublishLater, hop::Refused, hop::RetainedRest,
+    hop::Forward, hop::RoutesAdded, hop::Present, hop::RetainedCopy, hop::RetainedWalk,
+    hop::RetainedWalked, hop::FiltersQuery, hop::FiltersFound, hop::OriginsAsk, hop::OriginsForget,
+    hop::RetainedCleared, hop::RetainedHeard, hop::PublishLive, hop::LentQuery, hop::LentFound,
+    hop::Enqueue, hop::RetainedStore, hop::RetainedStored, hop::Resume, hop::Resumed,
+    hop::ReleasePending, hop::DetachAgain>;
 
 // One of them: a std::variant whose copying, moving and ending is compiled in hop.cpp alone. In
 // each file that holds hops the compiler took three seconds for it.

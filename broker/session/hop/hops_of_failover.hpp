@@ -60,4 +60,16 @@ struct ReleasePending {
   }
 };
 
+// A Detach that an earlier leader may not have committed. It is ignored unless the connection of
+// this epoch was the client's last.
+struct DetachAgain {
+  Detach detach;
+  std::uint64_t epoch = 0;
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(detach, epoch);
+  }
+};
+
 }  // namespace naru::broker::hop

@@ -138,6 +138,7 @@ void LaneClients::go_on(ClientHop& hop) {
   if (auto* const attach = std::get_if<hop::Attach>(&hop)) return on(*attach);
   if (auto* const detach = std::get_if<hop::Detach>(&hop)) return on(*detach);
   if (auto* const resume = std::get_if<hop::Resume>(&hop)) return on(*resume);
+  if (auto* const again = std::get_if<hop::DetachAgain>(&hop)) return on(*again);
   parts_.groups.on(std::get<hop::GroupMember>(hop));
 }
 

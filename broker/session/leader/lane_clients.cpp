@@ -248,6 +248,7 @@ void LaneClients::fire_will(LaneState& lane, BytesView client_id, SessionRow& ro
   if (!stored) return;
   MessageView view = stored->view();
   if (!publisher_.admits_late(Late::will, {row.identity, client_id}, view.topic)) return;
+  view.stamp.epoch = row.epoch;
   view.stamp.received_at = context_.wall;
   if (will.expiry_s != 0 || view.expires_at != 0)
     view.expires_at = context_.store_now + std::uint64_t{will.expiry_s} * 1000;

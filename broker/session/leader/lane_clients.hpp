@@ -22,7 +22,8 @@ namespace naru::broker {
 
 struct LaneParts;
 
-using ClientHop = std::variant<hop::Attach, hop::Detach, hop::GroupMember, hop::Resume>;
+using ClientHop =
+    std::variant<hop::Attach, hop::Detach, hop::GroupMember, hop::Resume, hop::DetachAgain>;
 
 class LaneClients {
  public:
@@ -31,6 +32,7 @@ class LaneClients {
 
   void on(hop::Attach& attach);
   void on(hop::Detach& detach);
+  void on(hop::DetachAgain& again);
   void on(hop::Present& present);
   void on(hop::Resume& resume);
   // The client has finished a delivery that its queue does not know. Returns true if it was one of

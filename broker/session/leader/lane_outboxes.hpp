@@ -46,6 +46,8 @@ class LaneOutboxes {
   void on_fetched(const Fetched& fetched, LiveSink& live);
   // It is time to try once more.
   void due(LaneId lane, BytesView name);
+  // Publishes no longer wait for the cluster, so the failed ones are retried in this turn.
+  void retry_now() { retry_.insert(retry_.end(), failed_.begin(), failed_.end()); }
   bool end_turn(LiveSink& live);  // True: some are put off, for want of time.
   bool has_put_off(LaneId lane) const { return put_off_.has_lane(lane); }
   void committed(LaneState& lane, const storage::Record& record, LiveSink& live);

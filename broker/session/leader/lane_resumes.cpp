@@ -55,6 +55,17 @@ void LaneClients::on(hop::Resume& resume) {
   unit.submit(true);
 }
 
+// This leader has stored the connection as lost with its node, unless the first Detach was
+// committed.
+void LaneClients::on(hop::DetachAgain& again) {
+  const Bytes client_id = again.detach.client_id;
+  if (is_busy(client_id)) return wait(client_id, std::move(again));
+  const Client* const client = context_.led(cluster::lane_of(client_id)).find_client(client_id);
+  if (client == nullptr || find(client_id) != nullptr || client->row.reason != node_stopped) return;
+  Leave left{std::move(again.detach), again.epoch};
+  if (client->row.epoch == left.epoch) leave(left);
+}
+
 bool LaneClients::finish_orphan(Session& session) {
   const auto presence = present_.find(session.client_id);
   if (presence == present_.end() || (*presence)->orphans == 0) return false;

@@ -19,6 +19,18 @@ constexpr unsigned count_bits = 12;      // Changes in one millisecond.
 // How far another node's clock may push ours: one that is wrong must not push it for ever.
 constexpr WallMillis ahead_most = 60'000;
 constexpr std::size_t walk_topics = 256, walk_bytes = 64u << 10;  // Of one step.
+
+// A will can be published late, or again after a failover. Its client may have reconnected and
+// replaced the retained message by then. The epoch of a connection that no leader has accepted can
+// be higher than later ones, so the times must agree too, within what clocks may differ.
+bool is_outdated_will(const hop::RetainedPut& put, const RetainedMessage* current) {
+  const MessageView& will = put.message.message->view();
+  if (will.stamp.epoch == 0 || will.stamp.publish != 0 || current == nullptr) return false;
+  const MessageView& stored = current->message->view();
+  return stored.sender == will.sender && stored.stamp.epoch > will.stamp.epoch &&
+         stored.stamp.received_at + ahead_most > will.stamp.received_at;
+}
+
 }  // namespace
 
 LaneRetained::LaneRetained(LaneContext& context) : context_(context) {
@@ -40,13 +52,18 @@ void LaneRetained::see(std::uint64_t version) {
 // One unit a topic, then one more that stands for all: where one of them fails, so does what is
 // behind it.
 bool LaneRetained::clear(const std::vector<Bytes>& topics, std::uint64_t request) {
+  const bool needs_second_copy = context_.settings.cluster.needs_second_copy;
   BytesView last;
   for (const Bytes& topic : topics) {
     if (index_.find(topic) == nullptr) continue;
-    store(topic, nullptr, {});
+    if (needs_second_copy) {
+      on(quorum_.begin_clear(topic, put_next(topic, nullptr), request));
+    } else {
+      store(topic, nullptr, {});
+    }
     last = topic;
   }
-  if (last.empty()) return false;
+  if (last.empty() || needs_second_copy) return !last.empty();
   UnitDraft unit{context_.units};
   write_retained(unit.rows(), last, index_.version_of(last), nullptr,
                  context_.settings.cluster.member != 0);
@@ -55,10 +72,15 @@ bool LaneRetained::clear(const std::vector<Bytes>& topics, std::uint64_t request
   return true;
 }
 
-void LaneRetained::store(BytesView topic, const MessageRef& message, ReplyTo reply) {
+std::uint64_t LaneRetained::put_next(BytesView topic, const MessageRef& message) {
   clock_ = std::max(clock_, index_.version_of(topic) >> node_bits);
   const std::uint64_t version = next_version();
   index_.put(topic, {version, message});
+  return version;
+}
+
+void LaneRetained::store(BytesView topic, const MessageRef& message, ReplyTo reply) {
+  const std::uint64_t version = put_next(topic, message);
   write(topic, version, message, reply);
   if (!needs_quorum(reply)) tell(topic, version, message);
 }
@@ -112,7 +134,7 @@ void LaneRetained::on(const hop::RetainedStore& store) {
 }
 
 // Each shard of the other node is asked by one of ours.
-void LaneRetained::find(MemberNumber node) {
+void LaneRetained::find(MemberNumber node, const ClusterView& before) {
   quorum_.find(node);
   const ShardSettings& settings = context_.settings;
   for (const auto& [to, walk] : std::exchange(early_, {})) on(walk);
@@ -120,7 +142,19 @@ void LaneRetained::find(MemberNumber node) {
     if (shard % settings.shards != settings.shard) continue;
     context_.output.hops[place_of(node, shard)].emplace_back(
         hop::RetainedWalk{settings.place(), {}});
+    catch_up_.begin(place_of(node, shard), before);
   }
+}
+
+// The lost node may have sent a retained message here but not to another peer, and may never
+// return. So each peer gets the first step of a scan, and requests the other steps itself.
+void LaneRetained::lose(MemberNumber node) {
+  asked_ = {};
+  catch_up_.lose(node);
+  const ShardSettings& settings = context_.settings;
+  settings.cluster.each_node([&](MemberNumber peer) {
+    on(hop::RetainedWalk{settings.cluster.counterpart(peer, settings.shard), {}});
+  });
 }
 
 void LaneRetained::on(const hop::RetainedWalk& walk) {
@@ -150,7 +184,7 @@ void LaneRetained::on(hop::RetainedWalked& walked) {
       context_.output.hops.here()[shard].emplace_back(std::move(copy));
     }
   }
-  if (walked.after.empty()) return;
+  if (walked.after.empty()) return catch_up_.finish(walked.of);
   context_.output.hops[walked.of].emplace_back(
       hop::RetainedWalk{settings.place(), std::move(walked.after)});
 }
@@ -203,8 +237,11 @@ void LaneRetained::on(hop::RetainedCleared& cleared) {
 
 void LaneRetained::on(const hop::RetainedHeard& heard) {
   if (asked_.open == 0 || heard.number != asked_.number) return;
-  if (!heard.is_stored) return lose();
-  if (--asked_.open == 0) end_clears();
+  if (!heard.is_stored) {
+    asked_ = {};
+  } else if (--asked_.open == 0) {
+    end_clears();
+  }
 }
 
 // What is not written of that comes back with the next start, and is asked about again.
@@ -229,9 +266,10 @@ void LaneRetained::on(hop::RetainedPut& put) {
     ++context_.counters.refused_disk_full;
     return context_.units.refuse(put.reply);
   }
-  if (put.repeat != Repeat::none && std::exchange(made_.put(message->view().origin), true)) {
+  const RetainedMessage* const known = put.repeat == Repeat::none ? nullptr : index_.find(topic);
+  if (is_outdated_will(put, known) ||
+      (put.repeat != Repeat::none && std::exchange(made_.put(message->view().origin), true))) {
     // Something newer may have come since: what there is now has to be on disk.
-    const RetainedMessage* const known = index_.find(topic);
     return write(topic, index_.version_of(topic), known == nullptr ? nullptr : known->message,
                  put.reply);
   }

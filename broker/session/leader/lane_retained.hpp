@@ -19,6 +19,7 @@
 
 #include "broker/routing/retained_index.hpp"
 #include "broker/session/leader/lane_context.hpp"
+#include "broker/session/leader/retained_catch_up.hpp"
 #include "broker/session/leader/retained_quorum.hpp"
 #include "storage/base/recent_map.hpp"
 
@@ -34,8 +35,9 @@ class LaneRetained {
   void on(const hop::RetainedStored& stored) { quorum_.on(stored); }
   void on(const hop::RetainedWalk& walk);
   void on(hop::RetainedWalked& walked);
-  void find(MemberNumber node);
-  void lose() { asked_ = {}; }  // Any of them.
+  void find(MemberNumber node, const ClusterView& before);
+  void lose(MemberNumber node);
+  RetainedCatchUp& catch_up() { return catch_up_; }
   void on(hop::RetainedCleared& cleared);
   void on(const hop::RetainedHeard& heard);
   // That a topic was cleared is known until every member has it on disk.
@@ -65,6 +67,7 @@ class LaneRetained {
   // A version is a hybrid clock's time and the node: later than any that this shard has seen, and
   // never the same on two nodes.
   std::uint64_t next_version();
+  std::uint64_t put_next(BytesView topic, const storage::MessageRef& message);  // Into index_.
   void see(std::uint64_t version);
   std::uint64_t newest() const {
     return std::max(clock_, seen_) << node_bits | ((1u << node_bits) - 1);
@@ -88,6 +91,7 @@ class LaneRetained {
   std::map<Place, hop::RetainedWalk> early_;  // Of nodes that this one has not found yet.
   std::uint64_t questions_ = 0;
   RetainedQuorum quorum_{context_};
+  RetainedCatchUp catch_up_{context_};
 };
 
 }  // namespace naru::broker

@@ -202,6 +202,7 @@ void LaneShard::leaders_changed(const ClusterView& before, LiveSink& live) {
   handover_.follow(before, live);
   on_replicated({}, live);  // Abandoned units no longer hold up those after them.
   parts_.origins.leaders_changed(before);
+  if (!before.can_publish() && context_.settings.cluster.can_publish()) parts_.outboxes.retry_now();
   parts_.groups.leaders_changed(before);
 }
 
@@ -210,11 +211,11 @@ void LaneShard::lose(MemberNumber node) {
   parts_.clients.lose(node);
   parts_.filters.lose();
   parts_.groups.lose(node);
-  parts_.retained.lose();
+  parts_.retained.lose(node);
 }
 
-void LaneShard::find(MemberNumber node) {
-  parts_.retained.find(node);
+void LaneShard::find(MemberNumber node, const ClusterView& before) {
+  parts_.retained.find(node, before);
   parts_.groups.find(node);
 }
 

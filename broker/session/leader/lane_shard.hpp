@@ -24,6 +24,7 @@ class LaneShard {
   // ---- from fronts and from the leaders of other lanes, in order for each ----
   void on(hop::Attach& attach) { parts_.clients.on(attach); }
   void on(hop::Detach& detach) { parts_.clients.on(detach); }
+  void on(hop::DetachAgain& again) { parts_.clients.on(again); }
   void on(hop::Present& present) { parts_.clients.on(present); }
   void on(hop::Resume& resume) { parts_.clients.on(resume); }
   void on(hop::Subscribe& subscribe) { parts_.filters.on(subscribe); }
@@ -50,6 +51,7 @@ class LaneShard {
   hop::RetainedFound find(const hop::RetainedQuery& query, std::size_t topics) const {
     return parts_.retained.find(query, topics);
   }
+  void on(const hop::RouteFence& fence) { parts_.retained.catch_up().pass(fence); }
   LaneGroups& groups() { return parts_.groups; }
   void on(hop::GroupMember& member) { parts_.groups.on(member); }
   void on(const hop::GroupAnswer& answer) { parts_.groups.on(answer); }
@@ -78,7 +80,8 @@ class LaneShard {
 
   // ---- from the edge ----
   void lose(MemberNumber node);  // It cannot be reached any more.
-  void find(MemberNumber node);  // It can be, for the first time or again.
+  void find(MemberNumber node,
+            const ClusterView& before);  // It can be, for the first time or again.
   void leaders_changed(const ClusterView& before, LiveSink& live);
   LaneHandover& handover() { return handover_; }
   void reload() { parts_.clients.reload(); }  // session_expiry_max_s has changed.

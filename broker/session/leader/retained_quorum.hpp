@@ -20,6 +20,9 @@ class RetainedQuorum {
   // Sends the copy to every reachable node. Returns the hop that the caller must store here.
   hop::RetainedStore begin(BytesView topic, std::uint64_t version,
                            const storage::MessageRef& message, const ReplyTo& reply);
+  // The same for a topic that an API request clears. The request is answered once all its topics
+  // are confirmed. It fails as soon as this node's disk does, or no other node is reachable.
+  hop::RetainedStore begin_clear(BytesView topic, std::uint64_t version, std::uint64_t request);
   void on(const hop::RetainedStored& stored);
   // The node has become reachable, and gets the copies that are still unconfirmed.
   void find(MemberNumber node);
@@ -30,14 +33,17 @@ class RetainedQuorum {
   struct Pending {
     hop::RetainedStore store;
     ReplyTo reply;
+    std::uint64_t request = 0;  // Of the API, in place of `reply`.
     bool is_here = false;
     bool is_elsewhere = false;
   };
 
   void send(MemberNumber node, const hop::RetainedStore& store);
+  void finish(const Pending& pending, bool has_failed);
 
   LaneContext& context_;
-  std::map<std::uint64_t, Pending> pending_;  // By number.
+  std::map<std::uint64_t, Pending> pending_;       // By number.
+  std::map<std::uint64_t, std::size_t> requests_;  // The unconfirmed topics of each.
   std::vector<std::pair<MemberNumber, std::uint64_t>> failed_;
   std::uint64_t numbers_ = 0;
 };

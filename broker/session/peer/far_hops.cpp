@@ -29,6 +29,7 @@ struct IsLedHere {
 
   bool operator()(const hop::Attach& h) const { return leads_client(h.client_id); }
   bool operator()(const hop::Detach& h) const { return leads_client(h.client_id); }
+  bool operator()(const hop::DetachAgain& h) const { return (*this)(h.detach); }
   bool operator()(const hop::Present& h) const { return leads_client(h.as.client_id); }
   bool operator()(const hop::Resume& h) const { return leads_client(h.as.client_id); }
   bool operator()(const hop::CommandOffer& h) const { return leads_client(h.device); }

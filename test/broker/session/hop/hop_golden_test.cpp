@@ -27,7 +27,7 @@ TEST_CASE("B54: every hop has its golden bytes, on which nodes of two releases a
       "retained_walk",  "retained_walked",  "filters_query",  "filters_found",   "origins_ask",
       "origins_forget", "retained_cleared", "retained_heard", "publish_live",    "lent_query",
       "lent_found",     "enqueue",          "retained_store", "retained_stored", "resume",
-      "resumed",        "release_pending"};
+      "resumed",        "release_pending",  "detach_again"};
   static_assert(std::size(names) == std::variant_size_v<HopKinds>,
                 "a new hop needs its golden bytes");
   test::Golden golden{NARU_HOP_GOLDEN_FILE};

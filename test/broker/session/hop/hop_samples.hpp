@@ -56,6 +56,7 @@ inline std::vector<broker::Hop> sample_cluster_hops() {
                   {{69'999, hop::OpenDelivery::Stage::released}}},
       hop::Resumed{connection, 3},
       hop::ReleasePending{connection, 70'000, 3},
+      hop::DetachAgain{{connection, "car", false, 4, 30}, 8},
   };
 }
 
