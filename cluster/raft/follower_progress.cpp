@@ -23,8 +23,8 @@ void FollowerProgress::on_response(const AppendResponse& response, const Log& lo
       if (!is_restored_) trusted_match_ = std::max(trusted_match_, response.index);
       if (mode_ != Mode::replicating && match_ < log.base().index) return;
       if (mode_ != Mode::replicating) restart(Mode::replicating, match_ + 1);
-      if (match_ >= goal_ && goal_at_ != Instant::never()) {
-        caught_up_ = std::exchange(goal_at_, Instant::never());
+      if (match_ >= goal_.commit && goal_.at != Instant::never()) {
+        caught_up_ = std::exchange(goal_.at, Instant::never());
       }
       next_ = std::max(next_, match_ + 1);
       while (!in_flight_.empty() && in_flight_.front().first <= match_) {
@@ -47,9 +47,9 @@ void FollowerProgress::on_response(const AppendResponse& response, const Log& lo
 
 void FollowerProgress::request_heartbeat(Index commit, Instant now) {
   is_heartbeat_due_ = true;
-  if (goal_at_ != Instant::never()) return;
-  goal_ = commit;
-  goal_at_ = now;
+  if (goal_.at != Instant::never()) return;
+  goal_.commit = commit;
+  goal_.at = now;
 }
 
 bool FollowerProgress::has_entries_to_send(const Log& log, const Settings& settings) const {

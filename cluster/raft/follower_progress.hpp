@@ -82,8 +82,10 @@ class FollowerProgress {
   Index send_through_ = std::numeric_limits<Index>::max();
   Instant heard_;
   Instant caught_up_ = {Duration::min()};
-  Index goal_ = 0;  // The commit index at `goal_at_`. Reaching it moves caught_up_ there.
-  Instant goal_at_ = Instant::never();
+  struct {
+    Index commit = 0;  // As it was at `at`. Reaching it moves caught_up_ there.
+    Instant at = Instant::never();
+  } goal_;
   bool is_heartbeat_due_ = true;
   std::deque<std::pair<Index, std::size_t>> in_flight_;  // The last index and size of each Append.
   std::size_t in_flight_bytes_ = 0;
