@@ -208,8 +208,8 @@ void ClusterSimulation::back_up_or_restore(Member& member) {
 // All other faults end by themselves, so only this one shows a lane that waits for a lost node. It
 // needs three full replicas of each lane.
 void ClusterSimulation::outlast_one_node() {
-  // Earlier faults end within recovery_time. Refills may take longer, but not a chunk's timeout.
-  constexpr Seconds recovery_time{12}, freeze_time{22}, outage_max{55};
+  // Earlier faults end within recovery_time. A lost chunk would stall a refill beyond outage_max.
+  constexpr Seconds recovery_time{12}, freeze_time{22}, outage_max{55}, refill_max{300};
   if (options_.is_scripted || result_.replication.wipes + result_.replication.restores != 0) return;
   const bool has_witness = members_[2]->options.replication.is_witness;
   if (has_witness || replicated_.loses_disks || result_.replication.upgrades != 0) return;
@@ -219,7 +219,8 @@ void ClusterSimulation::outlast_one_node() {
   });
   // The checker of commands does not allow for a freeze this long.
   const bool freezes = !commands_ && !needs_refills;
-  const Instant begin = now_, end = now_ + (freezes ? freeze_time : outage_max);
+  const Instant begin = now_;
+  Instant end = now_ + (freezes ? freeze_time : outage_max);
   freezes ? pause(lost, end) : crash(lost);
   while (now_ < begin + recovery_time) step();
 
@@ -234,13 +235,20 @@ void ClusterSimulation::outlast_one_node() {
     }
     return lanes.all();
   };
+  const auto is_refilling = [&](const auto& member) {
+    return member.get() != &lost && member->node->replication()->has_copied_within(Seconds{3});
+  };
   replicated_.is_resting = true;
   while (std::ranges::count_if(members_, is_served) != std::ssize(members_)) {
-    if (now_ > end - Seconds{1}) {
+    if (now_ <= end - Seconds{1}) {
+      step();
+    } else if (now_ < begin + refill_max && std::ranges::any_of(members_, is_refilling)) {
+      end = end + Seconds{3};
+      if (freezes) pause(lost, end);
+    } else {
       fail("not all lanes are served without node " + std::to_string(lost.options.member));
       break;
     }
-    step();
   }
   replicated_.is_resting = false;
   if (!lost.node) start(lost);

@@ -55,6 +55,7 @@ void SimReplication::send_frame(MemberNumber to, Bytes frame) {
 }
 
 void SimReplication::run_in_background(std::function<void()> work, std::function<void()> then) {
+  copied_at_ = now();
   later_.push_back(std::move(work));
   later_.push_back(std::move(then));
 }

@@ -45,6 +45,8 @@ class SimReplication final : public broker::ReplicationHost {
   // Runs the delayed work that is due, and the core's tick and pump.
   void step();
   std::size_t take_leader_changes() { return std::exchange(leader_changes_, 0); }
+  // Returns true if it has read or loaded a part of a snapshot that recently.
+  bool has_copied_within(Duration time) const { return copied_at_ + time > now(); }
   bool is_idle() const { return later_.empty() && core_->is_idle(); }
 
  private:
@@ -75,6 +77,7 @@ class SimReplication final : public broker::ReplicationHost {
   Instant tick_at_;
   std::vector<MemberNumber> leaders_;
   std::size_t leader_changes_ = 0;
+  Instant copied_at_;
 };
 
 }  // namespace naru::test
