@@ -219,6 +219,7 @@ class GroupCheck {
       if (records_[(*first)->received].qos != 2) continue;
       for (auto other = std::next(first); other != copies.end(); ++other) {
         if (records_[(*other)->received].qos != 2) continue;  // It may have been sent before.
+        if (was_given_up(*(*other)->session, (*first)->received)) continue;
         const std::size_t later = (*other)->received;
         const bool ended = has_ended(*(*first)->session, later);
         // What was on its way when the broker died is seen behind that.
@@ -237,6 +238,13 @@ class GroupCheck {
                       &publish, {(*first)->received, (*first)->completed, later});
       }
     }
+  }
+
+  // A new leader may have taken this clean session's node for dead by then. If the node was only
+  // frozen, the session still gets the messages that it held.
+  bool was_given_up(const Session& session, std::size_t by) const {
+    return run_.history.is_replicated && !session.persistent && session.begin < by &&
+           fault_between(run_, session.begin, by) && moved_between(run_, session.begin, by);
   }
 
   // A clean start that was refused, or has no answer, may have left the session as it was: what is
