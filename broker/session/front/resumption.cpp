@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/session/context/group_identity.hpp"
 #include "broker/session/context/planted_fault.hpp"
 #include "broker/session/front/connection_values.hpp"
 
