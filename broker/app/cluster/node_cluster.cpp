@@ -7,6 +7,7 @@
 #include <boost/asio/post.hpp>
 
 #include "broker/api/v1/waiting_api.hpp"
+#include "broker/app/cluster/incarnation.hpp"
 #include "broker/config/cluster_keys.hpp"
 #include "cluster/net/addresses.hpp"
 #include "cluster/net/name_lookup.hpp"
@@ -139,7 +140,7 @@ NodeCluster::~NodeCluster() { stop(); }
 
 // ---- start -------------------------------------------------------------------------------------
 
-Result<void> NodeCluster::start(std::uint64_t node, bool has_data) {
+Result<void> NodeCluster::start(std::uint64_t node, bool has_data, bool is_rolled_back) {
   auto keys = read_cluster_keys(config_.key_file);
   if (!keys) return keys.error();
   keys_ = std::move(*keys);
@@ -174,9 +175,9 @@ Result<void> NodeCluster::start(std::uint64_t node, bool has_data) {
   awaited_ = may_found_ ? awaited_by(config_, has_data_) : Bytes{awaits_former_cluster};
   const bool is_to_join = config_.members.size() > 1 || !config_.seeds.empty();
   if (has_data_ && is_to_join && config_.members.size() != 1) return has_data_of_its_own();
-  // By the clock, since a node that was restored from a backup has lost count.
-  const auto seconds = static_cast<std::uint32_t>(clock_.wall() / 1'000);
-  row_.incarnation = std::max(row_.incarnation + 1, seconds);
+  const Incarnation next = choose_incarnation(row_.incarnation, is_rolled_back, clock_.wall());
+  std::this_thread::sleep_for(next.wait);
+  row_.incarnation = next.number;
   const auto written = write_cluster_row(places_.directory, row_);  // Before it seals anything.
   if (!written) return written;
   const auto listening = listen();

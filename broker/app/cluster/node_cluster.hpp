@@ -55,7 +55,8 @@ class NodeCluster final : public cluster::PeersHost, private LivenessHost {
   NodeCluster(const ClusterConfig& config, Places places, SharedRoutes& routes);
   ~NodeCluster() override;
 
-  Result<void> start(std::uint64_t node, bool has_data);  // Then it joins nobody.
+  // A node that `has_data` and is not a member yet joins no cluster.
+  Result<void> start(std::uint64_t node, bool has_data, bool is_rolled_back);
   // Empty: gives_up() said so, which is asked a few times a second.
   std::optional<cluster::Directory> wait_until_member(const std::function<bool()>& gives_up);
   const cluster::NodeId& self() const { return self_; }

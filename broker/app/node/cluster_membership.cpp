@@ -40,7 +40,8 @@ Result<void> ClusterMembership::join(const Config& config, const NodeStore& stor
   settings = std::make_unique<SettingsWatch>();
   cluster = std::make_unique<NodeCluster>(
       config.cluster, NodeCluster::Places{config.persistence_location, config.api_socket}, routes);
-  auto started = cluster->start(store.node.node, has_lane_rows(*store.look));
+  auto started = cluster->start(store.node.node, has_lane_rows(*store.look),
+                                store.last_run.rollback == Rollback::anything);
   if (!started) return started;
   directory = cluster->wait_until_member(is_stop_signal_pending);
   if (!directory) return Error{Errc::unavailable, "stopped before joining a cluster"};

@@ -91,6 +91,18 @@ def test_a_restored_node_loses_no_new_message(start_cluster, join, tmp_path):
     assert take(join(receiver, V5, car, **keep(V5)), sent) == list(range(sent))
 
 
+def test_a_node_that_is_restored_right_after_a_crash_loop_rejoins(start_cluster, tmp_path):
+    """Each start counts up the node's incarnation, which the backup does not know."""
+    nodes = start_cluster("shards 1")
+    naru(nodes[0], "store", "backup", tmp_path / "backup")
+    for _ in range(10):
+        nodes[0].crash_and_restart()
+    for _ in range(2):
+        await_links(nodes)
+        restore(nodes[0], tmp_path / "backup")
+    await_links(nodes)
+
+
 @pytest.mark.parametrize("heirs_restart", [False, True])
 def test_consumers_and_sinks_get_all_new_records_after_forget(start_cluster, join, tmp_path,
                                                               heirs_restart):
