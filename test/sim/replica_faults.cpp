@@ -224,16 +224,20 @@ void ClusterSimulation::outlast_one_node() {
   freezes ? pause(lost, end) : crash(lost);
   while (now_ < begin + recovery_time) step();
 
-  // Leaders may still be handed over, so each node must only have seen each lane served once.
-  std::map<const Member*, std::bitset<cluster::lane_count>> served;
+  // Leaders may still be handed over, so each shard must only have seen each lane served once.
+  std::map<std::pair<const Member*, std::uint16_t>, std::bitset<cluster::lane_count>> served;
   const auto is_served = [&](const auto& member) {
     if (member.get() == &lost) return true;
-    const broker::ClusterView& view = member->node->shard(0).settings().cluster;
-    std::bitset<cluster::lane_count>& lanes = served[member.get()];
-    for (broker::LaneId lane = 0; lane < cluster::lane_count && view.can_publish(); ++lane) {
-      if (view.leaders[lane] != broker::nowhere) lanes.set(lane);
+    bool has_all = true;
+    for (std::uint16_t shard = 0; shard < member->node->shard(0).settings().shards; ++shard) {
+      const broker::ClusterView& view = member->node->shard(shard).settings().cluster;
+      std::bitset<cluster::lane_count>& lanes = served[{member.get(), shard}];
+      for (broker::LaneId lane = 0; lane < cluster::lane_count && view.can_publish(); ++lane) {
+        if (view.leaders[lane] != broker::nowhere) lanes.set(lane);
+      }
+      has_all = has_all && lanes.all();
     }
-    return lanes.all();
+    return has_all;
   };
   const auto is_refilling = [&](const auto& member) {
     return member.get() != &lost && member->node->replication()->has_copied_within(Seconds{3});
