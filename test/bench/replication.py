@@ -173,6 +173,7 @@ def measure_refill(small):
 
     with three_nodes(STREAM) as nodes:
         publish_to_100_topics(nodes[0], megabytes * 100, 10_000)
+        time.sleep(1 if small else 30)  # Compaction of that data would raise the baseline.
         quiet = p99(nodes[0], 10)
         wipe(nodes[2])
         begun = time.monotonic()
