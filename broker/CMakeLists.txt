@@ -34,9 +34,11 @@ naru_library(net/sink)
 naru_library(net/sink/file USES ZLIB::ZLIB ${ZSTD_LIBRARY})
 naru_library(net/sink/kafka USES ${RDKAFKA_LIBRARY})
 
-naru_library(http COLD PCH asio USES cluster_net)
+naru_library(http COLD PCH asio USES cluster_net OpenSSL::SSL)
 naru_library(api/query PCH shard)
 naru_library(api/metrics COLD PCH shard)
+naru_library(api/records COLD PCH shard)
+naru_library(api/access COLD PCH shard)
 naru_library(api/v1 COLD PCH shard)
 
 # ---- the program

@@ -31,6 +31,7 @@ struct TokenRule {
   std::string issuer;    // Empty: any.
   std::string audience;  // Empty: only tokens that name no audience.
   std::string username_claim = "sub";
+  std::string role_claim{};  // For the API.
 };
 
 struct TokenClaims {

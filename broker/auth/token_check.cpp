@@ -9,8 +9,15 @@ TokenCheck::Verdict TokenCheck::judge(BytesView token, std::optional<BytesView> 
   TokenParts parts;
   if (const char* const why = decode_token(token, parts)) return {why};
   const auto& keys = parts.algorithm == TokenAlgorithm::hs256 ? secret_ : keys_;
-  const std::uint64_t signer = keys ? keys->signer_of(parts) : 0;
-  if (signer == 0) return {"JWT signature matches no configured key"};
+  std::uint64_t signer = keys ? keys->signer_of(parts) : 0;
+  if (signer == 0 && key_set_) signer = key_set_->signer_of(parts);
+  if (signer == 0) {
+    const bool lacks_keys = has_key_set_ && !key_set_ && parts.algorithm != TokenAlgorithm::hs256;
+    return {.why = lacks_keys ? "the keys of jwt_jwks_url have not been fetched yet"
+                              : "JWT signature matches no configured key",
+            .is_key_unknown = true,
+            .lacks_keys = lacks_keys};
+  }
   TokenClaims claims;
   if (const char* const why = judge_claims(parts.claims, rule_, now, claims)) return {why};
   if (user && *user != claims.user) return {"JWT is for a different user"};
@@ -20,7 +27,8 @@ TokenCheck::Verdict TokenCheck::judge(BytesView token, std::optional<BytesView> 
 
 bool TokenCheck::has(std::uint64_t proof) const {
   const std::uint64_t signer = proof ^ salt();
-  return (secret_ && secret_->has(signer)) || (keys_ && keys_->has(signer));
+  return (secret_ && secret_->has(signer)) || (keys_ && keys_->has(signer)) ||
+         (key_set_ && key_set_->has(signer));
 }
 
 std::uint64_t TokenCheck::salt() const {

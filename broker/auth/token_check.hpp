@@ -24,6 +24,8 @@ class TokenCheck {
     std::uint64_t proof = 0;  // Stands for key and rule.
     std::shared_ptr<const Acl> acl{};
     NamedValues claims{};
+    bool is_key_unknown = false;  // Refused because no key matches the signature.
+    bool lacks_keys = false;      // The same, and the key set has never been fetched.
   };
 
   TokenCheck() = default;  // Takes none.
@@ -31,7 +33,14 @@ class TokenCheck {
              std::shared_ptr<const TokenKeys> keys)
       : rule_(std::move(rule)), secret_(std::move(secret)), keys_(std::move(keys)) {}
 
-  bool is_on() const { return secret_ || keys_; }
+  // Also accepts the keys of jwt_jwks_url, which are null until they have been fetched.
+  void use_key_set(std::shared_ptr<const TokenKeys> keys) {
+    has_key_set_ = true;
+    key_set_ = std::move(keys);
+  }
+
+  bool is_on() const { return secret_ || keys_ || has_key_set_; }
+  const TokenRule& rule() const { return rule_; }
   Verdict judge(BytesView token, std::optional<BytesView> user, WallMillis now) const;
   // Whether that key and that rule still hold.
   bool has(std::uint64_t proof) const;
@@ -40,7 +49,8 @@ class TokenCheck {
   std::uint64_t salt() const;  // Of proofs; changes with the rule.
 
   TokenRule rule_;
-  std::shared_ptr<const TokenKeys> secret_, keys_;
+  std::shared_ptr<const TokenKeys> secret_, keys_, key_set_;
+  bool has_key_set_ = false;
 };
 
 }  // namespace naru::broker

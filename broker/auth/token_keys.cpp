@@ -12,6 +12,7 @@
 #include <openssl/x509.h>
 
 #include "broker/auth/digest.hpp"
+#include "broker/auth/json_web_keys.hpp"
 #include "broker/auth/text_file.hpp"
 #include "storage/base/limits.hpp"
 
@@ -177,6 +178,20 @@ Result<TokenKeys> TokenKeys::parse_public(std::string_view text) {
   return keys;
 }
 
+Result<TokenKeys> TokenKeys::parse_key_set(std::string_view text) {
+  const auto encoded = public_keys_of_set(text);
+  if (!encoded) return encoded.error();
+  TokenKeys keys;
+  for (const Bytes& each : *encoded) {
+    const unsigned char* data = raw(each);
+    Verifier verifier{d2i_PUBKEY(nullptr, &data, static_cast<long>(each.size())), EVP_PKEY_free};
+    auto key = verifier ? key_of(std::move(verifier)) : Result<Key>{Error{}};
+    ERR_clear_error();
+    if (key) keys.keys_.push_back(std::move(*key));
+  }
+  return keys;
+}
+
 static Result<TokenKeys> load(const std::string& path,
                               Result<TokenKeys> (*parse)(std::string_view)) {
   const auto text = read_text(path, limits::token_key_file_bytes);
@@ -214,6 +229,10 @@ std::uint64_t TokenKeys::signer_of(const TokenParts& token) const {
 
 bool TokenKeys::has(std::uint64_t signer) const {
   return std::ranges::any_of(keys_, [&](const Key& key) { return key.name == signer; });
+}
+
+bool TokenKeys::has_all_of(const TokenKeys& other) const {
+  return std::ranges::all_of(other.keys_, [&](const Key& key) { return has(key.name); });
 }
 
 }  // namespace naru::broker

@@ -29,10 +29,14 @@ class TokenKeys {
   static Result<TokenKeys> load_public(const std::string& path);
   static Result<TokenKeys> parse_secret(std::string_view text);
   static Result<TokenKeys> parse_public(std::string_view text);
+  // Reads a JSON Web Key Set. Keys that cannot verify RS256 or ES256 are left out.
+  static Result<TokenKeys> parse_key_set(std::string_view text);
 
   // Stands for the key that signed it; 0: none of these.
   std::uint64_t signer_of(const TokenParts& token) const;
   bool has(std::uint64_t signer) const;
+  bool has_all_of(const TokenKeys& other) const;
+  std::size_t size() const { return keys_.size(); }
 
  private:
   struct Key {

@@ -23,12 +23,12 @@ std::vector<ConfigFault> faults_of_access(const AccessConfig& access) {
   };
   for (const auto& [key, set] : only_with_keys) {
     if (!set || access.takes_tokens()) continue;
-    faults.push_back(
-        {std::string{key},
-         std::string{key} +
-             " needs a jwt_key_file or jwt_secret_file: without one no JWT is accepted"});
+    faults.push_back({std::string{key}, std::string{key} +
+                                            " needs a jwt_key_file or jwt_secret_file, or "
+                                            "jwt_jwks_url: without one no JWT is accepted"});
   }
   const std::pair<std::string_view, const std::string&> addresses[] = {
+      {"jwt_jwks_url", access.jwt_jwks_url},
       {"auth_http_url", access.auth_http_url},
       {"acl_http_url", access.acl_http_url},
   };

@@ -38,12 +38,16 @@ std::string place_text(const KeyPlaces& places, std::string_view key);
 
 struct AccessConfig {
   std::string jwt_secret_file, jwt_key_file;
-  std::string jwt_issuer, jwt_audience, jwt_username_claim;
+  std::string jwt_issuer, jwt_audience, jwt_username_claim, jwt_role_claim;
+  std::string jwt_jwks_url;
+  Millis jwt_jwks_refresh{0};
 
   std::string auth_http_url, acl_http_url;
   Millis auth_http_timeout{0}, auth_http_cache{0};
 
-  bool takes_tokens() const { return !jwt_secret_file.empty() || !jwt_key_file.empty(); }
+  bool takes_tokens() const {
+    return !jwt_secret_file.empty() || !jwt_key_file.empty() || !jwt_jwks_url.empty();
+  }
   bool operator==(const AccessConfig&) const = default;
 };
 

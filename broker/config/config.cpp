@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "broker/config/access_options.hpp"
+#include "broker/config/api_config.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {
@@ -245,6 +246,7 @@ std::vector<ConfigFault> complete(Config& config) {
   for (ConfigFault& fault : faults_of_access(config)) faults.push_back(std::move(fault));
   for (ConfigFault& fault : faults_between(config.bridges)) faults.push_back(std::move(fault));
   if (!config.rules.empty() || !config.sources.empty()) add_dead_letters(config.streams);
+  add_audit_stream(config);
   if (config.rules.size() > limits::rules) add("", "there are too many rules");
   if (config.streams.size() > limits::streams) add("", "there are too many streams");
   for (ConfigFault& fault : faults_between(config.rules, config.streams)) {

@@ -1,6 +1,9 @@
 #include "broker/config/config_notices.hpp"
 
 #include <algorithm>
+#include <functional>
+
+#include "broker/config/api_config.hpp"
 
 namespace naru::broker {
 namespace {
@@ -81,8 +84,15 @@ void notice_unproved(const Config& config, const std::string& file, const Unprov
 
 }  // namespace
 
-std::vector<Problem> notices_of_listeners(const Config& config, const std::string& file) {
-  std::vector<Problem> notices;
+std::vector<Problem> notices_of_listeners(const Config& whole, const std::string& file) {
+  std::vector<Problem> notices = notices_of_api_listeners(whole, file);
+  Config config = whole;
+  std::erase_if(config.listeners, std::mem_fn(&ListenerConfig::is_api));
+  if (config.listeners.empty()) {
+    notices.push_back(
+        {Kind::notice, file, 0, "there is no MQTT listener: add one, such as 'listener 1883'"});
+    return notices;
+  }
   const bool open = std::ranges::any_of(config.listeners, [&](const ListenerConfig& one) {
     return proves_names(config, one) || allows_anonymous(config, one);
   });

@@ -31,6 +31,7 @@ struct LimitConfig {
   OnClientRate on_client_rate = OnClientRate::wait;
   std::uint64_t memory_limit = 0;  // In bytes; 0: nine tenths of what there is.
   Millis command_retention{0};
+  std::uint32_t api_request_rate = 0;  // A second, for each caller; 0 for no limit.
 
   bool operator==(const LimitConfig&) const = default;
 };

@@ -21,7 +21,7 @@ namespace naru::broker {
 enum class SocketDomain : std::uint8_t { ipv4, ipv6 };
 
 enum class ClientIdFrom : std::uint8_t { none, username, cn };
-enum class ListenerProtocol : std::uint8_t { mqtt, websockets };
+enum class ListenerProtocol : std::uint8_t { mqtt, websockets, http_api };
 enum class TlsVersion : std::uint8_t { v1_2, v1_3, v1_1, v1_0 };  // The last two mean 1.2.
 
 struct ListenerConfig : AccessConfig {  // Its own under per_listener_settings.
@@ -50,6 +50,7 @@ struct ListenerConfig : AccessConfig {  // Its own under per_listener_settings.
 
   KeyPlaces places;
 
+  bool is_api() const { return protocol == ListenerProtocol::http_api; }
   bool operator==(const ListenerConfig&) const = default;
 };
 

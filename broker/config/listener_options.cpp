@@ -3,6 +3,7 @@
 #include <charconv>
 
 #include "broker/config/access_options.hpp"
+#include "broker/config/api_config.hpp"
 #include "broker/config/config.hpp"
 #include "storage/base/limits.hpp"
 
@@ -71,7 +72,7 @@ std::vector<ConfigFault> faults_of_tls(const ListenerConfig& one) {
 const std::vector<OptionRow<ListenerConfig>>& listener_options() {
   static const std::vector<OptionRow<ListenerConfig>> rows = {
     option<&ListenerConfig::allow_anonymous>({.key = "listener_allow_anonymous", .type = boolean, .reloadable = true, .help = "Overrides allow_anonymous for this listener."}),
-    option<&ListenerConfig::max_connections>({.key = "max_connections", .type = integer, .default_text = "-1", .min = -1, .max = 10'000'000, .help = "Maximum connections on this listener; -1 for no limit."}),
+    option<&ListenerConfig::max_connections>({.key = "max_connections", .type = integer, .default_text = "-1", .min = -1, .max = 10'000'000, .help = "Maximum connections on this listener; -1 for no limit, or for 1024 with protocol http_api."}),
     option<&ListenerConfig::max_qos>({.key = "max_qos", .type = integer, .default_text = "2", .max = 2, .help = "Maximum QoS of publishes, wills and deliveries on this listener, announced to MQTT 5 clients. A client that exceeds it is disconnected with 0x9B (QoS not supported). Subscriptions are granted at most this QoS."}),
     option<&ListenerConfig::max_qos>({.key = "maximum_qos", .type = integer, .default_text = "2", .max = 2, .help = "mosquitto's alias of max_qos."}),
     option<&ListenerConfig::clientid_from>({.key = "clientid_from", .type = word, .default_text = "none", .words = "none username cn", .reloadable = true, .help = "Override the client id. username uses the user name and rejects clients without one. cn does the same with the certificate's common name, and needs require_certificate true."}),
@@ -91,7 +92,7 @@ const std::vector<OptionRow<ListenerConfig>>& listener_options() {
     option<&ListenerConfig::ciphers>({.key = "ciphers", .reloadable = true, .help = "TLS 1.2 ciphers, in the format of 'openssl ciphers'."}),
     option<&ListenerConfig::ciphersuites>({.key = "ciphers_tls1.3", .reloadable = true, .help = "TLS 1.3 cipher suites, in the format of 'openssl ciphers -ciphersuites'."}),
     option<&ListenerConfig::proxy_version>({.key = "enable_proxy_protocol", .type = integer, .default_text = "0", .max = 2, .help = "PROXY protocol version that every connection must start with, 1 or 2; 0 disables it. Any client that reaches this listener can forge its source address, so allow only the load balancer to reach it."}),
-    option<&ListenerConfig::protocol>({.key = "protocol", .type = word, .default_text = "mqtt", .words = "mqtt websockets", .help = "Protocol of this listener. websockets is MQTT over WebSocket, with TLS if certfile and keyfile are set."}),
+    option<&ListenerConfig::protocol>({.key = "protocol", .type = word, .default_text = "mqtt", .words = "mqtt websockets http_api", .help = "Protocol of this listener, with TLS if certfile and keyfile are set. websockets is MQTT over WebSocket. http_api serves the HTTP API to clients with a token."}),
     option<&ListenerConfig::websockets_origin>({.key = "websockets_origin", .repeats = true, .help = "Allowed WebSocket origin, such as https://fleet.example. If not set, all origins are allowed."}),
   };
   return rows;
@@ -175,6 +176,7 @@ std::vector<ConfigFault> faults_of(const ListenerConfig& one) {
   if (!one.websockets_origin.empty() && one.protocol != ListenerProtocol::websockets) {
     add("websockets_origin", "websockets_origin needs 'protocol websockets' in the same listener");
   }
+  for (const ConfigFault& fault : faults_of_api_listener(one)) faults.push_back(fault);
   for (const ConfigFault& fault : faults_of_tls(one)) faults.push_back(fault);
   for (const ConfigFault& fault : faults_of_access(one)) faults.push_back(fault);
   return faults;

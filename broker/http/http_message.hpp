@@ -16,6 +16,11 @@
 
 namespace naru::broker {
 
+struct HttpPeer {
+  Bytes address;  // HOST:PORT, or "unix" on a Unix socket.
+  Bytes network;  // What limits count by: an IPv4 address, or the /64 of an IPv6 address.
+};
+
 struct HttpRequest {
   Bytes method;
   Bytes target;             // As it was written: what path and query come from.
@@ -27,6 +32,12 @@ struct HttpRequest {
   // True when nobody waits for the answer any more: the client is gone or the server stops. Ask
   // it between the steps of a long wait.
   std::function<bool()> abandoned = [] { return false; };
+  Bytes authorization{};  // Headers, too.
+  std::optional<Bytes> idempotency_key{};
+  HttpPeer peer{};
+  // The authenticated client, such as "token:backend" or "uid:0". Empty for a health check, and
+  // for a request of the broker itself or of another node.
+  Bytes caller{};
 };
 
 struct HttpResponse {
@@ -41,5 +52,7 @@ struct HttpResponse {
 };
 
 using Handler = std::function<awaitable<HttpResponse>(HttpRequest)>;
+// Sees a request before its body is read. Returns a refusal, or else sets the request's caller.
+using Screen = std::function<std::optional<HttpResponse>(HttpRequest&)>;
 
 }  // namespace naru::broker

@@ -1,13 +1,11 @@
 // broker/http/http_server.hpp
 //
-// HttpServer speaks HTTP/1.1 on a Unix socket with whoever may: the process's own user and root.
+// HttpServer accepts HTTP/1.1 connections on one listening socket and gives their requests to a
+// handler. The socket is either the API's Unix socket, or one of an `http_api` listener.
 //
-// Edge: Beast and sockets, all of it in http_server.cpp.
-// Lives on:   the thread of its io_context (shard 0). start() and stop() are called there, or
-//             while nobody runs it.
-// Owned by:   the composition root. What the handler refers to must outlive it.
-// Bounded by: 256 connections (more wait to be accepted), 16 KiB of header, 1 MiB of body, 60 s
-//             without a word.
+// Does IO. Used on the thread of its io_context; only start() may be called on another one.
+// What the handler and the screen refer to must outlive the server.
+// Bounded by the limits at the top of http_server.cpp, and those of HttpExchange.
 #pragma once
 
 #include <memory>
@@ -20,24 +18,34 @@
 
 namespace naru::broker {
 
+class TlsContext;
+
+// A socket that clients without any permission can reach.
+struct PublicSocket {
+  int fd = -1;  // It listens already. The server owns it.
+  std::size_t connections_max = 0;
+  std::function<std::shared_ptr<const TlsContext>()> tls;  // The context in force, or null.
+  Screen screen;
+};
+
 class HttpServer {
  public:
+  // Serves the broker's user and root on a Unix socket; see api_socket.hpp.
   HttpServer(boost::asio::io_context& io, std::string path, Handler handler);
+  HttpServer(boost::asio::io_context& io, PublicSocket socket, Handler handler);
   ~HttpServer();  // Stops.
   HttpServer(const HttpServer&) = delete;
   HttpServer& operator=(const HttpServer&) = delete;
 
-  // The socket is there, with mode 0600, when this returns. What a dead process left at the path
-  // is replaced; Errc::busy where a living one answers.
   [[nodiscard]] Result<void> start();
-  // Of another node, as if it had come by the socket. told() is called on this thread, later.
-  void answer(HttpRequest request, std::function<void(HttpResponse)> told);
-  // Nothing is accepted any more, waits end, and each connection closes with its answer.
+  // Answers a request that came through no socket. `done` is called later, on this thread.
+  void answer(HttpRequest request, std::function<void(HttpResponse)> done);
+  // Stops accepting and ends long polls. Each connection closes after its current response.
   void stop();
 
  private:
-  struct Door;
-  std::shared_ptr<Door> door_;  // Shared with the dialogues that are still going on.
+  class Acceptor;
+  std::shared_ptr<Acceptor> acceptor_;  // Shared with the connections that are still open.
 };
 
 }  // namespace naru::broker

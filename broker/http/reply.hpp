@@ -18,11 +18,13 @@
 namespace naru::broker {
 
 class Control;
+class RecordMirror;
 
 // A request on its way through the API. REQUIRES: control outlives it.
 struct Call {
   Control* control = nullptr;
   HttpRequest request;
+  RecordMirror* mirror = nullptr;
 };
 
 HttpResponse reply(const Json& body, unsigned status = 200);

@@ -80,4 +80,21 @@ Result<Target> parse_target(BytesView target) {
   return parsed;
 }
 
+Bytes write_path(const std::vector<Bytes>& path) {
+  constexpr BytesView hex = "0123456789ABCDEF";
+  Bytes text;
+  for (const Bytes& segment : path) {
+    text += '/';
+    for (const char c : segment) {
+      const auto byte = static_cast<unsigned char>(c);
+      if ((byte >= 'a' && byte <= 'z') || (byte >= '0' && byte <= '9')) {
+        text += c;
+      } else {
+        text += {'%', hex[byte / 16U], hex[byte % 16U]};
+      }
+    }
+  }
+  return text;
+}
+
 }  // namespace naru::broker

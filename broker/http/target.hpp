@@ -26,5 +26,7 @@ struct Target {
 };
 
 Result<Target> parse_target(BytesView target);
+// Returns the percent-encoded path that parse_target() reads as these segments.
+Bytes write_path(const std::vector<Bytes>& path);
 
 }  // namespace naru::broker

@@ -32,6 +32,7 @@ class ShardCore {
   void set_room(DiskRoom room, bool low_memory = false);
   // Of all shards, this one too; it counts from the next end_turn() on.
   void set_pressure(Pressure of_node) { node_pressure_ = of_node; }
+  Pressure pressure() const { return node_pressure_; }
   bool is_disk_behind() const { return is_disk_behind_; }  // What this one adds to that.
   void begin_turn(Instant now, StoreMillis store_now, WallMillis wall);
   void on_hop(Hop& hop) { dispatch(hop); }

@@ -24,6 +24,7 @@ struct NodeFacts {
   struct Listener {
     std::string address;
     std::uint16_t port = 0;
+    bool is_api = false;
   };
   struct Stream {
     Bytes name;

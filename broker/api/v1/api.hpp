@@ -5,25 +5,21 @@
 // Edge. Lives on shard 0. Control must outlive the handler.
 #pragma once
 
-#include "broker/api/query/all_nodes.hpp"
 #include "broker/api/query/control.hpp"
-#include "broker/api/v1/routes.hpp"
+#include "broker/api/v1/route_table.hpp"
 #include "broker/http/http_message.hpp"
 
 namespace naru::broker {
 
-Handler make_api(Control& control);
+class AuditLog;
 
-// Which route a request belongs to. Without one, either there is no such path (allow is empty) or
-// not with this method (allow says with which).
-struct RouteChoice {
-  Answer (*route)(Call) = nullptr;
-  Bytes allow;
-  // The one client, device or consumer that the request is about; empty: about none.
-  BytesView (*key)(const HttpRequest&) = nullptr;
-  Merge merge = nullptr;      // Of a list that every node has a part of.
-  BytesView parameters = {};  // The query parameters that the route reads, separated by spaces.
+struct ApiParts {
+  RecordMirror* mirror = nullptr;  // The routes of tokens need it.
+  AuditLog* audit = nullptr;
 };
-RouteChoice choose_route(BytesView method, const std::vector<Bytes>& path);
+Handler make_api(Control& control, ApiParts parts = {});
+
+// Answers a request that a route makes itself, on whichever node has the answer.
+Answer call_api(Call call);
 
 }  // namespace naru::broker

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/query/ask.hpp"
+#include "broker/api/query/command_history.hpp"
 #include "broker/api/query/command_request.hpp"
 #include "broker/api/v1/routes.hpp"
 #include "broker/rules/exact_json.hpp"
@@ -16,9 +17,6 @@ namespace naru::broker {
 namespace {
 
 using MaybeCommand = std::optional<CommandRow>;
-
-// Bounds the response. An older command can still be read by its id.
-constexpr std::size_t listed_ended_max = 1'000;
 
 // Of this device, on its lane's shard.
 Ledger& ledger_of(ShardCore& core, BytesView device) {
@@ -163,18 +161,17 @@ Answer get_command(Call call) {
 // GET /v1/devices/DEVICE/commands
 Answer list_commands(Call call) {
   const Bytes device = call.request.path[2];
-  Question<std::vector<CommandRow>> question = [device](ShardCore& core) {
-    std::vector<CommandRow> rows;
-    for (const CommandRow* row : ledger_of(core, device).of(device, listed_ended_max))
-      rows.push_back(*row);
-    return rows;
+  auto query = parse_history_query(call.request.query);
+  if (!query) co_return refuse(query.error());
+  Question<HistoryPage> question = [device, query = std::move(*query)](ShardCore& core) {
+    return history_page(ledger_of(core, device), device, query);
   };
-  auto asking = ask<std::vector<CommandRow>>(call.control, call.control->shard_of(device),
-                                             std::move(question));
-  const std::vector<CommandRow> rows = co_await std::move(asking);
+  auto asking = ask<HistoryPage>(call.control, call.control->shard_of(device), std::move(question));
+  const HistoryPage page = co_await std::move(asking);
   Json body;
   Json& list = body["commands"] = Json::array();
-  for (const CommandRow& row : rows) list.push_back(command_json(row));
+  for (const CommandRow& row : page.commands) list.push_back(command_json(row));
+  if (!page.next.empty()) body["next"] = page.next;
   co_return reply(body);
 }
 

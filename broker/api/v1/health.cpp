@@ -57,7 +57,10 @@ awaitable<ShardHealths> ask_shards(Control* control, HttpRequest request) {
 std::vector<std::string> reasons_not_ready(Control& control, const ShardHealths& shards) {
   const NodeFacts facts = control.facts();
   std::vector<std::string> reasons;
-  if (facts.listeners.empty()) reasons.emplace_back("no listener is open");
+  if (std::ranges::all_of(facts.listeners, &NodeFacts::Listener::is_api)) {
+    reasons.emplace_back(facts.listeners.empty() ? "no listener is open"
+                                                 : "no MQTT listener is open");
+  }
   for (std::size_t shard = 0; shard < shards.size(); ++shard) {
     if (shards[shard] != ShardHealth::silent) continue;
     reasons.push_back("shard " + std::to_string(shard) + " did not answer within " +

@@ -17,6 +17,7 @@ namespace naru::broker {
 namespace {
 
 constexpr std::size_t topics_a_step = 10'000;
+constexpr std::size_t page_payload_bytes = std::size_t{1} << 20;
 
 struct RetainedFacts {
   Bytes topic;
@@ -24,7 +25,8 @@ struct RetainedFacts {
   std::uint8_t qos = 0;
   Bytes sender;
   WallMillis received_at = 0;
-  StoreMillis expires_at = 0;  // 0: never.
+  StoreMillis expires_at = 0;   // 0: never.
+  storage::MessageRef message;  // Only if payloads were asked for.
 };
 
 // What one shard has of a page, in order; it is complete up to `through`, or wholly when empty.
@@ -37,6 +39,7 @@ struct RetainedQuery {
   Bytes filter;
   Bytes after;
   std::size_t limit = 100;
+  bool has_payloads = false;
 };
 
 RetainedPart part_of(ShardCore& core, const RetainedQuery& query, StoreMillis now) {
@@ -45,7 +48,8 @@ RetainedPart part_of(ShardCore& core, const RetainedQuery& query, StoreMillis no
   part.through = core.lanes().retained().walk(walk, now, [&](const storage::MessageRef& message) {
     const storage::MessageView& view = message->view();
     part.messages.push_back({Bytes{view.topic}, view.payload.size(), view.qos, Bytes{view.sender},
-                             view.stamp.received_at, view.expires_at});
+                             view.stamp.received_at, view.expires_at,
+                             query.has_payloads ? message : nullptr});
     return part.messages.size() < query.limit;
   });
   return part;
@@ -67,6 +71,11 @@ RetainedPage merge(std::vector<RetainedPart> parts, std::size_t limit) {
   std::ranges::sort(page.messages, {}, &RetainedFacts::topic);
   if (!page.next.empty()) {
     std::erase_if(page.messages, [&](const RetainedFacts& each) { return each.topic > page.next; });
+  }
+  std::size_t bytes = 0;
+  for (std::size_t i = 0; i < std::min(limit, page.messages.size()); ++i) {
+    if (page.messages[i].message) bytes += page.messages[i].payload_bytes;
+    if (bytes >= page_payload_bytes) limit = i + 1;
   }
   if (page.messages.size() > limit) {
     page.messages.resize(limit);
@@ -133,6 +142,7 @@ Json retained_json(const RetainedFacts& facts, Control& control) {
   if (facts.expires_at != 0) {
     json["expires_at"] = control.wall() + (facts.expires_at - control.store_now());
   }
+  if (facts.message) add_payload(json, facts.message->view().payload);
   return json;
 }
 
@@ -146,10 +156,13 @@ Json page_json(const RetainedPage& page, Control& control) {
 
 }  // namespace
 
-// GET /v1/retained?filter=F&limit=N&after=TOPIC
+// GET /v1/retained?filter=F&limit=N&after=TOPIC&payloads=true
 Answer list_retained(Call call) {
-  const auto query = read_query(call.request.query);
+  auto query = read_query(call.request.query);
   if (!query) co_return refuse(query.error());
+  const auto has_payloads = flag_parameter(call.request.query, "payloads");
+  if (!has_payloads) co_return refuse(has_payloads.error());
+  query->has_payloads = *has_payloads;
   auto asking = ask_page(call.control, *query);
   const RetainedPage page = co_await std::move(asking);
   co_return reply(page_json(page, *call.control));

@@ -56,7 +56,11 @@ Answer get_store(Call call);
 Answer post_backup(Call call);
 
 // commands.cpp
+// Checks `wait`, and moves an Idempotency-Key into the body, since no header reaches another node.
+std::optional<HttpResponse> prepare_command(HttpRequest& request);
 Answer post_command(Call call);
+// Replaces the command in the response by its state when it has ended, or when `wait` has passed.
+Answer await_final_state(Call call, HttpResponse accepted);
 Answer list_commands(Call call);
 Answer get_command(Call call);
 Answer cancel_command(Call call);
@@ -90,6 +94,19 @@ Answer list_records(Call call);
 Answer get_record(Call call);
 Answer put_record(Call call);
 Answer delete_record(Call call);
+Answer list_record_changes(Call call);
+Answer refresh_records(Call call);
+
+// tokens.cpp
+Answer list_tokens(Call call);
+Answer create_token(Call call);
+Answer revoke_token(Call call);
+
+// publish.cpp
+Answer post_publish(Call call);
+
+// openapi.cpp
+Answer get_openapi(Call call);
 
 // configuration.cpp
 Answer reload_configuration(Call call);

@@ -122,6 +122,7 @@ Json status_json(const NodeFacts& facts, std::uint16_t shards, const ShardTally&
     Json& json = listeners.emplace_back();
     json["address"] = listener.address;
     json["port"] = listener.port;
+    if (listener.is_api) json["protocol"] = "http_api";
   }
   return status;
 }

@@ -11,9 +11,11 @@ void AccessChecks::start() {
   const auto threads = static_cast<unsigned>(std::max<std::size_t>(1, shards_.size() / 2));
   passwords_ = std::make_unique<AdmissionQueue>(
       threads, [this](const AdmissionQueue::Waiting& each) { check_password(each); });
+  key_sets_.start();
 }
 
 void AccessChecks::stop() {
+  key_sets_.stop();
   caller_.stop();
   if (passwords_) passwords_->stop();
 }

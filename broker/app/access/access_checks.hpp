@@ -10,6 +10,7 @@
 
 #include "broker/app/access/access_caller.hpp"
 #include "broker/app/access/admission_queue.hpp"
+#include "broker/app/access/key_set_fetcher.hpp"
 #include "broker/app/access/node_gate.hpp"
 #include "broker/net/shard/shards.hpp"
 
@@ -18,14 +19,21 @@ namespace naru::broker {
 class AccessChecks {
  public:
   AccessChecks(const Config& config, const Clock& clock, NodeGate& gate, const Shards& shards)
-      : config_(config), clock_(clock), gate_(gate), shards_(shards), caller_(clock) {}
+      : config_(config),
+        clock_(clock),
+        gate_(gate),
+        shards_(shards),
+        caller_(clock),
+        key_sets_(clock, gate, shards) {}
 
-  // Starts the threads that hash passwords. REQUIRES: the shards exist.
+  // Starts the threads that hash passwords, and fetches the key sets.
+  // REQUIRES: the shards exist.
   void start();
   // Fails the pending requests and joins the threads.
   void stop();
   // Empties the cache of the services' answers.
   void forget_answers() { caller_.forget(); }
+  KeySetFetcher& key_sets() { return key_sets_; }
 
   void authenticate(std::uint16_t shard, Application application);
   void authorize(std::uint16_t shard, const RightQuestion& question);
@@ -42,6 +50,7 @@ class AccessChecks {
   const Shards& shards_;
   std::unique_ptr<AdmissionQueue> passwords_;
   AccessCaller caller_;
+  KeySetFetcher key_sets_;
 };
 
 }  // namespace naru::broker

@@ -284,15 +284,16 @@ Result<std::vector<OpenListener>> open_listeners(const Config& config, std::uint
   const Bytes tickets = ticket_secret_of(config);
   for (const ListenerConfig& listener : config.listeners) {
     const std::size_t first = all.size();
+    const std::uint16_t sockets = listener.is_api() ? 1 : shards;
     if (listener.is_unix) {
-      auto open = open_path(listener, shards);
+      auto open = open_path(listener, sockets);
       if (!open) return open.error();
       all.push_back(std::move(*open));
     } else {
       // `listener auto` for both loopback addresses: the second takes the port of the first.
       std::uint16_t port = listener.port;
       if (port == 0 && listener.optional && !all.empty()) port = all.back().port;
-      const auto opened = open_addresses(listener, shards, port, all);
+      const auto opened = open_addresses(listener, sockets, port, all);
       if (!opened) return opened.error();
     }
     const auto shared = std::make_shared<Listener>();
@@ -309,7 +310,10 @@ Result<std::vector<OpenListener>> open_listeners(const Config& config, std::uint
     shared->proxy_version = listener.proxy_version;
     shared->websockets = listener.protocol == ListenerProtocol::websockets;
     shared->websocket_origins = listener.websockets_origin;
-    for (std::size_t i = first; i < all.size(); ++i) all[i].listener = shared;
+    for (std::size_t i = first; i < all.size(); ++i) {
+      all[i].listener = shared;
+      all[i].is_api = listener.is_api();
+    }
   }
   if (all.empty()) return Error{Errc::invalid, "no listener could be opened"};
   return all;

@@ -85,19 +85,52 @@ Result<void> NodeGate::load(const Config& config) {
                       &rights = acl_file_of(config, listener);
     made->push_back({allows_anonymous(config, listener),
                      passwords.get(users, title("password_file", users)),
-                     {{access.jwt_issuer, access.jwt_audience, access.jwt_username_claim},
+                     {{access.jwt_issuer, access.jwt_audience, access.jwt_username_claim,
+                       access.jwt_role_claim},
                       secrets.get(secret, title("jwt_secret_file", secret)),
                       publics.get(keys, title("jwt_key_file", keys))},
                      {access.auth_http_url, access.acl_http_url, access.auth_http_timeout,
                       access.auth_http_cache},
                      acls.get(rights, title("acl_file", rights)),
                      {from_of(listener.clientid_from), config.clientid_prefixes},
-                     listener.use_identity_as_username || listener.use_subject_as_username});
+                     listener.use_identity_as_username || listener.use_subject_as_username,
+                     !listener.is_api(),
+                     access.jwt_jwks_url,
+                     access.jwt_jwks_refresh});
   }
   if (!faults.empty()) return Error{Errc::invalid, faults};
   const std::lock_guard lock{mutex_};
-  doors_ = std::move(made);
+  install(std::move(made));
   return {};
+}
+
+void NodeGate::install(std::shared_ptr<Doors> doors) {
+  auto known = std::exchange(key_sets_, {});
+  for (Door& each : *doors) {
+    if (each.key_set_url.empty()) continue;
+    each.tokens.use_key_set(key_sets_[each.key_set_url] = known[each.key_set_url]);
+  }
+  doors_ = std::move(doors);
+}
+
+std::map<std::string, Millis> NodeGate::key_set_urls() const {
+  std::map<std::string, Millis> urls;
+  const auto all = doors();
+  for (const Door& each : *all) {
+    if (each.key_set_url.empty()) continue;
+    Millis& interval = urls.try_emplace(each.key_set_url, Millis::max()).first->second;
+    interval = std::min(interval, each.key_set_refresh);
+  }
+  return urls;
+}
+
+bool NodeGate::use_key_set(const std::string& url, TokenKeys keys) {
+  const std::lock_guard lock{mutex_};
+  std::shared_ptr<const TokenKeys>& current = key_sets_[url];
+  const bool withdraws = current && !keys.has_all_of(*current);
+  current = std::make_shared<const TokenKeys>(std::move(keys));
+  install(std::make_shared<Doors>(*doors_));
+  return withdraws;
 }
 
 std::shared_ptr<const NodeGate::Doors> NodeGate::doors() const {
@@ -119,14 +152,15 @@ Admission NodeGate::admit(const Applicant& applicant) const {
   return judge(to, applicant);
 }
 
-Admission NodeGate::judge(const Door& to, const Applicant& applicant) {
+Admission NodeGate::judge(const Door& to, const Applicant& applicant) const {
   const Verdict anonymous = to.anonymous ? Verdict::admitted : Verdict::refused;
   if (to.tokens.is_on() && looks_like_token(applicant.password)) {
     TokenCheck::Verdict verdict =
         to.tokens.judge(applicant.password, applicant.user, applicant.now);
+    if (verdict.is_key_unknown) note_unknown_key();
     return {verdict.why == nullptr ? Verdict::admitted : Verdict::refused,
             verdict.why == nullptr ? "" : verdict.why,
-            false,
+            verdict.lacks_keys,
             verdict.proof,
             std::move(verdict.user),
             verdict.ends_at,
@@ -211,6 +245,7 @@ bool NodeGate::Door::may_know(BytesView user) const {
 
 bool NodeGate::admits_late(Late what, const AclSubject& subject, BytesView topic) const {
   return std::ranges::any_of(*doors(), [&](const Door& to) {
+    if (!to.is_mqtt) return false;
     if (what == Late::delayed && !to.may_know(subject.user)) return false;
     return !to.acl || to.acl->could_grant(subject, Access::write, topic);
   });

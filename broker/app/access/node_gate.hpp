@@ -7,6 +7,8 @@
 // Owned by Node. Bounded by: the sizes of the files (limits.hpp), twice at a reload.
 #pragma once
 
+#include <atomic>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <vector>
@@ -33,6 +35,15 @@ class NodeGate final : public Gate {
   // On an error its text names every wrong line of every file, and the old tables stay.
   Result<void> load(const Config& config);
 
+  // Returns each jwt_jwks_url with its refresh interval.
+  std::map<std::string, Millis> key_set_urls() const;
+  // Returns true if a key has been withdrawn. Any thread.
+  bool use_key_set(const std::string& url, TokenKeys keys);
+  void note_unknown_key() const { has_seen_unknown_key_ = true; }
+  // Returns true if a token with an unknown key has come since the last call.
+  bool take_unknown_key() { return has_seen_unknown_key_.exchange(false); }
+  TokenCheck token_check(ListenerNumber listener) const { return door(listener).tokens; }
+
   Admission admit(const Applicant& applicant) const override;
   // The answer to `later`: takes as long as it takes.
   Admission admit_slowly(const Applicant& applicant) const {
@@ -57,6 +68,9 @@ class NodeGate final : public Gate {
     std::shared_ptr<const Acl> acl;
     ClientIdRule client_ids;
     bool certificates = false;  // Name the users.
+    bool is_mqtt = true;
+    std::string key_set_url{};
+    Millis key_set_refresh{0};
 
     bool may_know(BytesView user) const;  // As far as our files tell.
     bool is_asked_about(BytesView user) const;
@@ -66,11 +80,14 @@ class NodeGate final : public Gate {
 
   std::shared_ptr<const Doors> doors() const;
   Door door(ListenerNumber listener) const;
-  static Admission judge(const Door& to, const Applicant& applicant);
+  Admission judge(const Door& to, const Applicant& applicant) const;
+  void install(std::shared_ptr<Doors> doors);  // REQUIRES: mutex_ is held.
 
   Bytes secret_;  // Makes up accounts of unknown users.
   mutable std::mutex mutex_;
   std::shared_ptr<const Doors> doors_ = std::make_shared<Doors>();
+  std::map<std::string, std::shared_ptr<const TokenKeys>> key_sets_;  // By URL.
+  mutable std::atomic<bool> has_seen_unknown_key_{false};
 };
 
 }  // namespace naru::broker

@@ -1,31 +1,44 @@
 // broker/app/node/api_endpoint.hpp
 //
-// ApiEndpoint is the node's /v1 server, which runs on shard 0.
+// ApiEndpoint serves the node's /v1 API on shard 0: on its Unix socket, on each `http_api`
+// listener, and to the other nodes.
 //
-// Owned by Node, which creates the server last at the start.
+// Owned by Node, which starts it last. Shard 0 must end before close().
 #pragma once
 
 #include <atomic>
 #include <functional>
 #include <memory>
-#include <utility>
 
+#include "broker/api/access/audit_log.hpp"
+#include "broker/api/records/record_mirror.hpp"
+#include "broker/app/access/listeners.hpp"
+#include "broker/app/access/node_gate.hpp"
 #include "broker/http/http_server.hpp"
 #include "broker/net/shard/shards.hpp"
 
 namespace naru::broker {
 
-struct ApiEndpoint {
-  // Answers a request that did not come through the socket. Any thread; `done` runs on shard 0.
-  // REQUIRES: is_open.
-  void answer(const Shards& shards, HttpRequest request, std::function<void(HttpResponse)> done) {
-    shards[0]->post([this, request = std::move(request), done = std::move(done)](ShardCore&) {
-      server->answer(request, done);
-    });
-  }
+class ApiEndpoint {
+ public:
+  // Takes over the sockets of the `http_api` listeners. Called on the main thread.
+  Result<void> start(const Config& config, const std::vector<OpenListener>& listeners,
+                     const NodeGate& gate, Shard& first, Control& control);
+  // Called on shard 0. Each connection closes after its current response.
+  void stop();
+  void close() { servers_.clear(); }
 
-  std::unique_ptr<HttpServer> server;
-  std::atomic<bool> is_open{false};  // Set once the listeners and the server have started.
+  bool is_open() const { return is_open_; }  // Any thread.
+  // Answers a request that came through no socket. Any thread; `done` runs on shard 0.
+  // REQUIRES: is_open().
+  void answer(HttpRequest request, std::function<void(HttpResponse)> done);
+
+ private:
+  Shard* first_ = nullptr;
+  std::unique_ptr<RecordMirror> mirror_;
+  std::unique_ptr<AuditLog> audit_;
+  std::vector<std::unique_ptr<HttpServer>> servers_;  // The first has the Unix socket.
+  std::atomic<bool> is_open_{false};
 };
 
 }  // namespace naru::broker

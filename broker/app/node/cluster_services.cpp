@@ -53,7 +53,7 @@ void ClusterServices::answer_passed(passed::Request request,
                   done = std::move(done)](HttpResponse response) {
     done(response_for_peer(number, self, std::move(response)));
   };
-  if (!api_.is_open) {
+  if (!api_.is_open()) {
     return respond(refuse(503,
                           "the node that owns this resource is starting; "
                           "try again in a moment"));
@@ -63,7 +63,7 @@ void ClusterServices::answer_passed(passed::Request request,
   local.target = std::move(request.target);
   local.body = std::move(request.body);
   local.passed_on = true;
-  api_.answer(shards_, std::move(local), std::move(respond));
+  api_.answer(std::move(local), std::move(respond));
 }
 
 cluster::Health ClusterServices::health() {

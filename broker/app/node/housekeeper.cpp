@@ -71,6 +71,7 @@ void Housekeeper::do_round(std::uint64_t round) {
     post_to_all(shards_, [tables = rules_.tables()](ShardCore& core) { core.use_tables(tables); });
   }
   resources_.check_disk();
+  key_sets_.tick();
   if (!config_.cluster.name.empty() && round % rule_sync_rounds == 1) {
     boost::asio::co_spawn(shards_[0]->context(), follow_rules(&control_), boost::asio::detached);
   }

@@ -1,7 +1,8 @@
 // broker/app/node/housekeeper.hpp
 //
 // Housekeeper is the thread that does a node's periodic work: it checks memory and disk space,
-// stores the time, applies stream retention, refreshes lookup tables and trims the journal.
+// stores the time, applies stream retention, refreshes lookup tables and JWT keys, and trims
+// the journal.
 //
 // Owned by Node, which starts it last and stops it first.
 #pragma once
@@ -11,6 +12,7 @@
 #include <thread>
 
 #include "broker/api/query/control.hpp"
+#include "broker/app/access/key_set_fetcher.hpp"
 #include "broker/app/node/cluster_membership.hpp"
 #include "broker/app/node/node_clock.hpp"
 #include "broker/app/node/resource_watch.hpp"
@@ -23,7 +25,7 @@ class Housekeeper {
  public:
   Housekeeper(const Config& config, const NodeClock& clock, NodeStore& store, const Shards& shards,
               RuleBook& rules, ResourceWatch& resources, Control& control,
-              const ClusterMembership& membership)
+              const ClusterMembership& membership, KeySetFetcher& key_sets)
       : config_(config),
         clock_(clock),
         store_(store),
@@ -32,6 +34,7 @@ class Housekeeper {
         resources_(resources),
         control_(control),
         membership_(membership),
+        key_sets_(key_sets),
         journal_(clock.system(), store, shards) {}
 
   void start();
@@ -52,6 +55,7 @@ class Housekeeper {
   ResourceWatch& resources_;
   Control& control_;
   const ClusterMembership& membership_;
+  KeySetFetcher& key_sets_;
   JournalKeeper journal_;
   std::mutex mutex_;
   std::condition_variable stop_signal_;

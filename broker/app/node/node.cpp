@@ -6,7 +6,6 @@
 #include <random>
 
 #include "broker/api/metrics/sys_topics.hpp"
-#include "broker/api/v1/api.hpp"
 #include "broker/app/store/stream_keeper.hpp"
 #include "broker/session/context/bridge_lock_id.hpp"
 #include "broker/session/state/recovery.hpp"
@@ -294,7 +293,7 @@ Result<void> Node::start_pipeline() {
       config_, store_.node.node, [this] { return clock_.store_now(); },
       [this] { return membership_.replication && membership_.replication->is_isolated(); },
       [this](HttpRequest request, std::function<void(HttpResponse)> done) {
-        api_.answer(shards_, std::move(request), std::move(done));
+        api_.answer(std::move(request), std::move(done));
       });
   return {};
 }
@@ -304,7 +303,7 @@ Result<void> Node::start_listeners() {
   if (!opened) return opened.error();
   listeners_ = std::move(*opened);
   for (const OpenListener& each : listeners_) {
-    for (std::size_t shard = 0; shard < shards_.size(); ++shard) {
+    for (std::size_t shard = 0; shard < shards_.size() && !each.is_api; ++shard) {
       const int fd = each.sockets[shard];
       Shard* const edge = shards_[shard].get();
       edge->post([edge, fd, to = each.listener](ShardCore&) { edge->listen(fd, *to); });
@@ -312,11 +311,9 @@ Result<void> Node::start_listeners() {
     log(Severity::notice, "listening", {{"address", each.address}, {"port", each.port}});
   }
   asio::io_context& first = shards_[0]->context();
-  api_.server = std::make_unique<HttpServer>(first, config_.api_socket, make_api(control_));
-  const auto serving = api_.server->start();
+  const auto serving = api_.start(config_, listeners_, gate_, *shards_[0], control_);
   if (!serving) return serving;
   if (config_.sys_interval != 0) start_sys_topics(first, &control_, Seconds{config_.sys_interval});
-  api_.is_open = true;
   if (!config_.port_file.empty()) return write_port_file(config_.port_file, listeners_);
   return {};
 }
@@ -341,9 +338,9 @@ void Node::stop() {
   if (std::exchange(is_stopped_, true)) return;
   housekeeper_.stop();
   sources_.stop();
-  if (api_.server) {
-    ask(*shards_[0], [server = api_.server.get()] {
-      server->stop();
+  if (!shards_.empty()) {
+    ask(*shards_[0], [this] {
+      api_.stop();
       return true;
     });
   }
@@ -358,7 +355,7 @@ void Node::stop() {
   if (threads_.reader) threads_.reader->join();
   if (threads_.copier) threads_.copier->join();
   for (const auto& shard : shards_) shard->join();
-  api_.server.reset();
+  api_.close();
   if (store_.kv && threads_.committer) store_stop(is_clean);
   // Shard 0 goes last: unfinished work of the others holds coroutines that end in its context.
   while (!shards_.empty()) shards_.pop_back();

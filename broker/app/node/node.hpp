@@ -80,8 +80,8 @@ class Node {
                      listeners_, routes_, rules_, bridges_, sinks_,     sources_};
   Reloader reloader_;
   NodeControl control_{status_, shards_, rules_, sinks_, reloader_};
-  Housekeeper housekeeper_{config_, clock_,     store_,   shards_,
-                           rules_,  resources_, control_, membership_};
+  Housekeeper housekeeper_{config_,    clock_,   store_,      shards_,           rules_,
+                           resources_, control_, membership_, access_.key_sets()};
   Pulse pulse_;
   bool is_stopped_ = false;
 };

@@ -71,7 +71,8 @@ NodeFacts NodeStatus::gather() const {
   facts.sinks = sinks.facts();
   facts.sources = sources.facts();
   facts.bridges = gather_bridges(*this);
-  for (const OpenListener& each : listeners) facts.listeners.push_back({each.address, each.port});
+  for (const OpenListener& each : listeners)
+    facts.listeners.push_back({each.address, each.port, each.is_api});
   for (const StreamConfig& each : config.streams) {
     facts.streams.push_back({each.name, static_cast<std::uint64_t>(each.retention.count() / 1000),
                              each.retention_bytes});

@@ -1,7 +1,6 @@
 #include "broker/app/pipeline/sources.hpp"
 
 #include <algorithm>
-#include <cstdio>
 #include <random>
 #include <utility>
 
@@ -42,17 +41,6 @@ Route route_of(const SourceRun& run) {
   route.place = 0xffff;
   route.owner = reinterpret_cast<std::uintptr_t>(&run);
   return route;
-}
-
-std::string escaped(BytesView text) {
-  std::string out;
-  for (const char c : text) {
-    char byte[4];
-    std::snprintf(byte, sizeof byte, "%%%02X",
-                  static_cast<unsigned>(static_cast<unsigned char>(c)));
-    out += byte;
-  }
-  return out;
 }
 
 // The command as the control interface takes it: known again when it comes twice, and no longer of
@@ -168,7 +156,7 @@ void Sources::command(const SourceRecord& record, Told then) {
   Bytes fault;
   HttpRequest request;
   request.method = "POST";
-  request.target = "/v1/devices/" + escaped(record.key) + "/commands";
+  request.target = write_path({"v1", "devices", record.key, "commands"});
   request.body = body_of(record, wall(), fault);
   if (record.key.empty()) fault = "its key names no device";
   if (!fault.empty()) return then(SourceAnswer::refused, fault);

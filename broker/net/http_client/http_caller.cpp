@@ -38,10 +38,12 @@ struct HttpCaller::Call {
     headers = curl_slist_append(headers, "Expect:");  // No "100 Continue" for a few bytes.
     curl_easy_setopt(easy, CURLOPT_URL, question.url.c_str());
     curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
-    curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE,
-                     static_cast<curl_off_t>(question.body.size()));
-    curl_easy_setopt(easy, CURLOPT_POSTFIELDS, question.body.c_str());
-    curl_easy_setopt(easy, CURLOPT_HTTPHEADER, headers);
+    if (!question.body.empty()) {
+      curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE,
+                       static_cast<curl_off_t>(question.body.size()));
+      curl_easy_setopt(easy, CURLOPT_POSTFIELDS, question.body.c_str());
+      curl_easy_setopt(easy, CURLOPT_HTTPHEADER, headers);
+    }
     curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, &append_body);
     curl_easy_setopt(easy, CURLOPT_WRITEDATA, &received);
     curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, static_cast<long>(question.timeout.count()));

@@ -31,7 +31,7 @@ struct HttpAnswer {
 
 struct HttpQuestion {
   std::string url;
-  std::string body;   // JSON, sent by POST.
+  std::string body;   // JSON, sent by POST. Without one the request is a GET.
   Millis timeout{0};  // From when it is sent; it waits for its turn ten times as long at most.
   std::function<void(HttpAnswer)> done;
   std::string client{};     // Whose turn it takes.

@@ -8,6 +8,7 @@
 #include "broker/session/leader/record_set.hpp"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "broker/connector/sink_feed.hpp"
@@ -116,6 +117,31 @@ std::vector<RecordSet::Entry> RecordSet::list(BytesView kind, BytesView after, s
   std::vector<Entry> entries;
   for (auto at = found.begin(); at != end; ++at) entries.push_back(entry_of(at->first, at->second));
   return entries;
+}
+
+std::optional<RecordSet::OwnChanges> RecordSet::own_changes(std::uint64_t since,
+                                                            std::size_t limit) {
+  if (!context_.decides(cluster::lane_of(key))) return std::nullopt;
+  const LaneState& lane = context_.led(cluster::lane_of(key));
+  OwnChanges changes;
+  if (const Bytes* const totals = lane.consumer(key, totals_row())) {
+    changes.newest = ByteReader{*totals}.u64();
+  }
+  if (changes.newest == since) return changes;
+  const Bytes all = name_in(key, totals_row()), own = all + Bytes{own_kind_mark};
+  std::vector<std::tuple<std::uint64_t, BytesView, const Bytes*>> found;
+  for (const auto& [row, stored] : lane.consumers()) {
+    if (!row.starts_with(own)) continue;
+    ++changes.count;
+    const std::uint64_t version = ByteReader{stored}.u64();
+    if (version > since) found.emplace_back(version, BytesView{row}.substr(all.size()), &stored);
+  }
+  const auto end = found.begin() + static_cast<std::ptrdiff_t>(std::min(limit, found.size()));
+  std::partial_sort(found.begin(), end, found.end());
+  for (auto at = found.begin(); at != end; ++at) {
+    changes.entries.push_back(entry_of(std::get<1>(*at), std::get<2>(*at)));
+  }
+  return changes;
 }
 
 }  // namespace naru::broker

@@ -22,6 +22,8 @@ class RecordSet {
  public:
   static constexpr BytesView key = "$records";  // Its lane is the lane of this key.
   static constexpr std::size_t capacity = 100'000;
+  // Starts the kinds that the broker itself reads. The public routes reject such a kind.
+  static constexpr BytesView own_kind_mark = "$";
 
   struct Entry {
     Bytes name;
@@ -45,6 +47,12 @@ class RecordSet {
     std::uint64_t version = 0;  // Of the change, or else of the record.
   };
 
+  struct OwnChanges {
+    std::uint64_t newest = 0;    // The version of the last change of any record.
+    std::size_t count = 0;       // Of all own records. Not set if nothing has changed.
+    std::vector<Entry> entries;  // Named KIND/NAME, oldest change first.
+  };
+
   explicit RecordSet(LaneContext& context) : context_(context) {}
 
   // Each call completes `request` later. The returned value is valid only if that succeeds.
@@ -53,6 +61,11 @@ class RecordSet {
   // Returns up to `limit` records whose names follow `after`, in order.
   std::vector<Entry> list(BytesView kind, BytesView after, std::size_t limit,
                           std::uint64_t request);
+
+  // Returns up to `limit` of the broker's own records that were written after version `since`, or
+  // nothing if this shard does not lead the lane. It commits nothing, so a leader that has just
+  // been deposed returns an earlier state.
+  std::optional<OwnChanges> own_changes(std::uint64_t since, std::size_t limit);
 
  private:
   // Returns null, and fails the request, if this shard does not lead the lane.

@@ -360,7 +360,11 @@ Redriven Publisher::redrive(const std::vector<DeadLetter>& letters, const Waiter
       ++done.left_out;
     }
   }
-  if (appends.empty()) return done;
+  if (!appends.empty()) append(std::move(appends), waiter);
+  return done;
+}
+
+void Publisher::append(std::vector<hop::StreamAppend> appends, const Waiter& waiter) {
   Open open;
   open.waiter = waiter;
   const ReplyTo reply{settings_.place(), base_ + open_.size(), {}, 0};
@@ -385,7 +389,6 @@ Redriven Publisher::redrive(const std::vector<DeadLetter>& letters, const Waiter
     output_.hops[place].emplace_back(std::move(append));
   }
   open_.push_back(std::move(open));
-  return done;
 }
 
 Publisher::Open* Publisher::find_open(std::uint64_t number) {

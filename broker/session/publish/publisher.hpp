@@ -78,6 +78,9 @@ class Publisher {
   // Puts dead letters through their rules, as those are now. The waiter hears when all are stored
   // that are to be; where none is, never.
   Redriven redrive(const std::vector<DeadLetter>& letters, const Waiter& waiter);
+  // Appends records to streams without a rule. The waiter is completed when all are stored.
+  // REQUIRES: there is at least one.
+  void append(std::vector<hop::StreamAppend> appends, const Waiter& waiter);
   const RuleEngine& rules() const { return rules_; }
 
   void on(const hop::Committed& committed, LiveSink& live);

@@ -45,7 +45,7 @@ TEST_CASE("Each line of the contract has its route", "[http]") {
       {"GET", {"v1", "streams", "s", "consumers"}, list_consumers},
       {"PUT", {"v1", "streams", "s", "consumers", "c"}, put_consumer},
   }));
-  CHECK(choose_route(row.method, row.path).route == row.route);
+  CHECK(choose_route(row.method, row.path).row->route == row.route);
 }
 
 TEST_CASE("A wrong method is told which ones there are", "[http]") {
@@ -65,7 +65,7 @@ TEST_CASE("An unknown path has no route", "[http]") {
       {"v1", "devices", "d", "commands", "7", "8"},
   }));
   const RouteChoice choice = choose_route("GET", path);
-  CHECK(choice.route == nullptr);
+  CHECK(choice.row == nullptr);
   CHECK(choice.allow.empty());
 }
 

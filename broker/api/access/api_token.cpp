@@ -1,0 +1,110 @@
+// broker/api/access/api_token.cpp
+#include "broker/api/access/api_token.hpp"
+
+#include <algorithm>
+
+#include <nlohmann/json.hpp>
+
+#include "broker/auth/digest.hpp"
+#include "broker/http/json_fields.hpp"
+#include "broker/mqtt/topics.hpp"
+#include "storage/base/base64.hpp"
+
+namespace naru::broker {
+namespace {
+
+constexpr std::size_t token_name_bytes = 64, device_pattern_bytes = 256, token_random_bytes = 32;
+constexpr std::uint64_t token_lifetime_max_s = 3'660ULL * 24 * 3600;
+
+bool is_token_name(BytesView name) {
+  const auto is_alphanumeric = [](char each) {
+    return (each >= 'a' && each <= 'z') || (each >= 'A' && each <= 'Z') ||
+           (each >= '0' && each <= '9');
+  };
+  const auto is_allowed = [&](char each) {
+    return is_alphanumeric(each) || BytesView{"._-@"}.find(each) != BytesView::npos;
+  };
+  return !name.empty() && name.size() <= token_name_bytes && is_alphanumeric(name.front()) &&
+         std::ranges::all_of(name, is_allowed);
+}
+
+}  // namespace
+
+Result<ApiToken> parse_token_request(BytesView body, WallMillis now) {
+  JsonFields fields{body, "name role devices expires_s", R"({"name":"backend","role":"viewer"})"};
+  ApiToken token;
+  token.name = fields.text("name").value_or("");
+  fields.require(is_token_name(token.name),
+                 "name must be 1 to 64 letters, digits and characters of '._-@', and start with a "
+                 "letter or digit");
+  token.role = parse_role(fields.text("role").value_or("")).value_or(Role::none);
+  fields.require(token.role != Role::none, "role must be viewer, commander, operator or admin");
+  if (auto devices = fields.text("devices")) {
+    fields.require(is_device_pattern(*devices),
+                   "devices must be a pattern of 1 to 256 bytes without '/', '+' and '#', such as "
+                   "'car-*'");
+    token.devices = std::move(*devices);
+  }
+  token.created_at = now;
+  if (const auto seconds = fields.number("expires_s", 1, token_lifetime_max_s)) {
+    token.expires_at = now + *seconds * 1000;
+  }
+  if (const auto& error = fields.error()) return *error;
+  return token;
+}
+
+Bytes new_token_secret() {
+  return Bytes{token_prefix} + encode_base64url(random_bytes(token_random_bytes));
+}
+
+Json token_json(const ApiToken& token) {
+  return {{"name", token.name},
+          {"role", name_of(token.role)},
+          {"devices", token.devices.empty() ? Json{} : Json(token.devices)},
+          {"created_at", token.created_at},
+          {"expires_at", token.expires_at == 0 ? Json{} : Json(token.expires_at)}};
+}
+
+Bytes encode_token_record(const ApiToken& token) {
+  Json record = token_json(token);
+  record.erase("name");
+  record["sha256"] = encode_base64(token.digest);
+  return dump(record);
+}
+
+// An unknown field may be a restriction that a later release has added.
+std::optional<ApiToken> decode_token_record(BytesView name, BytesView value) {
+  constexpr WallMillis latest = ~WallMillis{0};
+  JsonFields fields{value, "role devices created_at expires_at sha256", {}};
+  ApiToken token{Bytes{name},
+                 parse_role(fields.text("role").value_or("")).value_or(Role::none),
+                 fields.text("devices").value_or(""),
+                 fields.number("created_at", 0, latest).value_or(0),
+                 fields.number("expires_at", 1, latest).value_or(0),
+                 decode_base64(fields.text("sha256").value_or("")).value_or("")};
+  const bool is_whole = token.role != Role::none && token.digest.size() == sha256_bytes;
+  return is_whole && !fields.error() ? std::optional{std::move(token)} : std::nullopt;
+}
+
+bool is_device_pattern(BytesView pattern) {
+  return !pattern.empty() && pattern.size() <= device_pattern_bytes && mqtt::valid_utf8(pattern) &&
+         pattern.find_first_of("/+#") == BytesView::npos;
+}
+
+bool matches_device(BytesView pattern, BytesView device) {
+  const std::size_t first = pattern.find('*');
+  if (first == BytesView::npos) return pattern == device;
+  if (!device.starts_with(pattern.substr(0, first))) return false;
+  device.remove_prefix(first);
+  pattern.remove_prefix(first + 1);
+  // The earliest match of each inner part leaves the most for the parts after it.
+  for (std::size_t star = pattern.find('*'); star != BytesView::npos; star = pattern.find('*')) {
+    const std::size_t found = device.find(pattern.substr(0, star));
+    if (found == BytesView::npos) return false;
+    device.remove_prefix(found + star);
+    pattern.remove_prefix(star + 1);
+  }
+  return device.ends_with(pattern);
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,46 @@
+// broker/api/access/api_token.hpp
+//
+// API tokens: the request that creates one, its record, and its device pattern.
+//
+// A token is "naru_" and 256 random bits. Only its SHA-256 is stored. A slow hash would add
+// nothing, because no one can guess that many bits. The record is JSON:
+//
+//   {"role": "viewer", "devices": null, "created_at": 1, "expires_at": null, "sha256": "BASE64"}
+//
+// No IO. Any thread.
+#pragma once
+
+#include "broker/api/access/role.hpp"
+#include "broker/http/json_text.hpp"
+#include "storage/base/clock.hpp"
+#include "storage/base/result.hpp"
+
+namespace naru::broker {
+
+inline constexpr BytesView token_kind = "$token";  // In the record set.
+inline constexpr BytesView token_prefix = "naru_";
+
+struct ApiToken {
+  Bytes name;
+  Role role = Role::none;
+  Bytes devices;  // A pattern; empty if the token is not limited to devices.
+  WallMillis created_at = 0;
+  WallMillis expires_at = 0;  // 0 if it does not expire.
+  Bytes digest;               // SHA-256 of the secret.
+};
+
+// Reads the body of POST /v1/tokens. The result has no digest yet.
+Result<ApiToken> parse_token_request(BytesView body, WallMillis now);
+Bytes new_token_secret();
+
+Bytes encode_token_record(const ApiToken& token);
+// Returns nothing for a record that this release does not understand. It then admits no client.
+std::optional<ApiToken> decode_token_record(BytesView name, BytesView value);
+// Returns the public fields.
+Json token_json(const ApiToken& token);
+
+bool is_device_pattern(BytesView pattern);
+// `*` matches any number of characters, and every other character matches itself.
+bool matches_device(BytesView pattern, BytesView device);
+
+}  // namespace naru::broker

@@ -1,0 +1,89 @@
+// broker/api/access/audit_log.cpp
+#include "broker/api/access/audit_log.hpp"
+
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/this_coro.hpp>
+#include <nlohmann/json.hpp>
+
+#include "broker/api/query/control.hpp"
+#include "broker/http/no_throw.hpp"
+#include "broker/session/shard_core.hpp"
+#include "cluster/lanes/lane_id.hpp"
+#include "storage/base/log.hpp"
+
+namespace naru::broker {
+namespace {
+
+constexpr std::size_t audited_body_bytes = 1'024;
+constexpr Seconds audit_timeout{1};
+
+struct PendingAudit {
+  boost::asio::steady_timer timer;
+  bool is_stored = false;
+};
+
+awaitable<bool> append_audit_record(Control* control, Bytes stream, Bytes caller, Bytes record) {
+  const std::uint16_t shard = control->shard_of(caller);
+  std::function<bool(ShardCore&, std::uint64_t)> append =
+      [stream = std::move(stream), caller = std::move(caller), record = std::move(record),
+       now = control->wall()](ShardCore& core, std::uint64_t request) {
+        storage::MessageView view;
+        view.origin = core.publisher().next_origin();
+        view.stamp.received_at = now;
+        view.qos = 1;
+        view.topic = "$events/audit";
+        view.payload = record;
+        std::vector<hop::StreamAppend> appends(1);
+        appends[0].lane = cluster::lane_of(caller);
+        appends[0].stream = stream;
+        appends[0].key = caller;
+        appends[0].message = Carried{storage::Message::make(view)};
+        core.publisher().append(std::move(appends), {Waiter::Kind::request, request, 0});
+        return true;
+      };
+  return control->commit(shard, std::move(append));
+}
+
+}  // namespace
+
+std::optional<Json> AuditLog::begin(const HttpRequest& request, BytesView operation,
+                                    bool shows_body) const {
+  if (stream_.empty() || request.caller.empty() || request.method == "GET") return std::nullopt;
+  Json record{{"at", control_.wall()},           {"caller", request.caller},
+              {"address", request.peer.address}, {"operation", operation},
+              {"method", request.method},        {"target", request.target}};
+  if (shows_body && request.body.size() <= audited_body_bytes) {
+    if (auto body = parse_json(request.body)) record["body"] = std::move(*body);
+  }
+  return record;
+}
+
+awaitable<void> AuditLog::finish(Json record, const HttpResponse* response) {
+  if (response->status >= 400 && response->status < 500) co_return;
+  record["status"] = response->status;
+  // The broker chooses the id of a command that was sent without one.
+  if (response->status == 201) {
+    const auto created = parse_json(response->body);
+    if (created && created->contains("id")) record["id"] = created->at("id");
+  }
+  const Bytes text = dump(record);
+  const auto executor = co_await boost::asio::this_coro::executor;
+  const auto pending =
+      std::make_shared<PendingAudit>(PendingAudit{boost::asio::steady_timer{executor}});
+  pending->timer.expires_after(audit_timeout);
+  auto on_commit = [weak = std::weak_ptr{pending}](const std::exception_ptr&, bool is_stored) {
+    const auto waiting = weak.lock();
+    if (!waiting) return;
+    waiting->is_stored = is_stored;
+    waiting->timer.expires_after(Seconds{0});
+  };
+  boost::asio::co_spawn(
+      executor, append_audit_record(&control_, stream_, record.at("caller").get<Bytes>(), text),
+      std::move(on_commit));
+  auto woken = co_await pending->timer.async_wait(no_throw);
+  static_cast<void>(woken);
+  if (!pending->is_stored) log(Severity::warning, "audit_not_stored", {{"record", text}});
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,58 @@
+// broker/api/access/authenticator.hpp
+//
+// Authenticator finds the principal of a bearer credential, which is an API token or a JWT.
+//
+// Used on shard 0. Owned by a listener's ApiGuard; the mirror must outlive it. Bounded by the
+// tokens in the record set, and by a cache of 2,048 JWTs.
+#pragma once
+
+#include "broker/api/access/api_token.hpp"
+#include "broker/api/records/record_mirror.hpp"
+#include "broker/auth/token_check.hpp"
+#include "storage/base/recent_map.hpp"
+
+namespace naru::broker {
+
+struct Principal {
+  Bytes name;  // "token:NAME" or "jwt:SUBJECT".
+  Role role = Role::none;
+  Bytes devices;          // As ApiToken::devices.
+  bool is_stale = false;  // Set if this node may have missed the token's revocation.
+};
+
+class Authenticator {
+ public:
+  struct JwtSource {
+    std::function<TokenCheck()> check;     // With the keys that are in force.
+    std::function<void()> on_unknown_key;  // The issuer may have added a key.
+  };
+
+  Authenticator(const RecordMirror& mirror, JwtSource jwt)
+      : mirror_(mirror), jwt_(std::move(jwt)) {}
+
+  // Errc::refused: the credential is wrong. Errc::unavailable: it cannot be checked now.
+  // Unless `may_verify` is set, no signature is verified, and only a JWT in the cache is accepted.
+  Result<Principal> authenticate(BytesView credential, WallMillis now, bool may_verify);
+
+ private:
+  struct VerifiedJwt {
+    Principal principal;
+    WallMillis expires_at = 0;
+    std::uint64_t proof = 0;
+    Bytes role_claim;
+  };
+
+  Result<Principal> check_token(BytesView secret, WallMillis now);
+  Result<Principal> check_jwt(BytesView token, WallMillis now, bool may_verify);
+
+  const RecordMirror& mirror_;
+  JwtSource jwt_;
+  std::shared_ptr<const RecordMirror::Records> indexed_;  // What `tokens_` was made from.
+  std::map<Bytes, ApiToken> tokens_;                      // By digest.
+  RecentMap<Bytes, VerifiedJwt> verified_{1'024};         // By digest.
+};
+
+// Reads the role and the device pattern from the verified claims of a JWT.
+Result<Principal> principal_of_claims(BytesView claims, BytesView user, const Bytes& role_claim);
+
+}  // namespace naru::broker

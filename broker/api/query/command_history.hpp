@@ -1,0 +1,32 @@
+// broker/api/query/command_history.hpp
+//
+// Selects a page of one device's commands, oldest first.
+//
+// No IO. Used on the shard that leads the device's lane. Bounded by the page's limit, and a pointer
+// for each command of the device.
+#pragma once
+
+#include "broker/command/ledger.hpp"
+#include "broker/http/target.hpp"
+
+namespace naru::broker {
+
+struct HistoryQuery {
+  // Unset if the request has none of the parameters. It then gets the open commands and the newest
+  // 1,000 finished ones, in one page.
+  std::optional<std::size_t> limit;
+  std::pair<WallMillis, Bytes> after;  // Creation time and id of the last command of a page.
+  std::optional<CommandState> state;
+  Bytes name, group;  // Empty for any.
+  WallMillis since = 0;
+};
+
+struct HistoryPage {
+  std::vector<CommandRow> commands;
+  Bytes next;  // Empty on the last page.
+};
+
+Result<HistoryQuery> parse_history_query(const Query& query);
+HistoryPage history_page(const Ledger& ledger, BytesView device, const HistoryQuery& query);
+
+}  // namespace naru::broker

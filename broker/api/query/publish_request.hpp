@@ -1,0 +1,24 @@
+// broker/api/query/publish_request.hpp
+//
+// The body of POST /v1/publish.
+//
+// No IO. Any thread. Bounded by the server's limit on bodies.
+#pragma once
+
+#include <cstdint>
+
+#include "storage/base/bytes.hpp"
+#include "storage/base/result.hpp"
+
+namespace naru::broker {
+
+struct PublishRequest {
+  Bytes topic, payload;
+  std::uint8_t qos = 1;
+  bool retain = false;
+  std::uint64_t expires_s = 0;  // 0 if the message does not expire.
+};
+
+Result<PublishRequest> parse_publish(BytesView body);
+
+}  // namespace naru::broker

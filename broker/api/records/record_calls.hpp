@@ -1,0 +1,28 @@
+// broker/api/records/record_calls.hpp
+//
+// The linearizable calls of the record set, as coroutines. Each returns nothing if it could not be
+// committed; a change may then have happened or not.
+//
+// Used on shard 0 of the node that leads the lane of RecordSet::key.
+#pragma once
+
+#include "broker/http/reply.hpp"
+#include "broker/session/leader/record_set.hpp"
+
+namespace naru::broker {
+
+using RecordEntries = std::vector<RecordSet::Entry>;
+
+// Repeats the change for three seconds while other changes keep the record set busy.
+awaitable<std::optional<RecordSet::Verdict>> commit_record(Control* control,
+                                                           RecordSet::Change change,
+                                                           std::function<bool()> abandoned);
+awaitable<std::optional<RecordSet::Entry>> read_record(Control* control, Bytes kind, Bytes name);
+
+// Answers with {list: [...], "next": ...}: one page of a kind, by the query's limit and after.
+awaitable<HttpResponse> answer_with_page(Call call, Bytes kind, const char* list,
+                                         Json (*to_json)(const RecordSet::Entry&));
+// Returns the response to the outcomes `full` and `busy`.
+HttpResponse refuse_change(RecordSet::Outcome outcome);
+
+}  // namespace naru::broker

@@ -1,0 +1,140 @@
+// broker/api/records/record_mirror.cpp
+#include "broker/api/records/record_mirror.hpp"
+
+#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/this_coro.hpp>
+#include <nlohmann/json.hpp>
+
+#include "broker/api/query/ask.hpp"
+#include "broker/http/no_throw.hpp"
+#include "broker/session/shard_core.hpp"
+
+namespace naru::broker {
+namespace {
+
+constexpr std::size_t changes_page = 200;
+constexpr Millis poll_interval{1'000}, retry_interval{100};
+constexpr Seconds stale_after{30};
+constexpr std::uint64_t peer_timeout_s = 5;
+constexpr int copies_max = 3;  // In one refresh. Each further one follows a concurrent deletion.
+
+HttpRequest request_to_peer(const char* method, Bytes target) {
+  HttpRequest request;
+  request.method = method;
+  request.target = std::move(target);
+  request.abandoned = [patience = Patience{request, peer_timeout_s}] { return patience.over(); };
+  return request;
+}
+
+// Returns the version up to which `records` is complete now.
+std::uint64_t merge_changes(const Json& page, RecordMirror::Records& records) {
+  const Json& entries = page.at("records");
+  for (const Json& each : entries) {
+    records[each.at("name").get<Bytes>()] = each.at("value").get<Bytes>();
+  }
+  return (entries.size() == changes_page ? entries.back().at("version") : page.at("newest"))
+      .get<std::uint64_t>();
+}
+
+}  // namespace
+
+awaitable<HttpResponse> answer_with_changes(Control* control, std::uint64_t since) {
+  using Changes = std::optional<RecordSet::OwnChanges>;
+  Question<Changes> question = [since](ShardCore& core) {
+    return core.lanes().records().own_changes(since, changes_page);
+  };
+  auto asking = ask<Changes>(control, control->shard_of(RecordSet::key), std::move(question));
+  const Changes changes = co_await std::move(asking);
+  if (!changes) co_return refuse(503, "this node does not lead the record set; try again");
+  Json body{{"newest", changes->newest}, {"count", changes->count}, {"records", Json::array()}};
+  for (const RecordSet::Entry& each : changes->entries) {
+    body["records"].push_back(
+        {{"name", each.name}, {"version", each.version}, {"value", each.value}});
+  }
+  co_return reply(body);
+}
+
+awaitable<std::optional<Json>> RecordMirror::fetch(std::uint64_t since) {
+  const std::uint16_t leader = control_.home_elsewhere(RecordSet::key);
+  std::optional<HttpResponse> response;
+  if (leader == 0) {
+    auto answering = answer_with_changes(&control_, since);
+    response = co_await std::move(answering);
+  } else if (leader != Control::no_leader) {
+    auto passing = control_.pass_on(
+        leader, request_to_peer("GET", "/v1/internal/records?since=" + std::to_string(since)));
+    response = co_await std::move(passing);
+  }
+  if (!response || response->status != 200) co_return std::nullopt;
+  co_return parse_json(response->body);
+}
+
+awaitable<bool> RecordMirror::refresh() {
+  if (!is_following_) co_return true;
+  const std::shared_ptr<const Records> base = records_;
+  const std::uint64_t base_version = version_;
+  std::uint64_t since = base_version;
+  std::shared_ptr<Records> next;  // Null until something has changed.
+  for (int copies = 0; copies < copies_max;) {
+    auto fetching = fetch(since);
+    const std::optional<Json> page = co_await std::move(fetching);
+    if (!page) co_return false;
+    const auto newest = page->at("newest").get<std::uint64_t>();
+    // With replication only a deposed leader is behind. Without it, the lane was restored or lost.
+    if (newest < since && control_.replication()) co_return false;
+    if (newest > since) {
+      if (!next) next = base ? std::make_shared<Records>(*base) : std::make_shared<Records>();
+      since = merge_changes(*page, *next);
+      if (since < newest) continue;
+    }
+    const bool is_unchanged = newest == since && (!next || newest == 0);
+    if (is_unchanged || (newest == since && next->size() == page->at("count"))) {
+      // A concurrent refresh may have got further.
+      if ((next || !records_) && (version_ == base_version || version_ < newest)) {
+        records_ = next ? next : std::make_shared<Records>();
+        version_ = newest;
+      }
+      confirmed_at_ = SystemClock{}.now();
+      co_return true;
+    }
+    next = std::make_shared<Records>();
+    since = 0;
+    ++copies;
+  }
+  co_return false;
+}
+
+awaitable<void> RecordMirror::follow() {
+  is_following_ = true;
+  boost::asio::steady_timer timer{co_await boost::asio::this_coro::executor};
+  while (is_following_) {
+    auto refreshing = refresh();
+    const bool is_current = co_await std::move(refreshing);
+    timer.expires_after(is_current ? poll_interval : retry_interval);
+    auto woken = co_await timer.async_wait(no_throw);
+    static_cast<void>(woken);
+  }
+}
+
+awaitable<std::vector<std::uint16_t>> RecordMirror::announce_change() {
+  std::vector<std::uint16_t> missing;
+  auto refreshing = refresh();
+  const bool is_current = co_await std::move(refreshing);
+  for (const MemberFacts& member : control_.members()) {
+    if (member.number == 0) continue;
+    bool has_change = member.state == "self" && is_current;
+    if (member.state != "self" && member.linked) {
+      auto passing =
+          control_.pass_on(member.number, request_to_peer("POST", "/v1/internal/records/refresh"));
+      const std::optional<HttpResponse> response = co_await std::move(passing);
+      // A release without this route has no copy.
+      has_change = response && (response->status == 200 || response->status == 404);
+    }
+    if (!has_change) missing.push_back(member.number);
+  }
+  co_return missing;
+}
+
+bool RecordMirror::is_stale() const { return SystemClock{}.now() > confirmed_at_ + stale_after; }
+
+}  // namespace naru::broker

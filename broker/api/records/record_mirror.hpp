@@ -1,0 +1,54 @@
+// broker/api/records/record_mirror.hpp
+//
+// RecordMirror is a node's copy of the broker's own records, such as tokens. It lets the node use
+// them without asking the leader of the record set each time.
+//
+// After a change the leader has every node refresh its copy, and only then responds. A node that
+// missed this catches up within a second of reaching the leader again. A refresh fetches the
+// records written since the last one. Deletions leave no trace, so if the leader's count differs
+// afterwards, everything is fetched again.
+//
+// Used on shard 0. Owned by ApiEndpoint. In memory only, and bounded by RecordSet::capacity.
+#pragma once
+
+#include <map>
+#include <memory>
+
+#include "broker/http/reply.hpp"
+
+namespace naru::broker {
+
+class RecordMirror {
+ public:
+  using Records = std::map<Bytes, Bytes, std::less<>>;  // JSON values by KIND/NAME.
+
+  explicit RecordMirror(Control& control) : control_(control) {}
+
+  // Keeps the copy current until stop(). Without this call the mirror stays empty and does no work.
+  awaitable<void> follow();
+  void stop() { is_following_ = false; }
+
+  // Returns false if the leader did not respond.
+  awaitable<bool> refresh();
+  // Has all nodes refresh their copies, and returns the numbers of those that did not.
+  awaitable<std::vector<std::uint16_t>> announce_change();
+
+  // Null before the first refresh. A change replaces the pointer.
+  const std::shared_ptr<const Records>& records() const { return records_; }
+  // Returns true if the copy has not been confirmed for 30 seconds.
+  bool is_stale() const;
+
+ private:
+  awaitable<std::optional<Json>> fetch(std::uint64_t since);
+
+  Control& control_;
+  std::shared_ptr<const Records> records_;
+  std::uint64_t version_ = 0;  // Of the record set, when `records_` was complete.
+  Instant confirmed_at_;
+  bool is_following_ = false;
+};
+
+// The leader's side of a refresh: one page of the own records that were written after `since`.
+awaitable<HttpResponse> answer_with_changes(Control* control, std::uint64_t since);
+
+}  // namespace naru::broker

@@ -1,0 +1,157 @@
+// broker/api/v1/api_schemas.cpp
+#include "broker/api/v1/api_schemas.hpp"
+
+#include <algorithm>
+#include <array>
+#include <sstream>
+
+#include <nlohmann/json.hpp>
+
+namespace naru::broker {
+namespace {
+
+// Fields are NAME:TYPE, or NAME!TYPE if they are required. A type is str, int, bool, any, the name
+// of a schema, or [TYPE] for a list; with '?' at its end it can be null.
+struct BodySchema {
+  BytesView name, fields;
+};
+
+// clang-format off
+constexpr auto bodies = std::to_array<BodySchema>({
+  {"Object", ""},
+  {"Error", "error!str"},
+  {"Status", "node!Object health!str problems![str] connections!int sessions!int sessions_connected!int subscriptions!int retained!int queued_messages!int delayed_messages!int spooled_messages!int counters!Object commits!Object streams![Stream] commands!Object listeners![Object] bridges:[Object] sinks:[Object]"},
+  {"Liveness", "live!bool"},
+  {"Readiness", "ready!bool reasons![str]"},
+  {"Reloaded", "problems![str]"},
+  {"Node", "number!int node!str address!str state!str linked!bool lanes!int serving:bool disk_ok:bool feature_level_max:int replicas:int differences:[str]"},
+  {"Nodes", "nodes![Node] feature_level:int settings:Object problems![str] replication:Object"},
+  {"ForgottenNode", "forgotten!int lanes!int replicas:int forced:bool"},
+  {"Lane", "lane!int node!int replicas:[int] in_sync:[int]"},
+  {"Lanes", "lanes![Lane]"},
+  {"MoveRequest", "lanes![int] to!int"},
+  {"MoveStarted", "from![int]"},
+  {"Move", "step!str waiting!int failure!str?"},
+  {"Drain", "draining!bool step:str waiting:int failure:str? lanes:int connections:int spooled:int safe:bool"},
+  {"Route", "filter!str node!int by_clients!bool lanes![int]"},
+  {"Routes", "nodes![Object] routes![Route] next:str?"},
+  {"Cluster", "cluster!str"},
+  {"Upgrade", "feature_level!int"},
+  {"Client", "client_id!str connected!bool user:str? lane:int node:int? address:str? protocol:str? keep_alive_s:int? epoch:int? connected_at:int? disconnected_at:int? reason:str? clean_start:bool? session:bool? session_expiry_s:int? subscriptions:any queued:int queued_bytes:int in_flight:int? will:Object? explain:any"},
+  {"Clients", "clients![Client] next:str? missing:[int]"},
+  {"Disconnected", "client_id!str kicked!bool"},
+  {"SessionDeleted", "client_id!str ended!bool queued!int"},
+  {"Subscription", "client_id!str connected!bool filter!str group:str? qos!int no_local:bool retain_as_published:bool retain_handling:int subscription_id:int?"},
+  {"Subscriptions", "subscriptions![Subscription] next:str? missing:[int]"},
+  {"PublishRequest", "topic!str payload:any payload_base64:str qos:int retain:bool expires_s:int"},
+  {"Published", "matched!bool"},
+  {"Retained", "topic!str payload_bytes!int qos!int client_id!str? received_at!int expires_at!int? payload:str payload_base64:str"},
+  {"RetainedPage", "retained![Retained] next:str?"},
+  {"Store", "directory!str format!int starts!int families![Object] log_bytes!int buffer_bytes!int free_bytes!int journal!Object"},
+  {"BackupRequest", "directory!str"},
+  {"Backup", "directory!str taken_at!int files!int bytes!int"},
+  {"CommandRequest", "name!str payload:any expires_s:int id:str group:str"},
+  {"CommandStep", "state!str at!int"},
+  {"Command", "id!str device!str name!str payload!any group!str? state!str version!int created_at!int expires_at!int states![CommandStep] result!any"},
+  {"Commands", "commands![Command] next:str"},
+  {"Rule", "name!str from!any to!str enabled!bool changed_at!int? matched!int taken!int dead_letters!int passed_over!int"},
+  {"Rules", "rules![Rule] missing:[int]"},
+  {"RuleSwitch", "name!str enabled!bool changed_at!int? missing:[int]"},
+  {"Stream", "name!str records!int bytes!int keys!int retention_s:int retention_bytes:int"},
+  {"Streams", "streams![Stream] missing:[int]"},
+  {"StreamLane", "lane!int first!int end!int since!int gaps:str"},
+  {"StreamLanes", "lanes![StreamLane]"},
+  {"Record", "stream!str key!str sequence!int lane!int offset!int received_at!int client_id:str? epoch:int? publish:int? topic:str payload:str payload_base64:str part:int parts:int rule:str note:str note_text:str"},
+  {"RecordPage", "records![Record] cursor!str more!bool lost:int missing:[int]"},
+  {"StreamCleared", "name!str records!int missing:[int]"},
+  {"RedriveRequest", "until:str"},
+  {"Redriven", "taken!int dead_letters!int left_out!int until:str more!bool"},
+  {"ConsumerRequest", "cursor!str"},
+  {"Consumer", "name!str cursor:str lag:int lost:int"},
+  {"Consumers", "consumers![Consumer]"},
+  {"EntryRequest", "value!any"},
+  {"Entry", "name!str version!int value:any"},
+  {"Entries", "records![Entry] next:str"},
+  {"TokenRequest", "name!str role!Role devices:str expires_s:int"},
+  {"Token", "name!str role:Role devices:str? created_at:int expires_at:int?"},
+  {"NewToken", "token!str name!str role!Role devices!str? created_at!int expires_at!int? missing:[int]"},
+  {"Tokens", "tokens![Token] next:str"},
+  {"TokenRevoked", "name!str revoked!bool missing:[int]"},
+  {"Sinks", "sinks![Object] sources![Object] missing:[int]"},
+  {"SinkSwitch", "name!str paused!bool missing:[int]"},
+});
+
+struct ParameterSchema {
+  BytesView name, type, description;
+};
+
+constexpr auto parameters = std::to_array<ParameterSchema>({
+  {"after", "str", "The `next` of the previous page"},
+  {"client", "str", "Only this client"},
+  {"connected", "bool", "Only connected clients, or only offline sessions"},
+  {"consumer", "str", "Without `from`, start at this consumer's position"},
+  {"filter", "str", "A topic filter"},
+  {"force", "bool", "Proceed without a majority"},
+  {"from", "str", "`earliest`, `latest`, a cursor, or a time in Unix milliseconds"},
+  {"group", "str", "Only commands of this group"},
+  {"if_version", "int", "Change the record only if it has this version; 0 if it must not exist"},
+  {"limit", "int", "The size of a page"},
+  {"local", "bool", "Only this node's part"},
+  {"name", "str", "Only commands with this name"},
+  {"node", "int", "A node's number"},
+  {"of", "str", "Only the lane of this client id or stream key"},
+  {"payloads", "bool", "Include the payloads"},
+  {"reason", "str", "A text for an MQTT 5 client"},
+  {"since", "int", "A time in Unix milliseconds"},
+  {"state", "str", "Only commands in this state"},
+  {"topic", "str", "Only filters that match this topic"},
+  {"version", "int", "Wait until the command's version exceeds this"},
+  {"wait", "int", "Seconds to wait, at most 60"},
+});
+// clang-format on
+
+Json schema_of_type(BytesView type) {
+  if (type.ends_with('?')) {
+    type.remove_suffix(1);
+    return {{"anyOf", Json::array({schema_of_type(type), Json{{"type", "null"}}})}};
+  }
+  if (type.starts_with('[')) {
+    return {{"type", "array"}, {"items", schema_of_type(type.substr(1, type.size() - 2))}};
+  }
+  if (type == "str") return {{"type", "string"}};
+  if (type == "int") return {{"type", "integer"}, {"format", "int64"}, {"minimum", 0}};
+  if (type == "bool") return {{"type", "boolean"}};
+  if (type == "any") return Json::object();
+  return {{"$ref", "#/components/schemas/" + Bytes{type}}};
+}
+
+}  // namespace
+
+Json body_schemas() {
+  Json schemas;
+  schemas["Role"] = {{"type", "string"},
+                     {"enum", Json::array({"viewer", "commander", "operator", "admin"})}};
+  for (const BodySchema& body : bodies) {
+    Json schema{{"type", "object"}};
+    std::istringstream fields{Bytes{body.fields}};
+    for (Bytes field; fields >> field;) {
+      const std::size_t mark = field.find_first_of(":!");
+      const Bytes name = field.substr(0, mark);
+      schema["properties"][name] = schema_of_type(BytesView{field}.substr(mark + 1));
+      if (field[mark] == '!') schema["required"].push_back(name);
+    }
+    schemas[Bytes{body.name}] = std::move(schema);
+  }
+  return schemas;
+}
+
+Json query_parameter(BytesView name) {
+  const auto* const found = std::ranges::find(parameters, name, &ParameterSchema::name);
+  if (found == parameters.end()) return {};
+  return {{"name", name},
+          {"in", "query"},
+          {"description", found->description},
+          {"schema", schema_of_type(found->type)}};
+}
+
+}  // namespace naru::broker

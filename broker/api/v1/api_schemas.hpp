@@ -1,0 +1,17 @@
+// broker/api/v1/api_schemas.hpp
+//
+// The JSON schemas of the API's bodies and query parameters, for the OpenAPI document.
+//
+// No IO. Any thread.
+#pragma once
+
+#include "broker/http/json_text.hpp"
+
+namespace naru::broker {
+
+// Returns an object with each schema under its name.
+Json body_schemas();
+// Returns the parameter's schema and description, or null for one that only nodes send.
+Json query_parameter(BytesView name);
+
+}  // namespace naru::broker

@@ -1,0 +1,66 @@
+// broker/app/node/api_endpoint.cpp
+#include "broker/app/node/api_endpoint.hpp"
+
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
+
+#include "broker/api/v1/api.hpp"
+#include "broker/api/v1/api_guard.hpp"
+#include "broker/config/api_config.hpp"
+
+namespace naru::broker {
+namespace {
+
+constexpr std::size_t default_api_connections = 1'024;
+
+PublicSocket public_socket(const OpenListener& open, std::shared_ptr<ApiGuard> guard) {
+  const std::int64_t limit = open.listener->max_connections;
+  return {open.sockets.front(),
+          limit < 0 ? default_api_connections : static_cast<std::size_t>(limit),
+          [listener = open.listener] { return listener->tls(); },
+          [guard = std::move(guard)](HttpRequest& request) { return guard->screen(request); }};
+}
+
+}  // namespace
+
+Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenListener>& listeners,
+                                const NodeGate& gate, Shard& first, Control& control) {
+  first_ = &first;
+  mirror_ = std::make_unique<RecordMirror>(control);
+  audit_ = std::make_unique<AuditLog>(control, audit_stream_of(config));
+  boost::asio::io_context& io = first.context();
+  const Handler api = make_api(control, {mirror_.get(), audit_.get()});
+  servers_.push_back(std::make_unique<HttpServer>(io, config.api_socket, api));
+  std::map<ListenerNumber, std::shared_ptr<ApiGuard>> guards;
+  for (const OpenListener& open : listeners) {
+    if (!open.is_api) continue;
+    const ListenerNumber number = open.listener->number;
+    const Authenticator::JwtSource jwt{[&gate, number] { return gate.token_check(number); },
+                                       [&gate] { gate.note_unknown_key(); }};
+    std::shared_ptr<ApiGuard>& guard = guards[number];
+    if (!guard) {
+      guard = std::make_shared<ApiGuard>(control, Authenticator{*mirror_, jwt},
+                                         config.api_request_rate, audit_stream_name(config));
+    }
+    servers_.push_back(std::make_unique<HttpServer>(io, public_socket(open, guard), api));
+  }
+  if (!guards.empty()) boost::asio::co_spawn(io, mirror_->follow(), boost::asio::detached);
+  for (const auto& server : servers_) {
+    if (auto started = server->start(); !started) return started;
+  }
+  is_open_ = true;
+  return {};
+}
+
+void ApiEndpoint::stop() {
+  if (mirror_) mirror_->stop();
+  for (const auto& server : servers_) server->stop();
+}
+
+void ApiEndpoint::answer(HttpRequest request, std::function<void(HttpResponse)> done) {
+  first_->post([this, request = std::move(request), done = std::move(done)](ShardCore&) {
+    servers_.front()->answer(request, done);
+  });
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,156 @@
+// broker/http/http_exchange.cpp
+#include "broker/http/http_exchange.hpp"
+
+#include <sstream>
+#include <utility>
+
+#include <boost/beast/http/parser.hpp>
+#include <boost/beast/http/string_body.hpp>
+
+#include "broker/http/reply.hpp"
+
+namespace naru::broker {
+namespace {
+
+namespace http = boost::beast::http;
+
+constexpr std::uint32_t header_bytes_max = 16 * 1024;
+constexpr std::size_t unparsed_bytes_max = std::size_t{2} * header_bytes_max;
+constexpr std::uint64_t body_bytes_max = std::uint64_t{1024} * 1024;
+constexpr Seconds write_timeout{60};
+
+HttpResponse response_to_error(const boost::system::error_code& error) {
+  if (error == http::error::body_limit) {
+    return refuse(413, "the body is larger than 1 MiB; send less in one request");
+  }
+  if (error == http::error::header_limit || error == http::error::need_more) {
+    return refuse(431, "the header is larger than 16 KiB; send shorter paths and headers");
+  }
+  return refuse(400, "the request is not valid HTTP/1.1; see the API guide");
+}
+
+// Returns the status line and the fields, without the empty line that ends them.
+Bytes header_of(const HttpResponse& response) {
+  Bytes text = "HTTP/1.1 " + std::to_string(response.status) + " ";
+  text.append(http::obsolete_reason(http::int_to_status(response.status))).append("\r\n");
+  const auto add = [&](BytesView name, BytesView value) {
+    if (!value.empty()) text.append(name).append(": ").append(value).append("\r\n");
+  };
+  add("Content-Type", response.type);
+  add("X-Content-Type-Options", "nosniff");
+  add("Cache-Control", response.more ? "no-cache" : "no-store");
+  add("Allow", response.allow);
+  add("Warning", response.warning);
+  if (response.status == 401) add("WWW-Authenticate", "Bearer realm=\"naru\"");
+  if (response.status == 429) add("Retry-After", "1");
+  return text;
+}
+
+Bytes whole_response(HttpResponse response, bool keeps_alive, bool has_body) {
+  if (!response.body.ends_with('\n')) response.body.push_back('\n');
+  Bytes text = header_of(response);
+  if (!keeps_alive) text += "Connection: close\r\n";
+  text += "Content-Length: " + std::to_string(response.body.size()) + "\r\n\r\n";
+  if (has_body) text += response.body;
+  return text;
+}
+
+Bytes chunk_of(BytesView piece) {
+  std::ostringstream size;
+  size << std::hex << piece.size();
+  return size.str().append("\r\n").append(piece).append("\r\n");
+}
+
+}  // namespace
+
+struct HttpExchange::Parser : http::request_parser<http::string_body> {};
+
+HttpExchange::HttpExchange(HttpChannel& channel)
+    : channel_(channel), parser_(std::make_unique<Parser>()) {
+  parser_->header_limit(header_bytes_max);
+  parser_->body_limit(body_bytes_max);
+}
+
+HttpExchange::~HttpExchange() = default;
+
+awaitable<HttpExchange::Failure> HttpExchange::read_until(bool is_whole) {
+  Bytes& input = channel_.input();
+  while (!(is_whole ? parser_->is_done() : parser_->is_header_done())) {
+    if (!input.empty()) {
+      boost::system::error_code error;
+      input.erase(0, parser_->put(boost::asio::buffer(input), error));
+      if (!error) continue;
+      if (error != http::error::need_more || input.size() > unparsed_bytes_max) {
+        co_return response_to_error(error);
+      }
+    }
+    auto reading = channel_.read();
+    const bool has_more = co_await std::move(reading);
+    if (!has_more) co_return HttpResponse{0, {}, {}};
+  }
+  co_return std::nullopt;
+}
+
+awaitable<HttpExchange::Failure> HttpExchange::read_header(HttpRequest* request) {
+  auto reading = read_until(false);
+  Failure failure = co_await std::move(reading);
+  if (failure) co_return failure;
+  const auto& header = parser_->get();
+  request->method = Bytes{header.method_string()};
+  request->target = Bytes{header.target()};
+  request->accept = Bytes{header[http::field::accept]};
+  request->last_event_id = Bytes{header["Last-Event-ID"]};
+  request->authorization = Bytes{header[http::field::authorization]};
+  if (header.count("Idempotency-Key") != 0) {
+    request->idempotency_key = Bytes{header["Idempotency-Key"]};
+  }
+  co_return std::nullopt;
+}
+
+awaitable<HttpExchange::Failure> HttpExchange::read_body(HttpRequest* request) {
+  if (boost::beast::iequals(parser_->get()[http::field::expect], "100-continue")) {
+    auto writing = channel_.write("HTTP/1.1 100 Continue\r\n\r\n");
+    const bool is_written = co_await std::move(writing);
+    if (!is_written) co_return HttpResponse{0, {}, {}};
+  }
+  parser_->eager(true);
+  auto reading = read_until(true);
+  Failure failure = co_await std::move(reading);
+  if (!failure) request->body = std::move(parser_->get().body());
+  co_return failure;
+}
+
+awaitable<bool> HttpExchange::respond(HttpResponse response, bool is_last) {
+  const bool is_head = parser_->is_header_done() && parser_->get().method() == http::verb::head;
+  if (response.more && !is_head) {
+    auto streaming = stream(std::move(response));
+    co_await std::move(streaming);
+    co_return false;
+  }
+  const bool keeps_alive = !is_last && parser_->is_done() && parser_->keep_alive();
+  channel_.set_deadline(write_timeout);
+  auto writing = channel_.write(whole_response(std::move(response), keeps_alive, !is_head));
+  const bool is_written = co_await std::move(writing);
+  co_return is_written&& keeps_alive;
+}
+
+// It sends no final chunk, so that the client sees an interrupted response and resumes.
+awaitable<void> HttpExchange::stream(HttpResponse response) {
+  Bytes text = header_of(response) + "Transfer-Encoding: chunked\r\n\r\n";
+  std::optional<Bytes> piece = std::move(response.body);
+  while (piece) {
+    channel_.set_deadline(write_timeout);
+    auto writing = channel_.write(std::exchange(text, {}) + chunk_of(*piece));
+    const bool is_written = co_await std::move(writing);
+    if (!is_written) co_return;
+    channel_.clear_deadline();
+    auto coming = response.more();
+    piece = co_await std::move(coming);
+  }
+}
+
+Bytes final_response(HttpResponse response) {
+  return whole_response(std::move(response), false, true);
+}
+
+}  // namespace naru::broker
