@@ -128,9 +128,24 @@ int run(int argc, char** argv) {
   app.set_help_flag("-h,--help", "Show this help and exit");
   app.set_version_flag("--version", std::string{"naru " NARU_VERSION});
   app.footer(closing_words);
-  app.add_option("--socket", invocation.socket,
-                 "The broker's control socket (default: $NARU_SOCKET, ./var/naru.sock, "
-                 "/run/naru/naru.sock, /var/lib/naru/naru.sock)")
+  CLI::Option* const socket =
+      app.add_option("--socket", invocation.api.socket,
+                     "The broker's control socket (default: $NARU_SOCKET, ./var/naru.sock, "
+                     "/run/naru/naru.sock, /var/lib/naru/naru.sock)")
+          ->type_name("PATH")
+          ->check(refuse_empty);
+  app.add_option("--url", invocation.api.url,
+                 "The broker's http_api listener, such as https://broker:8443 (default: $NARU_URL)")
+      ->type_name("URL")
+      ->check(refuse_empty)
+      ->excludes(socket);
+  app.add_option("--token", invocation.api.token,
+                 "API token or JWT for --url (default: $NARU_TOKEN, which other users cannot see)")
+      ->type_name("TOKEN")
+      ->check(refuse_empty);
+  app.add_option(
+         "--api-cafile", invocation.api.cafile,
+         "PEM file of the CAs to trust for --url (default: $NARU_API_CAFILE, or the system's)")
       ->type_name("PATH")
       ->check(refuse_empty);
   app.add_flag("--json", invocation.json, "Print JSON: one value, or one per line");
@@ -157,6 +172,7 @@ int run(int argc, char** argv) {
   add_config_command(app, invocation);
   add_rule_command(app, invocation);
   add_passwd_command(app, invocation);
+  add_token_command(app, invocation);
   add_fleet_command(app, invocation);
   add_bench_command(app, invocation);
   add_drill_command(app, invocation);

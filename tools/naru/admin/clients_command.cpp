@@ -58,7 +58,7 @@ Json readable(Json client) {
 }
 
 Outcome run_show(const Invocation& invocation, const ClientsOptions& options) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto client = broker->get(client_path(options.client_id));
   if (!client) return with_remedy(client.error(), who_is_there);
@@ -75,7 +75,7 @@ Outcome run_show(const Invocation& invocation, const ClientsOptions& options) {
 
 // The sentences alone; also about a client that the broker does not know.
 Outcome run_explain(const Invocation& invocation, const ClientsOptions& options) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto client = broker->get(client_path(options.client_id));
   const bool known = client.has_value();
@@ -96,7 +96,7 @@ Outcome run_explain(const Invocation& invocation, const ClientsOptions& options)
 }
 
 Outcome run_list(const Invocation& invocation, const ClientsOptions& options) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const std::string path =
       std::string{"/v1/clients?"} + (options.connected ? "connected=true&" : "");
@@ -121,7 +121,7 @@ Outcome run_list(const Invocation& invocation, const ClientsOptions& options) {
 }
 
 Outcome run_kick(const Invocation& invocation, const ClientsOptions& options) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   std::string path = client_path(options.client_id) + "/connection";
   if (!options.reason.empty()) path += "?reason=" + url_encode(options.reason);
@@ -136,7 +136,7 @@ Outcome run_kick(const Invocation& invocation, const ClientsOptions& options) {
 }
 
 Outcome run_forget(const Invocation& invocation, const ClientsOptions& options) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto answer =
       broker->call({.method = "DELETE", .path = client_path(options.client_id) + "/session"});
@@ -151,7 +151,7 @@ Outcome run_forget(const Invocation& invocation, const ClientsOptions& options) 
 }
 
 Outcome run_subscriptions(const Invocation& invocation, const ClientsOptions& options) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   std::string path = "/v1/subscriptions?";
   if (!options.filter.empty()) path += "filter=" + url_encode(options.filter) + "&";

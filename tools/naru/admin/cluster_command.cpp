@@ -17,13 +17,13 @@ constexpr std::chrono::milliseconds progress_every{500};
 constexpr std::chrono::minutes restart_patience{5};
 
 Outcome run_init(const Invocation& invocation) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto answer = broker->call({.method = "POST", .path = "/v1/cluster"});
   if (!answer) return answer.error();
   // For a moment nobody answers there: the node opens its own interface.
   for (int look = 0; look < answers_awaited; ++look) {
-    auto node = ControlClient::open(invocation.socket);
+    auto node = ControlClient::open(invocation.api);
     if (node && node->get("/v1/status")) break;
     std::this_thread::sleep_for(answer_every);
   }
@@ -39,7 +39,7 @@ Outcome run_init(const Invocation& invocation) {
 
 // Every node restarts once, so a missing answer only means that it has to be asked again.
 Outcome run_upgrade(const Invocation& invocation) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto answer = broker->call({.method = "POST", .path = "/v1/cluster/upgrade"});
   if (!answer) return answer.error();
@@ -47,7 +47,7 @@ Outcome run_upgrade(const Invocation& invocation) {
   std::string printed;
   for (auto answered = std::chrono::steady_clock::now();;
        std::this_thread::sleep_for(progress_every)) {
-    auto node = ControlClient::open(invocation.socket);
+    auto node = ControlClient::open(invocation.api);
     const auto nodes = node ? node->get("/v1/nodes") : Result<Json>{node.error()};
     if (!nodes && std::chrono::steady_clock::now() > answered + restart_patience)
       return nodes.error();

@@ -134,7 +134,7 @@ Outcome run_send(const Invocation& invocation, const SendOptions& options) {
   if (!timeout) return timeout.error();
   const auto body = command_body(options, *expires);
   if (!body) return body.error();
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const Instant deadline = SystemClock{}.now() + *timeout;
   const auto command = broker->call(
@@ -151,7 +151,7 @@ Outcome run_send(const Invocation& invocation, const SendOptions& options) {
 }
 
 Outcome run_list(const Invocation& invocation, const CommandOptions& options) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto answer = broker->get(commands_path(options.device));
   if (!answer) return answer.error();
@@ -173,7 +173,7 @@ Outcome run_list(const Invocation& invocation, const CommandOptions& options) {
 
 // Shows or, with DELETE, cancels a command.
 Outcome run_one(const Invocation& invocation, const CommandOptions& options, const char* method) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto command = broker->call(
       {.method = method, .path = commands_path(options.device) + "/" + url_encode(options.id)});

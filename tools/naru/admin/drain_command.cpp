@@ -22,7 +22,7 @@ std::string left_text(const Json& drain) {
 }
 
 Outcome run_drain(const Invocation& invocation) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto begun = broker->call({.method = "POST", .path = "/v1/drain"});
   if (!begun) return begun.error();
@@ -50,7 +50,7 @@ Outcome run_drain(const Invocation& invocation) {
 }
 
 Outcome run_undo(const Invocation& invocation) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto ended = broker->call({.method = "DELETE", .path = "/v1/drain"});
   if (!ended) return ended.error();

@@ -15,7 +15,7 @@ constexpr Millis probe_time{5'000};
 constexpr long service_unavailable = 503;
 
 Outcome run_health(const Invocation& invocation, bool live) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto health = broker->call({.path = live ? "/v1/health/live" : "/v1/health/ready",
                                     .limit = probe_time,
@@ -47,7 +47,7 @@ Json metrics_json(std::string_view text) {
 }
 
 Outcome run_metrics(const Invocation& invocation) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto text = broker->text({.path = "/v1/metrics"});
   if (!text) return text.error();

@@ -73,7 +73,7 @@ Result<Progress> ask_progress(ControlClient& broker, const Json& from) {
 }
 
 Outcome run_move(const Invocation& invocation, Wanted wanted) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   auto lanes = read_lanes(*broker);
   if (!lanes) return lanes.error();

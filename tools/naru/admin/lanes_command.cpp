@@ -29,7 +29,7 @@ std::string in_runs(const std::vector<std::uint64_t>& numbers) {
 std::string node_cell(std::uint64_t node) { return node == 0 ? "this one" : std::to_string(node); }
 
 Outcome run_lanes(const Invocation& invocation, const std::string& key) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto answer = broker->get("/v1/lanes" + (key.empty() ? "" : "?of=" + url_encode(key)));
   if (!answer) return answer.error();

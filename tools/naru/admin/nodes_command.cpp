@@ -12,7 +12,7 @@ namespace naru::tools {
 namespace {
 
 Outcome run_forget(const Invocation& invocation, const std::string& number, bool is_forced) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto told =
       broker->call({.method = "DELETE",
@@ -33,7 +33,7 @@ Outcome run_forget(const Invocation& invocation, const std::string& number, bool
 }
 
 Outcome run_nodes(const Invocation& invocation) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto nodes = broker->get("/v1/nodes");
   if (!nodes) return nodes.error();

@@ -31,7 +31,7 @@ void print_retained(const Json& list, bool json) {
 }
 
 Outcome run_list(const Invocation& invocation, const RetainedOptions& options) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   std::string path = "/v1/retained?";
   if (!options.filter.empty()) path += "filter=" + url_encode(options.filter) + "&";
@@ -44,7 +44,7 @@ Outcome run_list(const Invocation& invocation, const RetainedOptions& options) {
 
 // Without --yes only what would be cleared is printed, and the exit code is 1: nothing happened.
 Outcome run_clear(const Invocation& invocation, const RetainedOptions& options) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto list =
       collect_pages(*broker, {.method = options.yes ? "DELETE" : "GET",

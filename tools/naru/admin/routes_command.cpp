@@ -26,7 +26,7 @@ std::string path_of(const RoutesOptions& options) {
 }
 
 Outcome run_count(const Invocation& invocation) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto answer = broker->get("/v1/routes?limit=1");
   if (!answer) return answer.error();
@@ -38,7 +38,7 @@ Outcome run_count(const Invocation& invocation) {
 
 Outcome run_routes(const Invocation& invocation, const RoutesOptions& options) {
   if (options.count) return run_count(invocation);
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto list =
       collect_pages(*broker, {.path = path_of(options), .name = "routes", .limit = options.limit});

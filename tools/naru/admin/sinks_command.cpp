@@ -19,7 +19,7 @@ std::string duration_cell(const Json& sink, std::string_view member) {
 }
 
 Outcome list_sinks(const Invocation& invocation) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto answer = broker->get("/v1/sinks");
   if (!answer) return answer.error();
@@ -43,7 +43,7 @@ Outcome list_sinks(const Invocation& invocation) {
 }
 
 Outcome run_sources(const Invocation& invocation) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto answer = broker->get("/v1/sinks");
   if (!answer) return answer.error();
@@ -67,7 +67,7 @@ Outcome run_sources(const Invocation& invocation) {
 }
 
 Outcome run_change(const Invocation& invocation, const std::string& name, const char* change) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto told =
       broker->call({.method = "POST", .path = "/v1/sinks/" + url_encode(name) + "/" + change});

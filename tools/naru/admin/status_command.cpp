@@ -12,7 +12,7 @@ namespace naru::tools {
 namespace {
 
 Outcome run_status(const Invocation& invocation) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto status = broker->get("/v1/status");
   if (!status) return status.error();

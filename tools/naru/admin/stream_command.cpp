@@ -45,7 +45,7 @@ std::string retention_cell(const Json& stream) {
 }
 
 Outcome list_streams(const Invocation& invocation) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto answer = broker->get("/v1/streams");
   if (!answer) return answer.error();
@@ -67,7 +67,7 @@ Outcome list_streams(const Invocation& invocation) {
 
 Outcome run_consumers(const Invocation& invocation, const std::string& name,
                       const std::string& forgotten) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   if (!forgotten.empty()) {
     const auto told = broker->call(
@@ -94,7 +94,7 @@ Outcome run_consumers(const Invocation& invocation, const std::string& name,
 
 // Without --yes nothing happens, and the exit code says so.
 Outcome run_clear(const Invocation& invocation, const std::string& name, bool is_meant) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   if (!is_meant) {
     const auto answer = broker->get("/v1/streams");
@@ -246,7 +246,7 @@ class Tail {
 
 // Step by step up to what is there now: what fails again goes behind that.
 Outcome run_redrive(const Invocation& invocation) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   Json total{{"taken", 0}, {"dead_letters", 0}, {"left_out", 0}}, body = Json::object();
   for (bool more = true; more;) {
@@ -278,7 +278,7 @@ Outcome run_tail(const Invocation& invocation, const TailOptions& options) {
   if (from.empty() && options.consumer.empty()) from = options.follow ? "latest" : "earliest";
   const auto position = stream_position(from, SystemClock{}.wall());
   if (!position) return position.error();
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   return Tail{*broker, options, *position, output_shape(invocation.json)}.run();
 }

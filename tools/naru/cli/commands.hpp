@@ -34,6 +34,7 @@ void add_sinks_command(CLI::App& app, Invocation& invocation);
 void add_config_command(CLI::App& app, Invocation& invocation);
 void add_rule_command(CLI::App& app, Invocation& invocation);
 void add_passwd_command(CLI::App& app, Invocation& invocation);
+void add_token_command(CLI::App& app, Invocation& invocation);
 void add_fleet_command(CLI::App& app, Invocation& invocation);
 void add_bench_command(CLI::App& app, Invocation& invocation);
 void add_completion_command(CLI::App& app, Invocation& invocation);  // The last: it tells of all.

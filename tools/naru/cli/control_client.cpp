@@ -47,9 +47,21 @@ Error unreachable(const std::string& socket, CURLcode code, long os_error) {
   return {Errc::unavailable, where + curl_easy_strerror(code)};
 }
 
+Error unreachable(const RemoteApi& api, CURLcode code) {
+  const char* remedy = "check that it has a listener with `protocol http_api` there";
+  if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE) {
+    remedy = "check the host name, and name the certificate's CA with --api-cafile";
+  } else if (code == CURLE_SSL_CONNECT_ERROR || code == CURLE_GOT_NOTHING ||
+             code == CURLE_UNSUPPORTED_PROTOCOL) {
+    remedy = "check that this is the API's port, and whether it needs http:// or https://";
+  }
+  return {Errc::unavailable, "the broker is not responding on " + api.url + ": " +
+                                 curl_easy_strerror(code) + "; " + remedy};
+}
+
 Errc errc_of(long status) {
   if (status == 404) return Errc::not_found;
-  if (status == 409 || status == 403) return Errc::refused;
+  if (status == 401 || status == 403 || status == 409) return Errc::refused;
   return status < 500 ? Errc::invalid : Errc::io;
 }
 
@@ -112,8 +124,7 @@ Result<std::string> find_socket(const std::string& given) {
   }
   const bool is_named = candidates.size() == 1;
   if (is_named && (looks_like_address(candidates[0]) || looks_like_port(candidates[0]))) {
-    tried +=
-        ", which looks like a network address; the control API is served only on a Unix socket";
+    tried += ", which looks like a network address; use --url for an http_api listener";
   }
   return Error{
       Errc::unavailable,
@@ -144,29 +155,49 @@ std::string url_encode(std::string_view text) {
   return out;
 }
 
-ControlClient::ControlClient(std::string socket)
-    : socket_(std::move(socket)), transfer_(std::make_unique<Transfer>()) {}
+ControlClient::ControlClient(std::string socket, std::optional<RemoteApi> remote)
+    : socket_(std::move(socket)),
+      remote_(std::move(remote)),
+      transfer_(std::make_unique<Transfer>()) {}
 ControlClient::ControlClient(ControlClient&&) noexcept = default;
 ControlClient& ControlClient::operator=(ControlClient&&) noexcept = default;
 ControlClient::~ControlClient() = default;
 
-Result<ControlClient> ControlClient::open(const std::string& given) {
-  auto socket = find_socket(given);
+Result<ControlClient> ControlClient::open(const ApiOptions& options) {
+  auto remote = find_remote_api(options);
+  if (!remote) return remote.error();
+  if (*remote) return ControlClient{{}, std::move(*remote)};
+  auto socket = find_socket(options.socket);
   if (!socket) return socket.error();
-  return ControlClient{std::move(*socket)};
+  return ControlClient{std::move(*socket), std::nullopt};
+}
+
+void ControlClient::set_destination(const std::string& path) {
+  CURL* easy = transfer_->easy;
+  curl_easy_setopt(easy, CURLOPT_URL, ((remote_ ? remote_->url : "http://naru") + path).c_str());
+  curl_easy_setopt(easy, CURLOPT_NOPROXY, "*");
+  if (!remote_) {
+    curl_easy_setopt(easy, CURLOPT_UNIX_SOCKET_PATH, socket_.c_str());
+    return;
+  }
+  if (!remote_->token.empty()) {
+    curl_easy_setopt(easy, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
+    curl_easy_setopt(easy, CURLOPT_XOAUTH2_BEARER, remote_->token.c_str());
+  }
+  if (!remote_->cafile.empty()) {
+    curl_easy_setopt(easy, CURLOPT_CAINFO, remote_->cafile.c_str());
+    curl_easy_setopt(easy, CURLOPT_CAPATH, nullptr);
+  }
 }
 
 Result<ControlClient::Answer> ControlClient::perform(const Request& request) {
   CURL* easy = transfer_->easy;
   Answer answer;
-  const std::string url = "http://naru" + request.path;
   const auto limit = static_cast<long>((request.limit + request.wait).count());
   curl_easy_reset(easy);  // Keeps the open connection.
-  curl_easy_setopt(easy, CURLOPT_UNIX_SOCKET_PATH, socket_.c_str());
-  curl_easy_setopt(easy, CURLOPT_URL, url.c_str());
+  set_destination(request.path);
   curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, request.method);
   curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
-  curl_easy_setopt(easy, CURLOPT_NOPROXY, "*");
   curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, limit);
   curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, &append_answer);
   curl_easy_setopt(easy, CURLOPT_WRITEDATA, &answer.body);
@@ -180,9 +211,14 @@ Result<ControlClient::Answer> ControlClient::perform(const Request& request) {
   if (code != CURLE_OK) {
     long os_error = 0;
     curl_easy_getinfo(easy, CURLINFO_OS_ERRNO, &os_error);
-    return unreachable(socket_, code, os_error);
+    return remote_ ? unreachable(*remote_, code) : unreachable(socket_, code, os_error);
   }
   curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &answer.status);
+  if (answer.status == 401 && remote_ && remote_->token.empty()) {
+    return Error{Errc::refused,
+                 "this command needs --token or NARU_TOKEN; run `naru token create` on the "
+                 "broker's machine to get one"};
+  }
   return answer;
 }
 

@@ -1,6 +1,7 @@
 // tools/naru/cli/control_client.hpp
 //
-// ControlClient speaks the broker's control interface: HTTP with JSON over its Unix socket.
+// ControlClient speaks the broker's control interface: HTTP with JSON, over its Unix socket or
+// over the network with a token.
 //
 // Edge (libcurl, blocking). Lives on the one thread of naru.
 // Owned by: the command that runs; holds one connection open between requests.
@@ -13,6 +14,7 @@
 
 #include "storage/base/clock.hpp"
 #include "storage/base/result.hpp"
+#include "tools/naru/cli/api_address.hpp"
 #include "tools/naru/cli/output.hpp"
 
 namespace naru::tools {
@@ -29,8 +31,8 @@ Error with_remedy(Error error, const char* remedy);
 
 class ControlClient {
  public:
-  // Connects with the first request. `given` as in find_socket.
-  static Result<ControlClient> open(const std::string& given);
+  // Connects with the first request.
+  static Result<ControlClient> open(const ApiOptions& options);
 
   ControlClient(ControlClient&&) noexcept;
   ControlClient& operator=(ControlClient&&) noexcept;
@@ -45,12 +47,12 @@ class ControlClient {
     long also_good = 0;     // A status whose JSON is an answer, no error.
   };
   // The answer's JSON. An error of the broker keeps its sentence: not_found for 404, refused for
-  // 409 and 403, invalid for other 4xx, io for 5xx; unavailable when nobody answered.
+  // 401, 403 and 409, invalid for other 4xx, io for 5xx; unavailable when nobody answered.
   Result<Json> call(const Request& request);
   Result<std::string> text(const Request& request);  // The same where the answer is no JSON.
   Result<Json> get(std::string path) { return call({.path = std::move(path)}); }
 
-  const std::string& socket() const { return socket_; }
+  bool is_remote() const { return remote_.has_value(); }
 
  private:
   struct Transfer;
@@ -58,10 +60,12 @@ class ControlClient {
     long status = 0;
     std::string body;
   };
-  explicit ControlClient(std::string socket);
+  ControlClient(std::string socket, std::optional<RemoteApi> remote);
+  void set_destination(const std::string& path);
   Result<Answer> perform(const Request& request);
 
-  std::string socket_;
+  std::string socket_;  // Empty if remote_ is set.
+  std::optional<RemoteApi> remote_;
   std::unique_ptr<Transfer> transfer_;
 };
 

@@ -27,8 +27,13 @@ inline ExitCode exit_code_of(const Error& error) {
   return ExitCode::not_done;
 }
 
+// Where the API is, by the command line. An empty value was not given.
+struct ApiOptions {
+  std::string socket, url, token, cafile;
+};
+
 struct Invocation {
-  std::string socket;  // --socket; empty: the usual places are tried.
+  ApiOptions api;
   bool json = false;
   std::function<Outcome()> run;  // Set by the command that was named on the command line.
 };

@@ -7,8 +7,6 @@
 namespace naru::tools {
 namespace {
 
-constexpr std::uint64_t page_max = 1000;
-
 std::string column_cell(const Json& element, const char* path) {
   const Json value = find_member(element, path);
   if (value.is_boolean()) return value == Json(true) ? "yes" : "no";
@@ -29,7 +27,7 @@ Result<Json> collect_pages(ControlClient& broker, const PagedRequest& request) {
   Json list = Json::array();
   std::string after;
   while (list.size() < request.limit) {
-    const std::uint64_t page = std::min(request.limit - list.size(), page_max);
+    const std::uint64_t page = std::min(request.limit - list.size(), request.page_max);
     std::string path = request.path + "limit=" + std::to_string(page);
     if (!after.empty()) path += "&after=" + url_encode(after);
     const auto answer = broker.call({.method = request.method, .path = std::move(path)});

@@ -20,6 +20,7 @@ struct PagedRequest {
   std::string path;  // Ends with '?', or with "&" behind other parameters.
   std::string name;  // Of the list in the answer.
   std::uint64_t limit = no_limit;
+  std::uint64_t page_max = 1'000;  // The route's maximum of `limit`.
 };
 
 // Says which nodes of the cluster have not given their part of a list.

@@ -21,7 +21,7 @@ constexpr long file_is_wrong = 422;  // The status of it.
 constexpr const char* usual_file = "/etc/naru/naru.conf";
 
 Outcome run_reload(const Invocation& invocation) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto answer =
       broker->call({.method = "POST", .path = "/v1/config/reload", .also_good = file_is_wrong});

@@ -133,7 +133,7 @@ Outcome run_test(const Invocation& invocation, const RuleOptions& options) {
 }
 
 Outcome list_rules(const Invocation& invocation) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto answer = broker->get("/v1/rules");
   if (!answer) return answer.error();
@@ -160,7 +160,7 @@ Outcome list_rules(const Invocation& invocation) {
 }
 
 Outcome run_stat(const Invocation& invocation, const std::string& name) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto answer = broker->get("/v1/rules");
   if (!answer) return answer.error();
@@ -187,7 +187,7 @@ constexpr const char* disabled_help =
     "it returns.";
 
 Outcome run_change(const Invocation& invocation, const std::string& name, bool enabled) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto told =
       broker->call({.method = "POST",

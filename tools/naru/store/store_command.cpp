@@ -40,7 +40,7 @@ void show(const Json& answer, bool json) {
 }
 
 Outcome run_stat(const Invocation& invocation, const StoreOptions&) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto store = broker->get("/v1/store");
   if (!store) return store.error();
@@ -49,8 +49,11 @@ Outcome run_stat(const Invocation& invocation, const StoreOptions&) {
 }
 
 Outcome run_backup(const Invocation& invocation, const StoreOptions& options) {
-  auto broker = ControlClient::open(invocation.socket);
+  auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
+  if (broker->is_remote() && !options.directory.starts_with('/')) {
+    return Error{Errc::invalid, "with --url, give an absolute path on the broker's machine"};
+  }
   const Json body{{"directory", std::filesystem::absolute(options.directory).string()}};
   const auto taken = broker->call(
       {.method = "POST", .path = "/v1/store/backup", .body = body.dump(), .limit = backup_time});
