@@ -1,0 +1,157 @@
+"""The HTTP API on TCP: its listener, its tokens and a client.
+
+    broker = start_broker(with_api("max_api_request_rate 0"))
+    api = client_of(broker, "commander")
+    command = api.post("/v1/devices/car1/commands", {"name": "unlock"}).expect(201)
+
+`with_api()` is also a valid BROKER_SETTINGS, and the settings of a cluster.
+"""
+import contextlib
+import dataclasses
+import http.client
+import itertools
+import json
+
+TIMEOUT_SECONDS = 70  # Longer than the longest `wait`.
+ROLES = ("viewer", "commander", "operator", "admin")  # Each includes the roles before it.
+
+_token_numbers = itertools.count(1)
+
+
+def with_api(settings="", listener_lines=""):
+    """Returns the settings with an http_api listener as the last listener, after one for MQTT."""
+    mqtt = "" if "listener " in settings else "listener auto 127.0.0.1\n"
+    return f"{settings}\n{mqtt}listener auto 127.0.0.1\nprotocol http_api\n{listener_lines}"
+
+
+def create_token(broker, role="admin", name=None, **fields):
+    """Creates a token over the Unix socket and returns its secret. fields: devices, expires_s."""
+    body = {"name": name or f"{role}{next(_token_numbers)}", "role": role, **fields}
+    status, answer = broker.api("POST", "/v1/tokens", body)
+    assert status == 201, f"{status} {answer}"
+    return answer["token"]
+
+
+def client_of(broker, role="admin", name=None, **fields):
+    """Returns a client with a new token."""
+    return ApiClient(broker, create_token(broker, role, name, **fields))
+
+
+@dataclasses.dataclass
+class Response:
+    status: int
+    headers: http.client.HTTPMessage = dataclasses.field(repr=False)
+    body: bytes
+
+    @property
+    def json(self):
+        return json.loads(self.body)
+
+    def expect(self, status=200):
+        """Asserts the status and returns the JSON body."""
+        assert self.status == status, f"expected {status}, got {self.status} {self.body[:500]!r}"
+        return self.json
+
+    def error(self, status):
+        """Asserts the status and returns the error message."""
+        return self.expect(status)["error"]
+
+
+class EventStream:
+    """A response of server-sent events. Iteration yields each event's fields, such as `data`, and
+    ends when the broker closes the stream."""
+
+    def __init__(self, response):
+        self.response = response
+
+    def __iter__(self):
+        return self
+
+    def __next__(self):
+        fields = {}
+        while True:
+            try:
+                line = self.response.readline().decode()
+            except (http.client.IncompleteRead, ConnectionError):  # There is no final chunk.
+                line = ""
+            if not line:
+                raise StopIteration
+            name, _, value = line.rstrip("\n").partition(":")
+            if name:
+                fields[name] = value.removeprefix(" ")
+            elif line == "\n" and fields:
+                return fields
+
+    def next_json(self):
+        """Returns the data of the next event that has some."""
+        return json.loads(next(event["data"] for event in self if event.get("data")))
+
+
+class ApiClient:
+    """Calls the broker's last listener, on a new connection each time. It stays valid across a
+    restart of the broker, and several threads can use it.
+
+    token: None sends no credential. tls: an ssl.SSLContext. source: the client's loopback address.
+    A body is sent as JSON, unless it is bytes.
+    """
+
+    def __init__(self, broker, token=None, tls=None, source="127.0.0.1"):
+        self.broker, self.token, self.tls, self.source = broker, token, tls, source
+
+    @property
+    def port(self):
+        return self.broker.listeners[-1][1]
+
+    @property
+    def url(self):
+        return f"{'https' if self.tls else 'http'}://127.0.0.1:{self.port}"
+
+    def connection(self):
+        """Returns a connection that the caller closes, for send() and receive()."""
+        options = {"timeout": TIMEOUT_SECONDS, "source_address": (self.source, 0)}
+        if self.tls:
+            return http.client.HTTPSConnection("127.0.0.1", self.port, context=self.tls, **options)
+        return http.client.HTTPConnection("127.0.0.1", self.port, **options)
+
+    def send(self, connection, method, path, body=None, headers=None):
+        """Sends a request without waiting for its response."""
+        fields = {} if self.token is None else {"Authorization": f"Bearer {self.token}"}
+        if body is not None:
+            fields["Content-Type"] = "application/json"
+            body = body if isinstance(body, bytes) else json.dumps(body).encode()
+        connection.request(method, path, body, {**fields, **(headers or {})})
+
+    @staticmethod
+    def receive(connection):
+        response = connection.getresponse()
+        return Response(response.status, response.headers, response.read())
+
+    def request(self, method, path, body=None, headers=None):
+        with contextlib.closing(self.connection()) as connection:
+            self.send(connection, method, path, body, headers)
+            return self.receive(connection)
+
+    def get(self, path, headers=None):
+        return self.request("GET", path, None, headers)
+
+    def post(self, path, body=None, headers=None):
+        return self.request("POST", path, body, headers)
+
+    def put(self, path, body=None, headers=None):
+        return self.request("PUT", path, body, headers)
+
+    def patch(self, path, body=None, headers=None):
+        return self.request("PATCH", path, body, headers)
+
+    def delete(self, path, headers=None):
+        return self.request("DELETE", path, None, headers)
+
+    @contextlib.contextmanager
+    def events(self, path, headers=None):
+        """Opens an EventStream."""
+        with contextlib.closing(self.connection()) as connection:
+            self.send(connection, "GET", path, None,
+                      {"Accept": "text/event-stream", **(headers or {})})
+            response = connection.getresponse()
+            assert response.status == 200, f"{response.status} {response.read()!r}"
+            yield EventStream(response)
