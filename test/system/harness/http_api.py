@@ -11,11 +11,18 @@ import dataclasses
 import http.client
 import itertools
 import json
+import os
+import subprocess
+import time
+
+from bounds import HANG_SECONDS
+from narud_server import naru_binary
 
 TIMEOUT_SECONDS = 70  # Longer than the longest `wait`.
 ROLES = ("viewer", "commander", "operator", "admin")  # Each includes the roles before it.
 
 _token_numbers = itertools.count(1)
+_address_numbers = itertools.count()
 
 
 def with_api(settings="", listener_lines=""):
@@ -35,6 +42,25 @@ def create_token(broker, role="admin", name=None, **fields):
 def client_of(broker, role="admin", name=None, **fields):
     """Returns a client with a new token."""
     return ApiClient(broker, create_token(broker, role, name, **fields))
+
+
+def new_address():
+    """Returns a loopback address for a client. Failed logins are limited by address."""
+    high, low = divmod(next(_address_numbers), 250)
+    return f"127.0.{high + 1}.{low + 1}"
+
+
+def run_naru(broker, *words, **variables):
+    """Runs naru and returns the finished process. Without a URL it uses the broker's socket."""
+    inherited = {name: value for name, value in os.environ.items() if not name.startswith("NARU_")}
+    return subprocess.run([naru_binary(), *map(str, words)], stdin=subprocess.DEVNULL,
+                          env={**inherited, "NARU_SOCKET": broker.api_socket, **variables},
+                          capture_output=True, text=True, timeout=120, check=False)
+
+
+def audit_records(broker):
+    """Returns the audit stream. The records of one caller are in order."""
+    return [json.loads(record["payload"]) for record in broker.records("audit")]
 
 
 @dataclasses.dataclass
@@ -69,7 +95,9 @@ class EventStream:
 
     def __next__(self):
         fields = {}
+        deadline = time.monotonic() + HANG_SECONDS
         while True:
+            assert time.monotonic() < deadline, "the stream has only comments, and does not end"
             try:
                 line = self.response.readline().decode()
             except (http.client.IncompleteRead, ConnectionError):  # There is no final chunk.
@@ -91,12 +119,13 @@ class ApiClient:
     """Calls the broker's last listener, on a new connection each time. It stays valid across a
     restart of the broker, and several threads can use it.
 
-    token: None sends no credential. tls: an ssl.SSLContext. source: the client's loopback address.
-    A body is sent as JSON, unless it is bytes.
+    token: None sends no credential. tls: an ssl.SSLContext. source: the client's address; by
+    default each client has its own. A body is sent as JSON, unless it is bytes.
     """
 
-    def __init__(self, broker, token=None, tls=None, source="127.0.0.1"):
-        self.broker, self.token, self.tls, self.source = broker, token, tls, source
+    def __init__(self, broker, token=None, tls=None, source=None):
+        self.broker, self.token, self.tls = broker, token, tls
+        self.source = source or new_address()
 
     @property
     def port(self):
@@ -106,9 +135,9 @@ class ApiClient:
     def url(self):
         return f"{'https' if self.tls else 'http'}://127.0.0.1:{self.port}"
 
-    def connection(self):
+    def connection(self, timeout=TIMEOUT_SECONDS):
         """Returns a connection that the caller closes, for send() and receive()."""
-        options = {"timeout": TIMEOUT_SECONDS, "source_address": (self.source, 0)}
+        options = {"timeout": timeout, "source_address": (self.source, 0)}
         if self.tls:
             return http.client.HTTPSConnection("127.0.0.1", self.port, context=self.tls, **options)
         return http.client.HTTPConnection("127.0.0.1", self.port, **options)
@@ -149,7 +178,7 @@ class ApiClient:
     @contextlib.contextmanager
     def events(self, path, headers=None):
         """Opens an EventStream."""
-        with contextlib.closing(self.connection()) as connection:
+        with contextlib.closing(self.connection(HANG_SECONDS)) as connection:
             self.send(connection, "GET", path, None,
                       {"Accept": "text/event-stream", **(headers or {})})
             response = connection.getresponse()
