@@ -186,10 +186,12 @@ def test_readme_links_to_every_guide_page():
 
 
 def test_api_page_has_exactly_the_endpoints():
-    source = (ROOT / "broker" / "api" / "v1" / "api.cpp").read_text()
-    served = set(re.findall(r'\{"([A-Z]+)", +"(v1/[^"]+)"', source))
+    source = (ROOT / "broker" / "api" / "v1" / "route_table.cpp").read_text()
+    served = {(method, re.sub(r"\{\w+\}", "*", path))
+              for method, path in re.findall(r'\{"([A-Z]+)", +"(v1/[^"]+)"', source)
+              if not path.startswith("v1/internal/")}
     headings = "\n".join(re.findall(r"^### .*", prose(GUIDE / "api.md"), re.MULTILINE))
     documented = {(method, re.sub(r"[A-Z]+", "*", path))
-                  for method, path in re.findall(r"([A-Z]+) /(v1/[\w/]+)", headings)}
+                  for method, path in re.findall(r"([A-Z]+) /(v1/[\w/.]+)", headings)}
     assert served
     assert documented == served
