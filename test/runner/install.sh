@@ -19,7 +19,7 @@ install_debian_packages() {
   [ "${#missing[@]}" -gt 0 ] || return 0
   echo "installing: ${missing[*]}"
   # The tests start these on free ports. Debian would start them on their default ports.
-  for service in mosquitto haproxy nginx; do
+  for service in mosquitto haproxy nginx prometheus; do
     if [[ " ${missing[*]} " == *" $service"* ]] && [ -d /run/systemd/system ]; then
       as_root systemctl mask "$service.service"
     fi
@@ -72,5 +72,6 @@ install_linearizability_checker() {
 install_everything() {
   install_debian_packages && install_node_modules && install_linearizability_checker &&
     install_python_packages test/system/requirements.txt build/python --no-deps &&
+    install_python_packages test/system/api/requirements.txt build/schemathesis --no-deps &&
     install_python_packages tools/requirements.txt build/linters && install_kafka build/kafka
 }

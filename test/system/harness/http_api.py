@@ -46,7 +46,7 @@ def client_of(broker, role="admin", name=None, **fields):
 
 def new_address():
     """Returns a loopback address for a client. Failed logins are limited by address."""
-    high, low = divmod(next(_address_numbers), 250)
+    high, low = divmod(next(_address_numbers) % (250 * 250), 250)
     return f"127.0.{high + 1}.{low + 1}"
 
 

@@ -1,0 +1,165 @@
+"""Every route of the HTTP API, called with every role and without a credential."""
+import re
+
+import pytest
+
+from http_api import ROLES, ApiClient, audit_records, client_of, with_api
+from narud_server import ROOT
+
+BROKER_SETTINGS = with_api()
+
+# The lowest role of each route. It is stated here so that a change of the routing table fails.
+ROUTES_BY_ROLE = {
+    "none": """
+        GET /v1/health/live
+        GET /v1/health/ready
+    """,
+    "viewer": """
+        GET /v1/clients
+        GET /v1/clients/{client_id}
+        GET /v1/devices/{device}/commands
+        GET /v1/devices/{device}/commands/{id}
+        GET /v1/drain
+        GET /v1/lanes
+        GET /v1/lanes/moves
+        GET /v1/metrics
+        GET /v1/nodes
+        GET /v1/openapi.json
+        GET /v1/retained
+        GET /v1/routes
+        GET /v1/rules
+        GET /v1/sinks
+        GET /v1/status
+        GET /v1/streams
+        GET /v1/streams/{stream}/consumers
+        GET /v1/streams/{stream}/lanes
+        GET /v1/streams/{stream}/records
+        GET /v1/subscriptions
+    """,
+    "commander": """
+        POST /v1/devices/{device}/commands
+        DELETE /v1/devices/{device}/commands/{id}
+        POST /v1/publish
+        PUT /v1/streams/{stream}/consumers/{consumer}
+    """,
+    "operator": """
+        DELETE /v1/clients/{client_id}/connection
+        DELETE /v1/clients/{client_id}/session
+        POST /v1/drain
+        DELETE /v1/drain
+        POST /v1/lanes/moves
+        DELETE /v1/retained
+        POST /v1/rules/{rule}/disable
+        POST /v1/rules/{rule}/enable
+        POST /v1/sinks/{sink}/pause
+        POST /v1/sinks/{sink}/resume
+        DELETE /v1/streams/{stream}/consumers/{consumer}
+        DELETE /v1/streams/{stream}/records
+        POST /v1/streams/{stream}/redrive
+    """,
+    "admin": """
+        POST /v1/cluster
+        POST /v1/cluster/upgrade
+        POST /v1/config/reload
+        DELETE /v1/nodes/{number}
+        GET /v1/records/{kind}
+        GET /v1/records/{kind}/{name}
+        PUT /v1/records/{kind}/{name}
+        DELETE /v1/records/{kind}/{name}
+        GET /v1/store
+        POST /v1/store/backup
+        GET /v1/tokens
+        POST /v1/tokens
+        DELETE /v1/tokens/{name}
+    """,
+}
+ROUTES = {tuple(line.split()): role for role, lines in ROUTES_BY_ROLE.items()
+          for line in lines.strip().splitlines()}
+RANKS = ["none", *ROLES]
+ABOUT_ONE_DEVICE = re.compile(r"/v1/(clients|devices)/\{")
+
+
+def path_of(pattern, name="nobody"):
+    """Names objects that do not exist. With no body either, a permitted call changes nothing."""
+    return re.sub(r"\{\w+\}", name, pattern)
+
+
+def assert_reaches_route(response, route):
+    assert response.status in (200, 202, 400, 404, 409), (route, response)
+    assert not response.body.startswith(b'{"error":"unknown path'), route
+
+
+def routing_table():
+    source = (ROOT / "broker" / "api" / "v1" / "route_table.cpp").read_text()
+    return set(re.findall(r'\{"([A-Z]+)", +"(v1/[^"]+)"', source))
+
+
+def test_every_route_has_the_expected_role(broker):
+    paths = client_of(broker, "viewer").get("/v1/openapi.json").expect()["paths"]
+    assert {(method.upper(), path): operation["x-role"] for path, operations in paths.items()
+            for method, operation in operations.items()} == ROUTES
+
+
+def test_only_the_health_routes_need_no_credential(broker):
+    anonymous = ApiClient(broker)
+    for (method, pattern), role in ROUTES.items():
+        response = anonymous.request(method, path_of(pattern))
+        if role == "none":
+            response.expect(200)
+            continue
+        assert "Authorization: Bearer" in response.error(401), (method, pattern)
+        assert response.headers["WWW-Authenticate"].startswith("Bearer")
+        assert ApiClient(broker, "naru_unknown").request(method, path_of(pattern)).status == 401
+    assert anonymous.get("/v1/nothing").status == 401
+    assert anonymous.post("/v1/health/live").status == 401
+
+
+@pytest.mark.parametrize("role", ROLES)
+def test_a_role_calls_its_routes_and_no_others(broker, role):
+    api = client_of(broker, role)
+    for (method, pattern), needed in ROUTES.items():
+        response = api.request(method, path_of(pattern))
+        if RANKS.index(role) >= RANKS.index(needed):
+            assert_reaches_route(response, (method, pattern))
+        else:
+            assert response.status == 403, (method, pattern, response)
+            assert f"needs the role {needed}" in response.error(403)
+
+
+def test_a_device_pattern_permits_only_calls_about_its_devices(broker):
+    api = client_of(broker, "admin", "vans", devices="van-*")
+    for (method, pattern), role in ROUTES.items():
+        if role == "none" or pattern == "/v1/openapi.json":
+            api.request(method, pattern).expect(200)
+            continue
+        assert "limited to the devices 'van-*'" in api.request(method, path_of(pattern)).error(403)
+        own = api.request(method, path_of(pattern, "van-1"))
+        if ABOUT_ONE_DEVICE.match(pattern):
+            assert_reaches_route(own, (method, pattern))
+        else:
+            assert "not about one device" in own.error(403)
+    assert "token:vans" not in {record["caller"] for record in audit_records(broker)}
+
+
+def test_internal_routes_are_only_for_other_nodes(broker):
+    internal = {(method, f"/{path}") for method, path in routing_table()
+                if path.startswith("v1/internal/")}
+    assert internal
+    admin = client_of(broker)
+    for method, pattern in internal:
+        path = path_of(pattern)
+        assert ApiClient(broker).request(method, path).status == 401
+        for tried in method, "PATCH":  # 405 would reveal the route.
+            assert "unknown path" in admin.request(tried, path).error(404)
+            assert broker.api(tried, path)[0] == 404
+
+
+def test_another_spelling_of_a_path_needs_the_same_role(broker):
+    viewer = client_of(broker, "viewer")
+    for path in "/v1/%74okens", "/%761/tokens", "/v1/tokens?local=true", f"{viewer.url}/v1/tokens":
+        assert viewer.get(path).status == 403, path
+    for path in "/v1/tokens/", "//v1/tokens", "/v1/health/live/../../tokens", "/v1%2Ftokens":
+        assert viewer.get(path).status in (400, 403, 404), path
+        assert ApiClient(broker).get(path).status in (400, 401), path
+    wrong_method = viewer.patch("/v1/tokens")
+    assert (wrong_method.status, wrong_method.headers["Allow"]) == (405, "GET, POST")
