@@ -13,6 +13,7 @@ constexpr int wait_ms_most = 1'600;
 // Initialization continues between calls. Each error of a failing login causes another call, and
 // longer waits would add up until the sink is reported as hung.
 constexpr int init_wait_ms = 100;
+constexpr int abort_ms = 250;
 constexpr Millis again_after{20};
 constexpr BytesView fenced =
     "Kafka fenced this producer: a transaction took more than a minute, or another narud is "
@@ -78,6 +79,9 @@ KafkaTransactions::KafkaTransactions(boost::asio::io_context& context, SinkTarge
 
 KafkaTransactions::~KafkaTransactions() {
   if (answers_ != nullptr) rd_kafka_queue_destroy(answers_);
+  // librdkafka 2.0 fails an assertion if it is destroyed while it adds a partition to a
+  // transaction. It adds none once the abort has begun, whether or not Kafka answers.
+  if (!sent_.empty()) rd_kafka_error_destroy(rd_kafka_abort_transaction(client_.get(), abort_ms));
 }
 
 void KafkaTransactions::on_fatal(int code, BytesView why) {
