@@ -270,7 +270,7 @@ void LaneMoves::receive(MemberNumber from, std::uint64_t number, const Word& wor
     if (has_some || word.cargo.from != from || word.cargo.to != self_) {
       return send(from, number, Refused{"it already has some of the lanes"});
     }
-    if (taking_) stop_taking(false);
+    if (taking_) stop_taking(taking_->cargo.lanes != word.cargo.lanes);
     taking_ = Taking{number, word.cargo, false};
     actions_.emplace_back(Erase{number, word.cargo.lanes});
   } else if constexpr (std::is_same_v<Word, Hold>) {

@@ -55,14 +55,19 @@ void Horizon::begin() {
   begun_ = true;
 }
 
-void Horizon::hold(bool is_held) {
+void Horizon::hold(const std::vector<std::uint16_t>& lanes) {
   const std::lock_guard lock{mutex_};
-  held_ = is_held;
+  held_.insert(lanes.begin(), lanes.end());
+}
+
+void Horizon::release(const std::vector<std::uint16_t>& lanes) {
+  const std::lock_guard lock{mutex_};
+  for (const std::uint16_t lane : lanes) held_.erase(lane);
 }
 
 bool Horizon::is_held() const {
   const std::lock_guard lock{mutex_};
-  return held_;
+  return !held_.empty();
 }
 
 bool Horizon::droppable(Family family, BytesView, BytesView value) const {
@@ -74,7 +79,7 @@ bool Horizon::droppable(Family family, BytesView, BytesView value) const {
       entry.parts, [](const JournalPart& part) { return part.kind == PartKind::enqueued_once; });
   const MessageRef message = needs_origin ? Message::decode(Bytes{entry.message}) : nullptr;
   const std::lock_guard lock{mutex_};
-  if (!begun_ || held_) return false;
+  if (!begun_ || !held_.empty()) return false;
   for (const JournalPart& part : entry.parts) {
     const std::uint64_t id = std::uint64_t{part.head.term} << 40 | part.head.index;
     if (part.kind == PartKind::outbox && outboxes_.contains(Name{part.head.lane, id})) return false;

@@ -16,6 +16,7 @@
 #include <mutex>
 #include <set>
 #include <tuple>
+#include <vector>
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
@@ -40,8 +41,10 @@ class Horizon final : public RowFilter {
 
   // Nothing is droppable before: at a start the tables are not loaded yet.
   void begin();
-  // Nothing is, either, while it has rows of lanes that nobody has loaded yet.
-  void hold(bool is_held);
+  // Nothing is droppable while any lane is held. Hold a lane whose rows are stored but not loaded,
+  // and release it when they are loaded or erased.
+  void hold(const std::vector<std::uint16_t>& lanes);
+  void release(const std::vector<std::uint16_t>& lanes);
   bool is_held() const;
 
   bool droppable(Family family, BytesView key, BytesView value) const override;
@@ -54,7 +57,8 @@ class Horizon final : public RowFilter {
   }
 
   mutable std::mutex mutex_;
-  bool begun_ = false, held_ = false;
+  bool begun_ = false;
+  std::set<std::uint16_t> held_;
   boost::unordered_flat_map<Name, std::uint64_t> sessions_;  // -> passed through.
   std::set<Name> outboxes_;
   std::set<OriginName> owed_;                               // By those outboxes.

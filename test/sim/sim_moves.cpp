@@ -1,6 +1,7 @@
 #include "test/sim/sim_moves.hpp"
 
 #include <algorithm>
+#include <cstdio>
 #include <utility>
 
 #include "broker/session/hop/node_mail.hpp"
@@ -171,14 +172,14 @@ void SimMoves::perform(const words::Erase& erase) {
   for (const auto& shard : node_.shards) shard->lanes().handover().discard(erase.lanes);
   std::vector<storage::CommitUnit> units;
   units.push_back(broker::erase_lanes(erase.lanes));
-  submit(std::move(units), [this, number = erase.number](bool is_done) {
-    node_.horizon.hold(false);
-    if (is_done) moves_.on_erased(number);
+  submit(std::move(units), [this, erase](bool is_done) {
+    node_.horizon.release(erase.lanes);
+    if (is_done) moves_.on_erased(erase.number);
   });
 }
 
 void SimMoves::perform(const words::Write& write) {
-  node_.horizon.hold(true);
+  node_.horizon.hold(taking_);
   std::vector<storage::CommitUnit> units;
   const storage::TimeShift shift{write.piece.sent_at, write.piece.sent_here};
   for (const Bytes& record : write.piece.records) {
@@ -194,12 +195,13 @@ void SimMoves::perform(const words::Load& load) {
   const auto store_time = [](WallMillis at) { return at - SimNode::wall_now({}) + 1'000'000; };
   auto loaded =
       broker::load_lanes(node_.disk, node_.horizon, node_.id, {load.lanes, {}}, store_time);
+  if (!loaded) std::fprintf(stderr, "lanes cannot be read back: %s\n", loaded.error().text.c_str());
   NARU_CHECK(loaded.has_value());
   for (broker::LoadedLane& lane : *loaded) {
     const LaneId id = lane.state->lane();
     node_.shards[id % node_.shards.size()]->lanes().handover().prepare(std::move(lane));
   }
-  node_.horizon.hold(false);
+  node_.horizon.release(load.lanes);
   moves_.on_loaded(load.number, true);
 }
 

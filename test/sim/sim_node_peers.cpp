@@ -90,7 +90,8 @@ void SimNode::place(const cluster::Directory& directory) {
 
 void SimNode::make_moves(std::uint64_t id, std::uint32_t incarnation) {
   const auto& moving = options_.file->moving;
-  horizon_.hold(moving.given || moving.taken);
+  if (moving.given) horizon_.hold(moving.given->lanes);
+  if (moving.taken) horizon_.hold(moving.taken->lanes);
   for (const auto& shard : shards_) {
     if (moving.given) shard->lanes().handover().close(moving.given->lanes);
   }

@@ -82,17 +82,17 @@ void LaneCarrier::read_on(std::size_t bytes,
 }
 
 void LaneCarrier::erase(const Lanes& lanes, bool arrives, Told told) {
-  bool is_held = true;  // For others, which are on their way.
   {
     const std::lock_guard lock{mutex_};
-    is_held = !arrives && !arriving_.empty() && arriving_ != lanes;
-    if (!is_held) entries_.clear();
-    if (!is_held) arriving_ = arrives ? lanes : Lanes{};
+    if (arrives || arriving_ == lanes) {
+      entries_.clear();
+      arriving_ = arrives ? lanes : Lanes{};
+    }
   }
   std::vector<CommitUnit> units;
   units.push_back(erase_lanes(lanes));
-  submit(std::move(units), [this, is_held, told = std::move(told)](bool is_done) {
-    if (!is_held) store_.horizon.hold(false);
+  submit(std::move(units), [this, lanes, told = std::move(told)](bool is_done) {
+    store_.horizon.release(lanes);
     told(is_done);
   });
 }
@@ -100,7 +100,7 @@ void LaneCarrier::erase(const Lanes& lanes, bool arrives, Told told) {
 // ---- coming ------------------------------------------------------------------------------------
 
 void LaneCarrier::write(const cluster::move::Piece& piece, const Lanes& lanes, Told told) {
-  store_.horizon.hold(true);  // Nobody has loaded them yet.
+  store_.horizon.hold(lanes);  // Nobody has loaded them yet.
   std::vector<CommitUnit> units;
   for (const Bytes& record : piece.records) {
     auto unit = unit_of(record, lanes, {piece.sent_at, piece.sent_here});
@@ -138,8 +138,8 @@ void LaneCarrier::load(const Lanes& lanes, StoreMillis now, WallMillis wall, Tol
       }
       return true;
     };
-    ask(prepare, [this, told](bool) {
-      store_.horizon.hold(false);
+    ask(prepare, [this, told, lanes = only.lanes](bool) {
+      store_.horizon.release(lanes);
       told(true);
     });
   });

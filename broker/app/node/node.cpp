@@ -190,7 +190,9 @@ Result<Recovered> Node::recover_lanes() {
   }
   const auto taken = take_store(config_, store_, variation_.file_system);
   if (!taken) return taken.error();
-  store_.horizon.hold(moving.given || moving.taken);  // Nobody has loaded those.
+  // The lanes of an interrupted move are not loaded.
+  if (moving.given) store_.horizon.hold(moving.given->lanes);
+  if (moving.taken) store_.horizon.hold(moving.taken->lanes);
   store_.horizon.begin();
   if (recovered->unreadable != 0 || recovered->gaps != 0) {
     store_.problems.push_back(std::to_string(recovered->unreadable) + " rows could not be read, " +

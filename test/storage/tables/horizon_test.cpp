@@ -45,4 +45,14 @@ TEST_CASE("What two lanes may get again stays until both have forgotten it", "[s
   CHECK(is_kept());
 }
 
+TEST_CASE("Releasing the lanes of one move does not release those of another", "[storage]") {
+  Horizon horizon;
+  horizon.hold({3, 4});
+  horizon.hold({81});
+  horizon.release({3, 4});
+  CHECK(horizon.is_held());
+  horizon.release({81});
+  CHECK(!horizon.is_held());
+}
+
 }  // namespace naru::storage::horizon_test
