@@ -105,9 +105,8 @@ bool ReadGate::classify(Connection& c, const mqtt::Frame& frame) {
   return note_long_packet(c.reading, frame);
 }
 
-bool ReadGate::exceeds_rate(Connection& c, const mqtt::Frame& frame) {
+bool ReadGate::enforce_rate(Connection& c, const mqtt::Frame& frame) {
   const ShardSettings& settings = context_.settings;
-  if (!c.reading.rate && !settings.low_memory) return false;
   if (!c.is_live() || c.peer.own_bridge) return false;
   update_rate(c);
   if (!c.reading.rate) return false;

@@ -37,7 +37,9 @@ class ReadGate {
   // Returns true if the packet's header changed the connection's ReadState: call may_read() again.
   bool classify(Connection& c, const mqtt::Frame& frame);
   // Returns true if the packet exceeds a rate limit; the connection is then paused or disconnected.
-  bool exceeds_rate(Connection& c, const mqtt::Frame& frame);
+  bool exceeds_rate(Connection& c, const mqtt::Frame& frame) {
+    return (c.reading.rate || context_.settings.low_memory) && enforce_rate(c, frame);
+  }
 
   // ---- once its topic is known ----
   // Returns true if the publish must be offered again later, because matching it is costly or it
@@ -60,6 +62,7 @@ class ReadGate {
   Instant next_deadline() const { return throttle_.next(); }
 
  private:
+  bool enforce_rate(Connection& c, const mqtt::Frame& frame);
   bool is_open(const Connection& c) const;
 
   FrontContext& context_;
