@@ -5,10 +5,11 @@ naru_library(mqtt)
 naru_library(transport APART websocket_upgrade.cpp)
 naru_library(routing)
 naru_library(bridge)
+naru_library(rules USES nlohmann_json::nlohmann_json)
 naru_library(command)
+naru_library(device)
 naru_library(auth APART password_hash.cpp token_keys.cpp
              USES OpenSSL::Crypto nlohmann_json::nlohmann_json)
-naru_library(rules USES nlohmann_json::nlohmann_json)
 naru_library(stream)
 naru_library(connector USES nlohmann_json::nlohmann_json)
 
@@ -39,6 +40,7 @@ naru_library(api/query PCH shard)
 naru_library(api/metrics COLD PCH shard)
 naru_library(api/records COLD PCH shard)
 naru_library(api/access COLD PCH shard)
+naru_library(api/fleet COLD PCH shard)
 naru_library(api/v1 COLD PCH shard)
 
 # ---- the program

@@ -10,6 +10,8 @@
 #include "broker/api/metrics/metrics.hpp"
 #include "broker/app/node/config_check.hpp"
 #include "broker/app/written_files.hpp"
+#include "broker/config/api_config.hpp"
+#include "broker/config/builtin_streams.hpp"
 #include "broker/config/config_notices.hpp"
 #include "broker/config/path_notice.hpp"
 #include "storage/base/limits.hpp"
@@ -28,10 +30,15 @@ rule telemetry
 from vehicles/+/telemetry
 to telemetry
 key ${topic[1]}
+
+rule last-state
+from vehicles/+/telemetry
+to $state
+key ${topic[1]}
 )";
 
 struct Arguments {
-  std::string file, data, port_file, api_socket;
+  std::string file, data, port_file, api_socket, api_listen;
   std::vector<std::string> listen;
   bool check = false, dump = false, metrics = false, verbose = false;
 };
@@ -67,6 +74,9 @@ void describe(CLI::App& app, Arguments& arguments) {
   add("--port-file", arguments.port_file,
       "Write ADDRESS, tab, PORT for each listener to this file once all are open");
   add("--api-socket", arguments.api_socket, "Serve the control API on this Unix socket");
+  app.add_option("--api-listen", arguments.api_listen,
+                 "Also serve the API on [ADDRESS:]PORT, without TLS; auto or 0 picks a free port")
+      ->check(refuse_blanks);
   app.add_flag("-v,--verbose", arguments.verbose, "Log everything, as log_type all does");
   // Of mosquitto, whose scripts know it; not in the help.
   app.add_flag_callback(
@@ -147,6 +157,18 @@ void replace_listeners(const Arguments& arguments, ConfigOutcome& outcome) {
   for (Problem& each : notices_of_listeners(config, place)) problems.push_back(std::move(each));
 }
 
+void add_api_listener(const Arguments& arguments, ConfigOutcome& outcome) {
+  const ConfigOutcome added =
+      parse_config({"--api-listen", listener_line(arguments.api_listen) + "protocol http_api\n"});
+  std::ranges::copy_if(added.problems, std::back_inserter(outcome.problems),
+                       [](const auto& each) { return each.kind == Problem::Kind::error; });
+  if (!added.ok()) return;
+  std::ranges::move(notices_of_api_listeners(added.config, "--api-listen"),
+                    std::back_inserter(outcome.problems));
+  outcome.config.listeners.push_back(added.config.listeners.back());
+  add_builtin_streams(outcome.config);
+}
+
 void add_path_notices(const Arguments& arguments, std::vector<Problem>& problems) {
   const auto check = [&](const char* flag, std::string_view key, const std::string& value) {
     std::string text = notice_of_path(key, value);
@@ -162,6 +184,7 @@ ConfigOutcome make_config(const Arguments& arguments) {
   ConfigOutcome outcome = load(arguments);
   Config& config = outcome.config;
   if (!arguments.listen.empty()) replace_listeners(arguments, outcome);
+  if (!arguments.api_listen.empty()) add_api_listener(arguments, outcome);
   auto& places = config.places.by_key;
   if (!arguments.data.empty()) {
     set_data_directory(config, arguments.data);

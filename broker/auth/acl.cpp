@@ -147,6 +147,29 @@ Result<Acl> Acl::parse(std::string_view text, const std::string& name) {
   return acl;
 }
 
+std::string Acl::add_entry(const AclEntry& entry) {
+  if (std::ranges::count(access_words, entry.access, &AccessWord::word) == 0) {
+    return "access must be read, write, readwrite or deny";
+  }
+  if (trim(entry.user) != entry.user || trim(entry.topic) != entry.topic) {
+    return "user and topic must not begin or end with a space";
+  }
+  const auto line = static_cast<unsigned>(first_entry_line + entry_names_.size());
+  entry_names_.push_back(entry.name);
+  std::size_t section = anonymous;
+  if (!entry.user.empty()) add_line("user " + entry.user, line, section);
+  const char* const key = entry.user.empty() ? "pattern " : "topic ";
+  std::string fault = add_line(key + entry.access + " " + entry.topic, line, section);
+  const auto denies = [](const Right& right) { return right.grants == 0; };
+  std::ranges::stable_partition(sections_[section], denies);
+  if (entry.user.empty()) std::ranges::stable_partition(patterns_, denies);
+  return fault;
+}
+
+std::string Acl::entry_text(unsigned line) const {
+  return "ACL entry " + in_quotes(entry_names_[line - first_entry_line]);
+}
+
 // ---- checks ------------------------------------------------------------------------------------
 
 const std::vector<Acl::Rule>& Acl::rules_of(BytesView user) const {
@@ -229,11 +252,15 @@ std::string Acl::explain(const AclVerdict& verdict) const {
            "patterns deny everything that its user's own lines do not grant: choose another " +
            name;
   }
+  if (verdict.line >= first_entry_line) return entry_text(verdict.line);
   if (verdict.line != 0) return name_ + ":" + std::to_string(verdict.line);
   const std::string text = "no rule in " + name_ + " grants it";
   if (verdict.short_of == nullptr) return text;
   const Bytes variable = to_string(*verdict.short_of);
-  return text + "; line " + std::to_string(verdict.short_line) + " would: " +
+  const unsigned line = verdict.short_line;
+  return text + "; " +
+         (line >= first_entry_line ? entry_text(line) : "line " + std::to_string(line)) +
+         " would: " +
          (verdict.has_value ? "the value of " + variable + " is not allowed in a topic"
                             : "no value for " + variable);
 }

@@ -42,10 +42,20 @@ struct AclVerdict {
   const char* odd_name = nullptr;
 };
 
+// A rule that is not in the file.
+struct AclEntry {
+  std::string name;
+  std::string user;  // Empty for a pattern, which applies to every client.
+  std::string access, topic;
+};
+
 class Acl {
  public:
   // On an error its text names all lines that are wrong, one below the other.
   static Result<Acl> parse(std::string_view text, const std::string& name);
+
+  // Adds a rule before the table is shared. Returns an error message, or an empty string.
+  std::string add_entry(const AclEntry& entry);
 
   AclVerdict check(const AclSubject& subject, Access access, BytesView topic) const;
   // Refuses a filter none of whose topics may be read.
@@ -70,6 +80,7 @@ class Acl {
     PolicyPattern filter;
   };
   static constexpr std::size_t anonymous = 0;
+  static constexpr unsigned first_entry_line = 1u << 30;  // Entries are numbered like lines.
 
   std::string add_line(std::string_view line, unsigned number, std::size_t& section);
   static std::string take_right(std::string_view key, std::string_view rest, Right& right,
@@ -77,6 +88,7 @@ class Acl {
   static std::string add_topic(const Right& right, std::string_view topic,
                                std::vector<Rule>& rules);
   std::string add_pattern(const Right& right, std::string_view topic);
+  std::string entry_text(unsigned line) const;
   const std::vector<Rule>& rules_of(BytesView user) const;
   template <class Denies, class Grants>
   AclVerdict decide(const AclSubject& subject, Access access, const Denies& denies,
@@ -85,6 +97,7 @@ class Acl {
   AclVerdict find_shortage(const AclSubject& subject, Access access, const Grants& grants) const;
 
   std::string name_;
+  std::vector<std::string> entry_names_;
   // Denies first, each kind in the order of its lines.
   std::vector<std::vector<Rule>> sections_{1};
   std::vector<Pattern> patterns_;

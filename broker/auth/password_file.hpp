@@ -48,9 +48,10 @@ class PasswordFile {
   bool has_scram() const { return has_scram_; }
   std::optional<ScramKeys> scram_keys(std::string_view user) const;
   std::size_t size() const { return hashes_.size(); }
+  // Adds USER:HASH before the table is shared. Returns an error message, or an empty string.
+  std::string add_line(std::string_view line);
 
  private:
-  std::string add_line(std::string_view line);
   const PasswordHash* find(std::string_view user) const;
   const PasswordHash& work_of(const PasswordHash* known, std::string_view user) const;
 

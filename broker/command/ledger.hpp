@@ -53,8 +53,18 @@ class Ledger {
   std::vector<const CommandRow*> open_of(BytesView device) const;
   std::vector<const CommandRow*> of(BytesView device, std::size_t ended_max) const;
 
+  std::size_t devices() const { return devices_.size(); }
   std::size_t open() const { return open_; }
   std::size_t ended() const { return ended_; }
+  // Visits the command with this id of each device that has one.
+  template <class Visitor>
+  void each_with_id(BytesView id, Visitor&& visit) const {
+    for (const auto& [device, commands] : devices_) {
+      for (const Commands* const part : {&commands.open, &commands.ended}) {
+        if (const auto row = part->find(id); row != part->end()) visit(row->second);
+      }
+    }
+  }
   template <class Visitor>
   void each(Visitor&& visit) const {
     for (const auto& [device, commands] : devices_) {

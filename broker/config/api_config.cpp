@@ -8,9 +8,6 @@
 namespace naru::broker {
 namespace {
 
-constexpr std::chrono::days audit_retention{30};
-constexpr std::uint64_t audit_retention_bytes = std::uint64_t{256} << 20;
-
 bool is_local_only(const ListenerConfig& listener) {
   in_addr v4{};
   if (::inet_pton(AF_INET, listener.address.c_str(), &v4) == 1) {
@@ -46,26 +43,6 @@ std::vector<Problem> notices_of_api_listeners(const Config& config, const std::s
                            "text: set certfile and keyfile, or listen on 127.0.0.1"});
   }
   return notices;
-}
-
-std::string audit_stream_name(const Config& config) {
-  const auto uses_name = [](const RuleConfig& rule) { return rule.to == "audit"; };
-  return std::ranges::any_of(config.rules, uses_name) ? "naru-audit" : "audit";
-}
-
-std::string audit_stream_of(const Config& config) {
-  const std::string name = audit_stream_name(config);
-  return std::ranges::count(config.streams, name, &StreamConfig::name) != 0 ? name : "";
-}
-
-void add_audit_stream(Config& config) {
-  if (std::ranges::none_of(config.listeners, &ListenerConfig::is_api)) return;
-  if (!audit_stream_of(config).empty()) return;
-  StreamConfig& stream = config.streams.emplace_back();
-  set_defaults(stream, stream_options());
-  stream.name = audit_stream_name(config);
-  stream.retention = audit_retention;
-  stream.retention_bytes = audit_retention_bytes;
 }
 
 }  // namespace naru::broker

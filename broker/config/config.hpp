@@ -14,6 +14,7 @@
 
 #include "broker/config/bridge_config.hpp"
 #include "broker/config/cluster_config.hpp"
+#include "broker/config/fleet_config.hpp"
 #include "broker/config/limit_config.hpp"
 #include "broker/config/listener_config.hpp"
 #include "broker/config/profile.hpp"
@@ -46,7 +47,7 @@ enum class LogType : std::uint8_t {
   all
 };
 
-struct Config : AccessConfig, LimitConfig {
+struct Config : AccessConfig, LimitConfig, FleetConfig {
   Profile profile = Profile::server;  // Its values are filled in already.
   std::vector<ListenerConfig> listeners;
   bool per_listener_settings = false;  // own_options() are each listener's own.

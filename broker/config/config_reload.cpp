@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/config/builtin_streams.hpp"
 #include "broker/config/config_file.hpp"
 
 namespace naru::broker {
@@ -73,21 +74,21 @@ Config merge_reloadable(const Config& in_force, const Config& wanted,
   next.log_dest = wanted.log_dest;
   next.log_type = wanted.log_type;
   merge_listeners(next, wanted, notices);
-  if (next.rules != wanted.rules)
-    notices.push_back("rules have changed: restart narud to apply them");
+  next.command_signing_key = wanted.command_signing_key;
+  next.rules = wanted.rules;
+  next.streams = wanted.streams;
+  next.sinks = wanted.sinks;
+  // The sources and listeners that are running may need streams that the new ones do not.
+  if (!next.sources.empty()) add_dead_letters(next.streams);
+  add_builtin_streams(next);
   if (next.bridges != wanted.bridges) {
     notices.push_back("bridges have changed: restart narud to apply them");
   }
   if (next.cluster != wanted.cluster) {
     notices.push_back("the cluster section has changed: restart narud to apply it");
   }
-  if (next.sinks != wanted.sinks)
-    notices.push_back("sinks have changed: restart narud to apply them");
   if (next.sources != wanted.sources) {
     notices.push_back("sources have changed: restart narud to apply them");
-  }
-  if (next.streams != wanted.streams) {
-    notices.push_back("streams have changed: restart narud to apply them");
   }
   return next;
 }

@@ -22,6 +22,7 @@ constexpr std::array pi_values = {
     ProfileValue{"commit_interval", "100ms"},
     ProfileValue{"write_buffer", "2M"},
     ProfileValue{"memory_limit", "40M"},
+    ProfileValue{"max_devices", "2000"},
 };
 
 constexpr std::array rows = {

@@ -34,6 +34,7 @@ struct RuleConfig {
   std::string lookup;  // A file with a table; empty: none.
   std::string to;      // The name of a stream.
   std::string key;     // A template such as ${topic[1]}.
+  std::string time;    // An expression; empty for the time of arrival.
   KeyPlaces places;
 
   bool operator==(const RuleConfig&) const = default;

@@ -22,6 +22,7 @@ constexpr std::int64_t year_millis = 365 * 24 * 3600 * 1000LL;
 bool has_wrong_line(const RuleConfig& rule) {
   return fault_in_rule("key", rule.key) ||
          (!rule.where.empty() && fault_in_rule("where", rule.where)) ||
+         (!rule.time.empty() && fault_in_rule("time", rule.time)) ||
          std::ranges::any_of(rule.select, [](const std::string& line) {
            return fault_in_rule("select", line).has_value();
          });
@@ -39,7 +40,8 @@ const std::vector<OptionRow<RuleConfig>>& rule_options() {
     option<&RuleConfig::pace>({.key = "pace", .type = duration, .default_text = "0", .max = 3'600'000, .help = "Interval at which split records appear in the stream, such as 1s for one sample per second. With 0 they all appear at once."}),
     option<&RuleConfig::payload>({.key = "payload", .type = word, .default_text = "json", .words = "json cbor msgpack raw", .help = "Payload format. raw is a string, which expressions refer to as 'payload'."}),
     option<&RuleConfig::lookup>({.key = "lookup", .help = "CSV or JSON lookup table; lookup('COLUMN') returns a value from the message's row. The name of the first column defines how the row is found. The file is reloaded when it changes."}),
-    option<&RuleConfig::to>({.key = "to", .help = "Stream to which the records are appended."}),
+    option<&RuleConfig::to>({.key = "to", .help = "Stream to which the records are appended. With $state, each JSON object is merged into the reported state of the device that the key names."}),
+    option<&RuleConfig::time>({.key = "time", .help = "With 'to $state': expression for the time of measurement, in ISO 8601 or as a Unix time in seconds or milliseconds. If not set or null, the time of arrival counts."}),
     option<&RuleConfig::key>({.key = "key", .default_text = "${client_id}", .help = "Record key; records with the same key stay in order. A template with ${client_id}, ${topic[N]} (level N, from 0), ${field} or ${field.sub} of the payload, or another expression in ${}. For messages from a source or the broker itself, ${client_id} is the topic."}),
   };
   return rows;
@@ -74,7 +76,8 @@ RuleText text_of(const RuleConfig& rule, const LookupTable* table) {
           rule.payload,
           !rule.lookup.empty(),
           table != nullptr ? table->columns() : std::vector<Bytes>{},
-          static_cast<std::uint64_t>(rule.pace.count())};
+          static_cast<std::uint64_t>(rule.pace.count()),
+          rule.time};
 }
 
 void add_dead_letters(std::vector<StreamConfig>& streams) {
@@ -102,7 +105,7 @@ std::vector<ConfigFault> faults_between(const std::vector<RuleConfig>& rules,
       add("", title + " has no 'to STREAM'");
     } else if (one.to == dead_letter_stream) {
       add("to", "'" + one.to + "' is reserved for dead letters: choose another stream");
-    } else if (std::none_of(streams.begin(), streams.end(), is_target)) {
+    } else if (one.to != state_stream && std::ranges::none_of(streams, is_target)) {
       add("to", "'" + one.to + "' is not a defined stream: add 'stream " + one.to + "'");
     }
     // What no single line shows; a line that is wrong was told with its column.

@@ -17,6 +17,7 @@
 
 namespace naru::broker {
 
+class CampaignRunner;
 class Control;
 class RecordMirror;
 
@@ -25,6 +26,7 @@ struct Call {
   Control* control = nullptr;
   HttpRequest request;
   RecordMirror* mirror = nullptr;
+  CampaignRunner* campaigns = nullptr;
 };
 
 HttpResponse reply(const Json& body, unsigned status = 200);

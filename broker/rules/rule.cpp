@@ -5,6 +5,7 @@
 
 #include "broker/rules/expansion.hpp"
 #include "broker/rules/expression_parser.hpp"
+#include "broker/rules/time_text.hpp"
 
 namespace naru::broker {
 
@@ -40,6 +41,10 @@ std::optional<Error> add_expressions(const RuleText& text, Rule& rule, BytesView
   for (const Bytes& line : text.select) {
     if (const auto fault = rule.select.add(line, rule.fields)) return fail("select", *fault);
   }
+  if (!text.time.empty()) {
+    if (const auto fault = parse_whole(text.time, rule.fields, rule.time))
+      return fail("time", *fault);
+  }
   if (!rule.fields.columns().empty() && !text.has_table) {
     at = asks_table(text);
     return fail("lookup('" + rule.fields.columns().front() + "')", {0, "it has no 'lookup FILE'"});
@@ -64,7 +69,33 @@ std::size_t beside(const MessageView& message) {
   return message.sender.size() + message.topic.size() + message.properties.size();
 }
 
+bool starts_like_object(BytesView payload) {
+  const std::size_t first = payload.find_first_not_of(" \t\r\n");
+  return first != BytesView::npos && payload[first] == '{';
+}
+
+// Reads ISO 8601, or a Unix time in seconds or milliseconds.
+std::optional<double> unix_millis_of(const Value& value) {
+  constexpr double seconds_below = 1e11;  // The year 5138 in seconds, and 1973 in milliseconds.
+  if (value.is_number()) return value.number() * (value.number() < seconds_below ? 1000 : 1);
+  const auto millis = value.kind == Value::Kind::text ? parse_iso_time(value.text) : std::nullopt;
+  return millis ? std::optional{static_cast<double>(*millis)} : std::nullopt;
+}
+
 }  // namespace
+
+// The note carries the time. One in the future would keep newer values out, so it is capped.
+Rule::Outcome Rule::make_state(const MessageView& message, Scope& scope, Outcome outcome) const {
+  const Value value = time ? time->evaluate(scope) : Value{};
+  if (scope.fault) return dead(message, StreamNote::wrong_type, *scope.fault);
+  if (value.is_null()) return outcome;
+  const std::optional<double> millis = unix_millis_of(value);
+  if (!millis) return dead(message, StreamNote::wrong_type, "time is not a Unix or ISO 8601 time");
+  const double at =
+      std::max(1.0, std::min(*millis, static_cast<double>(message.stamp.received_at)));
+  outcome.note_text += ": " + std::to_string(static_cast<std::uint64_t>(at));
+  return outcome;
+}
 
 Rule::Outcome Rule::dead(const MessageView& message, StreamNote why, BytesView text) const {
   return {true, Bytes{message.sender}, why, (name + ": ").append(text), std::nullopt};
@@ -83,7 +114,12 @@ bool Rule::is_out_at_first(const MessageView& message) const {
 Rule::Outcome Rule::judge(const MessageView& message, const LookupTable* table) const {
   if (is_out_at_first(message)) return {false, {}, StreamNote::none, {}, std::nullopt};
   const std::vector<JsonPath>& paths = (fields.paths().empty() ? key.fields() : fields).paths();
-  const bool reads = !paths.empty() || !split.empty();
+  const bool is_state = stream == state_stream;
+  if (is_state && payload == PayloadKind::json && select.empty() &&
+      !starts_like_object(message.payload)) {
+    return {false, {}, StreamNote::none, {}, std::nullopt};
+  }
+  const bool reads = !paths.empty() || !split.empty() || is_state;
   Bytes json;  // Of a payload that is none.
   if (reads && payload != PayloadKind::json) {
     auto text = json_of(payload, message.payload);
@@ -126,8 +162,10 @@ Rule::Outcome Rule::make(const MessageView& message, Scope& scope, const Bytes& 
     outcome.payload = select.make(scope);
     if (scope.fault) return dead(message, StreamNote::wrong_type, *scope.fault);
   }
-  if (split.empty()) return outcome;
+  const bool is_state = stream == state_stream;
+  if (split.empty() && !is_state) return outcome;
   if (!outcome.payload && payload != PayloadKind::json) outcome.payload = json;
+  if (is_state) return make_state(message, scope, std::move(outcome));
   const BytesView whole = outcome.payload ? BytesView{*outcome.payload} : message.payload;
   switch (judge_envelope(whole, split, beside(message))) {
     case Envelope::good: note_envelope(outcome); break;
@@ -176,6 +214,11 @@ Result<Rule> make_rule(const RuleText& text, BytesView* at) {
   rule.split = text.split;
   rule.pace = text.pace;
   if (text.pace != 0 && text.split.empty()) return fail("pace", "pace requires 'split NAME'");
+  if (text.stream == state_stream && !text.split.empty()) {
+    return fail("split", "split cannot be used with 'to $state'");
+  }
+  if (text.stream != state_stream && !text.time.empty())
+    return fail("time", "time requires 'to $state'");
   BytesView wrong;
   if (auto error = add_expressions(text, rule, wrong)) {
     if (at != nullptr) *at = wrong;
@@ -202,7 +245,7 @@ Result<Rule> make_rule(const RuleText& text, BytesView* at) {
 
 std::optional<TextFault> fault_in_rule(BytesView option, BytesView line) {
   FieldList fields;
-  if (option == "where") {
+  if (option == "where" || option == "time") {
     std::optional<Expression> ignored;
     return parse_whole(line, fields, ignored);
   }

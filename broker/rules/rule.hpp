@@ -4,7 +4,7 @@
 // message, `select` says what is stored, `key` whose record it is, and `split` makes many of one.
 // A publish that does not fit goes to the dead-letter stream with the reason.
 //
-// Sans-IO. A RuleSet is made at start and never changed; any thread may evaluate it.
+// Sans-IO. A Rule never changes; any thread may evaluate it.
 // Bounded by: rules in the configuration; a key by key_size_max.
 #pragma once
 
@@ -29,6 +29,7 @@ struct Rule {
   std::uint64_t pace = 0;  // Milliseconds between the records that it makes; 0: none.
   PayloadKind payload = PayloadKind::json;
   std::optional<Expression> table_key = {};  // Whose row of the rule's table.
+  std::optional<Expression> time = {};       // When the values were true, for a device's state.
   FieldList fields = {};  // That all of these ask for, the key's first. None: only the key's.
 
   struct Outcome {
@@ -48,6 +49,7 @@ struct Rule {
   bool is_out_at_first(const storage::MessageView& message) const;
   Outcome dead(const storage::MessageView& message, StreamNote why, BytesView text) const;
   void note_envelope(Outcome& outcome) const;
+  Outcome make_state(const storage::MessageView& message, Scope& scope, Outcome outcome) const;
   // All that `where` has let pass.
   Outcome make(const storage::MessageView& message, Scope& scope, const Bytes& json) const;
 };
@@ -64,6 +66,7 @@ struct RuleText {
   bool has_table = false;
   std::vector<Bytes> columns;  // Of its table; the first says by what it is joined. None: unknown.
   std::uint64_t pace = 0;      // Milliseconds.
+  Bytes time = {};
 };
 // at: its option that is wrong, where that is one by itself.
 Result<Rule> make_rule(const RuleText& text, BytesView* at = nullptr);

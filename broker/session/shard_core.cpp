@@ -56,8 +56,17 @@ void ShardCore::reload(const ShardSettings& settings) {
   settings_.max_keep_alive_s = settings.max_keep_alive_s;
   settings_.limits = settings.limits;
   settings_.connection_messages = settings.connection_messages;
+  settings_.stream_keys = settings.stream_keys;
+  settings_.fleet = settings.fleet;
   front_.reload();
   if (lasts_otherwise) lanes_.reload();
+}
+
+void ShardCore::use_rules(const RuleSnapshot& rules) {
+  if (rules.version <= settings_.rules.version) return;
+  const RuleSnapshot before = std::exchange(settings_.rules, rules);
+  if (rules.rules != before.rules) publisher_.use_rules(*rules.rules);
+  if (rules.is_incomplete != before.is_incomplete) set_cluster(settings_.cluster);
 }
 
 void ShardCore::set_room(DiskRoom room, bool low_memory) {
@@ -237,7 +246,7 @@ void ShardCore::pass(std::uint64_t ticket) {
 }
 
 void ShardCore::set_cluster(ClusterView view) {
-  view.is_late = is_late_;
+  view.is_late = is_late_ || settings_.rules.is_incomplete;
   const ClusterView before = std::exchange(settings_.cluster, std::move(view));
   before.each_node([&](MemberNumber node) {
     if (settings_.cluster.reaches(node)) return;

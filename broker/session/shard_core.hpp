@@ -6,9 +6,7 @@
 //
 // Sans-IO. One turn: begin_turn(), any inputs, end_turn(), then the edge empties output().
 // Lives on:   one thread; not thread-safe.
-// Owned by:   broker/net/shard/shard.hpp or the simulator. Settings, routes, gate and rules must
-// outlive
-//             it.
+// Owned by:   broker/net/shard/shard.hpp or the simulator. Routes and gate must outlive it.
 // Bounded by: Pressure, which makes the front stop reading those who add to it.
 #pragma once
 
@@ -71,8 +69,8 @@ class ShardCore {
 
   // Takes over those limits that a reload may change, and asks the gate anew about everybody.
   void reload(const ShardSettings& settings);
-  void use_tables(std::vector<LookupTableRef> tables) { settings_.tables = std::move(tables); }
-  void disable_rules(std::vector<bool> disabled) { settings_.disabled_rules = std::move(disabled); }
+  // Ignores a snapshot that is older than the one in use.
+  void use_rules(const RuleSnapshot& rules);
 
   // For publishes that others than clients make here.
   LiveSink& live() { return live_; }

@@ -83,6 +83,10 @@ Result<RuleSwitchesRow> read_rule_switches(const KvStore& store) {
   return read_row<RuleSwitchesRow>(store, rule_switches_key);
 }
 
+Result<DefinitionsRow> read_definitions(const KvStore& store) {
+  return read_row<DefinitionsRow>(store, definitions_key);
+}
+
 bool is_readable_meta(BytesView key, BytesView value) {
   NodeRow node;
   TimeRow time;
@@ -93,6 +97,7 @@ bool is_readable_meta(BytesView key, BytesView value) {
   SecretRow secret;
   PausedSinksRow paused;
   RuleSwitchesRow switches;
+  DefinitionsRow definitions;
   if (key == node_key) return decode_row(value, node) && node.format <= replicated_store_format;
   if (key == time_key) return decode_row(value, time);
   if (key == stop_key) return decode_row(value, stop);
@@ -101,6 +106,7 @@ bool is_readable_meta(BytesView key, BytesView value) {
   if (key == secret_key) return decode_row(value, secret);
   if (key == paused_sinks_key) return decode_row(value, paused);
   if (key == rule_switches_key) return decode_row(value, switches);
+  if (key == definitions_key) return decode_row(value, definitions);
   return key == bridges_key && decode_row(value, bridges);
 }
 

@@ -18,6 +18,7 @@
 #include "storage/base/result.hpp"
 #include "storage/kv/kv_store.hpp"
 #include "storage/tables/clock_row.hpp"
+#include "storage/tables/definitions_row.hpp"
 #include "storage/tables/switch_rows.hpp"
 
 namespace naru::storage {
@@ -111,6 +112,7 @@ inline constexpr BytesView bridge_filters_key = "bridge_filters";
 inline constexpr BytesView secret_key = "secret";
 inline constexpr BytesView paused_sinks_key = "paused_sinks";
 inline constexpr BytesView rule_switches_key = "rule_switches";
+inline constexpr BytesView definitions_key = "definitions";
 
 // Who the node is at its next start; `fresh_node` is its random id where it has none yet.
 // Errc::newer: the store's format is of a later release.
@@ -130,6 +132,7 @@ Result<BridgeFiltersRow> read_bridge_filters(const KvStore& store);
 Result<SecretRow> read_secret(const KvStore& store);
 Result<PausedSinksRow> read_paused_sinks(const KvStore& store);
 Result<RuleSwitchesRow> read_rule_switches(const KvStore& store);
+Result<DefinitionsRow> read_definitions(const KvStore& store);
 
 // Whether a row of this family is one that this release knows and can read.
 bool is_readable_meta(BytesView key, BytesView value);

@@ -15,7 +15,8 @@
 namespace naru::broker {
 namespace {
 
-constexpr std::size_t audited_body_bytes = 1'024;
+constexpr std::size_t audited_value_bytes = 4'096, audited_payload_bytes = 1'024;
+constexpr std::size_t audited_fields_max = 16;
 constexpr Seconds audit_timeout{1};
 
 struct PendingAudit {
@@ -45,6 +46,21 @@ awaitable<bool> append_audit_record(Control* control, Bytes stream, Bytes caller
   return control->commit(shard, std::move(append));
 }
 
+// Replaces secrets and long values, so that no padding can hide the other fields.
+// NOLINTNEXTLINE(misc-no-recursion): one level.
+Json audited_fields(Json body, bool is_top) {
+  if (!body.is_object() || body.size() > audited_fields_max) return "(omitted)";
+  for (auto& [name, value] : body.items()) {
+    const std::size_t limit =
+        name.starts_with("payload") ? audited_payload_bytes : audited_value_bytes;
+    if (name.starts_with("password")) value = "(omitted)";
+    if (dump(value).size() <= limit) continue;
+    value =
+        is_top && name == "command" ? audited_fields(std::move(value), false) : Json("(omitted)");
+  }
+  return body;
+}
+
 }  // namespace
 
 std::optional<Json> AuditLog::begin(const HttpRequest& request, BytesView operation,
@@ -53,8 +69,8 @@ std::optional<Json> AuditLog::begin(const HttpRequest& request, BytesView operat
   Json record{{"at", control_.wall()},           {"caller", request.caller},
               {"address", request.peer.address}, {"operation", operation},
               {"method", request.method},        {"target", request.target}};
-  if (shows_body && request.body.size() <= audited_body_bytes) {
-    if (auto body = parse_json(request.body)) record["body"] = std::move(*body);
+  if (auto body = shows_body ? parse_json(request.body) : std::nullopt) {
+    record["body"] = audited_fields(std::move(*body), true);
   }
   return record;
 }

@@ -4,6 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/device/presence_row.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/context/command_topic.hpp"
 #include "broker/session/front/connection_values.hpp"
@@ -13,14 +14,6 @@
 namespace naru::broker {
 
 namespace {
-
-const char* protocol_name(std::uint8_t protocol) {
-  switch (protocol) {
-    case 3: return "3.1";
-    case 5: return "5.0";
-    default: return "3.1.1";
-  }
-}
 
 Json time_json(const std::optional<WallMillis>& at) { return at ? Json(*at) : Json(nullptr); }
 Json text_json(const Bytes& text) { return text.empty() ? Json(nullptr) : Json(text); }
@@ -168,7 +161,7 @@ std::vector<Bytes> explain(const ClientFacts& client) {
   const auto number = [](std::uint64_t value) { return std::to_string(value); };
   if (client.connected) {
     told.push_back("The client is connected from " + client.address + " with MQTT " +
-                   protocol_name(client.protocol) + ".");
+                   Bytes{protocol_name(client.protocol)} + ".");
   } else if (!client.disconnected_at) {
     told.push_back("The client has just disconnected; the reason is not yet stored.");
   } else {

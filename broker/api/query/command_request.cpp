@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <array>
+#include <random>
 
 #include <nlohmann/json.hpp>
 
 #include "broker/command/ledger.hpp"
+#include "broker/http/json_fields.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "storage/base/limits.hpp"
 
@@ -18,12 +20,46 @@ bool fits_one_level(BytesView text, std::size_t most) {
          text.find_first_of("/+#") == BytesView::npos;
 }
 
-constexpr std::array<std::string_view, 5> command_members = {"name", "payload", "expires_s", "id",
-                                                             "group"};
+constexpr std::array<std::string_view, 6> command_members = {"name", "payload", "expires_s",
+                                                             "id",   "group",   "guard"};
 
 Error invalid(Bytes text) { return {Errc::invalid, std::move(text)}; }
 
+Result<CommandGuard> parse_guard(const Json& guard) {
+  JsonFields fields{dump(guard), "condition max_age_s",
+                    R"({"condition":"speed = 0","max_age_s":10})"};
+  const CommandGuard parsed{fields.text("condition").value_or(""),
+                            fields.number("max_age_s", 1, command_expiry_s_max).value_or(0)};
+  const auto condition = StateCondition::parse(parsed.condition);
+  fields.require(condition.has_value(), condition ? "" : "condition: " + condition.error().text);
+  if (const auto& error = fields.error()) return invalid("guard: " + error->text);
+  return parsed;
+}
+
 }  // namespace
+
+Bytes new_command_id() {
+  std::random_device random;
+  Bytes id;
+  for (int i = 0; i < 4; ++i) {
+    char part[9];
+    std::snprintf(part, sizeof part, "%08x", random());
+    id += part;
+  }
+  return id;
+}
+
+NewCommand new_command(const CommandRequest& request, WallMillis wall, StoreMillis now) {
+  const std::uint64_t lifetime = request.expires_s * 1000;
+  return {{},
+          request.id,
+          request.name,
+          request.payload,
+          request.group,
+          wall + lifetime,
+          now + lifetime,
+          request.guard};
+}
 
 Result<void> check_device(BytesView device) {
   if (fits_one_level(device, limits::client_id_bytes)) return {};
@@ -48,7 +84,7 @@ Result<CommandRequest> parse_command(BytesView body) {
   for (const auto& [member, value] : json->items()) {
     if (std::ranges::find(command_members, member) == command_members.end()) {
       return invalid("unknown command field '" + member.substr(0, 80) +
-                     "'; the fields are name, payload, expires_s, id and group");
+                     "'; the fields are name, payload, expires_s, id, group and guard");
     }
   }
   CommandRequest command;
@@ -81,6 +117,11 @@ Result<CommandRequest> parse_command(BytesView body) {
                      " bytes, or be omitted");
     }
   }
+  if (const auto guard = json->find("guard"); guard != json->end() && !guard->is_null()) {
+    auto parsed = parse_guard(*guard);
+    if (!parsed) return parsed.error();
+    command.guard = std::move(*parsed);
+  }
   return command;
 }
 
@@ -102,7 +143,9 @@ Json command_json(const storage::CommandRow& row) {
   json["created_at"] = row.created_at;
   json["expires_at"] = row.expires_wall;
   Json& states = json["states"] = Json::array();
+  std::optional<CommandState> previous;
   for (const storage::CommandStep& step : row.steps) {
+    if (std::exchange(previous, step.state) == step.state) continue;  // A report of progress.
     Json& state = states.emplace_back();
     state["state"] = name(step.state);
     state["at"] = step.at;

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "broker/http/json_text.hpp"
+#include "broker/session/leader/presence.hpp"
 #include "storage/base/result.hpp"
 #include "storage/tables/records.hpp"
 
@@ -23,9 +24,13 @@ struct CommandRequest {
   Bytes id;       // Empty: none was given.
   Bytes group;    // The same.
   std::uint64_t expires_s = command_expiry_s_default;
+  std::optional<CommandGuard> guard{};
 };
 
 Result<CommandRequest> parse_command(BytesView body);
+Bytes new_command_id();
+// The caller sets the device, and the id if the request has none.
+NewCommand new_command(const CommandRequest& request, WallMillis wall, StoreMillis now);
 
 // Both become levels of topics, so neither may hold what has a meaning there.
 Result<void> check_device(BytesView device);

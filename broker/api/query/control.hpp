@@ -22,6 +22,7 @@
 #include "broker/routing/far_routes.hpp"
 #include "storage/base/bytes.hpp"
 #include "storage/base/result.hpp"
+#include "storage/tables/definitions_row.hpp"
 #include "storage/tables/switch_rows.hpp"
 
 namespace naru::storage {
@@ -79,6 +80,15 @@ class Control {
   virtual awaitable<Result<BackupTold>> backup(std::string directory) = 0;
   // Reads the configuration and its files again.
   virtual awaitable<ReloadOutcome> reload() = 0;
+  // Returns why a definition cannot be set, or be deleted if `json` is empty. `kind` is a constant.
+  virtual awaitable<Result<void>> check_definition(BytesView /*kind*/, Bytes /*name*/,
+                                                   Bytes /*json*/) {
+    co_return Result<void>{};
+  }
+  // Resumes when the definitions among these records are in force on this node.
+  virtual awaitable<void> use_definitions(std::shared_ptr<const storage::Definitions> /*records*/) {
+    co_return;
+  }
   virtual WallMillis wall() const = 0;
   virtual StoreMillis store_now() const = 0;
 };

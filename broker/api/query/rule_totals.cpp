@@ -1,5 +1,7 @@
 #include "broker/api/query/rule_totals.hpp"
 
+#include <algorithm>
+
 #include "broker/session/shard_core.hpp"
 
 namespace naru::broker {
@@ -7,8 +9,9 @@ namespace naru::broker {
 std::vector<RuleTotals> rules_on(ShardCore& core) {
   std::vector<RuleTotals> list;
   const RuleEngine& engine = core.publisher().rules();
-  for (const Rule& rule : engine.rules()) {
-    const std::size_t place = list.size();
+  for (std::size_t place = 0; place < engine.rules().size(); ++place) {
+    const Rule& rule = engine.rules()[place];
+    if (rule.name.empty()) continue;
     list.push_back(
         {rule.name, rule.from, rule.stream, engine.counts()[place], !engine.is_disabled(place)});
   }
@@ -16,15 +19,17 @@ std::vector<RuleTotals> rules_on(ShardCore& core) {
 }
 
 void add_counts(std::vector<RuleTotals>& total, const std::vector<RuleTotals>& part) {
-  if (total.empty()) {
-    total = part;
-    return;
-  }
-  for (std::size_t i = 0; i < total.size(); ++i) {
-    total[i].counts.matched += part[i].counts.matched;
-    total[i].counts.taken += part[i].counts.taken;
-    total[i].counts.dead_letters += part[i].counts.dead_letters;
-    total[i].counts.passed_over += part[i].counts.passed_over;
+  // While a rule is being replaced, the shards' lists differ and can have its name twice.
+  for (const RuleTotals& each : part) {
+    const auto same = std::ranges::find(total, each.name, &RuleTotals::name);
+    if (same == total.end()) {
+      total.push_back(each);
+      continue;
+    }
+    same->counts.matched += each.counts.matched;
+    same->counts.taken += each.counts.taken;
+    same->counts.dead_letters += each.counts.dead_letters;
+    same->counts.passed_over += each.counts.passed_over;
   }
 }
 

@@ -13,7 +13,8 @@ namespace naru::broker {
 namespace {
 
 constexpr std::size_t changes_page = 200;
-constexpr Millis poll_interval{1'000}, retry_interval{100};
+constexpr Millis poll_interval{1'000}, idle_poll_interval{5'000}, retry_interval{100};
+constexpr unsigned quick_retries = 100;
 constexpr Seconds stale_after{30};
 constexpr std::uint64_t peer_timeout_s = 5;
 constexpr int copies_max = 3;  // In one refresh. Each further one follows a concurrent deletion.
@@ -70,7 +71,25 @@ awaitable<std::optional<Json>> RecordMirror::fetch(std::uint64_t since) {
 }
 
 awaitable<bool> RecordMirror::refresh() {
-  if (!is_following_) co_return true;
+  if (is_stopped_) co_return false;
+  auto copying = copy();
+  const bool is_current = co_await std::move(copying);
+  const std::shared_ptr<const Records> records = records_;
+  if (!is_current || is_stopped_ || applied_ == records) co_return is_current;
+  auto applying = control_.use_definitions(records);
+  co_await std::move(applying);
+  if (records == records_) applied_ = records;
+  co_return true;
+}
+
+std::shared_ptr<void> RecordMirror::try_lock() {
+  if (!lock_.expired()) return nullptr;
+  std::shared_ptr<void> held = std::make_shared<bool>();
+  lock_ = held;
+  return held;
+}
+
+awaitable<bool> RecordMirror::copy() {
   const std::shared_ptr<const Records> base = records_;
   const std::uint64_t base_version = version_;
   std::uint64_t since = base_version;
@@ -104,13 +123,17 @@ awaitable<bool> RecordMirror::refresh() {
   co_return false;
 }
 
-awaitable<void> RecordMirror::follow() {
-  is_following_ = true;
+awaitable<void> RecordMirror::follow(bool needs_tokens) {
   boost::asio::steady_timer timer{co_await boost::asio::this_coro::executor};
-  while (is_following_) {
+  for (unsigned failures = 0; !is_stopped_;) {
     auto refreshing = refresh();
     const bool is_current = co_await std::move(refreshing);
-    timer.expires_after(is_current ? poll_interval : retry_interval);
+    failures = is_current ? 0 : failures + 1;
+    // A replicated node holds its publishes until the first copy.
+    const bool is_awaited = !records_ && control_.replication();
+    const bool is_idle = !needs_tokens && (!records_ || records_->empty());
+    const bool hurries = is_awaited || (failures != 0 && failures < quick_retries);
+    timer.expires_after(hurries ? retry_interval : is_idle ? idle_poll_interval : poll_interval);
     auto woken = co_await timer.async_wait(no_throw);
     static_cast<void>(woken);
   }

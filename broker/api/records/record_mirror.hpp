@@ -24,11 +24,13 @@ class RecordMirror {
 
   explicit RecordMirror(Control& control) : control_(control) {}
 
-  // Keeps the copy current until stop(). Without this call the mirror stays empty and does no work.
-  awaitable<void> follow();
-  void stop() { is_following_ = false; }
+  // Keeps the copy current until stop(). While it is empty and no token is needed, that takes only
+  // one request in five seconds.
+  awaitable<void> follow(bool needs_tokens);
+  void stop() { is_stopped_ = true; }
 
-  // Returns false if the leader did not respond.
+  // Also puts the definitions among the records in force. Returns false if the leader did not
+  // respond.
   awaitable<bool> refresh();
   // Has all nodes refresh their copies, and returns the numbers of those that did not.
   awaitable<std::vector<std::uint16_t>> announce_change();
@@ -37,15 +39,21 @@ class RecordMirror {
   const std::shared_ptr<const Records>& records() const { return records_; }
   // Returns true if the copy has not been confirmed for 30 seconds.
   bool is_stale() const;
+  // Returns null while another caller holds the result. A change of a definition holds it from its
+  // check until it is in force.
+  std::shared_ptr<void> try_lock();
 
  private:
   awaitable<std::optional<Json>> fetch(std::uint64_t since);
+  awaitable<bool> copy();
 
   Control& control_;
   std::shared_ptr<const Records> records_;
   std::uint64_t version_ = 0;  // Of the record set, when `records_` was complete.
   Instant confirmed_at_;
-  bool is_following_ = false;
+  std::shared_ptr<const Records> applied_;  // The last ones whose definitions are in force.
+  std::weak_ptr<void> lock_;
+  bool is_stopped_ = false;
 };
 
 // The leader's side of a refresh: one page of the own records that were written after `since`.

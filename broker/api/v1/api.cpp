@@ -79,7 +79,8 @@ Answer answer_for_lane(Call call, Answer (*route)(Call), Bytes key) {
 }
 
 // Runs the route on the node that has what it is about.
-Answer run_route(Call call, const RouteRow& row) {
+Answer run_route(Call call, const RouteRow* route) {
+  const RouteRow& row = *route;
   const bool is_guest = is_known_parameter(row.parameters, of_guest) &&
                         call.request.query.contains(of_guest);  // It is known here.
   Bytes key{is_guest || row.key == nullptr ? BytesView{} : row.key(call.request)};
@@ -125,7 +126,7 @@ Answer dispatch(Call call, AuditLog* audit) {
   if (audit != nullptr)
     audited = audit->begin(call.request, row.operation.id, row.route != put_record);
   Call after = steps.after != nullptr ? call : Call{};
-  Answer running = run_route(std::move(call), row);
+  Answer running = run_route(std::move(call), &row);
   HttpResponse response = co_await std::move(running);
   if (audited) {
     auto auditing = audit->finish(std::move(*audited), &response);
@@ -145,7 +146,7 @@ Answer call_api(Call call) { return dispatch(std::move(call), nullptr); }
 
 Handler make_api(Control& control, ApiParts parts) {
   return [control = &control, parts](HttpRequest request) {
-    return dispatch(Call{control, std::move(request), parts.mirror}, parts.audit);
+    return dispatch(Call{control, std::move(request), parts.mirror, parts.campaigns}, parts.audit);
   };
 }
 

@@ -14,8 +14,9 @@ namespace naru::broker {
 class AuditLog;
 
 struct ApiParts {
-  RecordMirror* mirror = nullptr;  // The routes of tokens need it.
+  RecordMirror* mirror = nullptr;  // The routes of tokens and definitions need it.
   AuditLog* audit = nullptr;
+  CampaignRunner* campaigns = nullptr;
 };
 Handler make_api(Control& control, ApiParts parts = {});
 

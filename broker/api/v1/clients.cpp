@@ -4,6 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/api/fleet/delivery_explanation.hpp"
 #include "broker/api/query/client_walk.hpp"
 #include "broker/api/v1/routes.hpp"
 #include "broker/mqtt/topics.hpp"
@@ -144,9 +145,12 @@ Answer list_clients(Call call) {
   co_return reply(body);
 }
 
-// GET /v1/clients/CLIENT_ID
+// GET /v1/clients/CLIENT_ID?topic=T
 Answer get_client(Call call) {
   const Bytes client_id = call.request.path[2];
+  const Bytes topic = text_parameter(call.request.query, "topic");
+  if (!topic.empty() && !mqtt::valid_topic(topic))
+    co_return refuse(400, "topic must be a valid topic without wildcards");
   auto asking = ask_client(call.control, call.request.query.contains(of_guest), client_id);
   const MaybeClient client = co_await std::move(asking);
   if (!client) co_return no_such_client(client_id);
@@ -154,6 +158,11 @@ Answer get_client(Call call) {
   if (auto response = co_await std::move(elsewhere)) co_return std::move(*response);
   Json body = client_json(*client);
   body["explain"] = explain(*client);
+  if (!topic.empty()) {
+    auto explaining = explain_delivery(call.control, *client, topic);
+    Json delivery = co_await std::move(explaining);
+    body["delivery"] = std::move(delivery);
+  }
   co_return reply(body);
 }
 

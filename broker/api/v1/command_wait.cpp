@@ -33,7 +33,10 @@ HttpRequest next_state_request(const HttpRequest& original, const Json& command)
 
 std::optional<HttpResponse> prepare_command(HttpRequest& request) {
   const auto wait = number_parameter(request.query, "wait", command_wait);
-  if (!wait) return refuse(wait.error());
+  return wait ? use_idempotency_key(request) : refuse(wait.error());
+}
+
+std::optional<HttpResponse> use_idempotency_key(HttpRequest& request) {
   if (!request.idempotency_key) return std::nullopt;
   BytesView key = *request.idempotency_key;
   // The header is defined as a quoted string, but most clients send it bare.

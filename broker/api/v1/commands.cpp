@@ -1,7 +1,5 @@
 // /v1/devices/DEVICE/commands: what is asked of devices, and what became of it.
 
-#include <random>
-
 #include <nlohmann/json.hpp>
 
 #include "broker/api/query/ask.hpp"
@@ -16,7 +14,18 @@ namespace naru::broker {
 
 namespace {
 
-using MaybeCommand = std::optional<CommandRow>;
+struct GuardedCommand : CommandRow {
+  std::optional<CommandGuard> guard;
+};
+using MaybeCommand = std::optional<GuardedCommand>;
+
+HttpResponse reply_with(const GuardedCommand& command, unsigned status = 200) {
+  Json json = command_json(command);
+  if (command.guard) json["guard"]["condition"] = command.guard->condition;
+  if (command.guard && command.guard->max_age_s != 0)
+    json["guard"]["max_age_s"] = command.guard->max_age_s;
+  return reply(json, status);
+}
 
 // Of this device, on its lane's shard.
 Ledger& ledger_of(ShardCore& core, BytesView device) {
@@ -25,7 +34,9 @@ Ledger& ledger_of(ShardCore& core, BytesView device) {
 
 MaybeCommand copy_command(ShardCore& core, BytesView device, BytesView id) {
   const CommandRow* const row = ledger_of(core, device).find(device, id);
-  return row != nullptr ? MaybeCommand{*row} : std::nullopt;
+  if (row == nullptr) return std::nullopt;
+  return GuardedCommand{*row,
+                        LaneCommands::guard_of(core.lanes().lane(cluster::lane_of(device)), *row)};
 }
 
 awaitable<MaybeCommand> ask_command(Control* control, Bytes device, Bytes id) {
@@ -38,17 +49,6 @@ awaitable<MaybeCommand> ask_command(Control* control, Bytes device, Bytes id) {
   co_return command;
 }
 
-Bytes new_command_id() {
-  std::random_device random;
-  Bytes id;
-  for (int i = 0; i < 4; ++i) {
-    char part[9];
-    std::snprintf(part, sizeof part, "%08x", random());
-    id += part;
-  }
-  return id;
-}
-
 HttpResponse no_such_command(BytesView device, BytesView id) {
   return refuse(404, "device '" + Bytes{device} + "' has no command '" + Bytes{id} + "'");
 }
@@ -59,10 +59,10 @@ bool is_same_payload(BytesView stored, BytesView wanted) {
 }
 
 // For an id that was there before: the command as it stands, unless this is not a repetition of it.
-HttpResponse answer_again(const CommandRow& row, const CommandRequest& wanted) {
+HttpResponse answer_again(const GuardedCommand& row, const CommandRequest& wanted) {
   if (row.name == wanted.name && is_same_payload(row.payload, wanted.payload) &&
-      row.group == wanted.group) {
-    return reply(command_json(row), 200);
+      row.group == wanted.group && row.guard == wanted.guard) {
+    return reply_with(row);
   }
   return refuse(409, "the id '" + row.id + "' is already used by another command, '" + row.name +
                          "' with " + row.payload.substr(0, 200) +
@@ -70,20 +70,16 @@ HttpResponse answer_again(const CommandRow& row, const CommandRequest& wanted) {
                          "; use a different id for a new command");
 }
 
-// Puts it into the ledger; resumes when it is on disk. False: the store did not take it. `known`
-// is set where a command of this id was there before; then nothing is changed.
-awaitable<bool> submit(Control* control, NewCommand command, std::shared_ptr<MaybeCommand> known) {
+// Resumes when the command is on disk, or at once if its id is taken. Returns false if the store
+// did not take it.
+awaitable<bool> submit(Control* control, NewCommand command, std::shared_ptr<bool> is_created) {
   const std::uint16_t shard = control->shard_of(command.device);
-  std::function<bool(ShardCore&, std::uint64_t)> run = [command, known](ShardCore& core,
-                                                                        std::uint64_t request) {
-    *known = copy_command(core, command.device, command.id);
-    if (*known) return false;
-    core.lanes().submit(command, request);
+  std::function<bool(ShardCore&, std::uint64_t)> run = [command, is_created](
+                                                           ShardCore& core, std::uint64_t request) {
+    *is_created = core.lanes().submit(command, request);
     return true;
   };
-  auto committing = control->commit(shard, std::move(run));
-  const bool committed = co_await std::move(committing);
-  co_return committed;
+  return control->commit(shard, std::move(run));
 }
 
 // For a request whose id another one has on its way to the disk at this moment.
@@ -98,18 +94,6 @@ awaitable<MaybeCommand> await_command(Control* control, Bytes device, Bytes id, 
   co_return command;
 }
 
-NewCommand new_command(const Control& control, BytesView device, const CommandRequest& wanted) {
-  NewCommand command;
-  command.device = Bytes{device};
-  command.id = wanted.id.empty() ? new_command_id() : wanted.id;
-  command.name = wanted.name;
-  command.payload = wanted.payload;
-  command.group = wanted.group;
-  command.expires_wall = control.wall() + wanted.expires_s * 1000;
-  command.expires_at = control.store_now() + wanted.expires_s * 1000;
-  return command;
-}
-
 }  // namespace
 
 // POST /v1/devices/DEVICE/commands
@@ -118,15 +102,16 @@ Answer post_command(Call call) {
   if (const auto checked = check_device(device); !checked) co_return refuse(checked.error());
   const auto wanted = parse_command(call.request.body);
   if (!wanted) co_return refuse(wanted.error());
-  const NewCommand command = new_command(*call.control, device, *wanted);
-  auto known = std::make_shared<MaybeCommand>();
-  auto submitting = submit(call.control, command, known);
+  NewCommand command = new_command(*wanted, call.control->wall(), call.control->store_now());
+  command.device = device;
+  if (command.id.empty()) command.id = new_command_id();
+  const auto is_created = std::make_shared<bool>(false);
+  auto submitting = submit(call.control, command, is_created);
   const bool committed = co_await std::move(submitting);
   if (!committed) co_return not_committed();
-  if (*known) co_return answer_again(**known, *wanted);
   auto asking = ask_command(call.control, device, command.id);
   MaybeCommand row = co_await std::move(asking);
-  if (row) co_return reply(command_json(*row), 201);
+  if (row) co_return *is_created ? reply_with(*row, 201) : answer_again(*row, *wanted);
   Patience patience{call.request, wait_seconds_max};
   auto waiting = await_command(call.control, device, command.id, patience);
   row = co_await std::move(waiting);
@@ -152,7 +137,7 @@ Answer get_command(Call call) {
     if (first && any_change) seen = row->steps.size();
     // Behind an end nothing follows.
     const bool news = row->steps.size() > seen || has_ended(state_of(*row));
-    if (news || patience.over()) co_return reply(command_json(*row));
+    if (news || patience.over()) co_return reply_with(*row);
     auto pausing = Patience::pause();
     co_await std::move(pausing);
   }
@@ -195,7 +180,7 @@ Answer cancel_command(Call call) {
     co_return refuse(409, "command '" + id + "' cannot be cancelled, it is " +
                               Bytes{name(state_of(*row))} + "; send another command instead");
   }
-  co_return reply(command_json(*row));
+  co_return reply_with(*row);
 }
 
 }  // namespace naru::broker

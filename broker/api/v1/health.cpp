@@ -11,6 +11,7 @@
 
 #include "broker/api/query/control.hpp"
 #include "broker/api/query/replication_facts.hpp"
+#include "broker/api/records/record_mirror.hpp"
 #include "broker/api/v1/routes.hpp"
 #include "broker/session/shard_core.hpp"
 
@@ -108,7 +109,11 @@ Answer get_live(Call) {
 Answer get_ready(Call call) {
   auto asking = ask_shards(call.control, call.request);
   const ShardHealths shards = co_await std::move(asking);
-  const std::vector<std::string> reasons = reasons_not_ready(*call.control, shards);
+  std::vector<std::string> reasons = reasons_not_ready(*call.control, shards);
+  const bool needs_tokens = call.mirror != nullptr && !call.request.peer.network.empty();
+  if (reasons.empty() && needs_tokens && !call.mirror->records()) {
+    reasons.emplace_back("this node has not read the tokens from its cluster yet");
+  }
   Json body;
   body["ready"] = reasons.empty();
   body["reasons"] = reasons;

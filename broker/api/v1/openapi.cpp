@@ -33,10 +33,10 @@ Json parameters_of(const RouteRow& row) {
       list.push_back(std::move(parameter));
     }
   }
-  if (row.route == post_command) {
+  if (row.route == post_command || row.route == post_campaign) {
     list.push_back({{"name", "Idempotency-Key"},
                     {"in", "header"},
-                    {"description", "The command's id"},
+                    {"description", "The same as `id` in the body"},
                     {"schema", text}});
   }
   return list;

@@ -56,7 +56,9 @@ Answer get_store(Call call);
 Answer post_backup(Call call);
 
 // commands.cpp
-// Checks `wait`, and moves an Idempotency-Key into the body, since no header reaches another node.
+// Moves an Idempotency-Key into the body, since no header reaches another node.
+std::optional<HttpResponse> use_idempotency_key(HttpRequest& request);
+// The same, and checks `wait`.
 std::optional<HttpResponse> prepare_command(HttpRequest& request);
 Answer post_command(Call call);
 // Replaces the command in the response by its state when it has ended, or when `wait` has passed.
@@ -64,6 +66,28 @@ Answer await_final_state(Call call, HttpResponse accepted);
 Answer list_commands(Call call);
 Answer get_command(Call call);
 Answer cancel_command(Call call);
+
+// devices.cpp
+Answer list_devices(Call call);
+Answer get_device(Call call);
+Answer get_state(Call call);
+Answer patch_state(Call call);
+Answer delete_state(Call call);
+Answer answer_fleet_peer(Call call);
+
+// campaigns.cpp
+Answer post_campaign(Call call);
+Answer list_campaigns(Call call);
+Answer get_campaign(Call call);
+Answer cancel_campaign(Call call);
+Answer list_campaign_results(Call call);
+
+// definitions.cpp
+Answer list_definitions(Call call);
+Answer get_definition(Call call);
+Answer put_definition(Call call);
+Answer delete_definition(Call call);
+Answer clear_deleted_stream(Call call, HttpResponse deleted);
 
 // streams.cpp
 Answer list_streams(Call call);

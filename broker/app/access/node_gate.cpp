@@ -66,6 +66,20 @@ class Library {
   std::map<std::string, std::shared_ptr<const Table>> tables_;
 };
 
+// Replaces the table by a copy that `add` has extended. Listeners that share one share the copy.
+template <class Table, class Add>
+void extend(std::shared_ptr<const Table>& table,
+            std::map<const Table*, std::shared_ptr<const Table>>& copies, Add add) {
+  if (!table) return;
+  std::shared_ptr<const Table>& copy = copies[table.get()];
+  if (!copy) {
+    auto extended = std::make_shared<Table>(*table);
+    add(*extended);
+    copy = std::move(extended);
+  }
+  table = copy;
+}
+
 }  // namespace
 
 Result<void> NodeGate::load(const Config& config) {
@@ -74,7 +88,8 @@ Result<void> NodeGate::load(const Config& config) {
   Library<Acl> acls{&load_acl, Faults::of_lines, faults};
   Library<TokenKeys> secrets{&TokenKeys::load_secret, Faults::of_all, faults};
   Library<TokenKeys> publics{&TokenKeys::load_public, Faults::of_all, faults};
-  auto made = std::make_shared<Doors>();
+  Library<CommandKey> signers{&CommandKey::load_private, Faults::of_all, faults};
+  Doors made;
   for (const ListenerConfig& listener : config.listeners) {
     const AccessConfig& access = access_of(config, listener);
     const auto title = [&](std::string_view key, const std::string& path) {
@@ -83,25 +98,94 @@ Result<void> NodeGate::load(const Config& config) {
     const std::string &secret = access.jwt_secret_file, &keys = access.jwt_key_file;
     const std::string &users = password_file_of(config, listener),
                       &rights = acl_file_of(config, listener);
-    made->push_back({allows_anonymous(config, listener),
-                     passwords.get(users, title("password_file", users)),
-                     {{access.jwt_issuer, access.jwt_audience, access.jwt_username_claim,
-                       access.jwt_role_claim},
-                      secrets.get(secret, title("jwt_secret_file", secret)),
-                      publics.get(keys, title("jwt_key_file", keys))},
-                     {access.auth_http_url, access.acl_http_url, access.auth_http_timeout,
-                      access.auth_http_cache},
-                     acls.get(rights, title("acl_file", rights)),
-                     {from_of(listener.clientid_from), config.clientid_prefixes},
-                     listener.use_identity_as_username || listener.use_subject_as_username,
-                     !listener.is_api(),
-                     access.jwt_jwks_url,
-                     access.jwt_jwks_refresh});
+    made.push_back({allows_anonymous(config, listener),
+                    passwords.get(users, title("password_file", users)),
+                    {{access.jwt_issuer, access.jwt_audience, access.jwt_username_claim,
+                      access.jwt_role_claim},
+                     secrets.get(secret, title("jwt_secret_file", secret)),
+                     publics.get(keys, title("jwt_key_file", keys))},
+                    {access.auth_http_url, access.acl_http_url, access.auth_http_timeout,
+                     access.auth_http_cache},
+                    acls.get(rights, title("acl_file", rights)),
+                    {from_of(listener.clientid_from), config.clientid_prefixes},
+                    listener.use_identity_as_username || listener.use_subject_as_username,
+                    !listener.is_api(),
+                    access.jwt_jwks_url,
+                    access.jwt_jwks_refresh});
   }
+  const std::string& signing_key = config.command_signing_key;
+  auto signer = signers.get(signing_key, place_text(config.places, "command_signing_key") +
+                                             "command_signing_key " + signing_key + ": ");
   if (!faults.empty()) return Error{Errc::invalid, faults};
+  signer_ = std::move(signer);
+  of_files_ = std::move(made);
+  install_with_definitions();
+  return {};
+}
+
+void NodeGate::use_definitions(std::shared_ptr<const storage::Definitions> definitions) {
+  definitions_ = std::move(definitions);
+  install_with_definitions();
+}
+
+void NodeGate::install_with_definitions() {
+  std::vector<std::string> users;
+  std::vector<AclEntry> entries;
+  storage::each_definition(*definitions_, storage::user_kind,
+                           [&](const Bytes& name, BytesView json) {
+                             if (auto line = parse_user_definition(name, json))
+                               users.push_back(std::move(*line));
+                           });
+  storage::each_definition(*definitions_, storage::acl_kind,
+                           [&](const Bytes& name, BytesView json) {
+                             if (auto entry = parse_acl_definition(name, json))
+                               entries.push_back(std::move(*entry));
+                           });
+  auto made = std::make_shared<Doors>(of_files_);
+  std::map<const PasswordFile*, std::shared_ptr<const PasswordFile>> passwords;
+  std::map<const Acl*, std::shared_ptr<const Acl>> acls;
+  const auto add_users = [&](PasswordFile& file) {
+    for (const std::string& line : users) file.add_line(line);
+  };
+  const auto add_entries = [&](Acl& acl) {
+    for (const AclEntry& entry : entries) acl.add_entry(entry);
+  };
+  for (Door& each : *made) {
+    if (!users.empty()) extend(each.passwords, passwords, add_users);
+    if (!entries.empty()) extend(each.acl, acls, add_entries);
+  }
   const std::lock_guard lock{mutex_};
   install(std::move(made));
-  return {};
+}
+
+Result<void> NodeGate::check_user(const std::string& name, BytesView json) const {
+  const auto line = parse_user_definition(name, json);
+  if (!line) return line.error();
+  if (std::string fault = PasswordFile{}.add_line(*line); !fault.empty()) {
+    return Error{Errc::invalid, std::move(fault)};
+  }
+  bool has_file = false;
+  for (const Door& each : of_files_) {
+    if (!each.is_mqtt || !each.passwords) continue;
+    has_file = true;
+    if (each.passwords->proof_of(name) != 0) {
+      return Error{Errc::busy, "password_file has the user '" + name + "'; change it there"};
+    }
+  }
+  if (has_file) return {};
+  return Error{Errc::busy,
+               "no listener checks passwords; set password_file, which may be empty, and reload"};
+}
+
+Result<void> NodeGate::check_acl_entry(const std::string& name, BytesView json) const {
+  const auto entry = parse_acl_definition(name, json);
+  if (!entry) return entry.error();
+  if (std::string fault = Acl{}.add_entry(*entry); !fault.empty()) {
+    return Error{Errc::invalid, std::move(fault)};
+  }
+  if (std::ranges::any_of(of_files_, [](const Door& to) { return to.is_mqtt && to.acl; }))
+    return {};
+  return Error{Errc::busy, "no listener has an ACL; set acl_file, which may be empty, and reload"};
 }
 
 void NodeGate::install(std::shared_ptr<Doors> doors) {

@@ -13,11 +13,12 @@
 #include <mutex>
 #include <vector>
 
+#include "broker/auth/command_keys.hpp"
 #include "broker/auth/digest.hpp"
 #include "broker/auth/gate.hpp"
 #include "broker/auth/password_file.hpp"
 #include "broker/auth/token_check.hpp"
-#include "broker/config/config.hpp"
+#include "broker/config/definitions.hpp"
 
 namespace naru::broker {
 
@@ -34,6 +35,15 @@ class NodeGate final : public Gate {
   void set_secret(Bytes secret) { secret_ = std::move(secret); }  // Before anybody comes.
   // On an error its text names every wrong line of every file, and the old tables stay.
   Result<void> load(const Config& config);
+  // Adds their users to every password_file and their ACL entries to every acl_file, also after
+  // later loads. A user of the file has precedence. On the thread that loads.
+  void use_definitions(std::shared_ptr<const storage::Definitions> definitions);
+  // Each returns an error if the definition is wrong, or would have no effect.
+  Result<void> check_user(const std::string& name, BytesView json) const;
+  Result<void> check_acl_entry(const std::string& name, BytesView json) const;
+  std::shared_ptr<const CommandSigner> command_signer() const {
+    return signer_;
+  }  // The same thread.
 
   // Returns each jwt_jwks_url with its refresh interval.
   std::map<std::string, Millis> key_set_urls() const;
@@ -81,9 +91,14 @@ class NodeGate final : public Gate {
   std::shared_ptr<const Doors> doors() const;
   Door door(ListenerNumber listener) const;
   Admission judge(const Door& to, const Applicant& applicant) const;
+  void install_with_definitions();
   void install(std::shared_ptr<Doors> doors);  // REQUIRES: mutex_ is held.
 
   Bytes secret_;  // Makes up accounts of unknown users.
+  Doors of_files_;
+  std::shared_ptr<const storage::Definitions> definitions_ =
+      std::make_shared<storage::Definitions>();
+  std::shared_ptr<const CommandSigner> signer_;
   mutable std::mutex mutex_;
   std::shared_ptr<const Doors> doors_ = std::make_shared<Doors>();
   std::map<std::string, std::shared_ptr<const TokenKeys>> key_sets_;  // By URL.

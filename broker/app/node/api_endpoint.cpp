@@ -3,10 +3,11 @@
 
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
+#include <boost/asio/use_future.hpp>
 
 #include "broker/api/v1/api.hpp"
 #include "broker/api/v1/api_guard.hpp"
-#include "broker/config/api_config.hpp"
+#include "broker/config/builtin_streams.hpp"
 
 namespace naru::broker {
 namespace {
@@ -27,9 +28,10 @@ Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenList
                                 const NodeGate& gate, Shard& first, Control& control) {
   first_ = &first;
   mirror_ = std::make_unique<RecordMirror>(control);
-  audit_ = std::make_unique<AuditLog>(control, audit_stream_of(config));
+  audit_ = std::make_unique<AuditLog>(control, defined_builtin_stream(config, audit_events));
   boost::asio::io_context& io = first.context();
-  const Handler api = make_api(control, {mirror_.get(), audit_.get()});
+  campaigns_ = std::make_unique<CampaignRunner>(io, control);
+  const Handler api = make_api(control, {mirror_.get(), audit_.get(), campaigns_.get()});
   servers_.push_back(std::make_unique<HttpServer>(io, config.api_socket, api));
   std::map<ListenerNumber, std::shared_ptr<ApiGuard>> guards;
   for (const OpenListener& open : listeners) {
@@ -39,12 +41,17 @@ Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenList
                                        [&gate] { gate.note_unknown_key(); }};
     std::shared_ptr<ApiGuard>& guard = guards[number];
     if (!guard) {
-      guard = std::make_shared<ApiGuard>(control, Authenticator{*mirror_, jwt},
-                                         config.api_request_rate, audit_stream_name(config));
+      guard =
+          std::make_shared<ApiGuard>(control, Authenticator{*mirror_, jwt}, config.api_request_rate,
+                                     builtin_stream_name(config, audit_events));
     }
     servers_.push_back(std::make_unique<HttpServer>(io, public_socket(open, guard), api));
   }
-  if (!guards.empty()) boost::asio::co_spawn(io, mirror_->follow(), boost::asio::detached);
+  // A single node has the records itself, so no valid token is ever turned down.
+  if (config.cluster.name.empty())
+    boost::asio::co_spawn(io, mirror_->refresh(), boost::asio::use_future).wait();
+  boost::asio::co_spawn(io, mirror_->follow(!guards.empty()), boost::asio::detached);
+  boost::asio::co_spawn(io, campaigns_->run(), boost::asio::detached);
   for (const auto& server : servers_) {
     if (auto started = server->start(); !started) return started;
   }
@@ -54,6 +61,7 @@ Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenList
 
 void ApiEndpoint::stop() {
   if (mirror_) mirror_->stop();
+  if (campaigns_) campaigns_->stop();
   for (const auto& server : servers_) server->stop();
 }
 

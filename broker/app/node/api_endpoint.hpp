@@ -11,6 +11,7 @@
 #include <memory>
 
 #include "broker/api/access/audit_log.hpp"
+#include "broker/api/fleet/campaign_runner.hpp"
 #include "broker/api/records/record_mirror.hpp"
 #include "broker/app/access/listeners.hpp"
 #include "broker/app/access/node_gate.hpp"
@@ -26,7 +27,10 @@ class ApiEndpoint {
                      const NodeGate& gate, Shard& first, Control& control);
   // Called on shard 0. Each connection closes after its current response.
   void stop();
-  void close() { servers_.clear(); }
+  void close() {
+    servers_.clear();
+    campaigns_.reset();
+  }
 
   bool is_open() const { return is_open_; }  // Any thread.
   // Answers a request that came through no socket. Any thread; `done` runs on shard 0.
@@ -37,6 +41,7 @@ class ApiEndpoint {
   Shard* first_ = nullptr;
   std::unique_ptr<RecordMirror> mirror_;
   std::unique_ptr<AuditLog> audit_;
+  std::unique_ptr<CampaignRunner> campaigns_;
   std::vector<std::unique_ptr<HttpServer>> servers_;  // The first has the Unix socket.
   std::atomic<bool> is_open_{false};
 };

@@ -17,6 +17,8 @@ namespace {
 
 constexpr Seconds round_interval{1};
 constexpr StoreMillis idle_time_write_interval = 600'000;
+constexpr std::uint64_t idle_time_write_rounds = 600, uptime_write_rounds = 10;
+constexpr std::uint64_t definition_wait_rounds = 5;
 constexpr std::uint64_t rule_sync_rounds = 5;
 constexpr std::uint64_t settings_check_rounds = 2;
 constexpr std::uint64_t journal_trim_rounds = 30;
@@ -65,10 +67,12 @@ void Housekeeper::run() {
 }
 
 void Housekeeper::do_round(std::uint64_t round) {
-  store_clock();
-  trim_streams(shards_, config_.streams, clock_.store_now());
-  if (rules_.refresh()) {
-    post_to_all(shards_, [tables = rules_.tables()](ShardCore& core) { core.use_tables(tables); });
+  store_clock(round);
+  trim_streams(shards_, rules_.streams(), clock_.store_now());
+  const bool has_waited =
+      round == definition_wait_rounds && rules_.end_wait(RuleBook::Wait::briefly);
+  if (rules_.refresh() || has_waited) {
+    post_to_all(shards_, [rules = rules_.snapshot()](ShardCore& core) { core.use_rules(rules); });
   }
   resources_.check_disk();
   key_sets_.tick();
@@ -90,10 +94,21 @@ void Housekeeper::do_round(std::uint64_t round) {
   journal_.trim(is_disk_full);
 }
 
-// An idle node writes nothing, with two exceptions. While stored data waits for a deadline, store
+// An idle node writes nothing, with three exceptions. While stored data waits for a deadline, store
 // time is saved now and then, or a node that loses power daily would never reach it. And a step of
-// the wall clock is saved, or the next start would take it for downtime.
-void Housekeeper::store_clock() {
+// the wall clock is saved, or the next start would take it for downtime. And while clients
+// are connected the time is saved, since after a crash it is when they were last seen. A
+// replicated node leaves that to the next leader.
+void Housekeeper::store_clock(std::uint64_t round) {
+  const bool is_rare = config_.profile == Profile::pi;
+  const bool is_idle = clock_.store_now() >= store_.time_kept + uptime_write_rounds * 1000 / 2;
+  if (round % (is_rare ? idle_time_write_rounds : uptime_write_rounds) == 0 && is_idle &&
+      !membership_.replication) {
+    post_to_all(shards_, [this](ShardCore& core) {
+      if (core.settings().fleet.devices_per_lane != 0 && !core.lanes().present().empty())
+        store_.time_needed = true;
+    });
+  }
   const bool was_set = note_wall(store_.clock, clock_.store_now(), clock_.wall());
   const StoreMillis last =
       std::max({store_.time_kept.load(), store_.time_asked, store_.store_base});

@@ -45,7 +45,7 @@ class Housekeeper {
   void run();
   // The work of each second. Rounds count from 1.
   void do_round(std::uint64_t round);
-  void store_clock();
+  void store_clock(std::uint64_t round);
 
   const Config& config_;
   const NodeClock& clock_;

@@ -7,6 +7,7 @@
 
 #include "broker/api/metrics/sys_topics.hpp"
 #include "broker/app/store/stream_keeper.hpp"
+#include "broker/config/builtin_streams.hpp"
 #include "broker/session/context/bridge_lock_id.hpp"
 #include "broker/session/state/recovery.hpp"
 #include "cluster/lanes/lane_id.hpp"
@@ -42,7 +43,8 @@ Node::Node(Config config, NodeVariation variation)
       cluster_services_(clock_, shards_, shard_count(config_), membership_,
                         shard_services_.pressure(), resources_.disk(), api_),
       reloader_(
-          config_, clock_.system(), {gate_, access_, limiter_, listeners_, membership_, shards_},
+          config_, clock_.system(),
+          {gate_, access_, limiter_, listeners_, membership_, shards_, rules_, routes_, sinks_},
           [this](const Config& next, std::uint16_t shard) { return settings_of(next, shard); }),
       pulse_(shard_count(config_)) {}
 
@@ -95,8 +97,13 @@ ShardSettings Node::settings_of(const Config& config, std::uint16_t shard) const
   for (const BridgeConfig& one : config_.bridges) {
     if (membership_.cluster) settings.bridge_clients.push_back(bridge_lock_id(local_id(one)));
   }
-  settings.tables = rules_.tables();
-  settings.disabled_rules = rules_.disabled();
+  settings.rules = rules_.snapshot();
+  settings.fleet = {keys_per_lane(config.max_devices),
+                    static_cast<WallMillis>(config.device_retention.count()),
+                    defined_builtin_stream(config, presence_events),
+                    defined_builtin_stream(config, command_events),
+                    store_.last_run.until,
+                    gate_.command_signer()};
   for (const StreamConfig& stream : config.streams) {
     settings.stream_keys[stream.name] = keys_per_lane(stream.keys_max);
   }
@@ -133,21 +140,23 @@ Result<void> Node::start() {
 }
 
 Result<void> Node::load_rules_and_access() {
-  const auto loaded = rules_.load(config_, routes_);
-  if (!loaded) return loaded;
   const auto switches = storage::read_rule_switches(*store_.look);
   if (!switches) return switches.error();
   rules_.use(switches->switches);
   gate_.set_secret(store_.secret);
-  return gate_.load(config_);
+  const auto definitions = storage::read_definitions(*store_.look);
+  if (!definitions) return definitions.error();
+  return reloader_.start(*definitions, membership_.replication != nullptr);
 }
 
 void Node::create_shards() {
   std::random_device device;
+  const Config effective = reloader_.effective();
   for (std::uint16_t shard = 0; shard < config_.shards; ++shard) {
     const Rng rng{std::uint64_t{device()} << 32 | device()};
-    shards_.push_back(std::make_unique<Shard>(shard_services_, settings_of(config_, shard), routes_,
-                                              gate_, rules_.rules(), rng));
+    const ShardSettings settings = settings_of(effective, shard);
+    shards_.push_back(std::make_unique<Shard>(shard_services_, settings, routes_, gate_,
+                                              *settings.rules.rules, rng));
     ShardCore& core = shards_.back()->core();
     core.encode_hops = config_.front_hop == FrontHop::encode;
     if (membership_.directory) core.lanes().handover().set_terms(terms_of(*membership_.directory));
@@ -205,7 +214,7 @@ Result<Recovered> Node::recover_lanes() {
        {"journal_entries", recovered->entries},
        {"unreadable", recovered->unreadable},
        {"incarnation", store_.node.incarnation}});
-  tell_of_left_streams(shards_, config_.streams);
+  tell_of_left_streams(shards_, rules_.streams());
   return recovered;
 }
 

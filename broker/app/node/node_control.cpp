@@ -100,6 +100,33 @@ awaitable<ReloadOutcome> NodeControl::reload() {
   co_return std::move(*outcome);
 }
 
+awaitable<Result<void>> NodeControl::check_definition(BytesView kind, Bytes name, Bytes json) {
+  auto result = std::make_shared<Result<void>>();
+  auto checking = run_on(node_.threads.reader.get(), [this, result, kind, name, json] {
+    *result = reloader_.check_definition(kind, name, json);
+  });
+  co_await std::move(checking);
+  co_return std::move(*result);
+}
+
+awaitable<void> NodeControl::use_definitions(std::shared_ptr<const storage::Definitions> records) {
+  auto row = std::make_shared<Bytes>();
+  auto applying = run_on(node_.threads.reader.get(), [this, row, records] {
+    if (const auto changed = reloader_.use_definitions(*records))
+      *row = storage::encode_row(*changed);
+  });
+  co_await std::move(applying);
+  if (row->empty()) co_return;
+  auto committing = commit(0, [row](ShardCore& core, std::uint64_t request) {
+    core.lanes().put_meta(storage::definitions_key, *row, request);
+    return true;
+  });
+  const bool is_stored = co_await std::move(committing);
+  if (!is_stored) log(Severity::warning, "definitions_not_stored", {});
+  auto waiting = run_on_all([](ShardCore&) {});
+  co_await std::move(waiting);
+}
+
 awaitable<std::optional<storage::RuleSwitch>> NodeControl::switch_rule(storage::RuleSwitch wanted) {
   RuleBook::Switches before = rules_.switches();
   if (!rules_.turn(wanted, wall())) co_return wanted;
@@ -114,12 +141,9 @@ awaitable<std::optional<storage::RuleSwitch>> NodeControl::switch_rule(storage::
     co_return std::nullopt;
   }
   log(Severity::notice, wanted.enabled ? "rule_enabled" : "rule_disabled", {{"rule", wanted.rule}});
-  // Read again for each shard: another request may switch a rule while this one waits.
-  for (std::uint16_t shard = 0; shard < shards(); ++shard) {
-    auto switching = run(
-        shard, [disabled = rules_.disabled()](ShardCore& core) { core.disable_rules(disabled); });
-    co_await std::move(switching);
-  }
+  auto switching =
+      run_on_all([rules = rules_.snapshot()](ShardCore& core) { core.use_rules(rules); });
+  co_await std::move(switching);
   co_return wanted;
 }
 

@@ -73,7 +73,7 @@ NodeFacts NodeStatus::gather() const {
   facts.bridges = gather_bridges(*this);
   for (const OpenListener& each : listeners)
     facts.listeners.push_back({each.address, each.port, each.is_api});
-  for (const StreamConfig& each : config.streams) {
+  for (const StreamConfig& each : rules.streams()) {
     facts.streams.push_back({each.name, static_cast<std::uint64_t>(each.retention.count() / 1000),
                              each.retention_bytes});
   }
@@ -87,9 +87,8 @@ NodeFacts NodeStatus::gather() const {
                           " s; publishes that need storage are not acknowledged";
   }
   facts.problems = gather_problems(*this, facts);
-  std::size_t rule_filters = 0;
-  for (const Rule& rule : rules.rules()) rule_filters += rule.from.size();
-  facts.subscriptions = routes.size() - rule_filters;
+  const std::size_t all_filters = routes.size();
+  facts.subscriptions = all_filters - std::min(all_filters, rules.filters());
   facts.disk_percent = static_cast<unsigned>(resources.disk().percent());
   facts.room = resources.disk().room();
   facts.memory_used = resources.memory().used();

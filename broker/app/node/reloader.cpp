@@ -2,14 +2,105 @@
 
 #include <algorithm>
 #include <iterator>
+#include <latch>
 
 #include "broker/app/node/config_check.hpp"
 #include "broker/app/pipeline/bridges.hpp"
 #include "broker/config/cluster_keys.hpp"
 #include "broker/config/config_reload.hpp"
+#include "broker/config/definitions.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
+
+namespace {
+
+Config with_logged_conflicts(const Config& config, const storage::Definitions& definitions) {
+  std::vector<Error> conflicts;
+  Config effective = with_definitions(config, definitions, conflicts);
+  for (const Error& each : conflicts)
+    log(Severity::warning, "definition_conflict", {{"text", each.text}});
+  return effective;
+}
+
+}  // namespace
+
+Result<void> Reloader::start(const storage::DefinitionsRow& stored, bool is_replicated) {
+  const std::lock_guard lock{mutex_};
+  auto definitions = std::make_shared<storage::Definitions>();
+  for (const auto& each : stored.entries) definitions->emplace(each.name, each.json);
+  definitions_ = std::move(definitions);
+  must_store_ = is_replicated && !stored.is_stored;
+  if (is_replicated) {
+    targets_.rules.set_wait(must_store_ ? RuleBook::Wait::until_loaded : RuleBook::Wait::briefly);
+  }
+  auto rules = targets_.rules.prepare(with_logged_conflicts(in_force_, *definitions_));
+  if (!rules) return rules.error();
+  targets_.rules.apply(std::move(*rules), targets_.routes, [](const RuleSnapshot&) {});
+  targets_.gate.use_definitions(definitions_);
+  return targets_.gate.load(in_force_);
+}
+
+Config Reloader::effective() const {
+  const std::lock_guard lock{mutex_};
+  std::vector<Error> logged_before;
+  return with_definitions(in_force_, *definitions_, logged_before);
+}
+
+Result<void> Reloader::check_definition(BytesView kind, const Bytes& name, BytesView json) const {
+  const std::lock_guard lock{mutex_};
+  if (kind == storage::user_kind)
+    return json.empty() ? Result<void>{} : targets_.gate.check_user(name, json);
+  if (kind == storage::acl_kind)
+    return json.empty() ? Result<void>{} : targets_.gate.check_acl_entry(name, json);
+  // Only a conflict that the change brings about counts, or one of the changed definition.
+  const Bytes key = Bytes{kind} + "/" + name;
+  storage::Definitions next = *definitions_;
+  if (!json.empty()) next.erase(key);
+  std::vector<Error> before, after;
+  with_definitions(in_force_, next, before);
+  next.erase(key);
+  if (!json.empty()) next.emplace(key, json);
+  with_definitions(in_force_, next, after);
+  for (Error& each : after) {
+    if (std::ranges::count(before, each.text, &Error::text) == 0) return std::move(each);
+  }
+  return {};
+}
+
+std::optional<storage::DefinitionsRow> Reloader::use_definitions(
+    const storage::Definitions& records) {
+  const std::lock_guard lock{mutex_};
+  auto next = std::make_shared<storage::Definitions>();
+  storage::DefinitionsRow row{true, {}};
+  for (const BytesView kind :
+       {storage::acl_kind, storage::rule_kind, storage::stream_kind, storage::user_kind}) {
+    storage::each_definition(records, kind, [&](const Bytes& name, const Bytes& json) {
+      row.entries.push_back({Bytes{kind} + "/" + name, json});
+      next->emplace(row.entries.back().name, json);
+    });
+  }
+  const bool is_changed = *next != *definitions_;
+  if (is_changed) {
+    definitions_ = std::move(next);
+    targets_.gate.use_definitions(definitions_);
+    const Config config = with_logged_conflicts(in_force_, *definitions_);
+    // Only a rule with a table can fail here, and those are in force already.
+    if (auto rules = targets_.rules.prepare(config)) apply_to_shards(config, std::move(*rules));
+  }
+  if (targets_.rules.end_wait(RuleBook::Wait::until_loaded)) distribute(targets_.rules.snapshot());
+  if (!std::exchange(must_store_, false) && !is_changed) return std::nullopt;
+  return row;
+}
+
+void Reloader::distribute(const RuleSnapshot& rules) const {
+  const auto done = std::make_shared<std::latch>(std::ssize(targets_.shards));
+  post_to_all(targets_.shards, [rules, done](ShardCore& core) {
+    core.use_rules(rules);
+    done->count_down();
+  });
+  done->wait();
+}
 
 ReloadOutcome Reloader::reload() {
   const std::lock_guard lock{mutex_};
@@ -49,8 +140,14 @@ ReloadOutcome Reloader::read_and_apply() {
     }
     cluster_keys = std::move(*keys);
   }
+  std::vector<Error> conflicts;
+  const Config config = with_definitions(next, *definitions_, conflicts);
+  auto rules = targets_.rules.prepare(config);
+  std::vector<std::string> faults = faults_of_sinks(next);
+  if (!rules) faults.push_back(rules.error().text);
+  outcome.problems.insert(outcome.problems.end(), faults.begin(), faults.end());
   TlsContexts contexts;
-  if (!load_files(next, contexts, outcome.problems)) return outcome;
+  if (!faults.empty() || !load_files(next, contexts, outcome.problems)) return outcome;
   if (cluster != nullptr) cluster->set_keys(std::move(cluster_keys));
   std::vector<Problem> notices = tls_notices(next, contexts, clock_.wall());
   // Only its notices count here: bridges load their files at the next start.
@@ -58,7 +155,11 @@ ReloadOutcome Reloader::read_and_apply() {
   report(notices);
   report(open_secrets(next));
   in_force_ = std::move(next);
+  for (const Error& each : conflicts)
+    outcome.problems.push_back("defined through the API: " + each.text);
   apply(contexts);
+  apply_to_shards(config, std::move(*rules));
+  std::ranges::move(targets_.sinks.apply(in_force_.sinks), std::back_inserter(outcome.problems));
   outcome.done = true;
   return outcome;
 }
@@ -89,14 +190,19 @@ void Reloader::apply(TlsContexts& contexts) {
   for (const OpenListener& each : targets_.listeners) {
     each.listener->set_tls(contexts[each.listener->number]);
   }
+}
+
+void Reloader::apply_to_shards(const Config& effective, RuleBook::Change rules) {
   std::uint16_t number = 0;
   for (const auto& shard : targets_.shards) {
     shard->post(
-        [settings = make_settings_(in_force_, number++), edge = shard.get()](ShardCore& core) {
+        [settings = make_settings_(effective, number++), edge = shard.get()](ShardCore& core) {
           core.reload(settings);
           edge->end_revoked();
         });
   }
+  targets_.rules.apply(std::move(rules), targets_.routes,
+                       [this](const RuleSnapshot& each) { distribute(each); });
 }
 
 }  // namespace naru::broker

@@ -1,9 +1,10 @@
 // broker/app/node/reloader.hpp
 //
 // Reloader applies a changed configuration to a running node: access files, certificates, limits,
-// the log and the cluster's keys. If any file has an error, nothing changes.
+// rules, streams, sinks, the log and the cluster's keys. If any file has an error, nothing changes.
+// It also applies the definitions that were made through the API, which add to the files.
 //
-// Any thread; reloads run one at a time. Owned by Node.
+// Any thread but a shard's; changes run one at a time. Owned by Node.
 #pragma once
 
 #include <functional>
@@ -17,6 +18,8 @@
 #include "broker/app/access/connection_door.hpp"
 #include "broker/app/access/listeners.hpp"
 #include "broker/app/node/cluster_membership.hpp"
+#include "broker/app/pipeline/rule_book.hpp"
+#include "broker/app/pipeline/sinks.hpp"
 #include "broker/config/config_file.hpp"
 
 namespace naru::broker {
@@ -31,6 +34,9 @@ class Reloader {
     const std::vector<OpenListener>& listeners;
     const ClusterMembership& membership;
     const Shards& shards;
+    RuleBook& rules;
+    RouteTable& routes;
+    Sinks& sinks;
   };
   using MakeSettings = std::function<ShardSettings(const Config&, std::uint16_t shard)>;
 
@@ -48,14 +54,28 @@ class Reloader {
   // Reloads and logs the outcome. The shards apply their part shortly after it returns.
   ReloadOutcome reload();
 
+  // Loads the rules and access files with the stored definitions, before there are shards.
+  Result<void> start(const storage::DefinitionsRow& stored, bool is_replicated);
+  // The configuration in force, with the definitions.
+  Config effective() const;
+  // Returns why the definition KIND/NAME cannot be set, or be deleted if `json` is empty.
+  Result<void> check_definition(BytesView kind, const Bytes& name, BytesView json) const;
+  // Applies the definitions among these records. Returns the row to store, unless it is unchanged.
+  std::optional<storage::DefinitionsRow> use_definitions(const storage::Definitions& records);
+
  private:
   ReloadOutcome read_and_apply();
   // Loads all files that the configuration names, or none. Returns false on an error.
   bool load_files(const Config& next, TlsContexts& contexts, std::vector<std::string>& problems);
   void apply(TlsContexts& contexts);
+  void apply_to_shards(const Config& effective, RuleBook::Change rules);
+  void distribute(const RuleSnapshot& rules) const;
 
-  std::mutex mutex_;
-  Config in_force_;  // As it was read at the start, with the changes of all reloads.
+  mutable std::mutex mutex_;
+  std::shared_ptr<const storage::Definitions> definitions_ =
+      std::make_shared<storage::Definitions>();
+  bool must_store_ = false;  // Set while a replicated node has never stored its definitions.
+  Config in_force_;          // As it was read at the start, with the changes of all reloads.
   const Clock& clock_;
   Targets targets_;
   MakeSettings make_settings_;

@@ -1,6 +1,8 @@
 #include "broker/app/pipeline/rule_book.hpp"
 
 #include <algorithm>
+#include <map>
+#include <utility>
 
 #include "broker/auth/text_file.hpp"
 #include "storage/base/log.hpp"
@@ -26,63 +28,132 @@ Result<LookupTableRef> read_table(const std::string& path) {
   return std::make_shared<const LookupTable>(std::move(*table));
 }
 
-Result<void> RuleBook::load(const Config& config, RouteTable& routes) {
+Result<RuleBook::Change> RuleBook::prepare(const Config& config) const {
   const std::lock_guard lock{mutex_};
-  for (const RuleConfig& each : config.rules) {
-    File& file = files_.emplace_back(File{each.lookup, {}, nullptr});
-    if (!file.path.empty()) {
-      file.written = written(file.path);
-      const auto table = read_table(file.path);
-      if (!table) return Error{table.error().code, "rule " + each.name + ": " + table.error().text};
-      file.table = *table;
-    }
-    auto rule = make_rule(text_of(each, file.table.get()));
-    if (!rule) return rule.error();
-    const std::uint64_t place = rules_.size();
-    rules_.push_back(std::move(*rule));
-    for (const std::string& filter : each.from) {
-      routes.add(filter, {place, 0, 0, Route::Kind::rule, 2});
-    }
+  Change change{{}, {}, config.streams};
+  for (std::size_t place = 0; place < entries_.size(); ++place) {
+    const RuleConfig& old = entries_[place].config;
+    if (!old.name.empty() && std::ranges::count(config.rules, old) == 0)
+      change.removed.push_back(place);
   }
-  return {};
+  for (const RuleConfig& each : config.rules) {
+    if (std::ranges::count(entries_, each, &Entry::config) != 0) continue;
+    Entry& entry = change.added.emplace_back();
+    entry.config = each;
+    if (!each.lookup.empty()) {
+      entry.table_written = written(each.lookup);
+      const auto table = read_table(each.lookup);
+      if (!table) return Error{table.error().code, "rule " + each.name + ": " + table.error().text};
+      entry.table = *table;
+    }
+    auto rule = make_rule(text_of(each, entry.table.get()));
+    if (!rule) return rule.error();
+    entry.rule = std::move(*rule);
+  }
+  return change;
 }
 
-bool RuleBook::refresh(File& file, const Rule& rule) {
-  if (file.path.empty()) return false;
-  const auto now = written(file.path);
-  if (now == file.written) return false;
-  file.written = now;
+void RuleBook::apply(Change change, RouteTable& routes, const Distribute& distribute) {
+  std::map<std::string, std::vector<RouteChange>> swaps;  // By rule.
+  const auto change_routes = [&](std::size_t place, bool adds) {
+    const RuleConfig& rule = entries_[place].config;
+    for (const std::string& filter : rule.from) {
+      swaps[rule.name].push_back({adds, filter, {place, 0, 0, Route::Kind::rule, 2}});
+    }
+  };
+  std::unique_lock lock{mutex_};
+  streams_ = std::move(change.streams);
+  if (change.added.empty() && change.removed.empty()) return;
+  std::size_t place = 0;
+  for (Entry& entry : change.added) {
+    while (place < entries_.size() && !entries_[place].config.name.empty()) ++place;
+    if (place == entries_.size()) entries_.emplace_back();
+    entries_[place] = std::move(entry);
+    change_routes(place, true);
+  }
+  for (const std::size_t each : change.removed) change_routes(each, false);
+  collect_rules();
+  lock.unlock();
+  distribute(snapshot());
+  for (const auto& [name, swap] : swaps) routes.change(swap);
+  if (change.removed.empty()) return;
+  lock.lock();
+  for (const std::size_t each : change.removed) entries_[each] = {};
+  collect_rules();
+  lock.unlock();
+  distribute(snapshot());
+}
+
+void RuleBook::collect_rules() {
+  auto rules = std::make_shared<RuleSet>();
+  for (const Entry& entry : entries_) rules->push_back(entry.rule);
+  rules_ = std::move(rules);
+}
+
+RuleSnapshot RuleBook::snapshot() const {
+  const std::lock_guard lock{mutex_};
+  RuleSnapshot snapshot{++snapshots_, rules_, {}, {}, wait_ != Wait::none};
+  for (const Entry& entry : entries_) {
+    const auto found = std::ranges::find(switches_, entry.rule.name, &storage::RuleSwitch::rule);
+    snapshot.tables.push_back(entry.table);
+    snapshot.disabled.push_back(found != switches_.end() && !found->enabled);
+  }
+  return snapshot;
+}
+
+std::vector<StreamConfig> RuleBook::streams() const {
+  const std::lock_guard lock{mutex_};
+  return streams_;
+}
+
+std::size_t RuleBook::filters() const {
+  const std::lock_guard lock{mutex_};
+  std::size_t count = 0;
+  for (const Entry& entry : entries_) count += entry.rule.from.size();
+  return count;
+}
+
+void RuleBook::set_wait(Wait wait) {
+  const std::lock_guard lock{mutex_};
+  wait_ = wait;
+}
+
+bool RuleBook::end_wait(Wait longest) {
+  const std::lock_guard lock{mutex_};
+  return wait_ <= longest && std::exchange(wait_, Wait::none) != Wait::none;
+}
+
+bool RuleBook::refresh(Entry& entry) {
+  const std::string& path = entry.config.lookup;
+  const Rule& rule = entry.rule;
+  if (path.empty()) return false;
+  const auto now = written(path);
+  if (now == entry.table_written) return false;
+  entry.table_written = now;
   const auto refuse = [](const std::string& why) {
     log(Severity::error, "lookup_refused", {{"text", why + "; the previous table stays in use"}});
     return false;
   };
-  const auto table = read_table(file.path);
+  const auto table = read_table(path);
   if (!table) return refuse(table.error().text);
-  if ((*table)->key_name() != file.table->key_name()) {
-    return refuse(file.path + ": its first column was " + file.table->key_name() +
+  if ((*table)->key_name() != entry.table->key_name()) {
+    return refuse(path + ": its first column was " + entry.table->key_name() +
                   "; changing it requires a restart");
   }
   if (const Bytes* const column = rule.missing_column((*table)->columns())) {
-    return refuse(file.path + ": it has no column " + *column + ", which rule " + rule.name +
+    return refuse(path + ": it has no column " + *column + ", which rule " + rule.name +
                   " looks up");
   }
-  file.table = *table;
-  log(Severity::notice, "lookup_read", {{"file", file.path}, {"rows", file.table->rows()}});
+  entry.table = *table;
+  log(Severity::notice, "lookup_read", {{"file", path}, {"rows", entry.table->rows()}});
   return true;
 }
 
 bool RuleBook::refresh() {
   const std::lock_guard lock{mutex_};
   bool has_new = false;
-  for (std::size_t i = 0; i < files_.size(); ++i) has_new |= refresh(files_[i], rules_[i]);
+  for (Entry& entry : entries_) has_new |= refresh(entry);
   return has_new;
-}
-
-std::vector<LookupTableRef> RuleBook::tables() const {
-  const std::lock_guard lock{mutex_};
-  std::vector<LookupTableRef> tables;
-  for (const File& each : files_) tables.push_back(each.table);
-  return tables;
 }
 
 void RuleBook::use(Switches switches) {
@@ -104,16 +175,6 @@ bool RuleBook::turn(storage::RuleSwitch& wanted, WallMillis now) {
   if (wanted.changed_at <= last->changed_at) return false;
   *last = wanted;
   return true;
-}
-
-std::vector<bool> RuleBook::disabled() const {
-  const std::lock_guard lock{mutex_};
-  std::vector<bool> disabled;
-  for (const Rule& rule : rules_) {
-    const auto found = std::ranges::find(switches_, rule.name, &storage::RuleSwitch::rule);
-    disabled.push_back(found != switches_.end() && !found->enabled);
-  }
-  return disabled;
 }
 
 }  // namespace naru::broker

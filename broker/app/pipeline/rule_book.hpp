@@ -1,22 +1,25 @@
 // broker/app/pipeline/rule_book.hpp
 //
-// RuleBook has the rules in force, which of them an operator has disabled, and the tables they look
-// things up in. A table's file is read at the start and whenever it has changed; a new one that is
-// wrong is refused with a line in the log, and the old table stays.
+// RuleBook has the rules and streams in force, which rules an operator has disabled, and the tables
+// that rules look things up in. A table's file is read with its rule and whenever it has changed; a
+// new one that is wrong is refused with a line in the log, and the old table stays.
 //
-// Edge: reads the disk. Rules never change once they are loaded; all else has a lock, which is not
-// held while a shard waits. Any thread.
-// Owned by Node. Bounded by: the configuration, and table_bytes_max a file.
+// A changed rule takes a new place. Every shard learns of it before its routes replace the old
+// ones, so each message goes through exactly one of the two.
+//
+// Edge: reads the disk. Any thread, but one change at a time. The lock is not held while a shard
+// waits. Owned by Node. Bounded by: the configuration, and table_bytes_max a file.
 #pragma once
 
 #include <filesystem>
+#include <functional>
 #include <mutex>
 #include <string>
 #include <vector>
 
 #include "broker/config/config.hpp"
 #include "broker/routing/route_table.hpp"
-#include "broker/rules/rule.hpp"
+#include "broker/rules/rule_snapshot.hpp"
 #include "storage/tables/switch_rows.hpp"
 
 namespace naru::broker {
@@ -26,30 +29,52 @@ Result<LookupTableRef> read_table(const std::string& path);
 
 class RuleBook {
  public:
-  Result<void> load(const Config& config, RouteTable& routes);  // Once.
-  const RuleSet& rules() const { return rules_; }
-  std::vector<LookupTableRef> tables() const;  // By rule; empty where it has none.
-  bool refresh();                              // True: a table has changed.
+  struct Entry {
+    RuleConfig config;  // Without a name in a free place.
+    Rule rule;
+    std::filesystem::file_time_type table_written{};
+    LookupTableRef table;
+  };
+  struct Change {
+    std::vector<Entry> added;
+    std::vector<std::size_t> removed;  // Places.
+    std::vector<StreamConfig> streams;
+  };
+  // Returns when every shard uses the snapshot.
+  using Distribute = std::function<void(const RuleSnapshot&)>;
+
+  // Compiles the rules that differ from those in force, and changes nothing.
+  Result<Change> prepare(const Config& config) const;
+  void apply(Change change, RouteTable& routes, const Distribute& distribute);
+
+  RuleSnapshot snapshot() const;
+  std::vector<StreamConfig> streams() const;
+  std::size_t filters() const;
+  bool refresh();  // True: a table has changed.
+
+  // Whether publishes wait for the rules that were defined through the API.
+  enum class Wait : std::uint8_t { none, briefly, until_loaded };
+  void set_wait(Wait wait);
+  // Returns true if a wait of at most this kind has ended.
+  bool end_wait(Wait longest);
 
   using Switches = std::vector<storage::RuleSwitch>;  // Also of rules that are not there now.
   void use(Switches switches);
   Switches switches() const;
   // changed_at 0: now, and later than the last change in any case. False: that one is newer.
   bool turn(storage::RuleSwitch& wanted, WallMillis now);
-  std::vector<bool> disabled() const;  // By rule.
 
  private:
-  struct File {
-    std::string path;
-    std::filesystem::file_time_type written{};
-    LookupTableRef table;
-  };
-  static bool refresh(File& file, const Rule& rule);
+  static bool refresh(Entry& entry);
+  void collect_rules();  // REQUIRES: mutex_ is held.
 
-  RuleSet rules_;
   mutable std::mutex mutex_;
-  std::vector<File> files_;  // By rule.
+  std::vector<Entry> entries_;  // By place.
+  std::shared_ptr<const RuleSet> rules_ = std::make_shared<RuleSet>();
+  std::vector<StreamConfig> streams_;
   Switches switches_;
+  Wait wait_ = Wait::none;
+  mutable std::uint64_t snapshots_ = 0;
 };
 
 }  // namespace naru::broker

@@ -181,58 +181,107 @@ Result<void> Sinks::start(const Config& config, const storage::KvStore& store, s
   if (!paused) return paused.error();
   paused_ = paused->names;
   store_ = &store;
-  std::random_device device;
-  for (const SinkConfig& one : config.sinks) {
-    SinkLink::Plan plan = plan_of(one, node, is_replicated);
-    plan.paused = std::ranges::find(paused_, one.name) != paused_.end();
-    if (is_replicated && one.kind == SinkKind::kafka && one.exactly_once) {
-      plan.node = node;
-      plan.make_former = [one](boost::asio::io_context& context, SinkTargetOwner& owner,
-                               std::uint64_t former) {
-        return kafka_maker(one, former)(context, owner, {});
-      };
-    }
-    const Rng rng{std::uint64_t{device()} << 32 | device()};
-    links_.push_back(std::make_unique<SinkLink>(*this, std::move(plan), rng));
-  }
-  for (const auto& link : links_) link->start();
-  started_ = true;
+  node_ = node;
+  is_replicated_ = is_replicated;
+  apply(config.sinks);
   return {};
 }
 
+void Sinks::start_one(const SinkConfig& one) {
+  SinkLink::Plan plan = plan_of(one, node_, is_replicated_);
+  if (is_replicated_ && one.kind == SinkKind::kafka && one.exactly_once) {
+    plan.node = node_;
+    plan.make_former = [one](boost::asio::io_context& context, SinkTargetOwner& owner,
+                             std::uint64_t former) {
+      return kafka_maker(one, former)(context, owner, {});
+    };
+  }
+  std::random_device device;
+  const Rng rng{std::uint64_t{device()} << 32 | device()};
+  const std::scoped_lock lock{paused_mutex_, running_mutex_};
+  plan.paused = std::ranges::count(paused_, one.name) != 0;
+  running_.push_back({one, std::make_shared<SinkLink>(*this, std::move(plan), rng)});
+  running_.back().link->start();
+}
+
+std::vector<std::string> Sinks::apply(const std::vector<SinkConfig>& sinks) {
+  const std::lock_guard changing{change_mutex_};
+  if (is_stopped_) return {};
+  std::vector<Running> ending = running();
+  std::erase_if(ending,
+                [&](const Running& each) { return std::ranges::count(sinks, each.config) != 0; });
+  for (const Running& each : ending) each.link->begin_stop();
+  for (const Running& each : ending) {
+    if (!each.link->stop()) hung_.push_back(each.config.name);
+    if (std::ranges::count(hung_, each.config.name) != 0) continue;
+    const std::lock_guard lock{running_mutex_};
+    std::erase_if(running_, [&](const Running& other) { return other.link == each.link; });
+  }
+  for (const SinkConfig& one : sinks) {
+    if (!find(one.name)) start_one(one);
+  }
+  std::vector<std::string> problems;
+  for (const Bytes& name : hung_) {
+    problems.push_back("sink " + name + " did not stop because its target hangs: restart narud");
+  }
+  return problems;
+}
+
+std::vector<Sinks::Running> Sinks::running() const {
+  const std::lock_guard lock{running_mutex_};
+  return running_;
+}
+
+std::shared_ptr<SinkLink> Sinks::find(std::string_view name) const {
+  const std::lock_guard lock{running_mutex_};
+  const auto found =
+      std::ranges::find_if(running_, [&](const Running& each) { return each.config.name == name; });
+  return found == running_.end() ? nullptr : found->link;
+}
+
+template <class Value>
+std::function<void(Value)> Sinks::keeping(const SinkIdentity& sink,
+                                          std::function<void(Value)> then) const {
+  return [link = find(sink.name), then = std::move(then)](Value value) { then(std::move(value)); };
+}
+
 void Sinks::stop() {
-  for (const auto& link : links_) link->begin_stop();
-  for (const auto& link : links_) hangs_ = !link->stop() || hangs_;
+  const std::lock_guard changing{change_mutex_};
+  is_stopped_ = true;
+  const std::vector<Running> all = running();
+  for (const Running& each : all) each.link->begin_stop();
+  for (const Running& each : all) {
+    if (!each.link->stop()) hung_.push_back(each.config.name);
+  }
 }
 
 void Sinks::end() {
-  if (!hangs_) return;
+  if (hung_.empty()) return;
   log(Severity::warning, "stopped", {{"beside", "a sink whose target hangs"}});
   std::_Exit(0);  // Its thread uses what would be destroyed now.
 }
 
 void Sinks::wake() {
-  if (!started_) return;
-  for (const auto& link : links_) link->wake();
+  const std::lock_guard lock{running_mutex_};
+  for (const Running& each : running_) each.link->wake();
 }
 
 bool Sinks::set_paused(std::string_view name, bool paused) {
-  const auto link =
-      std::ranges::find_if(links_, [&](const auto& each) { return each->identity().name == name; });
-  if (link == links_.end()) return false;
   const std::lock_guard lock{paused_mutex_};
+  const std::shared_ptr<SinkLink> link = find(name);
+  if (!link) return false;
   std::erase(paused_, name);
   if (paused) paused_.emplace_back(name);
   shards_[0]->post([row = storage::encode_row(storage::PausedSinksRow{paused_})](ShardCore& core) {
     core.lanes().put_meta(storage::paused_sinks_key, row);
   });
-  (*link)->set_paused(paused);
+  link->set_paused(paused);
   return true;
 }
 
 std::vector<SinkFacts> Sinks::facts() const {
   std::vector<SinkFacts> facts;
-  for (const auto& link : links_) facts.push_back(link->facts());
+  for (const Running& each : running()) facts.push_back(each.link->facts());
   return facts;
 }
 
@@ -240,7 +289,8 @@ std::vector<SinkFacts> Sinks::facts() const {
 
 void Sinks::look_at_lanes(const SinkIdentity& sink,
                           std::function<void(std::vector<SinkLane>)> then) {
-  const auto all = std::make_shared<Gathered<SinkLane>>(shards_.size(), std::move(then));
+  const auto all =
+      std::make_shared<Gathered<SinkLane>>(shards_.size(), keeping(sink, std::move(then)));
   for (const auto& shard : shards_) {
     shard->post([all, sink](ShardCore& core) {
       all->add(core.lanes().streams().sink_lanes(sink.stream, sink.name));
@@ -251,13 +301,14 @@ void Sinks::look_at_lanes(const SinkIdentity& sink,
 void Sinks::commit_offsets(const SinkIdentity& sink, std::vector<SinkPlace> offsets,
                            std::function<void(bool)> then) {
   commit_in_lanes(shards_, sink, offsets, &SinkPlace::lane, &LaneStreams::put_offsets,
-                  std::move(then));
+                  keeping(sink, std::move(then)));
 }
 
 void Sinks::commit_claims(const SinkIdentity& sink, std::vector<SinkClaim> claims,
                           std::function<void(bool)> then) {
   const auto lane_of = [](const SinkClaim& claim) { return claim.place.lane; };
-  commit_in_lanes(shards_, sink, claims, lane_of, &LaneStreams::put_claims, std::move(then));
+  commit_in_lanes(shards_, sink, claims, lane_of, &LaneStreams::put_claims,
+                  keeping(sink, std::move(then)));
 }
 
 void Sinks::bury(const SinkIdentity& sink, const storage::StreamRow& row, const SinkCore::Bury& why,
@@ -270,7 +321,8 @@ void Sinks::bury(const SinkIdentity& sink, const storage::StreamRow& row, const 
   letter.note_text = text_of(SinkNote{sink.name, sink.stream, split}) + ": " + why.text;
   const LaneId lane = why.place.lane;
   Shard* const edge = shards_[lane % shards_.size()].get();
-  edge->post([edge, lane, letter = std::move(letter), then = std::move(then)](ShardCore& core) {
+  edge->post([edge, lane, letter = std::move(letter),
+              then = keeping(sink, std::move(then))](ShardCore& core) {
     const auto refused = std::make_shared<bool>(false);
     const std::uint64_t request =
         edge->expect_answer([refused, then](bool failed) { then(!failed && !*refused); });

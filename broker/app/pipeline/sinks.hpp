@@ -3,7 +3,7 @@
 // Sinks are all sinks of one node, each on a thread of its own, and their way to its lanes: each
 // delivers what the lanes led here hold of its stream.
 //
-// Edge. start() and stop() by the node's thread, the rest on any.
+// Edge. start() and stop() by the node's thread, the rest on any; apply() blocks.
 // Owned by: Node; store and shards must outlive its threads, it must outlive the shards'.
 // Bounded by: the configuration.
 #pragma once
@@ -25,6 +25,9 @@ class Sinks final : public SinkHost {
   // node: its id in the store, which a new store has not.
   Result<void> start(const Config& config, const storage::KvStore& store, std::uint64_t node,
                      bool is_replicated);
+  // Stops the sinks that are gone or have changed, and starts the new ones. Returns a sentence for
+  // each sink that did not stop, and so was not replaced.
+  std::vector<std::string> apply(const std::vector<SinkConfig>& sinks);
   void stop();  // At once, whatever the targets do.
   // When all else is saved: ends the process, if the thread of a sink is stuck in its target.
   void end();
@@ -46,12 +49,28 @@ class Sinks final : public SinkHost {
             std::function<void(bool ok)> then) override;
 
  private:
+  struct Running {
+    SinkConfig config;
+    std::shared_ptr<SinkLink> link;
+  };
+  void start_one(const SinkConfig& one);
+  std::vector<Running> running() const;
+  std::shared_ptr<SinkLink> find(std::string_view name) const;
+  // Returns `then`, which now also keeps the sink alive until it is called.
+  template <class Value>
+  std::function<void(Value)> keeping(const SinkIdentity& sink,
+                                     std::function<void(Value)> then) const;
+
   const Clock& clock_;
   const Shards& shards_;
   const storage::KvStore* store_ = nullptr;
-  std::vector<std::unique_ptr<SinkLink>> links_;
-  std::atomic<bool> started_{false};  // links_ does not change any more.
-  bool hangs_ = false;
+  std::uint64_t node_ = 0;
+  bool is_replicated_ = false;
+  std::mutex change_mutex_;  // Held while sinks start or stop. Guards the next two.
+  bool is_stopped_ = false;
+  std::vector<Bytes> hung_;  // Sinks whose threads were abandoned. They stay in running_.
+  mutable std::mutex running_mutex_;
+  std::vector<Running> running_;
   std::mutex paused_mutex_;
   std::vector<Bytes> paused_;  // Also of sinks that are not in the configuration now.
 };

@@ -213,6 +213,7 @@ Result<void> read_node(const Config& config, const Clock& clock, NodeStore& stor
   const auto kept = storage::read_time(*store.look);
   if (!kept) return kept.error();
   store.wall_at_start = clock.wall();
+  store.last_run.until = kept->wall;
   const bool trusted =
       config.downtime_counts == DowntimeCounts::always ||
       (config.downtime_counts == DowntimeCounts::automatic && is_clock_synchronised());

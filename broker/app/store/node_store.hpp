@@ -33,6 +33,7 @@ struct BridgeRemains {
 struct LastRun {
   bool was_stopped = false;      // It ended in order.
   bool doubts_downtime = false;  // The time since then is unknown.
+  WallMillis until = 0;          // The last time that it has stored; 0 if there was no run.
   Rollback rollback = Rollback::none;
   std::vector<storage::TornTail> torn_tails;  // take_store() sets them aside.
 };

@@ -11,9 +11,10 @@
 #include <vector>
 
 #include "broker/routing/filter_index.hpp"
-#include "broker/rules/lookup_table.hpp"
+#include "broker/rules/rule_snapshot.hpp"
 #include "broker/session/context/client_limits.hpp"
 #include "broker/session/context/cluster_view.hpp"
+#include "broker/session/context/fleet_settings.hpp"
 #include "broker/session/hop/hop_values.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/clock.hpp"
@@ -58,10 +59,10 @@ struct ShardSettings {
   // A cleared topic is known for so long at least: longer than anything that was said before can be
   // on its way from node to node.
   WallMillis clears_kept = 60'000;
-  Duration will_grace{10'000'000};     // For clients that were connected when the node stopped.
-  TextMap<std::size_t> stream_keys;    // The most keys of a stream in one lane.
-  std::vector<LookupTableRef> tables;  // By rule; empty where it has none.
-  std::vector<bool> disabled_rules;    // By rule.
+  Duration will_grace{10'000'000};   // For clients that were connected when the node stopped.
+  TextMap<std::size_t> stream_keys;  // The most keys of a stream in one lane.
+  RuleSnapshot rules;
+  FleetSettings fleet;
 
   ClusterView cluster;
 

@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/device/device_topics.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/context/command_topic.hpp"
 #include "broker/session/context/filter_quota.hpp"
 #include "broker/session/context/group_identity.hpp"
 #include "broker/session/front/answers.hpp"
 #include "broker/session/front/connection_values.hpp"
+#include "broker/session/hop/state_request.hpp"
 #include "broker/session/hop/subscription_options.hpp"
 #include "storage/base/limits.hpp"
 
@@ -60,6 +62,22 @@ bool take_answer(Connection& c, mqtt::PacketId& packet_id) {
   const auto own = c.inbound.unanswered->finish_filters(packet_id);
   if (own) packet_id = *own;
   return own.has_value();
+}
+
+// A new subscription gets the device's delta wherever it would get a retained message.
+void request_delta(FrontContext& context, const Connection& c,
+                   const std::vector<storage::FilterRow>& filters) {
+  for (const storage::FilterRow& row : filters) {
+    if (!row.filter.starts_with("$state/")) continue;
+    const Bytes topic = state_topic(c.client_id, "delta");
+    if (!mqtt::filter_matches(row.filter, topic)) continue;
+    storage::MessageView view;
+    view.sender = c.client_id;
+    view.topic = topic;
+    context.to_leader(c.lane).emplace_back(
+        append_to_state(storage::Message::make(view), Repeat::none));
+    return;
+  }
 }
 
 }  // namespace
@@ -223,6 +241,7 @@ void Subscriptions::search_retained(Connection& c, hop::Subscribed subscribed) {
   std::erase_if(subscribed.retained_for,
                 [&](const auto& row) { return was_removed(state, row.filter); });
   if (state.pending_subscribes == 0) state.removed.reset();
+  request_delta(context_, c, subscribed.retained_for);
   hop::RetainedQuery query{c.id, c.lane, c.session, std::move(subscribed.retained_for), {}, 0};
   if (!query.filters.empty()) c.reading.block(ReadBlock::retained_search);
   if (retained_.ask(std::move(query), subscribed)) send_suback(c, subscribed);

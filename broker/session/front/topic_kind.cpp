@@ -1,5 +1,7 @@
 #include "broker/session/front/topic_kind.hpp"
 
+#include "broker/device/device_topics.hpp"
+
 namespace naru::broker {
 
 namespace {
@@ -17,8 +19,11 @@ bool is_own_state(BytesView topic, const TopicAsker& who) {
 
 TopicKind topic_kind(BytesView topic, BytesView prefix, const TopicAsker& who,
                      BytesView& command_id) {
-  if (topic.starts_with("$SYS/")) {
-    return is_own_state(topic, who) ? TopicKind::ordinary : TopicKind::forbidden;
+  if (topic.starts_with('$')) {
+    const bool is_reserved = topic.starts_with("$SYS/")
+                                 ? !is_own_state(topic, who)
+                                 : is_reserved_device_topic(topic, who.client_id);
+    if (is_reserved) return TopicKind::forbidden;
   }
   if (!topic.starts_with(prefix) || topic.size() <= prefix.size() || topic[prefix.size()] != '/') {
     return TopicKind::ordinary;

@@ -27,6 +27,7 @@ void LaneClients::make_present(hop::Attach& attach, std::uint64_t epoch) {
                     context_.wall,
                     std::move(attach.address),
                     attach.identity};
+  parts_.presence.on_connected(presence);
   const auto found = present_.find(attach.client_id);
   if (found != present_.end()) {
     **found = std::move(presence);
@@ -36,6 +37,7 @@ void LaneClients::make_present(hop::Attach& attach, std::uint64_t epoch) {
   const LaneId lane = cluster::lane_of(attach.client_id);
   context_.dues.cancel(DueKind::expiry, lane, attach.client_id);
   context_.dues.cancel(DueKind::will, lane, attach.client_id);
+  parts_.states.send_delta(context_.led(lane), attach.client_id);
 }
 
 const Presence* LaneClients::find(BytesView client_id) const {
@@ -163,6 +165,7 @@ void LaneClients::attach_now(hop::Attach& attach) {
 }
 
 void LaneClients::detach_now(hop::Detach& detach) {
+  parts_.presence.on_disconnected(detach);
   const auto presence = present_.find(detach.client_id);
   const bool by_name = context_.settings.planted == PlantedFault::end_by_name;
   if (presence == present_.end()) return hear_goodbye(detach);

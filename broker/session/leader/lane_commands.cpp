@@ -5,12 +5,15 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/command/command_event.hpp"
+#include "broker/device/device_topics.hpp"
 #include "broker/rules/exact_json.hpp"
-#include "broker/rules/json_scan.hpp"
+#include "broker/rules/json_object_writer.hpp"
 #include "broker/session/context/command_topic.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/byte_writer.hpp"
+#include "storage/tables/schema.hpp"
 
 namespace naru::broker {
 
@@ -20,6 +23,8 @@ namespace {
 
 constexpr std::uint8_t response_topic = 0x08;
 constexpr std::uint8_t correlation_data = 0x09;
+// Each report of progress is a step, which wakes long polls. Further ones replace the last.
+constexpr std::size_t progress_steps_max = 1'000;
 
 Bytes ledger_name(BytesView device, BytesView id) {
   Bytes name{device};
@@ -37,7 +42,10 @@ MessageRef LaneCommands::message_of(const CommandRow& row) {
   body["name"] = row.name;
   body["payload"] = parse_exact_json(row.payload, scan_depth_max).value_or(row.payload);
   body["expires_at"] = row.expires_wall;
-  const Bytes payload = dump_exact_json(body);
+  const CommandSigner* const signer = context_.settings.fleet.signer.get();
+  if (signer != nullptr) body["device"] = row.device;
+  const Bytes payload =
+      signer != nullptr ? signer->sign(dump_exact_json(body)) : dump_exact_json(body);
   Bytes properties;
   ByteWriter writer{properties};
   writer.u8(response_topic);
@@ -92,16 +100,16 @@ Session* LaneCommands::session_for(LaneState& lane, const CommandRow& row) {
   return any_brings_command(client->session->filters, topic) ? client->session.get() : nullptr;
 }
 
-void LaneCommands::submit(const NewCommand& command, std::uint64_t request) {
+bool LaneCommands::submit(const NewCommand& command, std::uint64_t request) {
   LaneState& lane = context_.led(cluster::lane_of(command.device));
   if (latest(lane, command.device, command.id) != nullptr) {
     context_.output.answered.push_back({request, false});
-    return;
+    return false;
   }
   if (!context_.room.ledger) {
     ++context_.counters.refused_disk_full;
     context_.output.answered.push_back({request, true});
-    return;
+    return false;
   }
   ++context_.counters.commands;
   CommandRow row;
@@ -113,7 +121,6 @@ void LaneCommands::submit(const NewCommand& command, std::uint64_t request) {
   row.created_at = context_.wall;
   row.expires_wall = command.expires_wall;
   row.expires_at = command.expires_at;
-  row.steps = {{CommandState::queued, context_.wall}};
   MessageRef message;
   if (Session* const session = session_for(lane, row)) {
     row.session = session->number;
@@ -122,9 +129,57 @@ void LaneCommands::submit(const NewCommand& command, std::uint64_t request) {
   }
   UnitDraft unit{context_.units};
   supersede(lane, row, unit);
+  add_step(lane, row, CommandState::queued, unit);
+  if (command.guard) {  // Before the command, which can be delivered as soon as it is applied.
+    parts_.rows.put(lane, {DeviceRows::Kind::guard, ledger_name(row.device, row.id)},
+                    encode_row(*command.guard), unit);
+  }
   put(lane, std::move(row), unit, std::move(message));
   unit.request(request);
   unit.submit(true);
+  return true;
+}
+
+void LaneCommands::add_step(LaneState& lane, CommandRow& row, CommandState state, UnitDraft& unit) {
+  if (row.steps.size() >= progress_steps_max && state == state_of(row)) row.steps.pop_back();
+  row.steps.push_back({state, context_.wall});
+  const Bytes& stream = context_.settings.fleet.command_stream;
+  if (stream.empty()) return;
+  const Bytes topic = event_topic("commands", row.device), payload = command_event(row);
+  MessageView view;
+  view.origin = publisher_.next_origin();
+  view.stamp.received_at = context_.wall;
+  view.qos = 1;
+  view.sender = row.device;
+  view.topic = topic;
+  view.payload = payload;
+  parts_.streams.append_event(lane, stream, Message::make(view), unit);
+}
+
+std::optional<CommandGuard> LaneCommands::guard_of(const LaneState& lane, const CommandRow& row) {
+  const Bytes* const stored =
+      DeviceRows::committed(lane, {DeviceRows::Kind::guard, ledger_name(row.device, row.id)});
+  if (stored == nullptr) return std::nullopt;
+  CommandGuard guard;
+  return decode_row(*stored, guard) ? guard : CommandGuard{};  // An empty condition fails.
+}
+
+bool LaneCommands::pass_guard(LaneState& lane, const CommandRow& row) {
+  const std::optional<CommandGuard> guard = guard_of(lane, row);
+  if (!guard) return true;
+  const DeviceState state =
+      decode_state(parts_.rows.latest(lane, {DeviceRows::Kind::state, row.device}));
+  const Bytes reason = check_guard(*guard, row.device, state.reported, context_.wall);
+  if (reason.empty()) return true;
+  CommandRow rejected = *latest(lane, row.device, row.id);
+  JsonObjectWriter result;
+  result.text("reason", "guard: " + reason);
+  rejected.result = result.finish();
+  UnitDraft unit{context_.units};
+  add_step(lane, rejected, CommandState::rejected, unit);
+  put(lane, std::move(rejected), unit, nullptr);
+  unit.submit(true);
+  return false;
 }
 
 // In a group the newest wins: those that are open have ended when it is on disk.
@@ -215,7 +270,7 @@ void LaneCommands::offer(LaneState& lane, const CommandRow& row, ConnectionId co
   if (row.expires_at <= context_.store_now || lane.find_session(row.session) != nullptr) return;
   // That its device has it, or that it has ended, may be on its way to the disk.
   const CommandRow* const now = latest(lane, row.device, row.id);
-  if (now == nullptr || state_of(*now) > CommandState::sent) return;
+  if (now == nullptr || state_of(*now) > CommandState::sent || !pass_guard(lane, row)) return;
   context_.to_front(connection, hop::CommandDeliver{connection, row.id, Carried{message_of(row)}});
 }
 
@@ -229,14 +284,17 @@ void LaneCommands::on(const hop::CommandOffer& wanted) {
 bool LaneCommands::append_step(LaneState& lane, BytesView device, BytesView id, CommandState state,
                                BytesView result, UnitDraft& unit) {
   const CommandRow* const now = latest(lane, device, id);
-  if (now == nullptr || !may_follow(state_of(*now), state)) return false;
+  if (now == nullptr) return false;
+  const bool is_progress = state == CommandState::running && state_of(*now) == state &&
+                           !result.empty() && result != now->result;
+  if (!is_progress && !may_follow(state_of(*now), state)) return false;
   CommandRow row = *now;
   // Who works on it has got it, whether or not its PUBACK has come.
   if (device_may_report(state) && state_of(row) < CommandState::delivered) {
-    row.steps.push_back({CommandState::delivered, context_.wall});
+    add_step(lane, row, CommandState::delivered, unit);
   }
-  row.steps.push_back({state, context_.wall});
   if (!result.empty()) row.result = Bytes{result};
+  add_step(lane, row, state, unit);
   put(lane, std::move(row), unit, nullptr);
   return true;
 }
@@ -260,6 +318,7 @@ void LaneCommands::due(LaneState& lane, BytesView name) {
   if (latest_.contains(name)) return;  // A late result is being committed.
   UnitDraft unit{context_.units};
   unit.add(lane, CommandErased{row->device, row->id});
+  if (guard_of(lane, *row)) parts_.rows.put(lane, {DeviceRows::Kind::guard, name}, {}, unit);
   unit.submit(false);
 }
 

@@ -26,7 +26,7 @@ class LaneCommands {
       : context_(context), parts_(parts), publisher_(publisher) {}
 
   // For the API; `request` is answered when it is on disk.
-  void submit(const NewCommand& command, std::uint64_t request);
+  bool submit(const NewCommand& command, std::uint64_t request);  // False if it was not created.
   bool cancel(BytesView device, BytesView id, std::uint64_t request);  // False: it has ended.
 
   void on(const hop::CommandOffer& offer);
@@ -46,12 +46,19 @@ class LaneCommands {
   void queue_all(LaneState& lane, BytesView device);
   bool is_ending(LaneState& lane, const storage::CommandRow& row);  // Or has ended.
   void restart(LaneState& lane, const storage::CommandRow& row);    // Left by the last run.
+  // Call at the moment of delivery. Returns false, and rejects the command, if its guard fails.
+  bool pass_guard(LaneState& lane, const storage::CommandRow& row);
+  static std::optional<CommandGuard> guard_of(const LaneState& lane,
+                                              const storage::CommandRow& row);
 
  private:
   // What follows from a command as it is now.
   void follow(LaneState& lane, const storage::CommandRow& row);
   bool append_step(LaneState& lane, BytesView device, BytesView id, storage::CommandState state,
                    BytesView result, UnitDraft& unit);
+  // Adds the step to the row, and its event to the unit.
+  void add_step(LaneState& lane, storage::CommandRow& row, storage::CommandState state,
+                UnitDraft& unit);
   const storage::CommandRow* latest(LaneState& lane, BytesView device, BytesView id);
   void put(LaneState& lane, storage::CommandRow row, UnitDraft& unit, storage::MessageRef message);
   void supersede(LaneState& lane, const storage::CommandRow& by, UnitDraft& unit);

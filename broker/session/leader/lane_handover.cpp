@@ -188,6 +188,8 @@ void LaneHandover::forget(LaneId id) {
   parts_.paces.forget(lane);
   parts_.origins.forget(id);
   parts_.commands.forget(id);
+  parts_.rows.forget(id);
+  parts_.states.forget(id);
   context_.units.replicated().abandon(id);
   context_.closed.reset(id);
   context_.begin_lane(id);
@@ -252,6 +254,7 @@ void LaneHandover::begin(LaneState& lane, LiveSink& live, bool sent) {
   parts_.paces.restart(lane);
   for (const Seen& seen : lane.seen()) parts_.origins.take_up(seen, lane.lane());
   lane.ledger().each([&](const CommandRow& row) { parts_.commands.restart(lane, row); });
+  parts_.presence.begin(lane);
 }
 
 void LaneHandover::skip_lost_offsets(LaneState& lane) {

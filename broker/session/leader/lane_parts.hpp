@@ -8,10 +8,12 @@
 
 #include "broker/session/leader/lane_clients.hpp"
 #include "broker/session/leader/lane_commands.hpp"
+#include "broker/session/leader/lane_device_states.hpp"
 #include "broker/session/leader/lane_filters.hpp"
 #include "broker/session/leader/lane_groups.hpp"
 #include "broker/session/leader/lane_origins.hpp"
 #include "broker/session/leader/lane_outboxes.hpp"
+#include "broker/session/leader/lane_presence.hpp"
 #include "broker/session/leader/lane_queues.hpp"
 #include "broker/session/leader/lane_retained.hpp"
 #include "broker/session/leader/lane_streams.hpp"
@@ -33,7 +35,9 @@ struct LaneParts {
         commands(context, *this, publisher),
         clients(context, *this, publisher),
         spool(context, publisher),
-        records(context) {
+        records(context),
+        presence(context, *this, publisher),
+        states(context, *this, publisher) {
     publisher.use_lanes(spool, context.units.failures());
   }
 
@@ -49,6 +53,9 @@ struct LaneParts {
   LaneClients clients;
   Spool spool;
   RecordSet records;
+  DeviceRows rows;
+  LanePresence presence;
+  LaneDeviceStates states;
 };
 
 }  // namespace naru::broker

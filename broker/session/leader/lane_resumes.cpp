@@ -60,6 +60,7 @@ void LaneClients::on(hop::Resume& resume) {
 void LaneClients::on(hop::DetachAgain& again) {
   const Bytes client_id = again.detach.client_id;
   if (is_busy(client_id)) return wait(client_id, std::move(again));
+  if (find(client_id) == nullptr) parts_.presence.on_disconnected(again.detach);
   const Client* const client = context_.led(cluster::lane_of(client_id)).find_client(client_id);
   if (client == nullptr || find(client_id) != nullptr || client->row.reason != node_stopped) return;
   Leave left{std::move(again.detach), again.epoch};

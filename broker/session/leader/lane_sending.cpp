@@ -131,7 +131,8 @@ bool LaneQueues::send_waiting(LaneState& lane, Session& session, std::uint64_t n
       return true;
     }
     // That it has ended is on its way to the disk: only if that fails it is sent.
-    if (parts_.commands.is_ending(lane, *row)) return false;
+    if (parts_.commands.is_ending(lane, *row) || !parts_.commands.pass_guard(lane, *row))
+      return false;
     parts_.commands.step(lane, session.client_id, command->second, CommandState::sent, false);
   }
   const std::uint16_t packet_id = context_.settings.cluster.is_replicated

@@ -108,6 +108,8 @@ void LaneShard::follow(LaneState& lane, const Record& record, LiveSink& live) {
     }
   } else if (const auto* appended = std::get_if<StreamAppended>(&record.body)) {
     parts_.streams.appended(lane, *appended);
+  } else if (const auto* row = std::get_if<ConsumerPut>(&record.body)) {
+    settle_row(lane, *row, false);
   }
   parts_.outboxes.committed(lane, record, live);
 }
@@ -146,8 +148,15 @@ void LaneShard::fail(const PendingRecord& each) {
     parts_.filters.settled(lane, more->session);
   } else if (const auto* fewer = std::get_if<FiltersErased>(&body)) {
     parts_.filters.settled(lane, fewer->session);
+  } else if (const auto* row = std::get_if<ConsumerPut>(&body)) {
+    settle_row(lane, *row, true);
   }
   parts_.outboxes.failed(lane, each);
+}
+
+void LaneShard::settle_row(LaneState& lane, const ConsumerPut& record, bool has_failed) {
+  const auto name = parts_.rows.settle(lane.lane(), record, has_failed);
+  if (name && name->kind == DeviceRows::Kind::state) parts_.states.settle(name->id, has_failed);
 }
 
 void LaneShard::take_effects(LaneState& lane) {
@@ -198,6 +207,14 @@ bool LaneShard::decides(BytesView key, std::uint64_t request) {
   return false;
 }
 
+void LaneShard::await_commits(BytesView key, std::uint64_t request) {
+  if (!decides(key, request)) return;
+  UnitDraft unit{context_.units};
+  unit.follow_earlier(context_.led(cluster::lane_of(key)));
+  unit.request(request);
+  unit.submit(true);
+}
+
 void LaneShard::leaders_changed(const ClusterView& before, LiveSink& live) {
   handover_.follow(before, live);
   on_replicated({}, live);  // Abandoned units no longer hold up those after them.
@@ -230,6 +247,7 @@ void LaneShard::on_time(Instant now, StoreMillis store_now, WallMillis wall) {
   while (const auto next = context_.dues.take(store_now)) due(*next);
   parts_.retained.expire();
   parts_.retained.forget_cleared();
+  parts_.presence.tick();
   retry_failed(now);
 }
 
@@ -271,6 +289,7 @@ void LaneShard::retry_failed(Instant now) {
 
 bool LaneShard::end_turn(LiveSink& live) {
   const bool is_left = parts_.outboxes.end_turn(live);
+  parts_.states.end_turn(live);
   parts_.queues.end_turn();
   parts_.spool.end_turn();
   routes_.set_uncommitted(context_.units.filters());

@@ -39,7 +39,9 @@ class LaneShard {
   void on(const hop::OriginForget& forget) { parts_.origins.forget({forget.origin}); }
   void on(const hop::OriginsForget& forget) { parts_.origins.forget(forget.origins); }
   void on(const hop::OriginsAsk& ask) { parts_.origins.on(ask); }
-  void on(hop::StreamAppend& append) { parts_.streams.on(append); }
+  void on(hop::StreamAppend& append) {
+    append.stream == state_stream ? parts_.states.on(append) : parts_.streams.on(append);
+  }
   void on(const hop::CommandOffer& offer) { parts_.commands.on(offer); }
   void on(const hop::CommandAcked& acked) { parts_.commands.on(acked); }
   void on(hop::CommandReply& reply) { parts_.commands.on(reply); }
@@ -58,8 +60,9 @@ class LaneShard {
   void on(const hop::GroupTaken& taken) { parts_.groups.on(taken); }
 
   // ---- from the API; `request` comes back in ShardOutput::answered ----
-  void submit(const NewCommand& command, std::uint64_t request) {
-    if (decides(command.device, request)) parts_.commands.submit(command, request);
+  // Returns false if no command was created, for instance because its id is taken.
+  bool submit(const NewCommand& command, std::uint64_t request) {
+    return decides(command.device, request) && parts_.commands.submit(command, request);
   }
   bool cancel(BytesView device, BytesView id, std::uint64_t request) {  // False: it has ended.
     return !decides(device, request) || parts_.commands.cancel(device, id, request);
@@ -69,6 +72,12 @@ class LaneShard {
   }
   LaneStreams& streams() { return parts_.streams; }  // For consumers and sinks.
   RecordSet& records() { return parts_.records; }
+  LaneDeviceStates& states() { return parts_.states; }
+  const LanePresence& presence() const { return parts_.presence; }
+  // Returns false, and fails the request, if this shard cannot change the key's lane now.
+  bool decides(BytesView key, std::uint64_t request);
+  // Completes the request when all that this shard has submitted so far is committed or has failed.
+  void await_commits(BytesView key, std::uint64_t request);
 
   // Of a client that is away, as if its time were over. False: it has none, or is not away.
   bool end_session(BytesView client_id, std::uint64_t request) {
@@ -142,7 +151,7 @@ class LaneShard {
   std::function<void(const storage::Record&)> on_applied;
 
  private:
-  bool decides(BytesView key, std::uint64_t request);  // False: it is answered, as not done.
+  void settle_row(LaneState& lane, const storage::ConsumerPut& record, bool has_failed);
   void apply(PendingUnit& pending, LiveSink& live);
   void fail(PendingUnit& pending);
   void fail(const PendingRecord& each);

@@ -9,6 +9,7 @@
 #include "broker/session/leader/lane_origins.hpp"
 #include "broker/session/leader/stream_position.hpp"
 #include "cluster/lanes/lane_id.hpp"
+#include "storage/base/limits.hpp"
 
 namespace naru::broker {
 
@@ -57,24 +58,38 @@ void LaneStreams::failed(const storage::Record& record, const MessageRef& messag
 }
 
 // Where there are too many, those without a record make room.
-bool LaneStreams::has_no_key_left(LaneState& lane, const hop::StreamAppend& append) {
-  const auto most = context_.settings.stream_keys.find(append.stream);
+bool LaneStreams::has_no_key_left(LaneState& lane, BytesView name, BytesView key, UnitDraft& unit) {
+  const auto most = context_.settings.stream_keys.find(name);
   if (most == context_.settings.stream_keys.end()) return false;
-  StreamLane& stream = lane.stream(append.stream);
+  StreamLane& stream = lane.stream(name);
   const bool has_room = stream.keys() < most->second || stream.is_forgetting();
-  if (has_room || stream.knows(append.key)) return false;
-  auto mark = stream.forget_keys(append.stream, lane.markable(append.stream));
+  if (has_room || stream.knows(key)) return false;
+  auto mark = stream.forget_keys(name, lane.markable(name));
   if (!mark) return true;
-  UnitDraft unit{context_.units};
   unit.add(lane, std::move(*mark));
-  unit.submit(false);
   return false;
 }
 
-void LaneStreams::to_dead_letters(hop::StreamAppend append) {
-  const Bytes rule{parse_note_text(append.note_text).rule};
-  append.note = static_cast<std::uint8_t>(StreamNote::too_many_keys);
-  append.note_text = rule + ": " + append.stream + ": " + append.key;
+void LaneStreams::append_event(LaneState& lane, BytesView stream, const MessageRef& message,
+                               UnitDraft& unit) {
+  BytesView key = message->view().sender.substr(0, limits::stream_key_bytes);
+  if (has_no_key_left(lane, stream, key, unit)) key = {};
+  const StreamLane::Place place = reserve_position(lane, stream, key, unit);
+  StreamAppended body;
+  body.stream = stream;
+  body.offset = place.offset;
+  body.row = {Bytes{key}, place.sequence, 0, {}, Message::encoded_of(message)};
+  unit.add(lane, std::move(body), message);
+}
+
+void LaneStreams::reject_key(hop::StreamAppend append) {
+  const Bytes text = append.stream + ": " + append.key;
+  to_dead_letters(std::move(append), StreamNote::too_many_keys, text);
+}
+
+void LaneStreams::to_dead_letters(hop::StreamAppend append, StreamNote note, BytesView text) {
+  append.note = static_cast<std::uint8_t>(note);
+  append.note_text = Bytes{parse_note_text(append.note_text).rule}.append(": ").append(text);
   append.stream = dead_letter_stream;
   append.key = Bytes{append.message.message->view().sender};
   ++context_.counters.dead_letters;
@@ -101,13 +116,13 @@ void LaneStreams::on(hop::StreamAppend& append) {
   if (!context_.room.streams || (context_.units.is_behind_failed(append.reply))) {
     return context_.units.refuse(append.reply);
   }
-  const bool is_full = has_no_key_left(lane, append);
+  UnitDraft unit{context_.units};
+  const bool is_full = has_no_key_left(lane, append.stream, append.key, unit);
   if (is_full && append.stream == dead_letter_stream) {
     append.key.clear();  // One for all that are too many.
   } else if (is_full) {
-    return to_dead_letters(std::move(append));
+    return reject_key(std::move(append));
   }
-  UnitDraft unit{context_.units};
   paces_.let_out(lane, append.stream, append.key, unit);
   const std::optional<LanePaces::Rest> rest = paces_.take_first(append);
   const StreamLane::Place place = reserve_position(lane, append.stream, append.key, unit);

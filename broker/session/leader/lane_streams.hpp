@@ -25,6 +25,12 @@ class LaneStreams {
       : context_(context), origins_(origins), paces_(paces) {}
 
   void on(hop::StreamAppend& append);
+  // Adds one of the broker's own events to the unit. Its key is the message's sender.
+  void append_event(LaneState& lane, BytesView stream, const storage::MessageRef& message,
+                    UnitDraft& unit);
+  // Each makes a dead letter of the append instead, which then answers its sender.
+  void to_dead_letters(hop::StreamAppend append, StreamNote note, BytesView text);
+  void reject_key(hop::StreamAppend append);
   void appended(LaneState& lane, const storage::StreamAppended& record);  // Committed.
   void load(const Arrived& arrived) {
     arrived_.put(name_of(arrived.origin, arrived.lane, arrived.stream, arrived.rule)) =
@@ -64,8 +70,7 @@ class LaneStreams {
   Name name_of(const storage::Origin& origin, LaneId lane, BytesView stream, BytesView rule);
   static void trim(LaneState& lane, BytesView stream, std::uint64_t point, UnitDraft& unit);
   bool has_arrived(LaneState& lane, const hop::StreamAppend& append);
-  bool has_no_key_left(LaneState& lane, const hop::StreamAppend& append);
-  void to_dead_letters(hop::StreamAppend append);
+  bool has_no_key_left(LaneState& lane, BytesView name, BytesView key, UnitDraft& unit);
 
   LaneContext& context_;
   LaneOrigins& origins_;

@@ -9,6 +9,7 @@
 
 #include <memory>
 
+#include "broker/device/state_condition.hpp"
 #include "broker/session/hop/hop_values.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/base/keyed_set.hpp"
@@ -36,6 +37,7 @@ struct NewCommand {
   Bytes group;  // Takes the place of those that are open in it; empty: none.
   WallMillis expires_wall = 0;
   StoreMillis expires_at = 0;
+  std::optional<CommandGuard> guard{};
 };
 
 }  // namespace naru::broker

@@ -105,9 +105,21 @@ std::vector<RecordSet::Entry> RecordSet::list(BytesView kind, BytesView after, s
   LaneState* const lane = open(request);
   if (lane == nullptr) return {};
   confirm(*lane, request);
+  return page(*lane, kind, after, limit);
+}
+
+std::optional<std::vector<RecordSet::Entry>> RecordSet::peek(BytesView kind) {
+  if (!context_.decides(cluster::lane_of(key))) return std::nullopt;
+  const LaneState& lane = context_.led(cluster::lane_of(key));
+  if (lane.consumer(key, totals_row()) == nullptr) return std::vector<Entry>{};
+  return page(lane, kind, {}, capacity);
+}
+
+std::vector<RecordSet::Entry> RecordSet::page(const LaneState& lane, BytesView kind,
+                                              BytesView after, std::size_t limit) {
   const Bytes prefix = name_in(key, record_row(kind, {}));
   std::vector<std::pair<BytesView, const Bytes*>> found;
-  for (const auto& [row, stored] : lane->consumers()) {
+  for (const auto& [row, stored] : lane.consumers()) {
     if (!row.starts_with(prefix)) continue;
     const BytesView name = BytesView{row}.substr(prefix.size());
     if (name > after) found.emplace_back(name, &stored);

@@ -62,6 +62,9 @@ class RecordSet {
   std::vector<Entry> list(BytesView kind, BytesView after, std::size_t limit,
                           std::uint64_t request);
 
+  // Returns all records of a kind, or nothing if this shard does not lead the lane. Like
+  // own_changes(), it commits nothing.
+  std::optional<std::vector<Entry>> peek(BytesView kind);
   // Returns up to `limit` of the broker's own records that were written after version `since`, or
   // nothing if this shard does not lead the lane. It commits nothing, so a leader that has just
   // been deposed returns an earlier state.
@@ -71,6 +74,8 @@ class RecordSet {
   // Returns null, and fails the request, if this shard does not lead the lane.
   LaneState* open(std::uint64_t request);
   bool is_busy(LaneState& lane) const;
+  static std::vector<Entry> page(const LaneState& lane, BytesView kind, BytesView after,
+                                 std::size_t limit);
   void confirm(LaneState& lane, std::uint64_t request);
 
   LaneContext& context_;

@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "broker/device/device_topics.hpp"
 #include "broker/mqtt/types.hpp"
 #include "broker/session/context/origin_node.hpp"
 #include "broker/session/hop/live_batch.hpp"
@@ -32,6 +33,11 @@ std::uint8_t delivery_options(const MessageView& view, std::uint8_t subscription
   const std::uint8_t qos = std::min<std::uint8_t>(view.qos, subscription & 3);
   const bool retain = view.retain && (subscription & retain_as_published) != 0;
   return static_cast<std::uint8_t>(qos | (retain ? retain_flag : 0));
+}
+
+bool is_state_request(const MessageView& view) {
+  const auto parts = view.topic.starts_with('$') ? parse_state_topic(view.topic) : std::nullopt;
+  return parts && parts->is_request() && parts->device == view.sender;
 }
 
 }  // namespace
@@ -67,7 +73,7 @@ bool Publisher::is_wanted(BytesView topic) {
 }
 
 bool Publisher::has_durable_target(const MessageView& view) {
-  if (view.retain) return true;
+  if (view.retain || is_state_request(view)) return true;
   match(view.topic);
   return std::ranges::any_of(matches_.routes, [](const Route& route) {
     return route.kind == Route::Kind::rule || route.is_queued();
@@ -237,6 +243,9 @@ void Publisher::begin_turn(StoreMillis now) {
 Publisher::Outcome Publisher::publish(const MessageView& view, MessageRef kept, const Route& from,
                                       Attempt attempt, const Waiter& waiter, LiveSink& live) {
   match(view.topic);
+  if (is_state_request(view)) {
+    matches_.routes.push_back({RuleEngine::state_request, 0, 0, Route::Kind::rule, 2});
+  }
   const bool matched = !matches_.routes.empty() || command_reply_;
   if (!matched) ++counters_.no_match;
   if (attempt == Attempt::repeat) {

@@ -82,6 +82,7 @@ class Publisher {
   // REQUIRES: there is at least one.
   void append(std::vector<hop::StreamAppend> appends, const Waiter& waiter);
   const RuleEngine& rules() const { return rules_; }
+  void use_rules(const RuleSet& rules) { rules_.replace(rules); }
 
   void on(const hop::Committed& committed, LiveSink& live);
   void on(const hop::Refused& refused, LiveSink& live);

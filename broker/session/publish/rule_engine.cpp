@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/session/context/message_expiry.hpp"
+#include "broker/session/hop/state_request.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
 namespace naru::broker {
@@ -33,13 +34,23 @@ hop::StreamAppend RuleEngine::append_of(const Rule& rule, Rule::Outcome outcome,
           ReplyTo{}};
 }
 
+void RuleEngine::replace(const RuleSet& rules) {
+  counts_.resize(rules.size());
+  for (std::size_t place = 0; place < std::min(rules.size(), rules_.size()); ++place) {
+    if (rules[place].name != rules_[place].name) counts_[place] = {};
+  }
+  rules_ = rules;
+}
+
 std::optional<hop::StreamAppend> RuleEngine::ask(std::size_t place, const MessageRef& kept,
                                                  BytesView user, Repeat repeat) {
+  if (place == state_request) return append_to_state(kept, repeat);
+  if (rules_[place].name.empty()) return std::nullopt;
   RuleCounts& counts = counts_[place];
   if (is_disabled(place)) return ++counts.passed_over, std::nullopt;
   const Rule& rule = rules_[place];
   const LookupTable* const table =
-      place < settings_.tables.size() ? settings_.tables[place].get() : nullptr;
+      place < settings_.rules.tables.size() ? settings_.rules.tables[place].get() : nullptr;
   MessageView view = kept->view();
   view.user = user;
   view.expires_in = seconds_left(view, store_now_);
@@ -72,7 +83,7 @@ std::optional<hop::StreamAppend> RuleEngine::ask_again(const DeadLetter& letter)
   const auto rule = std::ranges::find(rules_, from, &Rule::name);
   const auto place = static_cast<std::size_t>(rule - rules_.begin());
   // Without a rule that takes it, it stays what it is.
-  if (rule == rules_.end() || is_disabled(place)) {
+  if (rule == rules_.end() || from.empty() || is_disabled(place)) {
     Rule::Outcome same;
     same.key = Bytes{letter.message->view().sender};
     same.note = letter.note;

@@ -2,7 +2,7 @@
 //
 // RuleEngine asks the rules about messages, and says what is to be appended to which stream.
 //
-// Sans-IO. Lives on one shard. Owned by Publisher; settings, rules and counters must outlive it.
+// Sans-IO. Lives on one shard. Owned by Publisher; settings and counters must outlive it.
 // Bounded by: one message at a time.
 #pragma once
 
@@ -19,9 +19,17 @@ namespace naru::broker {
 
 class RuleEngine {
  public:
-  RuleEngine(const ShardSettings& settings, const RuleSet& rules, ShardCounters& counters)
-      : settings_(settings), rules_(rules), counters_(counters), counts_(rules.size()) {}
+  RuleEngine(const ShardSettings& settings, RuleSet rules, ShardCounters& counters)
+      : settings_(settings),
+        rules_(std::move(rules)),
+        counters_(counters),
+        counts_(rules_.size()) {}
 
+  // The place of the built-in rule that takes a device's request to its state.
+  static constexpr std::size_t state_request = ~std::size_t{0};
+
+  // The counts of a place start again when it gets another rule.
+  void replace(const RuleSet& rules);
   void on_time(StoreMillis now) { store_now_ = now; }
   // place: of the rule; user: of the message's sender. Nothing: it does not want the message.
   std::optional<hop::StreamAppend> ask(std::size_t place, const storage::MessageRef& kept,
@@ -30,7 +38,7 @@ class RuleEngine {
 
   const RuleSet& rules() const { return rules_; }
   bool is_disabled(std::size_t place) const {
-    return place < settings_.disabled_rules.size() && settings_.disabled_rules[place];
+    return place < settings_.rules.disabled.size() && settings_.rules.disabled[place];
   }
   const std::vector<RuleCounts>& counts() const { return counts_; }  // By rule.
 
@@ -40,7 +48,7 @@ class RuleEngine {
   hop::StreamAppend back_to_stream(const DeadLetter& letter, const SinkNote& was) const;
 
   const ShardSettings& settings_;
-  const RuleSet& rules_;
+  RuleSet rules_;
   ShardCounters& counters_;
   std::vector<RuleCounts> counts_;
   StoreMillis store_now_ = 0;

@@ -1,0 +1,158 @@
+// broker/api/fleet/device_list.cpp
+#include "broker/api/fleet/device_list.hpp"
+
+#include <map>
+
+#include <nlohmann/json.hpp>
+
+namespace naru::broker {
+namespace {
+
+using DeviceOrder = DeviceQuery::Order;
+
+constexpr std::size_t rank_digits = 20;
+
+// A connected device is seen right now, whenever the page is made.
+Bytes position_of(DeviceOrder order, BytesView id, bool is_connected, WallMillis last_seen,
+                  std::uint64_t queued) {
+  if (order == DeviceOrder::id) return Bytes{id};
+  const std::uint64_t seen = is_connected ? ~std::uint64_t{0} : last_seen;
+  const Bytes rank = std::to_string(~(order == DeviceOrder::queued ? queued : seen));
+  return Bytes(rank_digits - rank.size(), '0').append(rank).append(id);
+}
+
+// A clean session's queue is known only to the node of its connection.
+std::uint64_t queue_depth(ShardCore& core, LaneState& lane, BytesView device,
+                          const PresenceRow& row) {
+  const Client* const client = lane.find_client(device);
+  if (client != nullptr && client->session) return client->session->queue.waiting();
+  const Connection* const c = row.connected ? core.front().find(row.connection) : nullptr;
+  return c == nullptr ? 0 : c->outbound.waiting.size() + c->outbound.window.in_flight();
+}
+
+Json page_json(Json devices, const Bytes* next) {
+  return {{"devices", std::move(devices)}, {"next", next != nullptr ? Json(*next) : Json{}}};
+}
+
+// Keeps the first devices in the order of a query, and one more if there is one.
+class PageCollector {
+ public:
+  PageCollector(ShardCore& core, const DeviceQuery& query) : core_(core), query_(query) {}
+
+  void offer(BytesView id) {
+    if (!id.starts_with(query_.prefix)) return;
+    if (query_.order == DeviceOrder::id && !can_enter(id)) return;
+    if (query_.connected && *query_.connected != (core_.lanes().present(id) != nullptr)) return;
+    LaneState& lane = core_.lanes().lane(cluster::lane_of(id));
+    const std::optional<PresenceRow> row = core_.lanes().presence().describe(lane, id);
+    if (!row) return;
+    const std::uint64_t queued =
+        query_.order == DeviceOrder::queued ? queue_depth(core_, lane, id, *row) : 0;
+    Bytes position = position_of(query_.order, id, row->connected, row->last_seen, queued);
+    if (!can_enter(position)) return;
+    ids_.emplace(std::move(position), id);
+    if (ids_.size() > query_.limit + 1) ids_.erase(std::prev(ids_.end()));
+  }
+
+  Json finish() {
+    const bool has_more = ids_.size() > query_.limit;
+    if (has_more) ids_.erase(std::prev(ids_.end()));
+    Json devices = Json::array();
+    for (const auto& [position, id] : ids_) devices.push_back(device_json(core_, id));
+    return page_json(std::move(devices), has_more ? &ids_.rbegin()->first : nullptr);
+  }
+
+ private:
+  bool can_enter(BytesView position) const {
+    return position > query_.after &&
+           (ids_.size() <= query_.limit || position < ids_.rbegin()->first);
+  }
+
+  ShardCore& core_;
+  const DeviceQuery& query_;
+  std::map<Bytes, BytesView> ids_;  // By position.
+};
+
+}  // namespace
+
+Result<DeviceQuery> parse_device_query(const Query& query) {
+  const auto limit = number_parameter(query, "limit", {1, 1000, 100});
+  if (!limit) return limit.error();
+  const auto connected = flag_parameter(query, "connected");
+  if (!connected) return connected.error();
+  DeviceQuery parsed;
+  const Bytes sort = text_parameter(query, "sort");
+  if (sort == "last_seen") {
+    parsed.order = DeviceOrder::last_seen;
+  } else if (sort == "queued") {
+    parsed.order = DeviceOrder::queued;
+  } else if (!sort.empty() && sort != "id") {
+    return Error{Errc::invalid, "sort must be id, last_seen or queued"};
+  }
+  if (!text_parameter(query, "connected").empty()) parsed.connected = *connected;
+  parsed.prefix = text_parameter(query, "prefix");
+  parsed.after = text_parameter(query, "after");
+  parsed.limit = static_cast<std::size_t>(*limit);
+  return parsed;
+}
+
+void each_device_id(LaneState& lane, const std::function<void(BytesView)>& visit) {
+  DeviceRows::each(lane, [&](DeviceRows::Name name, const Bytes& /*value*/) {
+    if (name.kind != DeviceRows::Kind::guard) visit(name.id);
+  });
+  for (const auto& [id, client] : lane.clients()) visit(id);
+}
+
+Json device_json(ShardCore& core, BytesView device) {
+  LaneState& lane = core.lanes().lane(cluster::lane_of(device));
+  const std::optional<PresenceRow> row = core.lanes().presence().describe(lane, device);
+  if (!row) return {};
+  const auto text = [](BytesView value) { return value.empty() ? Json{} : Json(value); };
+  const auto number = [](std::uint64_t value) { return value == 0 ? Json{} : Json(value); };
+  const bool has_ended = !row->connected && row->protocol != 0;
+  Json json;
+  json["id"] = device;
+  json["connected"] = row->connected;
+  json["last_seen"] = number(row->last_seen);
+  json["connected_at"] = number(row->connected_at);
+  json["address"] = text(row->address);
+  json["node"] = number(row->node());
+  json["protocol"] = text(row->protocol != 0 ? protocol_name(row->protocol) : "");
+  json["identity"] = text(row->identity);
+  json["disconnect_reason"] = text(has_ended ? disconnect_reason_name(row->reason) : "");
+  json["queued"] = queue_depth(core, lane, device, *row);
+  return json;
+}
+
+Json device_page(ShardCore& core, const DeviceQuery& query) {
+  PageCollector page{core, query};
+  core.lanes().each_lane(
+      [&](LaneState& lane) { each_device_id(lane, [&](BytesView id) { page.offer(id); }); });
+  // The row of a device that has just connected is not committed yet.
+  for (const auto& presence : core.lanes().present()) page.offer(presence->client_id);
+  return page.finish();
+}
+
+Json merge_devices(const std::vector<Json>& parts, const Query& query) {
+  const DeviceQuery wanted = *parse_device_query(query);
+  std::map<Bytes, const Json*> found;
+  bool has_more = false;
+  for (const Json& part : parts) {
+    has_more = has_more || !part.at("next").is_null();
+    for (const Json& each : part.at("devices")) {
+      const Json& seen = each.at("last_seen");
+      found.emplace(
+          position_of(wanted.order, each.at("id").get_ref<const Bytes&>(),
+                      each.at("connected").get<bool>(), seen.is_null() ? 0 : seen.get<WallMillis>(),
+                      each.at("queued").get<std::uint64_t>()),
+          &each);
+    }
+  }
+  has_more = has_more || found.size() > wanted.limit;
+  while (found.size() > wanted.limit) found.erase(std::prev(found.end()));
+  Json devices = Json::array();
+  for (const auto& [position, device] : found) devices.push_back(*device);
+  return page_json(std::move(devices), has_more ? &found.rbegin()->first : nullptr);
+}
+
+}  // namespace naru::broker

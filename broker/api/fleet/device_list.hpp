@@ -1,0 +1,37 @@
+// broker/api/fleet/device_list.hpp
+//
+// Lists the devices of a shard's lanes, and joins the pages of shards and nodes.
+//
+// A page is sorted by each device's position: its id, preceded by its rank in other orders. `next`
+// is the last position, so a page needs no state on the server.
+//
+// device_page() runs on a shard, and scans its lanes once. The rest is pure.
+#pragma once
+
+#include <functional>
+
+#include "broker/http/reply.hpp"
+#include "broker/session/shard_core.hpp"
+
+namespace naru::broker {
+
+struct DeviceQuery {
+  enum class Order : std::uint8_t { id, last_seen, queued };  // The last two: highest first.
+  Order order = Order::id;
+  std::optional<bool> connected;
+  Bytes prefix, after;
+  std::size_t limit = 0;
+};
+Result<DeviceQuery> parse_device_query(const Query& query);
+
+// Calls `visit` for each id that may be a device's, some of them more than once.
+void each_device_id(LaneState& lane, const std::function<void(BytesView)>& visit);
+
+// Returns null if the device is unknown. REQUIRES: the shard has the device's lane.
+Json device_json(ShardCore& core, BytesView device);
+// Returns {"devices": [...], "next": ...}.
+Json device_page(ShardCore& core, const DeviceQuery& query);
+// REQUIRES: parse_device_query() accepts the query.
+Json merge_devices(const std::vector<Json>& parts, const Query& query);
+
+}  // namespace naru::broker

@@ -1,0 +1,21 @@
+// broker/api/fleet/fleet_answers.hpp
+//
+// One node's side of the calls in fleet_calls.hpp. Requests and answers are JSON:
+//
+//   op       request                          answer
+//   select   lanes, pattern, condition        ids
+//   count    lanes, id                        counts by state, scanned
+//   batch    action, id, request, devices     outcomes: null or [state, at, result] for each device
+//   denial   client_id, topic                 denial
+//
+// A coroutine on shard 0.
+#pragma once
+
+#include "broker/http/reply.hpp"
+
+namespace naru::broker {
+
+// Returns nothing if this node does not lead all lanes, or could not commit.
+awaitable<std::optional<Json>> answer_fleet_call(Control* control, Json call);
+
+}  // namespace naru::broker

@@ -1,0 +1,146 @@
+// broker/api/fleet/fleet_calls.cpp
+#include "broker/api/fleet/fleet_calls.hpp"
+
+#include <algorithm>
+#include <map>
+
+#include <nlohmann/json.hpp>
+
+#include "broker/api/fleet/fleet_answers.hpp"
+#include "broker/api/query/control.hpp"
+#include "cluster/lanes/lane_id.hpp"
+
+namespace naru::broker {
+namespace {
+
+// A few lanes at a time keep a shard responsive and an answer small.
+constexpr std::size_t lanes_per_selection = 4, lanes_per_count = 32;
+constexpr std::uint64_t fleet_call_seconds = 10;
+
+awaitable<std::optional<Json>> call_peer(Control* control, std::uint16_t node, Bytes body) {
+  if (node == Control::no_leader) co_return std::nullopt;
+  HttpRequest request;
+  request.method = "POST";
+  request.target = "/v1/internal/fleet";
+  request.body = std::move(body);
+  request.abandoned = [patience = Patience{request, fleet_call_seconds}] {
+    return patience.over();
+  };
+  auto passing = control->pass_on(node, std::move(request));
+  const std::optional<HttpResponse> response = co_await std::move(passing);
+  if (!response || response->status != 200) co_return std::nullopt;
+  co_return parse_json(response->body);
+}
+
+awaitable<std::optional<Json>> call_node(Control* control, std::uint16_t node, Json call) {
+  return node == 0 ? answer_fleet_call(control, std::move(call))
+                   : call_peer(control, node, dump(call));
+}
+
+// Control finds a leader by a key, so this has one for each lane.
+const std::vector<Bytes>& key_of_each_lane() {
+  static const std::vector<Bytes> keys = [] {
+    std::vector<Bytes> found(cluster::lane_count);
+    for (unsigned number = 0, missing = cluster::lane_count; missing != 0; ++number) {
+      Bytes key = std::to_string(number);
+      Bytes& place = found[cluster::lane_of(key)];
+      if (place.empty()) --missing;
+      place = std::move(key);
+    }
+    return found;
+  }();
+  return keys;
+}
+
+struct LaneGroup {
+  std::uint16_t node = 0;
+  std::vector<std::size_t> lanes;
+};
+
+std::vector<LaneGroup> group_lanes(const Control& control, std::size_t lanes_max) {
+  std::vector<LaneGroup> groups;
+  for (std::size_t lane = 0; lane < cluster::lane_count; ++lane) {
+    const std::uint16_t node = control.home_elsewhere(key_of_each_lane()[lane]);
+    auto open = std::ranges::find_if(groups, [&](const LaneGroup& each) {
+      return each.node == node && each.lanes.size() < lanes_max;
+    });
+    if (open == groups.end()) open = groups.insert(open, {node, {}});
+    open->lanes.push_back(lane);
+  }
+  return groups;
+}
+
+}  // namespace
+
+awaitable<std::optional<std::vector<Bytes>>> select_devices(Control* control, Bytes pattern,
+                                                            Bytes condition, std::size_t limit) {
+  Json call{{"op", "select"}, {"pattern", pattern}, {"condition", condition}};
+  std::vector<Bytes> ids;
+  const std::vector<LaneGroup> groups = group_lanes(*control, lanes_per_selection);
+  for (const LaneGroup& group : groups) {
+    call["lanes"] = group.lanes;
+    auto calling = call_node(control, group.node, call);
+    const std::optional<Json> answer = co_await std::move(calling);
+    if (!answer) co_return std::nullopt;
+    for (const Json& id : answer->at("ids")) ids.push_back(id.get<Bytes>());
+    if (ids.size() > limit) co_return ids;
+  }
+  std::ranges::sort(ids);
+  co_return ids;
+}
+
+awaitable<std::optional<CommandCounts>> count_commands(Control* control, Bytes id) {
+  Json call{{"op", "count"}, {"id", id}};
+  CommandCounts counts;
+  const std::vector<LaneGroup> groups = group_lanes(*control, lanes_per_count);
+  for (const LaneGroup& group : groups) {
+    call["lanes"] = group.lanes;
+    auto calling = call_node(control, group.node, call);
+    const std::optional<Json> answer = co_await std::move(calling);
+    if (!answer) co_return std::nullopt;
+    counts.scanned += answer->at("scanned").get<std::uint64_t>();
+    for (std::size_t state = 0; state < command_state_count; ++state) {
+      counts.by_state[state] += answer->at("counts").at(state).get<std::uint64_t>();
+    }
+  }
+  co_return counts;
+}
+
+awaitable<std::optional<CommandOutcomes>> apply_batch(Control* control, CommandBatch batch) {
+  std::map<std::uint16_t, std::vector<std::size_t>> places;  // By node.
+  for (std::size_t i = 0; i < batch.devices.size(); ++i)
+    places[control->home_elsewhere(batch.devices[i])].push_back(i);
+  Json call{{"op", "batch"},
+            {"action", static_cast<unsigned>(batch.action)},
+            {"id", batch.id},
+            {"request", batch.request}};
+  CommandOutcomes outcomes(batch.devices.size());
+  for (const auto& part : places) {
+    Json& devices = call["devices"] = Json::array();
+    for (const std::size_t place : part.second) devices.push_back(batch.devices[place]);
+    auto calling = call_node(control, part.first, call);
+    const std::optional<Json> answer = co_await std::move(calling);
+    if (!answer) co_return std::nullopt;
+    for (std::size_t i = 0; i < part.second.size(); ++i) {
+      const Json& each = answer->at("outcomes").at(i);
+      if (each.is_null()) continue;
+      outcomes[part.second[i]] = {static_cast<CommandState>(each.at(0).get<unsigned>()),
+                                  each.at(1).get<WallMillis>(), each.at(2).get<Bytes>()};
+    }
+  }
+  co_return outcomes;
+}
+
+awaitable<std::optional<Bytes>> find_read_denial(Control* control, std::uint16_t node,
+                                                 Bytes client_id, Bytes topic) {
+  const Json call{{"op", "denial"}, {"client_id", client_id}, {"topic", topic}};
+  for (const MemberFacts& member : control->members()) {
+    if (member.number == node && member.state == "self") node = 0;
+  }
+  auto calling = call_node(control, node, call);
+  const std::optional<Json> answer = co_await std::move(calling);
+  if (!answer) co_return std::nullopt;
+  co_return answer->at("denial").get<Bytes>();
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,54 @@
+// broker/api/fleet/fleet_calls.hpp
+//
+// Calls about many devices at once. Each is split by the nodes that lead the devices' lanes, and
+// returns nothing if one of them did not answer or no longer leads a lane. It may then have taken
+// effect in part; repeating it is harmless.
+//
+// Coroutines on shard 0. Another node answers through POST /v1/internal/fleet.
+#pragma once
+
+#include "broker/command/ledger.hpp"
+#include "broker/http/reply.hpp"
+
+namespace naru::broker {
+
+inline constexpr std::size_t command_state_count =
+    static_cast<std::size_t>(CommandState::superseded) + 1;
+inline constexpr std::size_t selected_id_bytes = 256;
+
+// Returns the sorted ids that match the pattern, and whose state satisfies `condition` unless that
+// is empty. Ids that cannot take commands are left out. It stops after more than `limit` ids.
+awaitable<std::optional<std::vector<Bytes>>> select_devices(Control* control, Bytes pattern,
+                                                            Bytes condition, std::size_t limit);
+
+struct CommandCounts {
+  std::vector<std::uint64_t> by_state = std::vector<std::uint64_t>(command_state_count);
+  std::uint64_t scanned = 0;  // A measure of what the count has cost.
+};
+// Counts the commands with this id of all devices.
+awaitable<std::optional<CommandCounts>> count_commands(Control* control, Bytes id);
+
+struct CommandBatch {
+  // `withdraw` cancels a command unless its device has acknowledged it.
+  enum class Action : std::uint8_t { read, send, withdraw };
+  Action action = Action::read;
+  Bytes id;
+  Bytes request;  // To send: the JSON of a command, whose id is ignored.
+  std::vector<Bytes> devices;
+};
+struct CommandOutcome {
+  CommandState state = CommandState::queued;
+  WallMillis at = 0;
+  Bytes result;  // JSON; empty if there is none, or if it exceeds 1 KiB.
+};
+// In the order of the devices; empty where a device has no such command.
+using CommandOutcomes = std::vector<std::optional<CommandOutcome>>;
+// Returns the committed commands after the action.
+awaitable<std::optional<CommandOutcomes>> apply_batch(Control* control, CommandBatch batch);
+
+// Returns why the ACLs keep the topic from a client that is connected to that node, or an empty
+// string. Node 0 is this one.
+awaitable<std::optional<Bytes>> find_read_denial(Control* control, std::uint16_t node,
+                                                 Bytes client_id, Bytes topic);
+
+}  // namespace naru::broker

@@ -1,0 +1,213 @@
+// broker/api/v1/campaigns.cpp
+//
+// /v1/campaigns. These routes run on the node that leads the record set, as CampaignRunner does.
+#include <algorithm>
+
+#include <nlohmann/json.hpp>
+
+#include "broker/api/fleet/campaign_runner.hpp"
+#include "broker/api/query/command_request.hpp"
+#include "broker/api/query/control.hpp"
+#include "broker/api/v1/routes.hpp"
+
+namespace naru::broker {
+namespace {
+
+constexpr std::ptrdiff_t open_campaigns_max = 32;
+constexpr std::size_t results_per_read = 500, reads_per_page = 20;
+constexpr std::uint64_t cancel_seconds = 10;
+
+HttpResponse lane_unreachable() {
+  return refuse(503,
+                "a node with some of the devices did not answer; see naru status, then try again");
+}
+
+std::optional<HttpResponse> refuse_missing(const std::optional<Campaign>& campaign) {
+  if (!campaign) return not_committed();
+  if (campaign->version != 0) return std::nullopt;
+  return refuse(404, "there is no campaign '" + campaign->id.substr(0, 80) + "'");
+}
+
+// The stored totals lag behind by up to a few seconds.
+Answer answer_with_totals(Control* control, Campaign campaign, unsigned status) {
+  if (campaign.ended_at == 0) {
+    auto counting = count_commands(control, campaign.command_id());
+    std::optional<CommandCounts> counts = co_await std::move(counting);
+    if (counts) campaign.counts = std::move(counts->by_state);
+  }
+  co_return reply(campaign_json(campaign, control->wall()), status);
+}
+
+// `campaign` is new, or was left in preparation by an earlier attempt of the same request.
+Answer store_campaign(Call call, Campaign campaign, std::vector<Bytes> devices) {
+  auto peeking = peek_campaigns(call.control);
+  const std::optional<StoredCampaigns> stored = co_await std::move(peeking);
+  if (!stored) co_return not_committed();
+  const auto is_other_open = [&](const Campaign& each) {
+    return each.ended_at == 0 && each.id != campaign.id;
+  };
+  if (std::ranges::count_if(stored->campaigns, is_other_open) >= open_campaigns_max) {
+    co_return refuse(409, "32 campaigns are open; wait for one to end, or cancel it");
+  }
+  campaign.created_at = call.control->wall();
+  campaign.devices = std::max<std::uint64_t>(campaign.devices, devices.size());
+  auto preparing = write_campaign(call.control, &campaign);
+  bool is_stored = co_await std::move(preparing);
+  campaign.devices = devices.size();
+  if (is_stored) {
+    auto listing = write_campaign_devices(call.control, campaign.id, std::move(devices));
+    is_stored = co_await std::move(listing);
+  }
+  if (is_stored) {
+    campaign.stage = Campaign::Stage::running;
+    auto starting = write_campaign(call.control, &campaign);
+    is_stored = co_await std::move(starting);
+  }
+  if (!is_stored) co_return not_committed();
+  call.campaigns->wake();
+  co_return reply(campaign_json(campaign, call.control->wall()), 201);
+}
+
+Json result_json(const Bytes& device, const std::optional<CommandOutcome>& outcome) {
+  if (!outcome)
+    return {{"device", device}, {"state", "pending"}, {"at", nullptr}, {"result", nullptr}};
+  return {{"device", device},
+          {"state", name(outcome->state)},
+          {"at", outcome->at},
+          {"result", parse_json(outcome->result).value_or(Json{})}};
+}
+
+struct ResultQuery {
+  std::uint64_t place = 0, limit = 0;
+  Bytes state;  // Empty for all.
+};
+
+Answer answer_with_results(Control* control, Campaign campaign, ResultQuery query) {
+  Json body;
+  Json& list = body["results"] = Json::array();
+  const auto wants_more = [&] {
+    return query.place < campaign.devices && list.size() < query.limit;
+  };
+  for (std::size_t reads = 0; reads < reads_per_page && wants_more(); ++reads) {
+    auto reading = read_campaign_devices(control, campaign.id, query.place, results_per_read);
+    const std::optional<std::vector<Bytes>> devices = co_await std::move(reading);
+    if (!devices) co_return not_committed();
+    CommandBatch batch{CommandBatch::Action::read, campaign.command_id(), {}, *devices};
+    auto applying = apply_batch(control, std::move(batch));
+    const std::optional<CommandOutcomes> outcomes = co_await std::move(applying);
+    if (!outcomes) co_return lane_unreachable();
+    for (std::size_t i = 0; i < devices->size() && wants_more(); ++i, ++query.place) {
+      Json result = result_json((*devices)[i], (*outcomes)[i]);
+      if (query.state.empty() || result["state"] == Json(query.state))
+        list.push_back(std::move(result));
+    }
+  }
+  body["next"] = query.place < campaign.devices ? Json(std::to_string(query.place)) : Json{};
+  co_return reply(body);
+}
+
+}  // namespace
+
+// POST /v1/campaigns
+Answer post_campaign(Call call) {
+  auto request = parse_campaign(call.request.body);
+  if (!request) co_return refuse(request.error());
+  auto reading = read_campaign(call.control, request->id.empty() ? new_command_id() : request->id);
+  std::optional<Campaign> campaign = co_await std::move(reading);
+  if (!campaign) co_return not_committed();
+  const Bytes digest = campaign_digest(*request);
+  if (campaign->version != 0 && campaign->digest != digest) {
+    co_return refuse(409, "the id '" + campaign->id + "' is already used by another campaign");
+  }
+  if (campaign->stage != Campaign::Stage::preparing) {
+    Answer repeating = answer_with_totals(call.control, std::move(*campaign), 200);
+    HttpResponse response = co_await std::move(repeating);
+    co_return response;
+  }
+  campaign->digest = digest;
+  campaign->plan = request->plan;
+  std::optional<std::vector<Bytes>> devices = std::move(request->devices);
+  if (!request->plan.pattern.empty()) {
+    auto selecting = select_devices(call.control, request->plan.pattern, request->plan.where,
+                                    campaign_devices_max);
+    devices = co_await std::move(selecting);
+  }
+  if (!devices) co_return lane_unreachable();
+  if (devices->size() > campaign_devices_max)
+    co_return refuse(413, "a campaign can reach at most 500,000 devices; narrow it");
+  if (request->is_dry_run) {
+    campaign->devices = devices->size();
+    campaign->created_at = call.control->wall();
+    co_return reply(campaign_json(*campaign, campaign->created_at));
+  }
+  if (devices->empty())
+    co_return refuse(409, "the campaign selects no device; see GET /v1/devices");
+  Answer storing = store_campaign(std::move(call), std::move(*campaign), std::move(*devices));
+  HttpResponse response = co_await std::move(storing);
+  co_return response;
+}
+
+// GET /v1/campaigns
+Answer list_campaigns(Call call) {
+  auto peeking = peek_campaigns(call.control);
+  const std::optional<StoredCampaigns> stored = co_await std::move(peeking);
+  if (!stored) co_return not_committed();
+  Json body;
+  Json& list = body["campaigns"] = Json::array();
+  for (const Campaign& each : stored->campaigns)
+    list.push_back(campaign_json(each, call.control->wall()));
+  co_return reply(body);
+}
+
+// GET /v1/campaigns/ID
+Answer get_campaign(Call call) {
+  auto reading = read_campaign(call.control, call.request.path[2]);
+  std::optional<Campaign> campaign = co_await std::move(reading);
+  if (auto refusal = refuse_missing(campaign)) co_return std::move(*refusal);
+  Answer answering = answer_with_totals(call.control, std::move(*campaign), 200);
+  HttpResponse response = co_await std::move(answering);
+  co_return response;
+}
+
+// DELETE /v1/campaigns/ID
+Answer cancel_campaign(Call call) {
+  // The runner's own writes can come between the read and the write.
+  for (const Patience patience{call.request, cancel_seconds}; !patience.over();) {
+    auto reading = read_campaign(call.control, call.request.path[2]);
+    std::optional<Campaign> campaign = co_await std::move(reading);
+    if (auto refusal = refuse_missing(campaign)) co_return std::move(*refusal);
+    const Json json = campaign_json(*campaign, call.control->wall());
+    if (campaign->stage == Campaign::Stage::cancelled) co_return reply(json);
+    if (campaign->stage != Campaign::Stage::running) {
+      co_return refuse(409,
+                       "the campaign cannot be cancelled, it is " + json.at("state").get<Bytes>());
+    }
+    campaign->stage = Campaign::Stage::cancelled;
+    auto writing = write_campaign(call.control, &*campaign);
+    const bool is_written = co_await std::move(writing);
+    if (!is_written) continue;
+    call.campaigns->wake();
+    co_return reply(campaign_json(*campaign, call.control->wall()));
+  }
+  co_return not_committed();
+}
+
+// GET /v1/campaigns/ID/results?state=&limit=&after=
+Answer list_campaign_results(Call call) {
+  const auto limit = number_parameter(call.request.query, "limit", {1, 1000, 100});
+  if (!limit) co_return refuse(limit.error());
+  const auto after = number_parameter(call.request.query, "after", {0, campaign_devices_max, 0});
+  if (!after) co_return refuse(after.error());
+  ResultQuery query{*after, *limit, text_parameter(call.request.query, "state")};
+  if (!query.state.empty() && query.state != "pending" && !command_state(query.state)) {
+    co_return refuse(400, "state must be pending or the state of a command, such as failed");
+  }
+  auto reading = read_campaign(call.control, call.request.path[2]);
+  std::optional<Campaign> campaign = co_await std::move(reading);
+  if (auto refusal = refuse_missing(campaign)) co_return std::move(*refusal);
+  Answer answering = answer_with_results(call.control, std::move(*campaign), std::move(query));
+  HttpResponse response = co_await std::move(answering);
+  co_return response;
+}
+
+}  // namespace naru::broker

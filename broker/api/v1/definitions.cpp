@@ -1,0 +1,148 @@
+// broker/api/v1/definitions.cpp
+//
+// The routes that define users, ACL entries, streams and rules for the whole cluster. They run on
+// the node that leads the record set, and a change responds when every reachable node has applied
+// it.
+#include <algorithm>
+
+#include <nlohmann/json.hpp>
+
+#include "broker/api/query/control.hpp"
+#include "broker/api/records/record_calls.hpp"
+#include "broker/api/records/record_mirror.hpp"
+#include "broker/api/v1/api.hpp"
+#include "broker/auth/password_hash.hpp"
+#include "broker/http/json_fields.hpp"
+#include "broker/mqtt/topics.hpp"
+
+namespace naru::broker {
+namespace {
+
+constexpr std::size_t definition_name_bytes = 256, definition_bytes = std::size_t{16} * 1024;
+constexpr std::uint64_t definition_wait_s = 30;
+
+struct DefinitionKind {
+  BytesView collection;  // In the path.
+  BytesView kind, noun;
+};
+constexpr auto definition_kinds = std::to_array<DefinitionKind>({
+    {"users", storage::user_kind, "user"},
+    {"acl", storage::acl_kind, "ACL entry"},
+    {"streams", storage::stream_kind, "stream"},
+    {"rules", storage::rule_kind, "rule"},
+});
+
+const DefinitionKind& kind_in(const HttpRequest& request) {
+  return *std::ranges::find(definition_kinds, request.path[1], &DefinitionKind::collection);
+}
+
+Json definition_json(const RecordSet::Entry& entry) {
+  Json json{{"name", entry.name}};
+  json.update(parse_json(entry.value).value_or(Json::object()));
+  json.erase("password_hash");
+  return json;
+}
+
+HttpResponse no_such_definition(const HttpRequest& request) {
+  return refuse(404, "no " + Bytes{kind_in(request).noun} + " '" + request.path[2].substr(0, 80) +
+                         "' was defined through the API; change one of a file in that file");
+}
+
+Result<Bytes> user_record(BytesView body) {
+  JsonFields fields{body, "password password_hash", R"({"password":"secret"})"};
+  const auto password = fields.text("password");
+  const auto hash = fields.text("password_hash");
+  fields.require(password.has_value() != hash.has_value() && password != "",
+                 "give either a password that is not empty, or a password_hash");
+  if (const auto& error = fields.error()) return *error;
+  return dump(Json{{"password_hash",
+                    hash ? *hash : format_password_hash(hash_password(*password, make_salt()))}});
+}
+
+Result<Bytes> definition_record(const HttpRequest& request) {
+  const Bytes& name = request.path[2];
+  if (name.size() > definition_name_bytes || !mqtt::valid_utf8(name)) {
+    return Error{Errc::invalid, "a name must be 1 to 256 bytes of UTF-8"};
+  }
+  if (kind_in(request).kind == storage::user_kind) return user_record(request.body);
+  auto body = parse_json(request.body);
+  if (!body || !body->is_object()) return Error{Errc::invalid, "the body must be a JSON object"};
+  if (body->value("name", Json{}) == Json(name)) body->erase("name");  // As GET returns it.
+  return dump(*body);
+}
+
+// Deletes the definition if `json` is empty.
+Answer change_definition(Call call, Bytes json) {
+  const BytesView kind = kind_in(call.request).kind;
+  const Bytes name = call.request.path[2];
+  const Patience patience{call.request, definition_wait_s};
+  std::shared_ptr<void> lock = call.mirror->try_lock();
+  for (; !lock; lock = call.mirror->try_lock()) {
+    if (patience.over()) co_return refuse_change(RecordSet::Outcome::busy);
+    auto pausing = Patience::pause();
+    co_await std::move(pausing);
+  }
+  auto refreshing = call.mirror->refresh();
+  const bool is_current = co_await std::move(refreshing);
+  if (!is_current) co_return not_committed();
+  const bool is_new = !call.mirror->records()->contains(Bytes{kind} + "/" + name);
+  if (is_new && json.empty()) co_return no_such_definition(call.request);
+  auto checking = call.control->check_definition(kind, name, json);
+  const Result<void> checked = co_await std::move(checking);
+  if (!checked) co_return refuse(checked.error());
+  RecordSet::Change change{Bytes{kind}, name, std::nullopt, std::nullopt};
+  if (!json.empty()) change.value = json;
+  auto changing = commit_record(call.control, std::move(change), call.request.abandoned);
+  const std::optional<RecordSet::Verdict> verdict = co_await std::move(changing);
+  if (!verdict) co_return not_committed();
+  if (verdict->outcome != RecordSet::Outcome::changed) co_return refuse_change(verdict->outcome);
+  auto announcing = call.mirror->announce_change();
+  const std::vector<std::uint16_t> missing = co_await std::move(announcing);
+  Json answer = definition_json({name, 0, json});
+  if (json.empty()) answer["deleted"] = true;
+  if (!missing.empty()) answer["missing"] = missing;
+  co_return reply(answer, is_new ? 201 : 200);
+}
+
+}  // namespace
+
+// GET /v1/users, GET /v1/acl
+Answer list_definitions(Call call) {
+  const DefinitionKind& kind = kind_in(call.request);
+  return answer_with_page(std::move(call), Bytes{kind.kind}, kind.collection.data(),
+                          definition_json);
+}
+
+Answer get_definition(Call call) {
+  auto reading = read_record(call.control, Bytes{kind_in(call.request).kind}, call.request.path[2]);
+  const std::optional<RecordSet::Entry> entry = co_await std::move(reading);
+  if (!entry) co_return not_committed();
+  co_return entry->version == 0 ? no_such_definition(call.request) : reply(definition_json(*entry));
+}
+
+Answer put_definition(Call call) {
+  if (call.request.body.size() > definition_bytes)
+    co_return refuse(413, "a definition can have at most 16 KiB");
+  auto json = definition_record(call.request);
+  if (!json) co_return refuse(json.error());
+  Answer changing = change_definition(std::move(call), std::move(*json));
+  HttpResponse response = co_await std::move(changing);
+  co_return response;
+}
+
+Answer delete_definition(Call call) { return change_definition(std::move(call), {}); }
+
+// Records of a stream that is not defined would never expire.
+Answer clear_deleted_stream(Call call, HttpResponse deleted) {
+  if (deleted.status != 200) co_return deleted;
+  call.request.path.emplace_back("records");
+  call.request.target = write_path(call.request.path);
+  Answer clearing = call_api(std::move(call));
+  const HttpResponse cleared = co_await std::move(clearing);
+  const bool is_whole = cleared.status == 200 && !parse_json(cleared.body)->contains("missing");
+  if (is_whole || cleared.status == 404) co_return deleted;
+  co_return refuse(
+      503, "the stream is deleted, but not all its records; delete them with `naru stream clear`");
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,107 @@
+// broker/api/v1/devices.cpp
+//
+// /v1/devices: presence, and each device's state.
+#include <nlohmann/json.hpp>
+
+#include "broker/api/fleet/device_list.hpp"
+#include "broker/api/fleet/fleet_answers.hpp"
+#include "broker/api/query/ask.hpp"
+#include "broker/api/query/command_request.hpp"
+#include "broker/api/v1/routes.hpp"
+
+namespace naru::broker {
+namespace {
+
+using StateChange =
+    std::function<LaneDeviceStates::Verdict(LaneDeviceStates&, std::uint64_t request)>;
+
+Answer change_state(Control* control, Bytes device, StateChange change) {
+  const auto verdict = std::make_shared<LaneDeviceStates::Verdict>();
+  std::function<bool(ShardCore&, std::uint64_t)> run = [device, change, verdict](
+                                                           ShardCore& core, std::uint64_t request) {
+    if (core.lanes().decides(device, request)) *verdict = change(core.lanes().states(), request);
+    return true;
+  };
+  auto committing = control->commit(control->shard_of(device), std::move(run));
+  const bool is_committed = co_await std::move(committing);
+  if (!is_committed) co_return not_committed();
+  if (verdict->status != 200) co_return refuse(verdict->status, verdict->text);
+  co_return HttpResponse{200, std::move(verdict->text), {}};
+}
+
+HttpResponse no_such_device(BytesView device) {
+  return refuse(404, "there is no device '" + Bytes{device.substr(0, 80)} +
+                         "': it has never connected, or has been forgotten");
+}
+
+}  // namespace
+
+// GET /v1/devices?connected=&prefix=&sort=&limit=&after=
+Answer list_devices(Call call) {
+  auto query = parse_device_query(call.request.query);
+  if (!query) co_return refuse(query.error());
+  Question<Json> question = [wanted = std::move(*query)](ShardCore& core) {
+    return device_page(core, wanted);
+  };
+  auto asking = ask_all<Json>(call.control, std::move(question));
+  const std::vector<Json> parts = co_await std::move(asking);
+  co_return reply(merge_devices(parts, call.request.query));
+}
+
+// GET /v1/devices/DEVICE
+Answer get_device(Call call) {
+  const Bytes device = call.request.path[2];
+  Question<Json> question = [device](ShardCore& core) { return device_json(core, device); };
+  auto asking = ask<Json>(call.control, call.control->shard_of(device), std::move(question));
+  const Json found = co_await std::move(asking);
+  co_return found.is_null() ? no_such_device(device) : reply(found);
+}
+
+// GET /v1/devices/DEVICE/state
+Answer get_state(Call call) {
+  const Bytes device = call.request.path[2];
+  Question<Bytes> question = [device](ShardCore& core) {
+    LaneState& lane = core.lanes().lane(cluster::lane_of(device));
+    const Bytes* const row = DeviceRows::committed(lane, {DeviceRows::Kind::state, device});
+    const bool is_known = row != nullptr || core.lanes().presence().describe(lane, device);
+    return is_known ? decode_state(row).json(device) : Bytes{};
+  };
+  auto asking = ask<Bytes>(call.control, call.control->shard_of(device), std::move(question));
+  Bytes document = co_await std::move(asking);
+  if (document.empty()) co_return no_such_device(device);
+  co_return HttpResponse{200, std::move(document), {}};
+}
+
+// PATCH /v1/devices/DEVICE/state
+Answer patch_state(Call call) {
+  const Bytes device = call.request.path[2];
+  if (const auto checked = check_device(device); !checked) co_return refuse(checked.error());
+  auto update = parse_state_update(call.request.body);
+  if (!update)
+    co_return refuse(update.error().code == Errc::no_space ? 413 : 400, update.error().text);
+  StateChange change = [device, update = std::move(*update)](LaneDeviceStates& states,
+                                                             std::uint64_t request) {
+    return states.update(device, update, request);
+  };
+  Answer changing = change_state(call.control, device, std::move(change));
+  HttpResponse response = co_await std::move(changing);
+  co_return response;
+}
+
+// DELETE /v1/devices/DEVICE/state
+Answer delete_state(Call call) {
+  const Bytes device = call.request.path[2];
+  return change_state(call.control, device,
+                      [device](LaneDeviceStates& states, std::uint64_t request) {
+                        return states.erase(device, request);
+                      });
+}
+
+// POST /v1/internal/fleet
+Answer answer_fleet_peer(Call call) {
+  auto answering = answer_fleet_call(call.control, parse_json(call.request.body).value_or(Json{}));
+  const std::optional<Json> answer = co_await std::move(answering);
+  co_return answer ? reply(*answer) : not_committed();
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,26 @@
+// broker/command/command_event.cpp
+#include "broker/command/command_event.hpp"
+
+#include "broker/command/ledger.hpp"
+#include "broker/rules/json_object_writer.hpp"
+
+namespace naru::broker {
+
+Bytes command_event(const CommandRow& row) {
+  JsonObjectWriter event;
+  event.text("device", row.device);
+  event.text("id", row.id);
+  event.text("name", row.name);
+  event.text("group", row.group);
+  event.text("state", name(state_of(row)));
+  event.number("at", row.steps.back().at);
+  event.number("version", row.steps.size());
+  event.raw("result", row.result);
+  if (row.steps.size() == 1) {
+    event.raw("payload", row.payload);
+    event.number("expires_at", row.expires_wall);
+  }
+  return event.finish();
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,176 @@
+// broker/config/definitions.cpp
+#include "broker/config/definitions.hpp"
+
+#include <algorithm>
+
+#include <nlohmann/json.hpp>
+
+#include "broker/config/builtin_streams.hpp"
+#include "broker/mqtt/topics.hpp"
+#include "broker/rules/exact_json.hpp"
+#include "broker/rules/rule.hpp"
+#include "storage/base/limits.hpp"
+
+namespace naru::broker {
+namespace {
+
+using DefinedOptions = std::vector<std::pair<std::string, std::string>>;
+
+Error wrong_definition(std::string text) { return {Errc::invalid, std::move(text)}; }
+
+bool fits_one_line(std::string_view text) {
+  const auto is_control = [](char each) { return static_cast<unsigned char>(each) < ' '; };
+  return mqtt::valid_utf8(text) && std::ranges::none_of(text, is_control);
+}
+
+// A list stands for a repeated option, and null for one that is not set.
+Result<DefinedOptions> options_in(BytesView json) {
+  const auto object = parse_exact_json(json, 2);
+  if (!object || !object->is_object()) return wrong_definition("expected a JSON object of options");
+  DefinedOptions options;
+  for (const auto& [key, values] : object->items()) {
+    for (const auto& value : values) {  // A scalar iterates as itself.
+      std::string text = value.is_string() ? value.get<std::string>() : dump_exact_json(value);
+      if (values.is_object() || value.is_null() || !fits_one_line(text) || trim(text).empty()) {
+        return wrong_definition(key.substr(0, 80) + " must be one line of text, or a number");
+      }
+      options.emplace_back(key, std::move(text));
+    }
+  }
+  return options;
+}
+
+Result<std::map<std::string, std::string>> single_options_in(BytesView json,
+                                                             std::string_view known) {
+  const auto options = options_in(json);
+  if (!options) return options.error();
+  std::map<std::string, std::string> fields;
+  for (const auto& [key, text] : *options) {
+    const bool is_known =
+        (" " + std::string{known} + " ").find(" " + key + " ") != std::string::npos;
+    if (!is_known || !fields.emplace(key, text).second) {
+      return wrong_definition("the fields, each with one value, are: " + std::string{known});
+    }
+  }
+  return fields;
+}
+
+template <class Section>
+Result<Section> parse_section(const std::string& name, BytesView json,
+                              const std::vector<OptionRow<Section>>& rows) {
+  if (!is_config_name(name)) {
+    return wrong_definition("a name must be 1 to 64 letters, digits, '_', '-' and '.'");
+  }
+  const auto options = options_in(json);
+  if (!options) return options.error();
+  Section section;
+  set_defaults(section, rows);
+  section.name = name;
+  std::string_view previous;
+  for (const auto& [key, text] : *options) {
+    const OptionRow<Section>* const row = find_option(rows, key);
+    if (row == nullptr) return wrong_definition("unknown option '" + key.substr(0, 80) + "'");
+    if (key == "lookup")
+      return wrong_definition("lookup names a file, so only the file can set it");
+    if (std::exchange(previous, key) == key && !row->spec.repeats) {
+      return wrong_definition(key + " takes one value");
+    }
+    const auto value = parse_option(row->spec, trim(text));
+    if (!value) return value.error();
+    if constexpr (std::is_same_v<Section, RuleConfig>) {
+      const auto fault = fault_in_text(section, key, trim(text));
+      if (fault) return wrong_definition(key + ": " + fault->text);
+    }
+    row->set(section, *value);
+  }
+  return section;
+}
+
+// Adds definitions to one configuration.
+struct DefinitionMerger {
+  Config config;
+  std::vector<std::string> reserved;  // The names of the built-in streams.
+  std::vector<Error>& conflicts;
+
+  void reject(Errc code, const std::string& title, const std::string& text) {
+    conflicts.push_back({code, text.starts_with(title) ? text : title + ": " + text});
+  }
+  bool has_stream(const std::string& name) const {
+    return std::ranges::count(config.streams, name, &StreamConfig::name) != 0;
+  }
+
+  void add_stream(const std::string& name, BytesView json) {
+    const std::string title = "stream " + name;
+    auto stream = parse_section(name, json, stream_options());
+    if (!stream) return reject(Errc::invalid, title, stream.error().text);
+    if (std::ranges::count(reserved, name) != 0) {
+      return reject(Errc::busy, title, "it is built in; configure it in the configuration file");
+    }
+    if (has_stream(name)) return reject(Errc::busy, title, "the configuration file defines it");
+    if (config.streams.size() >= limits::streams) {
+      return reject(Errc::no_space, title, "there are too many streams");
+    }
+    config.streams.push_back(std::move(*stream));
+  }
+
+  void add_rule(const std::string& name, BytesView json) {
+    const std::string title = "rule " + name;
+    auto rule = parse_section(name, json, rule_options());
+    if (!rule) return reject(Errc::invalid, title, rule.error().text);
+    if (std::ranges::count(config.rules, name, &RuleConfig::name) != 0) {
+      return reject(Errc::busy, title, "the configuration file defines it");
+    }
+    if (config.rules.size() >= limits::rules)
+      return reject(Errc::no_space, title, "there are too many rules");
+    if (std::ranges::count(reserved, rule->to) != 0) {
+      return reject(Errc::invalid, title, "stream '" + rule->to + "' is built in; choose another");
+    }
+    StreamConfig target;
+    set_defaults(target, stream_options());
+    target.name = is_config_name(rule->to) ? rule->to : "";
+    std::vector<ConfigFault> faults = faults_between({*rule}, {target});
+    if (faults.empty()) faults = faults_between(config.sinks, std::vector{*rule});
+    if (!faults.empty()) return reject(Errc::invalid, title, faults.front().text);
+    if (rule->to != state_stream && !has_stream(rule->to)) {
+      reject(Errc::busy, title, "it needs the stream '" + rule->to + "'");
+      config.streams.push_back(std::move(target));
+    }
+    config.rules.push_back(std::move(*rule));
+  }
+};
+
+}  // namespace
+
+Config with_definitions(Config config, const storage::Definitions& definitions,
+                        std::vector<Error>& conflicts) {
+  std::vector<std::string> reserved{std::string{dead_letter_stream}};
+  for (const std::string_view events : builtin_streams) {
+    reserved.push_back(builtin_stream_name(config, events));
+  }
+  DefinitionMerger merger{std::move(config), std::move(reserved), conflicts};
+  storage::each_definition(
+      definitions, storage::stream_kind,
+      [&](const Bytes& name, BytesView json) { merger.add_stream(name, json); });
+  storage::each_definition(definitions, storage::rule_kind,
+                           [&](const Bytes& name, BytesView json) { merger.add_rule(name, json); });
+  if (!merger.config.rules.empty()) add_dead_letters(merger.config.streams);
+  return std::move(merger.config);
+}
+
+Result<std::string> parse_user_definition(const std::string& name, BytesView json) {
+  auto fields = single_options_in(json, "password_hash");
+  if (!fields) return fields.error();
+  if (name.find(':') != std::string::npos || trim(name) != name) {
+    return wrong_definition("a user name must not contain ':', or begin or end with a space");
+  }
+  return name + ":" + (*fields)["password_hash"];
+}
+
+Result<AclEntry> parse_acl_definition(const std::string& name, BytesView json) {
+  auto fields = single_options_in(json, "user access topic");
+  if (!fields) return fields.error();
+  if (!fields->contains("topic")) return wrong_definition("an ACL entry needs access and topic");
+  return AclEntry{name, (*fields)["user"], (*fields)["access"], (*fields)["topic"]};
+}
+
+}  // namespace naru::broker

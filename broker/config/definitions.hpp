@@ -1,0 +1,26 @@
+// broker/config/definitions.hpp
+//
+// Reads the definitions that were made through the API, and adds their streams and rules to a
+// configuration. The JSON of a stream or rule has the options of its section, and the same checks
+// apply.
+//
+// Pure functions. Any thread.
+#pragma once
+
+#include "broker/auth/acl.hpp"
+#include "broker/config/config.hpp"
+#include "storage/tables/definitions_row.hpp"
+
+namespace naru::broker {
+
+// Never fails, so that a node starts with whatever is stored. It adds a sentence to `conflicts` for
+// each definition that is wrong or that the file overrides, and leaves it out. A rule whose stream
+// is missing is a conflict too, but gets a stream with the defaults, so nothing is lost.
+Config with_definitions(Config config, const storage::Definitions& definitions,
+                        std::vector<Error>& conflicts);
+
+// Returns the line of a password file.
+Result<std::string> parse_user_definition(const std::string& name, BytesView json);
+Result<AclEntry> parse_acl_definition(const std::string& name, BytesView json);
+
+}  // namespace naru::broker

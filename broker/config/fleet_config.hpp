@@ -1,0 +1,28 @@
+// broker/config/fleet_config.hpp
+//
+// FleetConfig has the options of presence, device state and signed commands.
+//
+// No IO. A value, part of Config.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "storage/base/clock.hpp"
+#include "storage/base/options.hpp"
+
+namespace naru::broker {
+
+struct FleetConfig {
+  std::uint64_t max_devices = 0;
+  Millis device_retention{0};
+  std::string command_signing_key;  // A path; empty if commands are not signed.
+
+  bool operator==(const FleetConfig&) const = default;
+};
+
+struct Config;
+std::vector<OptionRow<Config>> with_fleet_options(std::vector<OptionRow<Config>> rows);
+
+}  // namespace naru::broker

@@ -1,0 +1,59 @@
+// broker/device/device_state.hpp
+//
+// DeviceState is a device's state document, and StateUpdate a request to change it. The merge rules
+// are those of AWS IoT shadows: objects merge, null removes, and an array is replaced whole.
+//
+// No IO. Values. The fields of DeviceState are a stored format. Bounded by state_bytes_max.
+#pragma once
+
+#include "broker/device/state_section.hpp"
+
+namespace naru::broker {
+
+struct StateUpdate {
+  StateLeaves reported, desired;
+  std::optional<std::uint64_t> version;  // The document must have it; 0 if it must not exist.
+};
+
+// Parses {"reported": ..., "desired": ..., "version": N, "client_token": "..."}.
+Result<StateUpdate> parse_state_update(BytesView text);
+// Returns the request's client_token as JSON, or an empty string if it has no valid one.
+BytesView client_token_of(BytesView request);
+
+struct DeviceState {
+  // The device's newest message that was merged.
+  struct Position {
+    std::uint64_t epoch = 0, publish = 0;
+    WallMillis at = 0;
+    template <class Archive>
+    void fields(Archive& a) {
+      a(epoch, publish, at);
+    }
+  };
+
+  std::uint64_t version = 0;  // 0 if there is no document.
+  WallMillis updated_at = 0;
+  Position newest;
+  StateSection reported, desired;
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(version, updated_at, newest, reported, desired);
+  }
+
+  // Merges an update that was made at `at`. Returns false if it has changed nothing.
+  bool merge(const StateUpdate& update, WallMillis at, StateSection::Order order);
+  // Merges a message of the device itself, whose place among its messages is known. Unless it has
+  // a time of its own, that place overrules the clocks of the nodes that received them.
+  bool merge_own(const StateUpdate& update, Position message, bool has_own_time);
+
+  bool is_too_large() const { return reported.bytes() + desired.bytes() > state_bytes_max; }
+  Bytes delta_json() const { return values_json(desired.missing_from(reported)); }
+  // `client_token` is JSON, or empty for none.
+  Bytes json(BytesView device, BytesView client_token = {}) const;
+};
+
+// Returns an empty document for null.
+DeviceState decode_state(const Bytes* row);
+
+}  // namespace naru::broker

@@ -1,0 +1,44 @@
+// broker/device/state_condition.hpp
+//
+// StateCondition is an expression over a device's reported state, such as `speed = 0`. It guards a
+// command, and selects the devices of a campaign.
+//
+// No IO. Any thread. Bounded like an Expression.
+#pragma once
+
+#include "broker/device/device_state.hpp"
+#include "broker/rules/expression.hpp"
+
+namespace naru::broker {
+
+// A command's guard. Its fields are a stored format.
+struct CommandGuard {
+  Bytes condition;
+  std::uint64_t max_age_s = 0;  // Of the values that the condition reads; 0 for no limit.
+
+  bool operator==(const CommandGuard&) const = default;
+  template <class Archive>
+  void fields(Archive& a) {
+    a(condition, max_age_s);
+  }
+};
+
+class StateCondition {
+ public:
+  static Result<StateCondition> parse(BytesView text);
+
+  // Returns why the condition does not hold, or an empty string if it does.
+  Bytes check(BytesView device, const StateSection& reported) const;
+  // Returns why a value that it reads is missing or older than `max_age_s`, or an empty string.
+  Bytes check_age(const StateSection& reported, WallMillis now, std::uint64_t max_age_s) const;
+
+ private:
+  Expression expression_;
+  FieldList fields_;
+};
+
+// Returns why the command must be rejected, or an empty string if it may be delivered.
+Bytes check_guard(const CommandGuard& guard, BytesView device, const StateSection& reported,
+                  WallMillis now);
+
+}  // namespace naru::broker

@@ -1,0 +1,184 @@
+// broker/device/state_section.cpp
+#include "broker/device/state_section.hpp"
+
+#include <algorithm>
+
+#include <nlohmann/json.hpp>
+
+#include "broker/rules/exact_json.hpp"
+
+namespace naru::broker {
+namespace {
+
+using Kind = JsonSpan::Kind;
+
+// Collects the leaves of a patch, and stops at the first error.
+struct Flattener {
+  StateLeaves leaves;
+  std::size_t bytes = 0;
+  std::optional<Error> error;
+
+  void fail(const char* text) { error = error.value_or(Error{Errc::invalid, text}); }
+
+  bool can_nest(std::size_t depth) {
+    if (depth > state_depth_max) fail("a device's state can nest at most 8 levels");
+    return !error;
+  }
+
+  // NOLINTNEXTLINE(misc-no-recursion): bounded by state_depth_max.
+  void check_inside_array(const JsonSpan& value, std::size_t depth) {
+    if ((value.kind != Kind::array && value.kind != Kind::object) || !can_nest(depth)) return;
+    JsonWalk walk{value.raw};
+    for (JsonWalk::Entry each; walk.next(each);) {
+      if (value.kind == Kind::array && each.value.kind == Kind::null) {
+        fail("an array in a device's state must not contain null");
+      }
+      check_inside_array(each.value, depth + 1);
+    }
+  }
+
+  // NOLINTNEXTLINE(misc-no-recursion): bounded by state_depth_max.
+  void add(const JsonSpan& value, const Bytes& path, std::size_t depth) {
+    if (value.kind != Kind::object) {
+      check_inside_array(value, depth);
+      bytes += path.size() + value.raw.size();
+      if (bytes > state_bytes_max) error = Error{Errc::no_space, "the update exceeds 32 KiB"};
+      leaves.push_back({path, value.kind == Kind::null ? Bytes{} : Bytes{value.raw}, 0});
+      return;
+    }
+    JsonWalk walk{value.raw};
+    Bytes scratch;
+    for (JsonWalk::Entry each; can_nest(depth) && walk.next(each);) {
+      const BytesView name = said({Kind::text, each.name}, scratch);
+      if (name.find('\0') != BytesView::npos)
+        fail("a name in a device's state must not have U+0000");
+      add(each.value, Bytes{path}.append(name).append(1, '\0'), depth + 1);
+    }
+  }
+};
+
+template <class TextOf>
+Bytes nested_json(const StateLeaves& leaves, TextOf text_of) {
+  Bytes out = "{";
+  BytesView open;  // The path of the innermost open object.
+  for (const StateLeaf& leaf : leaves) {
+    while (!leaf.path.starts_with(open)) {
+      open.remove_suffix(1);
+      open = open.substr(0, open.rfind('\0') + 1);
+      out += '}';
+    }
+    if (out.size() > 1) out += ',';
+    for (std::size_t end = leaf.path.find('\0', open.size()); end != Bytes::npos;
+         end = leaf.path.find('\0', open.size())) {
+      append_json_text(out, BytesView{leaf.path}.substr(open.size(), end - open.size()));
+      out += ':';
+      if (end + 1 == leaf.path.size()) break;
+      out += '{';
+      open = BytesView{leaf.path}.substr(0, end + 1);
+    }
+    out += text_of(leaf);
+  }
+  return out.append(static_cast<std::size_t>(std::ranges::count(open, '\0')) + 1, '}');
+}
+
+bool is_same_value(BytesView a, BytesView b) {
+  if (a == b) return true;
+  const auto first = parse_exact_json(a, scan_depth_max),
+             second = parse_exact_json(b, scan_depth_max);
+  return first && second && is_same_json(*first, *second);
+}
+
+}  // namespace
+
+Result<StateLeaves> flatten_patch(const JsonSpan& patch) {
+  Flattener flattener;
+  flattener.add(patch, {}, 1);
+  if (flattener.error) return *flattener.error;
+  return std::move(flattener.leaves);
+}
+
+Bytes values_json(const StateLeaves& leaves) {
+  return nested_json(leaves, [](const StateLeaf& leaf) { return BytesView{leaf.value}; });
+}
+
+Bytes times_json(const StateLeaves& leaves) {
+  return nested_json(leaves, [](const StateLeaf& leaf) { return std::to_string(leaf.at); });
+}
+
+StateSection::Range StateSection::overlapping(BytesView path) const {
+  const auto start = std::ranges::lower_bound(
+      leaves_, path, {}, [](const StateLeaf& leaf) { return BytesView{leaf.path}; });
+  const auto first = static_cast<std::size_t>(start - leaves_.begin());
+  if (first != 0 && path.starts_with(leaves_[first - 1].path)) return {first - 1, first};
+  std::size_t last = first;
+  while (last < leaves_.size() && leaves_[last].path.starts_with(path)) ++last;
+  return {first, last};
+}
+
+bool StateSection::apply(const StateLeaf& change, WallMillis at, Order order) {
+  const Range range = overlapping(change.path);
+  const auto first = leaves_.begin() + static_cast<std::ptrdiff_t>(range.first);
+  const auto last = leaves_.begin() + static_cast<std::ptrdiff_t>(range.last);
+  const auto prevails = [&](WallMillis other) {
+    return order != Order::always_wins &&
+           (other > at || (other == at && order == Order::loses_ties));
+  };
+  const auto is_newer = [&](const StateLeaf& leaf) { return prevails(leaf.at); };
+  if (change.value.empty()) {
+    const auto removed = std::remove_if(first, last, std::not_fn(is_newer));
+    if (removed == last) return false;
+    removed_at_ = std::max(removed_at_, at);
+    leaves_.erase(removed, last);
+    return true;
+  }
+  const bool may_be_removed = first == last && removed_at_ != 0 && prevails(removed_at_);
+  if (may_be_removed || std::any_of(first, last, is_newer)) return false;
+  for (auto each = first; each != last; ++each) at = std::max(at, each->at);
+  if (last - first == 1) {
+    *first = {change.path, change.value, at};
+  } else {
+    leaves_.insert(leaves_.erase(first, last), {change.path, change.value, at});
+  }
+  return true;
+}
+
+bool StateSection::merge(const StateLeaves& patch, WallMillis at, Order order) {
+  bool is_changed = false;
+  for (const StateLeaf& change : patch) is_changed = apply(change, at, order) || is_changed;
+  return is_changed;
+}
+
+std::size_t StateSection::bytes() const {
+  std::size_t total = 0;
+  for (const StateLeaf& leaf : leaves_) total += leaf.path.size() + leaf.value.size();
+  return total;
+}
+
+StateLeaves StateSection::missing_from(const StateSection& other) const {
+  StateLeaves missing;
+  for (const StateLeaf& leaf : leaves_) {
+    const Range range = other.overlapping(leaf.path);
+    const StateLeaf* const found =
+        range.first == range.last ? nullptr : &other.leaves_[range.first];
+    if (found == nullptr || found->path != leaf.path || !is_same_value(found->value, leaf.value)) {
+      missing.push_back(leaf);
+    }
+  }
+  return missing;
+}
+
+std::optional<WallMillis> StateSection::time_of(const JsonPath& path) const {
+  Bytes names;
+  for (const JsonStep& step : path) {
+    const Bytes* const name = std::get_if<Bytes>(&step);
+    if (name == nullptr) break;
+    names.append(*name).push_back('\0');
+  }
+  std::optional<WallMillis> oldest;
+  for (Range range = overlapping(names); range.first < range.last; ++range.first) {
+    oldest = std::min(oldest.value_or(leaves_[range.first].at), leaves_[range.first].at);
+  }
+  return oldest;
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,81 @@
+// broker/device/state_section.hpp
+//
+// StateSection is the `reported` or the `desired` half of a device's state: a JSON object in which
+// every value has the time at which it was true.
+//
+// It is kept as a sorted list of leaves, so a merge builds no document and numbers keep their
+// digits. An array is one leaf. An object without members is not kept.
+//
+// No IO. A value. Its fields are a stored format.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "broker/rules/json_scan.hpp"
+#include "storage/base/clock.hpp"
+#include "storage/base/result.hpp"
+
+namespace naru::broker {
+
+inline constexpr std::size_t state_bytes_max = std::size_t{32} * 1024;  // Of paths and values.
+inline constexpr std::size_t state_depth_max = 8;
+
+struct StateLeaf {
+  Bytes path;   // The names from the top, each followed by a zero byte.
+  Bytes value;  // JSON. In a patch, an empty string removes the path and all below it.
+  WallMillis at = 0;
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(path, value, at);
+  }
+};
+using StateLeaves = std::vector<StateLeaf>;
+
+// Returns the leaves of a patch, which is an object or null. Errc::no_space means too large.
+// REQUIRES: the patch was scanned.
+Result<StateLeaves> flatten_patch(const JsonSpan& patch);
+
+// Each writes the leaves as nested objects: with their values, and with their times.
+Bytes values_json(const StateLeaves& leaves);
+Bytes times_json(const StateLeaves& leaves);
+
+class StateSection {
+ public:
+  // What a patch does with a value whose time is not before its own.
+  enum class Order : std::uint8_t {
+    always_wins,  // The patch is a request that was made just now.
+    wins_ties,
+    loses_ties,
+  };
+  // Returns false if the patch has changed nothing, not even a time.
+  bool merge(const StateLeaves& patch, WallMillis at, Order order);
+
+  const StateLeaves& leaves() const { return leaves_; }
+  std::size_t bytes() const;
+  // Returns the leaves for which `other` has no equal value.
+  StateLeaves missing_from(const StateSection& other) const;
+  // Returns the oldest time of the values at, below or around this path. Nothing if there are none.
+  std::optional<WallMillis> time_of(const JsonPath& path) const;
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(leaves_, removed_at_);
+  }
+
+ private:
+  struct Range {
+    std::size_t first = 0, last = 0;
+  };
+  // Returns the leaves at and below the path, or else the one above it, or else an empty range
+  // where the path belongs.
+  Range overlapping(BytesView path) const;
+  bool apply(const StateLeaf& change, WallMillis at, Order order);
+
+  StateLeaves leaves_;
+  // The time of the newest removal. A late patch cannot add values, since it may be adding those.
+  WallMillis removed_at_ = 0;
+};
+
+}  // namespace naru::broker

@@ -1,0 +1,23 @@
+// broker/session/context/fleet_settings.hpp
+//
+// FleetSettings are the options of presence, device state and commands, as a shard needs them.
+//
+// No IO. A value, part of ShardSettings; a reload replaces it.
+#pragma once
+
+#include <memory>
+
+#include "broker/command/command_signer.hpp"
+#include "storage/base/clock.hpp"
+
+namespace naru::broker {
+
+struct FleetSettings {
+  std::size_t devices_per_lane = 0;  // 0 turns presence and device state off.
+  WallMillis device_retention = 0;
+  Bytes presence_stream, command_stream;        // Empty if the stream is not defined.
+  WallMillis last_run_until = 0;                // The last time that the previous run has stored.
+  std::shared_ptr<const CommandSigner> signer;  // Null if commands are not signed.
+};
+
+}  // namespace naru::broker

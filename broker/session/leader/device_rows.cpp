@@ -1,0 +1,90 @@
+// broker/session/leader/device_rows.cpp
+//
+// A row's consumer name is a zero byte, its kind and its id. The zero byte hides it from the routes
+// that list and delete consumers.
+#include "broker/session/leader/device_rows.hpp"
+
+#include <utility>
+
+#include "broker/connector/sink_feed.hpp"
+
+namespace naru::broker {
+namespace {
+
+Bytes consumer_of_row(DeviceRows::Name name) {
+  return Bytes{sink_consumer_mark, static_cast<char>(name.kind)}.append(name.id);
+}
+
+std::optional<DeviceRows::Name> row_of_consumer(BytesView consumer) {
+  if (consumer.size() < 2 || consumer[0] != sink_consumer_mark) return std::nullopt;
+  return DeviceRows::Name{static_cast<DeviceRows::Kind>(consumer[1]), consumer.substr(2)};
+}
+
+}  // namespace
+
+std::optional<DeviceRows::Name> DeviceRows::name_of_key(BytesView key) {
+  if (key.size() <= stream.size() || !key.starts_with(stream) || key[stream.size()] != '\0') {
+    return std::nullopt;
+  }
+  return row_of_consumer(key.substr(stream.size() + 1));
+}
+
+const Bytes* DeviceRows::committed(const LaneState& lane, Name name) {
+  return lane.consumer(stream, consumer_of_row(name));
+}
+
+const Bytes* DeviceRows::latest(const LaneState& lane, Name name) const {
+  const Bytes consumer = consumer_of_row(name);
+  const auto found = pending_.find(consumer);
+  if (found == pending_.end()) return lane.consumer(stream, consumer);
+  return found->second.value.empty() ? nullptr : &found->second.value;
+}
+
+void DeviceRows::add(Counts& counts, Kind kind, bool is_added) {
+  if (kind != Kind::presence && kind != Kind::state) return;
+  std::size_t& count = kind == Kind::presence ? counts.presence : counts.state;
+  if (is_added) {
+    ++count;
+  } else if (count != 0) {
+    --count;
+  }
+}
+
+void DeviceRows::put(LaneState& lane, Name name, Bytes value, UnitDraft& unit) {
+  std::optional<Counts>& counts = counts_[lane.lane()];
+  if (counts && (latest(lane, name) == nullptr) != value.empty()) {
+    add(*counts, name.kind, !value.empty());
+  }
+  Bytes consumer = consumer_of_row(name);
+  Pending& pending = pending_[consumer];
+  pending.lane = lane.lane();
+  pending.value = value;
+  ++pending.writes;
+  unit.add(lane, storage::ConsumerPut{Bytes{stream}, std::move(consumer), std::move(value)});
+}
+
+std::size_t DeviceRows::count(const LaneState& lane, Kind kind) {
+  std::optional<Counts>& counts = counts_[lane.lane()];
+  if (!counts) {
+    Counts found;
+    each(lane, [&](Name name, const Bytes& /*value*/) { add(found, name.kind, true); });
+    counts = found;
+  }
+  return kind == Kind::presence ? counts->presence : counts->state;
+}
+
+std::optional<DeviceRows::Name> DeviceRows::settle(LaneId lane, const storage::ConsumerPut& record,
+                                                   bool has_failed) {
+  if (record.stream != stream) return std::nullopt;
+  const auto found = pending_.find(record.consumer);
+  if (found != pending_.end() && --found->second.writes == 0) pending_.erase(found);
+  if (has_failed) counts_[lane].reset();
+  return row_of_consumer(record.consumer);
+}
+
+void DeviceRows::forget(LaneId lane) {
+  erase_if(pending_, [lane](const auto& each) { return each.second.lane == lane; });
+  counts_[lane].reset();
+}
+
+}  // namespace naru::broker

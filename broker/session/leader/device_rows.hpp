@@ -1,0 +1,64 @@
+// broker/session/leader/device_rows.hpp
+//
+// DeviceRows stores small values about devices in their lanes: presence, state and the guards of
+// commands. Like the record set's, they are consumer rows of a stream that no configuration can
+// define, so they are replicated, moved and backed up with their lane.
+//
+// A leader decides on latest(), which includes the writes that are not committed yet.
+//
+// No IO. Used on one shard. Owned by LaneParts. Its callers bound the number of rows.
+#pragma once
+
+#include <array>
+#include <optional>
+
+#include "broker/session/leader/lane_context.hpp"
+
+namespace naru::broker {
+
+class DeviceRows {
+ public:
+  static constexpr BytesView stream = "$devices";
+  enum class Kind : char { presence = 'p', state = 's', guard = 'g' };  // Stored.
+  struct Name {
+    Kind kind = Kind::presence;
+    BytesView id;
+  };
+
+  // Each returns null if there is no such row. A later write invalidates the pointer.
+  static const Bytes* committed(const LaneState& lane, Name name);
+  const Bytes* latest(const LaneState& lane, Name name) const;
+  // An empty value deletes the row.
+  void put(LaneState& lane, Name name, Bytes value, UnitDraft& unit);
+  // Returns about how many rows of presence or of state the lane has.
+  std::size_t count(const LaneState& lane, Kind kind);
+
+  // Calls visit(name, value) for each committed row.
+  template <class Visitor>
+  static void each(const LaneState& lane, Visitor&& visit) {
+    for (const auto& [key, value] : lane.consumers()) {
+      if (const auto name = name_of_key(key)) visit(*name, value);
+    }
+  }
+
+  // Call when a record was applied, or has failed. Returns its name if it is one of these rows.
+  std::optional<Name> settle(LaneId lane, const storage::ConsumerPut& record, bool has_failed);
+  void forget(LaneId lane);
+
+ private:
+  struct Pending {
+    LaneId lane = 0;
+    std::size_t writes = 0;
+    Bytes value;
+  };
+  struct Counts {
+    std::size_t presence = 0, state = 0;
+  };
+  static std::optional<Name> name_of_key(BytesView key);
+  static void add(Counts& counts, Kind kind, bool is_added);
+
+  TextMap<Pending> pending_;                                       // By consumer name.
+  std::array<std::optional<Counts>, cluster::lane_count> counts_;  // Empty until they are needed.
+};
+
+}  // namespace naru::broker

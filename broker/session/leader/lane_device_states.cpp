@@ -1,0 +1,247 @@
+// broker/session/leader/lane_device_states.cpp
+#include "broker/session/leader/lane_device_states.hpp"
+
+#include <array>
+#include <charconv>
+#include <utility>
+
+#include "broker/device/device_topics.hpp"
+#include "broker/rules/json_object_writer.hpp"
+#include "broker/session/leader/lane_parts.hpp"
+#include "storage/tables/schema.hpp"
+
+namespace naru::broker {
+namespace {
+
+using StateVerdict = LaneDeviceStates::Verdict;
+
+constexpr unsigned state_ok = 200, state_is_full = 507;
+
+StateVerdict verdict_of(const Error& error) {
+  return {error.code == Errc::no_space ? 413u : 400u, error.text};
+}
+
+StateVerdict no_state(BytesView device) {
+  return {404, "device '" + Bytes{device} + "' has no state"};
+}
+
+Result<StateUpdate> parse_telemetry(BytesView payload) {
+  const std::array<JsonPath, 1> whole;
+  std::array<JsonSpan, 1> found;
+  if (!scan_json(payload, whole, found) || found[0].kind != JsonSpan::Kind::object) {
+    return Error{Errc::invalid, "the payload is not a JSON object"};
+  }
+  auto leaves = flatten_patch(found[0]);
+  if (!leaves) return leaves.error();
+  return StateUpdate{std::move(*leaves), {}, {}};
+}
+
+// `time` is that of the data, or 0 if the message does not say.
+bool merge_message(DeviceState& state, const StateUpdate& update, const hop::StreamAppend& append,
+                   WallMillis time) {
+  const storage::MessageView& view = append.message.message->view();
+  const WallMillis at = time != 0 ? time : view.stamp.received_at;
+  if (view.sender != append.key || view.stamp.publish == 0) {
+    return state.merge(update, at, StateSection::Order::wins_ties);
+  }
+  return state.merge_own(update, {view.stamp.epoch, view.stamp.publish, at}, time != 0);
+}
+
+}  // namespace
+
+LaneDeviceStates::Draft LaneDeviceStates::open(BytesView device) const {
+  LaneState& lane = context_.led(cluster::lane_of(device));
+  DeviceState state = decode_state(parts_.rows.latest(lane, {DeviceRows::Kind::state, device}));
+  Bytes delta = state.delta_json();
+  return {lane, device, std::move(state), std::move(delta)};
+}
+
+StateVerdict LaneDeviceStates::check(const Draft& draft, std::optional<std::uint64_t> version) {
+  const std::uint64_t stored = draft.state.version;
+  if (version.value_or(stored) != stored) {
+    return {409, "the state has version " + std::to_string(stored) + "; read it and try again"};
+  }
+  if (draft.state.is_too_large()) return {413, "the state would exceed 32 KiB; remove some values"};
+  const std::size_t limit = context_.settings.fleet.devices_per_lane;
+  if (stored == 0 && parts_.rows.count(draft.lane, DeviceRows::Kind::state) >= limit) {
+    return {state_is_full,
+            "max_devices is reached; raise it, or delete the state of other devices"};
+  }
+  return {};
+}
+
+void LaneDeviceStates::write(Draft& draft, UnitDraft& unit) {
+  ++draft.state.version;
+  draft.state.updated_at = context_.wall;
+  parts_.rows.put(draft.lane, {DeviceRows::Kind::state, draft.device},
+                  storage::encode_row(draft.state), unit);
+  after_writes_[Bytes{draft.device}].emplace_back();
+  const Bytes delta = draft.state.delta_json();
+  if (delta != draft.old_delta && parts_.clients.find(draft.device) != nullptr) {
+    publish_delta(draft.device, draft.state, delta);
+  }
+}
+
+void LaneDeviceStates::publish_after_writes(BytesView device, Outgoing message) {
+  const auto writes = after_writes_.find(device);
+  (writes == after_writes_.end() ? ready_ : writes->second.back()).push_back(std::move(message));
+}
+
+void LaneDeviceStates::publish_delta(BytesView device, const DeviceState& state, BytesView delta) {
+  if (delta == "{}" || !has_state_topics(device)) return;
+  JsonObjectWriter payload;
+  payload.number("version", state.version);
+  payload.raw("delta", delta);
+  publish_after_writes(device, {state_topic(device, "delta"), payload.finish()});
+}
+
+void LaneDeviceStates::send_delta(LaneState& lane, BytesView device) {
+  if (context_.settings.fleet.devices_per_lane == 0) return;
+  const Bytes* const row = parts_.rows.latest(lane, {DeviceRows::Kind::state, device});
+  if (row == nullptr) return;
+  const DeviceState state = decode_state(row);
+  publish_delta(device, state, state.delta_json());
+}
+
+void LaneDeviceStates::settle(BytesView device, bool has_failed) {
+  const auto writes = after_writes_.find(device);
+  if (writes == after_writes_.end()) return;
+  if (!has_failed) std::ranges::move(writes->second.front(), std::back_inserter(ready_));
+  writes->second.erase(writes->second.begin());
+  if (writes->second.empty()) after_writes_.erase(writes);
+}
+
+void LaneDeviceStates::forget(LaneId lane) {
+  erase_if(after_writes_,
+           [lane](const auto& each) { return cluster::lane_of(each.first) == lane; });
+}
+
+void LaneDeviceStates::end_turn(LiveSink& live) {
+  if (ready_.empty()) return;
+  for (const Outgoing& each : std::exchange(ready_, {})) {
+    if (!publisher_.is_wanted(each.topic)) continue;
+    storage::MessageView view;
+    view.origin = publisher_.next_origin();
+    view.stamp.received_at = context_.wall;
+    view.qos = 1;
+    view.topic = each.topic;
+    view.payload = each.payload;
+    publisher_.publish(view, nullptr, {}, Publisher::Attempt::only, {}, live);
+  }
+}
+
+// ---- the API -----------------------------------------------------------------------------------
+
+StateVerdict LaneDeviceStates::update(BytesView device, const StateUpdate& update,
+                                      std::uint64_t request) {
+  Draft draft = open(device);
+  draft.state.merge(update, context_.wall, StateSection::Order::always_wins);
+  StateVerdict verdict = check(draft, update.version);
+  if (verdict.status != state_ok || !context_.room.sessions) {
+    context_.output.answered.push_back({request, verdict.status == state_ok});
+    return verdict;
+  }
+  UnitDraft unit{context_.units};
+  write(draft, unit);
+  unit.request(request);
+  unit.submit(true);
+  return {state_ok, draft.state.json(device)};
+}
+
+StateVerdict LaneDeviceStates::erase(BytesView device, std::uint64_t request) {
+  const Draft draft = open(device);
+  if (draft.state.version == 0) {
+    context_.output.answered.push_back({request, false});
+    return no_state(device);
+  }
+  UnitDraft unit{context_.units};
+  parts_.rows.put(draft.lane, {DeviceRows::Kind::state, device}, {}, unit);
+  after_writes_[Bytes{device}].emplace_back();
+  unit.request(request);
+  unit.submit(true);
+  return {state_ok, draft.state.json(device)};
+}
+
+// ---- messages ----------------------------------------------------------------------------------
+
+void LaneDeviceStates::on(hop::StreamAppend& append) {
+  if (context_.units.is_behind_failed(append.reply)) return context_.units.refuse(append.reply);
+  // Only the append of a rule has a note.
+  const auto topic = append.note_text.empty()
+                         ? parse_state_topic(append.message.message->view().topic)
+                         : std::nullopt;
+  if (topic && topic->operation == "get") return on_get(append);
+  if (topic && topic->operation == "delta")
+    return send_delta(context_.led(append.lane), append.key);
+  if (!context_.room.sessions) {
+    ++context_.counters.refused_disk_full;
+    return context_.units.refuse(append.reply);
+  }
+  topic ? on_update(append) : on_telemetry(append);
+}
+
+void LaneDeviceStates::on_telemetry(hop::StreamAppend& append) {
+  const auto update = parse_telemetry(append.message.message->view().payload);
+  if (!update) {
+    return parts_.streams.to_dead_letters(std::move(append), StreamNote::wrong_type,
+                                          update.error().text);
+  }
+  const BytesView time_text = parse_note_text(append.note_text).text;
+  WallMillis time = 0;
+  std::from_chars(time_text.data(), time_text.data() + time_text.size(), time);
+  Draft draft = open(append.key);
+  if (!merge_message(draft.state, *update, append, time))
+    return context_.units.accept(append.reply);
+  const StateVerdict verdict = check(draft, std::nullopt);
+  if (verdict.status == state_is_full) return parts_.streams.reject_key(std::move(append));
+  if (verdict.status != state_ok) {
+    return parts_.streams.to_dead_letters(std::move(append), StreamNote::wrong_type, verdict.text);
+  }
+  UnitDraft unit{context_.units};
+  write(draft, unit);
+  unit.reply(append.reply);
+  unit.submit(append.reply.number != 0);
+}
+
+void LaneDeviceStates::on_update(const hop::StreamAppend& append) {
+  const BytesView request = append.message.message->view().payload;
+  const auto update = parse_state_update(request);
+  if (!update) return reject(append, verdict_of(update.error()));
+  Draft draft = open(append.key);
+  if (append.repeat == Repeat::none) {
+    draft.state.merge(*update, context_.wall, StateSection::Order::always_wins);
+  } else {  // It may have been merged before, and overwritten since.
+    merge_message(draft.state, *update, append, 0);
+  }
+  const StateVerdict verdict = check(draft, update->version);
+  if (verdict.status != state_ok) return reject(append, verdict);
+  UnitDraft unit{context_.units};
+  write(draft, unit);
+  publish_after_writes(append.key, {state_topic(append.key, "update/accepted"),
+                                    draft.state.json(append.key, client_token_of(request))});
+  unit.reply(append.reply);
+  unit.submit(true);
+}
+
+void LaneDeviceStates::on_get(const hop::StreamAppend& append) {
+  const Draft draft = open(append.key);
+  if (draft.state.version == 0) return reject(append, no_state(append.key));
+  const BytesView token = client_token_of(append.message.message->view().payload);
+  publish_after_writes(
+      append.key, {state_topic(append.key, "get/accepted"), draft.state.json(append.key, token)});
+  context_.units.accept(append.reply);
+}
+
+void LaneDeviceStates::reject(const hop::StreamAppend& append, const StateVerdict& verdict) {
+  const storage::MessageView& request = append.message.message->view();
+  JsonObjectWriter error;
+  error.number("code", verdict.status);
+  error.text("error", verdict.text);
+  if (const BytesView token = client_token_of(request.payload); !token.empty()) {
+    error.raw("client_token", token);
+  }
+  publish_after_writes(append.key, {Bytes{request.topic} + "/rejected", error.finish()});
+  context_.units.accept(append.reply);
+}
+
+}  // namespace naru::broker

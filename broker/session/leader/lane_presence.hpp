@@ -1,0 +1,67 @@
+// broker/session/leader/lane_presence.hpp
+//
+// LanePresence records each device's connects and disconnects. The device's row, its record in the
+// presence stream and the outbox of its MQTT event are one unit, which nothing waits for.
+//
+// A lane that starts or changes its leader has rows that still say connected. Those connections
+// get a few seconds to attach again without an event; the others have ended with their node.
+//
+// No IO. Used on one shard. Owned by LaneParts. It forgets the devices that have been offline for
+// longest when a lane has more than FleetSettings::devices_per_lane, unless they have a session.
+#pragma once
+
+#include <array>
+#include <deque>
+
+#include "broker/device/presence_row.hpp"
+#include "broker/session/leader/device_rows.hpp"
+#include "broker/session/leader/presence.hpp"
+#include "broker/session/publish/publisher.hpp"
+
+namespace naru::broker {
+
+struct LaneParts;
+
+class LanePresence {
+ public:
+  LanePresence(LaneContext& context, LaneParts& parts, Publisher& publisher)
+      : context_(context), parts_(parts), publisher_(publisher) {}
+
+  void on_connected(const Presence& presence);
+  // Does nothing unless this connection is the device's last one, and still counts as connected.
+  void on_disconnected(const hop::Detach& detach);
+  // Call when this shard starts to lead the lane.
+  void begin(LaneState& lane);
+  // Call every 50 ms. It checks each lane about once a minute.
+  void tick();
+
+  // Returns false for the broker's own clients, and for client ids that the broker has assigned.
+  bool is_device(BytesView client_id) const;
+  // Returns what is true now, also of a device that has only a session or a state. Returns nothing
+  // if the device is unknown.
+  std::optional<PresenceRow> describe(LaneState& lane, BytesView device) const;
+
+ private:
+  struct LaneNotes {
+    WallMillis begun_at = 0;       // When this shard started to lead the lane.
+    WallMillis lost_at = 0;        // When the connections from before that were last known.
+    StoreMillis attach_until = 0;  // Until then they can attach again.
+    std::size_t sweep_above =
+        0;  // Keeps a lane whose rows cannot be forgotten from being rescanned.
+  };
+
+  std::optional<PresenceRow> latest(const LaneState& lane, BytesView device) const;
+  // Ends a row that says connected, of a connection that is gone without a Detach.
+  void mark_lost(const LaneState& lane, PresenceRow& row) const;
+  void record(LaneState& lane, BytesView device, const PresenceRow& row);
+  void sweep(LaneState& lane);
+
+  LaneContext& context_;
+  LaneParts& parts_;
+  Publisher& publisher_;
+  std::array<LaneNotes, cluster::lane_count> notes_;
+  std::deque<LaneId> attaching_;  // In the order of attach_until.
+  std::size_t ticks_ = 0;
+};
+
+}  // namespace naru::broker
