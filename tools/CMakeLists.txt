@@ -7,6 +7,7 @@ precompiled_header(cli <CLI/CLI.hpp> <nlohmann/json.hpp>)
 
 naru_library(naru/cli COLD PCH cli USES CURL::libcurl)
 naru_library(naru/client PCH cli USES OpenSSL::SSL)
+naru_library(naru/manage COLD PCH cli)
 naru_library(naru/admin COLD PCH cli)
 naru_library(naru/config COLD PCH cli)
 naru_library(naru/store COLD PCH cli)

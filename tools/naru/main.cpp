@@ -160,6 +160,7 @@ int run(int argc, char** argv) {
   add_routes_command(app, invocation);
   add_cluster_command(app, invocation);
   add_clients_command(app, invocation);
+  add_devices_command(app, invocation);
   add_subscriptions_command(app, invocation);
   add_retained_command(app, invocation);
   add_store_command(app, invocation);
@@ -167,11 +168,13 @@ int run(int argc, char** argv) {
   add_pub_command(app, invocation);
   add_sub_command(app, invocation);
   add_cmd_command(app, invocation);
+  add_campaign_command(app, invocation);
   add_stream_command(app, invocation);
   add_sinks_command(app, invocation);
   add_config_command(app, invocation);
   add_rule_command(app, invocation);
   add_passwd_command(app, invocation);
+  add_definition_commands(app, invocation);
   add_token_command(app, invocation);
   add_fleet_command(app, invocation);
   add_bench_command(app, invocation);

@@ -77,7 +77,8 @@ Outcome run_show(const Invocation& invocation, const ClientsOptions& options) {
 Outcome run_explain(const Invocation& invocation, const ClientsOptions& options) {
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
-  const auto client = broker->get(client_path(options.client_id));
+  const std::string query = options.topic.empty() ? "" : "?topic=" + url_encode(options.topic);
+  const auto client = broker->get(client_path(options.client_id) + query);
   const bool known = client.has_value();
   if (!known && client.error().code != Errc::not_found) return client.error();
   Json told = known ? find_member(*client, "explain") : Json::array();
@@ -87,8 +88,16 @@ Outcome run_explain(const Invocation& invocation, const ClientsOptions& options)
         "ended.");
     told.push_back("If its connections are rejected, search the log for denied and its client id.");
   }
+  const bool receives = known && find_member(*client, "delivery.receives") == Json(true);
+  if (!options.topic.empty()) {
+    if (known) told = find_member(*client, "delivery.reasons");
+    told.insert(told.begin(), std::string{"The client would "} + (receives ? "" : "not ") +
+                                  "receive a publish to " + options.topic + ".");
+  }
   if (output_shape(invocation.json) == Shape::json) {
-    print_json({{"client_id", options.client_id}, {"known", known}, {"explanation", told}});
+    Json answer{{"client_id", options.client_id}, {"known", known}, {"explanation", told}};
+    if (!options.topic.empty()) answer["receives"] = receives;
+    print_json(answer);
   } else {
     for (const Json& each : told) print(cell(each) + "\n");
   }
@@ -229,6 +238,10 @@ void add_clients_command(CLI::App& app, Invocation& invocation) {
       "explain", "Explain a client's connection state and pending messages");
   explain->footer("Example: naru clients explain car-0001");
   add_client_id(explain, options);
+  explain
+      ->add_option("-t,--topic", options->topic,
+                   "Explain whether it would receive a publish to this topic")
+      ->check(fault_of_topic);
   call_back(explain, invocation, options, run_explain);
 
   CLI::App* kick = clients->add_subcommand("kick", "Disconnect a client and keep its session");

@@ -12,7 +12,9 @@
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/control_client.hpp"
 #include "tools/naru/cli/output.hpp"
+#include "tools/naru/cli/seconds_option.hpp"
 #include "tools/naru/cli/time_argument.hpp"
+#include "tools/naru/manage/campaign_command.hpp"
 
 namespace naru::tools {
 namespace {
@@ -28,7 +30,10 @@ struct SendOptions {
   std::string id;
   std::string group;
   std::string timeout;
+  std::string guard;
+  std::uint64_t guard_age_s = 0;
   bool wait = false;
+  CampaignOptions campaign;
 };
 
 struct CommandOptions {
@@ -117,7 +122,9 @@ Result<Json> command_body(const SendOptions& options, Millis expires) {
   body["expires_s"] = std::max<std::int64_t>(std::chrono::ceil<Seconds>(expires).count(), 1);
   if (!options.id.empty()) body["id"] = options.id;
   if (!options.group.empty()) body["group"] = options.group;
-  for (const std::string* text : {&options.name, &options.id, &options.group}) {
+  if (!options.guard.empty()) body["guard"]["condition"] = options.guard;
+  if (options.guard_age_s != 0) body["guard"]["max_age_s"] = options.guard_age_s;
+  for (const std::string* text : {&options.name, &options.id, &options.group, &options.guard}) {
     if (!mqtt::is_utf8(*text)) return Error{Errc::invalid, in_quotes(*text) + " is not UTF-8"};
   }
   return body;
@@ -134,9 +141,18 @@ Outcome run_send(const Invocation& invocation, const SendOptions& options) {
   if (!timeout) return timeout.error();
   const auto body = command_body(options, *expires);
   if (!body) return body.error();
+  if (!options.campaign.is_campaign() && options.campaign.has_campaign_flags()) {
+    return Error{Errc::invalid,
+                 "--start, --rate, --abort-percent and --dry-run need --match, --where or --list"};
+  }
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const Instant deadline = SystemClock{}.now() + *timeout;
+  if (options.campaign.is_campaign()) {
+    return start_campaign(*broker, options.campaign,
+                          {options.device, *body, options.wait, invocation.json,
+                           options.timeout.empty() ? Instant::never() : deadline});
+  }
   const auto command = broker->call(
       {.method = "POST", .path = commands_path(options.device), .body = json_text(*body)});
   if (!command) return command.error();
@@ -200,7 +216,7 @@ Outcome run_one(const Invocation& invocation, const CommandOptions& options, con
 }
 
 void add_send(CLI::App& parent, Invocation& invocation) {
-  CLI::App* send = parent.add_subcommand("send", "Send a command to a device");
+  CLI::App* send = parent.add_subcommand("send", "Send a command to a device, or to many");
   const auto options = std::make_shared<SendOptions>();
   send->footer("Example: naru cmd send car-0001 unlock '{\"door\":\"driver\"}' --wait");
   send->add_option("device", options->device, "The device's client id")
@@ -224,6 +240,18 @@ void add_send(CLI::App& parent, Invocation& invocation) {
                  "Print each state change; exit 0 if the command succeeded, 1 if not");
   send->add_option("--timeout", options->timeout,
                    "Wait at most this long (default: slightly longer than --expires)");
+  CLI::Option* const guard =
+      send->add_option(
+              "--guard", options->guard,
+              "Reject the command unless the device's reported state satisfies this at delivery")
+          ->type_name("CONDITION")
+          ->check(refuse_empty);
+  send->add_option("--guard-age", options->guard_age_s,
+                   "Also reject it if the values that the guard reads are older than this")
+      ->type_name("DURATION")
+      ->transform(seconds_between(1, most_seconds))
+      ->needs(guard);
+  add_campaign_options(*send, options->campaign);
   send->callback([&invocation, options] {
     invocation.run = [&invocation, options] { return run_send(invocation, *options); };
   });

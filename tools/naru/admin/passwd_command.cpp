@@ -1,12 +1,10 @@
 // tools/naru/admin/passwd_command.cpp: `naru passwd`, the users of a password_file.
 #include <cerrno>
 #include <cstring>
-#include <iostream>
 #include <memory>
 
 #include <fcntl.h>
 #include <sys/stat.h>
-#include <termios.h>
 #include <unistd.h>
 #include <CLI/CLI.hpp>
 
@@ -16,6 +14,7 @@
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/file_argument.hpp"
 #include "tools/naru/cli/output.hpp"
+#include "tools/naru/cli/password_input.hpp"
 
 namespace naru::tools {
 namespace {
@@ -26,50 +25,6 @@ struct PasswdOptions {
   bool remove = false;
   bool scram = false;
 };
-
-// Typed characters stay unseen while this lives.
-class QuietTerminal {
- public:
-  QuietTerminal() {
-    if (tcgetattr(STDIN_FILENO, &before_) != 0) return;
-    termios quiet = before_;
-    quiet.c_lflag &= ~static_cast<tcflag_t>(ECHO);
-    changed_ = tcsetattr(STDIN_FILENO, TCSAFLUSH, &quiet) == 0;
-  }
-  QuietTerminal(const QuietTerminal&) = delete;
-  QuietTerminal& operator=(const QuietTerminal&) = delete;
-  ~QuietTerminal() {
-    if (changed_) tcsetattr(STDIN_FILENO, TCSAFLUSH, &before_);
-  }
-
- private:
-  termios before_{};
-  bool changed_ = false;
-};
-
-std::string ask(const char* question) {
-  std::cerr << question << std::flush;
-  std::string line;
-  {
-    const QuietTerminal quiet;
-    std::getline(std::cin, line);
-  }
-  std::cerr << '\n';
-  return line;
-}
-
-// From a terminal twice, so that a slip is noticed; else the first line of standard input.
-Result<std::string> read_password() {
-  std::string password;
-  if (isatty(STDIN_FILENO) == 1) {
-    password = ask("Password: ");
-    if (ask("Again: ") != password) return Error{Errc::refused, "the two passwords differ"};
-  } else {
-    std::getline(std::cin, password);
-  }
-  if (password.empty()) return Error{Errc::refused, "the password must not be empty"};
-  return password;
-}
 
 Error file_error(const std::string& what) { return {Errc::io, what + ": " + std::strerror(errno)}; }
 

@@ -10,7 +10,8 @@ namespace {
 std::string column_cell(const Json& element, const char* path) {
   const Json value = find_member(element, path);
   if (value.is_boolean()) return value == Json(true) ? "yes" : "no";
-  const bool is_time = std::string_view{path}.ends_with("_at");
+  const bool is_time = std::string_view{path}.ends_with("_at") || std::string_view{path} == "at" ||
+                       std::string_view{path} == "last_seen";
   if (is_time && value.is_number()) return format_time(value.get<WallMillis>());
   return cell(value);
 }

@@ -222,7 +222,7 @@ void add_change(CLI::App& rule, Invocation& invocation, bool enabled) {
 }  // namespace
 
 void add_rule_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* rule = app.add_subcommand("rule", "List, test, enable or disable rules");
+  CLI::App* rule = app.add_subcommand("rule", "List, define, test, enable or disable rules");
   rule->require_subcommand(1);
   rule->fallthrough();
   rule->footer("Example: naru rule test -t vehicles/car-0001/telemetry -m '{\"speed\":42}'");

@@ -63,8 +63,24 @@ std::string command_name(BytesView payload) {
 
 }  // namespace
 
+bool CommandAnswers::refuse(const mqtt::Publish& message, BytesView id, Instant now) {
+  const BytesView reason =
+      verifier_ ? verifier_->check(id, message.payload, SystemClock{}.wall()) : "";
+  if (reason.empty()) return false;
+  const Known* const known = find_known(id);
+  const bool is_running = std::ranges::count(steps_, id, &Step::id) != 0;
+  // The broker itself repeats a command that it has no acknowledgement of.
+  if (reason == CommandVerifier::replayed && known != nullptr && (message.dup || is_running))
+    return false;
+  Answer answer = address_of(message);
+  answer.payload = answer_text("rejected", json_text({{"reason", reason}}));
+  steps_.push_back({now, {}, std::move(answer)});
+  return true;
+}
+
 void CommandAnswers::on_command(const mqtt::Publish& message, Instant now) {
   const BytesView id = message.topic.substr(message.topic.rfind('/') + 1);
+  if (refuse(message, id, now)) return;
   if (Known* const known = find_known(id)) {
     if (!known->last.payload.empty()) steps_.push_back({now, known->id, known->last});
     return;

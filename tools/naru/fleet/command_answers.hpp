@@ -16,6 +16,7 @@
 
 #include "broker/mqtt/packets.hpp"
 #include "storage/base/clock.hpp"
+#include "tools/naru/fleet/command_verifier.hpp"
 
 namespace naru::tools {
 
@@ -30,6 +31,8 @@ class CommandAnswers {
   // The command's id is the last level of the topic; the answer goes to the response topic, or
   // without one to the topic with /reply behind it. Only MQTT 5 messages have properties.
   void on_command(const mqtt::Publish& message, Instant now);
+
+  void require_signatures(CommandVerifier verifier) { verifier_ = std::move(verifier); }
 
   Instant next_due() const;  // Instant::never() when nothing is.
   bool take_due(Instant now, Answer& out);
@@ -48,6 +51,10 @@ class CommandAnswers {
   Known* find_known(BytesView id);
   void add(Instant due, const Answer& base, std::string payload);  // For the newest known.
 
+  // Returns true if the command was refused.
+  bool refuse(const mqtt::Publish& message, BytesView id, Instant now);
+
+  std::optional<CommandVerifier> verifier_;
   std::vector<Step> steps_;  // By time; few.
   std::deque<Known> known_;  // Oldest first.
 };

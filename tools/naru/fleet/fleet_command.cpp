@@ -35,6 +35,7 @@ struct FleetOptions {
   std::uint64_t seed = 1;
   double connect_rate = 1000;
   std::uint32_t session_expiry_s = 86'400;
+  std::string command_key;
 };
 
 Result<std::vector<Recording>> load_file(const std::filesystem::path& path) {
@@ -271,6 +272,11 @@ Outcome run_fleet(const Invocation& invocation, const FleetOptions& options) {
   plan.speed = options.speed;
   plan.answers = !options.no_answers;
   plan.seed = options.seed;
+  if (!options.command_key.empty()) {
+    auto keys = broker::CommandKey::load_public(options.command_key);
+    if (!keys) return Error{Errc::invalid, options.command_key + ": " + keys.error().text};
+    plan.command_keys = std::move(*keys);
+  }
   ClientLoop loop{*server};
   Fleet fleet{loop, plan, output_shape(invocation.json)};
   Rng random{options.seed};
@@ -315,6 +321,11 @@ void add_fleet_options(CLI::App& fleet, FleetOptions& options) {
       ->capture_default_str();
   fleet.add_option("--id-prefix", options.id_prefix, "Client id prefix")->capture_default_str();
   fleet.add_flag("--no-answers", options.no_answers, "Do not subscribe to commands");
+  fleet
+      .add_option(
+          "--command-key", options.command_key,
+          "Refuse commands that none of the Ed25519 public keys in this PEM file has signed")
+      ->type_name("FILE");
   fleet.add_option("--seed", options.seed, "Random seed; the same seed produces the same fleet")
       ->capture_default_str();
   fleet.add_option("--connect-rate", options.connect_rate, "Connections per second at startup")

@@ -35,6 +35,10 @@ Vehicle::Vehicle(Context context, ClientSettings settings, std::unique_ptr<Signa
       source_(std::move(source)),
       random_(context.plan.seed * 1'000'003 + number),
       pause_(first_pause) {
+  if (!context.plan.command_keys.empty()) {
+    answers_.require_signatures(
+        {context.plan.command_keys, connection_.core().settings().client_id});
+  }
   if (!context.plan.is_shared) return;
   reports_.emplace(connection_.core().settings().client_id, SystemClock{}.wall(), random_.next());
   report_ = reports_->next();

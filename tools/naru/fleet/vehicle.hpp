@@ -45,6 +45,7 @@ struct FleetPlan {
   double speed = 1;        // So many times faster they do that.
   bool answers = true;
   std::uint64_t seed = 1;
+  std::vector<broker::CommandKey> command_keys{};  // If there are any, commands must be signed.
 };
 
 class Vehicle final : public ClientOwner {

@@ -266,6 +266,15 @@ bool read_stream(const RowView& row, Json& out, About& about) {
   return !out["message"].is_null();
 }
 
+// The values include password hashes.
+bool read_definition_names(const RowView& row, Json& out) {
+  storage::DefinitionsRow definitions;
+  if (!storage::decode_row(row.value, definitions)) return false;
+  out["definitions"] = Json::array();
+  for (const auto& each : definitions.entries) out["definitions"].push_back(each.name);
+  return true;
+}
+
 bool read_meta(const RowView& row, Json& out, About& /*about*/) {
   out["kind"] = row.key;
   storage::NodeRow node;
@@ -306,6 +315,7 @@ bool read_meta(const RowView& row, Json& out, About& /*about*/) {
     out["sinks"] = paused.names;
     return true;
   }
+  if (row.key == storage::definitions_key) return read_definition_names(row, out);
   storage::RuleSwitchesRow switches;
   if (row.key == storage::rule_switches_key) {
     if (!storage::decode_row(row.value, switches)) return false;

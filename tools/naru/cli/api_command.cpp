@@ -1,0 +1,50 @@
+// tools/naru/cli/api_command.cpp
+#include "tools/naru/cli/api_command.hpp"
+
+#include <CLI/CLI.hpp>
+
+#include "tools/naru/cli/time_argument.hpp"
+
+namespace naru::tools {
+
+CLI::App& add_command_group(CLI::App& app, const char* name, const char* help,
+                            const char* example) {
+  CLI::App* const group = app.add_subcommand(name, help);
+  group->require_subcommand(1);
+  group->fallthrough();
+  group->footer(std::string{"Example: naru "} + example);
+  return *group;
+}
+
+CLI::App& add_api_command(CLI::App& parent, Invocation& invocation, ApiCommand command) {
+  CLI::App* const added = parent.add_subcommand(command.name, command.help);
+  added->footer(std::string{"Example: naru "} + command.example);
+  added->callback([&invocation, run = std::move(command.run)] {
+    invocation.run = [&invocation, run]() -> Outcome {
+      auto broker = ControlClient::open(invocation.api);
+      if (!broker) return broker.error();
+      return run(*broker, invocation.json);
+    };
+  });
+  return *added;
+}
+
+void print_object(const Json& value, bool json) {
+  if (json) return void(print_json(value));
+  Json readable = value;
+  for (auto& [name, member] : readable.items()) {
+    const bool is_time = name.ends_with("_at") || name == "last_seen";
+    if (is_time && member.is_number_unsigned()) member = format_time(member.get<WallMillis>());
+  }
+  Table table{{"", ""}};
+  add_leaves(table, readable, "");
+  print(table.text(output_shape(false)));
+}
+
+void warn_of_unreached_nodes(const Json& answer) {
+  if (!answer.contains("missing")) return;
+  print_error("nodes " + json_text(answer.at("missing")) +
+              " did not confirm the change; they apply it when they reach the cluster again");
+}
+
+}  // namespace naru::tools

@@ -1,0 +1,242 @@
+// tools/naru/manage/campaign_command.cpp: starts and follows campaigns, and `naru campaign`.
+#include "tools/naru/manage/campaign_command.hpp"
+
+#include <cstdio>
+#include <sstream>
+#include <thread>
+
+#include <unistd.h>
+#include <CLI/CLI.hpp>
+
+#include "broker/mqtt/topics.hpp"
+#include "storage/base/options.hpp"
+#include "tools/naru/cli/absence.hpp"
+#include "tools/naru/cli/argument_checks.hpp"
+#include "tools/naru/cli/commands.hpp"
+#include "tools/naru/cli/file_argument.hpp"
+#include "tools/naru/cli/pages.hpp"
+#include "tools/naru/cli/time_argument.hpp"
+
+namespace naru::tools {
+namespace {
+
+constexpr Millis progress_interval{300};
+constexpr std::uint64_t bar_cells = 30;
+
+struct CampaignChoice {
+  std::string id, state;
+  bool waits = false;
+};
+
+std::string campaign_path(const std::string& id) { return "/v1/campaigns/" + url_encode(id); }
+
+std::uint64_t total_of(const Json& campaign, std::initializer_list<const char*> states) {
+  std::uint64_t total = 0;
+  for (const char* const state : states)
+    total += campaign.at("totals").value(state, std::uint64_t{0});
+  return total;
+}
+
+// "[######------] 120/400  118 succeeded, 2 failed  running"
+std::string progress_line(const Json& campaign) {
+  const auto devices = campaign.at("devices").get<std::uint64_t>();
+  const std::uint64_t succeeded = total_of(campaign, {"succeeded"});
+  const std::uint64_t failed = total_of(campaign, {"failed", "rejected", "expired"});
+  const std::uint64_t ended =
+      std::min(devices, succeeded + failed + total_of(campaign, {"cancelled", "superseded"}));
+  const auto filled =
+      static_cast<std::size_t>(ended * bar_cells / std::max<std::uint64_t>(devices, 1));
+  return "[" + std::string(filled, '#') + std::string(bar_cells - filled, '-') + "] " +
+         std::to_string(ended) + "/" + std::to_string(devices) + "  " + std::to_string(succeeded) +
+         " succeeded, " + std::to_string(failed) + " failed  " + member_cell(campaign, "state");
+}
+
+// A terminal gets one line that is redrawn; anything else a line for each change.
+Outcome follow_campaign(ControlClient& broker, Json campaign, bool json, Instant deadline) {
+  const bool redraws = output_shape(json) == Shape::aligned;
+  const std::string id = campaign.at("id").get<std::string>();
+  Absence absence;
+  for (std::string shown;; std::this_thread::sleep_for(progress_interval)) {
+    const bool has_ended = !campaign.at("ended_at").is_null();
+    const bool is_last = has_ended || SystemClock{}.now() >= deadline;
+    const std::string line = json ? json_text(campaign) : progress_line(campaign);
+    if (redraws) {
+      std::printf("\r%s\x1b[K%s", line.c_str(), is_last ? "\n" : "");
+      std::fflush(stdout);
+    } else if (std::exchange(shown, line) != line) {
+      print(line + "\n");
+    }
+    if (has_ended) {
+      return Json(total_of(campaign, {"succeeded"})) == campaign.at("devices") ? ExitCode::done
+                                                                               : ExitCode::not_done;
+    }
+    if (is_last)
+      return Error{
+          Errc::refused,
+          "the campaign goes on, and the wait timed out; see `naru campaign show " + id + "`"};
+    auto next = broker.get(campaign_path(id));
+    // A cluster answers 503 while the record set changes its leader.
+    if (!next && next.error().code == Errc::io) continue;
+    if (!next && absence.outlast(next.error(), deadline)) continue;
+    if (!next) return next.error();
+    absence.over();
+    campaign = std::move(*next);
+  }
+}
+
+Result<Json> read_device_list(const std::string& path) {
+  const auto text = read_file(path);
+  if (!text) return text.error();
+  if (!mqtt::is_utf8(*text))
+    return Error{Errc::invalid, path + " is not UTF-8; save it as that, with one id on each line"};
+  constexpr std::string_view byte_order_mark = "\xEF\xBB\xBF";
+  std::string lines = text->substr(text->starts_with(byte_order_mark) ? byte_order_mark.size() : 0);
+  std::ranges::replace(lines, '\r', '\n');
+  Json devices = Json::array();
+  std::istringstream in{lines};
+  for (std::string line; std::getline(in, line);) {
+    if (!trim(line).empty()) devices.push_back(trim(line));
+  }
+  return devices;
+}
+
+Result<WallMillis> parse_start(const std::string& text) {
+  const WallMillis now = SystemClock{}.wall();
+  if (!text.starts_with('+')) return parse_time(text, now);
+  const auto delay = parse_duration(text.substr(1));
+  if (!delay) return delay.error();
+  return now + static_cast<WallMillis>(delay->count());
+}
+
+Outcome list_campaigns(ControlClient& broker, bool json) {
+  const auto answer = broker.get("/v1/campaigns");
+  if (!answer) return answer.error();
+  print_list(find_member(*answer, "campaigns"),
+             {{"ID", "id"},
+              {"COMMAND", "command.name"},
+              {"STATE", "state"},
+              {"DEVICES", "devices"},
+              {"SUCCEEDED", "totals.succeeded"},
+              {"START", "start_at"}},
+             json);
+  return ExitCode::done;
+}
+
+Outcome print_campaign(const Result<Json>& campaign, bool json) {
+  if (!campaign) return with_remedy(campaign.error(), "`naru campaign list` lists them");
+  print_object(*campaign, json);
+  return ExitCode::done;
+}
+
+Outcome show_campaign(ControlClient& broker, bool json, const CampaignChoice& choice) {
+  const auto campaign = broker.get(campaign_path(choice.id));
+  if (!campaign || !choice.waits) return print_campaign(campaign, json);
+  return follow_campaign(broker, *campaign, json, Instant::never());
+}
+
+Outcome cancel_campaign(ControlClient& broker, bool json, const CampaignChoice& choice) {
+  return print_campaign(broker.call({.method = "DELETE", .path = campaign_path(choice.id)}), json);
+}
+
+Outcome list_results(ControlClient& broker, bool json, const CampaignChoice& choice) {
+  const std::string path =
+      campaign_path(choice.id) + "/results?state=" + url_encode(choice.state) + "&";
+  const auto results = collect_pages(broker, {.path = path, .name = "results"});
+  if (!results) return results.error();
+  print_list(*results,
+             {{"DEVICE", "device"}, {"STATE", "state"}, {"SINCE", "at"}, {"RESULT", "result"}},
+             json);
+  return ExitCode::done;
+}
+
+}  // namespace
+
+void add_campaign_options(CLI::App& send, CampaignOptions& options) {
+  CLI::Option* const list = send.add_flag(
+      "--list", options.is_list, "Start a campaign: DEVICE is a file with one id on each line");
+  send.add_flag("--match", options.is_pattern,
+                "Start a campaign: DEVICE is a pattern, in which * is any text")
+      ->excludes(list);
+  send.add_option("--where", options.where,
+                  "Like --match, but only for devices whose reported state satisfies this")
+      ->type_name("CONDITION")
+      ->check(refuse_empty)
+      ->excludes(list);
+  send.add_option("--start", options.start,
+                  "Start the campaign at this time, or after a delay such as +10m")
+      ->type_name("TIME")
+      ->check(refuse_empty);
+  send.add_option("--rate", options.rate, "Send to at most this many devices a second")
+      ->check(CLI::Range(1, 1'000'000));
+  CLI::Option* const abort = send.add_option("--abort-percent", options.abort_percent,
+                                             "Abort when this share of the results are failures")
+                                 ->check(CLI::Range(1, 100));
+  send.add_option("--abort-after", options.abort_min_results,
+                  "Wait for this many results before aborting (default: 1)")
+      ->check(CLI::Range(1, 500'000))
+      ->needs(abort);
+  send.add_flag("--dry-run", options.is_dry_run,
+                "Print how many devices the campaign would reach, and send nothing");
+}
+
+Outcome start_campaign(ControlClient& broker, const CampaignOptions& options, CampaignStart start) {
+  Json body{{"id", find_member(start.command, "id")}, {"dry_run", options.is_dry_run}};
+  start.command.erase("id");
+  body["command"] = std::move(start.command);
+  if (options.is_list) {
+    auto devices = read_device_list(start.target);
+    if (!devices) return devices.error();
+    body["devices"] = std::move(*devices);
+  } else {
+    body["match"] = start.target;
+  }
+  if (!options.where.empty()) body["where"] = options.where;
+  if (options.rate != 0) body["rate"] = options.rate;
+  if (options.abort_percent != 0) body["abort"]["failed_percent"] = options.abort_percent;
+  if (options.abort_min_results != 0) body["abort"]["min_results"] = options.abort_min_results;
+  if (!options.start.empty()) {
+    const auto time = parse_start(options.start);
+    if (!time) return time.error();
+    body["start_at"] = *time;
+  }
+  const auto campaign = broker.call({.method = "POST",
+                                     .path = "/v1/campaigns",
+                                     .body = json_text(body),
+                                     .limit = cluster_change_time});
+  if (!campaign) return campaign.error();
+  const std::string id = member_cell(*campaign, "id"), devices = member_cell(*campaign, "devices");
+  if (!options.is_dry_run && (start.waits || output_shape(start.json) == Shape::aligned)) {
+    if (!start.json)
+      print_error("campaign " + id +
+                  " goes on if you interrupt this; `naru campaign cancel` stops it");
+    return follow_campaign(broker, *campaign, start.json, start.deadline);
+  }
+  start.json ? print_json(*campaign)
+             : print(options.is_dry_run ? devices + "\n" : id + "\t" + devices + "\n");
+  return ExitCode::done;
+}
+
+void add_campaign_command(CLI::App& app, Invocation& invocation) {
+  CLI::App& group = add_command_group(
+      app, "campaign", "Track or cancel the campaigns that `cmd send` starts", "campaign list");
+  const auto choice = std::make_shared<CampaignChoice>();
+  const auto add = [&](const char* name, const char* help, const char* example,
+                       auto run) -> CLI::App& {
+    CLI::App& command =
+        add_api_command(group, invocation, {name, help, example, with_options(run, choice)});
+    command.add_option("id", choice->id, "The campaign's id")->required()->check(refuse_empty);
+    return command;
+  };
+  add_api_command(group, invocation,
+                  {"list", "List campaigns, newest first", "campaign list", list_campaigns});
+  add("show", "Show a campaign and its totals", "campaign show night-lock --wait", show_campaign)
+      .add_flag("--wait", choice->waits,
+                "Show its progress until it ends; exit 0 if every command succeeded, 1 if not");
+  add("results", "List the result of each device", "campaign results night-lock --state failed",
+      list_results)
+      .add_option("--state", choice->state, "List only commands in this state, or pending devices");
+  add("cancel", "Stop a campaign, and cancel its undelivered commands",
+      "campaign cancel night-lock", cancel_campaign);
+}
+
+}  // namespace naru::tools

@@ -1,0 +1,32 @@
+// tools/naru/manage/campaign_command.hpp
+//
+// The part of `naru cmd send` that starts a campaign.
+//
+// Edge. Lives on the one thread of naru.
+#pragma once
+
+#include "tools/naru/cli/api_command.hpp"
+
+namespace naru::tools {
+
+struct CampaignOptions {
+  bool is_pattern = false, is_list = false, is_dry_run = false;
+  std::string where, start;
+  std::uint64_t rate = 0, abort_percent = 0, abort_min_results = 0;
+
+  bool is_campaign() const { return is_pattern || is_list || !where.empty(); }
+  bool has_campaign_flags() const {
+    return is_dry_run || !start.empty() || rate != 0 || abort_percent != 0;
+  }
+};
+void add_campaign_options(CLI::App& send, CampaignOptions& options);
+
+struct CampaignStart {
+  std::string target;  // A pattern, or the path of a list.
+  Json command;        // Its id becomes that of the campaign.
+  bool waits = false, json = false;
+  Instant deadline = Instant::never();
+};
+Outcome start_campaign(ControlClient& broker, const CampaignOptions& options, CampaignStart start);
+
+}  // namespace naru::tools

@@ -1,0 +1,190 @@
+// tools/naru/manage/definition_commands.cpp
+//
+// `naru user` and `naru acl`, and the subcommands of `naru rule` and `naru stream` that define one.
+#include <map>
+#include <memory>
+
+#include <CLI/CLI.hpp>
+
+#include "broker/auth/password_hash.hpp"
+#include "tools/naru/cli/api_command.hpp"
+#include "tools/naru/cli/argument_checks.hpp"
+#include "tools/naru/cli/commands.hpp"
+#include "tools/naru/cli/pages.hpp"
+#include "tools/naru/cli/password_input.hpp"
+
+namespace naru::tools {
+namespace {
+
+struct DefinitionOptions {
+  std::string collection, noun, name;
+  std::map<std::string, std::vector<std::string>> fields{};
+  bool scram = false;
+
+  std::string path() const { return "/v1/" + collection + "/" + url_encode(name); }
+};
+
+struct DefinitionField {
+  const char* key;  // In JSON. The flag has '-' for '_'.
+  const char* help;
+  bool is_required = false, repeats = false;
+};
+
+Outcome send_definition(ControlClient& broker, bool json, const DefinitionOptions& options,
+                        const char* method, std::string body) {
+  const auto answer = broker.call({.method = method,
+                                   .path = options.path(),
+                                   .body = std::move(body),
+                                   .limit = cluster_change_time});
+  if (!answer) return answer.error();
+  const char* const outcome = answer->contains("deleted") ? " is deleted\n" : " is in force\n";
+  json ? print_json(*answer) : print(options.noun + " " + printable(options.name) + outcome);
+  warn_of_unreached_nodes(*answer);
+  return ExitCode::done;
+}
+
+Outcome set_definition(ControlClient& broker, bool json, const DefinitionOptions& options) {
+  Json body = Json::object();
+  for (const auto& [key, values] : options.fields) {
+    if (!values.empty()) body[key] = values.size() == 1 ? Json(values.front()) : Json(values);
+  }
+  return send_definition(broker, json, options, "PUT", json_text(body));
+}
+
+// Only the hash leaves this machine.
+Outcome set_user(ControlClient& broker, bool json, const DefinitionOptions& options) {
+  const auto password = read_password();
+  if (!password) return password.error();
+  const Bytes salt = broker::make_salt();
+  const auto hash = options.scram ? broker::hash_for_scram(*password, salt)
+                                  : broker::hash_password(*password, salt);
+  return send_definition(broker, json, options, "PUT",
+                         json_text({{"password_hash", broker::format_password_hash(hash)}}));
+}
+
+Outcome delete_definition(ControlClient& broker, bool json, const DefinitionOptions& options) {
+  return send_definition(broker, json, options, "DELETE", {});
+}
+
+Outcome show_definition(ControlClient& broker, bool json, const DefinitionOptions& options) {
+  const auto definition = broker.get(options.path());
+  if (!definition) return definition.error();
+  print_object(*definition, json);
+  return ExitCode::done;
+}
+
+Outcome list_definitions(ControlClient& broker, bool json, const DefinitionOptions& options) {
+  const auto list = collect_pages(
+      broker,
+      {.path = "/v1/" + options.collection + "?", .name = options.collection, .page_max = 200});
+  if (!list) return list.error();
+  std::vector<Column> columns{{"NAME", "name"}};
+  if (options.collection == "acl")
+    columns.insert(columns.end(), {{"USER", "user"}, {"ACCESS", "access"}, {"TOPIC", "topic"}});
+  print_list(*list, columns, json);
+  return ExitCode::done;
+}
+
+// The subcommands for one kind of definition.
+struct DefinitionCommands {
+  CLI::App& parent;
+  Invocation& invocation;
+  std::shared_ptr<DefinitionOptions> options;
+
+  using Run = Outcome (*)(ControlClient&, bool, const DefinitionOptions&);
+  CLI::App& add(const char* name, const char* help, const char* example, Run run) const {
+    CLI::App& command =
+        add_api_command(parent, invocation, {name, help, example, with_options(run, options)});
+    if (run != list_definitions)
+      command.add_option("name", options->name, "Name of the " + options->noun)
+          ->required()
+          ->check(refuse_empty);
+    return command;
+  }
+
+  void add_set(const char* help, const char* example,
+               std::initializer_list<DefinitionField> fields) const {
+    CLI::App& command = add("set", help, example, set_definition);
+    for (const DefinitionField& field : fields) {
+      std::string flag = std::string{"--"} + field.key;
+      std::ranges::replace(flag, '_', '-');
+      CLI::Option* const option = command.add_option(flag, options->fields[field.key], field.help);
+      option->required(field.is_required)->allow_extra_args(false);
+      if (!field.repeats) option->expected(1);
+    }
+  }
+};
+
+DefinitionCommands commands_under(CLI::App& parent, Invocation& invocation, const char* collection,
+                                  const char* noun) {
+  return {parent, invocation,
+          std::make_shared<DefinitionOptions>(DefinitionOptions{collection, noun, {}})};
+}
+
+void add_user_command(CLI::App& app, Invocation& invocation) {
+  CLI::App& group = add_command_group(app, "user", "Manage MQTT users for the whole cluster",
+                                      "user set car-0001");
+  const DefinitionCommands users = commands_under(group, invocation, "users", "user");
+  users
+      .add("set", "Create a user or change its password, which is asked for or read from a pipe",
+           "user set car-0001 < password.txt", set_user)
+      .add_flag("--scram", users.options->scram,
+                "Permit SCRAM-SHA-256 as well as the plain password");
+  users.add("list", "List the users that were defined through the API", "user list",
+            list_definitions);
+  users.add("delete", "Delete a user and disconnect its clients", "user delete car-0001",
+            delete_definition);
+}
+
+void add_acl_command(CLI::App& app, Invocation& invocation) {
+  CLI::App& group =
+      add_command_group(app, "acl", "Manage ACL entries for the whole cluster",
+                        "acl set own-topics --access readwrite --topic 'vehicles/%c/#'");
+  const DefinitionCommands entries = commands_under(group, invocation, "acl", "ACL entry");
+  entries.add_set(
+      "Create or replace an ACL entry",
+      "acl set backend --user backend --access read --topic 'vehicles/#'",
+      {{"user", "Apply to this user (default: to every client, with %c and %u expanded)"},
+       {"access", "read, write, readwrite or deny", true},
+       {"topic", "Topic filter", true}});
+  entries.add("list", "List the entries that were defined through the API", "acl list",
+              list_definitions);
+  entries.add("delete", "Delete an ACL entry", "acl delete backend", delete_definition);
+}
+
+}  // namespace
+
+void add_definition_commands(CLI::App& app, Invocation& invocation) {
+  add_user_command(app, invocation);
+  add_acl_command(app, invocation);
+
+  const DefinitionCommands rules =
+      commands_under(*app.get_subcommand("rule"), invocation, "rules", "rule");
+  rules.add_set("Create or replace a rule on all nodes",
+                "rule set speeding --from 'vehicles/+/telemetry' --where 'speed > 130' --to alerts",
+                {{"from", "Topic filter; may be repeated", true, true},
+                 {"to", "Stream, or $state", true},
+                 {"where", "Condition that a message must satisfy"},
+                 {"select", "Fields of the record; may be repeated", false, true},
+                 {"key", "Template of the record's key"},
+                 {"time", "With $state: expression for the time of measurement"},
+                 {"split", "Array whose elements become records"},
+                 {"pace", "Interval between split records"},
+                 {"payload", "json, cbor, msgpack or raw"}});
+  rules.add("show", "Show a rule that was defined through the API", "rule show speeding",
+            show_definition);
+  rules.add("delete", "Delete a rule that was defined through the API", "rule delete speeding",
+            delete_definition);
+
+  const DefinitionCommands streams =
+      commands_under(*app.get_subcommand("stream"), invocation, "streams", "stream");
+  streams.add_set("Create a stream on all nodes, or replace its options",
+                  "stream set alerts --retention 7d",
+                  {{"retention", "How long a record is kept"},
+                   {"retention_bytes", "Maximum size"},
+                   {"keys_max", "Maximum of distinct keys"}});
+  streams.add("delete", "Delete a stream that was defined through the API, with its records",
+              "stream delete alerts", delete_definition);
+}
+
+}  // namespace naru::tools

@@ -1,0 +1,124 @@
+// tools/naru/manage/devices_command.cpp: `naru devices`, for presence and device state.
+#include <memory>
+
+#include <CLI/CLI.hpp>
+
+#include "tools/naru/cli/api_command.hpp"
+#include "tools/naru/cli/argument_checks.hpp"
+#include "tools/naru/cli/commands.hpp"
+#include "tools/naru/cli/pages.hpp"
+
+namespace naru::tools {
+namespace {
+
+struct DevicesOptions {
+  std::string device, prefix, sort, desired, reported;
+  std::uint64_t limit = no_limit;
+  std::optional<std::uint64_t> version;
+  bool connected = false, offline = false, deletes = false;
+};
+
+constexpr const char* devices_remedy = "`naru devices list` lists them";
+
+Outcome list_devices(ControlClient& broker, bool json, const DevicesOptions& options) {
+  std::string path =
+      "/v1/devices?prefix=" + url_encode(options.prefix) + "&sort=" + options.sort + "&";
+  if (options.connected || options.offline)
+    path += options.connected ? "connected=true&" : "connected=false&";
+  const auto devices =
+      collect_pages(broker, {.path = path, .name = "devices", .limit = options.limit});
+  if (!devices) return devices.error();
+  print_list(*devices,
+             {{"DEVICE", "id"},
+              {"CONNECTED", "connected"},
+              {"LAST SEEN", "last_seen"},
+              {"REASON", "disconnect_reason"},
+              {"ADDRESS", "address"},
+              {"IDENTITY", "identity"},
+              {"QUEUED", "queued"}},
+             json);
+  return ExitCode::done;
+}
+
+Outcome show_device(ControlClient& broker, bool json, const DevicesOptions& options) {
+  const auto device = broker.get("/v1/devices/" + url_encode(options.device));
+  if (!device) return with_remedy(device.error(), devices_remedy);
+  print_object(*device, json);
+  return ExitCode::done;
+}
+
+Outcome run_state(ControlClient& broker, bool json, const DevicesOptions& options) {
+  ControlClient::Request request{.method = options.deletes ? "DELETE" : "GET",
+                                 .path = "/v1/devices/" + url_encode(options.device) + "/state"};
+  Json update;
+  for (const auto& [name, text] :
+       {std::pair{"desired", options.desired}, {"reported", options.reported}}) {
+    if (text.empty()) continue;
+    auto section = read_json(text);
+    if (!section)
+      return Error{Errc::invalid,
+                   std::string{"--"} + name + R"( must be JSON, such as '{"locked":true}')"};
+    update[name] = std::move(*section);
+  }
+  if (options.version) update["version"] = *options.version;
+  if (!update.is_null()) {
+    request.method = "PATCH";
+    request.body = json_text(update);
+  }
+  auto state = broker.call(request);
+  if (!state) return with_remedy(state.error(), devices_remedy);
+  if (!json) state->erase("metadata");
+  print_object(*state, json);
+  return ExitCode::done;
+}
+
+}  // namespace
+
+void add_devices_command(CLI::App& app, Invocation& invocation) {
+  CLI::App& devices = add_command_group(
+      app, "devices", "List devices, and read or change their state", "devices list --offline");
+  const auto options = std::make_shared<DevicesOptions>();
+  const auto add_device = [&](CLI::App& command) {
+    command.add_option("device", options->device, "The device's client id")
+        ->required()
+        ->check(refuse_empty);
+  };
+
+  CLI::App& list = add_api_command(
+      devices, invocation,
+      {"list", "List devices, online or not", "devices list --offline --sort last_seen",
+       with_options(list_devices, options)});
+  CLI::Option* const connected =
+      list.add_flag("--connected", options->connected, "List only connected devices");
+  list.add_flag("--offline", options->offline, "List only offline devices")->excludes(connected);
+  list.add_option("--prefix", options->prefix, "List only ids that begin with this");
+  list.add_option("--sort", options->sort,
+                  "Sort by id, or by last_seen or queued with the highest first")
+      ->check(CLI::IsMember({"id", "last_seen", "queued"}));
+  list.add_option("--limit", options->limit, "List at most this many devices (default: all)")
+      ->check(CLI::Range(1, 10'000'000));
+
+  add_device(add_api_command(devices, invocation,
+                             {"show", "Show the presence of a device", "devices show car-0001",
+                              with_options(show_device, options)}));
+
+  CLI::App& state = add_api_command(
+      devices, invocation,
+      {"state", "Show or change the state of a device",
+       R"(devices state car-0001 --desired '{"locked":true}')", with_options(run_state, options)});
+  add_device(state);
+  CLI::Option* const deletes = state.add_flag("--delete", options->deletes, "Delete the state");
+  state.add_option("--desired", options->desired, "Merge this into the desired state")
+      ->type_name("JSON")
+      ->check(refuse_empty)
+      ->excludes(deletes);
+  state.add_option("--reported", options->reported, "Merge this into the reported state")
+      ->type_name("JSON")
+      ->check(refuse_empty)
+      ->excludes(deletes);
+  state
+      .add_option("--if-version", options->version, "Change the state only if it has this version")
+      ->excludes(deletes);
+}
+
+}  // namespace naru::tools
