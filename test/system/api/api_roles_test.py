@@ -15,10 +15,16 @@ ROUTES_BY_ROLE = {
         GET /v1/health/ready
     """,
     "viewer": """
+        GET /v1/campaigns
+        GET /v1/campaigns/{id}
+        GET /v1/campaigns/{id}/results
         GET /v1/clients
         GET /v1/clients/{client_id}
+        GET /v1/devices
+        GET /v1/devices/{device}
         GET /v1/devices/{device}/commands
         GET /v1/devices/{device}/commands/{id}
+        GET /v1/devices/{device}/state
         GET /v1/drain
         GET /v1/lanes
         GET /v1/lanes/moves
@@ -28,36 +34,50 @@ ROUTES_BY_ROLE = {
         GET /v1/retained
         GET /v1/routes
         GET /v1/rules
+        GET /v1/rules/{rule}
         GET /v1/sinks
         GET /v1/status
         GET /v1/streams
+        GET /v1/streams/{stream}
         GET /v1/streams/{stream}/consumers
         GET /v1/streams/{stream}/lanes
         GET /v1/streams/{stream}/records
         GET /v1/subscriptions
     """,
     "commander": """
+        POST /v1/campaigns
+        DELETE /v1/campaigns/{id}
         POST /v1/devices/{device}/commands
         DELETE /v1/devices/{device}/commands/{id}
+        PATCH /v1/devices/{device}/state
         POST /v1/publish
         PUT /v1/streams/{stream}/consumers/{consumer}
     """,
     "operator": """
         DELETE /v1/clients/{client_id}/connection
         DELETE /v1/clients/{client_id}/session
+        DELETE /v1/devices/{device}/state
         POST /v1/drain
         DELETE /v1/drain
         POST /v1/lanes/moves
         DELETE /v1/retained
+        PUT /v1/rules/{rule}
+        DELETE /v1/rules/{rule}
         POST /v1/rules/{rule}/disable
         POST /v1/rules/{rule}/enable
         POST /v1/sinks/{sink}/pause
         POST /v1/sinks/{sink}/resume
+        PUT /v1/streams/{stream}
+        DELETE /v1/streams/{stream}
         DELETE /v1/streams/{stream}/consumers/{consumer}
         DELETE /v1/streams/{stream}/records
         POST /v1/streams/{stream}/redrive
     """,
     "admin": """
+        GET /v1/acl
+        GET /v1/acl/{name}
+        PUT /v1/acl/{name}
+        DELETE /v1/acl/{name}
         POST /v1/cluster
         POST /v1/cluster/upgrade
         POST /v1/config/reload
@@ -71,6 +91,10 @@ ROUTES_BY_ROLE = {
         GET /v1/tokens
         POST /v1/tokens
         DELETE /v1/tokens/{name}
+        GET /v1/users
+        GET /v1/users/{name}
+        PUT /v1/users/{name}
+        DELETE /v1/users/{name}
     """,
 }
 ROUTES = {tuple(line.split()): role for role, lines in ROUTES_BY_ROLE.items()
