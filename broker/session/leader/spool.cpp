@@ -105,6 +105,13 @@ MemberNumber Spool::holds_up(LaneId lane, MemberNumber home) const {
   return found != queues_.end() && found->second.waits() ? home : MemberNumber{0};
 }
 
+MemberNumber Spool::queue_of(LaneId lane, MemberNumber home) const {
+  const auto earlier = std::ranges::find_if(queues_, [&](const auto& each) {
+    return each.first != home && !each.second.entries.empty() && each.second.lanes.test(lane);
+  });
+  return earlier != queues_.end() ? earlier->first : home;
+}
+
 void Spool::send(MemberNumber home, Queue& queue) {
   if (queue.failed || queue.rests) return;
   // Left from before the cluster was replicated: new publishes follow these only in the relay.

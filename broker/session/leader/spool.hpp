@@ -46,6 +46,7 @@ class Spool final : public PublishSpool {
   std::uint64_t reserve() override;
   void take(MemberNumber home, std::uint64_t number, SpooledHop hop) override;
   MemberNumber holds_up(LaneId lane, MemberNumber home) const override;
+  MemberNumber queue_of(LaneId lane, MemberNumber home) const override;
   // A row of an earlier run.
   void load(MemberNumber home, std::uint64_t number, SpooledHop hop) {
     add(queues_[home], number, std::move(hop));

@@ -25,6 +25,8 @@ class PublishSpool {
   // Returns the node whose spooled hops a new hop for the lane must follow: the lane's leader
   // `home`, or an earlier leader if the lane has moved. Returns 0 if the hop can be sent directly.
   virtual MemberNumber holds_up(LaneId lane, MemberNumber home) const = 0;
+  // Returns an earlier leader of the lane for which hops are spooled, sent or not, or else `home`.
+  virtual MemberNumber queue_of(LaneId lane, MemberNumber home) const = 0;
   // Returns the number of spooled hops.
   virtual std::uint64_t size() const = 0;
 };

@@ -144,6 +144,7 @@ class Publisher {
   void spool(const storage::MessageRef& kept, const Route& from, const ReplyTo& reply, Open& open);
   // Its reply knows who waits. number: its place there.
   void spool(MemberNumber node, std::uint64_t number, SpooledHop hop);
+  void spool_unanswered(MemberNumber node, std::uint64_t number, const SpooledHop& hop, Open& open);
   void keep(const SpooledHop& hop, Open& open);
   bool keeps(Place place, Repeat repeat) const;  // What goes there, until it is stored.
   std::map<Place, SpooledHop> ways_of(const SpooledHop& hop) const;

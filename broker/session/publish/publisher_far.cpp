@@ -164,6 +164,20 @@ void Publisher::miss(Open& open) {
   if (open.publisher.owner != 0 && !std::exchange(open.away, true)) ++missed_[open.publisher];
 }
 
+// A lane's hops must stay in one queue, which is that of its earlier leader while any is left
+// there.
+void Publisher::spool_unanswered(MemberNumber node, std::uint64_t number, const SpooledHop& hop,
+                                 Open& open) {
+  std::map<MemberNumber, std::vector<LaneId>> queues;
+  for (const LaneId lane : lanes_of(hop)) queues[spool_->queue_of(lane, node)].push_back(lane);
+  for (std::size_t further = 1; further < queues.size(); ++further) ++open.parts;
+  for (auto& [queue, lanes] : queues) {
+    SpooledHop part = hop;
+    if (auto* const forward = std::get_if<hop::Forward>(&part)) forward->lanes = std::move(lanes);
+    spool(queue, number, std::move(part));
+  }
+}
+
 // An answer does not say which of several parts it is about: where one is missing, that node gets
 // all of them again, and knows those that it has.
 void Publisher::lose(MemberNumber node, LiveSink& live) {
@@ -179,7 +193,7 @@ void Publisher::lose(MemberNumber node, LiveSink& live) {
         if (part.answered) ++open->parts;
         const std::uint64_t heard = heard_.tell(open->publisher, settings_.place());
         std::visit([&](auto& each) { each.reply.heard = heard; }, *part.hop);
-        spool(node, part.number, std::move(*part.hop));
+        spool_unanswered(node, part.number, *part.hop, *open);
       } else if (!part.answered) {
         if (!part.is_live) {
           open->refused = true;
