@@ -1,55 +1,16 @@
 #include "broker/http/target.hpp"
 
-#include <optional>
+#include <boost/url/encode.hpp>
+#include <boost/url/parse.hpp>
+#include <boost/url/rfc/pchars.hpp>
+#include <boost/url/rfc/unreserved_chars.hpp>
 
 namespace naru::broker {
 
-namespace {
-
-int hex_digit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  return -1;
-}
-
-enum class Plus { plus, blank };
-
-std::optional<Bytes> decode(BytesView text, Plus plus) {
-  Bytes decoded;
-  decoded.reserve(text.size());
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    if (text[i] == '+' && plus == Plus::blank) {
-      decoded.push_back(' ');
-    } else if (text[i] != '%') {
-      decoded.push_back(text[i]);
-    } else {
-      const int high = i + 2 < text.size() ? hex_digit(text[i + 1]) : -1;
-      const int low = i + 2 < text.size() ? hex_digit(text[i + 2]) : -1;
-      if (high < 0 || low < 0) return std::nullopt;
-      decoded.push_back(static_cast<char>(high * 16 + low));
-      i += 2;
-    }
-  }
-  return decoded;
-}
-
-// The text before the separator; `rest` goes on behind it.
-BytesView take_until(BytesView& rest, char separator) {
-  const std::size_t at = rest.find(separator);
-  const BytesView taken = rest.substr(0, at);
-  rest = at == BytesView::npos ? BytesView{} : rest.substr(at + 1);
-  return taken;
-}
-
-Error bad_escape(BytesView target) {
-  return {Errc::invalid, "'" + Bytes{target} + "': '%' must be followed by two hex digits"};
-}
-
-}  // namespace
+namespace urls = boost::urls;
 
 Result<Target> parse_target(BytesView target) {
-  BytesView rest = target;
+  BytesView rest = target.substr(0, target.find('#'));
   if (rest.starts_with("http://")) {
     const std::size_t path = rest.find('/', 7);
     rest = path == BytesView::npos ? BytesView{"/"} : rest.substr(path);
@@ -58,42 +19,31 @@ Result<Target> parse_target(BytesView target) {
     return Error{Errc::invalid,
                  "'" + Bytes{target} + "' is not a valid path; it must begin with '/'"};
   }
-  rest.remove_prefix(1);
-  rest = rest.substr(0, rest.find('#'));
-  BytesView path = take_until(rest, '?');
-  Target parsed;
-  for (bool more = !path.empty(); more;) {
-    more = path.find('/') != BytesView::npos;
-    auto segment = decode(take_until(path, '/'), Plus::plus);
-    if (!segment) return bad_escape(target);
-    parsed.path.push_back(std::move(*segment));
+  // Clients such as curl send UTF-8, '|' and '"' unescaped, which RFC 3986 does not allow.
+  Bytes escaped;
+  for (const char each : rest) {
+    const bool is_allowed = urls::pchars(each) || each == '/' || each == '?' || each == '%';
+    escaped += is_allowed ? Bytes(1, each) : urls::encode({&each, 1}, urls::unreserved_chars);
   }
-  while (!rest.empty()) {
-    BytesView value = take_until(rest, '&');
-    if (value.empty()) continue;
-    auto name = decode(take_until(value, '='), Plus::blank);
-    auto decoded = decode(value, Plus::blank);
-    if (!name || !decoded) return bad_escape(target);
-    if (parsed.query.contains(*name)) parsed.repeated.insert(*name);
-    parsed.query.insert_or_assign(std::move(*name), std::move(*decoded));
+  const auto url = urls::parse_origin_form(escaped);
+  if (!url)
+    return Error{Errc::invalid, "'" + Bytes{target} + "': '%' must be followed by two hex digits"};
+  Target parsed;
+  for (Bytes segment : url->segments()) parsed.path.push_back(std::move(segment));
+  urls::encoding_opts form;
+  form.space_as_plus = true;
+  for (const auto& each : url->encoded_params()) {
+    if (each.key.empty() && !each.has_value) continue;
+    Bytes name = each.key.decode(form);
+    if (parsed.query.contains(name)) parsed.repeated.insert(name);
+    parsed.query.insert_or_assign(std::move(name), each.value.decode(form));
   }
   return parsed;
 }
 
 Bytes write_path(const std::vector<Bytes>& path) {
-  constexpr BytesView hex = "0123456789ABCDEF";
   Bytes text;
-  for (const Bytes& segment : path) {
-    text += '/';
-    for (const char c : segment) {
-      const auto byte = static_cast<unsigned char>(c);
-      if ((byte >= 'a' && byte <= 'z') || (byte >= '0' && byte <= '9')) {
-        text += c;
-      } else {
-        text += {'%', hex[byte / 16U], hex[byte % 16U]};
-      }
-    }
-  }
+  for (const Bytes& segment : path) text += '/' + urls::encode(segment, urls::unreserved_chars);
   return text;
 }
 

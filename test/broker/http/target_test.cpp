@@ -21,6 +21,8 @@ TEST_CASE("A target's path is split before it is decoded", "[http]") {
   const auto row = GENERATE(values<Row>({
       {"/v1/status", {"v1", "status"}},
       {"/v1/clients/a%20b%2F%C3%BC%3F", {"v1", "clients", "a b/\xc3\xbc?"}},
+      {"/v1/clients/\xc3\xbc|[\"]", {"v1", "clients", "\xc3\xbc|[\"]"}},
+      {"/v1//./..", {"v1", "", ".", ".."}},
       {"/v1/clients/a+b", {"v1", "clients", "a+b"}},
       {"/v1/clients/", {"v1", "clients", ""}},
       {"/", {}},
