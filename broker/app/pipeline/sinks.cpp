@@ -93,15 +93,24 @@ SinkLink::MakeTarget kafka_maker(const SinkConfig& one, std::uint64_t node) {
       };
 }
 
-SinkLink::MakeTarget file_maker(const SinkConfig& one, std::uint64_t node, bool is_replicated) {
-  FileSettings settings{one.directory,
-                        one.partition,
-                        name_of_writer(one, node),
-                        one.rotate_after,
-                        one.rotate_size,
-                        one.file_compression,
-                        SinkFormat::make(one.format, one.columns, one.csv_text).value(),
-                        is_replicated};
+FileSettings file_settings(const SinkConfig& one, std::uint64_t node, bool is_replicated) {
+  return {one.directory,
+          one.partition,
+          name_of_writer(one, node),
+          one.rotate_after,
+          one.rotate_size,
+          one.file_compression,
+          SinkFormat::make(one.format, one.columns, one.csv_text).value(),
+          is_replicated};
+}
+
+// Returns true if `next` continues the unfinished files of the file sink `one`.
+bool continues_files(const SinkConfig& one, const SinkConfig& next) {
+  return next.kind == SinkKind::file && next.name == one.name && next.from == one.from &&
+         next.directory == one.directory;
+}
+
+SinkLink::MakeTarget file_maker(FileSettings settings) {
   return [settings = std::move(settings)](boost::asio::io_context& context, SinkTargetOwner& owner,
                                           const SinkBatches&) -> std::unique_ptr<SinkTarget> {
     return std::make_unique<FileTarget>(context, owner, settings);
@@ -126,7 +135,7 @@ SinkLink::Plan plan_of(const SinkConfig& one, std::uint64_t node, bool is_replic
           is_kafka ? one.brokers : one.directory,
           settings_of(one),
           is_kafka ? kafka_records(one) : SinkRecords{std::nullopt},
-          is_kafka ? kafka_maker(one, node) : file_maker(one, node, is_replicated)};
+          is_kafka ? kafka_maker(one, node) : file_maker(file_settings(one, node, is_replicated))};
 }
 
 // It is made when the sink starts: what there is of its path has to let that happen.
@@ -210,17 +219,25 @@ std::vector<std::string> Sinks::apply(const std::vector<SinkConfig>& sinks) {
   std::vector<Running> ending = running();
   std::erase_if(ending,
                 [&](const Running& each) { return std::ranges::count(sinks, each.config) != 0; });
+  std::vector<std::string> problems;
   for (const Running& each : ending) each.link->begin_stop();
   for (const Running& each : ending) {
     if (!each.link->stop()) hung_.push_back(each.config.name);
     if (std::ranges::count(hung_, each.config.name) != 0) continue;
+    const auto continues = [&](const SinkConfig& next) {
+      return continues_files(each.config, next);
+    };
+    if (each.config.kind == SinkKind::file && std::ranges::none_of(sinks, continues)) {
+      const Bytes failure =
+          FileTarget::finish_left_parts(file_settings(each.config, node_, is_replicated_));
+      if (!failure.empty()) problems.push_back("sink " + each.config.name + ": " + failure);
+    }
     const std::lock_guard lock{running_mutex_};
     std::erase_if(running_, [&](const Running& other) { return other.link == each.link; });
   }
   for (const SinkConfig& one : sinks) {
     if (!find(one.name)) start_one(one);
   }
-  std::vector<std::string> problems;
   for (const Bytes& name : hung_) {
     problems.push_back("sink " + name + " did not stop because its target hangs: restart narud");
   }

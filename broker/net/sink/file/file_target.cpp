@@ -79,8 +79,7 @@ struct FileTarget::Part {
 
 FileTarget::FileTarget(boost::asio::io_context& context, SinkTargetOwner& owner,
                        FileSettings settings)
-    : owner_(owner), settings_(std::move(settings)), timer_(context) {
-  take_up_all();
+    : FileTarget(context, &owner, std::move(settings)) {
   if (settings_.adopts_orphans) {
     orphans_.emplace(settings_.directory, settings_.stem, settings_.rotate_after);
   }
@@ -88,7 +87,22 @@ FileTarget::FileTarget(boost::asio::io_context& context, SinkTargetOwner& owner,
   arm(Duration{0});
 }
 
+FileTarget::FileTarget(boost::asio::io_context& context, SinkTargetOwner* owner,
+                       FileSettings settings)
+    : owner_(owner), settings_(std::move(settings)), timer_(context) {
+  take_up_all();
+}
+
 FileTarget::~FileTarget() = default;
+
+Bytes FileTarget::finish_left_parts(FileSettings settings) {
+  std::error_code ignored;
+  if (!fs::is_directory(settings.directory, ignored)) return {};
+  boost::asio::io_context unused;
+  FileTarget target{unused, nullptr, std::move(settings)};
+  for (const PartRef& part : target.parts_) target.finish(*part);
+  return target.failure_;
+}
 
 bool FileTarget::fail(std::string_view what, const fs::path& path) {
   const char* const why = std::strerror(errno);
@@ -241,7 +255,7 @@ void FileTarget::sync() {
     if (!failure_.empty() || !write_out(*part)) return;
   }
   writing_ = nullptr;
-  for (const SinkPlace& place : std::exchange(unsynced_, {})) owner_.on_delivered(place);
+  for (const SinkPlace& place : std::exchange(unsynced_, {})) owner_->on_delivered(place);
 }
 
 // ---- finished files ----------------------------------------------------------------------------
@@ -312,13 +326,13 @@ void FileTarget::tell() {
     for (std::size_t lane = 0; lane < held_.size(); ++lane) {
       if (held_[lane] != 0) held.push_back({static_cast<LaneId>(lane), held_[lane]});
     }
-    owner_.on_target_ready(held);
+    owner_->on_target_ready(held);
   }
   sync();
   rotate();
   arm(rotation_looked_at_every);
-  if (!failure_.empty()) owner_.on_target_failed(std::exchange(failure_, {}));
-  owner_.on_told();  // Which may be our end.
+  if (!failure_.empty()) owner_->on_target_failed(std::exchange(failure_, {}));
+  owner_->on_told();  // Which may be our end.
 }
 
 }  // namespace naru::broker

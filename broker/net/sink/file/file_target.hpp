@@ -49,12 +49,18 @@ class FileTarget final : public SinkTarget {
   FileTarget(boost::asio::io_context& context, SinkTargetOwner& owner, FileSettings settings);
   ~FileTarget() override;
 
+  // Finishes the parts of a sink that has stopped and will not take them up again. Returns the
+  // failure, or an empty string. Any thread.
+  static Bytes finish_left_parts(FileSettings settings);
+
   void send(SinkPlace place, const SinkRecord& record) override;
   void on_lanes(const std::vector<SinkLane>& lanes) override;
 
  private:
   struct Part;
   using PartRef = std::unique_ptr<Part>;
+
+  FileTarget(boost::asio::io_context& context, SinkTargetOwner* owner, FileSettings settings);
 
   void take_up_all();
   void take_up(const std::filesystem::path& path, bool is_orphan = false);
@@ -73,7 +79,7 @@ class FileTarget final : public SinkTarget {
   void arm(Duration wait);
   bool fail(std::string_view what, const std::filesystem::path& path);
 
-  SinkTargetOwner& owner_;
+  SinkTargetOwner* const owner_;  // Null only in finish_left_parts().
   const FileSettings settings_;
   const SystemClock clock_;
   boost::asio::steady_timer timer_;
