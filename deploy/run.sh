@@ -9,15 +9,15 @@
 #   --help        this text
 #
 # It installs missing packages (deploy/packages.txt), builds, starts narud and a fleet, shows
-# telemetry flowing and a command on its way to a vehicle. Run it again as often as you like:
-# what is there is used, not started twice.
+# telemetry flowing, a command on its way to a vehicle, and the same over HTTP. Run it again as
+# often as you like: what is there is used, not started twice.
 set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 bin=$root/build/release/bin
 preset=${NARU_PRESET:-release}  # The tests choose `test`, which adds -Werror.
 step=0
-steps=6
+steps=7
 
 die() {
   printf '\nrun.sh: %s\n' "$*" >&2
@@ -169,7 +169,7 @@ status_value() { naru status | awk -F '\t' -v name="$1" '$1 == name {print $2; e
 started_or_dead() { gone "$narud_pid" || { [ -s "$data/narud.ports" ] && answers; }; }
 
 start_broker() {
-  local listen=1883
+  local listen=1883 api_listen=8080
   if answers; then
     say "one is already running on this data directory"
     return
@@ -178,9 +178,10 @@ start_broker() {
     say "port 1883 is taken by another program: a free one is used instead"
     listen=auto
   fi
+  ! is_taken 8080 || api_listen=auto
   rm -f "$data/narud.ports"
   "${detached[@]}" "$bin/narud" --data "$data" --listen "$listen" --port-file "$data/narud.ports" \
-    --api-socket "$socket" >> "$data/narud.log" 2>&1 < /dev/null &
+    --api-socket "$socket" --api-listen "$api_listen" >> "$data/narud.log" 2>&1 < /dev/null &
   narud_pid=$!
   echo "$narud_pid" > "$data/narud.pid"
   if ! wait_for 60 started_or_dead || gone "$narud_pid"; then
@@ -289,6 +290,31 @@ check_command() {
   [ "$seen" = "$expected" ] || die "the command's states were '$seen', not '$expected'"
 }
 
+# ----------------------------------------------------------------------- api
+
+# try_curl EXPECTED ARGUMENTS: prints a curl line, runs it, and checks that the answer has the text.
+try_curl() {
+  local line="curl -sS -H \"Authorization: Bearer \$NARU_TOKEN\" $2" answer
+  say "$line"
+  answer=$(NARU_TOKEN=$token bash -c "$line") || die "curl failed"
+  [[ $answer == *"$1"* ]] || die "the answer lacks $1: $answer"
+  say "  ${answer:0:150}..."
+}
+
+check_api() {
+  local url
+  if [ "$(status_value listeners.1.protocol)" != http_api ]; then
+    die "the running broker has no API listener: stop it and run this again"
+  fi
+  url=http://127.0.0.1:$(status_value listeners.1.port)/v1/devices
+  # Each run has its own token, so the lines of an earlier run keep working.
+  token=$(naru token create "demo-$(date +%s)-$$" --role commander --expires 7d)
+  say "export NARU_TOKEN=$token"
+  try_curl '"id":"car-0001","connected":true' "'$url?prefix=car-&limit=5'"
+  try_curl '"speed":' "$url/car-0001/state"
+  try_curl '"state":"succeeded"' "'$url/car-0001/commands?wait=30' -d '{\"name\":\"unlock\"}'"
+}
+
 # ---------------------------------------------------------------------- main
 
 finish_once() {
@@ -327,16 +353,18 @@ Stop both with:     kill $fleet_is $narud_is
 Try next:
   export PATH="$bin:\$PATH" NARU_SOCKET="$socket"
   naru status
-  naru clients car-0001
+  naru devices list
+  naru devices state car-0001
   naru stream tail telemetry --follow
   naru cmd send car-0002 honk --wait
+  naru cmd send --match 'car-*' blink --rate 5
   naru sub -p $port -t 'vehicles/car-0001/#' -v
   mosquitto_sub -p $port -t 'vehicles/+/telemetry' -v
   mosquitto_pub -p $port -q 1 -t vehicles/my-car/telemetry -m '{"speed":42}'
 TEXT
 }
 
-[ "$once" -eq 0 ] || steps=7
+[ "$once" -eq 0 ] || steps=8
 mkdir -p "$data"
 data=$(cd "$data" && pwd)
 socket=$data/naru.sock
@@ -361,6 +389,8 @@ naru status | awk -F '\t' '$1 ~ /^(health|connections|sessions|streams\..*|count
   printf "    %-28s %s\n", $1, $2}'
 next_step "A command to a vehicle"
 check_command
+next_step "The fleet's API: list the cars, read the state of one, unlock it"
+check_api
 if [ "$once" -eq 1 ]; then
   finish_once
 else
