@@ -9,6 +9,7 @@
 //   queued -> sent -> delivered -> accepted -> running -> succeeded | failed | rejected
 //   any open state -> expired | cancelled | superseded
 //   expired -> succeeded | failed | rejected, where its device had got it and says so later
+//   rejected by its guard -> the same
 #pragma once
 
 #include <map>

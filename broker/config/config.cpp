@@ -113,10 +113,15 @@ void each_word(std::string_view words, Visit&& visit) {
 }
 
 template <class Rows>
-void append_table(std::string& page, std::string_view title, const Rows& rows) {
+void append_table(std::string& page, std::string_view title, const Rows& rows,
+                  bool reloads_whole = false) {
   page.append("\n## ").append(title).append("\n\n");
   page.append("| Key | Value | Default | At reload | Meaning |\n|---|---|---|---|---|\n");
-  for (const auto& row : rows) page.append(describe_option(row.spec));
+  for (const auto& row : rows) {
+    OptionSpec spec = row.spec;
+    spec.reloadable = spec.reloadable || reloads_whole;
+    page.append(describe_option(spec));
+  }
 }
 
 void append_foreign_table(std::string& page) {
@@ -320,10 +325,10 @@ std::string reference_page() {
   page.append(profile_reference());
   append_table(page, "listener PORT [ADDRESS]", listener_options());
   append_table(page, "listener PORT [ADDRESS], under per_listener_settings", own_options());
-  append_table(page, "stream NAME", stream_options());
-  append_table(page, "rule NAME", rule_options());
+  append_table(page, "stream NAME", stream_options(), true);
+  append_table(page, "rule NAME", rule_options(), true);
   for (const SinkKind kind : sink_kinds) {
-    append_table(page, "sink " + std::string{name(kind)} + " NAME", sink_options(kind));
+    append_table(page, "sink " + std::string{name(kind)} + " NAME", sink_options(kind), true);
   }
   append_table(page, "source kafka NAME", source_options());
   append_table(page, "connection NAME", bridge_options());

@@ -59,6 +59,21 @@ void merge_listeners(Config& target, const Config& wanted, std::vector<std::stri
   }
 }
 
+void merge_pipeline(Config& target, const Config& wanted, std::vector<std::string>& notices) {
+  for (const std::string_view events : builtin_streams) {
+    if (builtin_stream_name(target, events) == builtin_stream_name(wanted, events)) continue;
+    notices.push_back("the rules change whether stream " + std::string{events} +
+                      " is the built-in one: restart narud to apply rules, streams and sinks");
+    return;
+  }
+  target.rules = wanted.rules;
+  target.streams = wanted.streams;
+  target.sinks = wanted.sinks;
+  // The sources and listeners that are running may need streams that the new ones do not.
+  if (!target.sources.empty()) add_dead_letters(target.streams);
+  add_builtin_streams(target);
+}
+
 }  // namespace
 
 Config merge_reloadable(const Config& in_force, const Config& wanted,
@@ -75,12 +90,7 @@ Config merge_reloadable(const Config& in_force, const Config& wanted,
   next.log_type = wanted.log_type;
   merge_listeners(next, wanted, notices);
   next.command_signing_key = wanted.command_signing_key;
-  next.rules = wanted.rules;
-  next.streams = wanted.streams;
-  next.sinks = wanted.sinks;
-  // The sources and listeners that are running may need streams that the new ones do not.
-  if (!next.sources.empty()) add_dead_letters(next.streams);
-  add_builtin_streams(next);
+  merge_pipeline(next, wanted, notices);
   if (next.bridges != wanted.bridges) {
     notices.push_back("bridges have changed: restart narud to apply them");
   }

@@ -29,9 +29,12 @@ Result<DefinedOptions> options_in(BytesView json) {
   if (!object || !object->is_object()) return wrong_definition("expected a JSON object of options");
   DefinedOptions options;
   for (const auto& [key, values] : object->items()) {
+    if (values.is_object() || (values.is_array() && values.empty())) {
+      return wrong_definition(key.substr(0, 80) + " must be one line of text, or a number");
+    }
     for (const auto& value : values) {  // A scalar iterates as itself.
       std::string text = value.is_string() ? value.get<std::string>() : dump_exact_json(value);
-      if (values.is_object() || value.is_null() || !fits_one_line(text) || trim(text).empty()) {
+      if (value.is_null() || !fits_one_line(text) || trim(text).empty()) {
         return wrong_definition(key.substr(0, 80) + " must be one line of text, or a number");
       }
       options.emplace_back(key, std::move(text));
@@ -132,7 +135,9 @@ struct DefinitionMerger {
     if (faults.empty()) faults = faults_between(config.sinks, std::vector{*rule});
     if (!faults.empty()) return reject(Errc::invalid, title, faults.front().text);
     if (rule->to != state_stream && !has_stream(rule->to)) {
-      reject(Errc::busy, title, "it needs the stream '" + rule->to + "'");
+      reject(Errc::busy, title,
+             "it needs the stream '" + rule->to +
+                 "'; change or delete the rule, or define the stream");
       config.streams.push_back(std::move(target));
     }
     config.rules.push_back(std::move(*rule));

@@ -39,7 +39,7 @@ std::string section_digest(const Section& section, const std::vector<OptionRow<S
 std::string access_file_digest(std::string_view key, const std::string& path) {
   const auto text = read_text(path, std::numeric_limits<std::size_t>::max());
   if (!text) return "unreadable";
-  if (key == "jwt_secret_file") return setting_digest(*text);
+  if (key == "jwt_secret_file" || key == "command_signing_key") return setting_digest(*text);
   std::vector<std::string_view> lines;
   faults_of_lines(*text, path, [&](std::string_view line, unsigned /*number*/) {
     if (!trim(line).empty() && !line.starts_with('#')) lines.push_back(line);
@@ -53,14 +53,16 @@ std::string access_file_digest(std::string_view key, const std::string& path) {
 
 // Listeners cannot be matched across nodes, so the files of all listeners count as one set.
 void add_access_files(const Config& config, std::map<std::string, std::string>& digests) {
-  std::set<std::pair<std::string, std::string>> files;
+  std::set<std::pair<std::string, std::string>> files, contents;
+  files.emplace("command_signing_key", config.command_signing_key);
   for (const ListenerConfig& listener : config.listeners) {
+    const std::string& url = access_of(config, listener).jwt_jwks_url;
+    if (!url.empty()) contents.emplace("jwt_jwks_url", setting_digest(url));
     files.emplace("password_file", password_file_of(config, listener));
     files.emplace("acl_file", acl_file_of(config, listener));
     files.emplace("jwt_secret_file", access_of(config, listener).jwt_secret_file);
     files.emplace("jwt_key_file", access_of(config, listener).jwt_key_file);
   }
-  std::set<std::pair<std::string, std::string>> contents;
   for (const auto& [key, path] : files) {
     if (!path.empty()) contents.emplace(key, access_file_digest(key, path));
   }

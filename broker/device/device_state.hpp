@@ -21,7 +21,7 @@ Result<StateUpdate> parse_state_update(BytesView text);
 BytesView client_token_of(BytesView request);
 
 struct DeviceState {
-  // The device's newest message that was merged.
+  // A message's place among those of its device.
   struct Position {
     std::uint64_t epoch = 0, publish = 0;
     WallMillis at = 0;
@@ -33,12 +33,13 @@ struct DeviceState {
 
   std::uint64_t version = 0;  // 0 if there is no document.
   WallMillis updated_at = 0;
-  Position newest;
+  Position newest;        // Of the messages that were merged.
+  Position last_request;  // The last update over MQTT, which a failover may repeat.
   StateSection reported, desired;
 
   template <class Archive>
   void fields(Archive& a) {
-    a(version, updated_at, newest, reported, desired);
+    a(version, updated_at, newest, last_request, reported, desired);
   }
 
   // Merges an update that was made at `at`. Returns false if it has changed nothing.

@@ -67,13 +67,19 @@ Bytes StateCondition::check(BytesView device, const StateSection& reported) cons
   return Bytes{expression_.text()} + " does not hold" + values_text(fields_.paths(), values);
 }
 
-Bytes StateCondition::check_age(const StateSection& reported, WallMillis now,
-                                std::uint64_t max_age_s) const {
-  for (const JsonPath& path : fields_.paths()) {
+Bytes StateCondition::check_values(const StateSection& reported, WallMillis now,
+                                   std::uint64_t max_age_s) const {
+  const Bytes json = values_json(reported.leaves());
+  std::array<JsonSpan, scan_paths_max> found;
+  const std::span<JsonSpan> values{found.data(), fields_.paths().size()};
+  if (!scan_json(json, fields_.paths(), values)) return "the state is not valid JSON";
+  for (std::size_t i = 0; i < values.size(); ++i) {
+    const JsonPath& path = fields_.paths()[i];
     const std::optional<WallMillis> at = reported.time_of(path);
-    if (!at) return path_text(path) + " is not reported";
+    if (!at || values[i].kind == JsonSpan::Kind::missing)
+      return path_text(path) + " is not reported";
     const WallMillis age = now - std::min(now, *at);
-    if (age <= max_age_s * 1000) continue;
+    if (max_age_s == 0 || age <= max_age_s * 1000) continue;
     return path_text(path) + " was reported " + std::to_string(age / 1000) +
            " s ago, and max_age_s is " + std::to_string(max_age_s);
   }
@@ -84,8 +90,8 @@ Bytes check_guard(const CommandGuard& guard, BytesView device, const StateSectio
                   WallMillis now) {
   const auto condition = StateCondition::parse(guard.condition);
   if (!condition) return condition.error().text;
-  Bytes reason =
-      guard.max_age_s == 0 ? Bytes{} : condition->check_age(reported, now, guard.max_age_s);
+  // Without this, `speed != 5` would hold for a device that has never reported its speed.
+  const Bytes reason = condition->check_values(reported, now, guard.max_age_s);
   return reason.empty() ? condition->check(device, reported) : reason;
 }
 

@@ -30,7 +30,8 @@ class StateCondition {
   // Returns why the condition does not hold, or an empty string if it does.
   Bytes check(BytesView device, const StateSection& reported) const;
   // Returns why a value that it reads is missing or older than `max_age_s`, or an empty string.
-  Bytes check_age(const StateSection& reported, WallMillis now, std::uint64_t max_age_s) const;
+  // A `max_age_s` of 0 accepts any age.
+  Bytes check_values(const StateSection& reported, WallMillis now, std::uint64_t max_age_s) const;
 
  private:
   Expression expression_;

@@ -2,6 +2,7 @@
 #include "broker/device/state_section.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include <nlohmann/json.hpp>
 
@@ -11,6 +12,8 @@ namespace naru::broker {
 namespace {
 
 using Kind = JsonSpan::Kind;
+
+constexpr std::size_t removals_max = 32, removal_path_bytes = 256;
 
 // Collects the leaves of a patch, and stops at the first error.
 struct Flattener {
@@ -39,10 +42,10 @@ struct Flattener {
 
   // NOLINTNEXTLINE(misc-no-recursion): bounded by state_depth_max.
   void add(const JsonSpan& value, const Bytes& path, std::size_t depth) {
+    bytes += path.size() + (value.kind == Kind::object ? 0 : value.raw.size());
+    if (bytes > state_bytes_max) error = Error{Errc::no_space, "the update exceeds 32 KiB"};
     if (value.kind != Kind::object) {
       check_inside_array(value, depth);
-      bytes += path.size() + value.raw.size();
-      if (bytes > state_bytes_max) error = Error{Errc::no_space, "the update exceeds 32 KiB"};
       leaves.push_back({path, value.kind == Kind::null ? Bytes{} : Bytes{value.raw}, 0});
       return;
     }
@@ -115,6 +118,19 @@ StateSection::Range StateSection::overlapping(BytesView path) const {
   return {first, last};
 }
 
+bool StateSection::note_removal(const Bytes& path, WallMillis at) {
+  const auto known = std::ranges::find(removals_, path, &StateLeaf::path);
+  if (known != removals_.end()) return std::exchange(known->at, std::max(known->at, at)) < at;
+  removals_.push_back({path, {}, at});
+  const bool is_long = path.size() > removal_path_bytes;
+  if (!is_long && removals_.size() <= removals_max) return true;
+  const auto dropped =
+      is_long ? removals_.end() - 1 : std::ranges::min_element(removals_, {}, &StateLeaf::at);
+  forgotten_at_ = std::max(forgotten_at_, dropped->at);
+  removals_.erase(dropped);
+  return true;
+}
+
 bool StateSection::apply(const StateLeaf& change, WallMillis at, Order order) {
   const Range range = overlapping(change.path);
   const auto first = leaves_.begin() + static_cast<std::ptrdiff_t>(range.first);
@@ -126,13 +142,18 @@ bool StateSection::apply(const StateLeaf& change, WallMillis at, Order order) {
   const auto is_newer = [&](const StateLeaf& leaf) { return prevails(leaf.at); };
   if (change.value.empty()) {
     const auto removed = std::remove_if(first, last, std::not_fn(is_newer));
-    if (removed == last) return false;
-    removed_at_ = std::max(removed_at_, at);
+    const bool has_removed = removed != last;
     leaves_.erase(removed, last);
-    return true;
+    return note_removal(change.path, at) || has_removed;
   }
-  const bool may_be_removed = first == last && removed_at_ != 0 && prevails(removed_at_);
-  if (may_be_removed || std::any_of(first, last, is_newer)) return false;
+  const auto blocks = [&](const StateLeaf& removal) {
+    return is_newer(removal) &&
+           (removal.path.starts_with(change.path) || change.path.starts_with(removal.path));
+  };
+  const bool may_be_removed = first == last && forgotten_at_ != 0 && prevails(forgotten_at_);
+  if (may_be_removed || std::any_of(first, last, is_newer) ||
+      std::ranges::any_of(removals_, blocks))
+    return false;
   for (auto each = first; each != last; ++each) at = std::max(at, each->at);
   if (last - first == 1) {
     *first = {change.path, change.value, at};

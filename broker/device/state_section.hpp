@@ -61,7 +61,7 @@ class StateSection {
 
   template <class Archive>
   void fields(Archive& a) {
-    a(leaves_, removed_at_);
+    a(leaves_, removals_, forgotten_at_);
   }
 
  private:
@@ -72,10 +72,14 @@ class StateSection {
   // where the path belongs.
   Range overlapping(BytesView path) const;
   bool apply(const StateLeaf& change, WallMillis at, Order order);
+  // Returns false if this removal, or a newer one, is known.
+  bool note_removal(const Bytes& path, WallMillis at);
 
   StateLeaves leaves_;
-  // The time of the newest removal. A late patch cannot add values, since it may be adding those.
-  WallMillis removed_at_ = 0;
+  // The newest removals, without values. A late patch cannot bring their paths back.
+  StateLeaves removals_;
+  // The time of the newest removal that is not in that list. An older patch cannot add any path.
+  WallMillis forgotten_at_ = 0;
 };
 
 }  // namespace naru::broker

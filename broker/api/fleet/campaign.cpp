@@ -101,6 +101,16 @@ Result<CampaignRequest> parse_campaign(BytesView body) {
   return request;
 }
 
+void Campaign::use_counts(std::vector<std::uint64_t> counted) {
+  // A command cannot leave these states.
+  for (const CommandState state : {CommandState::succeeded, CommandState::failed,
+                                   CommandState::cancelled, CommandState::superseded}) {
+    const auto place = static_cast<std::size_t>(state);
+    counted[place] = std::max(counted[place], counts[place]);
+  }
+  counts = std::move(counted);
+}
+
 bool Campaign::has_open_commands() const {
   const auto first_final = counts.begin() + static_cast<std::ptrdiff_t>(CommandState::succeeded);
   return std::accumulate(counts.begin(), first_final, std::uint64_t{0}) != 0;

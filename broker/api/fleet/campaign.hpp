@@ -64,6 +64,8 @@ struct Campaign {
 
   Bytes command_id() const { return "campaign-" + id; }
   bool is_stopped() const { return stage == Stage::cancelled || stage == Stage::aborted; }
+  // Takes new counts from the ledger. Results that the ledger has erased meanwhile stay counted.
+  void use_counts(std::vector<std::uint64_t> counted);
   bool has_open_commands() const;
   bool exceeds_abort_threshold() const;
 };

@@ -27,6 +27,12 @@ std::uint64_t devices_to_withdraw(const Campaign& campaign) {
 
 }  // namespace
 
+std::shared_ptr<void> CampaignRunner::try_lock(const Bytes& id) {
+  std::erase_if(locks_, [](const auto& each) { return each.second.expired(); });
+  const std::shared_ptr<void> lock = std::make_shared<bool>();
+  return locks_.emplace(id, lock).second ? lock : nullptr;
+}
+
 void CampaignRunner::wake() {
   is_woken_ = true;
   timer_.cancel();
@@ -107,7 +113,9 @@ awaitable<bool> CampaignRunner::count(Campaign* campaign, Pace* pace) {
   if (SystemClock{}.now() < pace->count_at) co_return false;
   auto counting = count_commands(&control_, campaign->command_id());
   std::optional<CommandCounts> counts = co_await std::move(counting);
-  const bool is_changed = counts && counts->by_state != campaign->counts;
+  const std::vector<std::uint64_t> before = campaign->counts;
+  if (counts) campaign->use_counts(std::move(counts->by_state));
+  const bool is_changed = before != campaign->counts;
   const bool has_work = campaign->is_stopped()
                             ? campaign->withdrawn < devices_to_withdraw(*campaign)
                             : campaign->sent < campaign->devices;
@@ -117,7 +125,6 @@ awaitable<bool> CampaignRunner::count(Campaign* campaign, Pace* pace) {
   pace->count_at =
       SystemClock{}.now() + (is_changed || has_work ? interval : interval * quiet_count_factor);
   if (!counts) co_return false;
-  campaign->counts = std::move(counts->by_state);
   if (!has_work && !campaign->has_open_commands()) {
     campaign->ended_at = control_.wall();
     if (campaign->stage == Stage::running) campaign->stage = Stage::completed;

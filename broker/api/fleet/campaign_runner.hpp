@@ -9,6 +9,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -26,6 +27,10 @@ class CampaignRunner {
   void stop() { is_stopped_ = true; }
   // Call after a campaign was created or cancelled.
   void wake();
+
+  // Keeps two requests from preparing one campaign at the same time. Returns null if the id is
+  // locked. The id stays locked as long as the result lives.
+  std::shared_ptr<void> try_lock(const Bytes& id);
 
  private:
   struct Pace {
@@ -47,7 +52,8 @@ class CampaignRunner {
   Control& control_;
   boost::asio::steady_timer timer_;
   std::map<Bytes, Pace> paces_;  // By campaign.
-  bool is_woken_ = false;        // Set by wake(); cleared when a round begins.
+  std::map<Bytes, std::weak_ptr<void>> locks_;
+  bool is_woken_ = false;  // Set by wake(); cleared when a round begins.
   bool is_stopped_ = false;
 };
 

@@ -86,8 +86,9 @@ class Control {
     co_return Result<void>{};
   }
   // Resumes when the definitions among these records are in force on this node.
-  virtual awaitable<void> use_definitions(std::shared_ptr<const storage::Definitions> /*records*/) {
-    co_return;
+  // Returns false if its copy of them could not be stored; call it again later.
+  virtual awaitable<bool> use_definitions(std::shared_ptr<const storage::Definitions> /*records*/) {
+    co_return true;
   }
   virtual WallMillis wall() const = 0;
   virtual StoreMillis store_now() const = 0;

@@ -77,8 +77,8 @@ awaitable<bool> RecordMirror::refresh() {
   const std::shared_ptr<const Records> records = records_;
   if (!is_current || is_stopped_ || applied_ == records) co_return is_current;
   auto applying = control_.use_definitions(records);
-  co_await std::move(applying);
-  if (records == records_) applied_ = records;
+  const bool is_stored = co_await std::move(applying);
+  if (is_stored && records == records_) applied_ = records;
   co_return true;
 }
 

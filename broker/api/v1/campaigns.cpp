@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::ptrdiff_t open_campaigns_max = 32;
 constexpr std::size_t results_per_read = 500, reads_per_page = 20;
-constexpr std::uint64_t cancel_seconds = 10;
+constexpr std::uint64_t campaign_wait_seconds = 10;
 
 HttpResponse lane_unreachable() {
   return refuse(503,
@@ -33,7 +33,7 @@ Answer answer_with_totals(Control* control, Campaign campaign, unsigned status) 
   if (campaign.ended_at == 0) {
     auto counting = count_commands(control, campaign.command_id());
     std::optional<CommandCounts> counts = co_await std::move(counting);
-    if (counts) campaign.counts = std::move(counts->by_state);
+    if (counts) campaign.use_counts(std::move(counts->by_state));
   }
   co_return reply(campaign_json(campaign, control->wall()), status);
 }
@@ -48,6 +48,11 @@ Answer store_campaign(Call call, Campaign campaign, std::vector<Bytes> devices) 
   };
   if (std::ranges::count_if(stored->campaigns, is_other_open) >= open_campaigns_max) {
     co_return refuse(409, "32 campaigns are open; wait for one to end, or cancel it");
+  }
+  if (campaign.plan.rate != 0 && devices.size() * 1000 / campaign.plan.rate > stored->retention) {
+    co_return refuse(409,
+                     "at this rate the first results would be older than command_retention before "
+                     "the last command is sent; raise one of the two");
   }
   campaign.created_at = call.control->wall();
   campaign.devices = std::max<std::uint64_t>(campaign.devices, devices.size());
@@ -112,7 +117,15 @@ Answer answer_with_results(Control* control, Campaign campaign, ResultQuery quer
 Answer post_campaign(Call call) {
   auto request = parse_campaign(call.request.body);
   if (!request) co_return refuse(request.error());
-  auto reading = read_campaign(call.control, request->id.empty() ? new_command_id() : request->id);
+  const Bytes id = request->id.empty() ? new_command_id() : request->id;
+  std::shared_ptr<void> lock = call.campaigns->try_lock(id);
+  for (const Patience patience{call.request, campaign_wait_seconds}; !lock;) {
+    if (patience.over()) co_return refuse(503, "the campaign is still being prepared; try again");
+    auto pausing = Patience::pause();
+    co_await std::move(pausing);
+    lock = call.campaigns->try_lock(id);
+  }
+  auto reading = read_campaign(call.control, id);
   std::optional<Campaign> campaign = co_await std::move(reading);
   if (!campaign) co_return not_committed();
   const Bytes digest = campaign_digest(*request);
@@ -172,7 +185,7 @@ Answer get_campaign(Call call) {
 // DELETE /v1/campaigns/ID
 Answer cancel_campaign(Call call) {
   // The runner's own writes can come between the read and the write.
-  for (const Patience patience{call.request, cancel_seconds}; !patience.over();) {
+  for (const Patience patience{call.request, campaign_wait_seconds}; !patience.over();) {
     auto reading = read_campaign(call.control, call.request.path[2]);
     std::optional<Campaign> campaign = co_await std::move(reading);
     if (auto refusal = refuse_missing(campaign)) co_return std::move(*refusal);

@@ -32,7 +32,8 @@ std::optional<HttpResponse> refuse_publish(const PublishRequest& message,
       message.topic.starts_with("$SYS/")) {
     return refuse(403,
                   "the topic is reserved for the broker; send a command with POST "
-                  "/v1/devices/DEVICE/commands");
+                  "/v1/devices/DEVICE/commands, and change state with PATCH "
+                  "/v1/devices/DEVICE/state");
   }
   if (is_delayed(message.topic)) return refuse(400, "delayed publishes need an MQTT connection");
   if (message.retain && !settings.retain_available) {

@@ -109,22 +109,23 @@ awaitable<Result<void>> NodeControl::check_definition(BytesView kind, Bytes name
   co_return std::move(*result);
 }
 
-awaitable<void> NodeControl::use_definitions(std::shared_ptr<const storage::Definitions> records) {
+awaitable<bool> NodeControl::use_definitions(std::shared_ptr<const storage::Definitions> records) {
   auto row = std::make_shared<Bytes>();
   auto applying = run_on(node_.threads.reader.get(), [this, row, records] {
     if (const auto changed = reloader_.use_definitions(*records))
       *row = storage::encode_row(*changed);
   });
   co_await std::move(applying);
-  if (row->empty()) co_return;
+  if (row->empty()) co_return true;
   auto committing = commit(0, [row](ShardCore& core, std::uint64_t request) {
     core.lanes().put_meta(storage::definitions_key, *row, request);
     return true;
   });
   const bool is_stored = co_await std::move(committing);
-  if (!is_stored) log(Severity::warning, "definitions_not_stored", {});
+  if (!is_stored) reloader_.note_definitions_not_stored();
   auto waiting = run_on_all([](ShardCore&) {});
   co_await std::move(waiting);
+  co_return is_stored;
 }
 
 awaitable<std::optional<storage::RuleSwitch>> NodeControl::switch_rule(storage::RuleSwitch wanted) {

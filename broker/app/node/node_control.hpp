@@ -44,7 +44,7 @@ class NodeControl final : public Control {
   awaitable<Result<BackupTold>> backup(std::string directory) override;
   awaitable<ReloadOutcome> reload() override;
   awaitable<Result<void>> check_definition(BytesView kind, Bytes name, Bytes json) override;
-  awaitable<void> use_definitions(std::shared_ptr<const storage::Definitions> records) override;
+  awaitable<bool> use_definitions(std::shared_ptr<const storage::Definitions> records) override;
   WallMillis wall() const override { return node_.clock.wall(); }
   StoreMillis store_now() const override { return node_.clock.store_now(); }
 

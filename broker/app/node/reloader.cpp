@@ -89,7 +89,7 @@ std::optional<storage::DefinitionsRow> Reloader::use_definitions(
     if (auto rules = targets_.rules.prepare(config)) apply_to_shards(config, std::move(*rules));
   }
   if (targets_.rules.end_wait(RuleBook::Wait::until_loaded)) distribute(targets_.rules.snapshot());
-  if (!std::exchange(must_store_, false) && !is_changed) return std::nullopt;
+  if (!must_store_.exchange(false) && !is_changed) return std::nullopt;
   return row;
 }
 

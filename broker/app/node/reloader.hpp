@@ -7,6 +7,7 @@
 // Any thread but a shard's; changes run one at a time. Owned by Node.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <mutex>
 #include <string>
@@ -62,6 +63,7 @@ class Reloader {
   Result<void> check_definition(BytesView kind, const Bytes& name, BytesView json) const;
   // Applies the definitions among these records. Returns the row to store, unless it is unchanged.
   std::optional<storage::DefinitionsRow> use_definitions(const storage::Definitions& records);
+  void note_definitions_not_stored() { must_store_ = true; }
 
  private:
   ReloadOutcome read_and_apply();
@@ -74,8 +76,9 @@ class Reloader {
   mutable std::mutex mutex_;
   std::shared_ptr<const storage::Definitions> definitions_ =
       std::make_shared<storage::Definitions>();
-  bool must_store_ = false;  // Set while a replicated node has never stored its definitions.
-  Config in_force_;          // As it was read at the start, with the changes of all reloads.
+  // Set while the store lacks the definitions in force, or a replicated node has never stored any.
+  std::atomic<bool> must_store_{false};
+  Config in_force_;  // As it was read at the start, with the changes of all reloads.
   const Clock& clock_;
   Targets targets_;
   MakeSettings make_settings_;

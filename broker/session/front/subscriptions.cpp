@@ -68,7 +68,7 @@ bool take_answer(Connection& c, mqtt::PacketId& packet_id) {
 void request_delta(FrontContext& context, const Connection& c,
                    const std::vector<storage::FilterRow>& filters) {
   for (const storage::FilterRow& row : filters) {
-    if (!row.filter.starts_with("$state/")) continue;
+    if (!row.filter.starts_with("$state/") || !has_state_topics(c.client_id)) continue;
     const Bytes topic = state_topic(c.client_id, "delta");
     if (!mqtt::filter_matches(row.filter, topic)) continue;
     storage::MessageView view;

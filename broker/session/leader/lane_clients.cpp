@@ -45,6 +45,12 @@ const Presence* LaneClients::find(BytesView client_id) const {
   return found == present_.end() ? nullptr : found->get();
 }
 
+void LaneClients::note_command_subscription(BytesView client_id, ConnectionId connection) {
+  const auto found = present_.find(client_id);
+  if (found != present_.end() && (*found)->connection == connection)
+    (*found)->takes_commands = true;
+}
+
 Route LaneClients::route_of(LaneState& lane, BytesView client_id) const {
   const Client* const client = lane.find_client(client_id);
   if (client != nullptr && client->row.number != 0) {
@@ -63,7 +69,7 @@ void LaneClients::part(LaneState& lane, Session& session) {
 }
 
 // What a connection changes in its client's row, whether the session is new or goes on.
-void LaneClients::connect_row(const LaneState& lane, SessionRow& row, hop::Attach& attach) {
+void LaneClients::connect_row(SessionRow& row, hop::Attach& attach, std::uint64_t epoch) {
   row.identity = attach.identity;
   row.protocol = attach.protocol;
   row.expiry_s = attach.expiry_s;
@@ -73,7 +79,7 @@ void LaneClients::connect_row(const LaneState& lane, SessionRow& row, hop::Attac
   row.reason = 0;
   row.will = std::move(attach.will);
   row.will_due_at = 0;
-  row.epoch = std::uint64_t{lane.log().term()} << 40 | ++epochs_;
+  row.epoch = epoch;
 }
 
 namespace {
@@ -127,6 +133,8 @@ void LaneClients::attach_now(hop::Attach& attach) {
   if (has_session) {
     part(lane, *client->session);
   }
+  const std::uint64_t epoch = std::uint64_t{lane.log().term()} << 40 | ++epochs_;
+  make_present(attach, epoch);  // It submits records, so no draft may be open.
   UnitDraft unit{context_.units};
   SessionRow row = client != nullptr ? client->row : SessionRow{};
   const bool resumes = has_session && !attach.clean_start;
@@ -144,11 +152,10 @@ void LaneClients::attach_now(hop::Attach& attach) {
     row.created_at = context_.store_now;
     if (attach.expiry_s != 0) row.number = lane.log().next().packed();
   }
-  connect_row(lane, row, attach);
+  connect_row(row, attach, epoch);
   answer.session_present = resumes;
   answer.session = row.number;
   answer.epoch = row.epoch;
-  make_present(attach, row.epoch);
   if (row.number == 0 && !row.will && client == nullptr) {
     return context_.to_front(attach.connection, answer);  // Nothing of it outlives the connection.
   }

@@ -43,6 +43,7 @@ class LaneClients {
 
   const PresenceSet& present() const { return present_; }
   const Presence* find(BytesView client_id) const;  // nullptr: it is not connected.
+  void note_command_subscription(BytesView client_id, ConnectionId connection);
   // As whom its publishes count where a subscription says No Local: what the client is now, not
   // the session it published in.
   Route route_of(LaneState& lane, BytesView client_id) const;
@@ -78,7 +79,7 @@ class LaneClients {
   void line_up(std::deque<ClientHop>& waiting, hop::Attach& attach);
   void attach_now(hop::Attach& attach);
   bool waits_for_goodbye(hop::Attach& attach);
-  void connect_row(const LaneState& lane, storage::SessionRow& row, hop::Attach& attach);
+  void connect_row(storage::SessionRow& row, hop::Attach& attach, std::uint64_t epoch);
   void make_present(hop::Attach& attach, std::uint64_t epoch);
   void finish_resume(LaneState& lane, Client& client, const hop::Resume& resume);
   void detach_now(hop::Detach& detach);

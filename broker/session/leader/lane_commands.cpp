@@ -32,6 +32,13 @@ Bytes ledger_name(BytesView device, BytesView id) {
   return name.append(id);
 }
 
+// An earlier delivery may have reached the device, whose result then has the last word. A device's
+// own rejection always follows `delivered`.
+bool was_stopped_by_guard(const CommandRow& row) {
+  return state_of(row) == CommandState::rejected &&
+         row.steps[row.steps.size() - 2].state <= CommandState::sent;
+}
+
 }  // namespace
 
 // A command as its device gets it.
@@ -254,7 +261,9 @@ void LaneCommands::follow(LaneState& lane, const CommandRow& row) {
   queue(lane, row);
   if (state_of(row) != CommandState::queued) return;
   const Presence* const presence = parts_.clients.find(row.device);
-  if (presence != nullptr) offer(lane, row, presence->connection);
+  // An offer checks the guard, which must wait until the device can get the command.
+  if (presence == nullptr || (!presence->takes_commands && guard_of(lane, row))) return;
+  offer(lane, row, presence->connection);
 }
 
 // After a start. Where nobody knows how long the node was away, the clock on the wall decides: a
@@ -276,6 +285,7 @@ void LaneCommands::offer(LaneState& lane, const CommandRow& row, ConnectionId co
 
 void LaneCommands::on(const hop::CommandOffer& wanted) {
   LaneState& lane = context_.led(cluster::lane_of(wanted.device));
+  parts_.clients.note_command_subscription(wanted.device, wanted.connection);
   for (const CommandRow* row : lane.ledger().open_of(wanted.device)) {
     if (state_of(*row) <= CommandState::sent) offer(lane, *row, wanted.connection);
   }
@@ -287,7 +297,10 @@ bool LaneCommands::append_step(LaneState& lane, BytesView device, BytesView id, 
   if (now == nullptr) return false;
   const bool is_progress = state == CommandState::running && state_of(*now) == state &&
                            !result.empty() && result != now->result;
-  if (!is_progress && !may_follow(state_of(*now), state)) return false;
+  const bool is_result = has_ended(state) && device_may_report(state);
+  if (!is_progress && !may_follow(state_of(*now), state) &&
+      !(is_result && was_stopped_by_guard(*now)))
+    return false;
   CommandRow row = *now;
   // Who works on it has got it, whether or not its PUBACK has come.
   if (device_may_report(state) && state_of(row) < CommandState::delivered) {

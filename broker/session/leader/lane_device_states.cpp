@@ -63,6 +63,7 @@ StateVerdict LaneDeviceStates::check(const Draft& draft, std::optional<std::uint
   }
   if (draft.state.is_too_large()) return {413, "the state would exceed 32 KiB; remove some values"};
   const std::size_t limit = context_.settings.fleet.devices_per_lane;
+  if (limit == 0) return {state_is_full, "device state is off; set max_devices above 0"};
   if (stored == 0 && parts_.rows.count(draft.lane, DeviceRows::Kind::state) >= limit) {
     return {state_is_full,
             "max_devices is reached; raise it, or delete the state of other devices"};
@@ -181,6 +182,7 @@ void LaneDeviceStates::on(hop::StreamAppend& append) {
 }
 
 void LaneDeviceStates::on_telemetry(hop::StreamAppend& append) {
+  if (context_.settings.fleet.devices_per_lane == 0) return context_.units.accept(append.reply);
   const auto update = parse_telemetry(append.message.message->view().payload);
   if (!update) {
     return parts_.streams.to_dead_letters(std::move(append), StreamNote::wrong_type,
@@ -208,15 +210,23 @@ void LaneDeviceStates::on_update(const hop::StreamAppend& append) {
   const auto update = parse_state_update(request);
   if (!update) return reject(append, verdict_of(update.error()));
   Draft draft = open(append.key);
-  if (append.repeat == Repeat::none) {
-    draft.state.merge(*update, context_.wall, StateSection::Order::always_wins);
-  } else {  // It may have been merged before, and overwritten since.
-    merge_message(draft.state, *update, append, 0);
-  }
-  const StateVerdict verdict = check(draft, update->version);
-  if (verdict.status != state_ok) return reject(append, verdict);
+  const storage::Stamp& stamp = append.message.message->view().stamp;
+  const DeviceState::Position last =
+      std::exchange(draft.state.last_request, {stamp.epoch, stamp.publish, stamp.received_at});
   UnitDraft unit{context_.units};
-  write(draft, unit);
+  if (append.repeat != Repeat::none && stamp.publish != 0 && stamp.epoch == last.epoch &&
+      stamp.publish <= last.publish) {
+    unit.follow_earlier(draft.lane);  // The first attempt was merged, and may not be committed yet.
+  } else {
+    if (append.repeat == Repeat::none) {
+      draft.state.merge(*update, context_.wall, StateSection::Order::always_wins);
+    } else {  // It may have waited while newer values came.
+      merge_message(draft.state, *update, append, 0);
+    }
+    const StateVerdict verdict = check(draft, update->version);
+    if (verdict.status != state_ok) return reject(append, verdict);
+    write(draft, unit);
+  }
   publish_after_writes(append.key, {state_topic(append.key, "update/accepted"),
                                     draft.state.json(append.key, client_token_of(request))});
   unit.reply(append.reply);

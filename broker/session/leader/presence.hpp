@@ -28,6 +28,7 @@ struct Presence {
   Bytes address, identity;
   // Deliveries of an earlier leader that the client has not finished and the queue has dropped.
   std::uint16_t orphans = 0;
+  bool takes_commands = false;  // Set when a clean session has subscribed to its commands.
 };
 
 using PresenceSet = KeyedSet<std::unique_ptr<Presence>, &Presence::client_id>;

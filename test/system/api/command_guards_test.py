@@ -70,6 +70,19 @@ def test_a_guard_is_checked_again_before_a_redelivery(broker, join, dial):
     assert "speed is 90" in await_command(broker, "tunnel", "c1", "rejected")["result"]["reason"]
 
 
+def test_a_devices_result_replaces_the_rejection_of_a_redelivery(broker, join, dial):
+    car = take_commands(join(broker, V5, "done", **keep(V5)))
+    report(broker, "done", speed=0)
+    send_command(broker, "done", "c1", guard=STANDING)
+    car.expect(Kind.PUBLISH)
+    report(broker, "done", speed=90)
+    car.close()
+    car = reconnect(broker, dial, V5, "done")
+    await_command(broker, "done", "c1", "rejected")
+    car.publish("vehicles/done/commands/c1/reply", json.dumps({"state": "succeeded"}), 1)
+    await_command(broker, "done", "c1", "succeeded")
+
+
 @pytest.mark.parametrize("condition", ["speed != 5", "not (speed > 0)"])
 def test_a_negated_guard_does_not_hold_for_missing_state(broker, join, condition):
     car = take_commands(join(broker))

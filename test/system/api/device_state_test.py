@@ -260,6 +260,9 @@ def test_late_telemetry_never_overwrites_newer_values(api, broker, join):
     assert send(car, ts=base - 5, gps={"lat": 0, "lon": 2}) == {"gps": {"lat": 1, "lon": 2}}
     assert send(gateway, ts=iso(base + 10), gps=None, speed=1) == {"speed": 1}
     assert send(car, ts=base + 5, gps={"lat": 3}) == {"speed": 1}
+    assert send(gateway, ts=base + 12, fault=None) == {"speed": 1}
+    assert send(car, ts=base + 11, fault="P1", gear="P") == {"speed": 1, "gear": "P"}
+    assert send(car, ts=base + 13, gear=None) == {"speed": 1}
     # A wrong clock in the future must not keep later values out.
     assert send(car, ts=base + 10**8, speed=2) == {"speed": 2}
     assert send(car, speed=3) == {"speed": 3}

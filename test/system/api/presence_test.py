@@ -9,9 +9,10 @@ import pytest
 from cluster_actions import lane_of, naru
 from http_api import client_of, run_naru, with_api
 from narud_server import let_pass, wait_until
-from raw_mqtt import V5, V311, Kind, frame, keep, let_quiet, reconnect
+from raw_mqtt import V5, V311, Kind, Will, frame, keep, let_quiet, reconnect
 
 BROKER_SETTINGS = with_api("max_api_request_rate 0")
+LAST_STATE = "rule last-state\nfrom vehicles/+/telemetry\nto $state\nkey ${topic[1]}\n"
 
 
 @pytest.fixture
@@ -123,12 +124,22 @@ def test_a_device_is_shown_online_and_offline(api, broker, join, unique, version
     assert event.topic == "$events/presence/" + device.replace("+", "%2B").replace("#", "%23")
 
 
-def test_a_device_is_listed_right_after_a_short_connection(broker, join, unique):
-    for _ in range(20):
-        car = join(broker, V5, unique("brief"))
-        car.disconnect()
-        page = broker.get(f"/v1/devices?prefix={car.client_id}")
-        assert [each["id"] for each in page["devices"]] == [car.client_id]
+def test_a_device_is_listed_once_connected_and_once_its_row_is_committed(api, broker, join):
+    car = join(broker, V5, "brief")
+    assert listed(api, prefix="brief") == ["brief"]
+    car.disconnect()
+    await_events(broker, "brief", 2)
+    assert listed(api, prefix="brief", connected="false") == ["brief"]
+
+
+def test_a_takeover_publishes_the_will_and_both_events(broker, join, unique, version):
+    device, watcher = unique("car"), join(broker)
+    watcher.subscribe(f"wills/{device}", 1)
+    for _ in range(2):
+        join(broker, version, device, will=Will(f"wills/{device}", b"gone"))
+    assert watcher.take().payload == b"gone"
+    assert reasons_of(await_events(broker, device, 3)) == ["connected", "session_taken_over",
+                                                           "connected"]
 
 
 def test_bad_requests_get_a_clear_error(api, broker, dial):
@@ -273,11 +284,14 @@ def test_offline_devices_without_a_session_are_forgotten(start_broker, join):
 
 
 def test_max_devices_0_turns_presence_and_state_off(start_broker, join):
-    broker = start_broker(with_api("max_devices 0"))
+    broker = start_broker(with_api("max_devices 0"), LAST_STATE)
     watcher = join(broker)
     watcher.subscribe("$events/presence/#", 1)
-    join(broker, V5, "car").disconnect()
+    car = join(broker, V5, "car")
+    car.publish("vehicles/car/telemetry", '{"speed": 1}', 1)
+    car.disconnect()
     wait_until(lambda: broker.api("GET", path_of("car"))[0] == 404)
+    assert broker.records("dead-letter") == []
     assert let_quiet(watcher) == []
     assert broker.records("presence") == []
     refused = client_of(broker).patch("/v1/devices/car/state", {"desired": {"a": 1}})
