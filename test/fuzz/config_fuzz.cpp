@@ -2,12 +2,14 @@
 //
 // Goal: no configuration makes its reader read out of bounds, and whatever is wrong is told with a
 // line that there is. Method: the input is the file; its include_dir has the same one.
+// It is also a definition of each kind.
 
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
 
 #include "broker/config/config_file.hpp"
+#include "broker/config/definitions.hpp"
 #include "storage/base/check.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -21,5 +23,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     NARU_CHECK(static_cast<std::size_t>(each.line) <= lines);
     NARU_CHECK(!each.text.empty());
   }
+  std::vector<Error> conflicts;
+  const Config defined =
+      with_definitions({}, {{"$rule/r", file.text}, {"$stream/s", file.text}}, conflicts);
+  NARU_CHECK(faults_between(defined.rules, defined.streams).empty());
+  if (const auto entry = parse_acl_definition("e", file.text)) Acl{}.add_entry(*entry);
+  if (const auto line = parse_user_definition("u", file.text))
+    NARU_CHECK(line->find('\n') == std::string::npos);
   return 0;
 }

@@ -1,13 +1,16 @@
 // test/fuzz/http_fuzz.cpp
 //
 // Goal: nothing of a request that we read ourselves is read out of bounds, and it means what was
-// encoded. Method: the input is tried as a target, as the body of a command and as the cursor of a
-// stream; what is taken is encoded anew, and read again.
+// encoded. Method: the input is tried as a target, as the body of each request and as the cursor of
+// a stream; what is taken is encoded anew, and read again.
 
 #include <cstddef>
 #include <cstdint>
 
+#include "broker/api/access/api_token.hpp"
+#include "broker/api/fleet/campaign.hpp"
 #include "broker/api/query/command_request.hpp"
+#include "broker/api/query/publish_request.hpp"
 #include "broker/api/query/stream_cursor.hpp"
 #include "broker/http/query_warning.hpp"
 #include "broker/http/target.hpp"
@@ -46,6 +49,21 @@ void as_command(BytesView bytes) {
   NARU_CHECK(again && again->payload == command->payload);
 }
 
+void as_other_bodies(BytesView bytes) {
+  if (const auto campaign = parse_campaign(bytes)) {
+    NARU_CHECK(parse_command(campaign->plan.command).has_value());
+    NARU_CHECK(campaign->plan.pattern.empty() || campaign->devices.empty());
+  }
+  if (const auto message = parse_publish(bytes))
+    NARU_CHECK(!message->topic.empty() && message->qos <= 2);
+  if (auto token = parse_token_request(bytes, 1)) {
+    token->digest = Bytes(32, 'x');
+    const auto again = decode_token_record(token->name, encode_token_record(*token));
+    NARU_CHECK(again && again->role == token->role && again->devices == token->devices);
+  }
+  if (const auto stored = decode_token_record("t", bytes)) NARU_CHECK(stored->role != Role::none);
+}
+
 void as_cursor(BytesView token) {
   const auto cursor = decode_cursor("s", token);
   if (!cursor) return;
@@ -67,6 +85,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const naru::BytesView bytes{reinterpret_cast<const char*>(data), size};
   as_target(bytes);
   as_command(bytes);
+  as_other_bodies(bytes);
   as_cursor(bytes);
   as_cursor(token_of(naru::Bytes{bytes}));
   return 0;

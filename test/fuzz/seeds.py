@@ -53,10 +53,20 @@ def service_response():
     return [b'{"result":"allow","Ok":false}', b'{"result":{"error":"no"}}', b'"deny"']
 
 
+def device_state():
+    return [b'{"reported":{"a":{"b":[1,{"c":null}]},"d":1.0},"version":0,"client_token":"t"}\n'
+            b'{"desired":{"a":null,"d":1},"reported":{"a":{"b":null}}}\na.b[0] = 1 and d < 2']
+
+
 def http():
     return [b'{"name":"unlock"}',
             b'{"name":"x","payload":{"a":[1,2.5,"\\u00e4",null]},"expires_s":60}',
             b'{"name":"x","id":"a-1","group":"doors"}',
+            b'{"name":"x","guard":{"condition":"speed = 0","max_age_s":5}}',
+            b'{"command":{"name":"x"},"devices":["a"],"abort":{"failed_percent":5}}',
+            b'{"command":{"name":"x"},"match":"c*","where":"a > 1","rate":1}',
+            b'{"topic":"a","payload_base64":"AA==","qos":2,"retain":true}',
+            b'{"name":"t","role":"viewer","devices":"c*","expires_s":1}',
             b'{"name":"x","payload":' + b"[" * 70 + b"]" * 70 + b"}"]
 
 
@@ -108,6 +118,7 @@ def srv_answer():
 
 
 SEEDS = {
+    "device_state": (device_state, "check_values"),
     "exact_json": (exact_json, "append_exact"),
     "gossip": (gossip, "body_size"),
     "http": (http, "check_command_id"),

@@ -1,7 +1,7 @@
 // test/fuzz/token_fuzz.cpp
 //
 // Goal: no bytes make the reader of tokens misbehave, and none get in without a key. Method: the
-// bytes are a token, then claims, then a key file.
+// bytes are a token, then claims, then a key file, then a key set.
 
 #include <cstddef>
 #include <cstdint>
@@ -21,5 +21,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   NARU_CHECK(why != nullptr || (!claims.user.empty() && claims.ends_at > 1'700'000'000'000));
   const auto file = TokenKeys::parse_public(text);
   NARU_CHECK(file.has_value() || !file.error().text.empty());
+  const auto set = TokenKeys::parse_key_set(text);
+  NARU_CHECK(set.has_value() || !set.error().text.empty());
   return 0;
 }

@@ -27,6 +27,7 @@ add_library(naru_simulation STATIC
   cluster_checks.cpp
   cluster_simulation.cpp
   command_load.cpp
+  device_check.cpp
   drill.cpp
   group_load.cpp
   lane_copy.cpp

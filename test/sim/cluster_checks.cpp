@@ -8,6 +8,7 @@
 
 #include "cluster/lanes/lane_id.hpp"
 #include "test/sim/cluster_simulation.hpp"
+#include "test/sim/device_check.hpp"
 #include "test/sim/stream_check.hpp"
 
 namespace naru::test {
@@ -84,6 +85,9 @@ void ClusterSimulation::check_stream() {
   std::vector<const storage::KvStore*> stores;
   for (const auto& member : members_) stores.push_back(&member->disk);
   for (std::string& why : check_telemetry(stores, Timeline{history_})) fail(std::move(why));
+  if (!has_devices(options_.seed)) return;
+  for (std::string& why : check_devices(stores, Timeline{history_}, result_.full_disks == 0))
+    fail(std::move(why));
 }
 
 // At rest nothing waits for anybody.

@@ -4,6 +4,8 @@
 #include <cstdio>
 
 #include "cluster/lanes/lane_id.hpp"
+#include "storage/tables/schema.hpp"
+#include "test/sim/device_check.hpp"
 #include "test/sim/stream_check.hpp"
 
 namespace naru::test {
@@ -76,6 +78,7 @@ ClusterSimulation::ClusterSimulation(SimOptions options) : options_(options), rn
     member.options.members = members;
     member.options.shards = static_cast<std::uint16_t>(1 + rng_.below(2));
     if (stores_telemetry_) member.options.rules = telemetry_rules();
+    if (has_devices(options.seed)) turn_devices_on(member.options);
     member.options.settings.planted = options.planted;
     member.options.settings.clears_kept = 2'000;
     member.options.clock =
@@ -285,6 +288,10 @@ bool ClusterSimulation::is_nothing_in_doubt() const {
       if (member->node->shard(shard).lanes().spool().size() != 0) return false;
       if (member->node->shard(shard).publisher().relay().has_resends()) return false;
     }
+    // A row whose erasure is not committed yet is sent again after a restart.
+    const Bytes spool = storage::spool_key(0, 0).substr(0, sizeof(LaneId));
+    if (member->disk.scan(storage::Family::inbound, spool, storage::spool_key(0xffff, 0))->valid())
+      return false;
   }
   return true;
 }

@@ -7,6 +7,7 @@
 #include "storage/kv/mem_kv.hpp"
 #include "storage/tables/schema.hpp"
 #include "test/sim/cluster_simulation.hpp"
+#include "test/sim/device_check.hpp"
 #include "test/sim/stream_check.hpp"
 
 namespace naru::test {
@@ -78,6 +79,9 @@ void ClusterSimulation::check_replicated_stream() {
   storage::MemKv merged;
   NARU_CHECK(merged.commit(rows, storage::Durability::synced).has_value());
   for (std::string& why : check_telemetry({&merged}, Timeline{history_})) fail(std::move(why));
+  if (!has_devices(options_.seed)) return;
+  for (std::string& why : check_devices({&merged}, Timeline{history_}, result_.full_disks == 0))
+    fail(std::move(why));
 }
 
 }  // namespace naru::test

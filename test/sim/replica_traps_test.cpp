@@ -18,8 +18,10 @@ const std::vector<std::string> no_failures;
 TEST_CASE("A node with a stalled disk loses its lanes, although it answers", "[simulation]") {
   ScriptedReplicas cluster{some_clients};
   REQUIRE(cluster.led_by(1, 2) != 0);
-  cluster.stall_disk(1, Seconds{8});
-  cluster.pass(Millis{4'500});
+  cluster.stall_disk(1, Seconds{10});
+  // One timeout each to step down, to campaign, and to repeat a split vote: the stalled node grants
+  // both pre-votes, and cannot store a vote.
+  cluster.pass(Millis{6'000});
   for (int i = 0; i < 6; ++i) {  // No lane is handed back while the stall lasts.
     CHECK(cluster.led_by(2, 2) + cluster.led_by(3, 2) == cluster::lane_count);
     cluster.pass(Millis{500});

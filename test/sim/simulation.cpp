@@ -3,6 +3,7 @@
 #include <cstdio>
 
 #include "cluster/lanes/lane_id.hpp"
+#include "test/sim/device_check.hpp"
 #include "test/sim/stream_check.hpp"
 
 namespace naru::test {
@@ -21,6 +22,7 @@ Simulation::Simulation(SimOptions options) : options_(options), rng_(options.see
   node_options_.shards = static_cast<std::uint16_t>(1 + rng_.below(3));
   node_options_.encode_hops = options.seed % 2 == 0;
   node_options_.rules = telemetry_rules();
+  if (has_devices(options.seed)) turn_devices_on(node_options_);
   node_options_.settings.planted = options.planted;
   node_options_.settings.retained_step = 2;  // Few messages, many steps.
   history_.settled_after = Seconds{60};      // Slow and full disks: its next CONNACK tells.

@@ -227,7 +227,7 @@ TEST_CASE("What would protect or change something is never ignored", "[config]")
       "psk_file /p", "psk_hint h", "cafile /c", "certfile /c", "keyfile /k",
       "require_certificate true", "use_identity_as_username true", "use_subject_as_username 1",
       "tls_version tlsv1.3", "ciphers DEFAULT", "ciphers_tls1.3 x", "capath /c", "tls_engine x",
-      "protocol http_api", "websockets_origin https://a", "http_dir /www", "bind_interface eth0",
+      "protocol http", "websockets_origin https://a", "http_dir /www", "bind_interface eth0",
       "mount_point a/", "max_qos 3", "accept_protocol_versions 5", "connection x", "sink kafka x",
       "bridge_cafile /c", "cluster_seeds a", "crlfile /c", "allow_zero_length_clientid false",
       "topic # both", "queue_qos0_messages true");

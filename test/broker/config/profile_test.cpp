@@ -56,7 +56,7 @@ TEST_CASE("profile pi writes rarely and bounds memory", "[config][profile]") {
   CHECK(config.memory_limit == 40 * 1024 * 1024);
   CHECK(notices_of(outcome) ==
         "a.conf:1: notice: profile pi sets commit_interval 100ms, write_buffer 2M, memory_limit "
-        "40M\n");
+        "40M, max_devices 2000\n");
 }
 
 TEST_CASE("A line of the file goes before the profile, wherever it stands", "[config][profile]") {
@@ -68,12 +68,13 @@ TEST_CASE("A line of the file goes before the profile, wherever it stands", "[co
   REQUIRE(outcome.ok());
   CHECK(outcome.config.commit_interval == Millis{20});
   CHECK(outcome.config.write_buffer == 2 * 1024 * 1024);
-  CHECK(describe_profile(outcome.config) == "profile pi sets write_buffer 2M, memory_limit 40M");
+  CHECK(describe_profile(outcome.config) ==
+        "profile pi sets write_buffer 2M, memory_limit 40M, max_devices 2000");
 }
 
 TEST_CASE("A line with the usual value goes before the profile, too", "[config][profile]") {
-  const ConfigOutcome outcome =
-      parse("profile pi\ncommit_interval 2ms\nwrite_buffer 0\nmemory_limit 0\n");
+  const ConfigOutcome outcome = parse(
+      "profile pi\ncommit_interval 2ms\nwrite_buffer 0\nmemory_limit 0\nmax_devices 200000\n");
   CHECK(outcome.problems.empty());
   CHECK(outcome.config.commit_interval == Millis{2});
   CHECK(outcome.config.memory_limit == 0);

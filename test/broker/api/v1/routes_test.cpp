@@ -61,7 +61,7 @@ TEST_CASE("An unknown path has no route", "[http]") {
       {"v2", "status"},
       {"v1", "status", ""},
       {"v1", "clients", ""},
-      {"v1", "streams", "s"},
+      {"v1", "streams", "s", "x"},
       {"v1", "devices", "d", "commands", "7", "8"},
   }));
   const RouteChoice choice = choose_route("GET", path);

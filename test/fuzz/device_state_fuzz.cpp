@@ -1,0 +1,31 @@
+// test/fuzz/device_state_fuzz.cpp
+//
+// Goal: whatever is merged into a device's state, the document stays valid JSON and can be stored.
+// Method: each line of the input is tried as an update and as a condition, and the whole as a row.
+
+#include <cstddef>
+#include <cstdint>
+
+#include "broker/device/state_condition.hpp"
+#include "storage/base/check.hpp"
+#include "storage/tables/schema.hpp"
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  using namespace naru::broker;
+  naru::BytesView input{reinterpret_cast<const char*>(data), size};
+  const naru::Bytes whole{input};
+  static_cast<void>(decode_state(&whole));
+  DeviceState state;
+  while (!input.empty()) {
+    const naru::BytesView line = input.substr(0, input.find('\n'));
+    input.remove_prefix(std::min(input.size(), line.size() + 1));
+    if (const auto update = parse_state_update(line)) {
+      state.merge(*update, 1 + line.size() % 7, StateSection::Order::wins_ties);
+    }
+    check_guard({naru::Bytes{line}, 1}, "car", state.reported, 1);
+    NARU_CHECK(is_json(state.json("car", client_token_of(line))));
+  }
+  const naru::Bytes row = naru::storage::encode_row(state);
+  NARU_CHECK(decode_state(&row).json("car") == state.json("car"));
+  return 0;
+}

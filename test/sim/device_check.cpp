@@ -1,0 +1,77 @@
+// test/sim/device_check.cpp
+#include "test/sim/device_check.hpp"
+
+#include <map>
+#include <set>
+
+#include "broker/device/device_state.hpp"
+#include "broker/session/leader/device_rows.hpp"
+#include "storage/tables/schema.hpp"
+
+namespace naru::test {
+namespace {
+
+constexpr BytesView state_filter = "load/+/1";
+
+struct DeviceFindings {
+  std::map<Bytes, bool> is_connected;  // By the last event.
+  std::set<Bytes> states;
+  std::vector<std::string> faults;
+
+  void read_event(BytesView value) {
+    storage::StreamRow row;
+    const auto message =
+        storage::decode_row(value, row) ? storage::Message::decode(*row.message) : nullptr;
+    if (!message) return faults.push_back("a presence event cannot be read");
+    const bool connects = message->view().payload.find(R"("event":"connected")") != BytesView::npos;
+    if (std::exchange(is_connected[row.key], connects) != connects) return;
+    faults.push_back("a presence event repeats the one before it: " +
+                     Bytes{message->view().payload});
+  }
+};
+
+}  // namespace
+
+void turn_devices_on(SimNodeOptions& options) {
+  constexpr WallMillis day = 86'400'000;
+  options.settings.fleet = {100, day, "presence", "commands", 0, nullptr};
+  broker::RuleText rule;
+  rule.name = "state";
+  rule.from = {Bytes{state_filter}};
+  rule.stream = broker::state_stream;
+  rule.key = "${topic[1]}";
+  rule.select = {"client_id as sender"};
+  options.rules.push_back(broker::make_rule(rule).value());
+}
+
+std::vector<std::string> check_devices(const std::vector<const storage::KvStore*>& stores,
+                                       const Timeline& run, bool has_all_events) {
+  constexpr std::size_t lane_bytes = 2;
+  const Bytes events = storage::stream_prefix(0, "presence").substr(lane_bytes) + 'r';
+  const Bytes states =
+      storage::consumer_key(0, broker::DeviceRows::stream, Bytes{'\0', 's'}).substr(lane_bytes);
+  DeviceFindings found;
+  for (const storage::KvStore* const store : stores) {
+    for (const auto rows = store->scan(storage::Family::stream, {}, {}); rows->valid();
+         rows->next()) {
+      const BytesView key = rows->key().substr(lane_bytes);
+      const Bytes value{rows->value()};
+      if (has_all_events && key.starts_with(events)) found.read_event(value);
+      if (key.starts_with(states) && broker::decode_state(&value).version != 0)
+        found.states.emplace(key.substr(states.size()));
+    }
+  }
+  if (has_all_events && found.is_connected.empty())
+    found.faults.emplace_back("there are no presence events");
+  for (const Publish& publish : run.publishes) {
+    const BytesView topic = run.history.text(publish.topic);
+    if (publish.qos == 0 || publish.acked == never || !filter_matches(state_filter, topic))
+      continue;
+    const BytesView below = topic.substr(topic.find('/') + 1);
+    if (found.states.contains(Bytes{below.substr(0, below.find('/'))})) continue;
+    found.faults.push_back("acknowledged and not in a state: " + run.history.line(publish.sent));
+  }
+  return found.faults;
+}
+
+}  // namespace naru::test
