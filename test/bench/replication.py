@@ -203,22 +203,19 @@ def measure_idle(small):
         "written", "2 %, none")
 
 
-PARTS = {"cpu": measure_cpu, "nats": measure_nats, "failover": measure_failover,
-         "refill": measure_refill, "idle": measure_idle}
-
-
-def main():
-    parser = argparse.ArgumentParser(description=__doc__)
+def run_parts(description, parts):
+    parser = argparse.ArgumentParser(description=description)
     parser.add_argument("--small", action="store_true")
-    parser.add_argument("--only", default=",".join(PARTS), metavar="PART,PART")
+    parser.add_argument("--only", default=",".join(parts), metavar="PART,PART")
     options = parser.parse_args()
     wanted = options.only.split(",")
-    if unknown := set(wanted) - set(PARTS):
+    if unknown := set(wanted) - set(parts):
         parser.error(f"there is no part {', '.join(sorted(unknown))}")
     print("| What | Measured | Target |\n|---|---|---|")
     for name in wanted:
-        PARTS[name](options.small)
+        parts[name](options.small)
 
 
 if __name__ == "__main__":
-    main()
+    run_parts(__doc__, {"cpu": measure_cpu, "nats": measure_nats, "failover": measure_failover,
+                        "refill": measure_refill, "idle": measure_idle})

@@ -1,0 +1,154 @@
+#!/usr/bin/python3
+"""fleet_api.py [--small] [--only PART,PART]: the speed of the fleet's API and the cost of presence.
+
+Prints a Markdown table. The nodes run on loopback and share the machine's processors and disk with
+the load. Nothing else should run. --small only shows that each part works.
+"""
+import contextlib
+import pathlib
+import statistics
+import subprocess
+import sys
+import time
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system" / "harness"))
+
+from command_devices import UNLOCK, take_commands
+from http_api import client_of, with_api
+from narud_server import DEFAULT_SECTIONS, Server, naru_binary, wait_until
+from raw_mqtt import V5, Client, Kind, connect_packet, keep
+from replicated_cluster import ReplicatedCluster, await_balance
+from replication import row, run_parts, sleep
+
+SETTINGS = with_api("max_api_request_rate 0")
+SECTIONS = (DEFAULT_SECTIONS +
+            "\nrule last-state\nfrom vehicles/+/telemetry\nto $state\nkey ${topic[1]}\n")
+
+
+@contextlib.contextmanager
+def three_api_nodes():
+    with contextlib.closing(ReplicatedCluster(3, SETTINGS, SECTIONS)) as cluster:
+        await_balance(cluster.start().nodes)
+        yield cluster.nodes
+
+
+def milliseconds_of(action, *arguments):
+    begun = time.monotonic()
+    action(*arguments)
+    return (time.monotonic() - begun) * 1000
+
+
+def measure_fleet(small):
+    count = 2_000 if small else 100_000
+    with three_api_nodes() as nodes:
+        sleep(nodes[0], {f"car{n}": f"vehicles/car{n}/commands/+" for n in range(count)})
+        api = client_of(nodes[1], "commander")
+        time.sleep(1 if small else 10)
+
+        def read_page(query):
+            assert len(api.get(f"/v1/devices?{query}").expect()["devices"]) == 100
+
+        for query in "sort=id", "sort=last_seen":
+            times = [milliseconds_of(read_page, query) for _ in range(21)]
+            row(f"A page of 100 of {count:,} devices, {query}",
+                f"{statistics.median(times):.0f} ms (at most {max(times):.0f} ms)", "50 ms")
+
+        def is_queued():
+            time.sleep(0.5)  # Each request counts all commands.
+            return api.get("/v1/campaigns/all").expect()["totals"]["queued"] == count
+
+        begun = time.monotonic()
+        api.post("/v1/campaigns", {"id": "all", "match": "car*", "command": UNLOCK}).expect(201)
+        wait_until(is_queued, 500, "a command for every device")
+        row(f"A campaign to {count:,} offline devices is queued",
+            f"{time.monotonic() - begun:.1f} s", "30 s")
+
+
+@contextlib.contextmanager
+def telemetry(node, rate):
+    fleet = subprocess.Popen([naru_binary(), "fleet", "-p", str(node.port), "--vehicles", "1000",
+                              "--rate", str(rate / 1000)], stdout=subprocess.DEVNULL)
+    try:
+        time.sleep(5)
+        yield
+        assert fleet.poll() is None, "the fleet has ended"
+    finally:
+        fleet.terminate()
+        fleet.wait()
+
+
+def command_latencies(nodes, count):
+    """Returns the milliseconds from each request to the device's PUBACK."""
+    api = client_of(nodes[0], "commander")
+    with contextlib.ExitStack() as stack:
+        connection = stack.enter_context(contextlib.closing(api.connection()))
+        cars = [stack.enter_context(contextlib.closing(Client(nodes[n % len(nodes)].port, V5)))
+                for n in range(30)]
+        for number, car in enumerate(cars):
+            car.connect(f"probe{number}", **keep(V5))
+            take_commands(car)
+
+        def command(car):
+            api.send(connection, "POST", f"/v1/devices/{car.client_id}/commands", UNLOCK)
+            car.take()
+
+        times = []
+        for number in range(count):
+            times.append(milliseconds_of(command, cars[number % len(cars)]))
+            api.receive(connection).expect(201)
+            time.sleep(0.005)
+        return times
+
+
+def measure_latency(small):
+    count, rate = (100, 100) if small else (900, 2_000)
+    with three_api_nodes() as nodes, telemetry(nodes[2], rate):
+        begun, before = time.monotonic(), sum(node.cpu_seconds() for node in nodes)
+        times = command_latencies(nodes, count)
+        load = (sum(node.cpu_seconds() for node in nodes) - before) / (time.monotonic() - begun)
+    row(f"Request to PUBACK, beside {rate:,} messages a second; the nodes use {load:.0%} of a core",
+        f"p99 {statistics.quantiles(times, n=100)[98]:.1f} ms, "
+        f"median {statistics.median(times):.1f} ms", "p99 20 ms")
+
+
+def reconnect_all(node, count, options):
+    """Connects and closes 500 clients at a time. Returns the node's CPU microseconds for each."""
+    before = node.cpu_seconds()
+    for first in range(0, count, 500):
+        clients = [Client(node.port, V5) for _ in range(500)]
+        for number, client in enumerate(clients, first):
+            client.send(connect_packet(f"car{number}", V5, **options))
+        for client in clients:
+            assert client.receive(60).kind == Kind.CONNACK
+        for client in clients:
+            client.close()
+    time.sleep(0.5)
+    return (node.cpu_seconds() - before) * 1e6 / count
+
+
+def measure_storm(small):
+    count = 2_000 if small else 20_000
+    for sessions, options in ("persistent", keep(V5)), ("clean", {}):
+        with contextlib.closing(Server("max_devices 0", "")) as off, \
+                contextlib.closing(Server("", "")) as on:
+            nodes = on.start(), off.start()
+            rounds = [[reconnect_all(node, count, options) for node in nodes] for _ in range(4)]
+        with_presence, without = map(statistics.median, zip(*rounds[1:], strict=True))
+        row(f"CPU per reconnect of {count:,} {sessions} sessions on one node, with presence",
+            f"{with_presence:.0f} us / {without:.0f} us = {with_presence / without:.2f}", "1.2")
+
+
+def measure_pi(small):
+    count = 4_000 if small else 20_000
+    with contextlib.closing(Server("profile pi", SECTIONS)) as node:
+        node.start()
+        reconnect_all(node, count, {})
+        with telemetry(node, 1_000):
+            time.sleep(1 if small else 30)
+        row(f"Peak memory of profile pi after {count:,} client ids, with the state of 1,000 cars",
+            f"{node.memory_kib('VmHWM') / 1024:.0f} MiB", "64 MiB")
+
+
+if __name__ == "__main__":
+    run_parts(__doc__, {"fleet": measure_fleet, "latency": measure_latency,
+                        "storm": measure_storm, "pi": measure_pi})
