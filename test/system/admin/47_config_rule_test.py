@@ -124,7 +124,7 @@ def test_dump_has_what_is_set_and_every_default(config):
     assert told["listeners"][0]["name"] == "1883 127.0.0.1"
     assert told["rules"] == [{"name": "reports", "from": ["report/+"], "where": None,
                               "select": [], "split": None, "pace": "0",
-                              "payload": "json", "lookup": None,
+                              "payload": "json", "lookup": None, "time": None,
                               "to": "reports", "key": "${device_no}"}]
 
 
@@ -144,7 +144,7 @@ def test_dump_says_where_each_value_comes_from(config):
     assert found["connection roof", "address"] == ("10.0.0.1", f"{file}:13")
 
     told = json.loads(naru("--json", "config", "dump", file))
-    assert told["from_profile"] == ["commit_interval", "memory_limit"]
+    assert told["from_profile"] == ["commit_interval", "memory_limit", "max_devices"]
     assert told["global"]["commit_interval"] == "100ms"
 
 
@@ -152,7 +152,7 @@ def test_check_says_what_a_profile_sets(config):
     file = config("profile pi\ncommit_interval 50ms\n" + RULES)
     kind, where, line, what = naru("config", "check", file).rstrip("\n").split("\t")
     assert (kind, where, line) == ("notice", str(file), "1")
-    assert what == "profile pi sets write_buffer 2M, memory_limit 40M"
+    assert what == "profile pi sets write_buffer 2M, memory_limit 40M, max_devices 2000"
     told = naru("config", "check", config("profile card\n" + RULES), code=2)
     assert told == f"error\t{file}\t1\tprofile cannot be 'card'; expected one of server, pi\n"
 

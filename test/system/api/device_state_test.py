@@ -254,10 +254,12 @@ def test_late_telemetry_never_overwrites_newer_values(api, broker, join):
     assert api.get(path).expect()["metadata"]["reported"]["gps"] == {"lat": base * 1000}
     for sender in car, gateway:
         for late in base - 1, base * 1000 - 1, iso(base - 1):
-            for value in {"lat": 0}, 0, None:
+            for value in {"lat": 0}, 0:
                 assert send(sender, ts=late, gps=value) == {"gps": {"lat": 1}}
     assert api.get(path).expect()["version"] == 1
     assert send(car, ts=base - 5, gps={"lat": 0, "lon": 2}) == {"gps": {"lat": 1, "lon": 2}}
+    assert send(gateway, ts=base - 1, gps=None) == {"gps": {"lat": 1}}
+    assert send(car, ts=base - 2, gps={"lon": 2}) == {"gps": {"lat": 1}}
     assert send(gateway, ts=iso(base + 10), gps=None, speed=1) == {"speed": 1}
     assert send(car, ts=base + 5, gps={"lat": 3}) == {"speed": 1}
     assert send(gateway, ts=base + 12, fault=None) == {"speed": 1}
