@@ -85,7 +85,8 @@ def command_latencies(nodes, count):
         cars = [stack.enter_context(contextlib.closing(Client(nodes[n % len(nodes)].port, V5)))
                 for n in range(30)]
         for number, car in enumerate(cars):
-            car.connect(f"probe{number}", **keep(V5))
+            car.client_id = f"probe{number}"
+            car.connect(car.client_id, **keep(V5))
             take_commands(car)
 
         def command(car):
