@@ -66,7 +66,7 @@ void read_abort_threshold(JsonFields& outer, CampaignPlan& plan) {
   plan.abort_percent = fields.number("failed_percent", 1, 100).value_or(0);
   plan.abort_min_results = fields.number("min_results", 1, campaign_devices_max).value_or(1);
   fields.require(plan.abort_percent != 0, "failed_percent is missing");
-  outer.require(!fields.error(), fields.error() ? "abort: " + fields.error()->text : "");
+  if (const auto& error = fields.error()) outer.require(false, "abort: " + error->text);
 }
 
 BytesView stage_name(const Campaign& campaign, WallMillis now) {

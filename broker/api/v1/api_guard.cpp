@@ -15,8 +15,9 @@ constexpr TokenBucket::Rate failed_logins_per_second = 10;
 // Returns an empty string unless the header has the scheme Bearer, in any case.
 BytesView bearer_credential(BytesView header) {
   constexpr BytesView scheme = "Bearer ";
-  const bool is_bearer = header.size() > scheme.size() &&
-                         ::strncasecmp(header.data(), scheme.data(), scheme.size()) == 0;
+  const bool is_bearer =
+      header.size() > scheme.size() &&
+      ::strcasecmp(Bytes{header.substr(0, scheme.size())}.c_str(), "Bearer ") == 0;
   return is_bearer ? trim(header.substr(scheme.size())) : BytesView{};
 }
 

@@ -22,10 +22,8 @@ HttpResponse lane_unreachable() {
                 "a node with some of the devices did not answer; see naru status, then try again");
 }
 
-std::optional<HttpResponse> refuse_missing(const std::optional<Campaign>& campaign) {
-  if (!campaign) return not_committed();
-  if (campaign->version != 0) return std::nullopt;
-  return refuse(404, "there is no campaign '" + campaign->id.substr(0, 80) + "'");
+HttpResponse no_such_campaign(const Bytes& id) {
+  return refuse(404, "there is no campaign '" + id.substr(0, 80) + "'");
 }
 
 // The stored totals lag behind by up to a few seconds.
@@ -176,7 +174,8 @@ Answer list_campaigns(Call call) {
 Answer get_campaign(Call call) {
   auto reading = read_campaign(call.control, call.request.path[2]);
   std::optional<Campaign> campaign = co_await std::move(reading);
-  if (auto refusal = refuse_missing(campaign)) co_return std::move(*refusal);
+  if (!campaign) co_return not_committed();
+  if (campaign->version == 0) co_return no_such_campaign(campaign->id);
   Answer answering = answer_with_totals(call.control, std::move(*campaign), 200);
   HttpResponse response = co_await std::move(answering);
   co_return response;
@@ -188,7 +187,8 @@ Answer cancel_campaign(Call call) {
   for (const Patience patience{call.request, campaign_wait_seconds}; !patience.over();) {
     auto reading = read_campaign(call.control, call.request.path[2]);
     std::optional<Campaign> campaign = co_await std::move(reading);
-    if (auto refusal = refuse_missing(campaign)) co_return std::move(*refusal);
+    if (!campaign) co_return not_committed();
+    if (campaign->version == 0) co_return no_such_campaign(campaign->id);
     const Json json = campaign_json(*campaign, call.control->wall());
     if (campaign->stage == Campaign::Stage::cancelled) co_return reply(json);
     if (campaign->stage != Campaign::Stage::running) {
@@ -217,7 +217,8 @@ Answer list_campaign_results(Call call) {
   }
   auto reading = read_campaign(call.control, call.request.path[2]);
   std::optional<Campaign> campaign = co_await std::move(reading);
-  if (auto refusal = refuse_missing(campaign)) co_return std::move(*refusal);
+  if (!campaign) co_return not_committed();
+  if (campaign->version == 0) co_return no_such_campaign(campaign->id);
   Answer answering = answer_with_results(call.control, std::move(*campaign), std::move(query));
   HttpResponse response = co_await std::move(answering);
   co_return response;

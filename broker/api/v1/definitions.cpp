@@ -22,7 +22,7 @@ constexpr std::size_t definition_name_bytes = 256, definition_bytes = std::size_
 constexpr std::uint64_t definition_wait_s = 30;
 
 struct DefinitionKind {
-  BytesView collection;  // In the path.
+  const char* collection;  // In the path.
   BytesView kind, noun;
 };
 constexpr auto definition_kinds = std::to_array<DefinitionKind>({
@@ -55,8 +55,9 @@ Result<Bytes> user_record(BytesView body) {
   fields.require(password.has_value() != hash.has_value() && password != "",
                  "give either a password that is not empty, or a password_hash");
   if (const auto& error = fields.error()) return *error;
-  return dump(Json{{"password_hash",
-                    hash ? *hash : format_password_hash(hash_password(*password, make_salt()))}});
+  const Bytes stored =
+      password ? format_password_hash(hash_password(*password, make_salt())) : hash.value_or("");
+  return dump(Json{{"password_hash", stored}});
 }
 
 Result<Bytes> definition_record(const HttpRequest& request) {
@@ -109,8 +110,7 @@ Answer change_definition(Call call, Bytes json) {
 // GET /v1/users, GET /v1/acl
 Answer list_definitions(Call call) {
   const DefinitionKind& kind = kind_in(call.request);
-  return answer_with_page(std::move(call), Bytes{kind.kind}, kind.collection.data(),
-                          definition_json);
+  return answer_with_page(std::move(call), Bytes{kind.kind}, kind.collection, definition_json);
 }
 
 Answer get_definition(Call call) {
@@ -139,7 +139,8 @@ Answer clear_deleted_stream(Call call, HttpResponse deleted) {
   call.request.target = write_path(call.request.path);
   Answer clearing = call_api(std::move(call));
   const HttpResponse cleared = co_await std::move(clearing);
-  const bool is_whole = cleared.status == 200 && !parse_json(cleared.body)->contains("missing");
+  const bool is_whole =
+      cleared.status == 200 && !parse_json(cleared.body).value_or(Json{}).contains("missing");
   if (is_whole || cleared.status == 404) co_return deleted;
   co_return refuse(
       503, "the stream is deleted, but not all its records; delete them with `naru stream clear`");

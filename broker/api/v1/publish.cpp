@@ -94,7 +94,7 @@ Answer post_publish(Call call) {
         };
     auto committing = call.control->commit(shard, std::move(publish));
     const bool is_stored = co_await std::move(committing);
-    if (attempt->refusal) co_return std::move(*attempt->refusal);
+    if (auto& refusal = attempt->refusal) co_return std::move(*refusal);
     if (!is_stored) {
       co_return refuse(503,
                        "the message could not be stored for every subscriber; see naru status, "

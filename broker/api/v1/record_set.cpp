@@ -109,6 +109,7 @@ Answer put_record(Call call) {
 Answer delete_record(Call call) { return change_record(std::move(call), std::nullopt); }
 
 // GET /v1/internal/records?since=VERSION
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the signature of every route.
 Answer list_record_changes(Call call) {
   const auto since = parse_number(text_parameter(call.request.query, "since"));
   return answer_with_changes(call.control, since.value_or(0));
