@@ -30,8 +30,9 @@ Result<void> read_update_member(BytesView name, const JsonSpan& value, StateUpda
     if (!leaves) return leaves.error();
     (name == "reported" ? update.reported : update.desired) = std::move(*leaves);
   } else if (name == "version") {
-    const char* const end = value.raw.data() + value.raw.size();
-    const auto read = std::from_chars(value.raw.data(), end, update.version.emplace());
+    const char* const begin = value.raw.data();
+    const char* const end = begin + value.raw.size();
+    const auto read = std::from_chars(begin, end, update.version.emplace());
     if (read.ec != std::errc{} || read.ptr != end) {
       return invalid_update("version must be a whole number, or 0 for a document that is new");
     }
