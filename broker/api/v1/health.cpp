@@ -110,7 +110,9 @@ Answer get_ready(Call call) {
   auto asking = ask_shards(call.control, call.request);
   const ShardHealths shards = co_await std::move(asking);
   std::vector<std::string> reasons = reasons_not_ready(*call.control, shards);
-  const bool needs_tokens = call.mirror != nullptr && !call.request.peer.network.empty();
+  // On the API's Unix socket the caller is known, and needs no token.
+  const bool needs_tokens =
+      call.mirror != nullptr && !call.request.peer.network.empty() && call.request.caller.empty();
   if (reasons.empty() && needs_tokens && !call.mirror->records()) {
     reasons.emplace_back("this node has not read the tokens from its cluster yet");
   }

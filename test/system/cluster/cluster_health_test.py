@@ -76,6 +76,16 @@ def test_a_member_with_a_wrong_key_is_not_ready(start_cluster):
     wait_until(lambda: not not_ready_because(wrong), 30, "its return")
 
 
+def test_readiness_on_the_socket_does_not_wait_for_the_tokens(start_cluster):
+    nodes = start_cluster()
+    [lane] = nodes[0].get("/v1/lanes?of=$records")["lanes"]
+    record_set_leader = next(node for node in nodes if number_of(node) == lane["node"])
+    restarted = next(node for node in nodes if node is not record_set_leader)
+    record_set_leader.terminate()
+    restarted.restart()
+    wait_until(lambda: not not_ready_because(restarted), 25, "readiness")
+
+
 def test_a_node_whose_publishes_wait_for_a_member_is_not_ready(start_cluster):
     nodes = start_cluster()
     for node in nodes:
