@@ -2,6 +2,7 @@
 
 # ---- cores: no IO
 naru_library(mqtt)
+naru_library(text)
 naru_library(transport APART websocket_upgrade.cpp)
 naru_library(routing)
 naru_library(bridge)

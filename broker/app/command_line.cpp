@@ -8,7 +8,9 @@
 #include <CLI/CLI.hpp>
 
 #include "broker/api/metrics/metrics.hpp"
+#include "broker/app/access/listener_check.hpp"
 #include "broker/app/node/config_check.hpp"
+#include "broker/app/node/migration_notices.hpp"
 #include "broker/app/written_files.hpp"
 #include "broker/config/api_config.hpp"
 #include "broker/config/builtin_streams.hpp"
@@ -110,7 +112,9 @@ bool is_loopback(std::string_view address) {
 
 void print_problems(const std::vector<Problem>& problems) {
   for (const Problem& each : problems) {
-    say(each.kind == Problem::Kind::error ? Severity::error : Severity::notice, to_string(each));
+    const Severity harmless =
+        each.kind == Problem::Kind::notice ? Severity::notice : Severity::warning;
+    say(each.kind == Problem::Kind::error ? Severity::error : harmless, to_string(each));
   }
 }
 
@@ -204,13 +208,14 @@ ConfigOutcome make_config(const Arguments& arguments) {
   return outcome;
 }
 
-// written_too: also what the start that is not to come would write.
+// written_too: also what the start that is not to come would write and open.
 bool print_file_problems(const Config& config, bool written_too) {
   const NamedFiles found = check_named_files(config);
   for (const std::string& fault : found.faults) say(Severity::error, fault);
   print_problems(found.notices);
   if (!written_too) return found.faults.empty();
-  const std::vector<Problem> written = problems_of_written_files(config);
+  std::vector<Problem> written = problems_of_written_files(config);
+  std::ranges::move(problems_of_listeners(config), std::back_inserter(written));
   print_problems(written);
   return found.faults.empty() && std::ranges::none_of(written, [](const Problem& each) {
            return each.kind == Problem::Kind::error;
@@ -242,6 +247,7 @@ CommandLine read_command_line(int argc, char** argv) {
   const bool files_are_good = print_file_problems(outcome.config, arguments.check);
   if (!outcome.ok() || !files_are_good) return {std::nullopt, {}, 2};
   if (arguments.check) {
+    print_problems(migration_notices(outcome.config, arguments.file));
     std::cout << "the configuration is valid\n";
     return {std::nullopt, {}, 0};
   }

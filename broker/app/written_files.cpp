@@ -4,6 +4,7 @@
 #include <pwd.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
@@ -104,6 +105,16 @@ class Faults {
     const SourceLine at = place == nullptr ? SourceLine{"(default)", 0} : *place;
     problems_.push_back({kind, at.file, at.line, std::move(text)});
   }
+  void add_socket(std::string_view key, const std::string& name, const fs::path& path) {
+    std::error_code unknown;
+    const std::string title = name + " " + path.string();
+    if (path.empty() || waits_for_its_service(path)) return;
+    if (!is_missing(path) && !fs::is_socket(path, unknown) && !unknown) {
+      return add(key, title, "the path exists and is not a socket; choose another path");
+    }
+    if (is_missing(parent_of(path))) return add(key, title, fault_of_file(path, Above::exists));
+    add(key, title, fault_of_directory(parent_of(path)));
+  }
   std::vector<Problem> take() { return std::move(problems_); }
 
  private:
@@ -137,7 +148,17 @@ std::vector<Problem> problems_of_written_files(const Config& config) {
   }
   const std::string& data = config.persistence_location;
   faults.add("persistence_location", "persistence_location " + data, fault_of_data(data));
-  return faults.take();
+  // The default socket is in the data directory.
+  if (config.places.by_key.contains("api_socket") && !config.api_socket.starts_with(data)) {
+    faults.add_socket("api_socket", "api_socket", config.api_socket);
+  }
+  std::vector<Problem> problems = faults.take();
+  for (const ListenerConfig& listener : config.listeners) {
+    Faults own{listener.places};
+    if (listener.is_unix) own.add_socket("listener", "listener 0", listener.address);
+    std::ranges::move(own.take(), std::back_inserter(problems));
+  }
+  return problems;
 }
 
 }  // namespace naru::broker

@@ -1,7 +1,8 @@
 // broker/app/written_files.hpp
 //
-// What a configuration has narud write, looked at before a start: its log, process id, ports and
-// data directory, where they are and whether this user may write there. Nothing is made or changed.
+// What a configuration has narud write, looked at before a start: its log, process id, ports,
+// sockets and data directory, where they are and whether this user may write there. Nothing is made
+// or changed.
 //
 // Edge: asks the file system. Called by `narud --check`, on its one thread.
 // Bounded by: a handful of paths.

@@ -27,8 +27,8 @@ constexpr AccessWord access_words[] = {
 };
 
 std::string_view take_word(std::string_view& text) {
-  text.remove_prefix(std::min(text.find_first_not_of(' '), text.size()));
-  const std::string_view word = text.substr(0, text.find(' '));
+  text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
+  const std::string_view word = text.substr(0, text.find_first_of(" \t"));
   text.remove_prefix(word.size());
   return word;
 }
@@ -108,7 +108,7 @@ std::string Acl::add_pattern(const Right& right, std::string_view topic) {
 
 // section: of the line, and of those below it.
 std::string Acl::add_line(std::string_view line, unsigned number, std::size_t& section) {
-  if (line.starts_with('#') || trim(line).empty()) return {};
+  if (trim(line).starts_with('#') || trim(line).empty()) return {};
   std::string_view rest = line;
   const std::string_view key = take_word(rest);
   if (key == "topic" || key == "pattern") {
@@ -120,9 +120,7 @@ std::string Acl::add_line(std::string_view line, unsigned number, std::size_t& s
                             : add_topic(right, topic, sections_[section]);
   }
   if (key != "user") {
-    return in_quotes(key) +
-           " is not a valid rule: expected user, topic or pattern followed by a space; a comment "
-           "starts in the first column";
+    return in_quotes(key) + " is not a valid rule: expected user, topic or pattern";
   }
   const std::string_view user = trim(rest);
   if (user.empty()) return "missing name after 'user'";
@@ -243,6 +241,20 @@ bool Acl::could_grant(const AclSubject& subject, Access access, BytesView topic)
     return filled.lacks != nullptr && !filled.lacks->is_name() &&
            mqtt::filter_matches(filled.filter, topic);
   });
+}
+
+unsigned Acl::first_line_writing(BytesView filter) const {
+  unsigned first = 0;
+  const auto consider = [&](const Right& right, BytesView granted) {
+    const bool writes = (right.grants & bit(Access::write)) != 0;
+    if (!writes || !mqtt::filters_overlap(granted, filter)) return;
+    if (first == 0 || right.line < first) first = right.line;
+  };
+  for (const std::vector<Rule>& rules : sections_) {
+    for (const Rule& rule : rules) consider(rule, rule.filter);
+  }
+  for (const Pattern& pattern : patterns_) consider(pattern, pattern.filter.shape());
+  return first;
 }
 
 std::string Acl::explain(const AclVerdict& verdict) const {

@@ -63,6 +63,8 @@ class Acl {
   // Of who has gone, and was asked for its values when it came: whether a rule may still grant it,
   // whatever they were. Rules that deny, and need them, do not count.
   bool could_grant(const AclSubject& subject, Access access, BytesView topic) const;
+  // Returns the first line that lets some client publish to a topic of the filter, or 0.
+  unsigned first_line_writing(BytesView filter) const;
   // For the log: what refused.
   std::string explain(const AclVerdict& verdict) const;
   // Those its patterns name, without client id and user name; each once.

@@ -84,7 +84,9 @@ struct ClientIdRule {
   // What is the client id, whatever the client says.
   enum class From : std::uint8_t { client, user, common_name };
   From from = From::client;
-  Bytes prefix;  // Every id begins with it.
+  Bytes prefix;             // Every id begins with it.
+  bool assigns_ids = true;  // To clients that send an empty one.
+  Bytes assigned_prefix = "naru-";
 };
 
 // What goes out long after its connection, by nobody in particular.

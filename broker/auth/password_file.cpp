@@ -34,25 +34,33 @@ std::uint64_t number_of(std::string_view user) {
 
 Result<PasswordFile> PasswordFile::parse(std::string_view text, const std::string& name) {
   PasswordFile file;
-  const std::string faults = faults_of_lines(text, name, [&](std::string_view line, unsigned) {
-    return line.starts_with('#') || trim(line).empty() ? std::string{} : file.add_line(line);
+  const std::string faults = faults_of_lines(text, name, [&](std::string_view line, unsigned at) {
+    if (trim(line).starts_with('#') || trim(line).empty()) return std::string{};
+    const bool replaces = file.find(trim(line.substr(0, line.find(':')))) != nullptr;
+    std::string fault = file.add_line(line, true);
+    if (!fault.empty()) fault += "; this line admits nobody";
+    if (fault.empty() && replaces) fault = "this line replaces an earlier one of the same user";
+    if (!fault.empty() && file.warnings_.size() < warnings_max) {
+      file.warnings_.push_back({at, std::move(fault)});
+    }
+    return std::string{};
   });
   if (!faults.empty()) return Error{Errc::invalid, faults};
   return file;
 }
 
-std::string PasswordFile::add_line(std::string_view line) {
+std::string PasswordFile::add_line(std::string_view line, bool replaces) {
   const auto colon = line.find(':');
   if (colon == std::string_view::npos) return "expected USER:HASH; there is no ':'";
   const std::string_view user = trim(line.substr(0, colon));
   if (!can_stand_in_line(user)) return "the user name is empty or contains invalid characters";
   auto hash = parse_password_hash(trim(line.substr(colon + 1)));
   if (!hash) return hash.error().text;
-  if (!users_.emplace(user, hashes_.size()).second) {
-    return "the user '" + std::string{user} + "' is already defined on an earlier line";
-  }
+  const auto [entry, is_new] = users_.emplace(user, hashes_.size());
+  if (!is_new && !replaces) return "the user '" + std::string{user} + "' is already defined";
   has_scram_ |= hash->kind == PasswordHash::Kind::scram;
-  hashes_.push_back(std::move(*hash));
+  if (is_new) hashes_.emplace_back();
+  hashes_[entry->second] = std::move(*hash);
   return {};
 }
 

@@ -1,7 +1,7 @@
 // broker/auth/password_file.hpp
 //
 // PasswordFile knows users by their hashed passwords, as mosquitto's password_file lists them: one
-// USER:HASH a line, comments begin with '#' in the first column.
+// USER:HASH a line, comments begin with '#'.
 //
 // Lives on any thread: nothing changes after it was read; a reload makes a new one. Owned by who
 // read it. Bounded by limits::password_file_bytes.
@@ -32,7 +32,13 @@ class PasswordFile {
  public:
   PasswordFile() = default;  // Knows nobody.
 
-  // On an error its text names all lines that are wrong, one below the other.
+  struct LineWarning {
+    unsigned number = 0;
+    std::string fault;
+  };
+  static constexpr std::size_t warnings_max = 100;  // Further ones are not reported.
+
+  // Skips malformed lines. The last line of a user counts. Fails only for the encoding.
   static Result<PasswordFile> parse(std::string_view text, const std::string& name);
   // Errc::io: the file cannot be read, and the text does not name it.
   static Result<PasswordFile> load(const std::string& path);
@@ -48,8 +54,9 @@ class PasswordFile {
   bool has_scram() const { return has_scram_; }
   std::optional<ScramKeys> scram_keys(std::string_view user) const;
   std::size_t size() const { return hashes_.size(); }
+  const std::vector<LineWarning>& warnings() const { return warnings_; }
   // Adds USER:HASH before the table is shared. Returns an error message, or an empty string.
-  std::string add_line(std::string_view line);
+  std::string add_line(std::string_view line, bool replaces = false);
 
  private:
   const PasswordHash* find(std::string_view user) const;
@@ -57,6 +64,7 @@ class PasswordFile {
 
   boost::unordered_flat_map<std::string, std::size_t> users_;  // -> hashes_
   std::vector<PasswordHash> hashes_;
+  std::vector<LineWarning> warnings_;
   bool has_scram_ = false;
 };
 

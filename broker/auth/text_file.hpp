@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "broker/text/saved_text.hpp"
 #include "storage/base/result.hpp"
 
 namespace naru::broker {
@@ -19,14 +20,17 @@ namespace naru::broker {
 Result<std::string> read_text(const std::string& path, std::size_t most);
 
 // Calls take(line, number) with each line, without what ends it; a text that comes back is a fault
-// of that line. Returns all of them as "name:number: fault", one below the other.
+// of that line. Returns all of them as "name:number: fault", one below the other. The text may be
+// in any form that decode_saved_text() reads; a line is valid only during its call.
 template <class Take>
-std::string faults_of_lines(std::string_view text, const std::string& name, Take&& take) {
+std::string faults_of_lines(std::string_view saved, const std::string& name, Take&& take) {
+  const Result<Bytes> decoded = decode_saved_text(saved);
+  if (!decoded) return name + ":1: " + decoded.error().text;
+  std::string_view text = *decoded;
   std::string faults;
   for (unsigned number = 1; !text.empty(); ++number) {
-    std::string_view line = text.substr(0, text.find('\n'));
+    const std::string_view line = text.substr(0, text.find('\n'));
     text.remove_prefix(std::min(line.size() + 1, text.size()));
-    while (line.ends_with('\r')) line.remove_suffix(1);
     const std::string fault = take(line, number);
     if (fault.empty()) continue;
     if (!faults.empty()) faults.append("\n");

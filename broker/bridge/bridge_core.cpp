@@ -12,13 +12,14 @@ namespace {
 constexpr Seconds answer_limit{30};  // For a transport, a CONNACK, a SUBACK of ours.
 constexpr Seconds probe_every{10};   // Of the preferred address.
 constexpr Seconds tell_drops_every{60};
+constexpr Millis idle_look_every{500};  // At the queue of a lazy bridge.
 
 }  // namespace
 
 BridgeCore::BridgeCore(BridgeSettings settings, Rng rng)
     : settings_(std::move(settings)),
       rng_(rng),
-      back_off_(settings_.restart_base, settings_.restart_most),
+      schedule_(settings_),
       relay_(settings_),
       choices_(settings_.addresses, GreetingChoice{settings_.greetings.size()}),
       told_(settings_.addresses) {
@@ -41,6 +42,13 @@ void BridgeCore::wish(Side side, Instant now) {
 void BridgeCore::dial(Instant now) {
   state_ = State::dialing;
   wish(Side::remote, now);
+}
+
+void BridgeCore::go_idle(Instant now) {
+  if (state_ == State::relaying) report(BridgeEvent::Kind::idle, {});
+  part(true);
+  state_ = State::idle;
+  due_ = now;
 }
 
 void BridgeCore::report(BridgeEvent::Kind kind, Bytes text) {
@@ -99,7 +107,7 @@ void BridgeCore::leave(BytesView why, Instant now) {
   const bool prefers_first = !settings_.round_robin && was_up;
   address_ = prefers_first ? 0 : (address_ + 1) % settings_.addresses;
   state_ = State::resting;
-  due_ = now + back_off_.next(rng_);
+  due_ = now + schedule_.on_lost(now, rng_);
 }
 
 void BridgeCore::on_lost(Side side, BytesView why, Instant now) {
@@ -130,9 +138,15 @@ void BridgeCore::on_time(Instant now) {
       case State::resting:
         if (!prepared_) {
           start(now);
+        } else if (settings_.lazy) {
+          go_idle(now);
         } else {
           dial(now);
         }
+        break;
+      case State::idle:
+        looking_ = true;
+        due_ = now + idle_look_every;
         break;
       case State::preparing: leave("this broker is not responding", now); break;
       case State::dialing:
@@ -145,6 +159,7 @@ void BridgeCore::on_time(Instant now) {
     }
   }
   if (state_ != State::relaying) return;
+  if (schedule_.idle_deadline() <= now) return go_idle(now);
   if (probe_due_ <= now) {
     probing_ = true;
     probe_due_ = now + probe_every;
@@ -167,7 +182,7 @@ void BridgeCore::on_time(Instant now) {
 Instant BridgeCore::next_deadline() const {
   Instant next = due_;
   if (state_ != State::relaying) return next;
-  next = std::min({next, probe_due_, look_due_});
+  next = std::min({next, probe_due_, look_due_, schedule_.idle_deadline()});
   if (keep_alive_s_ == 0) return next;
   const Duration keep_alive = Seconds{keep_alive_s_};
   return std::min({next, said_ + keep_alive * 3 / 4, heard_ + keep_alive * 3 / 2 + Millis{1}});
@@ -216,6 +231,7 @@ Bytes BridgeCore::on_packet(Side side, const mqtt::Frame& frame, Instant now) {
     if (type != PacketType::connack) return "the first packet was not CONNACK";
     return on_connack(side, frame, now);
   }
+  if (type >= PacketType::publish && type <= PacketType::pubcomp) schedule_.on_traffic(now);
   switch (type) {
     case PacketType::publish:
       // While our session is prepared nothing crosses; what came is sent again.

@@ -12,6 +12,7 @@
 //   preparing --our session and its filters are there--> dialing --transport--> greeting
 //   greeting --CONNACK--> joining --our CONNACK--> relaying
 //   dialing, greeting, joining, relaying --lost--> resting --time--> dialing
+//   lazy: relaying --no traffic--> idle, resting --time--> idle, idle --threshold--> dialing
 //   any --stop()--> over; with `once` lost leads there, too
 //
 // After every input the edge makes connections what wished() says, does what wants_look() and
@@ -21,9 +22,9 @@
 #include <deque>
 #include <vector>
 
+#include "broker/bridge/bridge_schedule.hpp"
 #include "broker/bridge/greeting_choice.hpp"
 #include "broker/bridge/relay.hpp"
-#include "storage/base/back_off.hpp"
 
 namespace naru::broker {
 
@@ -33,6 +34,7 @@ struct BridgeEvent {
     down,     // text: why. It will try again, or is over.
     refused,  // The broker does not let us subscribe; text: to what.
     dropped,  // text: which message, one of them, and why.
+    idle,     // A lazy bridge has disconnected.
   };
   Kind kind = Kind::down;
   Bytes text;
@@ -53,6 +55,7 @@ class BridgeCore {
     greeting,
     joining,
     relaying,
+    idle,
     over
   };
 
@@ -97,6 +100,7 @@ class BridgeCore {
 
   void wish(Side side, Instant now);
   void dial(Instant now);
+  void go_idle(Instant now);
   void leave(BytesView why, Instant now);
   void part(bool tell);
   void greet_remote();
@@ -108,10 +112,11 @@ class BridgeCore {
   void on_local_answer(Instant now);
   void announce();
   bool sends_retained(const TopicRule& rule) const;
-  std::uint8_t retain_handling(Side side, const TopicRule& rule) const;
   Bytes on_suback(Side side, const mqtt::Frame& frame, Instant now);
   Bytes on_disconnect(Side side, const mqtt::Frame& frame);
   void subscribe(Side side);
+  void send_subscribe(Side side, std::size_t number, const RemoteFilters::Entry& wanted,
+                      std::uint8_t retain_handling);
   void unsubscribe(Side side);
   void notify(Side side, bool up);
   void finish_preparing(Instant now);
@@ -124,7 +129,7 @@ class BridgeCore {
 
   const BridgeSettings settings_;
   Rng rng_;
-  BackOff back_off_;
+  BridgeSchedule schedule_;
   Relay relay_;
   State state_ = State::resting;
   bool prepared_ = false, probing_ = false, looking_ = false, up_ = false;

@@ -5,6 +5,7 @@
 #include "broker/bridge/bridge_core.hpp"
 #include "broker/mqtt/bridge_path.hpp"
 #include "broker/mqtt/encoder.hpp"
+#include "broker/mqtt/topics.hpp"
 
 namespace naru::broker {
 
@@ -70,8 +71,9 @@ void BridgeCore::greet_remote() {
   if (settings_.remote_password) connect.password = BytesView{*settings_.remote_password};
   Bytes properties;
   if (connect.version == Version::v5) {
-    connect.session_expiry_interval = settings_.clean_session ? 0 : never_expires;
-    connect.receive_maximum = window;
+    connect.session_expiry_interval =
+        settings_.session_expiry_s.value_or(settings_.clean_session ? 0 : never_expires);
+    connect.receive_maximum = settings_.receive_maximum;
     connect.maximum_packet_size = settings_.local_packet_size_max;
     mqtt::append_user_property(properties, mqtt::bridge_property, settings_.node);
     connect.user_properties = mqtt::UserProperties{properties};
@@ -87,6 +89,9 @@ void BridgeCore::greet_local() {
   // Nothing crosses before the remote broker is there.
   const bool prepares = state_ == State::preparing;
   connect.receive_maximum = prepares ? std::uint16_t{1} : remote_window_;
+  Bytes properties;
+  if (prepares) mqtt::append_user_property(properties, mqtt::only_subscribes_property, "1");
+  connect.user_properties = mqtt::UserProperties{properties};
   mqtt::encode(connect, output(Side::local));
 }
 
@@ -152,7 +157,7 @@ void BridgeCore::on_local_connack(bool session_present, Instant now) {
   state_ = State::relaying;
   due_ = Instant::never();
   heard_ = now;
-  back_off_.reset();
+  schedule_.on_connected(now);
   std::ranges::fill(told_, Bytes{});
   if (settings_.addresses > 1 && !settings_.round_robin && address_ != 0) {
     probe_due_ = now + Seconds{10};
@@ -174,7 +179,9 @@ void BridgeCore::announce() {
 // What is retained is asked for behind what has waited: else an older message of its topic could
 // follow it, and on a link that breaks again and again each connection would add all of it.
 void BridgeCore::on_queue(const QueuePlace& place, Instant now) {
-  if (!std::exchange(looking_, false) || state_ != State::relaying) return;
+  if (!std::exchange(looking_, false)) return;
+  if (state_ == State::idle && place.last - place.acked_through >= settings_.threshold) dial(now);
+  if (state_ != State::relaying) return;
   if (!waits_through_) waits_through_ = place.last;
   if (place.acked_through >= *waits_through_) return subscribe(Side::local);
   look_due_ = now + look_every;
@@ -211,35 +218,40 @@ bool BridgeCore::sends_retained(const TopicRule& rule) const {
   return is_new || !relay_.session_present(Side::remote);
 }
 
-std::uint8_t BridgeCore::retain_handling(Side side, const TopicRule& rule) const {
-  if (side == Side::local) {
-    return state_ != State::preparing && sends_retained(rule) ? at_once : never;
+// One packet for each filter: some brokers take only a few in one.
+void BridgeCore::send_subscribe(Side side, std::size_t number, const RemoteFilters::Entry& wanted,
+                                std::uint8_t retain_handling) {
+  const Version version = relay_.version(side);
+  mqtt::SubscribeEntry entry{wanted.filter, wanted.qos};
+  if (version == Version::v5) {
+    entry.no_local = !mqtt::is_shared(wanted.filter);  // MQTT-3.8.3-4
+    entry.retain_as_published = true;
+    entry.retain_handling = retain_handling;
   }
-  // It comes once; again where what is published meanwhile is not kept for us.
-  return !settings_.clean_session && rule.qos != mqtt::Qos::at_most_once ? if_new : at_once;
+  Bytes raw;
+  mqtt::append_entry(raw, entry);
+  const std::uint32_t id = relay_.remote_takes_ids() ? wanted.id : 0;
+  mqtt::encode(mqtt::Subscribe{subscribe_id(number), id, mqtt::SubscribeEntries{raw}}, version,
+               output(side));
 }
 
-// One packet for each filter: some brokers take only a few in one.
 void BridgeCore::subscribe(Side side) {
-  const Version version = relay_.version(side);
-  if (side == Side::remote) subscribing_.clear();
+  if (side == Side::remote) {
+    for (const RemoteFilters::Entry& each : relay_.remote_filters().entries()) {
+      // What is retained comes once; again where what is published meanwhile is not kept for us.
+      const bool is_kept = !settings_.clean_session && each.qos != mqtt::Qos::at_most_once;
+      send_subscribe(side, subscribing_.size(), each, is_kept ? if_new : at_once);
+      subscribing_.push_back(each.filter);
+    }
+    return;
+  }
   std::size_t number = 0;
   for (const TopicRule& rule : settings_.topics) {
     if (!rule.leads_from(side)) continue;
-    mqtt::SubscribeEntry entry;
-    const Bytes filter = rule.filter(side);
-    entry.filter = filter;
-    entry.qos = rule.qos;
-    entry.no_local = entry.retain_as_published = version == Version::v5;
-    if (version == Version::v5) entry.retain_handling = retain_handling(side, rule);
-    Bytes raw;
-    mqtt::append_entry(raw, entry);
-    mqtt::Subscribe packet;
-    packet.packet_id = subscribe_id(number++);
-    packet.entries = mqtt::SubscribeEntries{raw};
-    mqtt::encode(packet, version, output(side));
-    if (side == Side::local) ++unanswered_;
-    if (side == Side::remote) subscribing_.push_back(filter);
+    const bool wants_retained = state_ != State::preparing && sends_retained(rule);
+    send_subscribe(side, number++, {rule.filter(side), rule.qos, 0},
+                   wants_retained ? at_once : never);
+    ++unanswered_;
   }
 }
 
@@ -285,6 +297,11 @@ Bytes BridgeCore::on_suback(Side side, const mqtt::Frame& frame, Instant now) {
   for (const ReasonCode code : packet.codes) {
     if (!mqtt::is_failure(code)) continue;
     report(BridgeEvent::Kind::refused, filter + ": " + Bytes{mqtt::name(code)});
+    // A new connection subscribes again, and the broker resends what is not acknowledged.
+    if (relay_.remote_filters().drop_ids() && relay_.remote_takes_ids()) {
+      part(true);
+      dial(now);
+    }
   }
   return {};
 }

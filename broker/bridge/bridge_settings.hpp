@@ -20,7 +20,20 @@ struct Greeting {
   bool as_bridge = false;  // 3.x: with the bit by which brokers know each other's bridges.
 };
 
-struct BridgeSettings {
+// When it connects, and for how long the remote broker keeps its session.
+struct BridgeTiming {
+  Duration restart_base = Seconds{5};
+  Duration restart_most = Seconds{30};  // Equal to the base: always the same.
+  Duration stable_after{0};             // A shorter connection does not reset the back-off.
+  bool once = false;                    // It is not connected again.
+  // A lazy bridge disconnects after idle_timeout, and connects when `threshold` messages wait.
+  bool lazy = false;
+  Duration idle_timeout = Seconds{60};
+  std::uint64_t threshold = 10;
+  std::optional<std::uint32_t> session_expiry_s;  // Not set: follows clean_session.
+};
+
+struct BridgeSettings : BridgeTiming {
   Bytes name;
   std::vector<TopicRule> topics;
   std::size_t addresses = 1;
@@ -29,12 +42,10 @@ struct BridgeSettings {
 
   Bytes local_client_id, remote_client_id;
   std::optional<Bytes> remote_user, remote_password;
-  bool clean_session = false;        // Towards the remote broker.
-  bool local_clean_session = false;  // Towards us.
-  std::uint16_t keep_alive_s = 60;   // 0: none.
-  Duration restart_base = Seconds{5};
-  Duration restart_most = Seconds{30};  // Equal to the base: always the same.
-  bool once = false;                    // It is not connected again.
+  bool clean_session = false;            // Towards the remote broker.
+  bool local_clean_session = false;      // Towards us.
+  std::uint16_t keep_alive_s = 60;       // 0: none.
+  std::uint16_t receive_maximum = 1000;  // Publishes in flight from the remote broker.
 
   bool notifications = true;         // Of its state: "1" or "0", retained.
   bool notifications_local = false;  // Only to us.

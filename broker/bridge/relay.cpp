@@ -43,6 +43,9 @@ void Relay::begin(Side side, Version version, const mqtt::Connack& connack) {
   it.qos_max = connack.maximum_qos;
   it.retain_available = connack.retain_available;
   it.session_present = connack.session_present;
+  if (side == Side::remote) {
+    remote_takes_ids_ = version == Version::v5 && connack.subscription_identifier_available;
+  }
   it.packet_size_max = connack.maximum_packet_size;
   if (side == Side::remote && settings_.packet_size_max != 0) {
     const std::uint32_t own = settings_.packet_size_max;
@@ -109,6 +112,10 @@ Bytes Relay::on_publish(Side from, const mqtt::Frame& frame) {
   if (publish.qos != Qos::at_most_once && is_window_full(from)) return park(from, frame);
   if (mqtt::has_passed(publish.properties, leg(other(from)).node)) {
     ++counters_.repeated;
+    answer(from, publish);
+    return {};
+  }
+  if (from == Side::remote && filters_.is_extra_copy(publish)) {
     answer(from, publish);
     return {};
   }

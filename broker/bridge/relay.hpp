@@ -28,6 +28,7 @@
 #include <boost/unordered/unordered_flat_set.hpp>
 
 #include "broker/bridge/bridge_settings.hpp"
+#include "broker/bridge/remote_filters.hpp"
 #include "broker/mqtt/decoder.hpp"
 
 namespace naru::broker {
@@ -40,7 +41,7 @@ struct RelayCounters {
 
 class Relay {
  public:
-  explicit Relay(const BridgeSettings& settings) : settings_(settings) {}
+  explicit Relay(const BridgeSettings& settings) : settings_(settings), filters_(settings.topics) {}
 
   // A new connection on that side; what its broker says of itself.
   void begin(Side side, mqtt::Version version, const mqtt::Connack& connack);
@@ -59,6 +60,8 @@ class Relay {
   mqtt::Version version(Side side) const { return legs_[place(side)].version; }
   // Whether that broker knew the bridge's session when the connection began.
   bool session_present(Side side) const { return legs_[place(side)].session_present; }
+  bool remote_takes_ids() const { return remote_takes_ids_; }  // Subscription Identifiers.
+  RemoteFilters& remote_filters() { return filters_; }
   const RelayCounters& counters() const { return counters_; }
   // What was dropped since it was asked last, one of them, as a sentence; empty: nothing.
   Bytes take_drop() { return std::exchange(drop_, {}); }
@@ -106,6 +109,8 @@ class Relay {
   void on_pubrel(Side from, mqtt::PacketId id);
 
   const BridgeSettings& settings_;
+  RemoteFilters filters_;
+  bool remote_takes_ids_ = false;
   Leg legs_[2];
   RelayCounters counters_;
   Bytes drop_;

@@ -27,9 +27,11 @@ struct TopicRule {
   Direction direction = Direction::out;
   mqtt::Qos qos = mqtt::Qos::at_most_once;
   Bytes local_prefix, remote_prefix;
+  Bytes local_share{}, remote_share{};  // "$share/GROUP/" of the subscription on that side.
 
-  // PATTERN [out|in|both [QOS [LOCAL-PREFIX REMOTE-PREFIX]]], where "" is nothing.
-  static Result<TopicRule> parse(BytesView text);
+  // PATTERN [out|in|both [QOS [LOCAL-PREFIX REMOTE-PREFIX]]], where "" is nothing. The pattern may
+  // be in double quotes. `doubt` gets a notice if the line may not mean what it seems to.
+  static Result<TopicRule> parse(BytesView text, Bytes* doubt = nullptr);
 
   // Whether messages go from that side to the other.
   bool leads_from(Side side) const {
@@ -38,7 +40,10 @@ struct TopicRule {
   const Bytes& prefix(Side side) const {
     return side == Side::local ? local_prefix : remote_prefix;
   }
-  Bytes filter(Side side) const { return prefix(side) + pattern; }
+  // The filter of its subscription on that side.
+  Bytes filter(Side side) const {
+    return (side == Side::local ? local_share : remote_share) + prefix(side) + pattern;
+  }
 
   bool operator==(const TopicRule&) const = default;
 };

@@ -45,6 +45,10 @@ struct AccessConfig {
   std::string auth_http_url, acl_http_url;
   Millis auth_http_timeout{0}, auth_http_cache{0};
 
+  std::string psk_file;
+  bool allow_zero_length_clientid = true;
+  std::string auto_id_prefix;
+
   bool takes_tokens() const {
     return !jwt_secret_file.empty() || !jwt_key_file.empty() || !jwt_jwks_url.empty();
   }

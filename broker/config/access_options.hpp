@@ -42,6 +42,9 @@ std::vector<OptionRow<Target>> with_access_options(std::vector<OptionRow<Target>
     access_option<&A::acl_http_url, Target>({.key = "acl_http_url", .reloadable = true, .help = "URL that authorizes, by a JSON POST, each publish topic, will topic and subscription filter. acl_file must also allow the action."}),
     access_option<&A::auth_http_timeout, Target>({.key = "auth_http_timeout", .type = OptionType::duration, .default_text = "3s", .min = 1, .max = 9'000, .reloadable = true, .help = "Timeout for requests to auth_http_url and acl_http_url."}),
     access_option<&A::auth_http_cache, Target>({.key = "auth_http_cache", .type = OptionType::duration, .default_text = "30s", .max = 86'400'000, .reloadable = true, .help = "How long responses from auth_http_url and acl_http_url are cached. With 0ms every CONNECT is checked, and each permission once a second. A reload clears the cache."}),
+    access_option<&A::psk_file, Target>({.key = "psk_file", .reloadable = true, .help = "File of IDENTITY:HEX-KEY lines, for listeners with psk_hint. A reload disconnects clients whose key was removed or changed."}),
+    access_option<&A::allow_zero_length_clientid, Target>({.key = "allow_zero_length_clientid", .type = OptionType::boolean, .default_text = "true", .reloadable = true, .help = "Assign an id to a client that sends an empty one. If false, such a client is rejected."}),
+    access_option<&A::auto_id_prefix, Target>({.key = "auto_id_prefix", .default_text = "naru-", .reloadable = true, .help = "Start of assigned client ids, at most 50 bytes. mosquitto's default is auto-."}),
   };
   for (OptionRow<Target>& row : more) rows.push_back(std::move(row));
   return rows;

@@ -9,6 +9,7 @@ namespace naru::broker {
 namespace {
 
 bool is_local_only(const ListenerConfig& listener) {
+  if (!listener.bind_interface.empty()) return listener.bind_interface == "lo";
   in_addr v4{};
   if (::inet_pton(AF_INET, listener.address.c_str(), &v4) == 1) {
     return ntohl(v4.s_addr) >> 24 == IN_LOOPBACKNET;
@@ -34,7 +35,7 @@ std::vector<ConfigFault> faults_of_api_listener(const ListenerConfig& listener) 
 std::vector<Problem> notices_of_api_listeners(const Config& config, const std::string& file) {
   std::vector<Problem> notices;
   for (const ListenerConfig& listener : config.listeners) {
-    if (!listener.is_api() || !listener.certfile.empty() || is_local_only(listener)) continue;
+    if (!listener.is_api() || listener.has_tls() || is_local_only(listener)) continue;
     const SourceLine* const place = find_place(listener.places, "listener");
     notices.push_back({Problem::Kind::notice, place != nullptr ? place->file : file,
                        place != nullptr ? place->line : 0,

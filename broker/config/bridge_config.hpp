@@ -6,6 +6,7 @@
 // Sans-IO. A value, part of Config.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -21,7 +22,19 @@ namespace naru::broker {
 enum class BridgeStart : std::uint8_t { automatic, once, lazy };
 enum class BridgeProtocol : std::uint8_t { any, v3_1, v3_1_1, v5 };
 
-struct BridgeConfig {
+// The options that few bridges use.
+struct RareBridgeOptions {
+  std::uint32_t idle_timeout = 0, threshold = 0;  // Of start_type lazy.
+  std::optional<std::uint32_t> session_expiry;
+  std::uint16_t receive_maximum = 0;
+  std::string tcp_keepalive;  // IDLE INTERVAL COUNT.
+  int tcp_user_timeout = 0;
+  std::string psk_identity, psk;
+
+  bool operator==(const RareBridgeOptions&) const = default;
+};
+
+struct BridgeConfig : RareBridgeOptions {
   std::string name;
   std::vector<std::string> addresses;  // HOST[:PORT] each, several in a line.
   std::vector<std::string> topics;     // As TopicRule::parse() has them.
@@ -31,7 +44,7 @@ struct BridgeConfig {
   bool cleansession = false;
   std::optional<bool> local_cleansession;  // Not set: as cleansession.
   std::uint16_t keepalive_interval = 0;
-  std::string restart_timeout;  // SECONDS, or BASE CAP.
+  std::string restart_timeout;  // SECONDS, or BASE CAP [STABLE].
   BridgeStart start_type = BridgeStart::automatic;
   bool notifications = true;
   bool notifications_local_only = false;
@@ -51,6 +64,8 @@ struct BridgeConfig {
 
   KeyPlaces places;
 
+  bool trusts_certificates() const { return !cafile.empty() || !capath.empty() || use_os_certs; }
+  bool has_tls() const { return trusts_certificates() || !psk.empty(); }
   bool operator==(const BridgeConfig&) const = default;
 };
 
@@ -61,7 +76,7 @@ std::string local_id(const BridgeConfig& bridge);
 std::vector<std::string> bridge_clients(const std::vector<BridgeConfig>& bridges);
 
 struct RestartTimes {
-  Seconds base{5}, most{30};
+  Seconds base{5}, most{30}, stable{0};
 };
 
 const std::vector<OptionRow<BridgeConfig>>& bridge_options();
@@ -72,6 +87,7 @@ std::vector<ConfigFault> faults_between(const std::vector<BridgeConfig>& bridges
 std::string fault_of_bridge_text(std::string_view key, std::string_view text);
 // Nothing where the text is no restart_timeout.
 std::optional<RestartTimes> parse_restart(std::string_view text);
+std::optional<std::array<int, 3>> parse_tcp_keepalive(std::string_view text);
 // The hosts of one address line; nothing where one of them is none.
 std::optional<std::vector<HostPort>> parse_hosts(std::string_view text);
 

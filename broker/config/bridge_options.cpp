@@ -10,7 +10,9 @@
 #include <map>
 #include <utility>
 
+#include "broker/auth/psk_file.hpp"
 #include "broker/bridge/topic_rule.hpp"
+#include "broker/config/access_options.hpp"
 #include "broker/config/config.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "storage/base/limits.hpp"
@@ -28,8 +30,15 @@ OptionRow<BridgeConfig> alias(OptionSpec spec) {
   return row;
 }
 
+template <auto member>
+OptionRow<BridgeConfig> rare_of_bridge(OptionSpec spec) {
+  return access_option<member, BridgeConfig>(spec);
+}
+
+// A word that begins with '#' starts a remark, which ends the line.
 std::string_view take_trimmed_word(std::string_view& text) {
   text = trim(text);
+  if (text.starts_with('#')) text = {};
   const std::string_view word = text.substr(0, text.find_first_of(" \t"));
   text.remove_prefix(word.size());
   return word;
@@ -49,12 +58,23 @@ bool is_ip_address(std::string_view text) {
          (word.size() == text.size() && ::inet_pton(AF_INET, word.c_str(), &address) == 1);
 }
 
+// mosquitto takes no brackets, and what follows the last colon is always the port. A tail that is
+// too short for a port stays part of the address.
+std::optional<HostPort> parse_bridge_host(std::string_view word) {
+  const std::size_t colon = word.rfind(':');
+  if (colon != word.npos && word.size() - colon > 3 && is_ip_address(word.substr(0, colon))) {
+    const auto port = parse_port(word.substr(colon + 1));
+    if (port) return HostPort{std::string{word.substr(0, colon)}, *port};
+  }
+  return parse_host_port(word, 1883);
+}
+
 }  // namespace
 
 std::optional<std::vector<HostPort>> parse_hosts(std::string_view text) {
   std::vector<HostPort> hosts;
   for (auto word = take_trimmed_word(text); !word.empty(); word = take_trimmed_word(text)) {
-    auto host = parse_host_port(word, 1883);
+    auto host = parse_bridge_host(word);
     if (!host || host->port == 0) return std::nullopt;
     hosts.push_back(std::move(*host));
   }
@@ -62,30 +82,34 @@ std::optional<std::vector<HostPort>> parse_hosts(std::string_view text) {
 }
 
 std::optional<RestartTimes> parse_restart(std::string_view text) {
-  RestartTimes times;
-  std::uint32_t base = 0;
-  std::uint32_t most = 0;
-  if (!parse_number(take_trimmed_word(text), base) || base == 0) return std::nullopt;
-  const std::string_view second = take_trimmed_word(text);
-  if (second.empty()) {
-    most = base;
-  } else if (!parse_number(second, most) || most < base) {
-    return std::nullopt;
+  constexpr std::int64_t day = 24 * 3600;
+  std::int64_t base = 0, most = 0, stable = 0;
+  if (!parse_number(take_trimmed_word(text), base)) return std::nullopt;
+  most = base = std::clamp<std::int64_t>(base, 1, day);
+  for (std::int64_t* const number : {&most, &stable}) {
+    const std::string_view word = take_trimmed_word(text);
+    if (!word.empty() && !parse_number(word, *number)) return std::nullopt;
   }
-  constexpr std::uint32_t day = 24 * 3600;
-  if (most > day || !trim(text).empty()) return std::nullopt;
-  times.base = Seconds{base};
-  times.most = Seconds{most};
-  return times;
+  if (most < base || stable < 0) return std::nullopt;
+  return RestartTimes{Seconds{base}, Seconds{std::min(most, day)}, Seconds{std::min(stable, day)}};
+}
+
+std::optional<std::array<int, 3>> parse_tcp_keepalive(std::string_view text) {
+  std::array<int, 3> numbers{};
+  for (int& number : numbers) {
+    if (!parse_number(take_trimmed_word(text), number) || number < 1) return std::nullopt;
+  }
+  return numbers;
 }
 
 // clang-format off
 const std::vector<OptionRow<BridgeConfig>>& bridge_options() {
   using B = BridgeConfig;
+  using R = RareBridgeOptions;
   static const std::vector<OptionRow<BridgeConfig>> rows = {
     option<&B::addresses>({.key = "address", .repeats = true, .help = "HOST[:PORT] of the remote broker (default port 1883). Further addresses are tried when it is unreachable."}),
     alias<&B::addresses>({.key = "addresses", .repeats = true, .help = "Alias of address."}),
-    option<&B::topics>({.key = "topic", .repeats = true, .help = "Topics to forward: PATTERN [out, in or both [QOS [LOCAL-PREFIX REMOTE-PREFIX]]]. \"\" is an empty prefix; with \"\" as the pattern, the prefixes are whole topics."}),
+    option<&B::topics>({.key = "topic", .repeats = true, .help = "Topics to forward: PATTERN [out, in or both [QOS [LOCAL-PREFIX REMOTE-PREFIX]]]. \"\" is an empty prefix; with \"\" as the pattern, the prefixes are whole topics. A pattern with spaces goes in double quotes, and one that begins with $share/GROUP/ makes a shared subscription."}),
     option<&B::round_robin>({.key = "round_robin", .type = boolean, .default_text = "false", .help = "If true, each connection attempt uses the next address. If false, the bridge returns to the first address once it is reachable."}),
     option<&B::remote_clientid>({.key = "remote_clientid", .help = "Client id on the remote broker. Defaults to HOST.NAME."}),
     alias<&B::remote_clientid>({.key = "clientid", .help = "Older mosquitto name for remote_clientid."}),
@@ -98,8 +122,14 @@ const std::vector<OptionRow<BridgeConfig>>& bridge_options() {
     option<&B::cleansession>({.key = "cleansession", .type = boolean, .default_text = "false", .help = "If true, the remote broker keeps no session while the bridge is disconnected."}),
     option<&B::local_cleansession>({.key = "local_cleansession", .type = boolean, .help = "If true, no messages are queued locally while the remote broker is unreachable. Defaults to cleansession."}),
     option<&B::keepalive_interval>({.key = "keepalive_interval", .type = integer, .default_text = "60", .max = 65'535, .unit = "seconds", .help = "Keep alive of the connection to the remote broker; 0 disables it."}),
-    option<&B::restart_timeout>({.key = "restart_timeout", .default_text = "5 30", .help = "Seconds before reconnecting: one number, or the minimum and maximum of a randomized backoff."}),
-    option<&B::start_type>({.key = "start_type", .type = word, .default_text = "automatic", .words = "automatic once lazy", .help = "With once, the bridge does not reconnect after its connection ends. lazy is not supported."}),
+    option<&B::restart_timeout>({.key = "restart_timeout", .default_text = "5 30", .help = "Seconds before reconnecting: one number, or the minimum and maximum of a randomized backoff. A third number is how long a connection must last to reset the backoff."}),
+    option<&B::start_type>({.key = "start_type", .type = word, .default_text = "automatic", .words = "automatic once lazy", .help = "With once, the bridge does not reconnect after its connection ends. With lazy, it disconnects after idle_timeout and reconnects at threshold; in a cluster lazy is treated as automatic."}),
+    rare_of_bridge<&R::idle_timeout>({.key = "idle_timeout", .type = integer, .default_text = "60", .min = 1, .max = 2'000'000'000, .unit = "seconds", .help = "Time without messages after which a lazy bridge disconnects."}),
+    rare_of_bridge<&R::threshold>({.key = "threshold", .type = integer, .default_text = "10", .min = 1, .max = 2'000'000'000, .unit = "messages", .help = "Number of queued messages, of any QoS, at which a lazy bridge connects."}),
+    rare_of_bridge<&R::session_expiry>({.key = "bridge_session_expiry_interval", .type = integer, .max = 0xffff'ffff, .unit = "seconds", .help = "With bridge_protocol_version mqttv50, how long the remote broker keeps the session. Defaults to 0 with cleansession true, and otherwise to forever."}),
+    rare_of_bridge<&R::receive_maximum>({.key = "bridge_receive_maximum", .type = integer, .default_text = "1000", .min = 1, .max = 65'535, .help = "Maximum QoS 1 and 2 messages in flight from an MQTT 5 remote broker."}),
+    rare_of_bridge<&R::tcp_keepalive>({.key = "bridge_tcp_keepalive", .help = "Enable TCP keepalive: idle seconds, seconds between probes, and number of probes."}),
+    rare_of_bridge<&R::tcp_user_timeout>({.key = "bridge_tcp_user_timeout", .type = integer, .default_text = "0", .max = 2'147'483'647, .unit = "milliseconds", .help = "How long sent data may stay unacknowledged by TCP; 0 uses the system's default."}),
     option<&B::notifications>({.key = "notifications", .type = boolean, .default_text = "true", .help = "Publish the connection state, 1 or 0, as a retained message."}),
     option<&B::notifications_local_only>({.key = "notifications_local_only", .type = boolean, .default_text = "false", .help = "Publish the connection state only on this broker."}),
     option<&B::notification_topic>({.key = "notification_topic", .help = "Topic for the connection state. Defaults to $SYS/broker/connection/CLIENTID/state."}),
@@ -114,6 +144,8 @@ const std::vector<OptionRow<BridgeConfig>>& bridge_options() {
     option<&B::use_os_certs>({.key = "bridge_tls_use_os_certs", .type = boolean, .default_text = "false", .help = "Enable TLS and trust the system's CAs."}),
     option<&B::certfile>({.key = "bridge_certfile", .help = "PEM client certificate, for remote brokers that require one."}),
     option<&B::keyfile>({.key = "bridge_keyfile", .help = "PEM private key for bridge_certfile, without a passphrase."}),
+    rare_of_bridge<&R::psk_identity>({.key = "bridge_identity", .help = "Identity for bridge_psk."}),
+    rare_of_bridge<&R::psk>({.key = "bridge_psk", .secret = true, .help = "Pre-shared key in hexadecimal. Enables TLS without certificates."}),
     option<&B::insecure>({.key = "bridge_insecure", .type = boolean, .default_text = "false", .help = "If true, the host name in the remote broker's certificate is not verified."}),
     option<&B::alpn>({.key = "bridge_alpn", .help = "ALPN protocol to request, such as x-amzn-mqtt-ca for AWS IoT on port 443."}),
     option<&B::tls_version>({.key = "bridge_tls_version", .type = word, .words = "tlsv1.2 tlsv1.3 tlsv1.1 tlsv1", .help = "Minimum TLS version. Defaults to tlsv1.2; tlsv1.1 and tlsv1 are treated as tlsv1.2."}),
@@ -129,34 +161,20 @@ std::vector<ConfigFault> faults_of(const BridgeConfig& one) {
   const auto add = [&](std::string_view key, std::string_view text) {
     faults.push_back({std::string{key}, std::string{key} + " " + std::string{text}});
   };
-  const bool tls = !one.cafile.empty() || !one.capath.empty() || one.use_os_certs;
   if (one.addresses.empty()) add("connection", "needs an 'address HOST[:PORT]'");
   if (one.topics.empty())
     add("connection", "needs a 'topic PATTERN out|in|both': without one nothing is forwarded");
-  if (one.start_type == BridgeStart::lazy) {
-    add("start_type", "lazy is not supported: write automatic, or remove the line");
-  }
-  if (one.certfile.empty() != one.keyfile.empty()) {
+  if (one.trusts_certificates() && one.certfile.empty() != one.keyfile.empty()) {
     add(one.certfile.empty() ? "bridge_keyfile" : "bridge_certfile",
         "needs both bridge_certfile and bridge_keyfile");
   }
-  const std::pair<std::string_view, bool> only_with_tls[] = {
-      {"bridge_certfile", !one.certfile.empty()},
-      {"bridge_insecure", one.insecure},
-      {"bridge_alpn", !one.alpn.empty()},
-      {"bridge_tls_version", one.tls_version.has_value()},
-      {"bridge_ciphers", !one.ciphers.empty()},
-      {"bridge_ciphers_tls1.3", !one.ciphersuites.empty()},
-  };
-  for (const auto& [key, set] : only_with_tls) {
-    if (set && !tls) {
-      add(key,
-          "needs bridge_cafile, bridge_capath or 'bridge_tls_use_os_certs true' to verify the "
-          "remote broker");
-    }
-  }
-  if (!one.remote_password.empty() && one.remote_username.empty()) {
-    add("remote_password", "needs a remote_username");
+  if (one.psk.empty() != one.psk_identity.empty()) {
+    add(one.psk.empty() ? "bridge_identity" : "bridge_psk",
+        "needs both bridge_identity and bridge_psk");
+  } else if (!one.psk.empty() && !parse_psk(one.psk)) {
+    add("bridge_psk", "must be 1 to 1024 hexadecimal digits, without 0x");
+  } else if (!one.psk.empty() && (one.trusts_certificates() || !one.certfile.empty())) {
+    add("bridge_psk", "conflicts with the bridge's certificate options: use one or the other");
   }
   return faults;
 }
@@ -237,6 +255,9 @@ std::string fault_of_bridge_text(std::string_view key, std::string_view text) {
   }
   if (key == "restart_timeout" && !parse_restart(text)) {
     return "expected seconds, or a minimum and a maximum such as '5 30'";
+  }
+  if (key == "bridge_tcp_keepalive" && !parse_tcp_keepalive(text)) {
+    return "expected idle seconds, interval and count, such as '60 10 3'";
   }
   if (key == "notification_topic" && !mqtt::valid_topic(text)) return "not a valid MQTT topic";
   if (key == "bridge_bind_address" && !is_ip_address(text)) {

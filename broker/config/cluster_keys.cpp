@@ -1,10 +1,10 @@
 #include "broker/config/cluster_keys.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 
 #include "broker/auth/text_file.hpp"
+#include "broker/text/hex.hpp"
 #include "cluster/wire/seal.hpp"
 #include "storage/base/options.hpp"
 
@@ -17,16 +17,7 @@ constexpr const char* remedy =
     "generate one with 'openssl rand -hex 32' and give every node the same key";
 
 std::optional<Bytes> from_hex(std::string_view digits) {
-  if (digits.size() != 2 * cluster::seal_key_bytes) return std::nullopt;
-  Bytes key;
-  for (std::size_t i = 0; i < digits.size(); i += 2) {
-    unsigned char byte = 0;
-    const char* const end = digits.data() + i + 2;
-    const auto [stop, failure] = std::from_chars(digits.data() + i, end, byte, 16);
-    if (failure != std::errc{} || stop != end) return std::nullopt;
-    key.push_back(static_cast<char>(byte));
-  }
-  return key;
+  return digits.size() == 2 * cluster::seal_key_bytes ? decode_hex(digits) : std::nullopt;
 }
 
 std::string no_key() {

@@ -29,28 +29,18 @@ struct ForeignKeys {
 };
 constexpr bool protective = true, harmless = false;
 constexpr std::string_view listener = "listener", bridge = "connection", rule = "rule";
-constexpr std::string_view no_psk = "TLS-PSK is not supported: use client certificates, and set certfile and keyfile on the listener";
 constexpr std::string_view no_engine = "the key must be a PEM file without a passphrase: remove the line";
-constexpr std::string_view no_plugin = "plugins are not supported: remove the line, and use password_file and acl_file instead";
 constexpr std::string_view no_effect = "it has no effect in Naru and can be removed";
-constexpr std::string_view no_bridge_psk = "TLS-PSK is not supported for bridges: use certificates, with bridge_cafile, bridge_certfile and bridge_keyfile";
-constexpr std::string_view no_lazy = "it is for start_type lazy, which is not supported: remove the line";
-constexpr std::string_view no_interface = "use the interface's address instead: 'listener PORT ADDRESS'";
 constexpr std::string_view journal_keeps = "sessions and messages are always persisted immediately, so it has no effect and can be removed";
 
 constexpr ForeignKeys foreign_keys[] = {
-  {"plugin plugin_load plugin_use global_plugin auth_plugin", {protective, {}, {}, no_plugin}},
-  {"plugin_opt_* auth_opt_* auth_plugin_deny_special_chars", {protective, {}, {}, no_plugin}},
-  {"psk_file psk_hint", {protective, {}, {}, no_psk}},
   {"persistence retained_persistence", {harmless, {}, "true", journal_keeps}},
-  {"allow_zero_length_clientid", {protective, {}, "true", "clients without an id are always assigned one: remove the line"}},
-  {"queue_qos0_messages upgrade_outgoing_qos", {protective, {}, "false", "this is not supported: remove the line"}},
   {"check_retain_source", {harmless, {}, "false", "a retained message stays after its publisher loses permission: clear it with 'naru retained clear FILTER'"}},
-  {"retain_expiry_interval", {protective, {}, {}, "retained messages expire only by their own message expiry: remove the line"}},
-  {"global_max_clients", {protective, {}, "-1", "limit connections with global_max_connections instead"}},
-  {"max_inflight_bytes", {protective, {}, "0", "limit the number with max_inflight_messages instead"}},
-  {"enable_control_api", {protective, {}, "false", "the API is at api_socket: remove the line"}},
-  {"allow_duplicate_messages auto_id_prefix set_tcp_nodelay", {harmless, {}, {}, no_effect}},
+  {"retain_expiry_interval", {harmless, {}, {}, "expired retained messages are never delivered, so it has no effect and can be removed"}},
+  {"enable_control_api", {harmless, {}, "false", "the $CONTROL topics are not served: use the naru command or the HTTP API"}},
+  {"allow_duplicate_messages", {harmless, {}, "false", "a client with overlapping subscriptions gets one copy of a message"}},
+  {"set_tcp_nodelay", {harmless, {}, "true", "TCP_NODELAY is always set"}},
+  {"auth_plugin_deny_special_chars", {harmless, {}, "true", "no ACL pattern grants anything to a name with '+', '#' or '/'"}},
   {"log_facility log_timestamp log_timestamp_format retry_interval", {harmless, {}, {}, no_effect}},
   {"store_clean_interval websockets_log_level", {harmless, {}, {}, no_effect}},
   {"autosave_interval autosave_on_changes persistence_file", {harmless, {}, {}, journal_keeps}},
@@ -58,21 +48,16 @@ constexpr ForeignKeys foreign_keys[] = {
 
   {"tls_engine tls_engine_kpass_sha1", {protective, listener, {}, no_engine}},
   {"tls_keyform", {protective, listener, "pem", no_engine}},
-  {"dhparamfile", {harmless, listener, {}, no_effect}},
-  {"disable_client_cert_date_checks proxy_protocol_v2_require_tls", {protective, listener, "false", "this is not supported: remove the line"}},
-  {"http_dir", {protective, listener, {}, "narud does not serve files: use a web server, and remove the line"}},
-  {"websockets_headers_size packet_buffer_size", {harmless, listener, {}, no_effect}},
-  {"bind_interface", {protective, listener, {}, no_interface}},
-  {"mount_point", {protective, listener, {}, "topics cannot be prefixed yet: remove this listener"}},
-  {"accept_protocol_versions", {protective, listener, "3,4,5", "all MQTT versions are accepted: remove the line only if that is acceptable"}},
-  {"listener_auto_id_prefix mptcp", {harmless, listener, {}, no_effect}},
+  {"dhparamfile", {harmless, listener, {}, "DHE ciphers use the standard groups of OpenSSL"}},
+  {"proxy_protocol_v2_require_tls", {protective, listener, "false", "this is not supported: remove the line"}},
+  {"websockets_headers_size packet_buffer_size", {harmless, listener, {}, "a WebSocket request can have 16 KiB of headers"}},
+  {"mptcp", {harmless, listener, {}, "clients that ask for Multipath TCP fall back to TCP"}},
 
-  {"bridge_psk bridge_identity", {protective, bridge, {}, no_bridge_psk}},
   {"bridge_require_ocsp", {protective, bridge, "false", "OCSP stapling is not checked: remove the line only if that is acceptable"}},
-  {"idle_timeout threshold", {harmless, bridge, {}, no_lazy}},
   {"local_password", {harmless, bridge, {}, "a bridge needs no password here: remove the line"}},
-  {"bridge_bind_interface bridge_tcp_keepalive bridge_tcp_user_timeout bridge_max_topic_alias", {harmless, bridge, {}, no_effect}},
-  {"bridge_receive_maximum bridge_session_expiry_interval bridge_reload_type", {harmless, bridge, {}, no_effect}},
+  {"bridge_bind_interface", {harmless, bridge, {}, "choose the local address with bridge_bind_address"}},
+  {"bridge_max_topic_alias", {harmless, bridge, {}, no_effect}},
+  {"bridge_reload_type", {harmless, bridge, {}, "a changed bridge takes effect when narud restarts"}},
 
   {"header", {protective, rule, {}, "stream records have no headers: add the value with select"}},
 };
@@ -126,6 +111,7 @@ void append_table(std::string& page, std::string_view title, const Rows& rows,
 
 void append_foreign_table(std::string& page) {
   page.append("\n## Unsupported mosquitto options\n\n");
+  page.append("For `plugin` lines, see [Plugins](from-mosquitto.md#plugins).\n\n");
   page.append(
       "| Keys | Effect | Reason and remedy |\n"
       "|---|---|---|\n");
@@ -143,7 +129,7 @@ void append_foreign_table(std::string& page) {
 
 // clang-format off
 const std::vector<OptionRow<Config>>& global_options() {
-  static const std::vector<OptionRow<Config>> rows = with_fleet_options(with_limit_options(with_access_options<Config>({
+  static const std::vector<OptionRow<Config>> rows = with_delivery_options(with_fleet_options(with_limit_options(with_access_options<Config>({
     option<&Config::profile>({.key = "profile", .type = word, .default_text = "server", .words = "server pi", .help = "Set of defaults for a kind of machine; see Profiles below. pi reduces SD card writes and memory use on a Raspberry Pi."}),
     option<&Config::per_listener_settings>({.key = "per_listener_settings", .type = boolean, .default_text = "false", .reloadable = true, .help = "Make allow_anonymous, password_file and acl_file apply per listener, each set below its 'listener' line. Must come before those options."}),
     option<&Config::allow_anonymous>({.key = "allow_anonymous", .type = boolean, .default_text = "false", .reloadable = true, .help = "Allow clients without a user name. If no listener is configured, the default is true and only local clients can connect."}),
@@ -167,8 +153,8 @@ const std::vector<OptionRow<Config>>& global_options() {
     option<&Config::max_keepalive>({.key = "max_keepalive", .type = integer, .default_text = "0", .max = 65'535, .unit = "seconds", .reloadable = true, .help = "Maximum keep alive for MQTT 5 clients; 0 for no limit. MQTT 3.x clients keep the value they requested."}),
     option<&Config::max_topic_alias>({.key = "max_topic_alias", .type = integer, .default_text = "10", .max = 65'535, .help = "Maximum topic aliases that an MQTT 5 client can use; 0 disables them."}),
     option<&Config::max_topic_alias_broker>({.key = "max_topic_alias_broker", .type = integer, .default_text = "10", .max = 65'535, .help = "Maximum topic aliases that the broker uses towards a client that accepts them; 0 disables them."}),
-    option<&Config::max_packet_size>({.key = "max_packet_size", .type = bytes, .default_text = "2M", .max = limits::packet_bytes, .help = "Maximum size of a packet from a client, at least 20 bytes; 0 for the MQTT maximum."}),
-    option<&Config::message_size_limit>({.key = "message_size_limit", .type = bytes, .default_text = "0", .max = limits::packet_bytes, .reloadable = true, .help = "Maximum payload size of a publish or will; 0 for no limit except max_packet_size."}),
+    option<&Config::max_packet_size>({.key = "max_packet_size", .type = bytes, .default_text = "2M", .max = limits::packet_bytes, .help = "Maximum size of a packet from a client, at least 20 bytes; 0 for the MQTT maximum. If it is not set, a higher message_size_limit raises it."}),
+    option<&Config::message_size_limit>({.key = "message_size_limit", .type = bytes, .default_text = "0", .max = limits::packet_bytes, .reloadable = true, .help = "Maximum payload size of a publish or will; 0 for no limit except max_packet_size. If max_packet_size is not set, this option raises it as far as needed, and a written 0 to the maximum."}),
     option<&Config::persistent_client_expiration>({.key = "persistent_client_expiration", .type = lifetime, .default_text = "0", .max = 100 * year_millis, .reloadable = true, .help = "Remove a persistent session after its client has been offline this long; 0 for never. Applies to existing sessions too, but not to bridges."}),
     option<&Config::retain_available>({.key = "retain_available", .type = boolean, .default_text = "true", .help = "Whether clients may publish retained messages."}),
     option<&Config::command_prefix>({.key = "command_prefix", .default_text = "vehicles", .help = "Topic prefix for commands: those for device D are published to PREFIX/D/commands/ID."}),
@@ -182,7 +168,7 @@ const std::vector<OptionRow<Config>>& global_options() {
     option<&Config::log_dest>({.key = "log_dest", .default_text = "stderr", .reloadable = true, .repeats = true, .help = "Log destination: stderr, file PATH or none. stdout, syslog and topic are treated as stderr."}),
     option<&Config::connection_messages>({.key = "connection_messages", .type = boolean, .default_text = "false", .reloadable = true, .help = "Log a notice for each client that connects or disconnects. mosquitto's default is true."}),
     option<&Config::log_type>({.key = "log_type", .type = word, .default_text = "information", .words = "none error warning notice information debug subscribe unsubscribe websockets internal all", .reloadable = true, .repeats = true, .help = "Minimum severity to log. If given more than once, the most verbose value applies."}),
-  })));
+  }))));
   return rows;
 }
 
@@ -209,6 +195,7 @@ std::string fault_of_text(std::string_view key, std::string_view text) {
   }
   if (key == "command_prefix") return fault_of_prefix(text);
   if (key == "log_dest") return fault_of_log_dest(text);
+  if (std::string fault = fault_of_listener_text(key, text); !fault.empty()) return fault;
   if (key.starts_with("cluster_")) return fault_of_cluster_text(key, text);
   return fault_of_bridge_text(key, text);
 }
@@ -229,6 +216,7 @@ std::vector<ConfigFault> complete(Config& config) {
     if (!row.spec.repeats || !row.get(config).empty()) continue;
     row.set(config, *parse_option(row.spec, row.spec.default_text));
   }
+  fit_packet_size(config);
   if (config.max_packet_size == 0) config.max_packet_size = limits::packet_bytes;
   if (config.max_packet_size < limits::packet_bytes_least) {
     add("max_packet_size", "max_packet_size must be 0 or at least 20 bytes");
@@ -248,6 +236,11 @@ std::vector<ConfigFault> complete(Config& config) {
   if (config.api_socket.size() > limits::unix_path_bytes) {
     add("api_socket", "the API socket " + config.api_socket +
                           " has a path of more than 107 bytes: set api_socket to a shorter one");
+  }
+  for (const ListenerConfig& one : config.listeners) {
+    if (one.psk_hint.empty() || !access_of(config, one).psk_file.empty()) continue;
+    faults.push_back(
+        {"psk_hint", "psk_hint needs a psk_file", *find_place(one.places, "psk_hint")});
   }
   for (ConfigFault& fault : faults_of_access(config)) faults.push_back(std::move(fault));
   for (ConfigFault& fault : faults_between(config.bridges)) faults.push_back(std::move(fault));
@@ -311,10 +304,13 @@ std::string reference_page() {
   std::string page =
       "# Configuration\n\n"
       "Start the broker with `narud -c FILE`. The file uses mosquitto.conf syntax: one `key value` "
-      "per line, and `#` at the start of a line for a comment.\n\n"
+      "per line, and `#` at the start of a line for a comment. It can be UTF-8 or UTF-16, with any "
+      "line endings.\n\n"
       "`listener`, `stream`, `rule`, `sink`, `source`, `connection` and `cluster` each start a "
       "section, which ends at the next one. A key that does not belong to the current section is "
-      "global. `include_dir DIRECTORY` reads the directory's `*.conf` files in case-insensitive "
+      "global. As in mosquitto, the key of a listener or a bridge that stands in the other kind of "
+      "section applies to the last one above it. `include_dir DIRECTORY` reads the directory's "
+      "`*.conf` files in case-insensitive "
       "order of their names.\n\n"
       "- `naru config check FILE` reports every error.\n"
       "- `naru config dump FILE` prints the effective values, including defaults.\n"
@@ -376,9 +372,10 @@ std::string_view home_of_key(std::string_view key) {
 
 std::vector<std::string_view> known_keys() {
   // Opened by the reader of files itself, not by a row.
-  std::vector<std::string_view> keys = {"listener",     "connection", "rule",    "stream",
-                                        "sink",         "source",     "cluster", "port",
-                                        "bind_address", "include_dir"};
+  std::vector<std::string_view> keys = {"listener",     "connection",   "rule",    "stream",
+                                        "sink",         "source",       "cluster", "port",
+                                        "bind_address", "include_dir",  "plugin",  "plugin_load",
+                                        "plugin_use",   "global_plugin"};
   for (const auto& row : global_options()) keys.push_back(row.spec.key);
   for (const auto& row : listener_options()) keys.push_back(row.spec.key);
   for (const auto& row : rule_options()) keys.push_back(row.spec.key);

@@ -14,6 +14,7 @@
 
 #include "broker/config/bridge_config.hpp"
 #include "broker/config/cluster_config.hpp"
+#include "broker/config/delivery_config.hpp"
 #include "broker/config/fleet_config.hpp"
 #include "broker/config/limit_config.hpp"
 #include "broker/config/listener_config.hpp"
@@ -47,7 +48,7 @@ enum class LogType : std::uint8_t {
   all
 };
 
-struct Config : AccessConfig, LimitConfig, FleetConfig {
+struct Config : AccessConfig, LimitConfig, FleetConfig, DeliveryConfig {
   Profile profile = Profile::server;  // Its values are filled in already.
   std::vector<ListenerConfig> listeners;
   bool per_listener_settings = false;  // own_options() are each listener's own.
@@ -106,6 +107,10 @@ const AccessConfig& access_of(const Config& config, const ListenerConfig& listen
 const KeyPlaces& places_of(const Config& config, const ListenerConfig& listener);  // Of those.
 // Whether anybody with a name can come in there.
 bool proves_users(const Config& config, const ListenerConfig& listener);
+// A bridge in a cluster is never lazy: its queue may be on another node.
+inline bool is_lazy(const Config& config, const BridgeConfig& bridge) {
+  return bridge.start_type == BridgeStart::lazy && config.cluster.name.empty();
+}
 // Where and how much to log, from log_dest and log_type.
 LogOptions log_options(const Config& config);
 // The effective configuration as a file that reads back as the same Config.

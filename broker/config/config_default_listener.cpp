@@ -18,6 +18,7 @@ ConfigReader::Keys ConfigReader::keys_of_default_listener(const ListenerConfig& 
   };
   Keys keys;
   for (const auto& [key, place] : default_seen_) {
+    if (key == "auto_id_prefix") continue;  // It opens no listener, and protects nothing.
     if (changes(key, listener_options()) || changes(key, own_options()))
       keys.push_back({key, place});
   }
@@ -56,12 +57,16 @@ void ConfigReader::finish_listeners() {
   auto& listeners = config().listeners;
   for (const auto& [key, place] : seen_) {
     if (!config().per_listener_settings || find_option(own_options(), key) == nullptr) continue;
+    if (key == "auto_id_prefix") continue;
+    if (key == "allow_zero_length_clientid" && config().allow_zero_length_clientid) continue;
     error(place, "with per_listener_settings " + in_quotes(key) +
                      " belongs below a line 'listener PORT', and per_listener_settings before all "
                      "listeners");
   }
   const bool placed = default_seen_.contains("port") || default_seen_.contains("bind_address");
-  if (placed || opens_listener()) listeners.insert(listeners.begin(), default_listener_);
+  const bool opens = placed || opens_listener();
+  plugins_.apply(config(), default_listener_, outcome_.problems);
+  if (opens) listeners.insert(listeners.begin(), default_listener_);
   if (!listeners.empty()) {
     std::ranges::move(notices_of_listeners(config(), file_.file),
                       std::back_inserter(outcome_.problems));

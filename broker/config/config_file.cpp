@@ -6,20 +6,28 @@
 #include <iterator>
 #include <utility>
 
+#include "broker/bridge/topic_rule.hpp"
 #include "broker/config/config_notices.hpp"
 #include "broker/config/config_reader.hpp"
+#include "broker/config/idle_options.hpp"
+#include "broker/config/mosquitto_values.hpp"
 #include "broker/config/path_notice.hpp"
+#include "broker/text/saved_text.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {
 
 void ConfigReader::read(const SourceFile& file) {
-  OpenSection outer = std::exchange(section_, {});
+  auto outer = std::tuple{std::exchange(section_, {}), std::exchange(last_listener_, {}),
+                          std::exchange(last_bridge_, {})};
   ++depth_;
   files_.push_back(file.name);
-  for (const Line& line : lines_of(file)) on_line(line);
+  const Result<Bytes> text = decode_saved_text(file.text);
+  if (!text) error({file.name, 1}, text.error().text);
+  const SourceFile decoded{file.name, text ? *text : Bytes{}};
+  for (const Line& line : lines_of(decoded)) on_line(line);
   --depth_;
-  section_ = std::move(outer);
+  std::tie(section_, last_listener_, last_bridge_) = std::move(outer);
   if (depth_ == 0) file_ = {file.name, 0};
 }
 
@@ -28,7 +36,8 @@ void ConfigReader::on_line(const Line& line) {
   if (!fault.empty()) return error(line.place, fault);
   if (open_section(line)) return;
   if (line.key == "include_dir") return on_include(line);
-  if (set_in_section(line)) return;
+  if (PluginLines::is_plugin_key(line.key)) return on_plugin(line);
+  if (set_in_section(line, section_) || set_in_other_section(line)) return;
   if (set(line, config(), global_options(), seen_)) {
     auto& places = config().places.by_key;
     places[std::string{line.key}] = line.place;
@@ -44,7 +53,16 @@ void ConfigReader::on_line(const Line& line) {
   return foreign ? on_foreign(line, *foreign) : on_unknown(line);
 }
 
+void ConfigReader::on_plugin(const Line& line) {
+  const OpenSection& above = section_.kind == Section::listener ? section_ : last_listener_;
+  const auto listener = above.kind == Section::listener ? std::optional{above.index} : std::nullopt;
+  std::string fault = plugins_.read(line, listener, config().per_listener_settings);
+  if (!fault.empty()) error(line.place, std::move(fault));
+}
+
 bool ConfigReader::open_section(const Line& line) {
+  if (section_.kind == Section::listener) last_listener_ = section_;
+  if (section_.kind == Section::bridge) last_bridge_ = section_;
   if (line.key == "listener") {
     open_listener(line);
   } else if (line.key == "rule") {
@@ -69,7 +87,11 @@ bool ConfigReader::open_section(const Line& line) {
 
 void ConfigReader::open_listener(const Line& line) {
   std::string_view rest = line.value;
-  const std::string_view port_word = take_word(rest);
+  std::string_view port_word = take_word(rest);
+  if (const std::size_t remark = port_word.find('#'); remark != port_word.npos) {
+    port_word = port_word.substr(0, remark);
+    rest = {};
+  }
   const std::string_view address = take_word(rest);
   const auto port = port_word == "auto" ? std::optional<std::uint16_t>{0} : parse_port(port_word);
   section_ = {Section::listener, config().listeners.size(), {}};
@@ -95,7 +117,8 @@ void ConfigReader::open_listener(const Line& line) {
 template <class Named, class Rows>
 void ConfigReader::open_named(const Line& line, Section section, std::vector<Named>& list,
                               const Rows& rows) {
-  const std::string_view name = trim(line.value);
+  const std::size_t remark = section == Section::bridge ? line.value.find(" #") : line.value.npos;
+  const std::string_view name = trim(line.value.substr(0, remark));
   section_ = {section, list.size(), {}};
   Named& one = list.emplace_back();
   set_defaults(one, rows);
@@ -174,7 +197,7 @@ bool ConfigReader::set(const Line& line, Target& target, const Rows& rows,
   const auto* const row = find_option(rows, line.key);
   if (row == nullptr) return false;
   constexpr bool tells_columns = requires { fault_in_text(target, line.key, line.value); };
-  const auto value = parse_option(row->spec, line.value);
+  const auto value = parse_option(row->spec, normalize_value(row->spec, line.value));
   if (!value) {
     const std::string& text = value.error().text;  // "KEY cannot be ...".
     error(line.place, tells_columns
@@ -185,8 +208,9 @@ bool ConfigReader::set(const Line& line, Target& target, const Rows& rows,
   const std::string key{line.key};
   const auto [before, first] = seen.emplace(key, line.place);
   if (!first && !row->spec.repeats && row->spec.type == OptionType::text) {
-    error(line.place, key + " is already set in " + in_words(before->second));
-    return true;
+    const std::string text = key + " is already set in " + in_words(before->second);
+    if (!may_be_replaced(key)) return error(line.place, text), true;
+    notice(line.place, text + "; this line replaces it");
   }
   if (const auto* const text = std::get_if<std::string>(&*value)) {
     if constexpr (tells_columns) {
@@ -198,6 +222,12 @@ bool ConfigReader::set(const Line& line, Target& target, const Rows& rows,
     }
     if (std::string doubt = notice_of_path(line.key, *text); !doubt.empty()) {
       notice(line.place, std::move(doubt));
+    }
+    if constexpr (std::is_same_v<Target, BridgeConfig>) {
+      Bytes doubt;
+      if (key == "topic" && TopicRule::parse(*text, &doubt) && !doubt.empty()) {
+        notice(line.place, std::move(doubt));
+      }
     }
     if (line.key == "log_dest" && !goes_as_said(*text)) {
       notice(line.place,
@@ -214,36 +244,55 @@ bool ConfigReader::set_in_listener(const Line& line, ListenerConfig& one,
   const bool own = config().per_listener_settings && set(line, one, own_options(), seen);
   if (!own && !set(line, one, listener_options(), seen)) return false;
   one.places.by_key[std::string{line.key}] = line.place;
+  // Another listener can then have the same port. `narud --check` compares the real addresses.
+  if (line.key == "bind_interface" || line.key == "socket_domain") {
+    sections_.erase("listener " + name_of(one));
+  }
   return true;
 }
 
 template <class Named, class Rows>
-bool ConfigReader::set_in_named(const Line& line, Named& one, const Rows& rows) {
-  if (!set(line, one, rows, section_.seen)) return false;
+bool ConfigReader::set_in_named(const Line& line, Named& one, const Rows& rows,
+                                OpenSection& section) {
+  if (!set(line, one, rows, section.seen)) return false;
   one.places.by_key[std::string{line.key}] = line.place;
   return true;
 }
 
-bool ConfigReader::set_in_section(const Line& line) {
-  switch (section_.kind) {
+bool ConfigReader::set_in_section(const Line& line, OpenSection& section) {
+  const std::size_t index = section.index;
+  switch (section.kind) {
     case Section::none: return set_in_listener(line, default_listener_, default_seen_);
-    case Section::listener:
-      return set_in_listener(line, config().listeners[section_.index], section_.seen);
-    case Section::rule: return set_in_named(line, config().rules[section_.index], rule_options());
+    case Section::listener: return set_in_listener(line, config().listeners[index], section.seen);
+    case Section::rule: return set_in_named(line, config().rules[index], rule_options(), section);
     case Section::stream:
-      return set_in_named(line, config().streams[section_.index], stream_options());
+      return set_in_named(line, config().streams[index], stream_options(), section);
     case Section::bridge:
-      return set_in_named(line, config().bridges[section_.index], bridge_options());
-    case Section::cluster: return set_in_named(line, clusters_[section_.index], cluster_options());
+      return set_in_named(line, config().bridges[index], bridge_options(), section);
+    case Section::cluster: return set_in_named(line, clusters_[index], cluster_options(), section);
     case Section::sink: {
-      SinkConfig& one = config().sinks[section_.index];
-      return set_in_named(line, one, sink_options(one.kind));
+      SinkConfig& one = config().sinks[index];
+      return set_in_named(line, one, sink_options(one.kind), section);
     }
     case Section::source:
-      return set_in_named(line, config().sources[section_.index], source_options());
+      return set_in_named(line, config().sources[index], source_options(), section);
     case Section::unknown_kind: return false;
   }
   return false;
+}
+
+// mosquitto has no sections: a listener and a bridge each stay current until the next of their
+// kind.
+bool ConfigReader::set_in_other_section(const Line& line) {
+  const bool is_in_bridge = section_.kind == Section::bridge;
+  if (!is_in_bridge && (section_.kind != Section::listener || last_bridge_.kind == Section::none)) {
+    return false;
+  }
+  if (!set_in_section(line, is_in_bridge ? last_listener_ : last_bridge_)) return false;
+  notice(line.place, in_quotes(line.key) + " applies to the " +
+                         (is_in_bridge ? "listener" : "connection") +
+                         " further above, as in mosquitto");
+  return true;
 }
 
 void ConfigReader::on_foreign(const Line& line, const ForeignKey& foreign) {
@@ -254,7 +303,15 @@ void ConfigReader::on_foreign(const Line& line, const ForeignKey& foreign) {
 
 void ConfigReader::on_unknown(const Line& line) {
   if (const std::string_view home = home_of_key(line.key); !home.empty()) {
-    return error(line.place, in_quotes(line.key) + " belongs below a line " + in_quotes(home));
+    // Release 2e6de90 accepted these in any place.
+    const auto harmless = {"bridge_receive_maximum", "bridge_session_expiry_interval",
+                           "bridge_tcp_keepalive",   "bridge_tcp_user_timeout",
+                           "idle_timeout",           "threshold"};
+    const std::string place = " belongs below a line " + in_quotes(home);
+    if (std::ranges::find(harmless, line.key) == harmless.end()) {
+      return error(line.place, in_quotes(line.key) + place);
+    }
+    return notice(line.place, in_quotes(line.key) + " is ignored: it" + place);
   }
   std::string text = "unknown key " + in_quotes(line.key);
   const std::string_view near = find_nearest(line.key, known_keys());
@@ -290,6 +347,7 @@ ConfigOutcome ConfigReader::finish() && {
   for (const ConfigFault& fault : complete(config())) {
     error(fault.place.line != 0 ? fault.place : place_of(fault.at), fault.text);
   }
+  std::ranges::move(notices_of_idle_options(config()), std::back_inserter(outcome_.problems));
   const std::string by_profile = describe_profile(config());
   if (!by_profile.empty()) notice(place_of("profile"), by_profile);
   std::ranges::stable_sort(outcome_.problems, {},

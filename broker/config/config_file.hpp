@@ -19,7 +19,7 @@
 namespace naru::broker {
 
 struct Problem {
-  enum class Kind : std::uint8_t { error, notice };
+  enum class Kind : std::uint8_t { error, notice, warning };  // Only an error stops the start.
   Kind kind = Kind::error;
   std::string file;
   unsigned line = 0;  // 0: the file as a whole.
@@ -28,6 +28,7 @@ struct Problem {
   bool operator==(const Problem&) const = default;
 };
 
+const char* name_of(Problem::Kind kind);
 // "/etc/naru.conf:12: error: ..."
 std::string to_string(const Problem& problem);
 

@@ -13,11 +13,10 @@ std::vector<ConfigLine> lines_of(const SourceFile& file) {
   for (unsigned number = 1; !rest.empty(); ++number) {
     std::string_view text = rest.substr(0, rest.find('\n'));
     rest.remove_prefix(std::min(text.size() + 1, rest.size()));
-    while (text.ends_with('\r')) text.remove_suffix(1);
-    if (text.starts_with('#') || trim(text).empty()) continue;
+    if (trim(text).starts_with('#') || trim(text).empty()) continue;
     const char* const begin = text.data();
     const std::string_view key = take_word(text);
-    const std::size_t blanks = std::min(text.find_first_not_of(' '), text.size());
+    const std::size_t blanks = std::min(text.find_first_not_of(" \t"), text.size());
     const auto column =
         static_cast<unsigned>(text.data() - begin) + static_cast<unsigned>(blanks) + 1;
     lines.push_back({{file.name, number, column}, key, text});
@@ -29,8 +28,7 @@ std::string fault_of_line(const ConfigLine& line) {
   const auto is_upper = [](char c) { return c >= 'A' && c <= 'Z'; };
   const auto is_control = [](char c) { return c >= 0 && c < ' ' && c != '\t'; };
   const std::string_view key = line.key;
-  if (key.starts_with('#')) return "a comment must start in the first column";
-  if (key.find('\t') != key.npos) return "there is a tab before or after the key: use a space";
+  if (key.find("\u00a0") != key.npos) return "there is a no-break space: use a plain space";
   if (std::any_of(key.begin(), key.end(), is_upper)) {
     return "unknown key " + in_quotes(key) + ": keys are in lower case";
   }
@@ -46,8 +44,8 @@ std::string at_column(std::string_view key, const SourceLine& place, const TextF
 }
 
 std::string_view take_word(std::string_view& text) {
-  text.remove_prefix(std::min(text.find_first_not_of(' '), text.size()));
-  const std::string_view word = text.substr(0, text.find(' '));
+  text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
+  const std::string_view word = text.substr(0, text.find_first_of(" \t"));
   text.remove_prefix(word.size());
   return word;
 }

@@ -20,9 +20,9 @@ struct ConfigLine {
   std::string_view value;  // Behind the key, with its blanks.
 };
 
-// All but comments and empty ones.
+// All but comments and empty ones. REQUIRES: the text has LF line endings.
 std::vector<ConfigLine> lines_of(const SourceFile& file);
-// A tab, a key in upper case and the like; empty: nothing.
+// A control character, a key in upper case and the like; empty: nothing.
 std::string fault_of_line(const ConfigLine& line);
 // "KEY, column N: TEXT", of a fault in the key's value.
 std::string at_column(std::string_view key, const SourceLine& place, const TextFault& fault);

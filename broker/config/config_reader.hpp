@@ -14,6 +14,7 @@
 
 #include "broker/config/config_file.hpp"
 #include "broker/config/config_line.hpp"
+#include "broker/config/plugin_lines.hpp"
 
 namespace naru::broker {
 
@@ -58,10 +59,12 @@ class ConfigReader {
   void open_named(const Line& line, Section section, std::vector<Named>& list, const Rows& rows);
   bool on_old_listener_key(const Line& line);
   void on_include(const Line& line);
-  bool set_in_section(const Line& line);
+  bool set_in_section(const Line& line, OpenSection& section);
+  bool set_in_other_section(const Line& line);
+  void on_plugin(const Line& line);
   bool set_in_listener(const Line& line, ListenerConfig& one, std::map<std::string, Place>& seen);
   template <class Named, class Rows>
-  bool set_in_named(const Line& line, Named& one, const Rows& rows);
+  bool set_in_named(const Line& line, Named& one, const Rows& rows, OpenSection& section);
   void on_foreign(const Line& line, const ForeignKey& foreign);
   void on_unknown(const Line& line);
   template <class Target, class Rows>
@@ -90,6 +93,8 @@ class ConfigReader {
   Place file_;
   std::vector<std::string> files_;  // In the order in which they were read.
   OpenSection section_;
+  OpenSection last_listener_, last_bridge_;  // Of this file, before `section_`.
+  PluginLines plugins_;
   unsigned depth_ = 0;
   std::vector<ClusterConfig> clusters_;  // All but the first are errors.
   ListenerConfig default_listener_ = default_listener();

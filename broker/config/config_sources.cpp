@@ -22,10 +22,15 @@ bool is_before(const std::string& one, const std::string& other) {
 
 }  // namespace
 
+const char* name_of(Problem::Kind kind) {
+  if (kind == Problem::Kind::error) return "error";
+  return kind == Problem::Kind::warning ? "warning" : "notice";
+}
+
 std::string to_string(const Problem& problem) {
   std::string text = problem.file;
   if (problem.line != 0) text += ":" + std::to_string(problem.line);
-  return text + (problem.kind == Problem::Kind::error ? ": error: " : ": notice: ") + problem.text;
+  return text + ": " + name_of(problem.kind) + ": " + problem.text;
 }
 
 Result<SourceFile> read_source(const std::string& path) {

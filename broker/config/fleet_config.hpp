@@ -18,6 +18,7 @@ struct FleetConfig {
   std::uint64_t max_devices = 0;
   Millis device_retention{0};
   std::string command_signing_key;  // A path; empty if commands are not signed.
+  bool commands = true;
 
   bool operator==(const FleetConfig&) const = default;
 };

@@ -20,6 +20,7 @@ enum class OnClientRate : std::uint8_t { wait, disconnect };
 
 struct LimitConfig {
   std::int64_t max_connections = -1;          // Of all listeners together; -1: no limit.
+  std::int64_t max_clients = -1;              // The lower of the two counts.
   std::uint32_t connections_per_address = 0;  // 0: no limit, as with the next two.
   std::uint32_t connection_rate = 0;
   std::uint32_t connection_rate_per_address = 0;

@@ -24,7 +24,8 @@ ClientLimits client_limits(const LimitConfig& config) {
 std::vector<OptionRow<Config>> with_limit_options(std::vector<OptionRow<Config>> rows) {
   using L = LimitConfig;
   std::vector<OptionRow<Config>> more = {
-    access_option<&L::max_connections, Config>({.key = "global_max_connections", .type = integer, .default_text = "-1", .min = -1, .max = 10'000'000, .help = "Maximum connections across all listeners; -1 for no limit."}),
+    access_option<&L::max_connections, Config>({.key = "global_max_connections", .type = integer, .default_text = "-1", .min = -1, .max = 10'000'000, .help = "Maximum connections across all listeners; -1 or 0 for no limit."}),
+    access_option<&L::max_clients, Config>({.key = "global_max_clients", .type = integer, .default_text = "-1", .min = -1, .max = 10'000'000, .help = "The same as global_max_connections. Unlike in mosquitto, offline sessions do not count."}),
     access_option<&L::connections_per_address, Config>({.key = "max_connections_per_address", .type = integer, .default_text = "0", .max = 10'000'000, .reloadable = true, .help = "Maximum connections from one address (IPv6: one /64); 0 for no limit."}),
     access_option<&L::connection_rate, Config>({.key = "max_connection_rate", .type = integer, .default_text = "0", .max = 1'000'000, .unit = "connections a second", .reloadable = true, .help = "Maximum new connections per second; 0 for no limit."}),
     access_option<&L::connection_rate_per_address, Config>({.key = "max_connection_rate_per_address", .type = integer, .default_text = "0", .max = 1'000'000, .unit = "connections a second", .reloadable = true, .help = "Maximum new connections per second from one address (IPv6: one /64); 0 for no limit."}),

@@ -24,20 +24,31 @@ enum class ClientIdFrom : std::uint8_t { none, username, cn };
 enum class ListenerProtocol : std::uint8_t { mqtt, websockets, http_api };
 enum class TlsVersion : std::uint8_t { v1_2, v1_3, v1_1, v1_0 };  // The last two mean 1.2.
 
-struct ListenerConfig : AccessConfig {  // Its own under per_listener_settings.
+// The options that few listeners use.
+struct RareListenerOptions {
+  std::string bind_interface;  // Takes precedence over the address.
+  std::string mount_point, http_dir, psk_hint;
+  std::string accepted_versions;  // As refused_versions() reads them.
+  std::string own_id_prefix;      // Overrides auto_id_prefix.
+  bool ignores_certificate_dates = false;
+
+  bool operator==(const RareListenerOptions&) const = default;
+};
+
+// Its AccessConfig counts under per_listener_settings.
+struct ListenerConfig : AccessConfig, RareListenerOptions {
   std::uint16_t port = 1883;            // 0: the kernel chooses (`listener auto`).
   std::string address;                  // Empty: every address of the machine.
   bool is_unix = false;                 // `listener 0 PATH`: address is the path.
   bool optional = false;                // An address the machine lacks is no error.
   std::optional<bool> allow_anonymous;  // Set: overrides Config::allow_anonymous.
-  std::int64_t max_connections = -1;    // -1: as many as the system allows.
+  std::int64_t max_connections = -1;    // -1 or 0: as many as the system allows.
   std::uint8_t max_qos = 2;             // Of what a client publishes, and is granted.
   std::optional<SocketDomain> socket_domain;
   std::string socket_mode;  // Of a Unix socket, in octal digits; empty: 660.
   ClientIdFrom clientid_from = ClientIdFrom::none;
-  // The same.
-  std::string password_file, acl_file;
-  std::string certfile, keyfile;  // Both or neither; both: TLS.
+  std::string password_file, acl_file;  // Override the global ones.
+  std::string certfile, keyfile;        // Both or neither; both: TLS.
   std::string cafile, capath, crlfile;
   std::optional<TlsVersion> tls_version;  // The least; not set: 1.2.
   std::string ciphers, ciphersuites;
@@ -50,6 +61,7 @@ struct ListenerConfig : AccessConfig {  // Its own under per_listener_settings.
 
   KeyPlaces places;
 
+  bool has_tls() const { return !certfile.empty() || !psk_hint.empty(); }
   bool is_api() const { return protocol == ListenerProtocol::http_api; }
   bool operator==(const ListenerConfig&) const = default;
 };
@@ -62,6 +74,11 @@ ListenerConfig default_listener();
 void copy_tls(ListenerConfig& to, const ListenerConfig& from);
 // What stands behind the word `listener`.
 std::string name_of(const ListenerConfig& listener);
+// Returns a bit for each protocol level that the list, such as "4, 5", leaves out. Returns nothing
+// if it names none.
+std::optional<std::uint8_t> refused_versions(std::string_view accepted);
+// Returns an error message, or an empty string.
+std::string fault_of_listener_text(std::string_view key, std::string_view text);
 std::optional<unsigned> parse_mode(std::string_view text);
 
 }  // namespace naru::broker

@@ -5,12 +5,18 @@
 #include "broker/config/access_options.hpp"
 #include "broker/config/api_config.hpp"
 #include "broker/config/config.hpp"
+#include "broker/mqtt/topics.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {
 namespace {
 
 using enum OptionType;
+
+template <auto member>
+OptionRow<ListenerConfig> rare(OptionSpec spec) {
+  return access_option<member, ListenerConfig>(spec);
+}
 
 // mosquitto's older word for clientid_from.
 OptionRow<ListenerConfig> use_username_as_clientid(OptionSpec spec) {
@@ -33,13 +39,12 @@ std::vector<ConfigFault> faults_of_tls(const ListenerConfig& one) {
   const bool trusts = !one.cafile.empty() || !one.capath.empty();
   if (!one.certfile.empty() && !tls) add("certfile", "needs a keyfile in the same listener");
   if (!one.keyfile.empty() && !tls) add("keyfile", "needs a certfile in the same listener");
+  const bool psk = !one.psk_hint.empty();
+  if (psk && tls) add("psk_hint", "conflicts with certfile: use a listener for each");
   const std::pair<std::string_view, bool> only_with_tls[] = {
       {"cafile", !one.cafile.empty()},
       {"capath", !one.capath.empty()},
       {"crlfile", !one.crlfile.empty()},
-      {"ciphers", !one.ciphers.empty()},
-      {"ciphers_tls1.3", !one.ciphersuites.empty()},
-      {"tls_version", one.tls_version.has_value()},
       {"require_certificate", one.require_certificate},
   };
   for (const auto& [key, set] : only_with_tls) {
@@ -48,20 +53,14 @@ std::vector<ConfigFault> faults_of_tls(const ListenerConfig& one) {
   if (one.require_certificate && tls && !trusts) {
     add("require_certificate", "needs a cafile or capath to verify client certificates");
   }
-  if (!one.crlfile.empty() && tls && !one.require_certificate) {
-    add("crlfile", "needs require_certificate true");
-  }
   const std::pair<std::string_view, bool> identities[] = {
       {"clientid_from", one.clientid_from == ClientIdFrom::cn},
       {"use_identity_as_username", one.use_identity_as_username},
       {"use_subject_as_username", one.use_subject_as_username}};
   for (const auto& [key, set] : identities) {
-    if (!set || one.require_certificate) continue;
+    if (!set || one.require_certificate || (psk && key != "clientid_from")) continue;
     add(key, key == "clientid_from" ? "cn needs require_certificate true"
                                     : "needs require_certificate true");
-  }
-  if (one.use_identity_as_username && one.use_subject_as_username) {
-    add("use_subject_as_username", "conflicts with use_identity_as_username: choose one");
   }
   return faults;
 }
@@ -70,9 +69,10 @@ std::vector<ConfigFault> faults_of_tls(const ListenerConfig& one) {
 
 // clang-format off
 const std::vector<OptionRow<ListenerConfig>>& listener_options() {
+  using R = RareListenerOptions;
   static const std::vector<OptionRow<ListenerConfig>> rows = {
     option<&ListenerConfig::allow_anonymous>({.key = "listener_allow_anonymous", .type = boolean, .reloadable = true, .help = "Overrides allow_anonymous for this listener."}),
-    option<&ListenerConfig::max_connections>({.key = "max_connections", .type = integer, .default_text = "-1", .min = -1, .max = 10'000'000, .help = "Maximum connections on this listener; -1 for no limit, or for 1024 with protocol http_api."}),
+    option<&ListenerConfig::max_connections>({.key = "max_connections", .type = integer, .default_text = "-1", .min = -1, .max = 10'000'000, .help = "Maximum connections on this listener; -1 or 0 for no limit, or for 1024 with protocol http_api."}),
     option<&ListenerConfig::max_qos>({.key = "max_qos", .type = integer, .default_text = "2", .max = 2, .help = "Maximum QoS of publishes, wills and deliveries on this listener, announced to MQTT 5 clients. A client that exceeds it is disconnected with 0x9B (QoS not supported). Subscriptions are granted at most this QoS."}),
     option<&ListenerConfig::max_qos>({.key = "maximum_qos", .type = integer, .default_text = "2", .max = 2, .help = "mosquitto's alias of max_qos."}),
     option<&ListenerConfig::clientid_from>({.key = "clientid_from", .type = word, .default_text = "none", .words = "none username cn", .reloadable = true, .help = "Override the client id. username uses the user name and rejects clients without one. cn does the same with the certificate's common name, and needs require_certificate true."}),
@@ -85,7 +85,7 @@ const std::vector<OptionRow<ListenerConfig>>& listener_options() {
     option<&ListenerConfig::cafile>({.key = "cafile", .reloadable = true, .help = "PEM file of the CAs that sign client certificates."}),
     option<&ListenerConfig::capath>({.key = "capath", .reloadable = true, .help = "Directory of CA certificates, prepared with 'openssl rehash'."}),
     option<&ListenerConfig::require_certificate>({.key = "require_certificate", .type = boolean, .default_text = "false", .help = "Accept only clients with a valid certificate."}),
-    option<&ListenerConfig::use_identity_as_username>({.key = "use_identity_as_username", .type = boolean, .default_text = "false", .help = "Use the certificate's common name as the user name, without a password. Needs require_certificate true."}),
+    option<&ListenerConfig::use_identity_as_username>({.key = "use_identity_as_username", .type = boolean, .default_text = "false", .help = "Use the certificate's common name as the user name, without a password. Needs require_certificate true. With psk_hint, uses the PSK identity."}),
     option<&ListenerConfig::use_subject_as_username>({.key = "use_subject_as_username", .type = boolean, .default_text = "false", .help = "Like use_identity_as_username, but with the whole subject, such as CN=car1,O=Fleet."}),
     option<&ListenerConfig::crlfile>({.key = "crlfile", .reloadable = true, .help = "PEM file of certificate revocation lists, one for each CA. A reload disconnects clients whose certificate has been revoked."}),
     option<&ListenerConfig::tls_version>({.key = "tls_version", .type = word, .words = "tlsv1.2 tlsv1.3 tlsv1.1 tlsv1", .reloadable = true, .help = "Minimum TLS version. Defaults to tlsv1.2; tlsv1.1 and tlsv1 are treated as tlsv1.2."}),
@@ -94,6 +94,15 @@ const std::vector<OptionRow<ListenerConfig>>& listener_options() {
     option<&ListenerConfig::proxy_version>({.key = "enable_proxy_protocol", .type = integer, .default_text = "0", .max = 2, .help = "PROXY protocol version that every connection must start with, 1 or 2; 0 disables it. Any client that reaches this listener can forge its source address, so allow only the load balancer to reach it."}),
     option<&ListenerConfig::protocol>({.key = "protocol", .type = word, .default_text = "mqtt", .words = "mqtt websockets http_api", .help = "Protocol of this listener, with TLS if certfile and keyfile are set. websockets is MQTT over WebSocket. http_api serves the HTTP API to clients with a token."}),
     option<&ListenerConfig::websockets_origin>({.key = "websockets_origin", .repeats = true, .help = "Allowed WebSocket origin, such as https://fleet.example. If not set, all origins are allowed."}),
+    rare<&R::http_dir>({.key = "http_dir", .help = "Directory whose files a websockets listener serves to plain HTTP requests, without authentication. Hidden files and files above 4M are not served."}),
+    rare<&R::bind_interface>({.key = "bind_interface", .help = "Accept connections only on this network interface, whatever its addresses are. Overrides the listener's address."}),
+    rare<&R::mount_point>({.key = "mount_point", .help = "Prefix, such as flat1/, that is added to the topics and filters of this listener's clients and removed from the messages they get. ACLs and rules see the whole topic."}),
+    rare<&R::psk_hint>({.key = "psk_hint", .help = "Enable TLS with the pre-shared keys of psk_file. The text is sent to TLS 1.2 clients."}),
+    rare<&R::accepted_versions>({.key = "accept_protocol_versions", .default_text = "3,4,5", .help = "Accepted protocol levels: 3 is MQTT 3.1, 4 is MQTT 3.1.1 and 5 is MQTT 5."}),
+    rare<&R::own_id_prefix>({.key = "listener_auto_id_prefix", .help = "Overrides auto_id_prefix for this listener."}),
+    rare<&R::ignores_certificate_dates>({.key = "disable_client_cert_date_checks", .type = boolean, .default_text = "false", .help = "Accept client certificates that have expired or are not yet valid."}),
+    option<&ListenerConfig::password_file>({.key = "listener_password_file", .reloadable = true, .help = "Overrides password_file for this listener."}),
+    option<&ListenerConfig::acl_file>({.key = "listener_acl_file", .reloadable = true, .help = "Overrides acl_file for this listener."}),
   };
   return rows;
 }
@@ -113,11 +122,12 @@ bool allows_anonymous(const Config& config, const ListenerConfig& one) {
 }
 
 const std::string& password_file_of(const Config& config, const ListenerConfig& one) {
-  return config.per_listener_settings ? one.password_file : config.password_file;
+  const bool is_own = config.per_listener_settings || !one.password_file.empty();
+  return is_own ? one.password_file : config.password_file;
 }
 
 const std::string& acl_file_of(const Config& config, const ListenerConfig& one) {
-  return config.per_listener_settings ? one.acl_file : config.acl_file;
+  return config.per_listener_settings || !one.acl_file.empty() ? one.acl_file : config.acl_file;
 }
 
 ListenerConfig default_listener() {
@@ -187,6 +197,30 @@ std::string name_of(const ListenerConfig& listener) {
       listener.is_unix || listener.port != 0 ? std::to_string(listener.port) : "auto";
   if (!listener.address.empty()) name.append(" ").append(listener.address);
   return name;
+}
+
+std::optional<std::uint8_t> refused_versions(std::string_view accepted) {
+  accepted = accepted.substr(0, accepted.find('#'));
+  constexpr unsigned all = 1u << 3 | 1u << 4 | 1u << 5;
+  unsigned refused = all;
+  for (const char c : accepted) {
+    if (c >= '3' && c <= '5') refused &= ~(1u << (c - '0'));
+  }
+  if (refused == all || accepted.find_first_not_of("345, \t") != accepted.npos) return std::nullopt;
+  return static_cast<std::uint8_t>(refused);
+}
+
+std::string fault_of_listener_text(std::string_view key, std::string_view text) {
+  if (key == "mount_point" && (!mqtt::valid_topic(text) || text.starts_with("$share"))) {
+    return "it must be the start of a topic, without '+' or '#'";
+  }
+  if (key == "accept_protocol_versions" && !refused_versions(text)) {
+    return "expected some of 3, 4 and 5, separated by commas";
+  }
+  if (key.ends_with("auto_id_prefix") && (text.size() > 50 || !mqtt::valid_utf8(text))) {
+    return "it must be at most 50 bytes of UTF-8";
+  }
+  return {};
 }
 
 std::optional<unsigned> parse_mode(std::string_view text) {

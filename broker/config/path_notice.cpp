@@ -36,6 +36,7 @@ constexpr auto path_options = std::to_array<PathOption>({
     {.key = "persistence_location", .advice = "the data directory must be local"},
     {.key = "log_dest", .advice = local_only},
     {.key = "lookup", .advice = local_only},
+    {.key = "http_dir", .advice = local_only},
 });
 
 }  // namespace

@@ -31,10 +31,11 @@ struct RuleConfig {
   std::string split;                // A member whose elements become records; empty: none.
   Millis pace{0};                   // Between those records; 0: none.
   PayloadKind payload = PayloadKind::json;
-  std::string lookup;  // A file with a table; empty: none.
-  std::string to;      // The name of a stream.
-  std::string key;     // A template such as ${topic[1]}.
-  std::string time;    // An expression; empty for the time of arrival.
+  std::string lookup;      // A file with a table; empty: none.
+  std::string lookup_key;  // Its key column; empty: chosen by the table.
+  std::string to;          // The name of a stream.
+  std::string key;         // A template such as ${topic[1]}.
+  std::string time;        // An expression; empty for the time of arrival.
   KeyPlaces places;
 
   bool operator==(const RuleConfig&) const = default;

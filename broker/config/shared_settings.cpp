@@ -40,9 +40,9 @@ std::string access_file_digest(std::string_view key, const std::string& path) {
   const auto text = read_text(path, std::numeric_limits<std::size_t>::max());
   if (!text) return "unreadable";
   if (key == "jwt_secret_file" || key == "command_signing_key") return setting_digest(*text);
-  std::vector<std::string_view> lines;
+  std::vector<std::string> lines;
   faults_of_lines(*text, path, [&](std::string_view line, unsigned /*number*/) {
-    if (!trim(line).empty() && !line.starts_with('#')) lines.push_back(line);
+    if (!trim(line).empty() && !line.starts_with('#')) lines.emplace_back(line);
     return std::string{};
   });
   if (key == "password_file") std::ranges::sort(lines);
@@ -74,6 +74,7 @@ void add_access_files(const Config& config, std::map<std::string, std::string>& 
 std::map<std::string, std::string> shared_setting_digests(const Config& config) {
   std::map<std::string, std::string> digests;
   digests["command_prefix"] = setting_digest(config.command_prefix);
+  if (!config.commands) digests["command_prefix"] = "off";
   for (const RuleConfig& rule : config.rules) {
     digests["rule " + rule.name] = section_digest(rule, rule_options());
   }

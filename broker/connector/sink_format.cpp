@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/mqtt/topics.hpp"
+#include "broker/rules/device_json.hpp"
 #include "broker/rules/expression_parser.hpp"
 #include "storage/base/base64.hpp"
 
@@ -206,7 +207,8 @@ void SinkFormat::add_payload(Bytes& line, const storage::MessageView& message) c
 
 bool SinkFormat::add_columns(Bytes& line, const storage::MessageView& message) const {
   std::vector<JsonSpan> found(fields_.paths().size());
-  if (!scan_json(message.payload, fields_.paths(), found)) return false;
+  Result<Bytes> repaired;
+  if (!scan_device_json(message.payload, fields_.paths(), found, repaired)) return false;
   Texts texts;
   Scope scope{message, found, texts};
   const Bytes made = columns_.make(scope);

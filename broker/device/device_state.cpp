@@ -6,6 +6,7 @@
 #include <charconv>
 #include <tuple>
 
+#include "broker/rules/device_json.hpp"
 #include "broker/rules/json_object_writer.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -67,10 +68,13 @@ Result<StateUpdate> parse_state_update(BytesView text) {
   return update;
 }
 
-BytesView client_token_of(BytesView request) {
+Bytes client_token_of(BytesView request) {
   static const std::array paths = {JsonPath{Bytes{"client_token"}}};
   std::array<JsonSpan, 1> found;
-  return scan_json(request, paths, found) && is_client_token(found[0]) ? found[0].raw : BytesView{};
+  Result<Bytes> repaired;
+  const bool has_token =
+      scan_device_json(request, paths, found, repaired) && is_client_token(found[0]);
+  return has_token ? Bytes{found[0].raw} : Bytes{};
 }
 
 bool DeviceState::merge(const StateUpdate& update, WallMillis at, StateSection::Order order) {

@@ -18,7 +18,7 @@ struct StateUpdate {
 // Parses {"reported": ..., "desired": ..., "version": N, "client_token": "..."}.
 Result<StateUpdate> parse_state_update(BytesView text);
 // Returns the request's client_token as JSON, or an empty string if it has no valid one.
-BytesView client_token_of(BytesView request);
+Bytes client_token_of(BytesView request);
 
 struct DeviceState {
   // A message's place among those of its device.

@@ -23,6 +23,13 @@ bool has_passed(BytesView properties, BytesView node) {
   return false;
 }
 
+bool only_subscribes(const UserProperties& properties) {
+  for (const Property& pair : properties) {
+    if (pair.bytes == only_subscribes_property) return true;
+  }
+  return false;
+}
+
 BytesView bridge_node(const UserProperties& properties) {
   for (const Property& pair : properties) {
     if (pair.bytes == bridge_property) return pair.value;

@@ -20,6 +20,11 @@ namespace naru::mqtt {
 // the CONNACK that such a bridge gets: the node it has reached.
 inline constexpr BytesView bridge_property = "naru-bridge";
 
+// The name of a user property in the CONNECT of a bridge to its own broker: this connection only
+// sets up the subscriptions, and must get nothing from the session's queue.
+inline constexpr BytesView only_subscribes_property = "naru-only-subscribes";
+bool only_subscribes(const UserProperties& properties);
+
 // A node's id as these properties have it: 16 hexadecimal digits.
 Bytes node_text(std::uint64_t node);
 

@@ -86,6 +86,17 @@ bool holds(Op op, int order) {
   }
 }
 
+// Returns `value` in the kind in which it is compared with `other`.
+Value comparable(const Value& value, const Value& other) {
+  if (!value.is_cell) return value;
+  return number_in_cell(other).is_number() ? number_in_cell(value) : value;
+}
+
+bool is_same_value(const Value& a, const Value& b) {
+  if (a.kind == b.kind) return is_equal(a, b);
+  return is_equal(comparable(a, b), comparable(b, a));
+}
+
 class Evaluation {
  public:
   Evaluation(BytesView text, Scope& scope) : text_(text), scope_(scope) {}
@@ -157,7 +168,7 @@ class Evaluation {
   }
 
   Value number(const Node& node) {
-    const Value said = value(node);
+    const Value said = number_in_cell(value(node));
     if (!said.is_number() && !said.is_null()) misfit(node, said, name(Kind::real));
     return said;
   }
@@ -175,14 +186,14 @@ class Evaluation {
   Value comparison(const Node& node) {
     const Value a = value(node.operands[0]);
     if (node.op == Op::in) {
-      const auto is_it = [&](const Node& each) { return is_equal(a, value(each)); };
+      const auto is_it = [&](const Node& each) { return is_same_value(a, value(each)); };
       return Value::of(std::any_of(node.operands.begin() + 1, node.operands.end(), is_it));
     }
     const Value b = value(node.operands[1]);
-    if (node.op == Op::equal) return Value::of(is_equal(a, b));
-    if (node.op == Op::unequal) return Value::of(!is_equal(a, b));
+    if (node.op == Op::equal) return Value::of(is_same_value(a, b));
+    if (node.op == Op::unequal) return Value::of(!is_same_value(a, b));
     if (a.is_null() || b.is_null()) return {};
-    const auto order = order_of(a, b);
+    const auto order = order_of(comparable(a, b), comparable(b, a));
     if (order) return Value::of(holds(node.op, *order));
     const std::size_t blamed = node.operands[0].op == Op::constant ? 1 : 0;
     const Value& other = blamed == 0 ? b : a;
@@ -217,8 +228,9 @@ class Evaluation {
     boost::container::small_vector<Value, 4> arguments;
     bool has_null = false;
     for (std::size_t i = 0; i < node.operands.size(); ++i) {
-      const Value& argument = arguments.emplace_back(value(node.operands[i]));
+      Value& argument = arguments.emplace_back(value(node.operands[i]));
       const char wanted = node.function->kind_of(i);
+      if (wanted == 'n') argument = number_in_cell(argument);
       if (wanted == 'a') continue;
       has_null = has_null || argument.is_null();
       const bool fits = wanted == 'n' ? argument.is_number() : argument.kind == Kind::text;

@@ -7,6 +7,7 @@
 
 #include "broker/mqtt/properties.hpp"
 #include "broker/rules/time_text.hpp"
+#include "broker/text/hex.hpp"
 #include "storage/base/base64.hpp"
 
 namespace naru::broker {
@@ -139,7 +140,7 @@ Value iso_time(Scope& scope, Arguments a) {
 }
 
 Value parse_time(Scope&, Arguments a) {
-  const auto millis = parse_iso_time(a[0].text);
+  const auto millis = parse_time_text(a[0].text);
   return millis ? Value::of(*millis) : Value{};
 }
 
@@ -166,8 +167,14 @@ Value property(Scope& scope, Arguments a) {
 }
 
 Value lookup(Scope& scope, Arguments a) {
-  if (scope.table == nullptr || scope.table_key.empty()) return {};
-  return value_of(scope.table->find(scope.table_key, a[0].text), scope.texts);
+  return scope.row == nullptr ? Value{} : scope.table->cell(*scope.row, a[0].text, scope.texts);
+}
+
+template <Bytes (*encode)(BytesView)>
+Value encoded_payload(Scope& scope, Arguments) {
+  Bytes& text = scope.texts.make();
+  text = encode(scope.message.payload);
+  return Value::of(BytesView{text});
 }
 
 // clang-format off
@@ -175,8 +182,10 @@ constexpr FunctionRow rows[] = {
   {"received_at", "received_at()", "when the broker received the message, in Unix milliseconds", "",
    [](Scope& s, Arguments) { return Value::of(static_cast<std::int64_t>(s.message.stamp.received_at)); }},
   {"property", "property(NAME)", "an MQTT 5 property: a user property, content_type, response_topic, correlation_data (in base64), payload_format_indicator (0 or 1), or message_expiry_interval (remaining seconds)", "t", property},
+  {"payload_base64", "payload_base64()", "the bytes of the payload in base64", "", encoded_payload<encode_base64>},
+  {"payload_hex", "payload_hex()", "the bytes of the payload in hexadecimal", "", encoded_payload<encode_hex>},
   {"lookup", "lookup(COLUMN)", "that column of the message's row in the rule's lookup table", "t", lookup},
-  {"parse_time", "parse_time(TEXT)", "ISO 8601 converted to Unix milliseconds; UTC if it has no zone", "t", parse_time},
+  {"parse_time", "parse_time(TEXT)", "a date and time converted to Unix milliseconds; UTC if it has no zone", "t", parse_time},
   {"iso_time", "iso_time(MILLIS[, ZONE])", "Unix milliseconds as ISO 8601; ZONE is an offset such as '+09:00'", "n[t]", iso_time},
   {"hour", "hour(MILLIS[, ZONE])", "0 to 23", "n[t]",
    [](Scope&, Arguments a) { return at_zone(a, [](auto t, auto zone) { return Value::of(civil_time(t, zone).hour()); }); }},

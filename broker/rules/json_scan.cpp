@@ -69,6 +69,7 @@ class Scanner {
     skip_space();
     return at_ == end_;
   }
+  const char* position() const { return at_; }
 
  private:
   void skip_space() {
@@ -292,6 +293,12 @@ JsonSpan::Kind kind_of_json(char first) {
 bool scan_json(BytesView text, std::span<const JsonPath> paths, std::span<JsonSpan> found) {
   NARU_CHECK(paths.size() == found.size() && paths.size() <= scan_paths_max);
   return Scanner{text, paths, found}.scan();
+}
+
+std::optional<std::size_t> find_json_fault(BytesView text) {
+  Scanner scanner{text, {}, {}};
+  if (scanner.scan()) return std::nullopt;
+  return static_cast<std::size_t>(scanner.position() - text.data());
 }
 
 BytesView said(const JsonSpan& text, Bytes& scratch) {

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <variant>
 #include <vector>
@@ -37,6 +38,8 @@ using JsonPath = std::vector<JsonStep>;
 // paths[i]; where a name repeats, the last counts. REQUIRES: as many found as paths.
 bool scan_json(BytesView text, std::span<const JsonPath> paths, std::span<JsonSpan> found);
 inline bool is_json(BytesView text) { return scan_json(text, {}, {}); }
+// Returns the offset at which the text stops being JSON, or nothing if all of it is JSON.
+std::optional<std::size_t> find_json_fault(BytesView text);
 
 // What a text says. `scratch` is used only where it has escapes. REQUIRES: it was scanned.
 BytesView said(const JsonSpan& text, Bytes& scratch);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/rules/device_json.hpp"
 #include "broker/rules/expression_parser.hpp"
 
 namespace naru::broker {
@@ -81,8 +82,9 @@ Result<KeyTemplate> KeyTemplate::parse(std::string_view text) {
 
 KeyTemplate::Made KeyTemplate::make(const storage::MessageView& message) const {
   std::vector<JsonSpan> found(fields_.paths().size());
-  if (!found.empty() && !scan_json(message.payload, fields_.paths(), found)) {
-    return {{}, StreamNote::not_json, "the payload is not JSON"};
+  Result<Bytes> repaired;
+  if (!found.empty() && !scan_device_json(message.payload, fields_.paths(), found, repaired)) {
+    return {{}, StreamNote::not_json, repaired.error().text};
   }
   Texts texts;
   Scope scope{message, found, texts};

@@ -53,6 +53,11 @@ int compare_number_texts(BytesView a, BytesView b) {
   return magnitude(left) < magnitude(right) ? -left.sign : left.sign;
 }
 
+Bytes canonical_number(BytesView number) {
+  const Decimal decimal = read_decimal(number);
+  return (decimal.sign < 0 ? "-" : "") + decimal.digits + "e" + std::to_string(decimal.exponent);
+}
+
 double nearest_double(BytesView number) {
   double value = 0;
   const auto read = std::from_chars(number.data(), number.data() + number.size(), value);

@@ -18,6 +18,9 @@ inline bool is_integer_text(BytesView number) {
 // digits. An exponent beyond 10^15 counts as 10^15.
 int compare_number_texts(BytesView a, BytesView b);
 
+// Returns the same text for equal numbers, such as 7, 7.0 and 0.7e1.
+Bytes canonical_number(BytesView number);
+
 // Returns the double that is nearest to the number: infinity or zero if it is out of range.
 double nearest_double(BytesView number);
 

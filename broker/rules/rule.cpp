@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <array>
 
+#include "broker/rules/device_json.hpp"
 #include "broker/rules/expansion.hpp"
 #include "broker/rules/expression_parser.hpp"
 #include "broker/rules/time_text.hpp"
+#include "broker/text/csv_table.hpp"
 
 namespace naru::broker {
 
@@ -49,14 +51,15 @@ std::optional<Error> add_expressions(const RuleText& text, Rule& rule, BytesView
     at = asks_table(text);
     return fail("lookup('" + rule.fields.columns().front() + "')", {0, "it has no 'lookup FILE'"});
   }
-  if (!text.columns.empty()) {
-    if (const Bytes* const column = rule.missing_column(text.columns)) {
+  if (text.table != nullptr) {
+    if (const Bytes* const column = rule.missing_column(text.table->columns())) {
       at = asks_table(text);
-      return fail("lookup('" + *column + "')", {0, "its table has no such column"});
+      return fail("lookup('" + *column + "')",
+                  {0, "its table has no such column, only " + list_cells(text.table->columns())});
     }
-    const Bytes key = expression_of(text.columns.front());
-    const auto fault = parse_whole(key, rule.fields, rule.table_key);
-    if (fault) return fail("the first column of its table", *fault);
+    std::vector<Bytes> keys;
+    for (const LookupTable::Key& key : text.table->keys()) keys.push_back(key.name);
+    rule.join = TableJoin{std::move(keys), rule.fields};
   }
   if (rule.fields.paths().size() > scan_paths_max) {
     return fail("all of it", {0, "it uses too many fields"});
@@ -70,15 +73,15 @@ std::size_t beside(const MessageView& message) {
 }
 
 bool starts_like_object(BytesView payload) {
-  const std::size_t first = payload.find_first_not_of(" \t\r\n");
+  const std::size_t first = payload.find_first_not_of(" \t\r\n\xef\xbb\xbf");  // And a BOM.
   return first != BytesView::npos && payload[first] == '{';
 }
 
-// Reads ISO 8601, or a Unix time in seconds or milliseconds.
+// Reads a date and time, or a Unix time in seconds or milliseconds.
 std::optional<double> unix_millis_of(const Value& value) {
   constexpr double seconds_below = 1e11;  // The year 5138 in seconds, and 1973 in milliseconds.
   if (value.is_number()) return value.number() * (value.number() < seconds_below ? 1000 : 1);
-  const auto millis = value.kind == Value::Kind::text ? parse_iso_time(value.text) : std::nullopt;
+  const auto millis = value.kind == Value::Kind::text ? parse_time_text(value.text) : std::nullopt;
   return millis ? std::optional{static_cast<double>(*millis)} : std::nullopt;
 }
 
@@ -132,18 +135,17 @@ Rule::Outcome Rule::judge(const MessageView& message, const LookupTable* table) 
   }
   std::array<JsonSpan, scan_paths_max> found;
   const std::span<JsonSpan> wanted{found.data(), paths.size()};
-  const BytesView read = payload == PayloadKind::json ? message.payload : BytesView{json};
-  if (!paths.empty() && !scan_json(read, paths, wanted)) {
-    return dead(message, StreamNote::not_json, "the payload is not JSON");
+  BytesView read = payload == PayloadKind::json ? message.payload : BytesView{json};
+  Result<Bytes> repaired;
+  const bool scans = !paths.empty() || !split.empty();
+  if (scans && !scan_device_json(read, paths, wanted, repaired)) {
+    return dead(message, StreamNote::not_json, repaired.error().text);
   }
+  if (!repaired->empty()) read = *repaired;
   Texts texts;
   Scope scope{message, wanted, texts, table};
-  if (table != nullptr && table_key) {
-    const Value whose = table_key->evaluate(scope);
-    Bytes& text = texts.make();
-    if (!whose.is_null()) append_plain(text, whose);
-    scope.table_key = text;
-  }
+  if (table != nullptr) join.find_row(scope, scans ? read : BytesView{});
+  if (scope.fault) return dead(message, StreamNote::wrong_type, *scope.fault);
   if (where) {
     const Value value = where->evaluate(scope);
     const bool is_condition = value.kind == Value::Kind::boolean || value.is_null();
@@ -151,10 +153,10 @@ Rule::Outcome Rule::judge(const MessageView& message, const LookupTable* table) 
     if (scope.fault) return dead(message, StreamNote::wrong_type, *scope.fault);
     if (!value.truth) return {false, {}, StreamNote::none, {}, std::nullopt};
   }
-  return make(message, scope, json);
+  return make(message, scope, repaired->empty() ? json : *repaired);
 }
 
-Rule::Outcome Rule::make(const MessageView& message, Scope& scope, const Bytes& json) const {
+Rule::Outcome Rule::make(const MessageView& message, Scope& scope, BytesView json) const {
   KeyTemplate::Made made = key.make(scope);
   if (made.note != StreamNote::none) return dead(message, made.note, made.note_text);
   Outcome outcome{true, std::move(made.key), StreamNote::none, name, std::nullopt};
@@ -163,8 +165,9 @@ Rule::Outcome Rule::make(const MessageView& message, Scope& scope, const Bytes& 
     if (scope.fault) return dead(message, StreamNote::wrong_type, *scope.fault);
   }
   const bool is_state = stream == state_stream;
+  const bool stores_json = !split.empty() || is_state || payload == PayloadKind::json;
+  if (!outcome.payload && stores_json && !json.empty()) outcome.payload = json;
   if (split.empty() && !is_state) return outcome;
-  if (!outcome.payload && payload != PayloadKind::json) outcome.payload = json;
   if (is_state) return make_state(message, scope, std::move(outcome));
   const BytesView whole = outcome.payload ? BytesView{*outcome.payload} : message.payload;
   switch (judge_envelope(whole, split, beside(message))) {
@@ -183,9 +186,8 @@ Rule::Outcome Rule::make(const MessageView& message, Scope& scope, const Bytes& 
 
 const Bytes* Rule::missing_column(const std::vector<Bytes>& columns) const {
   const std::vector<Bytes>& wanted = fields.columns();
-  const auto found = std::ranges::find_if(wanted, [&](const Bytes& column) {
-    return std::ranges::find(columns, column) == columns.end();
-  });
+  const auto found = std::ranges::find_if(
+      wanted, [&](const Bytes& column) { return find_column(columns, column) == columns.size(); });
   return found == wanted.end() ? nullptr : &*found;
 }
 

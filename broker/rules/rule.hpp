@@ -14,6 +14,7 @@
 #include "broker/rules/key_template.hpp"
 #include "broker/rules/payload_json.hpp"
 #include "broker/rules/selection.hpp"
+#include "broker/rules/table_join.hpp"
 
 namespace naru::broker {
 
@@ -28,8 +29,8 @@ struct Rule {
   Bytes split = {};        // A member of the payload; empty: none.
   std::uint64_t pace = 0;  // Milliseconds between the records that it makes; 0: none.
   PayloadKind payload = PayloadKind::json;
-  std::optional<Expression> table_key = {};  // Whose row of the rule's table.
-  std::optional<Expression> time = {};       // When the values were true, for a device's state.
+  TableJoin join = {};
+  std::optional<Expression> time = {};  // When the values were true, for a device's state.
   FieldList fields = {};  // That all of these ask for, the key's first. None: only the key's.
 
   struct Outcome {
@@ -50,8 +51,8 @@ struct Rule {
   Outcome dead(const storage::MessageView& message, StreamNote why, BytesView text) const;
   void note_envelope(Outcome& outcome) const;
   Outcome make_state(const storage::MessageView& message, Scope& scope, Outcome outcome) const;
-  // All that `where` has let pass.
-  Outcome make(const storage::MessageView& message, Scope& scope, const Bytes& json) const;
+  // All that `where` has let pass. `json` is the converted or repaired payload, or empty.
+  Outcome make(const storage::MessageView& message, Scope& scope, BytesView json) const;
 };
 
 using RuleSet = std::vector<Rule>;
@@ -64,8 +65,8 @@ struct RuleText {
   std::vector<Bytes> select;
   PayloadKind payload = PayloadKind::json;
   bool has_table = false;
-  std::vector<Bytes> columns;  // Of its table; the first says by what it is joined. None: unknown.
-  std::uint64_t pace = 0;      // Milliseconds.
+  const LookupTable* table = nullptr;  // Null also where it has not been read.
+  std::uint64_t pace = 0;              // Milliseconds.
   Bytes time = {};
 };
 // at: its option that is wrong, where that is one by itself.

@@ -20,8 +20,8 @@ struct Scope {
   std::span<const JsonSpan> fields;  // By their place in the rule's FieldList.
   Texts& texts;
   const LookupTable* table = nullptr;
-  BytesView table_key = {};      // Whose row of it; empty: none.
-  std::optional<Bytes> fault{};  // Once there is one, results mean nothing.
+  const LookupTable::Row* row = nullptr;  // The message's row of it, if there is one.
+  std::optional<Bytes> fault{};           // Once there is one, results mean nothing.
 
   void fail(Bytes text) {
     if (!fault) fault = std::move(text);

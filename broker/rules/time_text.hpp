@@ -1,6 +1,6 @@
 // broker/rules/time_text.hpp
 //
-// Times as devices write them: ISO 8601, to and from Unix milliseconds.
+// Times as devices and people write them, to and from Unix milliseconds.
 //
 // Sans-IO; pure. Lives on any thread. Bounded by the years 0 to 9999.
 #pragma once
@@ -12,8 +12,9 @@
 
 namespace naru::broker {
 
-// "2026-11-22", "2026-11-22T09:00:00.250+09:00" and what lies between; without a zone it is UTC.
-std::optional<std::int64_t> parse_iso_time(BytesView text);
+// Reads ISO 8601 and common spellings such as "2026/11/22 9:01", "20261122T090100Z", "22.11.2026"
+// and "Sun, 22 Nov 2026 09:01:00 GMT". Without a zone the time is UTC.
+std::optional<std::int64_t> parse_time_text(BytesView text);
 // "+09:00", "-0330" or "Z", in minutes.
 std::optional<std::int64_t> parse_zone(BytesView text);
 

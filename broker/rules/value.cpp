@@ -78,6 +78,13 @@ Value value_of(const JsonSpan& span, Texts& texts) {
   return {};
 }
 
+Value number_in_cell(const Value& value) {
+  const bool is_number = value.is_cell && !value.text.empty() &&
+                         value.text.find_first_not_of("0123456789+-.eE") == BytesView::npos &&
+                         is_json(value.text);
+  return is_number ? read_number(value.text) : value;
+}
+
 bool is_integer(const Value& value) {
   if (value.kind != Kind::real) return value.kind == Kind::integer;
   return !value.text.empty() && is_integer_text(value.text);

@@ -34,6 +34,7 @@ struct Value {
   double real = 0;
   BytesView text;  // Of a text: what it says. Of json, an object or array, and of a number that was
                    // read: as it was written.
+  bool is_cell = false;  // Set for a text from a lookup table; see number_in_cell().
 
   static Value of(bool truth) { return {Kind::boolean, truth, 0, 0, {}}; }
   static Value of(std::int64_t integer) { return {Kind::integer, false, integer, 0, {}}; }
@@ -58,6 +59,10 @@ class Texts {
 };
 
 Value value_of(const JsonSpan& span, Texts& texts);
+
+// A spreadsheet does not say whether a cell is a number. So a table's text such as "80" stays text,
+// but counts as a number where one is needed. Returns that number, or else the value unchanged.
+Value number_in_cell(const Value& value);
 
 // Returns true for a number of any length that has neither a fraction nor an exponent.
 bool is_integer(const Value& value);

@@ -57,6 +57,7 @@ class ShardCore {
   // What the broker says of itself, to whom it concerns now and later. On shard 0.
   void tell(const std::vector<BrokerTopic>& news);
   // What stands between a socket and MQTT broke: its handshake, or later.
+  TrafficCounters& traffic() { return counters_; }
   void count_failed_channel(bool was_open) {
     ++(was_open ? counters_.protocol_errors : counters_.failed_handshakes);
   }

@@ -143,6 +143,7 @@ UpgradeVerdict decode_upgrade(BytesView bytes, const std::vector<Bytes>& origins
   while (!head.empty()) {
     if (!take_header(take_until(head, "\r\n"), headers)) return malformed;
   }
+  if (headers.upgrade.empty()) out.plain_get = path;
   return judge(headers, origins, out);
 }
 

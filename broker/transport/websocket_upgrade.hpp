@@ -19,6 +19,7 @@ struct UpgradeRequest {
   std::size_t size = 0;   // Of the whole request; WebSocket frames follow it.
   BytesView key;          // For Sec-WebSocket-Accept. Points into the request.
   BytesView subprotocol;  // The one we choose, mqtt or mqttv3.1.
+  BytesView plain_get{};  // With no_upgrade: the target, if there is no Upgrade header at all.
 };
 
 enum class UpgradeVerdict : unsigned char {

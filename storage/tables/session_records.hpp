@@ -31,11 +31,15 @@ struct WillRow {
   }
 };
 
+// Set in SessionRow::protocol if nobody authenticated the user name.
+inline constexpr std::uint8_t unverified_user = 0x80;
+constexpr std::uint8_t protocol_level(std::uint8_t protocol) { return protocol & 0x7f; }
+
 // A client that has a session, a will, or both. number == 0: no session outlives the connection.
 struct SessionRow {
   SessionNumber number = 0;
-  Bytes identity;  // The user (or certificate) it belongs to; empty for anonymous.
-  std::uint8_t protocol = 4;
+  Bytes identity;  // The user name; empty for anonymous. An authenticated user owns the session.
+  std::uint8_t protocol = 4;  // The protocol level, perhaps with unverified_user.
   std::uint32_t expiry_s = 0;
   StoreMillis created_at = 0;
   // Of the newest connection. 0: there was none, and who connects first owns the session.

@@ -49,6 +49,12 @@ def exact_json():
     return [b'{"a":[1.50,-0,1e999,"1.5\\"",18446744073709551616],"b":{"c":0.25}}', b"-12.50E-3"]
 
 
+def saved_file():
+    return [b'Title\r\n\r\nunit;km\r\n"V ""1""";1.200,5\r\n', "a\tb\n1\t2\n".encode("utf-16"),
+            b'[{"a":1,"b":"2"},{"b":"3","a":1}]', b'{"a":-nan,"b":"\\""}\0', b"car:00ff\n",
+            b"Sun, 22 Nov 2026 9:01:00.5 PM GMT+09:00", b"20261122T090100Z", b"/a%2e/b/?c"]
+
+
 def service_response():
     return [b'{"result":"allow","Ok":false}', b'{"result":{"error":"no"}}', b'"deny"']
 
@@ -124,6 +130,7 @@ SEEDS = {
     "http": (http, "check_command_id"),
     "mqtt": (mqtt, "write_properties(naru::mqtt::Will"),
     "rule": (rule, "iso_time"),
+    "saved_file": (saved_file, "choose_notations"),
     "service_response": (service_response, "is_denial_value"),
     "srv_answer": (srv_answer, "~SrvTarget"),
     "token": (token, "values_of"),

@@ -1,5 +1,6 @@
 #include "broker/api/metrics/sys_topics.hpp"
 
+#include <algorithm>
 #include <cmath>
 #include <cstdio>
 
@@ -32,20 +33,40 @@ constexpr NodeTopic node_topics[] = {
   {&N::retained,      "retained messages/count"},
   {&N::queued,        "store/messages/count"},
   {&N::queued_bytes,  "store/messages/bytes"},
+  {&N::queued,        "messages/stored"},
+  {&N::memory_used,   "heap/current"},
   {&N::problems,      "problems"},
 };
 
+std::uint64_t dropped_messages(const C& counters) {
+  std::uint64_t dropped = 0;
+  for (const auto& row : counter_rows()) {
+    if (row.name == dropped_metric) dropped += counters.*row.member;
+  }
+  return dropped;
+}
+
+template <auto... members>
+std::uint64_t sum_of(const C& counters) { return ((counters.*members) + ...); }
+
 struct CounterTopic {
-  std::uint64_t C::*member;
-  std::string_view topic;
-  std::string_view load;  // Where its rates stand; empty: nowhere.
+  std::uint64_t (*count)(const C&);
+  std::string_view topic;  // Empty: only its rates are published.
+  std::string_view load;   // Where its rates stand; empty: nowhere.
 };
 constexpr CounterTopic counter_topics[] = {
-  {&C::publishes_in,   "publish/messages/received", "load/publish/received"},
-  {&C::deliveries_out, "publish/messages/sent",     "load/publish/sent"},
-  {&C::bytes_in,       "bytes/received",            "load/bytes/received"},
-  {&C::bytes_out,      "bytes/sent",                "load/bytes/sent"},
-  {&C::connects,       "clients/accepted",          "load/connections"},
+  {sum_of<&C::packets_in>,        "messages/received",         "load/messages/received"},
+  {sum_of<&C::control_packets_out, &C::deliveries_out>, "messages/sent", "load/messages/sent"},
+  {sum_of<&C::publishes_in>,      "publish/messages/received", "load/publish/received"},
+  {sum_of<&C::deliveries_out>,    "publish/messages/sent",     "load/publish/sent"},
+  {dropped_messages,              "publish/messages/dropped",  "load/publish/dropped"},
+  {sum_of<&C::payload_bytes_in>,  "publish/bytes/received",    ""},
+  {sum_of<&C::payload_bytes_out>, "publish/bytes/sent",        ""},
+  {sum_of<&C::bytes_in>,          "bytes/received",            "load/bytes/received"},
+  {sum_of<&C::socket_bytes_out>,  "bytes/sent",                "load/bytes/sent"},
+  {sum_of<&C::connects>,          "clients/accepted",          "load/connections"},
+  {sum_of<&C::expired_sessions>,  "clients/expired",           ""},
+  {sum_of<&C::sockets>,           "",                          "load/sockets"},
 };
 static_assert(std::size(counter_topics) == SysTopics::loads);
 
@@ -71,7 +92,7 @@ class List {
   std::vector<BrokerTopic> topics;
 };
 
-void add_clients(List& list, const Scrape& scrape) {
+void add_clients(List& list, const Scrape& scrape, std::uint64_t& peak) {
   const std::uint64_t connected = scrape.counters.connects - scrape.counters.disconnects;
   const std::uint64_t away = scrape.node.sessions - scrape.node.sessions_connected;
   list.add("clients/connected", connected);
@@ -79,6 +100,8 @@ void add_clients(List& list, const Scrape& scrape) {
   list.add("clients/disconnected", away);
   list.add("clients/inactive", away);
   list.add("clients/total", connected + away);
+  peak = std::max(peak, connected + away);
+  list.add("clients/maximum", peak);
 }
 
 awaitable<void> tell_sys_topics(Control* control, Duration interval) {
@@ -104,19 +127,17 @@ std::vector<BrokerTopic> SysTopics::update(const Scrape& scrape, Duration elapse
   List list;
   list.add("version", "naru version " + scrape.version);
   list.add("uptime", std::to_string(scrape.node.uptime) + " seconds");
-  add_clients(list, scrape);
+  add_clients(list, scrape, clients_peak_);
+  memory_peak_ = std::max(memory_peak_, scrape.node.memory_used);
+  list.add("heap/maximum", memory_peak_);
   for (const NodeTopic& row : node_topics) list.add(row.topic, scrape.node.*row.member);
-  std::uint64_t dropped = 0;
-  for (const auto& row : counter_rows()) {
-    if (row.name == dropped_metric) dropped += scrape.counters.*row.member;
-  }
-  list.add("publish/messages/dropped", dropped);
 
   const double minutes = std::chrono::duration<double, std::ratio<60>>{elapsed}.count();
   for (std::size_t i = 0; i < loads; ++i) {
     const CounterTopic& row = counter_topics[i];
-    const std::uint64_t count = scrape.counters.*row.member;
-    list.add(row.topic, count);
+    const std::uint64_t count = row.count(scrape.counters);
+    if (!row.topic.empty()) list.add(row.topic, count);
+    if (row.load.empty()) continue;
     const std::uint64_t risen = count - std::exchange(counted_[i], count);
     for (std::size_t span = 0; span < spans && minutes > 0; ++span) {
       const double rate = static_cast<double>(risen) / minutes;

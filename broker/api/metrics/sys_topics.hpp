@@ -22,10 +22,11 @@ class SysTopics {
   // All topics as of this scrape, `elapsed` after the one before; zero: it is the first.
   std::vector<BrokerTopic> update(const Scrape& scrape, Duration elapsed);
 
-  static constexpr std::size_t loads = 5;  // Rows of rates.
-  static constexpr std::size_t spans = 3;  // 1, 5 and 15 minutes.
+  static constexpr std::size_t loads = 12;  // Rows of counters.
+  static constexpr std::size_t spans = 3;   // 1, 5 and 15 minutes.
 
  private:
+  std::uint64_t clients_peak_ = 0, memory_peak_ = 0;  // Of the scrapes so far.
   std::array<std::uint64_t, loads> counted_{};
   std::array<std::array<double, spans>, loads> per_minute_{};
 };

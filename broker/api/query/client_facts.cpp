@@ -36,7 +36,7 @@ void add_session(ClientFacts& facts, const LaneShard& lanes, const Client& clien
   const storage::SessionRow& row = client.row;
   facts.session = true;
   facts.user = row.identity;
-  facts.protocol = row.protocol;
+  facts.protocol = storage::protocol_level(row.protocol);
   facts.session_expiry_s = lanes.session_expiry(facts.client_id, row);
   facts.epoch = row.epoch;
   facts.filters = client.session->filters.rows();
@@ -72,7 +72,7 @@ void add_presence(ClientFacts& facts, const Presence& presence, const Front& fro
   facts.node = node;
   facts.user = presence.identity;
   facts.address = presence.address;
-  facts.protocol = presence.protocol;
+  facts.protocol = storage::protocol_level(presence.protocol);
   facts.clean_start = presence.clean_start;
   facts.keep_alive_s = presence.keep_alive_s;
   facts.connected_at = presence.connected_at;

@@ -28,6 +28,9 @@ struct CommandRequest {
 };
 
 Result<CommandRequest> parse_command(BytesView body);
+inline constexpr const char* commands_are_off =
+    "commands are turned off; remove 'commands false' from the configuration and restart";
+
 Bytes new_command_id();
 // The caller sets the device, and the id if the request has none.
 NewCommand new_command(const CommandRequest& request, WallMillis wall, StoreMillis now);

@@ -73,6 +73,7 @@ class Control {
   virtual awaitable<std::optional<storage::RuleSwitch>> switch_rule(storage::RuleSwitch) {
     co_return std::nullopt;
   }
+  virtual bool takes_commands() const { return true; }
   virtual NodeFacts facts() const = 0;
   virtual std::uint32_t store_id() const { return 0; }  // For StreamCursor::store.
   virtual awaitable<StoreFacts> store_facts() = 0;

@@ -113,6 +113,7 @@ Answer answer_with_results(Control* control, Campaign campaign, ResultQuery quer
 
 // POST /v1/campaigns
 Answer post_campaign(Call call) {
+  if (!call.control->takes_commands()) co_return refuse(409, commands_are_off);
   auto request = parse_campaign(call.request.body);
   if (!request) co_return refuse(request.error());
   const Bytes id = request->id.empty() ? new_command_id() : request->id;

@@ -98,6 +98,7 @@ awaitable<MaybeCommand> await_command(Control* control, Bytes device, Bytes id, 
 
 // POST /v1/devices/DEVICE/commands
 Answer post_command(Call call) {
+  if (!call.control->takes_commands()) co_return refuse(409, commands_are_off);
   const Bytes device = call.request.path[2];
   if (const auto checked = check_device(device); !checked) co_return refuse(checked.error());
   const auto wanted = parse_command(call.request.body);

@@ -28,7 +28,8 @@ struct PublishAttempt {
 std::optional<HttpResponse> refuse_publish(const PublishRequest& message,
                                            const ShardSettings& settings) {
   BytesView command_id;
-  if (topic_kind(message.topic, settings.command_prefix, {}, command_id) != TopicKind::ordinary ||
+  if (topic_kind(message.topic, settings.reserved_prefix(), {}, command_id) !=
+          TopicKind::ordinary ||
       message.topic.starts_with("$SYS/")) {
     return refuse(403,
                   "the topic is reserved for the broker; send a command with POST "

@@ -29,7 +29,11 @@ Bytes source_of(BytesView address) {
 
 void ConnectionDoor::set_limits(const LimitConfig& limits) {
   const std::lock_guard lock{mutex_};
-  quota_.set_limits({limits.max_connections, limits.connections_per_address, limits.connection_rate,
+  std::int64_t connections = -1;
+  for (const std::int64_t limit : {limits.max_connections, limits.max_clients}) {
+    if (limit > 0 && (connections < 0 || limit < connections)) connections = limit;
+  }
+  quota_.set_limits({connections, limits.connections_per_address, limits.connection_rate,
                      limits.connection_rate_per_address});
 }
 

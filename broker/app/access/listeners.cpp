@@ -13,7 +13,9 @@
 #include <fstream>
 #include <utility>
 
+#include "broker/app/access/listener_address.hpp"
 #include "broker/config/cluster_keys.hpp"
+#include "broker/net/socket/http_directory.hpp"
 #include "broker/net/tls/tls_context.hpp"
 #include "storage/base/log.hpp"
 
@@ -39,29 +41,6 @@ Error failure(const ListenerConfig& listener, std::string_view what) {
   return {Errc::busy, text};
 }
 
-struct Resolved {
-  addrinfo* list = nullptr;
-  ~Resolved() {
-    if (list != nullptr) ::freeaddrinfo(list);
-  }
-};
-
-int open_one(const addrinfo& address, bool reuse_port) {
-  const int fd = ::socket(address.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-  if (fd < 0) return -1;
-  const int on = 1;
-  ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-  if (reuse_port) ::setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof on);
-  if (address.ai_family == AF_INET6) {
-    ::setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof on);
-  }
-  if (::bind(fd, address.ai_addr, address.ai_addrlen) == 0) return fd;
-  const int error = errno;
-  ::close(fd);
-  errno = error;
-  return -1;
-}
-
 std::uint16_t port_of(int fd) {
   sockaddr_storage bound{};
   socklen_t size = sizeof bound;
@@ -70,31 +49,16 @@ std::uint16_t port_of(int fd) {
                                            : reinterpret_cast<sockaddr_in&>(bound).sin_port);
 }
 
-Result<Resolved*> resolve(const ListenerConfig& listener, std::uint16_t port, Resolved& resolved) {
-  addrinfo hints{};
-  hints.ai_family = !listener.socket_domain                         ? AF_UNSPEC
-                    : *listener.socket_domain == SocketDomain::ipv4 ? AF_INET
-                                                                    : AF_INET6;
-  hints.ai_socktype = SOCK_STREAM;
-  hints.ai_flags = AI_PASSIVE;
-  const char* const host = listener.address.empty() ? nullptr : listener.address.c_str();
-  const int code = ::getaddrinfo(host, std::to_string(port).c_str(), &hints, &resolved.list);
-  if (code != 0) {
-    return Error{Errc::invalid, title_of(listener) + ::gai_strerror(code) +
-                                    "; use an address of this machine" +
-                                    (listener.socket_domain ? " that matches socket_domain" : "")};
-  }
-  return &resolved;
-}
-
 // Without SO_REUSEPORT first: a second narud must not share the port unnoticed.
 Result<OpenListener> open_address(const ListenerConfig& listener, const addrinfo& address,
                                   std::uint16_t shards) {
   OpenListener open;
-  open.address = listener.address.empty() ? (address.ai_family == AF_INET6 ? "::" : "0.0.0.0")
-                                          : listener.address;
+  const std::string interface = interface_of(listener);
+  const bool is_wildcard = listener.address.empty() || !interface.empty();
+  open.address =
+      is_wildcard ? (address.ai_family == AF_INET6 ? "::" : "0.0.0.0") : listener.address;
   if (shards > 1) {
-    const int probe = open_one(address, false);
+    const int probe = bind_socket(address, interface, false);
     if (probe < 0) return failure(listener, "cannot listen");
     ::close(probe);
   }
@@ -103,7 +67,7 @@ Result<OpenListener> open_address(const ListenerConfig& listener, const addrinfo
   addrinfo exact = address;
   exact.ai_addr = reinterpret_cast<sockaddr*>(&wanted);
   for (std::uint16_t shard = 0; shard < shards; ++shard) {
-    const int fd = open_one(exact, shards > 1);
+    const int fd = bind_socket(exact, interface, shards > 1);
     if (fd < 0 || ::listen(fd, backlog) != 0) return failure(listener, "cannot listen");
     open.sockets.push_back(fd);
     open.port = port_of(fd);
@@ -176,11 +140,15 @@ Result<OpenListener> open_path(const ListenerConfig& listener, std::uint16_t sha
 
 Result<void> open_addresses(const ListenerConfig& listener, std::uint16_t shards,
                             std::uint16_t port, std::vector<OpenListener>& all) {
-  Resolved resolved;
-  const auto found = resolve(listener, port, resolved);
-  if (!found) return found.error();
+  const auto found = resolve_listener(listener, port);
+  if (!found && listener.optional) {
+    log(Severity::notice, "listener_skipped",
+        {{"reason", title_of(listener) + found.error().text}});
+    return {};
+  }
+  if (!found) return Error{Errc::invalid, title_of(listener) + found.error().text};
   const std::size_t before = all.size();
-  for (const addrinfo* each = resolved.list; each != nullptr; each = each->ai_next) {
+  for (const addrinfo* each = found->get(); each != nullptr; each = each->ai_next) {
     auto open = open_address(listener, *each, shards);
     if (!open) {
       const bool lacks = errno == EADDRNOTAVAIL || errno == EAFNOSUPPORT;
@@ -201,17 +169,21 @@ Bytes ticket_secret_of(const Config& config) {
   return keys && !keys->empty() ? keys->front() : Bytes{};
 }
 
-// Stays null where the listener has no certificate. What is wrong comes back, with its place.
-std::vector<std::string> make_tls(const ListenerConfig& listener, const Bytes& ticket_secret,
+// Stays null where the listener has no TLS. What is wrong comes back, with its place.
+std::vector<std::string> make_tls(const Config& config, const ListenerConfig& listener,
+                                  const Bytes& ticket_secret,
                                   std::shared_ptr<const TlsContext>& made) {
-  if (listener.certfile.empty()) return {};
+  if (!listener.has_tls()) return {};
   TlsSettings settings;
   settings.ticket_secret = ticket_secret;
   settings.certfile = listener.certfile;
   settings.keyfile = listener.keyfile;
   settings.cafile = listener.cafile;
   settings.capath = listener.capath;
-  settings.crlfile = listener.crlfile;
+  if (listener.require_certificate) settings.crlfile = listener.crlfile;
+  settings.checks_dates = !listener.ignores_certificate_dates;
+  settings.psk_hint = listener.psk_hint;
+  settings.psk_file = access_of(config, listener).psk_file;
   settings.ciphers = listener.ciphers;
   settings.ciphersuites = listener.ciphersuites;
   settings.only_version_1_3 = listener.tls_version == TlsVersion::v1_3;
@@ -237,7 +209,7 @@ std::vector<std::string> make_tls_contexts(const Config& config, TlsContexts& ma
   for (const ListenerConfig& listener : config.listeners) {
     made.emplace_back();
     if (!faults_of(listener).empty()) continue;  // Its lines do not fit together, and that is told.
-    for (std::string& each : make_tls(listener, tickets, made.back()))
+    for (std::string& each : make_tls(config, listener, tickets, made.back()))
       faults.push_back(std::move(each));
   }
   return faults;
@@ -298,10 +270,14 @@ Result<std::vector<OpenListener>> open_listeners(const Config& config, std::uint
     }
     const auto shared = std::make_shared<Listener>();
     shared->number = static_cast<std::uint16_t>(&listener - config.listeners.data());
-    shared->max_connections = listener.max_connections;
+    if (listener.max_connections > 0) shared->max_connections = listener.max_connections;
+    shared->refused_versions = refused_versions(listener.accepted_versions).value_or(0);
+    shared->mount_point = listener.mount_point;
+    if (!listener.http_dir.empty())
+      shared->http_dir = std::make_shared<HttpDirectory>(listener.http_dir);
     shared->max_qos = static_cast<mqtt::Qos>(listener.max_qos);
     std::shared_ptr<const TlsContext> tls;
-    const std::vector<std::string> faults = make_tls(listener, tickets, tls);
+    const std::vector<std::string> faults = make_tls(config, listener, tickets, tls);
     if (!faults.empty()) return Error{Errc::invalid, faults.front()};
     shared->set_tls(std::move(tls));
     shared->identity_from = listener.use_identity_as_username  ? IdentityFrom::common_name

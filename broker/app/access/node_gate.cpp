@@ -58,6 +58,8 @@ class Library {
     }
     return place->second;
   }
+  // By path. A table is null if its file has a fault.
+  const std::map<std::string, std::shared_ptr<const Table>>& tables() const { return tables_; }
 
  private:
   Result<Table> (*load_)(const std::string&);
@@ -93,29 +95,40 @@ Result<void> NodeGate::load(const Config& config) {
   for (const ListenerConfig& listener : config.listeners) {
     const AccessConfig& access = access_of(config, listener);
     const auto title = [&](std::string_view key, const std::string& path) {
-      return place_text(places_of(config, listener), key) + std::string{key} + " " + path + ": ";
+      const bool is_own = listener.places.by_key.contains(key);
+      return place_text(is_own ? listener.places : places_of(config, listener), key) +
+             std::string{key} + " " + path + ": ";
     };
     const std::string &secret = access.jwt_secret_file, &keys = access.jwt_key_file;
     const std::string &users = password_file_of(config, listener),
                       &rights = acl_file_of(config, listener);
-    made.push_back({allows_anonymous(config, listener),
-                    passwords.get(users, title("password_file", users)),
-                    {{access.jwt_issuer, access.jwt_audience, access.jwt_username_claim,
-                      access.jwt_role_claim},
-                     secrets.get(secret, title("jwt_secret_file", secret)),
-                     publics.get(keys, title("jwt_key_file", keys))},
-                    {access.auth_http_url, access.acl_http_url, access.auth_http_timeout,
-                     access.auth_http_cache},
-                    acls.get(rights, title("acl_file", rights)),
-                    {from_of(listener.clientid_from), config.clientid_prefixes},
-                    listener.use_identity_as_username || listener.use_subject_as_username,
-                    !listener.is_api(),
-                    access.jwt_jwks_url,
-                    access.jwt_jwks_refresh});
+    made.push_back(
+        {allows_anonymous(config, listener),
+         passwords.get(users, title("password_file", users)),
+         {{access.jwt_issuer, access.jwt_audience, access.jwt_username_claim,
+           access.jwt_role_claim},
+          secrets.get(secret, title("jwt_secret_file", secret)),
+          publics.get(keys, title("jwt_key_file", keys))},
+         {access.auth_http_url, access.acl_http_url, access.auth_http_timeout,
+          access.auth_http_cache},
+         acls.get(rights, title("acl_file", rights)),
+         {from_of(listener.clientid_from), config.clientid_prefixes,
+          access.allow_zero_length_clientid,
+          listener.own_id_prefix.empty() ? access.auto_id_prefix : listener.own_id_prefix},
+         listener.use_identity_as_username || listener.use_subject_as_username,
+         !listener.is_api(),
+         access.jwt_jwks_url,
+         access.jwt_jwks_refresh});
   }
   const std::string& signing_key = config.command_signing_key;
   auto signer = signers.get(signing_key, place_text(config.places, "command_signing_key") +
                                              "command_signing_key " + signing_key + ": ");
+  warnings_.clear();
+  for (const auto& [path, file] : passwords.tables()) {
+    for (const PasswordFile::LineWarning& line : file->warnings()) {
+      warnings_.push_back({Problem::Kind::warning, path, line.number, line.fault});
+    }
+  }
   if (!faults.empty()) return Error{Errc::invalid, faults};
   signer_ = std::move(signer);
   of_files_ = std::move(made);
@@ -251,7 +264,7 @@ Admission NodeGate::judge(const Door& to, const Applicant& applicant) const {
             std::move(verdict.acl),
             std::move(verdict.claims)};
   }
-  if (!applicant.user) {
+  if (!applicant.user || applicant.user->empty()) {
     return {anonymous, "no user name, and anonymous clients are not allowed", 0};
   }
   if (!to.passwords && to.tokens.is_on()) return {Verdict::refused, "the password is not a JWT"};

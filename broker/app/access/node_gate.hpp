@@ -18,6 +18,7 @@
 #include "broker/auth/gate.hpp"
 #include "broker/auth/password_file.hpp"
 #include "broker/auth/token_check.hpp"
+#include "broker/config/config_file.hpp"
 #include "broker/config/definitions.hpp"
 
 namespace naru::broker {
@@ -35,6 +36,8 @@ class NodeGate final : public Gate {
   void set_secret(Bytes secret) { secret_ = std::move(secret); }  // Before anybody comes.
   // On an error its text names every wrong line of every file, and the old tables stay.
   Result<void> load(const Config& config);
+  // The lines of password files that the last successful load() has skipped.
+  const std::vector<Problem>& warnings() const { return warnings_; }
   // Adds their users to every password_file and their ACL entries to every acl_file, also after
   // later loads. A user of the file has precedence. On the thread that loads.
   void use_definitions(std::shared_ptr<const storage::Definitions> definitions);
@@ -96,6 +99,7 @@ class NodeGate final : public Gate {
 
   Bytes secret_;  // Makes up accounts of unknown users.
   Doors of_files_;
+  std::vector<Problem> warnings_;
   std::shared_ptr<const storage::Definitions> definitions_ =
       std::make_shared<storage::Definitions>();
   std::shared_ptr<const CommandSigner> signer_;

@@ -17,7 +17,7 @@ constexpr std::size_t default_api_connections = 1'024;
 PublicSocket public_socket(const OpenListener& open, std::shared_ptr<ApiGuard> guard) {
   const std::int64_t limit = open.listener->max_connections;
   return {open.sockets.front(),
-          limit < 0 ? default_api_connections : static_cast<std::size_t>(limit),
+          limit <= 0 ? default_api_connections : static_cast<std::size_t>(limit),
           [listener = open.listener] { return listener->tls(); },
           [guard = std::move(guard)](HttpRequest& request) { return guard->screen(request); }};
 }

@@ -8,6 +8,7 @@
 
 #include "broker/app/access/listeners.hpp"
 #include "broker/app/access/node_gate.hpp"
+#include "broker/app/node/migration_notices.hpp"
 #include "broker/app/pipeline/bridges.hpp"
 #include "broker/app/pipeline/kafka_notices.hpp"
 #include "broker/app/pipeline/rule_book.hpp"
@@ -16,6 +17,7 @@
 #include "broker/config/cluster_keys.hpp"
 #include "broker/config/config_line.hpp"
 #include "broker/rules/rule.hpp"
+#include "broker/text/csv_table.hpp"
 #include "storage/base/clock.hpp"
 
 namespace naru::broker {
@@ -72,15 +74,34 @@ void notice_mosquitto_data(const Config& config, std::vector<Problem>& notices) 
                          db.string() + " --data " + data.string() + "' before the first start"});
 }
 
+void notice_table(const RuleConfig& config, const Rule& rule, const LookupTable& table,
+                  std::vector<Problem>& notices) {
+  const auto add = [&](const std::string& text) {
+    notices.push_back({Problem::Kind::notice, config.lookup, 0, text});
+  };
+  if (!table.ambiguity().empty()) add(table.ambiguity() + "; until then the column is text");
+  const std::vector<Bytes>& results = rule.fields.columns();
+  std::vector<Bytes> keys;
+  for (const LookupTable::Key& key : table.keys()) {
+    if (key.fault.empty() && find_column(results, key.name) == results.size())
+      keys.push_back(key.name);
+  }
+  if (keys.size() < 2) return;
+  add("rule " + rule.name + " finds a row by the first of " + list_cells(keys) +
+      " that a message has; to choose one, set lookup_key");
+}
+
 }  // namespace
 
-void add_table_faults(const Config& config, std::vector<std::string>& faults) {
+void add_table_faults(const Config& config, std::vector<std::string>& faults,
+                      std::vector<Problem>* notices) {
   for (const RuleConfig& rule : config.rules) {
     if (rule.lookup.empty()) continue;
     BytesView at;
-    const auto table = read_table(rule.lookup);
+    const auto table = read_table(rule);
     const Result<Rule> made =
         table ? make_rule(text_of(rule, table->get()), &at) : Result<Rule>{table.error()};
+    if (made && notices != nullptr) notice_table(rule, *made, **table, *notices);
     if (made) continue;
     if (at.empty()) at = "lookup";
     const SourceLine* const place = find_place(rule.places, at);
@@ -94,8 +115,10 @@ std::vector<Problem> open_secrets(const Config& config) {
   SecretFiles secrets;
   for (const ListenerConfig& one : config.listeners) {
     const KeyPlaces& places = places_of(config, one);
-    secrets.add(places, "password_file", password_file_of(config, one));
+    secrets.add(one.password_file.empty() ? places : one.places, "password_file",
+                password_file_of(config, one));
     secrets.add(places, "jwt_secret_file", access_of(config, one).jwt_secret_file);
+    secrets.add(places, "psk_file", access_of(config, one).psk_file);
     secrets.add(one.places, "keyfile", one.keyfile);
   }
   for (const BridgeConfig& one : config.bridges) {
@@ -122,12 +145,14 @@ void add_lines(std::vector<std::string>& faults, std::string_view text) {
 NamedFiles check_named_files(const Config& config) {
   NamedFiles found;
   std::vector<std::string>& faults = found.faults;
-  const auto loaded = NodeGate{}.load(config);
+  NodeGate gate;
+  const auto loaded = gate.load(config);
   if (!loaded) add_lines(faults, loaded.error().text);
   TlsContexts made;
   for (std::string& fault : make_tls_contexts(config, made)) faults.push_back(std::move(fault));
   const WallMillis now = SystemClock{}.wall();
   found.notices = tls_notices(config, made, now);
+  found.notices.insert(found.notices.end(), gate.warnings().begin(), gate.warnings().end());
   for (std::string& fault : faults_of_bridge_files(config, now, found.notices)) {
     faults.push_back(std::move(fault));
   }
@@ -136,7 +161,7 @@ NamedFiles check_named_files(const Config& config) {
   for (Problem& notice : notices_of_sinks(config)) found.notices.push_back(std::move(notice));
   for (Problem& notice : notices_of_kafka(config)) found.notices.push_back(std::move(notice));
   add_lines(faults, faults_of_cluster_keys(config.cluster));
-  add_table_faults(config, faults);
+  add_table_faults(config, faults, &found.notices);
   if (!faults.empty()) return found;
   for (Problem& notice : open_secrets(config)) found.notices.push_back(std::move(notice));
   notice_mosquitto_data(config, found.notices);
@@ -169,6 +194,9 @@ std::vector<Problem> check_config(const std::string& path) {
     if (outcome.problems.back().file.empty()) outcome.problems.back().file = path;
   }
   for (Problem& notice : named.notices) outcome.problems.push_back(std::move(notice));
+  if (outcome.ok())
+    std::ranges::move(migration_notices(outcome.config, path),
+                      std::back_inserter(outcome.problems));
   return std::move(outcome.problems);
 }
 

@@ -21,7 +21,8 @@ struct NamedFiles {
 // lines can be understood.
 NamedFiles check_named_files(const Config& config);
 // What is wrong with the tables that rules look things up in, and with rules for what is in them.
-void add_table_faults(const Config& config, std::vector<std::string>& faults);
+void add_table_faults(const Config& config, std::vector<std::string>& faults,
+                      std::vector<Problem>* notices = nullptr);
 // Secrets that everybody on this machine may read, each once.
 std::vector<Problem> open_secrets(const Config& config);
 // All that is wrong with a configuration: its lines, and the files it names.

@@ -62,6 +62,7 @@ std::string Node::stuck_part(Duration limit) {
 
 ShardSettings Node::settings_of(const Config& config, std::uint16_t shard) const {
   ShardSettings settings;
+  static_cast<DeliverySettings&>(settings) = delivery_settings(config);
   settings.node = store_.node.node;
   settings.incarnation = store_.node.incarnation;
   settings.was_stopped = store_.last_run.was_stopped;
@@ -103,7 +104,8 @@ ShardSettings Node::settings_of(const Config& config, std::uint16_t shard) const
                     defined_builtin_stream(config, presence_events),
                     defined_builtin_stream(config, command_events),
                     store_.last_run.until,
-                    gate_.command_signer()};
+                    gate_.command_signer(),
+                    config.commands};
   for (const StreamConfig& stream : config.streams) {
     settings.stream_keys[stream.name] = keys_per_lane(stream.keys_max);
   }

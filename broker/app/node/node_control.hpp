@@ -38,6 +38,7 @@ class NodeControl final : public Control {
     return sinks_.set_paused(name, paused);
   }
   awaitable<std::optional<storage::RuleSwitch>> switch_rule(storage::RuleSwitch wanted) override;
+  bool takes_commands() const override { return node_.config.commands; }
   NodeFacts facts() const override { return node_.gather(); }
   std::uint32_t store_id() const override;
   awaitable<StoreFacts> store_facts() override;

@@ -154,6 +154,7 @@ ReloadOutcome Reloader::read_and_apply() {
   faults_of_bridge_files(next, clock_.wall(), notices);
   report(notices);
   report(open_secrets(next));
+  report(targets_.gate.warnings());
   in_force_ = std::move(next);
   for (const Error& each : conflicts)
     outcome.problems.push_back("defined through the API: " + each.text);
@@ -171,7 +172,13 @@ bool Reloader::load_files(const Config& next, TlsContexts& contexts,
     problems.push_back(place_text(next.places, "log_dest file") + opened.error().text);
     return false;
   }
-  const std::vector<std::string> faults = make_tls_contexts(next, contexts);
+  std::vector<std::string> faults = make_tls_contexts(next, contexts);
+  // Options that need a restart may conflict with the new ones. The listener must keep its TLS.
+  for (const ListenerConfig& listener : next.listeners) {
+    for (const ConfigFault& fault : faults_of(listener)) {
+      faults.push_back(place_text(listener.places, fault.at) + "until a restart, " + fault.text);
+    }
+  }
   problems.insert(problems.end(), faults.begin(), faults.end());
   // After a certificate error the access files are read only to report their errors too.
   NodeGate scratch;

@@ -63,14 +63,21 @@ BridgeSettings settings_of(const Config& config, const BridgeConfig& one, std::u
   settings.local_client_id = local_id(one);
   settings.remote_client_id = remote_id(one);
   if (!one.remote_username.empty()) settings.remote_user = one.remote_username;
-  if (!one.remote_password.empty()) settings.remote_password = one.remote_password;
+  if (settings.remote_user && !one.remote_password.empty())
+    settings.remote_password = one.remote_password;
   settings.clean_session = one.cleansession;
   settings.local_clean_session = one.local_cleansession.value_or(one.cleansession);
   settings.keep_alive_s = one.keepalive_interval;
   const RestartTimes times = parse_restart(one.restart_timeout).value_or(RestartTimes{});
   settings.restart_base = times.base;
   settings.restart_most = times.most;
+  settings.stable_after = times.stable;
   settings.once = one.start_type == BridgeStart::once;
+  settings.lazy = is_lazy(config, one);
+  settings.idle_timeout = Seconds{one.idle_timeout};
+  settings.threshold = one.threshold;
+  if (one.protocol == BridgeProtocol::v5) settings.session_expiry_s = one.session_expiry;
+  settings.receive_maximum = one.receive_maximum;
   settings.notifications = one.notifications;
   settings.notifications_local = one.notifications_local_only;
   settings.notification_topic =
@@ -106,7 +113,7 @@ std::string place_text(const BridgeConfig& one, const std::string& key) {
 // Stays null where the bridge has no TLS. What is wrong comes back, with its place.
 std::vector<std::string> make_tls(const BridgeConfig& one,
                                   std::shared_ptr<const TlsContext>& made) {
-  if (one.cafile.empty() && one.capath.empty() && !one.use_os_certs) return {};
+  if (!one.has_tls()) return {};
   TlsClientSettings settings;
   settings.cafile = one.cafile;
   settings.capath = one.capath;
@@ -116,6 +123,8 @@ std::vector<std::string> make_tls(const BridgeConfig& one,
   settings.ciphers = one.ciphers;
   settings.ciphersuites = one.ciphersuites;
   settings.alpn = one.alpn;
+  settings.psk_identity = one.psk_identity;
+  settings.psk = parse_psk(one.psk).value_or(Bytes{});
   settings.only_version_1_3 = one.tls_version == TlsVersion::v1_3;
   std::vector<TlsFault> faults;
   made = TlsContext::make_client(settings, faults);
@@ -155,6 +164,8 @@ Result<void> Bridges::start(const Config& config, const NodeStore& store, bool i
   for (std::size_t i = 0; i < config.bridges.size(); ++i) {
     const BridgeConfig& one = config.bridges[i];
     BridgeRoute route{addresses_of(one), one.bind_address, nullptr, !one.insecure};
+    route.tcp_keepalive = parse_tcp_keepalive(one.tcp_keepalive).value_or(route.tcp_keepalive);
+    route.tcp_user_timeout_ms = one.tcp_user_timeout;
     const std::vector<std::string> faults = make_tls(one, route.tls);
     if (!faults.empty()) return Error{Errc::invalid, faults.front()};
     const Rng rng{std::uint64_t{device()} << 32 | device()};

@@ -20,10 +20,11 @@ std::filesystem::file_time_type written(const std::string& path) {
 
 }  // namespace
 
-Result<LookupTableRef> read_table(const std::string& path) {
+Result<LookupTableRef> read_table(const RuleConfig& rule) {
+  const std::string& path = rule.lookup;
   const auto text = read_text(path, table_bytes_max);
   if (!text) return Error{text.error().code, path + ": " + text.error().text};
-  auto table = LookupTable::parse(*text);
+  auto table = LookupTable::parse(*text, rule.lookup_key);
   if (!table) return Error{Errc::invalid, path + ": " + table.error().text};
   return std::make_shared<const LookupTable>(std::move(*table));
 }
@@ -42,7 +43,7 @@ Result<RuleBook::Change> RuleBook::prepare(const Config& config) const {
     entry.config = each;
     if (!each.lookup.empty()) {
       entry.table_written = written(each.lookup);
-      const auto table = read_table(each.lookup);
+      const auto table = read_table(each);
       if (!table) return Error{table.error().code, "rule " + each.name + ": " + table.error().text};
       entry.table = *table;
     }
@@ -134,12 +135,17 @@ bool RuleBook::refresh(Entry& entry) {
     log(Severity::error, "lookup_refused", {{"text", why + "; the previous table stays in use"}});
     return false;
   };
-  const auto table = read_table(path);
+  const auto table = read_table(entry.config);
   if (!table) return refuse(table.error().text);
-  if ((*table)->key_name() != entry.table->key_name()) {
-    return refuse(path + ": its first column was " + entry.table->key_name() +
+  // Otherwise a mistake in the key column would make another column the key.
+  const LookupTable::Key& old_key =
+      *std::ranges::find(entry.table->keys(), Bytes{}, &LookupTable::Key::fault);
+  const LookupTable::Key* const key = (*table)->find_key(old_key.name);
+  if (key == nullptr) {
+    return refuse(path + ": its first column was " + old_key.name +
                   "; changing it requires a restart");
   }
+  if (!key->fault.empty()) return refuse(path + ": " + key->fault);
   if (const Bytes* const column = rule.missing_column((*table)->columns())) {
     return refuse(path + ": it has no column " + *column + ", which rule " + rule.name +
                   " looks up");

@@ -25,7 +25,7 @@
 namespace naru::broker {
 
 // The error begins with the path.
-Result<LookupTableRef> read_table(const std::string& path);
+Result<LookupTableRef> read_table(const RuleConfig& rule);
 
 class RuleBook {
  public:

@@ -19,6 +19,18 @@ namespace {
 // How deep the core may ask anew for connections within one turn.
 constexpr int rounds_most = 64;
 
+void set_tcp_timeouts(int fd, const BridgeRoute& route) {
+  const auto set = [fd](int level, int name, int value) {
+    if (value != 0) ::setsockopt(fd, level, name, &value, sizeof value);
+  };
+  const auto [idle, interval, count] = route.tcp_keepalive;
+  set(SOL_SOCKET, SO_KEEPALIVE, idle);
+  set(IPPROTO_TCP, TCP_KEEPIDLE, idle);
+  set(IPPROTO_TCP, TCP_KEEPINTVL, interval);
+  set(IPPROTO_TCP, TCP_KEEPCNT, count);
+  set(IPPROTO_TCP, TCP_USER_TIMEOUT, route.tcp_user_timeout_ms);
+}
+
 }  // namespace
 
 BridgeLink::BridgeLink(boost::asio::io_context& context, BridgeHost& host, BridgeSettings settings,
@@ -211,6 +223,7 @@ void BridgeLink::dialed(std::uint64_t attempt) {
   const int fd = socket_.release(error);
   if (error) return fail_dial(attempt, error.message());
   ::fcntl(fd, F_SETFL, ::fcntl(fd, F_GETFL) | O_NONBLOCK);
+  set_tcp_timeouts(fd, route_);
   remote_.stream = std::make_shared<BridgeStream>(context_, fd);
   remote_.stream->start(remote_, route_.tls, {address().host, route_.checks_name});
 }
@@ -277,9 +290,11 @@ void BridgeLink::tell_events() {
       case BridgeEvent::Kind::dropped:
         log(Severity::warning, "bridge_dropped", {{"bridge", name}, {"example", event.text}});
         break;
+      case BridgeEvent::Kind::idle: log(Severity::info, "bridge_idle", {{"bridge", name}}); break;
     }
     const std::lock_guard lock{facts_mutex_};
     if (event.kind == BridgeEvent::Kind::up) facts_.state = "connected";
+    if (event.kind == BridgeEvent::Kind::idle) facts_.state = "idle";
     if (event.kind == BridgeEvent::Kind::down) facts_.state = event.text;
   }
 }

@@ -8,6 +8,7 @@
 // Bounded by: one connection each side, one attempt at a time. Its one lock guards the facts.
 #pragma once
 
+#include <array>
 #include <functional>
 #include <mutex>
 
@@ -29,6 +30,8 @@ struct BridgeRoute {
   std::string bind_address;               // Empty: the system chooses.
   std::shared_ptr<const TlsContext> tls;  // Null: no TLS.
   bool checks_name = true;
+  std::array<int, 3> tcp_keepalive{};  // Idle seconds, interval and count; zeros: off.
+  int tcp_user_timeout_ms = 0;         // 0: the system's.
 };
 
 // What others are told of it.

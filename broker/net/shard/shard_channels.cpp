@@ -58,7 +58,7 @@ void Shard::introduce(Socket& socket) {
     }
   }
   PeerNames names = socket.channel->names(socket.listener.identity_from);
-  if (names.certificate) {
+  if (names.certificate || !names.user.empty()) {
     peer.names = std::make_shared<const PeerNames>(std::move(names));
   }
   core_.front().introduce(socket.id, std::move(peer));
@@ -74,7 +74,8 @@ void Shard::end_if_revoked(const Socket& socket) {
   if (!socket.channel) return;
   const auto now = socket.listener.tls();
   if (!now || !socket.channel->is_revoked_by(*now)) return;
-  core_.front().withdraw(socket.id, "the client certificate is revoked");
+  core_.front().withdraw(socket.id, now->uses_psk() ? "the pre-shared key is revoked"
+                                                    : "the client certificate is revoked");
 }
 
 // The peer ended the outermost layer, or broke its rules: MQTT hears that the connection is gone,
@@ -110,6 +111,7 @@ void Shard::send_wrapped(Socket& socket) {
   if (output != nullptr && !output->empty() && channel.is_open()) {
     const std::size_t size =
         channel.send(BytesView{*output}.substr(0, wrapped_a_turn), channel_buffers_);
+    core_.traffic().socket_bytes_out += size;
     if (size < output->size()) {
       output->erase(0, size);
     } else if (output->capacity() > channel_keep_capacity) {

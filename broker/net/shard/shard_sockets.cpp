@@ -112,6 +112,9 @@ void Shard::accept_ready(Acceptor& acceptor) {
 void Shard::admit(int fd, Listener& listener) {
   Peer peer{address_of(fd), listener.number, listener.identity_from != IdentityFrom::connect};
   peer.max_qos = listener.max_qos;
+  peer.refused_versions = listener.refused_versions;
+  if (!listener.mount_point.empty()) peer.mount_point = &listener.mount_point;
+  ++core_.traffic().sockets;
   const auto refusal = host_.admit_connection(fd, listener, peer.address);
   if (refusal) {
     open_turn();
@@ -240,6 +243,7 @@ void Shard::send(Socket& socket) {
     output->clear();
     return hear_out(socket);
   }
+  if (n > 0) core_.traffic().socket_bytes_out += static_cast<std::size_t>(n);
   if (n == static_cast<ssize_t>(output->size())) {
     if (output->capacity() > keep_capacity) {
       Bytes{}.swap(*output);

@@ -4,6 +4,7 @@
 
 #include <openssl/evp.h>
 
+#include "broker/net/socket/http_directory.hpp"
 #include "broker/transport/proxy_header.hpp"
 
 namespace naru::broker {
@@ -31,8 +32,7 @@ std::unique_ptr<Channel> Channel::of(const Listener& listener) {
 
 Channel::Channel(const Listener& listener) : proxy_version_(listener.proxy_version) {
   if (auto tls = listener.tls()) tls_.emplace(std::move(tls));
-  if (listener.websockets)
-    websocket_.emplace(Websocket{listener.websocket_origins, {}, false, {}, {}});
+  if (listener.websockets) websocket_.emplace(Websocket{listener, {}, false, {}, {}});
 }
 
 BytesView Channel::receive(BytesView wire, ChannelBuffers& buffers) {
@@ -86,9 +86,17 @@ BytesView Channel::upgrade(BytesView plain, ChannelBuffers& buffers) {
   buffers.request.append(plain);
   transport::UpgradeRequest request;
   const UpgradeVerdict verdict =
-      transport::decode_upgrade(buffers.request, websocket_->origins, request);
+      transport::decode_upgrade(buffers.request, websocket_->listener.websocket_origins, request);
   if (verdict == UpgradeVerdict::incomplete) {
     websocket_->request = std::move(buffers.request);
+    return {};
+  }
+  HttpDirectory* const files = websocket_->listener.http_dir.get();
+  if (files != nullptr && !request.plain_get.empty()) {
+    HttpDirectory::Response response = files->get(request.plain_get);
+    websocket_->file_reservation = std::move(response.reservation);
+    seal(response.bytes);
+    end({});
     return {};
   }
   if (verdict != UpgradeVerdict::accepted) {
@@ -139,6 +147,10 @@ void Channel::say_goodbye() {
 PeerNames Channel::names(IdentityFrom from) const {
   PeerNames names;
   if (!tls_) return names;
+  if (!tls_->psk_identity().empty()) {
+    if (from != IdentityFrom::connect) names.user = tls_->psk_identity();
+    return names;
+  }
   names.certificate = tls_->certificate();
   names.common_name = names.certificate.value(CertificateField::common_name);
   if (from == IdentityFrom::common_name) names.user = names.common_name;

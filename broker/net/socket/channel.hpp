@@ -67,11 +67,12 @@ class Channel {
   static constexpr std::size_t unsent_most = 64 * 1024;
 
   struct Websocket {
-    const std::vector<Bytes>& origins;
+    const Listener& listener;
     Bytes request;  // Until it is whole.
     bool upgraded = false;
     transport::WebsocketDecoder decoder;
     transport::PacketFrames frames;
+    std::shared_ptr<void> file_reservation{};  // See HttpDirectory::Response.
   };
 
   BytesView skip_header(BytesView wire, ChannelBuffers& buffers);

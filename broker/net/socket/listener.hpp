@@ -21,6 +21,7 @@
 
 namespace naru::broker {
 
+class HttpDirectory;
 class TlsContext;
 
 // Where the name of a user comes from.
@@ -38,6 +39,9 @@ struct Listener {
   std::vector<std::string> websocket_origins;  // Of pages that may connect; empty: any.
   std::int64_t max_connections = -1;           // -1: no limit.
   mqtt::Qos max_qos = mqtt::Qos::exactly_once;
+  std::uint8_t refused_versions = 0;  // As in Peer.
+  std::string mount_point;
+  std::shared_ptr<HttpDirectory> http_dir;  // Null: it serves no files.
 
   // Something stands between the socket and MQTT (broker/net/socket/channel.hpp).
   bool has_layers() const { return proxy_version != 0 || tls() || websockets; }

@@ -41,6 +41,7 @@ bool TlsContext::set_up_client(const TlsClientSettings& settings, std::vector<Tl
     SSL_CTX_set_alpn_protos(context_, reinterpret_cast<const unsigned char*>(wire.data()),
                             static_cast<unsigned>(wire.size()));
   }
+  if (!settings.psk.empty()) use_client_psk(settings);
   TlsSettings shared;
   shared.certfile = settings.certfile;
   shared.keyfile = settings.keyfile;

@@ -71,6 +71,15 @@ bool TlsContext::set_up(const TlsSettings& settings, std::vector<TlsFault>& faul
   SSL_CTX_set_num_tickets(context_, 0);
   enforce_ticket_deadlines(context_, terms_);
   SSL_CTX_set_default_passwd_cb(context_, no_passphrase);
+  SSL_CTX_set_dh_auto(context_, 1);
+  if (!settings.psk_hint.empty()) {
+    load_psks(settings, faults);
+    set_ciphers(settings, faults);
+    return faults.empty();
+  }
+  if (!settings.checks_dates) {
+    X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context_), X509_V_FLAG_NO_CHECK_TIME);
+  }
   load_identity(settings, faults);
   load_trust(settings, faults);
   load_revoked(settings, faults);

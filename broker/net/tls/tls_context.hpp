@@ -8,11 +8,13 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include <openssl/ssl.h>
 
+#include "broker/auth/psk_file.hpp"
 #include "broker/net/tls/tls_terms.hpp"
 #include "storage/base/bytes.hpp"
 
@@ -25,7 +27,10 @@ struct TlsSettings {
   std::string ciphers, ciphersuites;  // For TLS 1.2, for TLS 1.3; empty: OpenSSL's.
   bool only_version_1_3 = false;
   bool require_certificate = false;
-  Bytes ticket_secret{};  // Of all nodes of a cluster; empty: sessions end with this context.
+  Bytes ticket_secret{};     // Of all nodes of a cluster; empty: sessions end with this context.
+  bool checks_dates = true;  // Of client certificates.
+  // With a hint, pre-shared keys take the place of all certificates.
+  std::string psk_hint{}, psk_file{};
 };
 
 // Of a bridge, which is the client.
@@ -36,6 +41,7 @@ struct TlsClientSettings {
   std::string ciphers, ciphersuites;
   std::string alpn;  // The one protocol it asks for; empty: none.
   bool only_version_1_3 = false;
+  Bytes psk_identity{}, psk{};  // Both or neither.
 };
 
 // Which option is wrong, by its key in the configuration, and what to do.
@@ -58,6 +64,11 @@ class TlsContext {
   SSL_CTX* get() const { return context_; }
   // Whether one of the lists of crlfile names this certificate of a client.
   bool revokes(X509* certificate) const;
+  bool uses_psk() const { return psks_.has_value(); }
+  // Returns an empty key for an unknown identity.
+  BytesView psk_of(BytesView identity) const {
+    return psks_ ? psks_->key_of(identity) : BytesView{};
+  }
   // What it rests on, as it was when it was made.
   const TlsTerms& terms() const { return terms_; }
 
@@ -66,6 +77,8 @@ class TlsContext {
   bool set_up_client(const TlsClientSettings& settings, std::vector<TlsFault>& faults);
   bool set_up(const TlsSettings& settings, std::vector<TlsFault>& faults);
   void load_identity(const TlsSettings& settings, std::vector<TlsFault>& faults);
+  void load_psks(const TlsSettings& settings, std::vector<TlsFault>& faults);
+  void use_client_psk(const TlsClientSettings& settings);
   void share_tickets(const TlsSettings& settings);
   void load_trust(const TlsSettings& settings, std::vector<TlsFault>& faults);
   void load_revoked(const TlsSettings& settings, std::vector<TlsFault>& faults);
@@ -73,6 +86,8 @@ class TlsContext {
 
   SSL_CTX* context_;
   TlsTerms terms_;
+  std::optional<PskFile> psks_;   // Of a listener.
+  Bytes own_identity_, own_psk_;  // Of a bridge.
 };
 
 }  // namespace naru::broker

@@ -79,7 +79,8 @@ void TlsStream::send(BytesView plain, Bytes& wire) {
   if (plain.empty()) return;
   // With the first answer and not before it: a record of its own makes paho's C library think that
   // its WebSocket is open.
-  if (!std::exchange(has_ticket_, true)) SSL_new_session_ticket(pipe_.get());
+  if (!std::exchange(has_ticket_, true) && !context_->uses_psk())
+    SSL_new_session_ticket(pipe_.get());
   const int result = pipe_.send(plain, wire);
   if (result <= 0) note(result);
 }
@@ -88,12 +89,19 @@ void TlsStream::say_goodbye(Bytes& wire) {
   if (state_ == State::ready || state_ == State::ended) pipe_.say_goodbye(wire);
 }
 
+BytesView TlsStream::choose_psk(BytesView identity) {
+  const BytesView key = context_->psk_of(identity);
+  if (!key.empty()) psk_identity_ = identity;
+  return key;
+}
+
 PeerCertificate TlsStream::certificate() const {
   return PeerCertificate{SSL_get1_peer_certificate(pipe_.get())};
 }
 
 bool TlsStream::is_revoked_by(const TlsContext& later) const {
   if (context_.get() == &later) return false;  // The handshake has looked.
+  if (!psk_identity_.empty()) return later.psk_of(psk_identity_) != context_->psk_of(psk_identity_);
   const PeerCertificate mine = certificate();
   return mine && later.revokes(mine.get());
 }

@@ -56,8 +56,14 @@ class TlsStream {
   // What the client showed, where the handshake failed for it. What it says of itself is proven by
   // nothing.
   const PeerCertificate& refused() const { return refused_; }
-  // Whether a context that came after this connection's own names its certificate as revoked.
+  // Whether a context that came after this connection's own names its certificate as revoked,
+  // or no longer has its pre-shared key.
   bool is_revoked_by(const TlsContext& later) const;
+
+  // Returns the key of the identity that a client offers, or an empty one, and remembers it.
+  BytesView choose_psk(BytesView identity);
+  // Authenticated once the handshake is done. Empty without a pre-shared key.
+  const Bytes& psk_identity() const { return psk_identity_; }
 
   // What OpenSSL asks while it verifies a client.
   static int on_verified(int is_good, X509_STORE_CTX* verified);
@@ -74,6 +80,7 @@ class TlsStream {
   std::size_t handshake_bytes_ = 0;
   std::string failure_;
   PeerCertificate refused_;
+  Bytes psk_identity_;
 };
 
 }  // namespace naru::broker

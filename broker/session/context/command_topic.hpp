@@ -19,8 +19,8 @@ inline Bytes command_topic(BytesView prefix, BytesView device, BytesView id) {
 
 // Or its reply, which nobody delivers from a queue of its device.
 inline bool is_command(BytesView prefix, BytesView topic) {
-  return topic.size() > prefix.size() && topic.starts_with(prefix) && topic[prefix.size()] == '/' &&
-         topic.find("/commands/", prefix.size()) != BytesView::npos;
+  return !prefix.empty() && topic.size() > prefix.size() && topic.starts_with(prefix) &&
+         topic[prefix.size()] == '/' && topic.find("/commands/", prefix.size()) != BytesView::npos;
 }
 
 // With QoS 1 or 2, and not shared: a command is for one device, and has to be acknowledged.

@@ -18,6 +18,7 @@ struct FleetSettings {
   Bytes presence_stream, command_stream;        // Empty if the stream is not defined.
   WallMillis last_run_until = 0;                // The last time that the previous run has stored.
   std::shared_ptr<const CommandSigner> signer;  // Null if commands are not signed.
+  bool commands = true;
 };
 
 }  // namespace naru::broker

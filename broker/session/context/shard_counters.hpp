@@ -18,8 +18,19 @@ struct DropCounters {
   std::uint64_t dropped_node_removed = 0, dropped_node_unreachable = 0;
 };
 
+struct TrafficCounters {
+  std::uint64_t packets_in = 0;
+  std::uint64_t control_packets_out = 0;  // All but PUBLISH.
+  std::uint64_t payload_bytes_in = 0, payload_bytes_out = 0;
+  std::uint64_t sockets = 0, socket_bytes_out = 0;
+};
+
+struct SessionCounters {
+  std::uint64_t expired_sessions = 0, unreadable_replies = 0;
+};
+
 // Plain counters; summed over shards when somebody asks (storage/base/metrics.hpp).
-struct ShardCounters : DropCounters {
+struct ShardCounters : DropCounters, TrafficCounters, SessionCounters {
   std::uint64_t publishes_in = 0, deliveries_out = 0, bytes_in = 0, bytes_out = 0;
   std::uint64_t connects = 0, refused_connects = 0, disconnects = 0, takeovers = 0;
   std::uint64_t wrong_identity = 0;

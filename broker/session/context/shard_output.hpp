@@ -52,6 +52,8 @@ struct Peer {
   bool own_bridge = false;             // It is one of our bridges: nobody asks what it may.
   mqtt::ReasonCode refusal{};          // A limit keeps it out: the answer to its CONNECT.
   mqtt::Qos max_qos = mqtt::Qos::exactly_once;  // Of what it publishes, and is granted.
+  std::uint8_t refused_versions = 0;            // Bit N is set if protocol level N is not accepted.
+  const Bytes* mount_point = nullptr;           // The listener's, which outlives it. Null: none.
   std::shared_ptr<const PeerNames> names{};
   BytesView user() const { return names ? BytesView{names->user} : BytesView{}; }
   BytesView common_name() const { return names ? BytesView{names->common_name} : BytesView{}; }
@@ -103,6 +105,7 @@ struct Denial {
     // Its connection ends: it broke the protocol, or was silent too long.
     protocol,
     silent,
+    reply,  // Its reply to a command cannot be read.
   };
   Kind kind = Kind::connect;
   Bytes client_id, user, address;

@@ -38,16 +38,18 @@ bool ShardRoutes::is_heavy(BytesView topic, TurnBudget& budget) const {
   return matches.has_enough();
 }
 
-Pressure ShardRoutes::would_add(BytesView topic, bool is_acknowledged, Place front,
-                                TurnBudget& budget) const {
+Pressure ShardRoutes::would_add(BytesView topic, bool is_acknowledged,
+                                const ShardSettings& settings, TurnBudget& budget) const {
   Matches matches;
   table_.match(topic, matches);
   budget.spend(matches.levels + matches.routes.size());
   Pressure added = 0;
   for (const Route& route : matches.routes) {
-    const bool is_stored = route.is_queued() && is_acknowledged;  // Perhaps in the spool.
+    const bool is_in_lane = route.kind == Route::Kind::session || route.kind == Route::Kind::lane;
+    const bool is_stored =  // Perhaps in the spool.
+        (route.is_queued() && is_acknowledged) || (is_in_lane && settings.stores_qos0());
     if (is_stored || route.kind == Route::Kind::rule) return on_disk | on_mail;
-    if (route.kind != Route::Kind::connection || route.place != front) added = on_mail;
+    if (route.kind != Route::Kind::connection || route.place != settings.place()) added = on_mail;
   }
   return added;
 }

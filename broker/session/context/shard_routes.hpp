@@ -12,6 +12,7 @@
 
 #include "broker/routing/route_table.hpp"
 #include "broker/session/context/pressure.hpp"
+#include "broker/session/context/shard_settings.hpp"
 #include "broker/session/context/turn_budget.hpp"
 #include "broker/session/hop/hop_values.hpp"
 #include "storage/base/limits.hpp"
@@ -35,7 +36,8 @@ class ShardRoutes {
   // Whether a publish to it would take more than a share. To find out takes a share at most.
   bool is_heavy(BytesView topic, TurnBudget& budget) const;
   // What a publish to it at that front would add to, for those who want it now.
-  Pressure would_add(BytesView topic, bool is_acknowledged, Place front, TurnBudget& budget) const;
+  Pressure would_add(BytesView topic, bool is_acknowledged, const ShardSettings& settings,
+                     TurnBudget& budget) const;
 
   // Filters of lasting sessions change the table when they are committed, all of a commit at once.
   void set_uncommitted(std::size_t filters) { uncommitted_ = filters; }

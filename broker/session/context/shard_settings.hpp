@@ -14,6 +14,7 @@
 #include "broker/rules/rule_snapshot.hpp"
 #include "broker/session/context/client_limits.hpp"
 #include "broker/session/context/cluster_view.hpp"
+#include "broker/session/context/delivery_settings.hpp"
 #include "broker/session/context/fleet_settings.hpp"
 #include "broker/session/hop/hop_values.hpp"
 #include "cluster/lanes/lane_id.hpp"
@@ -26,7 +27,7 @@ enum class PlantedFault : std::uint8_t;  // broker/session/context/planted_fault
 inline constexpr std::uint32_t never_expires = 0xffffffff;  // Of a session, in seconds.
 
 // Constant for the life of a shard, but for what ShardCore::reload() takes over.
-struct ShardSettings {
+struct ShardSettings : DeliverySettings {
   std::uint64_t node = 1;         // Of Origin.
   std::uint32_t incarnation = 1;  // Rises durably at each start; the term of every lane.
   bool was_stopped = false;       // The last run ended in order: what it had sent is on disk.
@@ -68,6 +69,8 @@ struct ShardSettings {
 
   FaultSwitch<PlantedFault> planted;  // In test builds.
 
+  // Returns command_prefix, or an empty string if commands are off and their topics are free.
+  BytesView reserved_prefix() const { return fleet.commands ? command_prefix : BytesView{}; }
   Place place() const { return place_of(cluster.member, shard); }
   // Of this node: where the lane is led if it is led here, and where its clients are connected.
   std::uint16_t shard_of_lane(LaneId lane) const {

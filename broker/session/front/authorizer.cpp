@@ -43,7 +43,8 @@ Bytes client_id_fault(const ClientIdRule& ids, BytesView client_id) {
         ids.from == ClientIdRule::From::user ? "user names" : "common names of certificates";
     return Bytes{"client ids come from "} + source + ", and this client has none";
   }
-  if (client_id.starts_with(ids.prefix)) return {};
+  if ((client_id.empty() ? BytesView{ids.assigned_prefix} : client_id).starts_with(ids.prefix))
+    return {};
   return "the client id does not begin with '" + ids.prefix + "'";
 }
 
@@ -128,6 +129,7 @@ bool Authorizer::has_answers(Connection& c, const mqtt::Subscribe& packet) {
   std::size_t count = 0;
   for (const mqtt::SubscribeEntry& entry : packet.entries) {
     if (++count > limits::filters_per_packet) break;  // The packet will be rejected.
+    if (entry.filter.empty()) continue;               // See mount_filter().
     if (c.access.acl && !c.access.acl->check_filter(subject_of(c), entry.filter).allowed) continue;
     find_or_ask(c, Action::subscribe, entry.filter);
   }

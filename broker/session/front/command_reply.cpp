@@ -3,25 +3,32 @@
 #include <array>
 
 #include "broker/command/ledger.hpp"
-#include "broker/rules/json_scan.hpp"
+#include "broker/rules/device_json.hpp"
 #include "broker/session/front/topic_kind.hpp"
 
 namespace naru::broker {
 
-std::optional<hop::CommandReply> parse_command_reply(const Connection& c, BytesView command_prefix,
+std::optional<hop::CommandReply> parse_command_reply(FrontContext& context, const Connection& c,
                                                      BytesView topic, BytesView payload) {
   BytesView command_id;
-  const TopicKind kind =
-      topic_kind(topic, command_prefix, {c.client_id, c.peer.own_bridge}, command_id);
+  const TopicKind kind = topic_kind(topic, context.settings.reserved_prefix(),
+                                    {c.client_id, c.peer.own_bridge}, command_id);
   if (kind != TopicKind::reply) return std::nullopt;
   static const std::array paths = {JsonPath{Bytes{"state"}}, JsonPath{Bytes{"result"}}};
   std::array<JsonSpan, 2> found;
-  if (!scan_json(payload, paths, found) || found[0].kind != JsonSpan::Kind::text) {
+  Result<Bytes> repaired;
+  if (!scan_device_json(payload, paths, found, repaired)) {
+    context.report_denial(c, Denial::Kind::reply, topic, repaired.error().text);
     return std::nullopt;
   }
   Bytes scratch;
-  const auto state = command_state(said(found[0], scratch));
-  if (!state || !device_may_report(*state)) return std::nullopt;
+  const bool has_state = found[0].kind == JsonSpan::Kind::text;
+  const auto state = has_state ? command_state(said(found[0], scratch)) : std::nullopt;
+  if (!state || !device_may_report(*state)) {
+    context.report_denial(c, Denial::Kind::reply, topic,
+                          R"(a reply needs a state, such as {"state":"succeeded"})");
+    return std::nullopt;
+  }
   return hop::CommandReply{c.client_id, Bytes{command_id}, *state, Bytes{found[1].raw}, ReplyTo{}};
 }
 

@@ -103,7 +103,9 @@ struct OutboundState {
   LazyMap<mqtt::PacketId, Lent> lent;          // Messages of groups that are in flight.
   LazyMap<mqtt::PacketId, Bytes> commands;     // The ids of the commands that are in flight.
   std::unique_ptr<WrittenDeliveries> written;  // Of a persistent session in a replicated cluster.
-  bool has_deferred_commands = false;          // Set when a command found the window full.
+  // Queued QoS 0 messages that the lane counts as in flight until the output has drained.
+  std::unique_ptr<std::vector<mqtt::PacketId>> unsent_qos0;
+  bool has_deferred_commands = false;  // Set when a command found the window full.
 
   WrittenDeliveries& written_deliveries() {
     if (!written) written = std::make_unique<WrittenDeliveries>();

@@ -37,6 +37,7 @@ constexpr auto kinds = std::to_array<KindRow>({
   {"publish",    &C::beyond_unreleased,        ReasonCode::quota_exceeded,           "16 MB of QoS 2 messages are awaiting PUBREL"},
   {"protocol",   nullptr,                      ReasonCode::protocol_error},
   {"keep_alive", nullptr,                      ReasonCode::keep_alive_timeout,       "no packet received for 1.5 times the keep alive"},
+  {"reply",      &C::unreadable_replies},
 });
 // clang-format on
 

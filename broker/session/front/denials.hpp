@@ -83,7 +83,7 @@ class Denials {
   Bytes key_;                                  // Of the denial at hand.
 };
 
-// connect, publish, subscribe, deliver, connection, rate, protocol or keep_alive.
+// connect, publish, subscribe, deliver, connection, rate, protocol, keep_alive or reply.
 const char* name_of(Denial::Kind kind);
 mqtt::ReasonCode reason_of(Denial::Kind kind);  // What the client is told, where there is a word.
 const char* why_of(Denial::Kind kind);          // For log and client; empty: it depends.

@@ -45,7 +45,10 @@ void Disconnector::disconnect(Connection& c, ReasonCode reason, BytesView text) 
   if (c.is_closing()) return;
   if (is_protocol_error(reason)) ++context_.counters.protocol_errors;
   if (!c.is_accepted()) return close(c);
-  if (c.is_v5() && c.is_live()) write_disconnect(c, reason, text);
+  if (c.is_v5() && c.is_live()) {
+    write_disconnect(c, reason, text);
+    ++context_.counters.control_packets_out;
+  }
   report_disconnected(c, word_of(reason), context_.settings, context_.output);
   detach(c, true, reason, std::nullopt);
   close(c);
@@ -54,6 +57,7 @@ void Disconnector::disconnect(Connection& c, ReasonCode reason, BytesView text) 
 void Disconnector::reject(Connection& c, ReasonCode reason, BytesView text) {
   const std::size_t before = c.output.size();
   write_connack_refusal(c, reason, text);
+  ++context_.counters.control_packets_out;
   disconnect_if_too_large(c, before);
   close(c);
 }

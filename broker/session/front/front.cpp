@@ -74,6 +74,7 @@ std::size_t Front::receive(ConnectionId id, BytesView bytes) {
       consumed = 0;
     }
     taken += consumed;
+    context_.counters.packets_in += consumed != 0;
     if (reading.next_is_ack && budget_.has_room_for_ack()) {
       budget_.spend_on_ack();
     } else if (read.count_packet(consumed, was_heavy)) {
@@ -123,7 +124,7 @@ bool Front::dispatch(Connection& c, const mqtt::Frame& frame) {
       error = mqtt::decode_pingreq(frame, c.version);
       if (error != mqtt::DecodeError::none) break;
       mqtt::encode(mqtt::Pingresp{}, c.version, c.output);
-      context_.mark_dirty(c);
+      context_.send_control_packet(c);
       break;
     case PacketType::disconnect: disconnector_.on_disconnect_packet(c, frame); break;
     case PacketType::auth: handshake_.on_auth(c, frame); break;

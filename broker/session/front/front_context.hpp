@@ -33,6 +33,11 @@ struct FrontContext {
     c.dirty = true;
     output.dirty.push_back(c.id);
   }
+  // The same after one packet other than PUBLISH was written.
+  void send_control_packet(Connection& c) {
+    ++counters.control_packets_out;
+    mark_dirty(c);
+  }
   HopBatches::Batch& to_leader(LaneId lane) { return output.hops[settings.leader_of(lane)]; }
   // Returns null unless the session's lane is replicated. REQUIRES: c.is_persistent().
   UnansweredRequests* unanswered(Connection& c) const {

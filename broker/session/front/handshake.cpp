@@ -9,6 +9,7 @@
 #include "broker/session/front/answers.hpp"
 #include "broker/session/front/connection_events.hpp"
 #include "broker/session/front/connection_values.hpp"
+#include "broker/session/front/mount_point.hpp"
 #include "broker/session/front/negotiation.hpp"
 #include "broker/session/front/will.hpp"
 #include "cluster/lanes/lane_id.hpp"
@@ -32,10 +33,10 @@ std::uint16_t shard_of_client(const ShardSettings& settings, BytesView client_id
 }
 
 // Returns a random id in a lane of this shard, so that the connection need not be handed over.
-Bytes new_client_id(const ShardSettings& settings, Rng& rng) {
+Bytes new_client_id(const ShardSettings& settings, BytesView prefix, Rng& rng) {
   constexpr std::string_view digits = "0123456789abcdef";
   while (true) {
-    Bytes id = "naru-";
+    Bytes id{prefix};
     for (int i = 0; i < 4; ++i) {
       std::uint64_t number = rng.next();
       for (int digit = 0; digit < 5; ++digit, number >>= 4) id.push_back(digits[number & 15]);
@@ -81,6 +82,12 @@ bool Handshake::on_connect(Connection& c, const mqtt::Frame& frame) {
     const bool is_full = c.peer.refusal == ReasonCode::quota_exceeded;
     disconnector_.reject(c, c.peer.refusal,
                          is_full ? "there are too many connections" : BytesView{});
+    return true;
+  }
+  if ((c.peer.refused_versions >> static_cast<unsigned>(c.version) & 1) != 0) {
+    constexpr BytesView why = "this MQTT version is not among accept_protocol_versions";
+    context_.report_denial(c, Denial::Kind::connect, {}, why);
+    reject(c, ReasonCode::unsupported_protocol_version, why);
     return true;
   }
   if (hand_over(c, connect.client_id)) return false;
@@ -189,6 +196,11 @@ void Handshake::decide(Connection& c, mqtt::Connect& connect, const mqtt::Frame&
                        const Admission& admission) {
   const ReasonCode reason = identify(c, connect, admission);
   if (reason != ReasonCode::success) return reject(c, reason);
+  Bytes mounted;
+  if (connect.will && c.peer.mount_point != nullptr &&
+      !mount_topic(*c.peer.mount_point, connect.will->topic, mounted)) {
+    return reject(c, ReasonCode::topic_name_invalid, mounted_topic_too_long);
+  }
   if (connect.will && !authorizer_.has_answer(c, Denial::Kind::publish, connect.will->topic)) {
     suspend(c, frame, Connection::State::judging);
     c.handshake.pending->admission = admission;
@@ -201,9 +213,10 @@ void Handshake::decide(Connection& c, mqtt::Connect& connect, const mqtt::Frame&
 
 ReasonCode Handshake::identify(Connection& c, const mqtt::Connect& connect,
                                const Admission& admission) {
-  const bool is_chosen = gate_.client_ids(c.peer.listener).from == ClientIdRule::From::client;
+  const ClientIdRule ids = gate_.client_ids(c.peer.listener);
+  const bool is_chosen = ids.from == ClientIdRule::From::client;
   const bool may_be_empty =
-      c.is_v5() || (c.version == mqtt::Version::v3_1_1 && connect.clean_start);
+      ids.assigns_ids && (c.is_v5() || (c.version == mqtt::Version::v3_1_1 && connect.clean_start));
   if ((connect.client_id.empty() && is_chosen && !may_be_empty) ||
       connect.client_id.size() > limits::client_id_bytes) {
     return ReasonCode::client_identifier_not_valid;
@@ -224,7 +237,10 @@ ReasonCode Handshake::identify(Connection& c, const mqtt::Connect& connect,
 
 void Handshake::attach(Connection& c, const mqtt::Connect& connect) {
   const ShardSettings& settings = context_.settings;
-  if (c.client_id.empty()) c.client_id = new_client_id(settings, context_.rng);
+  if (c.client_id.empty()) {
+    const Bytes prefix = gate_.client_ids(c.peer.listener).assigned_prefix;
+    c.client_id = new_client_id(settings, prefix, context_.rng);
+  }
   c.lane = cluster::lane_of(c.client_id);
   negotiate(c, connect, settings);
   // Persistent sessions are accepted even now: their queues take memory until they are delivered.
@@ -285,7 +301,7 @@ void Handshake::on(const hop::Attached& attached) {
   if (c->is_closing()) return;
   c->state = Connection::State::live;
   report_connected(*c, context_.settings, context_.output);
-  context_.mark_dirty(*c);
+  context_.send_control_packet(*c);
   c->handshake.pending.reset();
   if (!c->peer.own_bridge) read_gate_.update_rate(*c);
   c->reading.last_received = context_.now;

@@ -9,6 +9,7 @@
 #include "broker/session/front/connection_values.hpp"
 #include "broker/session/front/delayed_topic.hpp"
 #include "broker/session/front/forwarded_properties.hpp"
+#include "broker/session/front/mount_point.hpp"
 #include "broker/session/front/topic_kind.hpp"
 
 namespace naru::broker {
@@ -42,9 +43,15 @@ bool Inbound::on_publish(Connection& c, const mqtt::Frame& frame) {
   // From here on a delayed publish has its real topic.
   std::uint32_t delay_s = 0;
   const bool has_bad_delay = is_delayed(p.topic) && !take_delay(p.topic, delay_s);
+  if (c.peer.mount_point != nullptr && !mount_topic(*c.peer.mount_point, p.topic, mounted_topic_)) {
+    disconnector_.on_protocol_error(c, ReasonCode::topic_name_invalid, PacketType::publish,
+                                    mounted_topic_too_long);
+    return true;
+  }
   if (!has_bad_delay && !authorizer_.has_answer(c, Denial::Kind::publish, p.topic)) return false;
   if (read_gate_.defers_publish(c, p.topic, p.qos, p.retain || delay_s != 0)) return false;
   ++context_.counters.publishes_in;
+  context_.counters.payload_bytes_in += p.payload.size();
   if (permit(c, p, has_bad_delay)) accept(c, p, delay_s);
   return true;
 }
@@ -105,7 +112,7 @@ bool Inbound::permit(Connection& c, const mqtt::Publish& p, bool has_bad_delay) 
 
 void Inbound::accept(Connection& c, const mqtt::Publish& p, std::uint32_t delay_s) {
   BytesView command_id;
-  const TopicKind kind = topic_kind(p.topic, context_.settings.command_prefix,
+  const TopicKind kind = topic_kind(p.topic, context_.settings.reserved_prefix(),
                                     {c.client_id, c.peer.own_bridge}, command_id);
   // The reply to a command cannot be delayed: the ledger records it when it arrives.
   if (kind == TopicKind::forbidden || (kind == TopicKind::reply && delay_s != 0)) {
@@ -133,7 +140,7 @@ void Inbound::accept(Connection& c, const mqtt::Publish& p, std::uint32_t delay_
 }
 
 void Inbound::note_command_reply(const Connection& c, BytesView topic, BytesView payload) {
-  auto reply = parse_command_reply(c, context_.settings.command_prefix, topic, payload);
+  auto reply = parse_command_reply(context_, c, topic, payload);
   if (reply) publisher_.add_command_reply(std::move(*reply));
 }
 
@@ -170,7 +177,7 @@ void Inbound::on_published(const Waiter& waiter, bool failed) {
     if (c->inbound.unanswered) return on(hop::Completed{c->id, id, true});
     if (c->inbound.open_qos2 > 0) --c->inbound.open_qos2;
     mqtt::encode_ack(c->output, c->version, PacketType::pubcomp, id, ReasonCode::success);
-    return context_.mark_dirty(*c);
+    return context_.send_control_packet(*c);
   }
   if (failed) c->reading.block(ReadBlock::draining_acks);
   c->inbound.acks.complete(waiter.place, failed ? ReasonCode::quota_exceeded : ReasonCode::success,
@@ -221,7 +228,7 @@ void Inbound::store_until_release(Connection& c, mqtt::PacketId id, const Messag
   if (due_at != 0) return send(hop::PublishLater{c.lane, c.id, c.session, id, due_at, message, {}});
   // A command's state is a record of the same lane. The message follows it and is stored too, so
   // PUBREC means that both are on disk.
-  auto reply = parse_command_reply(c, context_.settings.command_prefix, view.topic, view.payload);
+  auto reply = parse_command_reply(context_, c, view.topic, view.payload);
   // In a replicated cluster the session outlives its leader's memory.
   const bool is_durable =
       reply || context_.settings.cluster.is_replicated || publisher_.has_durable_target(view);
@@ -267,7 +274,7 @@ bool Inbound::on_pubrel(Connection& c, mqtt::PacketId id) {
   const auto found = state.unreleased.find(id);
   if (found == state.unreleased.end()) {
     write_ack(c, {id, PacketType::pubcomp, ReasonCode::packet_identifier_not_found});
-    context_.mark_dirty(c);
+    context_.send_control_packet(c);
     return true;
   }
   MessageView view = found->second.message->view();
@@ -301,7 +308,7 @@ void Inbound::on(const hop::Completed& completed) {
   if (is_known && state.open_qos2 > 0) --state.open_qos2;
   write_ack(*c, {completed.packet_id, PacketType::pubcomp,
                  is_known ? ReasonCode::success : ReasonCode::packet_identifier_not_found});
-  context_.mark_dirty(*c);
+  context_.send_control_packet(*c);
 }
 
 // ---- acknowledgements --------------------------------------------------------------------------
@@ -322,11 +329,14 @@ void Inbound::acknowledge(Connection& c, mqtt::PacketId id, PacketType type, Rea
     return;
   }
   write_ack(c, ack);
-  context_.mark_dirty(c);
+  context_.send_control_packet(c);
 }
 
 void Inbound::send_ready_acks(Connection& c) {
-  c.inbound.acks.release_ready([&](const AckRing::Entry& entry) { write_ack(c, entry); });
+  c.inbound.acks.release_ready([&](const AckRing::Entry& entry) {
+    write_ack(c, entry);
+    ++context_.counters.control_packets_out;
+  });
   if (c.inbound.acks.empty()) c.reading.unblock(ReadBlock::draining_acks);
   context_.mark_dirty(c);
 }

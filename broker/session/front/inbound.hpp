@@ -68,7 +68,8 @@ class Inbound final : public LiveSink {
   Authorizer& authorizer_;
   Outbound& outbound_;
   Publisher& publisher_;
-  Bytes properties_;  // Of the current publish, if some had to be removed.
+  Bytes properties_;     // Of the current publish, if some had to be removed.
+  Bytes mounted_topic_;  // Of the publish at hand, on a listener with a mount point.
 };
 
 }  // namespace naru::broker

@@ -27,7 +27,8 @@ void negotiate(Connection& c, const mqtt::Connect& connect, const ShardSettings&
   terms.wants_response_information = connect.request_response_information;
   terms.requested_keep_alive_s = connect.keep_alive;
   terms.keep_alive_s = connect.keep_alive;
-  terms.receive_maximum = connect.receive_maximum;
+  const bool only_subscribes = c.peer.own_bridge && mqtt::only_subscribes(connect.user_properties);
+  terms.receive_maximum = only_subscribes ? std::uint16_t{0} : connect.receive_maximum;
   if (c.is_v5()) {
     const std::uint16_t limit = settings.max_keep_alive_s;
     const bool is_limited = limit != 0 && limit != 65'535;
@@ -45,6 +46,7 @@ void negotiate(Connection& c, const mqtt::Connect& connect, const ShardSettings&
                                ? terms.requested_expiry_s
                                : std::min(terms.requested_expiry_s, settings.session_expiry_max_s);
   c.outbound.window.set_size(std::min(terms.receive_maximum, settings.max_inflight));
+  if (settings.max_inflight_bytes != 0) c.outbound.window.limit_bytes(settings.max_inflight_bytes);
 }
 
 void write_connack(Connection& c, bool session_present, const ShardSettings& settings) {

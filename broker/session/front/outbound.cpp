@@ -25,17 +25,23 @@ constexpr std::size_t acked_commands_kept = 256;
 
 // Chooses a topic alias and returns the topic to write, which is empty if the client knows the
 // alias. A new alias is left out if it would make the packet too large for the client.
-BytesView apply_alias(Connection& c, const MessageView& view, mqtt::PublishHead& head) {
-  const TopicAliases::Choice choice = c.aliases.choose(view.topic);
+BytesView apply_alias(Connection& c, const MessageView& view, BytesView topic,
+                      mqtt::PublishHead& head) {
+  const TopicAliases::Choice choice = c.aliases.choose(topic);
   head.topic_alias = choice.alias;
   if (choice.known) return {};
-  if (c.packet_size_max != 0 && mqtt::publish_size(c.version, head, view.topic, view.properties,
+  if (c.packet_size_max != 0 && mqtt::publish_size(c.version, head, topic, view.properties,
                                                    view.payload) > c.packet_size_max) {
     head.topic_alias = 0;
-    return view.topic;
+    return topic;
   }
-  c.aliases.sent(view.topic, choice);
-  return view.topic;
+  c.aliases.sent(topic, choice);
+  return topic;
+}
+
+// Counts the bytes as a session's queue does.
+mqtt::PacketId offer(OutboundState& state, unsigned qos, const MessageView& view) {
+  return state.window.offer(static_cast<Qos>(qos), view.topic.size() + view.payload.size());
 }
 
 }  // namespace
@@ -45,9 +51,11 @@ void Outbound::write(Connection& c, const MessageView& view, mqtt::PacketId id,
   ++context_.counters.deliveries_out;
   const std::size_t before = c.output.size();
   mqtt::PublishHead head = head_of(view, context_.store_now, id, options, dup, ids);
-  const BytesView topic = c.aliases.may_send() ? apply_alias(c, view, head) : view.topic;
+  BytesView topic = client_topic(c.peer, view.topic);
+  if (c.aliases.may_send()) topic = apply_alias(c, view, topic, head);
   mqtt::encode_publish(c.output, c.version, head, topic, view.properties, view.payload);
   context_.counters.bytes_out += c.output.size() - before;
+  context_.counters.payload_bytes_out += view.payload.size();
   context_.mark_dirty(c);
 }
 
@@ -72,7 +80,7 @@ void Outbound::deliver(ConnectionId connection, const MessageView& view, Message
   budget_.expect_acks(qos);  // One for QoS 1, two for QoS 2.
   OutboundState& state = c->outbound;
   if (state.window.has_room() && state.waiting.empty() && !is_output_full(*c)) {
-    return write(*c, view, state.window.offer(static_cast<Qos>(qos)), options, false, ids);
+    return write(*c, view, offer(state, qos, view), options, false, ids);
   }
   if (!kept) kept = storage::Message::make(view);
   enqueue(*c, kept, options, ids);
@@ -95,6 +103,11 @@ void Outbound::enqueue(Connection& c, const MessageRef& message, std::uint8_t op
 
 void Outbound::send_queued(Connection& c) {
   OutboundState& state = c.outbound;
+  if (state.unsent_qos0 && c.is_live() && !c.is_suspended()) {
+    for (const mqtt::PacketId id : *state.unsent_qos0)
+      ack_to_lane(c, id, hop::AckKind::pubrec_refused);
+    state.unsent_qos0.reset();
+  }
   while (!state.waiting.empty() && state.window.has_room() && !is_output_full(c)) {
     const WaitingMessage next = state.waiting.pop();
     if (next.message->expired(context_.store_now)) {
@@ -106,7 +119,7 @@ void Outbound::send_queued(Connection& c) {
       answer_group(c.id, next.lent, AnswerKind::unfit);
       continue;
     }
-    const mqtt::PacketId id = state.window.offer(static_cast<Qos>(next.options & 3));
+    const mqtt::PacketId id = offer(state, next.options & 3u, next.message->view());
     if (next.lent.number != 0) state.lent[id] = {next.lent};
     write(c, next.message->view(), id, next.options, false, next.subscription_ids);
   }
@@ -126,7 +139,7 @@ void Outbound::on(hop::RetainedFound& found) {
     MessageRef message = found.messages[i].message;
     const MessageView& view = message->view();
     if (is_echo(found.options[i], view, c->client_id)) continue;
-    const auto qos = std::min<std::uint8_t>(found.options[i] & 3, view.qos);
+    const std::uint8_t qos = context_.settings.delivery_qos(view.qos, found.options[i] & qos_bits);
     ids.clear();
     if (found.subscription_ids[i] != 0) ids.push_back(found.subscription_ids[i]);
     deliver(c->id, view, message, static_cast<std::uint8_t>(qos | retain_flag), ids);
@@ -161,7 +174,7 @@ void Outbound::on(hop::CommandDeliver& deliver) {
     state.has_deferred_commands = true;
     return;
   }
-  const mqtt::PacketId id = state.window.offer(Qos::at_least_once);
+  const mqtt::PacketId id = offer(state, 1, view);
   state.commands[id] = deliver.id;
   write(*c, view, id, 1, false, {});
   context_.to_leader(c->lane).emplace_back(hop::CommandAcked{c->client_id, deliver.id, true});
@@ -193,7 +206,7 @@ void Outbound::on(hop::QueueDeliver& deliver) {
   // The message expired between two nodes. A queued one is sent all the same: if the hop that
   // reports the drop were lost, it would be sent again after later ones. A command is never late.
   if (deliver.message.message->expired(context_.store_now) &&
-      (!is_queued || is_command(context_.settings.command_prefix, view.topic))) {
+      (!is_queued || is_command(context_.settings.reserved_prefix(), view.topic))) {
     ++context_.counters.dropped_expired;
     if (is_queued) ack_to_lane(*c, deliver.packet_id, hop::AckKind::unfit);
     return;
@@ -217,7 +230,18 @@ void Outbound::on(hop::QueueDeliver& deliver) {
   if (is_numbered) {
     c->outbound.written_deliveries().add(deliver.number, WrittenDeliveries::Stage::published);
   }
+  if (is_queued && (deliver.options & qos_bits) == 0) return write_queued_qos0(*c, deliver);
   write(*c, view, deliver.packet_id, deliver.options, deliver.dup, deliver.subscription_ids);
+}
+
+// No client acknowledges it, so the front does once the output has drained. That keeps a long
+// queue from filling the output faster than the client reads.
+void Outbound::write_queued_qos0(Connection& c, const hop::QueueDeliver& deliver) {
+  OutboundState& state = c.outbound;
+  write(c, deliver.message.message->view(), 0, deliver.options, false, deliver.subscription_ids);
+  if (state.written) state.written->finish(deliver.packet_id);
+  if (!state.unsent_qos0) state.unsent_qos0 = std::make_unique<std::vector<mqtt::PacketId>>();
+  state.unsent_qos0->push_back(deliver.packet_id);
 }
 
 void Outbound::on(const hop::QueueRelease& release) {
@@ -228,7 +252,7 @@ void Outbound::on(const hop::QueueRelease& release) {
   }
   mqtt::encode_ack(c->output, c->version, PacketType::pubrel, release.packet_id,
                    ReasonCode::success);
-  context_.mark_dirty(*c);
+  context_.send_control_packet(*c);
 }
 
 void Outbound::ack_to_lane(const Connection& c, mqtt::PacketId id, hop::AckKind kind) {
@@ -353,7 +377,7 @@ void Outbound::send_pubrel(Connection& c, mqtt::PacketId id) {
   const bool is_known = c.outbound.window.on_pubrec(id);
   write_ack(c, {id, PacketType::pubrel,
                 is_known ? ReasonCode::success : ReasonCode::packet_identifier_not_found});
-  context_.mark_dirty(c);
+  context_.send_control_packet(c);
 }
 
 }  // namespace naru::broker

@@ -13,6 +13,7 @@
 
 #include "broker/session/context/turn_budget.hpp"
 #include "broker/session/front/authorizer.hpp"
+#include "broker/session/front/mount_point.hpp"
 #include "broker/session/front/publish_head.hpp"
 #include "broker/session/front/retained_asker.hpp"
 
@@ -48,13 +49,14 @@ class Outbound {
 
  private:
   bool may_receive(const Connection& c, BytesView topic) {
-    return authorizer_.acls_allow(c, Denial::Kind::deliver, topic);
+    return is_visible(c.peer, topic) && authorizer_.acls_allow(c, Denial::Kind::deliver, topic);
   }
   bool is_output_full(const Connection& c) const {
     return c.output.size() > context_.settings.max_output;
   }
   void write(Connection& c, const storage::MessageView& view, mqtt::PacketId id,
              std::uint8_t options, bool dup, const SubscriptionIds& ids);
+  void write_queued_qos0(Connection& c, const hop::QueueDeliver& deliver);
   void enqueue(Connection& c, const storage::MessageRef& message, std::uint8_t options,
                const SubscriptionIds& ids);
   void send_pubrel(Connection& c, mqtt::PacketId id);

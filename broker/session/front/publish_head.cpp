@@ -1,6 +1,7 @@
 #include "broker/session/front/publish_head.hpp"
 
 #include "broker/session/context/message_expiry.hpp"
+#include "broker/session/front/mount_point.hpp"
 
 namespace naru::broker {
 
@@ -22,7 +23,9 @@ bool fits(const Connection& c, const MessageView& view, StoreMillis now, std::ui
           const SubscriptionIds& ids) {
   if (c.packet_size_max == 0) return true;
   const auto head = head_of(view, now, (options & 3) != 0 ? 1 : 0, options, false, ids);
-  return mqtt::publish_size(c.version, head, view.topic, view.properties, view.payload) <=
+  const BytesView topic =
+      is_visible(c.peer, view.topic) ? client_topic(c.peer, view.topic) : view.topic;
+  return mqtt::publish_size(c.version, head, topic, view.properties, view.payload) <=
          c.packet_size_max;
 }
 

@@ -133,11 +133,11 @@ bool ReadGate::defers_publish(Connection& c, BytesView topic, mqtt::Qos qos, boo
   const ShardSettings& settings = context_.settings;
   BytesView command_id;
   is_stored =
-      is_stored || topic_kind(topic, settings.command_prefix, {c.client_id, c.peer.own_bridge},
+      is_stored || topic_kind(topic, settings.reserved_prefix(), {c.client_id, c.peer.own_bridge},
                               command_id) == TopicKind::reply;
-  const Pressure added = is_stored ? on_disk | on_mail
-                                   : routes_.would_add(topic, qos != mqtt::Qos::at_most_once,
-                                                       settings.place(), budget_);
+  const Pressure added =
+      is_stored ? on_disk | on_mail
+                : routes_.would_add(topic, qos != mqtt::Qos::at_most_once, settings, budget_);
   c.reading.waits_on = context_.pressure & added;
   return c.reading.waits_on != 0;
 }

@@ -36,6 +36,7 @@ void Resumption::request(Connection& c) {
     context_.to_leader(c.lane).emplace_back(std::exchange(c.handshake.pending->attach, {}));
     return;
   }
+  c.outbound.unsent_qos0.reset();  // The next leader takes them as finished.
   hop::Resume resume{attach_of(c), c.epoch, c.handshake.has_will, 0, {}};
   if (c.outbound.written) {
     resume.written_through = c.outbound.written->through();

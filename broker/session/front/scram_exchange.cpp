@@ -125,7 +125,7 @@ void ScramExchange::send_auth(Connection& c, ReasonCode reason, BytesView data) 
   packet.method = scram_method;
   packet.data = data;
   mqtt::encode(packet, c.version, c.output);
-  context_.mark_dirty(c);
+  context_.send_control_packet(c);
 }
 
 void ScramExchange::reject(Connection& c, ReasonCode reason, BytesView why) {

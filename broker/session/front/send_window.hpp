@@ -13,6 +13,8 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <memory>
 
 #include "broker/mqtt/types.hpp"
 #include "storage/base/check.hpp"
@@ -23,15 +25,24 @@ namespace naru::broker {
 class SendWindow {
  public:
   void set_size(std::uint16_t size) { size_ = size; }
-  bool has_room() const { return in_flight_ < size_ && entries_.size() < span_max; }
+  // There is no room while the messages in flight have this many bytes or more.
+  void limit_bytes(std::uint32_t limit) {
+    bytes_ = std::make_unique<ByteCount>(ByteCount{limit, 0, {}});
+  }
+  bool has_room() const {
+    return in_flight_ < size_ && entries_.size() < span_max &&
+           (!bytes_ || bytes_->sum < bytes_->limit);
+  }
   std::size_t in_flight() const { return in_flight_; }
 
   // REQUIRES: has_room(). Ids ascend and start again at 1 behind 65535.
-  mqtt::PacketId offer(mqtt::Qos qos) {
+  mqtt::PacketId offer(mqtt::Qos qos, std::size_t bytes = 0) {
     NARU_CHECK(has_room());
     entries_.push_back(qos == mqtt::Qos::exactly_once ? Awaits::pubrec : Awaits::puback);
     ++in_flight_;
-    return id_at(entries_.size() - 1);
+    const mqtt::PacketId id = id_at(entries_.size() - 1);
+    if (bytes_) bytes_->sum += bytes_->by_id[id] = bytes;
+    return id;
   }
   // Whether the message with this id waits for an acknowledgement of that type next.
   bool awaits(mqtt::PacketType type, mqtt::PacketId id) const {
@@ -54,6 +65,10 @@ class SendWindow {
   // As mqtt::PacketType numbers them.
   enum class Awaits : std::uint8_t { puback = 4, pubrec = 5, pubcomp = 7, nothing = 0xff };
   static constexpr std::size_t span_max = 32'768;
+  struct ByteCount {
+    std::size_t limit = 0, sum = 0;
+    std::map<mqtt::PacketId, std::size_t> by_id;
+  };
 
   mqtt::PacketId id_at(std::size_t place) const {
     return static_cast<mqtt::PacketId>((first_ + place) % 65'535 + 1);
@@ -68,6 +83,7 @@ class SendWindow {
     if (entry == nullptr || *entry != awaited) return false;
     *entry = Awaits::nothing;
     --in_flight_;
+    if (bytes_) bytes_->sum -= bytes_->by_id.extract(id).mapped();
     while (!entries_.empty() && entries_.front() == Awaits::nothing) {
       entries_.pop_front();
       first_ = static_cast<std::uint16_t>((first_ + 1) % 65'535);
@@ -75,7 +91,8 @@ class SendWindow {
     return true;
   }
 
-  Fifo<Awaits> entries_;  // By id; entries_[0] has id first_ + 1.
+  Fifo<Awaits> entries_;              // By id; entries_[0] has id first_ + 1.
+  std::unique_ptr<ByteCount> bytes_;  // Null: no limit.
   std::uint16_t first_ = 0;
   std::uint16_t in_flight_ = 0;
   std::uint16_t size_ = 20;

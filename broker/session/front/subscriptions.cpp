@@ -10,6 +10,7 @@
 #include "broker/session/context/group_identity.hpp"
 #include "broker/session/front/answers.hpp"
 #include "broker/session/front/connection_values.hpp"
+#include "broker/session/front/mount_point.hpp"
 #include "broker/session/hop/state_request.hpp"
 #include "broker/session/hop/subscription_options.hpp"
 #include "storage/base/limits.hpp"
@@ -98,6 +99,8 @@ bool Subscriptions::on_subscribe(Connection& c, const mqtt::Frame& frame) {
                                     "the packet id is in use by a pending SUBSCRIBE");
     return true;
   }
+  Bytes mounted;
+  if (c.peer.mount_point != nullptr) mount_filters(*c.peer.mount_point, packet, mounted);
   if (!authorizer_.has_answers(c, packet)) return false;
   hop::Subscribe request{c.lane, c.id, c.session, packet.packet_id, {}, {}};
   Bytes& codes = request.codes;
@@ -128,6 +131,11 @@ bool Subscriptions::on_subscribe(Connection& c, const mqtt::Frame& frame) {
 }
 
 std::uint8_t Subscriptions::check_filter(const Connection& c, const mqtt::SubscribeEntry& entry) {
+  if (entry.filter.empty()) {
+    context_.report_denial(c, Denial::Kind::subscribe, {},
+                           "the filter is not valid after the listener's mount_point");
+    return static_cast<std::uint8_t>(ReasonCode::topic_filter_invalid);
+  }
   const auto levels = static_cast<std::size_t>(std::ranges::count(entry.filter, '/')) + 1;
   if (levels > context_.settings.limits.filter_levels ||
       entry.filter.size() > limits::topic_bytes) {
@@ -263,7 +271,7 @@ void Subscriptions::send_suback(Connection& c, const hop::Subscribed& subscribed
   const std::size_t before = c.output.size();
   write_suback(c, subscribed.packet_id, subscribed.codes);
   disconnector_.disconnect_if_too_large(c, before);
-  context_.mark_dirty(c);
+  context_.send_control_packet(c);
 }
 
 // ---- UNSUBSCRIBE -------------------------------------------------------------------------------
@@ -279,7 +287,8 @@ void Subscriptions::on_unsubscribe(Connection& c, const mqtt::Frame& frame) {
       return disconnector_.on_protocol_error(c, ReasonCode::quota_exceeded, PacketType::unsubscribe,
                                              too_many_filters);
     }
-    filters.emplace_back(filter);
+    const Bytes* const mount_point = c.peer.mount_point;
+    filters.push_back(mount_point != nullptr ? mount_filter(*mount_point, filter) : Bytes{filter});
   }
   budget_.spend_on_filters(filters.size());
   ++c.subscriptions.pending_unsubscribes;
@@ -330,7 +339,7 @@ void Subscriptions::on(const hop::Unsubscribed& unsubscribed) {
   const std::size_t before = c->output.size();
   write_unsuback(*c, packet_id, unsubscribed.codes);
   disconnector_.disconnect_if_too_large(*c, before);
-  context_.mark_dirty(*c);
+  context_.send_control_packet(*c);
 }
 
 void Subscriptions::release(Connection& c) {

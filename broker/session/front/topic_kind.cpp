@@ -25,7 +25,8 @@ TopicKind topic_kind(BytesView topic, BytesView prefix, const TopicAsker& who,
                                  : is_reserved_device_topic(topic, who.client_id);
     if (is_reserved) return TopicKind::forbidden;
   }
-  if (!topic.starts_with(prefix) || topic.size() <= prefix.size() || topic[prefix.size()] != '/') {
+  if (!topic.starts_with(prefix) || topic.size() <= prefix.size() || topic[prefix.size()] != '/' ||
+      prefix.empty()) {
     return TopicKind::ordinary;
   }
   topic.remove_prefix(prefix.size() + 1);

@@ -12,7 +12,7 @@ namespace naru::broker::hop {
 struct Attach {
   ConnectionId connection = 0;
   Bytes client_id, identity, address;
-  std::uint8_t protocol = 4;
+  std::uint8_t protocol = 4;  // As in storage::SessionRow.
   bool clean_start = true;
   std::uint32_t expiry_s = 0;
   std::uint16_t receive_maximum = 0;

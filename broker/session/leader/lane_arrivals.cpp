@@ -6,6 +6,7 @@
 #include "broker/session/context/bridge_lock_id.hpp"
 #include "broker/session/context/planted_fault.hpp"
 #include "broker/session/leader/lane_parts.hpp"
+#include "broker/session/leader/session_owner.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/limits.hpp"
 
@@ -41,7 +42,7 @@ bool LaneClients::waits_for_goodbye(hop::Attach& attach) {
   const auto parting = parting_.find(attach.client_id);
   if (parting != parting_.end()) return line_up(parting->second, attach), true;
   const Presence* const there = find(attach.client_id);
-  if (there == nullptr || there->identity != attach.identity) return false;
+  if (there == nullptr || excludes_user(context_.settings, *there, attach.identity)) return false;
   const Place front = place_of(there->connection);
   if (member_of(front) == context_.settings.cluster.member) return false;
   ++context_.counters.takeovers;

@@ -5,6 +5,7 @@
 
 #include "broker/session/context/planted_fault.hpp"
 #include "broker/session/leader/lane_parts.hpp"
+#include "broker/session/leader/session_owner.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
 namespace naru::broker {
@@ -98,12 +99,10 @@ bool is_in_grace(const SessionRow& row, StoreMillis now) {
   return row.will && !row.connected && row.reason == node_stopped && now < row.will_due_at;
 }
 
-// A session belongs to whom it was made by, an imported one to who comes first; a client id also
-// while its clean session's connection is there: nobody else ends it or fires its will.
-bool is_anothers(const Client* client, const Presence* present, BytesView identity) {
-  const bool is_owned = client != nullptr && client->row.number != 0 && client->row.epoch != 0;
-  return (is_owned && client->row.identity != identity) ||
-         (present != nullptr && present->identity != identity);
+// An imported session has no epoch, and no owner until its first connection.
+bool is_owned_session(const ShardSettings& settings, const Client* client) {
+  return client != nullptr && client->row.number != 0 && client->row.epoch != 0 &&
+         has_owner(settings, client->row);
 }
 
 }  // namespace
@@ -113,7 +112,11 @@ void LaneClients::attach_now(hop::Attach& attach) {
   Client* const client = lane.find_client(attach.client_id);
   hop::Attached answer{attach.connection, hop::AttachResult::accepted, false, 0, 0};
   const bool has_session = client != nullptr && client->row.number != 0;
-  if (is_anothers(client, find(attach.client_id), attach.identity)) {
+  const ShardSettings& settings = context_.settings;
+  const Presence* const older = find(attach.client_id);
+  const bool is_owned = is_owned_session(settings, client);
+  if ((is_owned && client->row.identity != attach.identity) ||
+      (older != nullptr && excludes_user(settings, *older, attach.identity))) {
     ++context_.counters.wrong_identity;
     answer.result = hop::AttachResult::wrong_identity;
     return context_.to_front(attach.connection, answer);
@@ -124,8 +127,9 @@ void LaneClients::attach_now(hop::Attach& attach) {
     answer.result = hop::AttachResult::no_space;
     return context_.to_front(attach.connection, answer);
   }
-  const Presence* const older = find(attach.client_id);
-  const bool takes_over = context_.settings.planted != PlantedFault::keep_older_connection;
+  // The owner keeps the session when it connects through a listener without authentication.
+  if (is_owned) attach.protocol = protocol_level(attach.protocol);
+  const bool takes_over = settings.planted != PlantedFault::keep_older_connection;
   if (older != nullptr && takes_over) {
     ++context_.counters.takeovers;
     context_.to_front(older->connection, hop::Evict{older->connection, taken_over});
@@ -140,7 +144,9 @@ void LaneClients::attach_now(hop::Attach& attach) {
   const bool resumes = has_session && !attach.clean_start;
   const auto left = leaving_.find(attach.client_id);
   if (left != leaving_.end() && !left->second.detach.publish_will) row.will.reset();
-  if (is_in_grace(row, context_.store_now) && row.identity == attach.identity) row.will.reset();
+  if (is_in_grace(row, context_.store_now) && !excludes_user(settings, row, attach.identity)) {
+    row.will.reset();
+  }
   // The will of the connection before: cancelled only where its session goes on and it was to
   // be delayed, published before CONNACK otherwise.
   if (row.will && (!resumes || row.will->delay_s == 0)) {
@@ -305,6 +311,7 @@ void LaneClients::due(DueKind kind, LaneState& lane, BytesView client_id) {
   if (kind == DueKind::will && !client->row.will) return;
   UnitDraft unit{context_.units};
   if (kind == DueKind::expiry) {
+    if (session != nullptr && !session->group) ++context_.counters.expired_sessions;
     erase(lane, client_id, *client, unit);
   } else {
     SessionRow row = client->row;

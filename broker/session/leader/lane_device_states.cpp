@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/device/device_topics.hpp"
+#include "broker/rules/device_json.hpp"
 #include "broker/rules/json_object_writer.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 #include "storage/tables/schema.hpp"
@@ -28,7 +29,9 @@ StateVerdict no_state(BytesView device) {
 Result<StateUpdate> parse_telemetry(BytesView payload) {
   const std::array<JsonPath, 1> whole;
   std::array<JsonSpan, 1> found;
-  if (!scan_json(payload, whole, found) || found[0].kind != JsonSpan::Kind::object) {
+  Result<Bytes> repaired;
+  if (!scan_device_json(payload, whole, found, repaired)) return repaired.error();
+  if (found[0].kind != JsonSpan::Kind::object) {
     return Error{Errc::invalid, "the payload is not a JSON object"};
   }
   auto leaves = flatten_patch(found[0]);
@@ -206,7 +209,9 @@ void LaneDeviceStates::on_telemetry(hop::StreamAppend& append) {
 }
 
 void LaneDeviceStates::on_update(const hop::StreamAppend& append) {
-  const BytesView request = append.message.message->view().payload;
+  const Result<Bytes> json = repair_device_json(append.message.message->view().payload);
+  if (!json) return reject(append, verdict_of(json.error()));
+  const BytesView request = *json;
   const auto update = parse_state_update(request);
   if (!update) return reject(append, verdict_of(update.error()));
   Draft draft = open(append.key);
@@ -236,7 +241,7 @@ void LaneDeviceStates::on_update(const hop::StreamAppend& append) {
 void LaneDeviceStates::on_get(const hop::StreamAppend& append) {
   const Draft draft = open(append.key);
   if (draft.state.version == 0) return reject(append, no_state(append.key));
-  const BytesView token = client_token_of(append.message.message->view().payload);
+  const Bytes token = client_token_of(append.message.message->view().payload);
   publish_after_writes(
       append.key, {state_topic(append.key, "get/accepted"), draft.state.json(append.key, token)});
   context_.units.accept(append.reply);
@@ -247,7 +252,7 @@ void LaneDeviceStates::reject(const hop::StreamAppend& append, const StateVerdic
   JsonObjectWriter error;
   error.number("code", verdict.status);
   error.text("error", verdict.text);
-  if (const BytesView token = client_token_of(request.payload); !token.empty()) {
+  if (const Bytes token = client_token_of(request.payload); !token.empty()) {
     error.raw("client_token", token);
   }
   publish_after_writes(append.key, {Bytes{request.topic} + "/rejected", error.finish()});

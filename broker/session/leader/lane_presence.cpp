@@ -23,7 +23,7 @@ PresenceRow row_of_connection(const Presence& presence) {
   row.connection = presence.connection;
   row.epoch = presence.epoch;
   row.connected_at = presence.connected_at;
-  row.protocol = presence.protocol;
+  row.protocol = storage::protocol_level(presence.protocol);
   row.keep_alive_s = presence.keep_alive_s;
   row.address = presence.address;
   row.identity = presence.identity;
@@ -206,7 +206,7 @@ std::optional<PresenceRow> LanePresence::describe(LaneState& lane, BytesView dev
   if (has_session(lane, device)) {
     const storage::SessionRow& session = lane.find_client(device)->row;
     row.emplace();
-    row->protocol = session.protocol;
+    row->protocol = storage::protocol_level(session.protocol);
     row->identity = session.identity;
     end_connection(*row, session.reason, session.changed_wall);
   } else if (DeviceRows::committed(lane, {DeviceRows::Kind::state, device}) != nullptr) {

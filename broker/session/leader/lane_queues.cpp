@@ -22,6 +22,14 @@ bool goes_back(LaneState& lane, Delivery& delivery, const MessageView& view) {
   return session != nullptr && session->client_id == view.sender;
 }
 
+// A connected client gets QoS 0 at once, unless that would overtake what is queued for it.
+bool is_queued_at_qos0(const ShardSettings& settings, const Session* session,
+                       std::uint8_t options) {
+  if (session == nullptr || !settings.queues_qos0_for(session->client_id)) return false;
+  if (session->group || (options & (lent_flag | member_flag)) != 0) return false;
+  return !session->queue.attached() || session->queue.waiting() > session->queue.in_flight();
+}
+
 }  // namespace
 
 // Whether a limit of the session keeps a new message out; the drop is counted here. Where the
@@ -91,6 +99,24 @@ void LaneQueues::enqueue_lent(LaneState& lane, const Delivery& delivery, const M
   }
 }
 
+void LaneQueues::deliver_qos0(LaneState& lane, const Carried& message, const Delivery& delivery,
+                              std::vector<Reference>* references) {
+  const MessageView& view = message.message->view();
+  Session* const session = lane.find_session(delivery.owner);
+  if (references != nullptr && is_queued_at_qos0(context_.settings, session, delivery.options)) {
+    enqueue_one(lane, delivery, view, *references);
+    return;
+  }
+  const bool lent = (delivery.options & lent_flag) != 0;
+  const bool is_here = session != nullptr && (session->group || session->connection != 0) &&
+                       (!lent || shares(session->filters, view.topic));
+  if (is_here) deliver_now(*session, message, delivery);
+  if (!is_here && lent) {
+    parts_.groups.answer(
+        answer_of(place_of(view.origin), AnswerKind::absent, delivery.place, delivery.owner));
+  }
+}
+
 // Counts it, too.
 bool LaneQueues::is_repeated(LaneState& lane, const hop::PublishTo& publish) {
   const Origin& origin = publish.message.message->view().origin;
@@ -131,14 +157,8 @@ void LaneQueues::on(hop::PublishTo& publish, LiveSink& live) {
       if (goes_back(lane, delivery, view)) continue;
       if (view.retain) context_.retained_watch.came_live({lane.lane(), delivery.owner}, view.topic);
       if ((delivery.options & 3) == 0) {
-        Session* const session = lane.find_session(delivery.owner);
-        const bool lent = (delivery.options & lent_flag) != 0;
-        const bool is_here = session != nullptr && (session->group || session->connection != 0) &&
-                             (!lent || shares(session->filters, view.topic));
-        if (is_here) deliver_now(*session, publish.message, delivery);
-        if (!is_here && lent)
-          parts_.groups.answer(
-              answer_of(place_of(view.origin), AnswerKind::absent, delivery.place, delivery.owner));
+        const bool may_queue = !repeated && context_.room.sessions && !behind;
+        deliver_qos0(lane, publish.message, delivery, may_queue ? &references : nullptr);
       } else if ((delivery.options & lent_flag) != 0) {
         enqueue_lent(lane, delivery, view, references);
       } else if (!repeated && context_.room.sessions && !behind) {
@@ -148,7 +168,10 @@ void LaneQueues::on(hop::PublishTo& publish, LiveSink& live) {
       }
     }
     if (references.empty()) continue;
-    const bool is_owed = publish.repeat == Repeat::owed;
+    // An outbox does not wait for what has QoS 0 at either end, and so never repeats it.
+    const auto has_qos = [](const Reference& each) { return (each.options & qos_bits) != 0; };
+    const bool is_owed =
+        publish.repeat == Repeat::owed && view.qos != 0 && std::ranges::any_of(references, has_qos);
     if (is_owed) parts_.origins.note(view, lane.lane());
     if (LaneRelay::is_its_number(publish.reply.number)) note_arrival(view.origin, lane.lane());
     unit.add(lane, Enqueued{Message::encoded_of(kept), std::move(references), is_owed}, kept);
@@ -179,7 +202,8 @@ void LaneQueues::on(hop::RetainedFound& found) {
     if (is_echo(found.options[i], message->view(), session->client_id)) continue;
     Delivery delivery{Route::Kind::session, home.lane(), found.session, 0, {}};
     if (found.subscription_ids[i] != 0) delivery.subscription_ids = {found.subscription_ids[i]};
-    const auto asked = std::min<std::uint8_t>(found.options[i] & 3, message->view().qos);
+    const std::uint8_t asked =
+        context_.settings.delivery_qos(message->view().qos, found.options[i] & qos_bits);
     const std::uint8_t qos = context_.room.sessions ? asked : 0;  // As for who subscribes now.
     delivery.options = static_cast<std::uint8_t>(qos | retain_flag);
     if (qos == 0) {  // Not for a connection that came after.

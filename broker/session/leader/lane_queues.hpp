@@ -59,6 +59,9 @@ class LaneQueues {
   void drop_oldest(Session& session);
   bool enqueue_one(LaneState& lane, const Delivery& delivery, const storage::MessageView& view,
                    std::vector<storage::Reference>& references);
+  // `references` is null if nothing may be queued now.
+  void deliver_qos0(LaneState& lane, const Carried& message, const Delivery& delivery,
+                    std::vector<storage::Reference>* references);
   void enqueue_lent(LaneState& lane, const Delivery& delivery, const storage::MessageView& view,
                     std::vector<storage::Reference>& references);
   void go_on(Session& session, hop::RetainedRest rest, bool live, std::optional<UnitDraft>& last);

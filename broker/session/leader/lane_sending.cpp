@@ -87,7 +87,9 @@ void LaneQueues::save_all_sent() {
 }
 
 void LaneQueues::pump(LaneState& lane, Session& session) {
+  const std::uint32_t byte_limit = context_.settings.max_inflight_bytes;
   while (const std::uint64_t number = session.queue.next_to_send()) {
+    if (byte_limit != 0 && session.queue.in_flight_bytes() >= byte_limit) return;
     const SessionQueue::State state = session.queue.at(number).state;
     if (state == SessionQueue::State::waiting) {
       if (!send_waiting(lane, session, number)) return;
@@ -108,6 +110,10 @@ void LaneQueues::pump(LaneState& lane, Session& session) {
 // False: nothing can be sent before a message is back in memory, or a record of its command.
 bool LaneQueues::send_waiting(LaneState& lane, Session& session, std::uint64_t number) {
   const SessionQueue::Entry& entry = session.queue.at(number);
+  if ((entry.options & 3) == 0 && session.queue.sent_before(number)) {  // At most once.
+    session.queue.drop(number);
+    return true;
+  }
   if (!entry.message) {
     fetch(lane, session, number);
     return session.queue.next_to_send() != number || session.queue.at(number).message != nullptr;

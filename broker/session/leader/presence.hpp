@@ -22,7 +22,7 @@ struct Presence {
   std::uint64_t epoch = 0;
   std::uint16_t keep_alive_s = 0;
   std::uint16_t window = 0;
-  std::uint8_t protocol = 4;
+  std::uint8_t protocol = 4;  // As in storage::SessionRow.
   bool clean_start = true;
   WallMillis connected_at = 0;
   Bytes address, identity;

@@ -29,8 +29,9 @@ BytesView no_more(Late what) {
 }
 
 // What a subscription makes of a message: its QoS, and the retain flag where it asked for that.
-std::uint8_t delivery_options(const MessageView& view, std::uint8_t subscription) {
-  const std::uint8_t qos = std::min<std::uint8_t>(view.qos, subscription & 3);
+std::uint8_t delivery_options(const ShardSettings& settings, const MessageView& view,
+                              std::uint8_t subscription) {
+  const std::uint8_t qos = settings.delivery_qos(view.qos, subscription & qos_bits);
   const bool retain = view.retain && (subscription & retain_as_published) != 0;
   return static_cast<std::uint8_t>(qos | (retain ? retain_flag : 0));
 }
@@ -141,7 +142,7 @@ void Publisher::sort_out(const MessageView& view, MessageRef& kept, const Route&
       continue;
     }
     if ((route.options & no_local) != 0 && route.same_owner(from)) continue;
-    const std::uint8_t options = delivery_options(view, route.options);
+    const std::uint8_t options = delivery_options(settings_, view, route.options);
     const bool stored = route.kind == Route::Kind::session && (options & 3) != 0;
     if (!goes_live(attempt) && !stored) continue;
     if (route.kind != Route::Kind::connection || route.place != settings_.place()) {

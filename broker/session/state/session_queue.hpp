@@ -67,6 +67,7 @@ class SessionQueue {
   std::size_t stored() const;                // Not done, in flight or not.
   std::size_t waiting() const;               // The same with what is being committed.
   std::size_t in_flight() const { return in_flight_; }
+  std::uint64_t in_flight_bytes() const { return in_flight_bytes_; }
   std::size_t size() const { return entries_.size() - head_; }
   std::uint64_t bytes() const { return bytes_; }  // Of what is stored.
   std::uint64_t promised_bytes() const { return bytes_ + reserved_bytes_; }

@@ -144,11 +144,11 @@ TEST_CASE("Acl names every wrong line and what would be right", "[auth][acl]") {
       "topics a\n"
       "topic\tread a\n"
       " # indented\n");
-  for (const int line : {1, 3, 4, 5, 6, 7, 8, 9, 10}) {
+  for (const int line : {1, 3, 4, 5, 6, 7, 8}) {
     CAPTURE(line);
     CHECK(faults.find("acl:" + std::to_string(line) + ": ") != std::string::npos);
   }
-  CHECK(std::count(faults.begin(), faults.end(), '\n') == 8);
+  CHECK(std::count(faults.begin(), faults.end(), '\n') == 6);
   CHECK(faults.find("read, write, readwrite or deny") != std::string::npos);
 }
 

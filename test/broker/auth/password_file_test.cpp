@@ -40,8 +40,13 @@ PasswordFile good(const std::string& text) {
 }
 
 std::string fault_of(const std::string& text) {
-  const auto file = PasswordFile::parse(text, "pw");
-  return file ? "" : file.error().text;
+  const PasswordFile file = good(text);
+  std::string faults;
+  for (const PasswordFile::LineWarning& line : file.warnings()) {
+    if (!faults.empty()) faults += "\n";
+    faults += "pw:" + std::to_string(line.number) + ": " + line.fault;
+  }
+  return faults;
 }
 
 std::string hash_of(const std::string& line) { return line.substr(line.find(':') + 1); }
@@ -77,8 +82,7 @@ TEST_CASE("A line for SCRAM serves plain passwords and exchanges", "[auth][scram
   CHECK(format_password_hash(*hash) == hash_of(*line));
   for (std::size_t size = 0; size < line->size(); ++size) {
     CAPTURE(size);
-    const auto cut = PasswordFile::parse(line->substr(0, size), "pw");
-    CHECK((!cut || size == 0));
+    CHECK(good(line->substr(0, size)).size() == 0);
   }
   CHECK_FALSE(fault_of(*line + "A").empty());
   CHECK_FALSE(fault_of(*line + "$").empty());
@@ -147,7 +151,7 @@ TEST_CASE("Every damaged line is named, and none of its secret", "[auth]") {
       {"dave:$argon2id$v=19$m=47104,t=1,p=1$c2VjcmV0$c2VjcmV0", "argon2id"},
       {"dave:" + hash_of(bob7).substr(0, 80), "64 bytes"},
       {"dave:" + hash_of(bob7) + "AAAA", "64 bytes"},
-      {bob7 + "\n" + bob7, "earlier line"},
+      {bob7 + "\n" + bob7, "replaces an earlier one"},
   }));
   CAPTURE(row.line);
   const std::string fault = fault_of(row.line);
@@ -157,8 +161,9 @@ TEST_CASE("Every damaged line is named, and none of its secret", "[auth]") {
 
 TEST_CASE("All damaged lines come at once, with file and line", "[auth]") {
   CHECK(fault_of("a\n" + bob7 + "\n\nb:x\n") ==
-        "pw:1: expected USER:HASH; there is no ':'\n"
-        "pw:4: the password is not hashed; run mosquitto_passwd -U on the file");
+        "pw:1: expected USER:HASH; there is no ':'; this line admits nobody\n"
+        "pw:4: the password is not hashed; run mosquitto_passwd -U on the file; this line admits "
+        "nobody");
   CHECK_FALSE(PasswordFile::load("/nowhere/at all").has_value());
 }
 

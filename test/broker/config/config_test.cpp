@@ -148,9 +148,7 @@ TEST_CASE("A mistake is named with its line and what would be right", "[config]"
   };
   const std::string rule = "stream s\nrule x\nto s\nfrom q\n";
   const auto row = GENERATE_COPY(values<Row>({
-      {"", " # indented", "first column"},
-      {"", "\tpassword_file x", "tab"},
-      {"", "max_keepalive\t5", "tab"},
+      {"", "max_keepalive\u00a05", "no-break space"},
       {"", "Max_Keepalive 5", "lower case"},
       {"", "max_keepaliv 5", "did you mean 'max_keepalive'?"},
       {"", "max_keepalive 70000", "0 to 65535 seconds"},
@@ -167,7 +165,7 @@ TEST_CASE("A mistake is named with its line and what would be right", "[config]"
       {"", "include_dir /none", "cannot read /none"},
       {"", "api_socket a\x01", "control character"},
       {"", "api_socket /" + std::string(107, 'x'), "more than 107 bytes"},
-      {"password_file a\n", "password_file b", "already set in line 1 of a.conf"},
+      {"pid_file a\n", "pid_file b", "already set in line 1 of a.conf"},
       {"", "port 0", "1 to 65535"},
       {"", "listener 70000", "1 to 65535"},
       {"", "listener 0", "needs the path"},
@@ -186,12 +184,11 @@ TEST_CASE("A mistake is named with its line and what would be right", "[config]"
       {"listener 1883\n", "cafile /c", "needs certfile and keyfile"},
       {"listener 1883\n", "tls_version tlsv1.4", "tlsv1.2"},
       {"listener 1883\ncertfile /c\nkeyfile /k\n", "require_certificate true", "needs a cafile"},
-      {"listener 1883\ncertfile /c\nkeyfile /k\n", "crlfile /r", "require_certificate true"},
+      {"listener 1883\ncertfile /c\nkeyfile /k\n", "psk_hint h", "conflicts with certfile"},
+      {"listener 1883\n", "mount_point a/#", "without '+' or '#'"},
+      {"listener 1883\n", "accept_protocol_versions 6", "3, 4 and 5"},
       {"listener 1883\ncertfile /c\nkeyfile /k\n", "use_identity_as_username true",
        "require_certificate true"},
-      {"listener 1\ncertfile /c\nkeyfile /k\ncafile /a\nrequire_certificate true\n"
-       "use_identity_as_username true\n",
-       "use_subject_as_username true", "choose one"},
       {"", "stream a b", "needs a name"},
       {"", "stream", "needs a name"},
       {"", "rule r", "has no 'from FILTER'"},
@@ -224,13 +221,10 @@ TEST_CASE("All mistakes are found at once", "[config]") {
 TEST_CASE("What would protect or change something is never ignored", "[config]") {
   const auto line = GENERATE(
       as<std::string>{}, "plugin /p.so", "auth_plugin /p.so", "plugin_opt_x 1", "auth_opt_x y",
-      "psk_file /p", "psk_hint h", "cafile /c", "certfile /c", "keyfile /k",
-      "require_certificate true", "use_identity_as_username true", "use_subject_as_username 1",
-      "tls_version tlsv1.3", "ciphers DEFAULT", "ciphers_tls1.3 x", "capath /c", "tls_engine x",
-      "protocol http", "websockets_origin https://a", "http_dir /www", "bind_interface eth0",
-      "mount_point a/", "max_qos 3", "accept_protocol_versions 5", "connection x", "sink kafka x",
-      "bridge_cafile /c", "cluster_seeds a", "crlfile /c", "allow_zero_length_clientid false",
-      "topic # both", "queue_qos0_messages true");
+      "psk_hint h", "cafile /c", "certfile /c", "keyfile /k", "require_certificate true",
+      "use_identity_as_username true", "use_subject_as_username 1", "capath /c", "tls_engine x",
+      "protocol http", "websockets_origin https://a", "max_qos 3", "connection x", "sink kafka x",
+      "bridge_cafile /c", "cluster_seeds a", "crlfile /c", "topic # both");
   CAPTURE(line);
   const ConfigOutcome outcome = parse("listener 1883\n" + line + "\nallow_anonymous true\n");
   REQUIRE_FALSE(outcome.ok());
@@ -247,7 +241,7 @@ TEST_CASE("What says that we do as we do is fine, and what is harmless is notice
   CAPTURE(fine);
   CHECK(parse("password_file p\nlistener 1883\n" + fine + "\n").problems.empty());
   const auto ignored = GENERATE(as<std::string>{}, "autosave_interval 5", "retry_interval 20",
-                                "user mosquitto", "set_tcp_nodelay true", "persistence_file x",
+                                "user mosquitto", "set_tcp_nodelay false", "persistence_file x",
                                 "persistence false", "check_retain_source true");
   const ConfigOutcome outcome = parse("password_file p\nlistener 1883\n" + ignored + "\n");
   CHECK(outcome.ok());
@@ -256,7 +250,7 @@ TEST_CASE("What says that we do as we do is fine, and what is harmless is notice
 
 TEST_CASE("A refused section is one error, but a global key in it still counts", "[config]") {
   const ConfigOutcome outcome =
-      parse("sink carrier m\nbrokers x:9092\nmax_keepalive 5\npsk_file /a\ntopic t\n");
+      parse("sink carrier m\nbrokers x:9092\nmax_keepalive 5\nplugin /a\ntopic t\n");
   CHECK(problems_of(outcome).find("a.conf:1: error: unknown sink type 'carrier'") == 0);
   CHECK(outcome.problems.size() == 2);
   CHECK(outcome.config.max_keepalive == 5);

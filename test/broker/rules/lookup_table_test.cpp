@@ -29,8 +29,14 @@ TEST_CASE("A table finds what a row has in a column", "[lookup]") {
     INFO(row.text);
     const auto table = LookupTable::parse(row.text);
     REQUIRE(table.has_value());
-    CHECK(table->key_name() == "id");
-    CHECK(table->find(row.key, row.column).raw == row.raw);
+    const LookupTable::Key& key = table->keys().front();
+    CHECK(key.name == "id");
+    const LookupTable::Row* const found = table->find_row(key, Value::of(row.key));
+    Texts texts;
+    const Value cell = found == nullptr ? Value{} : table->cell(*found, row.column, texts);
+    Bytes json;
+    if (!cell.is_null()) append_json(json, cell);
+    CHECK(json == row.raw);
   }
 }
 

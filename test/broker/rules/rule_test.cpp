@@ -224,14 +224,15 @@ TEST_CASE("A table adds what it says of the message", "[rule][lookup]") {
   REQUIRE(table.has_value());
   RuleText rule = text();
   rule.has_table = true;
-  rule.columns = table->columns();
+  rule.table = &*table;
   rule.key = "${lookup('vehicle')}";
   CHECK(judge(rule, R"({"device_no":"A7"})", &*table).key == "12-3456");
   CHECK(judge(rule, R"({"device_no":8})", &*table).key == "a \"b\"");
   CHECK(judge(rule, R"({"device_no":"B"})", &*table).note == StreamNote::key_missing);
   CHECK(judge(rule, "{}", &*table).note == StreamNote::key_missing);
-  rule.columns.front() = "device-no";  // A field, and no difference.
-  CHECK(judge(rule, R"({"device-no":"A7"})", &*table).key == "12-3456");
+  const auto dashed = LookupTable::parse("device-no,vehicle\nA7,12-3456\n");  // No difference.
+  rule.table = &*dashed;
+  CHECK(judge(rule, R"({"device-no":"A7"})", &*dashed).key == "12-3456");
 }
 
 TEST_CASE("A rule that contradicts itself is refused", "[rule]") {
@@ -250,9 +251,10 @@ TEST_CASE("A rule that contradicts itself is refused", "[rule]") {
         Bytes::npos);
   CHECK(fault([](RuleText& r) {
           r.has_table = true;
-          r.columns = {"a", "b"};
+          static const auto table = LookupTable::parse("a,b\n");
+          r.table = &*table;
           r.select = {"lookup('c') as c"};
-        }).find("no such column") != Bytes::npos);
+        }).find("no such column, only 'a', 'b'") != Bytes::npos);
   CHECK(fault([](RuleText& r) {
           for (int i = 0; i < 900'000; ++i) r.where += "not ";
           r.where += "retain";

@@ -178,6 +178,10 @@ void check_rows() {
   const auto records = test::sample_records();
   compare_row("value session", test::sample_session());
   compare_row("value session without will", SessionRow{});
+  SessionRow unverified;
+  unverified.identity = "user";
+  unverified.protocol = 5 | unverified_user;
+  compare_row("value session of an unverified user", unverified);
   compare_row("value cursor", std::get<CursorPut>(records[5].record.body).cursor);
   compare_row("value outbox", std::get<OutboxPut>(records[6].record.body).row);
   compare_row("value command", test::sample_command());

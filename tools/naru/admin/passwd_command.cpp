@@ -9,6 +9,7 @@
 #include <CLI/CLI.hpp>
 
 #include "broker/auth/password_file.hpp"
+#include "broker/text/saved_text.hpp"
 #include "tools/naru/admin/password_lines.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
@@ -65,7 +66,9 @@ Outcome run_passwd(const PasswdOptions& options) {
   if (access(options.file.c_str(), F_OK) == 0) {
     auto read = read_file(options.file);
     if (!read) return read.error();
-    text = std::move(*read);
+    auto decoded = broker::decode_saved_text(*read);
+    if (!decoded) return Error{Errc::invalid, options.file + ": " + decoded.error().text};
+    text = std::move(*decoded);
   }
   if (options.remove) {
     if (!remove_user(text, options.user)) {

@@ -78,9 +78,7 @@ Json config_values(const broker::Config& config) {
   return values;
 }
 
-const char* kind_of(const broker::Problem& problem) {
-  return problem.kind == broker::Problem::Kind::error ? "error" : "notice";
-}
+const char* kind_of(const broker::Problem& problem) { return broker::name_of(problem.kind); }
 
 Json judgement(const std::string& file, bool good, const std::vector<broker::Problem>& problems) {
   Json list = Json::array();

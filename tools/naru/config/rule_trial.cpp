@@ -50,7 +50,7 @@ Result<std::vector<RuleVerdict>> try_rules(const broker::Config& config,
   for (const broker::RuleConfig& rule : config.rules) {
     broker::LookupTableRef table;
     if (!rule.lookup.empty()) {
-      const auto read = broker::read_table(rule.lookup);
+      const auto read = broker::read_table(rule);
       if (!read) return Error{read.error().code, "rule " + rule.name + ": " + read.error().text};
       table = *read;
     }

@@ -7,6 +7,8 @@
 #include <limits>
 #include <map>
 
+#include "broker/text/csv_table.hpp"
+#include "broker/text/saved_text.hpp"
 #include "storage/base/check.hpp"
 
 namespace naru::tools {
@@ -15,27 +17,8 @@ namespace {
 constexpr std::string_view track_column = "track_id";
 constexpr double missing = std::numeric_limits<double>::quiet_NaN();
 
-std::string_view trim(std::string_view text) {
-  constexpr std::string_view blank = " \t\r\"";
-  const std::size_t first = text.find_first_not_of(blank);
-  if (first == std::string_view::npos) return {};
-  return text.substr(first, text.find_last_not_of(blank) - first + 1);
-}
-
-std::string_view take_until(std::string_view& rest, char separator) {
-  const std::size_t end = rest.find(separator);
-  const std::string_view taken = rest.substr(0, end);
-  rest.remove_prefix(end == std::string_view::npos ? rest.size() : end + 1);
-  return taken;
-}
-
-std::vector<std::string_view> split_cells(std::string_view line) {
-  std::vector<std::string_view> cells;
-  while (!line.empty()) cells.push_back(trim(take_until(line, ',')));
-  return cells;
-}
-
 double to_number(std::string_view text) {
+  if (text.starts_with('+')) text.remove_prefix(1);
   double value = missing;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
   const bool whole = error == std::errc{} && end == text.data() + text.size();
@@ -51,9 +34,8 @@ struct Columns {
   std::size_t track = none;
 };
 
-Columns read_header(std::string_view line) {
+Columns read_header(const broker::CsvRecord& titles) {
   Columns columns;
-  const auto titles = split_cells(line);
   for (std::size_t i = 0; i < titles.size(); ++i) {
     std::string name = signal_name(titles[i]);
     if (name == track_column) columns.track = i;
@@ -83,45 +65,49 @@ void Recording::add_row(std::span<const double> values) {
 }
 
 Result<std::vector<Recording>> parse_recordings(std::string_view csv, const std::string& name) {
-  constexpr std::string_view byte_order_mark = "\xef\xbb\xbf";
-  if (csv.starts_with(byte_order_mark)) csv.remove_prefix(byte_order_mark.size());
-  const Columns columns = read_header(take_until(csv, '\n'));
-  if (columns.signals.empty()) {
-    return Error{Errc::invalid, name +
-                                    ": the first line names no columns; a recording is CSV "
-                                    "with a header and one row a second"};
+  const auto fail = [&name](const std::string& why) {
+    return Error{Errc::invalid, name + ": " + why};
+  };
+  const auto table = broker::CsvTable::parse(csv);
+  if (!table) return fail(table.error().text);
+  if (!table->ambiguity().empty()) return fail(table->ambiguity());
+  const Columns columns = read_header(table->columns());
+  const auto is_number = [](const std::string& title) { return !std::isnan(to_number(title)); };
+  if (columns.signals.empty() || std::ranges::all_of(table->columns(), is_number)) {
+    return fail("the header names no signals: " + broker::list_cells(table->columns()) +
+                "; a recording is CSV with a header and one row a second");
   }
   std::vector<Recording> recordings;
   std::map<std::string, std::size_t, std::less<>> by_track;
   std::vector<double> values(columns.signals.size());
-  while (!csv.empty()) {
-    const auto cells = split_cells(take_until(csv, '\n'));
+  const auto read = table->each_row([&](const broker::CsvTable::Row& row) -> Result<void> {
     for (std::size_t i = 0; i < values.size(); ++i) {
-      values[i] = columns.cells[i] < cells.size() ? to_number(cells[columns.cells[i]]) : missing;
+      const std::string& cell = row.cells[columns.cells[i]];
+      values[i] = to_number(cell);
+      if (std::isnan(values[i]) && broker::plain_number(cell, broker::DecimalMark::comma)) {
+        return fail("line " + std::to_string(row.line) + ": '" + cell +
+                    "' has a decimal comma, but other cells of its column do not");
+      }
     }
-    if (std::all_of(values.begin(), values.end(), [](double v) { return std::isnan(v); })) continue;
-    const std::string_view track = columns.track < cells.size() ? cells[columns.track] : "";
-    const auto [at, added] = by_track.try_emplace(std::string{track}, recordings.size());
-    if (added) {
-      recordings.emplace_back(track.empty() ? name : name + "#" + at->first, columns.signals);
-    }
+    if (std::ranges::all_of(values, [](double v) { return std::isnan(v); })) return {};
+    const std::string track = columns.track < row.cells.size() ? row.cells[columns.track] : "";
+    const auto [at, added] = by_track.try_emplace(track, recordings.size());
+    if (added) recordings.emplace_back(track.empty() ? name : name + "#" + track, columns.signals);
     recordings[at->second].add_row(values);
-  }
+    return {};
+  });
+  if (!read) return read.error();
   if (recordings.empty()) {
-    return Error{Errc::invalid, name + ": no row has a number in it"};
+    return fail("no row has a number in it, under " + broker::list_cells(table->columns()));
   }
   return recordings;
 }
 
 std::string signal_name(std::string_view title) {
-  title = trim(title.substr(0, title.find('(')));
   std::string name;
-  for (const char c : title) {
-    const bool upper = c >= 'A' && c <= 'Z';
-    const bool word = (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9');
-    if (upper) {
-      name += static_cast<char>(c - 'A' + 'a');
-    } else if (word) {
+  for (const char c : broker::fold_case(title.substr(0, title.find('(')))) {
+    const bool is_ascii = static_cast<unsigned char>(c) < 0x80;
+    if (!is_ascii || (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9')) {
       name += c;
     } else if (!name.empty() && name.back() != '_') {
       name += '_';

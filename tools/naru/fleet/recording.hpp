@@ -5,8 +5,8 @@
 // Sans-IO: text in, numbers out. Lives on any thread; a value, shared read-only by the vehicles.
 // Bounded by: the text it was read from.
 //
-// Real files are untidy. Names carry units (`ENGINE_RPM ()`), rows may end in a comma, lines in
-// CRLF; cells may be empty or text. What is not a number is left out of its row.
+// CsvTable reads the file. Names may carry units (`ENGINE_RPM ()`), and cells may be empty or text.
+// What is not a number is left out of its row.
 #pragma once
 
 #include <span>

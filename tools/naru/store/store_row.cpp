@@ -105,7 +105,7 @@ bool read_session(const RowView& row, Json& out, About& about) {
   about.add(out["client_id"]);
   out["session"] = session.number;
   out["user"] = session.identity;
-  out["protocol"] = session.protocol;
+  out["protocol"] = storage::protocol_level(session.protocol);
   out["expiry_s"] = session.expiry_s;
   out["epoch"] = session.epoch;
   out["connected"] = session.connected;

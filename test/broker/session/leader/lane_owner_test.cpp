@@ -63,7 +63,7 @@ TEST_CASE("A session's interval begins with the stop of a node that is alone", "
 }
 
 TEST_CASE("A session without an owner is taken by who connects first", "[session]") {
-  const Bytes owner = GENERATE(values<Bytes>({"bob", ""}));
+  const Bytes owner = "bob";
   const bool clean_start = GENERATE(false, true);
   CAPTURE(owner, clean_start);
   Bench bench;
@@ -97,11 +97,12 @@ TEST_CASE("A session without an owner stays so when its first connection finds n
   CHECK(bench.row().identity == "bob");
 }
 
-TEST_CASE("A session that anonymous clients have had is no user's", "[session]") {
+TEST_CASE("An anonymous session belongs to the first user that resumes it", "[session]") {
   Bench bench;
   bench.found("", 5);
-  CHECK(bench.attach("bob").result == Answer::wrong_identity);
-  CHECK(bench.attach("").session_present);
+  CHECK(bench.attach("bob").session_present);
+  bench.detach();
+  CHECK(bench.attach("").result == Answer::wrong_identity);
 }
 
 }  // namespace naru::broker::lane_owner_test

@@ -63,7 +63,7 @@ TEST_CASE("A time is ISO 8601, in UTC unless it names a zone, or a duration ago"
 TEST_CASE("A time that is not one is refused", "[tools]") {
   const auto* text =
       GENERATE("", "now", "2026-13-01", "2026-02-30", "2026-08-01T25:00", "2026-08-01T12",
-               "2026-08-01T12:00:00X", "2026-08-01T12:00:00+", "2026-08-01T12:00:00.Z", "2026-8-1",
+               "2026-08-01T12:00:00X", "2026-08-01T12:00:00+", "2026-08-01T12:00:00.Z", "1/8/2026",
                "-", "-5", "-5x", "2026-08-01Z1", "1970-01-01T00:00:00+01:00");
   CAPTURE(text);
   // A bare "-5" means five seconds ago; everything else in the list is wrong.

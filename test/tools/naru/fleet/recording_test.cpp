@@ -45,6 +45,21 @@ TEST_CASE("A recording survives blanks, final commas, CRLF and a byte order mark
   CHECK(json == ",\"rpm\":1200,\"speed\":17.647058");
 }
 
+TEST_CASE("A recording has its values under their own names, or is refused", "[tools]") {
+  const auto first_row = [](const char* csv) {
+    const auto read = parse_recordings(csv, "f");
+    std::string json = read ? "" : read.error().text;
+    if (read) append_signals(json, read->front(), 0);
+    return json;
+  };
+  CHECK(first_row("rpm,lat\n\"1,800\",37.5\n") == R"(,"rpm":1800,"lat":37.5)");
+  CHECK(first_row("Morning drive\nRPM;lat\n1800;37,5\n") == R"(,"rpm":1800,"lat":37.5)");
+  CHECK(first_row("속도,ÖL (%)\n42,7\n") == R"(,"속도":42,"öl":7)");
+  CHECK_THAT(first_row("rpm,b\n\"1,800\",2\n"), Catch::StartsWith("f: line 2: '1,800' can be"));
+  CHECK_THAT(first_row("a;b\n1.5;1\n1,5;2\n"), Catch::StartsWith("f: line 3: '1,5' has a decimal"));
+  CHECK_THAT(first_row("1,2\n3,4\n"), Catch::StartsWith("f: the header names no signals: '1'"));
+}
+
 TEST_CASE("Cells that are no numbers are left out of their row", "[tools]") {
   const auto read = parse_recordings("a,b,b,\n1,,3\nx,nan,inf\n,2\n", "f");
   REQUIRE(read.has_value());

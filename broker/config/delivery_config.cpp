@@ -1,0 +1,53 @@
+// broker/config/delivery_config.cpp
+#include "broker/config/delivery_config.hpp"
+
+#include <algorithm>
+
+#include "broker/config/access_options.hpp"
+#include "broker/config/config.hpp"
+#include "storage/base/limits.hpp"
+
+namespace naru::broker {
+
+// clang-format off
+std::vector<OptionRow<Config>> with_delivery_options(std::vector<OptionRow<Config>> rows) {
+  using D = DeliveryConfig;
+  rows.insert(rows.end(), {
+    access_option<&D::queue_qos0_messages, Config>({.key = "queue_qos0_messages", .type = OptionType::boolean, .default_text = "false", .reloadable = true, .help = "Queue QoS 0 messages for persistent sessions and bridges while they are offline. They count towards the queue limits and are still sent at most once."}),
+    access_option<&D::upgrade_outgoing_qos, Config>({.key = "upgrade_outgoing_qos", .type = OptionType::boolean, .default_text = "false", .reloadable = true, .help = "Send each message with the QoS of the subscription, even if it was published with a lower one. The MQTT specification does not allow this."}),
+    access_option<&D::max_inflight_bytes, Config>({.key = "max_inflight_bytes", .type = OptionType::bytes, .default_text = "0", .max = 4'000'000'000, .reloadable = true, .help = "No further QoS 1 or 2 message is sent to a client while those in flight have this many bytes of topic and payload; 0 for no limit. A persistent session never has more than 1M."}),
+  });
+  return rows;
+}
+// clang-format on
+
+DeliverySettings delivery_settings(const Config& config) {
+  DeliverySettings settings;
+  settings.upgrades_qos = config.upgrade_outgoing_qos;
+  settings.queues_qos0 = config.queue_qos0_messages;
+  settings.max_inflight_bytes = config.max_inflight_bytes;
+  const auto authenticates = [&config](const ListenerConfig& one) {
+    return proves_users(config, one) || one.use_identity_as_username || one.use_subject_as_username;
+  };
+  // Another node of a cluster may have other listeners.
+  settings.authenticates_users =
+      !config.cluster.name.empty() || std::ranges::any_of(config.listeners, authenticates);
+  for (const BridgeConfig& bridge : config.bridges) {
+    if (is_lazy(config, bridge)) settings.lazy_bridges.push_back(local_id(bridge));
+  }
+  return settings;
+}
+
+void fit_packet_size(Config& config) {
+  const auto& written = config.places.by_key;
+  if (written.contains("max_packet_size") || !written.contains("message_size_limit")) return;
+  constexpr std::uint64_t beside_payload = limits::string_bytes + limits::property_bytes + 16;
+  const std::uint64_t ceiling =
+      config.cluster.name.empty() ? limits::packet_bytes : limits::packet_bytes_of_nodes;
+  const std::uint64_t needed =
+      config.message_size_limit == 0 ? ceiling : config.message_size_limit + beside_payload;
+  config.max_packet_size =
+      std::max(config.max_packet_size, static_cast<std::uint32_t>(std::min(needed, ceiling)));
+}
+
+}  // namespace naru::broker
