@@ -76,7 +76,7 @@ def test_check_reads_the_files_though_a_line_is_wrong(tmp_path):
     narud("--check", "-c", file, "--listen", "nowhere", code=2).index("'nowhere'")
 
 
-@pytest.mark.parametrize("line", ["plugin /x.so", "psk_file /x", "plugin_opt_a b"])
+@pytest.mark.parametrize("line", ["plugin /x.so", "tls_engine x", "plugin_opt_a b"])
 def test_a_protective_option_we_lack_refuses_the_start(tmp_path, line):
     said = narud("-c", config(tmp_path, f"{line}\nlistener auto 127.0.0.1\n"), "--data",
                  tmp_path, code=2)
@@ -216,7 +216,7 @@ def test_a_directory_that_a_service_makes_may_be_missing(tmp_path):
 def test_check_makes_nothing(tmp_path):
     file = config(tmp_path, "listener auto 127.0.0.1\nallow_anonymous true\n"
                             f"log_dest file {tmp_path}/a/b/log\npid_file {tmp_path}/pid\n"
-                            f"persistence_location {tmp_path}/c/d/\n")
+                            f"persistence_location {tmp_path}/c/d/\nmax_packet_size 2M\n")
     before = everything_in(tmp_path)
     assert check_as([], "-c", file) == "the configuration is valid\n"
     assert everything_in(tmp_path) == before

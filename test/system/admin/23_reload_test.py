@@ -237,8 +237,8 @@ def test_what_listeners_mean_together_is_said_of_those_that_are_opened(tmp_path,
     nobody, somebody = tmp_path / "nobody.conf", tmp_path / "somebody.conf"
     file = passwords({"alice": "a"})
     file.chmod(0o600)
-    nobody.write_text("listener 1883\n")
-    somebody.write_text(f"listener 1883\npassword_file {file}\n")
+    nobody.write_text("max_packet_size 2M\nlistener 1883\n")
+    somebody.write_text(f"max_packet_size 2M\nlistener 1883\npassword_file {file}\n")
     good = "the configuration is valid\n"
     assert "no client can connect" in check(nobody)
     assert "no client can connect" in check(nobody, "--listen", "0.0.0.0:1883")

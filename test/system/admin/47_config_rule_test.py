@@ -124,7 +124,8 @@ def test_dump_has_what_is_set_and_every_default(config):
     assert told["listeners"][0]["name"] == "1883 127.0.0.1"
     assert told["rules"] == [{"name": "reports", "from": ["report/+"], "where": None,
                               "select": [], "split": None, "pace": "0",
-                              "payload": "json", "lookup": None, "time": None,
+                              "payload": "json", "lookup": None, "lookup_key": None,
+                              "time": None,
                               "to": "reports", "key": "${device_no}"}]
 
 

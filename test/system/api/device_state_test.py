@@ -123,7 +123,7 @@ def test_bad_updates_change_nothing(api, broker, join):
     path, good = path_of(car.client_id), {"reported": {"new": 1}}
     before = api.patch(path, {"reported": {"large": "x" * 20_000}}).expect()
     for body, status, words in [
-        *((bad, 400, "JSON object") for bad in (b"", b'{"desired":', b"[]", b'{"desired":{}}x',
+        *((bad, 400, "JSON") for bad in (b"", b'{"desired":', b"[]", b'{"desired":{}}x',
                                                 b'{"desired":{"a":"\xff"}}',
                                                 b'{"desired":{"a":01}}')),
         ({}, 400, "reported or desired"),

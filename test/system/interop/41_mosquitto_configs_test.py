@@ -108,7 +108,9 @@ def test_debians_default_alone_lets_this_machine_in(machine):
     text = machine.text_of(CONFIGS / "debian_default.conf")
     path = machine.root / "etc/mosquitto.conf"
     path.write_text(text)
-    assert check(path) == (0, "the configuration is valid\n")
+    code, said = check(path)
+    size_notice, verdict = said.splitlines()
+    assert (code, verdict) == (0, "the configuration is valid") and "above 2 MiB" in size_notice
 
 
 def test_a_bridge_to_a_broker_outside(machine, start, start_broker):

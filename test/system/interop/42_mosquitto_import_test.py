@@ -4,6 +4,7 @@ import subprocess
 
 import pytest
 
+from both_brokers import SECRET
 from mosquitto_server import Mosquitto, free_port
 from narud_server import let_pass, naru_binary, narud_binary
 from raw_mqtt import V5, V311, Kind, ack_packet, let_quiet, publish_packet
@@ -90,7 +91,8 @@ def test_sessions_queues_and_retained_messages_come_along(mosquitto, start_broke
     assert 0 < found[b"two"].property("message_expiry_interval") <= 600
 
 
-def test_a_session_is_its_first_clients_with_or_without_a_user(mosquitto, start_broker, join, dial):
+def test_a_session_is_its_first_clients_with_or_without_a_user(mosquitto, start_broker, join, dial,
+                                                               tmp_path):
     """mosquitto 2.0.11 writes the user of another client where there is none, or bytes of its
     memory, so no name in its file counts."""
     users = {"c1": "bob", "c2": None, "c3": None, "c4": "gregory-the-driver", "c5": None}
@@ -98,11 +100,17 @@ def test_a_session_is_its_first_clients_with_or_without_a_user(mosquitto, start_
         join(mosquitto, V311, client_id, clean=False, username=user).subscribe("a", 1)
     broker, counts = take_over(mosquitto, start_broker)
     assert counts["sessions"] == len(users)
+    names = "bob", "gregory-the-driver", "eve"
+    (tmp_path / "passwords").write_text("".join(f"{name}:{SECRET}\n" for name in names))
+    broker.settings += f"\npassword_file {tmp_path}/passwords"
+    broker.restart()
     for client_id, user in users.items():
-        owner = join(broker, V311, client_id, clean=False, username=user)
+        owner = join(broker, V311, client_id, clean=False, username=user,
+                     password=user and "secret")
         assert owner.connack.session_present
         owner.disconnect()
-        dial(broker, V311).connect(client_id, expect_code=5, clean=False, username="eve")
+        dial(broker, V311).connect(client_id, expect_code=5 if user else 0, clean=False,
+                                   username="eve", password="secret")
     again = join(broker, V311, "c1", clean=False, username="bob")
     assert again.connack.session_present
 

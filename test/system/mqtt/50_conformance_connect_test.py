@@ -4,6 +4,7 @@ import struct
 
 import pytest
 
+from both_brokers import SECRET
 from raw_mqtt import (V5, V311, Closed, Kind, Missing, Will, ack_packet, connect_packet, frame,
                       let_quiet, publish_packet, subscribe_packet, text)
 
@@ -97,10 +98,12 @@ def test_connack_is_the_first_and_the_only_one(broker, dial, join, version, uniq
     assert Kind.CONNACK not in [p.kind for p in client.expect_closed()]
 
 
-def test_connack_flags_hold_the_session_alone(broker, join, dial, unique, version):
+def test_connack_flags_hold_the_session_alone(start_broker, tmp_path, join, dial, unique, version):
     """[MQTT-3.2.2-1] [MQTT-3.2.2-6], in 3.1.1 [MQTT-3.2.2-4]: and no session where it refuses."""
+    (tmp_path / "passwords").write_text(f"a:{SECRET}\nb:{SECRET}\n")
+    broker = start_broker(f"password_file {tmp_path}/passwords")
     name = unique("c")
-    options = {"clean": False,
+    options = {"clean": False, "password": "secret",
                "properties": {"session_expiry_interval": 600} if version == V5 else ()}
     assert join(broker, version, name, username="a", **options).connack.raw[0] == 0
     assert join(broker, version, name, username="a", **options).connack.raw[0] == 1

@@ -77,7 +77,7 @@ def test_letters_of_a_disabled_rule_stay(rules_broker, join):
     join(rules_broker).publish("batch/a", b"no json", 1)
     naru(rules_broker, "rule", "disable", "samples")
     assert naru(rules_broker, "stream", "redrive", code=1) == "0\t1\t0\n"
-    assert [r["note"] for r in rules_broker.records("dead-letter")] == ["not_split"] * 2
+    assert [r["note"] for r in rules_broker.records("dead-letter")] == ["not_json"] * 2
 
 
 def test_every_node_of_a_cluster_follows(cluster, join):

@@ -243,6 +243,27 @@ def test_tls_is_not_switched_on_under_an_open_socket(start_broker, place):
     Client(broker.port, V5).connect("plain")
 
 
+def test_a_reload_that_needs_a_restart_leaves_tls_on(start_broker, place):
+    broker = start_broker(place.listener())
+    removed = ("cafile", "crlfile", "require_certificate")
+    lines = broker.config_file.read_text().splitlines(keepends=True)
+    broker.config_file.write_text("".join(line for line in lines if not line.startswith(removed)))
+    status, answer = broker.api("POST", "/v1/config/reload")
+    assert status == 422 and "until a restart" in answer["error"]
+    place.dial(broker, place.car).connect("car1")
+    with pytest.raises((ConnectionError, Closed)):
+        Client(broker.port, V5).connect("plain")
+
+
+def test_an_expired_client_certificate_is_accepted_only_on_request(start_broker, place):
+    expired = place.authority.issue("old", "old-car", holds=(-2 * HOUR, -HOUR))
+    assert place.is_refused(start_broker(place.listener()), expired)
+    broker = start_broker(place.listener("disable_client_cert_date_checks true"))
+    place.dial(broker, expired).connect("old-car")
+    assert place.is_refused(broker, Authority(place.authority.directory / "other", "Other").issue(
+        "stranger", "stranger", holds=(-2 * HOUR, -HOUR)))
+
+
 @pytest.mark.parametrize("version", [V311, V5], ids=["v311", "v5"])
 def test_the_common_name_is_the_client_id(start_broker, place, version):
     broker = start_broker(place.listener("clientid_from cn"))
