@@ -54,7 +54,10 @@ naru_library(api/metrics COLD PCH shard)
 naru_library(api/records COLD PCH shard)
 naru_library(api/access COLD PCH shard)
 naru_library(api/fleet COLD PCH shard)
+naru_library(api/topics COLD PCH asio)
 naru_library(api/v1 COLD PCH shard)
+naru_library(dashboard COLD PCH asio)
+include(dashboard/embed.cmake)
 
 # ---- the program
 add_compile_definitions(NARU_VERSION="${PROJECT_VERSION}")

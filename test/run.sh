@@ -24,6 +24,7 @@ STAGES=(
   "tidy              | include directions, class sizes, the specification tables"
   "format            | clang-format of every C++ file"
   "lint              | clang-tidy, ruff, mypy and shellcheck of new files"
+  "dashboard         | Prettier, tsc and ESLint; the committed bundle matches its source"
   "build-release     | the release build, with -Werror"
   "unit              | unit tests"
   "simulator         | one node's cores, from seeds"
@@ -31,6 +32,8 @@ STAGES=(
   "replica-simulator | replicated nodes, whose leaders change and whose disks are lost"
   "planted-faults    | the checkers find each fault that is planted on purpose"
   "system            | real clients against the real broker"
+  "browser           | Chromium drives each page of the dashboard"
+  "deployment        | the image, the Helm chart, the alert rules and the Grafana dashboard"
   "kill-loop         | kill -9 under load loses nothing acknowledged"
   "power-loop        | the same when all unsynced data is lost"
   "kafka             | sinks and sources against a real Kafka"
@@ -60,12 +63,14 @@ STAGES=(
   "debian13-install  | deploy/run.sh --once and the package in a new Debian 13 chroot"
   "debian13-gate     | the gate in that chroot"
   "debian13-kafka    | Kafka's edge cases with that chroot's librdkafka"
+  "image             | the Dockerfile's steps in a new Debian 13 chroot"
   "soak              | half load, with one line of figures a minute"
 )
 
-QUICK="tidy format lint build-release unit system"
-GATE="tidy format lint build-release unit simulator cluster-simulator replica-simulator
-      planted-faults system kill-loop power-loop kafka faults demo build-asan system-asan"
+QUICK="tidy format lint dashboard build-release unit system"
+GATE="tidy format lint dashboard build-release unit simulator cluster-simulator replica-simulator
+      planted-faults system browser deployment kill-loop power-loop kafka faults demo build-asan
+      system-asan"
 
 # The groups of --long: name | stages. NAME:K/N is the Kth of N parts of a stage.
 LONG=(
@@ -101,6 +106,7 @@ LONG=(
   "pi-armhf        | pi-armhf"
   "debian13        | debian13-install"
   "debian13-gate   | debian13-gate debian13-kafka"
+  "image           | image"
 )
 
 # These end a stage that hangs. They are no targets: a slow machine must pass too.
@@ -271,7 +277,7 @@ fi
 mkdir -p "$LOGS"
 trap interrupt INT TERM
 if [ $install -eq 1 ] && ! install_everything; then
-  echo "packages could not be installed; see install.log, npm.log, pip.log and maven.log in $LOGS"
+  echo "packages could not be installed; see the newest log in $LOGS"
   exit 1
 fi
 SECONDS=0

@@ -194,6 +194,7 @@ std::string fault_of_text(std::string_view key, std::string_view text) {
     return is_config_name(text) ? "" : "this needs a name of letters, digits, '_', '-' and '.'";
   }
   if (key == "command_prefix") return fault_of_prefix(text);
+  if (key == "dashboard_tile_url") return fault_of_tile_url(text);
   if (key == "log_dest") return fault_of_log_dest(text);
   if (std::string fault = fault_of_listener_text(key, text); !fault.empty()) return fault;
   if (key.starts_with("cluster_")) return fault_of_cluster_text(key, text);

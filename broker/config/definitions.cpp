@@ -89,6 +89,13 @@ Result<Section> parse_section(const std::string& name, BytesView json,
   return section;
 }
 
+StreamConfig default_target_of(const RuleConfig& rule) {
+  StreamConfig target;
+  set_defaults(target, stream_options());
+  target.name = is_config_name(rule.to) ? rule.to : "";
+  return target;
+}
+
 // Adds definitions to one configuration.
 struct DefinitionMerger {
   Config config;
@@ -118,7 +125,7 @@ struct DefinitionMerger {
 
   void add_rule(const std::string& name, BytesView json) {
     const std::string title = "rule " + name;
-    auto rule = parse_section(name, json, rule_options());
+    auto rule = parse_rule_definition(name, json);
     if (!rule) return reject(Errc::invalid, title, rule.error().text);
     if (std::ranges::count(config.rules, name, &RuleConfig::name) != 0) {
       return reject(Errc::busy, title, "the configuration file defines it");
@@ -128,17 +135,13 @@ struct DefinitionMerger {
     if (std::ranges::count(reserved, rule->to) != 0) {
       return reject(Errc::invalid, title, "stream '" + rule->to + "' is built in; choose another");
     }
-    StreamConfig target;
-    set_defaults(target, stream_options());
-    target.name = is_config_name(rule->to) ? rule->to : "";
-    std::vector<ConfigFault> faults = faults_between({*rule}, {target});
-    if (faults.empty()) faults = faults_between(config.sinks, std::vector{*rule});
+    const std::vector<ConfigFault> faults = faults_between(config.sinks, std::vector{*rule});
     if (!faults.empty()) return reject(Errc::invalid, title, faults.front().text);
     if (rule->to != state_stream && !has_stream(rule->to)) {
       reject(Errc::busy, title,
              "it needs the stream '" + rule->to +
                  "'; change or delete the rule, or define the stream");
-      config.streams.push_back(std::move(target));
+      config.streams.push_back(default_target_of(*rule));
     }
     config.rules.push_back(std::move(*rule));
   }
@@ -160,6 +163,14 @@ Config with_definitions(Config config, const storage::Definitions& definitions,
                            [&](const Bytes& name, BytesView json) { merger.add_rule(name, json); });
   if (!merger.config.rules.empty()) add_dead_letters(merger.config.streams);
   return std::move(merger.config);
+}
+
+Result<RuleConfig> parse_rule_definition(const std::string& name, BytesView json) {
+  auto rule = parse_section(name, json, rule_options());
+  if (!rule) return rule;
+  const std::vector<ConfigFault> faults = faults_between({*rule}, {default_target_of(*rule)});
+  if (!faults.empty()) return wrong_definition(faults.front().text);
+  return rule;
 }
 
 Result<std::string> parse_user_definition(const std::string& name, BytesView json) {

@@ -19,6 +19,8 @@ namespace naru::broker {
 Config with_definitions(Config config, const storage::Definitions& definitions,
                         std::vector<Error>& conflicts);
 
+// Checks the rule by itself, without regard to the streams and rules that exist.
+Result<RuleConfig> parse_rule_definition(const std::string& name, BytesView json);
 // Returns the line of a password file.
 Result<std::string> parse_user_definition(const std::string& name, BytesView json);
 Result<AclEntry> parse_acl_definition(const std::string& name, BytesView json);

@@ -1,6 +1,9 @@
 // broker/config/fleet_config.cpp
 #include "broker/config/fleet_config.hpp"
 
+#include <algorithm>
+#include <cctype>
+
 #include "broker/config/access_options.hpp"
 #include "broker/config/config.hpp"
 
@@ -14,9 +17,35 @@ std::vector<OptionRow<Config>> with_fleet_options(std::vector<OptionRow<Config>>
     access_option<&F::device_retention, Config>({.key = "device_retention", .type = OptionType::duration, .default_text = "30d", .min = 1'000, .max = 3650LL * 24 * 3600 * 1000, .reloadable = true, .help = "How long the presence of an offline device without a session is remembered. Its state is kept until it is deleted."}),
     access_option<&F::commands, Config>({.key = "commands", .type = OptionType::boolean, .default_text = "true", .help = "If false, the API accepts no commands, and the topics PREFIX/+/commands/# are ordinary ones."}),
     access_option<&F::command_signing_key, Config>({.key = "command_signing_key", .reloadable = true, .help = "File with the Ed25519 private key, in PEM, that signs each command. If not set, commands are not signed."}),
+    access_option<&F::dashboard, Config>({.key = "dashboard", .type = OptionType::boolean, .default_text = "true", .help = "Serve the dashboard at / on each http_api listener."}),
+    access_option<&F::dashboard_tile_url, Config>({.key = "dashboard_tile_url", .help = "Address of the map's raster tiles, such as https://tiles.example/{z}/{x}/{y}.png. Browsers load them, and everyone who can reach the listener can read this address. If not set, the map shows only country outlines."}),
+    access_option<&F::dashboard_tile_attribution, Config>({.key = "dashboard_tile_attribution", .help = "The credit that the map shows for the tiles, as plain text."}),
   });
   return rows;
 }
 // clang-format on
+
+// The origin becomes part of a header, so the accepted characters are few.
+std::string fault_of_tile_url(std::string_view url) {
+  const auto has_only = [](std::string_view text, std::string_view marks) {
+    return std::ranges::all_of(text, [marks](char each) {
+      return std::isalnum(static_cast<unsigned char>(each)) != 0 || marks.find(each) != marks.npos;
+    });
+  };
+  const bool is_http = url.starts_with("http://") || url.starts_with("https://");
+  std::string_view rest = is_http ? url.substr(url.find("//") + 2) : std::string_view{};
+  if (rest.starts_with("{s}.")) rest.remove_prefix(4);
+  const std::string_view host = rest.substr(0, rest.find('/'));
+  std::string path{rest.substr(host.size())};
+  bool has_coordinates = true;
+  for (const std::string_view name : {"{z}", "{x}", "{y}"}) {
+    const std::size_t at = path.find(name);
+    has_coordinates = has_coordinates && at != std::string::npos;
+    if (at != std::string::npos) path.erase(at, name.size());
+  }
+  const bool is_valid =
+      has_coordinates && !host.empty() && has_only(host, ".-:") && has_only(path, "/.-_~?&=%@+,:");
+  return is_valid ? "" : "it must look like https://tiles.example/{z}/{x}/{y}.png";
+}
 
 }  // namespace naru::broker

@@ -1,6 +1,6 @@
 // broker/config/fleet_config.hpp
 //
-// FleetConfig has the options of presence, device state and signed commands.
+// FleetConfig has the options of presence, device state, commands and the dashboard.
 //
 // No IO. A value, part of Config.
 #pragma once
@@ -19,11 +19,16 @@ struct FleetConfig {
   Millis device_retention{0};
   std::string command_signing_key;  // A path; empty if commands are not signed.
   bool commands = true;
+  bool dashboard = true;
+  std::string dashboard_tile_url, dashboard_tile_attribution;
 
   bool operator==(const FleetConfig&) const = default;
 };
 
 struct Config;
 std::vector<OptionRow<Config>> with_fleet_options(std::vector<OptionRow<Config>> rows);
+
+// Returns an error message, or an empty string.
+std::string fault_of_tile_url(std::string_view url);
 
 }  // namespace naru::broker

@@ -38,18 +38,20 @@ Bytes header_of(const HttpResponse& response) {
   };
   add("Content-Type", response.type);
   add("X-Content-Type-Options", "nosniff");
-  add("Cache-Control", response.more ? "no-cache" : "no-store");
+  add("Cache-Control", response.more || !response.etag.empty() ? "no-cache" : "no-store");
+  add("ETag", response.etag);
   add("Allow", response.allow);
   add("Warning", response.warning);
   if (response.status == 401) add("WWW-Authenticate", "Bearer realm=\"naru\"");
   if (response.status == 429) add("Retry-After", "1");
-  return text;
+  return text + response.fields;
 }
 
 Bytes whole_response(HttpResponse response, bool keeps_alive, bool has_body) {
   if (!response.body.ends_with('\n')) response.body.push_back('\n');
   Bytes text = header_of(response);
   if (!keeps_alive) text += "Connection: close\r\n";
+  if (response.status == 304) return text + "\r\n";
   text += "Content-Length: " + std::to_string(response.body.size()) + "\r\n\r\n";
   if (has_body) text += response.body;
   return text;
@@ -101,6 +103,7 @@ awaitable<HttpExchange::Failure> HttpExchange::read_header(HttpRequest* request)
   request->accept = Bytes{header[http::field::accept]};
   request->last_event_id = Bytes{header["Last-Event-ID"]};
   request->authorization = Bytes{header[http::field::authorization]};
+  request->if_none_match = Bytes{header[http::field::if_none_match]};
   if (header.count("Idempotency-Key") != 0) {
     request->idempotency_key = Bytes{header["Idempotency-Key"]};
   }

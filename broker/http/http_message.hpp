@@ -21,6 +21,11 @@ struct HttpPeer {
   Bytes network;  // What limits count by: an IPv4 address, or the /64 of an IPv6 address.
 };
 
+// What the caller's credential permits. Empty on the API's Unix socket, which permits everything.
+struct HttpGrant {
+  Bytes role, devices;
+};
+
 struct HttpRequest {
   Bytes method;
   Bytes target;             // As it was written: what path and query come from.
@@ -38,6 +43,8 @@ struct HttpRequest {
   // The authenticated client, such as "token:backend" or "uid:0". Empty for a health check, and
   // for a request of the broker itself or of another node.
   Bytes caller{};
+  HttpGrant grant{};
+  Bytes if_none_match{};  // A header.
 };
 
 struct HttpResponse {
@@ -49,6 +56,8 @@ struct HttpResponse {
   // before it was taken, and none is empty; nothing: that was the last.
   std::function<awaitable<std::optional<Bytes>>()> more = nullptr;
   Bytes warning = {};  // The value of the Warning header; empty: no header.
+  Bytes etag = {};     // If set, a client may cache the response and validate it with this tag.
+  Bytes fields = {};   // Further header lines, each with its CRLF.
 };
 
 using Handler = std::function<awaitable<HttpResponse>(HttpRequest)>;

@@ -19,7 +19,11 @@ namespace naru::broker {
 
 class CampaignRunner;
 class Control;
+class MetricHistory;
 class RecordMirror;
+
+// Returns a socket to this broker for a local MQTT client with this id and user name, or -1.
+using LocalConnect = std::function<int(const Bytes& client_id, const Bytes& user)>;
 
 // A request on its way through the API. REQUIRES: control outlives it.
 struct Call {
@@ -27,6 +31,8 @@ struct Call {
   HttpRequest request;
   RecordMirror* mirror = nullptr;
   CampaignRunner* campaigns = nullptr;
+  const MetricHistory* history = nullptr;
+  const LocalConnect* connect = nullptr;
 };
 
 HttpResponse reply(const Json& body, unsigned status = 200);

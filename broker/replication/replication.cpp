@@ -199,6 +199,7 @@ ReplicationStatus Replication::status() const {
   status.moves_pending = controller_.moves_pending();
   status.is_witness = settings().is_witness;
   status.are_roles_known = true;
+  status.roles = directory_.roles;
   for (const cluster::DirectoryMember& each : directory_.members) {
     if (!each.removed && !directory_.roles[each.number - 1u].has_logs)
       status.are_roles_known = false;

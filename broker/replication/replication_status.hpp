@@ -28,6 +28,7 @@ struct ReplicationStatus {
   std::size_t moves_pending = 0;
   bool is_witness = false;
   bool are_roles_known = false;  // Until every member has reported its role, the plan may change.
+  std::vector<cluster::MemberRole> roles{};  // By member number, from 1.
 
   bool operator==(const ReplicationStatus&) const = default;
 };

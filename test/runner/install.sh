@@ -69,9 +69,23 @@ install_linearizability_checker() {
     -o "$to/linearizability") > "$LOGS/go.log" 2>&1 && cat $from/* > "$to/.of"
 }
 
+# Debian has neither program. conda-forge has both.
+install_deployment_tools() {
+  local to=$PWD/build/conda wanted=(kubernetes-helm=4.2.0 docker-compose)
+  [ "$(cat "$to/.of" 2> /dev/null)" != "${wanted[*]}" ] || return 0
+  command -v helm > /dev/null && command -v docker-compose > /dev/null && return 0
+  command -v micromamba > /dev/null ||
+    { echo "install helm and docker-compose, or micromamba to fetch them"; return 1; }
+  echo "installing: ${wanted[*]}"
+  rm -rf "$to" && micromamba create -y -p "$to" --override-channels -c conda-forge "${wanted[@]}" \
+    > "$LOGS/conda.log" 2>&1 && echo "${wanted[*]}" > "$to/.of"
+}
+
 install_everything() {
   install_debian_packages && install_node_modules && install_linearizability_checker &&
     install_python_packages test/system/requirements.txt build/python --no-deps &&
     install_python_packages test/system/api/requirements.txt build/schemathesis --no-deps &&
+    install_python_packages test/system/containers/requirements.txt build/kubernetes --no-deps &&
+    tools/dashboard install > "$LOGS/npm.log" 2>&1 && install_deployment_tools &&
     install_python_packages tools/requirements.txt build/linters && install_kafka build/kafka
 }

@@ -9,9 +9,11 @@ KAFKA4_VERSION=4.3.1
 FAULTS=test/system/cluster/66_faults_test.py
 REPLICATED_FAULTS=test/system/cluster/replicated_faults_test.py
 UPGRADE=test/system/compatibility/rolling_upgrade_test.py
-# The system tests without those that need Kafka, network faults or an earlier release.
+BROWSER=test/system/dashboard
+DEPLOYMENT=test/system/containers
+# The system tests that have no stage of their own.
 FUNCTIONAL=(test/system --ignore "$KAFKA" --ignore "$FAULTS" --ignore "$REPLICATED_FAULTS"
-  --ignore "$UPGRADE")
+  --ignore "$UPGRADE" --ignore "$BROWSER" --ignore "$DEPLOYMENT")
 # Most system tests wait for timers and sockets, so they get more workers than there are cores.
 WORKERS=${WORKERS:-$((4 * JOBS))}
 # The faults that a power loss reveals. naru_sim --plants lists those of the simulators.
@@ -56,6 +58,8 @@ stage_format() {
 }
 
 stage_lint() { run_counting tools/lint; }
+
+stage_dashboard() { tools/dashboard check; }
 
 # ---- unit tests and simulation
 
@@ -137,6 +141,10 @@ stage_planted_faults() {
 stage_system() {
   needs $RELEASE/narud $RELEASE/naru && run_pytest "$WORKERS" "${FUNCTIONAL[@]}" -m 'not flood'
 }
+
+stage_browser() { needs $RELEASE/narud $RELEASE/naru && run_pytest $((JOBS + 1)) $BROWSER; }
+
+stage_deployment() { needs $RELEASE/narud $RELEASE/naru && run_pytest $((2 * JOBS)) $DEPLOYMENT; }
 
 # crash_loop MODE PROGRAM
 crash_loop() {
@@ -278,6 +286,13 @@ in_debian13() { as_root test/runner/debian13.sh "$@"; }
 stage_debian13_install() {
   in_debian13 --fresh env NARU_PRESET=test deploy/run.sh --once /tmp/naru-demo &&
     in_debian13 deploy/deb/build.sh
+}
+
+# The tests of the stage `deployment` then run the image that Debian 13 has built.
+stage_image() {
+  local step=deploy/container/image.sh
+  in_debian13 --fresh bash -c "$step packages && $step compile && $step assemble /image" &&
+    NARU_IMAGE=$PWD/build/debian13/image run_pytest $((2 * JOBS)) $DEPLOYMENT -k 'image or pods'
 }
 
 # The gate has the stores that Debian 12 wrote: see test/system/compatibility.

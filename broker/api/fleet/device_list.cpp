@@ -1,16 +1,20 @@
 // broker/api/fleet/device_list.cpp
 #include "broker/api/fleet/device_list.hpp"
 
+#include <algorithm>
+#include <cctype>
 #include <map>
 
 #include <nlohmann/json.hpp>
+
+#include "broker/api/fleet/position_list.hpp"
 
 namespace naru::broker {
 namespace {
 
 using DeviceOrder = DeviceQuery::Order;
 
-constexpr std::size_t rank_digits = 20;
+constexpr std::size_t rank_digits = 20, search_bytes_max = 64;
 
 // A connected device is seen right now, whenever the page is made.
 Bytes position_of(DeviceOrder order, BytesView id, bool is_connected, WallMillis last_seen,
@@ -30,6 +34,11 @@ std::uint64_t queue_depth(ShardCore& core, LaneState& lane, BytesView device,
   return c == nullptr ? 0 : c->outbound.waiting.size() + c->outbound.window.in_flight();
 }
 
+bool contains_in_any_case(BytesView id, BytesView part) {
+  const auto lower = [](char each) { return std::tolower(static_cast<unsigned char>(each)); };
+  return part.empty() || !std::ranges::search(id, part, {}, lower, lower).empty();
+}
+
 Json page_json(Json devices, const Bytes* next) {
   return {{"devices", std::move(devices)}, {"next", next != nullptr ? Json(*next) : Json{}}};
 }
@@ -40,7 +49,7 @@ class PageCollector {
   PageCollector(ShardCore& core, const DeviceQuery& query) : core_(core), query_(query) {}
 
   void offer(BytesView id) {
-    if (!id.starts_with(query_.prefix)) return;
+    if (!id.starts_with(query_.prefix) || !contains_in_any_case(id, query_.search)) return;
     if (query_.order == DeviceOrder::id && !can_enter(id)) return;
     if (query_.connected && *query_.connected != (core_.lanes().present(id) != nullptr)) return;
     LaneState& lane = core_.lanes().lane(cluster::lane_of(id));
@@ -91,6 +100,10 @@ Result<DeviceQuery> parse_device_query(const Query& query) {
   }
   if (!text_parameter(query, "connected").empty()) parsed.connected = *connected;
   parsed.prefix = text_parameter(query, "prefix");
+  parsed.search = text_parameter(query, "search");
+  if (parsed.search.size() > search_bytes_max) {
+    return Error{Errc::invalid, "search can have at most 64 bytes"};
+  }
   parsed.after = text_parameter(query, "after");
   parsed.limit = static_cast<std::size_t>(*limit);
   return parsed;
@@ -121,6 +134,7 @@ Json device_json(ShardCore& core, BytesView device) {
   json["identity"] = text(row->identity);
   json["disconnect_reason"] = text(has_ended ? disconnect_reason_name(row->reason) : "");
   json["queued"] = queue_depth(core, lane, device, *row);
+  json["position"] = position_json(DeviceRows::committed(lane, {DeviceRows::Kind::state, device}));
   return json;
 }
 

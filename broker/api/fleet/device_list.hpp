@@ -19,7 +19,7 @@ struct DeviceQuery {
   enum class Order : std::uint8_t { id, last_seen, queued };  // The last two: highest first.
   Order order = Order::id;
   std::optional<bool> connected;
-  Bytes prefix, after;
+  Bytes prefix, search, after;
   std::size_t limit = 0;
 };
 Result<DeviceQuery> parse_device_query(const Query& query);

@@ -27,6 +27,7 @@ class LaneWalk {
         next_(request.from.next[lane]),
         end_(request.spans[lane].end),
         since_(request.since),
+        key_(request.key),
         at_(store.scan(Family::stream, storage::stream_key(lane, request.stream, next_),
                        storage::stream_key(lane, request.stream, end_))) {}
 
@@ -38,7 +39,8 @@ class LaneWalk {
       const BytesView key = at_->key();
       ByteReader offset{key.substr(key.size() - std::min<std::size_t>(key.size(), 8))};
       offset_ = offset.u64();
-      if (storage::decode_row(at_->value(), row_) && row_.message) {
+      if (storage::decode_row(at_->value(), row_) && row_.message &&
+          (key_.empty() || row_.key == key_)) {
         message_ = Message::decode(*row_.message);
         standing_ = message_ && message_->view().stamp.received_at >= since_;
       }
@@ -68,6 +70,7 @@ class LaneWalk {
   std::uint64_t next_;
   std::uint64_t end_;
   WallMillis since_;
+  BytesView key_;
   std::unique_ptr<storage::KvIterator> at_;
   bool standing_ = false;
   std::uint64_t offset_ = 0;
@@ -77,10 +80,15 @@ class LaneWalk {
 
 using Walks = std::vector<std::unique_ptr<LaneWalk>>;
 
+bool is_other_keys_lane(const PageRequest& request, cluster::LaneId lane) {
+  return !request.key.empty() && lane != cluster::lane_of(request.key);
+}
+
 Walks begin_walks(const storage::KvStore& store, const PageRequest& request, std::size_t& rows) {
   Walks walks;
   for (cluster::LaneId lane = 0; lane < cluster::lane_count; ++lane) {
     if (request.from.next[lane] >= request.spans[lane].end) continue;
+    if (is_other_keys_lane(request, lane)) continue;
     walks.push_back(std::make_unique<LaneWalk>(store, request, lane));
     walks.back()->settle(rows);
   }
@@ -177,6 +185,10 @@ std::uint64_t records_lost(const StreamCursor& cursor, const StreamSpans& spans)
 Page read_page(const storage::KvStore& store, const PageRequest& request) {
   Page page;
   page.next = request.from;
+  for (cluster::LaneId lane = 0; lane < cluster::lane_count; ++lane) {
+    if (!is_other_keys_lane(request, lane)) continue;
+    page.next.next[lane] = std::max(page.next.next[lane], request.spans[lane].end);
+  }
   std::size_t rows = page_rows_max;
   const Walks walks = begin_walks(store, request, rows);
   const bool all_settled = rows != 0 || std::ranges::all_of(walks, [](const auto& walk) {

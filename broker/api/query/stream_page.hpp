@@ -54,6 +54,7 @@ struct PageRequest {
   std::size_t limit = 100;
   std::optional<StreamCursor> until = {};  // Nothing from there on counts.
   bool with_messages = false;              // As they are stored, to put them through a rule again.
+  Bytes key = {};                          // If not empty, only the records with this key count.
 };
 
 struct Page {

@@ -112,6 +112,7 @@ awaitable<Page> ask_page(Control* control, const StreamWish* wish, const StreamS
                    "&limit=" + std::to_string(request.limit);
     if (request.until) target += "&until=" + encode_cursor(wish->name, *request.until);
     if (request.with_messages) target += "&messages=true";
+    if (!request.key.empty()) target += "&key=" + write_path({request.key}).substr(1);
     auto asking = ask_others(control, std::move(target));
     others = co_await std::move(asking);
     if (auto failure = failure_of(others.silent, *state, request.from)) {

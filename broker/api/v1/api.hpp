@@ -17,6 +17,8 @@ struct ApiParts {
   RecordMirror* mirror = nullptr;  // The routes of tokens and definitions need it.
   AuditLog* audit = nullptr;
   CampaignRunner* campaigns = nullptr;
+  const MetricHistory* history = nullptr;
+  const LocalConnect* connect = nullptr;
 };
 Handler make_api(Control& control, ApiParts parts = {});
 

@@ -35,7 +35,7 @@ std::optional<HttpResponse> ApiGuard::screen(HttpRequest& request) {
   const BytesView credential = bearer_credential(request.authorization);
   const bool is_open = row != nullptr && row->role == Role::none;
   if (is_open || credential.empty()) {
-    auto refusal = limit_rate(request.peer.network);
+    auto refusal = count_anonymous(request);
     if (is_open || refusal) return refusal;
     return refuse(401,
                   "this call needs the header 'Authorization: Bearer TOKEN'; create a token with "
@@ -54,6 +54,7 @@ std::optional<HttpResponse> ApiGuard::screen(HttpRequest& request) {
     if (auto refusal = authorize(request, *row, principal)) return refusal;
   }
   request.caller = std::move(principal.name);
+  request.grant = {Bytes{name_of(principal.role)}, std::move(principal.devices)};
   request.abandoned = [self = shared_from_this(), is_gone = std::move(request.abandoned),
                        credential = Bytes{credential}] {
     return is_gone() || !self->authenticator_.authenticate(credential, self->control_.wall(), true);
@@ -97,7 +98,7 @@ std::optional<HttpResponse> ApiGuard::authorize(const HttpRequest& request, cons
                 "this call needs the role " + Bytes{name_of(needed)} + ", and " + principal.name +
                     " has the role " + Bytes{name_of(principal.role)});
   }
-  if (!principal.devices.empty() && row.route != get_openapi) {
+  if (!principal.devices.empty() && row.route != get_openapi && row.route != get_identity) {
     const Bytes limit = principal.name + " is limited to the devices '" + principal.devices + "'";
     if (!row.names_device()) {
       return deny(request, 403, limit + ", and this call is not about one device");

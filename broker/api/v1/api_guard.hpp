@@ -26,6 +26,10 @@ class ApiGuard : public std::enable_shared_from_this<ApiGuard> {
 
   // A Screen. A long poll or event stream that it admits ends when its credential does.
   std::optional<HttpResponse> screen(HttpRequest& request);
+  // Counts a request that needs no credential. Returns a refusal if its network has made too many.
+  std::optional<HttpResponse> count_anonymous(const HttpRequest& request) {
+    return limit_rate(request.peer.network);
+  }
 
  private:
   using Buckets = RecentMap<Bytes, std::optional<TokenBucket>>;

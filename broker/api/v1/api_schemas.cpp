@@ -10,8 +10,8 @@
 namespace naru::broker {
 namespace {
 
-// Fields are NAME:TYPE, or NAME!TYPE if they are required. A type is str, int, bool, any, the name
-// of a schema, or [TYPE] for a list; with '?' at its end it can be null.
+// Fields are NAME:TYPE, or NAME!TYPE if they are required. A type is str, int, num, bool, any, the
+// name of a schema, or [TYPE] for a list; with '?' at its end it can be null.
 struct BodySchema {
   BytesView name, fields;
 };
@@ -21,10 +21,13 @@ constexpr auto bodies = std::to_array<BodySchema>({
   {"Object", ""},
   {"Error", "error!str"},
   {"Status", "node!Object health!str problems![str] connections!int sessions!int sessions_connected!int subscriptions!int retained!int queued_messages!int delayed_messages!int spooled_messages!int counters!Object commits!Object streams![Stream] commands!Object listeners![Object] bridges:[Object] sinks:[Object]"},
+  {"Sample", "at!int connections!int received!int sent!int dropped!int sink_lag!int commit_p99_us!int"},
+  {"History", "interval_s!int until!int samples![Sample] missing:[int]"},
+  {"Identity", "caller!str role!Role devices!str?"},
   {"Liveness", "live!bool"},
   {"Readiness", "ready!bool reasons![str]"},
   {"Reloaded", "problems![str]"},
-  {"Node", "number!int node!str address!str state!str linked!bool lanes!int serving:bool disk_ok:bool feature_level_max:int replicas:int differences:[str]"},
+  {"Node", "number!int node!str address!str state!str linked!bool lanes!int serving:bool disk_ok:bool feature_level_max:int replicas:int zone:str? witness:bool draining:bool differences:[str]"},
   {"Nodes", "nodes![Node] feature_level:int settings:Object problems![str] replication:Object"},
   {"ForgottenNode", "forgotten!int lanes!int replicas:int forced:bool"},
   {"Lane", "lane!int node!int replicas:[int] in_sync:[int]"},
@@ -52,7 +55,9 @@ constexpr auto bodies = std::to_array<BodySchema>({
   {"Backup", "directory!str taken_at!int files!int bytes!int"},
   {"CommandRequest", "name!str payload:any expires_s:int id:str group:str guard:Guard"},
   {"Guard", "condition!str max_age_s:int"},
-  {"Device", "id!str connected!bool last_seen!int? connected_at!int? address!str? node!int? protocol!str? identity!str? disconnect_reason!str? queued!int"},
+  {"Device", "id!str connected!bool last_seen!int? connected_at!int? address!str? node!int? protocol!str? identity!str? disconnect_reason!str? queued!int position:Position?"},
+  {"Position", "lat!num lon!num at!int id:str connected:bool"},
+  {"Positions", "positions![Position] next!str? missing:[int]"},
   {"Devices", "devices![Device] next!str? missing:[int]"},
   {"StateRequest", "reported:Object? desired:Object? version:int"},
   {"State", "device!str version!int updated_at!int reported!Object desired!Object delta!Object metadata!Object"},
@@ -69,6 +74,8 @@ constexpr auto bodies = std::to_array<BodySchema>({
   {"AclEntry", "name!str user:any access!any topic!any missing:[int]"},
   {"AclEntries", "acl![AclEntry] next:str"},
   {"RuleRequest", "from!any to!str where:str select:any key:str time:str split:str pace:str payload:str"},
+  {"RuleTestRequest", "rule!RuleRequest topic!str payload:any client_id:str"},
+  {"RuleVerdict", "rule!str matched!bool filter!str? taken!bool stream!str? key!str? dead_letter!str? reason!str? records![str]"},
   {"RuleDefinition", "name!str from!any to!any missing:[int]"},
   {"StreamRequest", "retention:str retention_bytes:any keys_max:any"},
   {"StreamDefinition", "name!str missing:[int]"},
@@ -117,6 +124,7 @@ constexpr auto parameters = std::to_array<ParameterSchema>({
   {"from", "str", "`earliest`, `latest`, a cursor, or a time in Unix milliseconds"},
   {"group", "str", "Only commands of this group"},
   {"if_version", "int", "Change the record only if it has this version; 0 if it must not exist"},
+  {"key", "str", "Only records with this key"},
   {"limit", "int", "The size of a page"},
   {"local", "bool", "Only this node's part"},
   {"name", "str", "Only commands with this name"},
@@ -125,6 +133,7 @@ constexpr auto parameters = std::to_array<ParameterSchema>({
   {"payloads", "bool", "Include the payloads"},
   {"prefix", "str", "Only ids that begin with this"},
   {"reason", "str", "A text for an MQTT 5 client"},
+  {"search", "str", "Only ids that contain this, in any letter case"},
   {"since", "int", "A time in Unix milliseconds"},
   {"sort", "str", "`id`, or `last_seen` or `queued` with the highest first"},
   {"state", "str", "Only commands in this state"},
@@ -144,6 +153,7 @@ Json schema_of_type(BytesView type) {
   }
   if (type == "str") return {{"type", "string"}};
   if (type == "int") return {{"type", "integer"}, {"format", "int64"}, {"minimum", 0}};
+  if (type == "num") return {{"type", "number"}};
   if (type == "bool") return {{"type", "boolean"}};
   if (type == "any") return Json::object();
   return {{"$ref", "#/components/schemas/" + Bytes{type}}};

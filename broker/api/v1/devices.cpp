@@ -5,6 +5,7 @@
 
 #include "broker/api/fleet/device_list.hpp"
 #include "broker/api/fleet/fleet_answers.hpp"
+#include "broker/api/fleet/position_list.hpp"
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/command_request.hpp"
 #include "broker/api/v1/routes.hpp"
@@ -36,7 +37,7 @@ HttpResponse no_such_device(BytesView device) {
 
 }  // namespace
 
-// GET /v1/devices?connected=&prefix=&sort=&limit=&after=
+// GET /v1/devices?connected=&prefix=&search=&sort=&limit=&after=
 Answer list_devices(Call call) {
   auto query = parse_device_query(call.request.query);
   if (!query) co_return refuse(query.error());
@@ -46,6 +47,20 @@ Answer list_devices(Call call) {
   auto asking = ask_all<Json>(call.control, std::move(question));
   const std::vector<Json> parts = co_await std::move(asking);
   co_return reply(merge_devices(parts, call.request.query));
+}
+
+// GET /v1/positions?after=
+Answer list_positions(Call call) {
+  constexpr std::size_t documents_per_page = 2'000;
+  const auto first = number_parameter(call.request.query, "after", {0, cluster::lane_count, 0});
+  if (!first) co_return refuse(400, "after must be the `next` of the previous page");
+  Question<Json> question = [lane = static_cast<std::size_t>(*first),
+                             share = documents_per_page / call.control->shards()](ShardCore& core) {
+    return position_page(core, lane, share);
+  };
+  auto asking = ask_all<Json>(call.control, std::move(question));
+  const std::vector<Json> parts = co_await std::move(asking);
+  co_return reply(merge_positions(parts, call.request.query));
 }
 
 // GET /v1/devices/DEVICE

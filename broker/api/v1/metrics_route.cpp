@@ -1,7 +1,10 @@
-// GET /v1/metrics.
+// GET /v1/metrics and GET /v1/history.
 
 #include <utility>
 
+#include <nlohmann/json.hpp>
+
+#include "broker/api/metrics/metric_history.hpp"
 #include "broker/api/metrics/scrape.hpp"
 #include "broker/api/v1/routes.hpp"
 
@@ -14,6 +17,11 @@ Answer get_metrics(Call call) {
   response.body = metrics_text(scrape);
   response.type = "text/plain; version=0.0.4";
   co_return response;
+}
+
+Answer get_history(Call call) {
+  const auto since = number_parameter(call.request.query, "since", {0, ~std::uint64_t{0}, 0});
+  co_return since ? reply(call.history->json(*since)) : refuse(since.error());
 }
 
 }  // namespace naru::broker

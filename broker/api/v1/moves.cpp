@@ -125,10 +125,11 @@ Answer move_lanes(Call call) {
   co_return reply(body, 202);
 }
 
-// GET /v1/lanes/moves?node=N: how far that node is with giving lanes away.
-Answer get_moves(Call call) {
-  LaneControl* const control = call.control->lanes();
-  if (control == nullptr) co_return refuse(409, no_cluster);
+namespace {
+
+// Runs the route on the member that the parameter `node` names, or without it on this node.
+Answer run_on_node(Call call, Answer (*route)(Call)) {
+  if (call.control->lanes() == nullptr) co_return refuse(409, no_cluster);
   const auto node = number_parameter(call.request.query, "node", {0, 0xffff, 0});
   if (!node) co_return refuse(node.error());
   const std::vector<MemberFacts> members = call.control->members();
@@ -142,13 +143,16 @@ Answer get_moves(Call call) {
     if (response) co_return std::move(*response);
     co_return refuse(503, "node " + std::to_string(*node) + " is unreachable");
   }
-  co_return reply(moving_json(control->moving()));
+  Answer answering = route(std::move(call));
+  HttpResponse own = co_await std::move(answering);
+  co_return own;
 }
 
+Answer own_moves(Call call) { co_return reply(moving_json(call.control->lanes()->moving())); }
+
 // GET /v1/drain: what is still on this node. `safe`: nothing is, and it can be stopped for good.
-Answer get_drain(Call call) {
+Answer own_drain(Call call) {
   LaneControl* const control = call.control->lanes();
-  if (control == nullptr) co_return refuse(409, no_cluster);
   const MovingFacts moving = control->moving();
   std::size_t lanes = 0;
   for (const MemberFacts& member : call.control->members()) {
@@ -178,9 +182,8 @@ Answer get_drain(Call call) {
 }
 
 // POST /v1/drain, and DELETE, which takes it back.
-Answer begin_drain(Call call) {
+Answer begin_own_drain(Call call) {
   LaneControl* const control = call.control->lanes();
-  if (control == nullptr) co_return refuse(409, no_cluster);
   const std::vector<MemberFacts> members = call.control->members();
   const bool has_heir = std::ranges::any_of(
       members, [](const MemberFacts& member) { return member.linked && member.state != "self"; });
@@ -190,11 +193,16 @@ Answer begin_drain(Call call) {
   co_return reply(Json{{"draining", true}}, 202);
 }
 
-Answer end_drain(Call call) {
-  LaneControl* const control = call.control->lanes();
-  if (control == nullptr) co_return refuse(409, no_cluster);
-  control->drain(false);
+Answer end_own_drain(Call call) {
+  call.control->lanes()->drain(false);
   co_return reply(Json{{"draining", false}}, 202);
 }
+
+}  // namespace
+
+Answer get_moves(Call call) { return run_on_node(std::move(call), own_moves); }
+Answer get_drain(Call call) { return run_on_node(std::move(call), own_drain); }
+Answer begin_drain(Call call) { return run_on_node(std::move(call), begin_own_drain); }
+Answer end_drain(Call call) { return run_on_node(std::move(call), end_own_drain); }
 
 }  // namespace naru::broker

@@ -30,6 +30,16 @@ Json member_json(const MemberFacts& member) {
   return json;
 }
 
+void add_replica_facts(Json& node, const ReplicationStatus& status) {
+  const auto number = node["number"].get<std::uint16_t>();
+  node["replicas"] = replicas_on(status, number);
+  if (number == 0 || number > status.roles.size()) return;
+  const cluster::MemberRole& role = status.roles[number - 1u];
+  node["zone"] = role.zone.empty() ? Json{} : Json(role.zone);
+  node["witness"] = role.is_witness;
+  node["draining"] = role.is_draining;
+}
+
 constexpr std::uint64_t gone_seconds = 5;
 
 // Until this node does not count it among the members: whoever asks next is to see that.
@@ -168,8 +178,7 @@ Answer list_nodes(Call call) {
   Json json = nodes_json(call.control->members());
   const std::optional<ReplicationStatus> status = call.control->replication();
   if (!status) co_return reply(json);
-  for (Json& node : json["nodes"])
-    node["replicas"] = replicas_on(*status, node["number"].get<std::uint16_t>());
+  for (Json& node : json["nodes"]) add_replica_facts(node, *status);
   const ReplicaTally tally = tally_replicas(status);
   json["replication"] = {{"has_majority", status->has_majority},
                          {"complete", tally.complete},

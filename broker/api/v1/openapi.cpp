@@ -16,6 +16,7 @@ Json string_schema() { return {{"schema", {{"type", "string"}}}}; }
 
 Json content_of(BytesView schema) {
   if (schema == "text") return {{"text/plain", string_schema()}};
+  if (schema == "events") return {{"text/event-stream", string_schema()}};
   return {{"application/json", {{"schema", {{"$ref", "#/components/schemas/" + Bytes{schema}}}}}}};
 }
 

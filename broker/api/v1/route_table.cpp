@@ -4,6 +4,8 @@
 #include <array>
 
 #include "broker/api/fleet/device_list.hpp"
+#include "broker/api/fleet/position_list.hpp"
+#include "broker/api/metrics/metric_history.hpp"
 #include "broker/api/query/stream_events.hpp"
 
 namespace naru::broker {
@@ -32,6 +34,11 @@ constexpr auto rows = std::to_array<RouteRow>({
    {"getReadiness", "Check that this node can serve clients", "Readiness"}},
   {"GET", "v1/metrics", get_metrics, Role::viewer,
    {"getMetrics", "Read this node's metrics in the Prometheus text format", "text"}},
+  {"GET", "v1/history", get_history, Role::viewer,
+   {"getHistory", "Read the last hour of the cluster's traffic", "History"},
+   "since local", nullptr, merge_history},
+  {"GET", "v1/identity", get_identity, Role::viewer,
+   {"getIdentity", "Show the caller's name and role", "Identity"}},
   {"GET", "v1/openapi.json", get_openapi, Role::viewer,
    {"getOpenApi", "Read this document", "Object"}},
   {"GET", "v1/nodes", list_nodes, Role::viewer,
@@ -45,11 +52,11 @@ constexpr auto rows = std::to_array<RouteRow>({
   {"POST", "v1/lanes/moves", move_lanes, Role::operate,
    {"moveLanes", "Move lanes to another node", "MoveStarted", "MoveRequest", "202"}},
   {"GET", "v1/drain", get_drain, Role::viewer,
-   {"getDrain", "Show the progress of draining this node", "Drain"}},
+   {"getDrain", "Show the progress of draining a node", "Drain"}, "node"},
   {"POST", "v1/drain", begin_drain, Role::operate,
-   {"startDrain", "Start draining this node", "Drain", "", "202"}},
+   {"startDrain", "Start draining a node", "Drain", "", "202"}, "node"},
   {"DELETE", "v1/drain", end_drain, Role::operate,
-   {"cancelDrain", "Cancel draining this node", "Drain", "", "202"}},
+   {"cancelDrain", "Cancel draining a node", "Drain", "", "202"}, "node"},
   {"GET", "v1/routes", list_routes, Role::viewer,
    {"listRoutes", "List the subscriptions of other nodes", "Routes"}, "limit after node topic"},
   {"POST", "v1/cluster", found_cluster, Role::admin,
@@ -71,6 +78,8 @@ constexpr auto rows = std::to_array<RouteRow>({
    "limit after client filter topic local guest", client_asked, merge_subscriptions},
   {"POST", "v1/publish", post_publish, Role::commander,
    {"publish", "Publish a message", "Published", "PublishRequest"}},
+  {"GET", "v1/topics", watch_topics, Role::viewer,
+   {"watchTopics", "Watch the active topics, as server-sent events", "events"}, "filter"},
   {"GET", "v1/retained", list_retained, Role::viewer,
    {"listRetained", "List retained messages", "RetainedPage"}, "limit after filter payloads"},
   {"DELETE", "v1/retained", clear_retained, Role::operate,
@@ -82,7 +91,10 @@ constexpr auto rows = std::to_array<RouteRow>({
    {"createBackup", "Write a backup to a directory of the server", "Backup", "BackupRequest", "201"}},
   {"GET", "v1/devices", list_devices, Role::viewer,
    {"listDevices", "List devices, online or not", "Devices"},
-   "connected prefix sort limit after local", nullptr, merge_devices},
+   "connected prefix search sort limit after local", nullptr, merge_devices},
+  {"GET", "v1/positions", list_positions, Role::viewer,
+   {"listPositions", "List the last positions of all devices", "Positions"},
+   "after local", nullptr, merge_positions},
   {"GET", "v1/devices/{device}", get_device, Role::viewer,
    {"getDevice", "Show the presence of a device", "Device"}, "", owner},
   {"GET", "v1/devices/{device}/state", get_state, Role::viewer,
@@ -150,6 +162,8 @@ constexpr auto rows = std::to_array<RouteRow>({
   {"DELETE", "v1/rules/{rule}", delete_definition, Role::operate,
    {"deleteRule", "Delete a rule", "Deleted"},
    "", key_of_record_set},
+  {"POST", "v1/rules/{rule}/test", test_rule, Role::operate,
+   {"testRule", "Try a rule on a sample message", "RuleVerdict", "RuleTestRequest"}},
   {"POST", "v1/rules/{rule}/enable", enable_rule, Role::operate,
    {"enableRule", "Enable a rule", "RuleSwitch"}, "local changed_at"},
   {"POST", "v1/rules/{rule}/disable", disable_rule, Role::operate,
@@ -170,7 +184,7 @@ constexpr auto rows = std::to_array<RouteRow>({
    "since local"},
   {"GET", "v1/streams/{stream}/records", read_records, Role::viewer,
    {"readStream", "Read records, as a page or as server-sent events", "RecordPage"},
-   "from until consumer limit wait messages local", reader},
+   "from until consumer key limit wait messages local", reader},
   {"DELETE", "v1/streams/{stream}/records", clear_stream, Role::operate,
    {"clearStream", "Delete all records of a stream", "StreamCleared"}, "local"},
   {"POST", "v1/streams/{stream}/redrive", redrive_letters, Role::operate,

@@ -16,6 +16,7 @@ Answer get_status(Call call);
 
 // metrics_route.cpp
 Answer get_metrics(Call call);
+Answer get_history(Call call);
 
 // health.cpp
 Answer get_live(Call call);
@@ -69,6 +70,7 @@ Answer cancel_command(Call call);
 
 // devices.cpp
 Answer list_devices(Call call);
+Answer list_positions(Call call);
 Answer get_device(Call call);
 Answer get_state(Call call);
 Answer patch_state(Call call);
@@ -125,6 +127,13 @@ Answer refresh_records(Call call);
 Answer list_tokens(Call call);
 Answer create_token(Call call);
 Answer revoke_token(Call call);
+Answer get_identity(Call call);
+
+// topics.cpp
+Answer watch_topics(Call call);
+
+// rule_sample.cpp
+Answer test_rule(Call call);
 
 // publish.cpp
 Answer post_publish(Call call);

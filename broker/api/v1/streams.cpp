@@ -202,6 +202,7 @@ Answer read_records(Call call) {
   const auto with_messages = flag_parameter(query, "messages");
   if (!with_messages) co_return refuse(with_messages.error());
   request.with_messages = *with_messages;
+  request.key = text_parameter(query, "key");
   request.since = start->since;
   request.limit = static_cast<std::size_t>(*limit);
   request.from = in_store(begin_at(*start, state.spans), call.control->store_id());

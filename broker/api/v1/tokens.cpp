@@ -65,4 +65,12 @@ Answer revoke_token(Call call) {
                       {{"name", name}, {"revoked", true}}, 200);
 }
 
+// GET /v1/identity
+Answer get_identity(Call call) {
+  const auto& [role, devices] = call.request.grant;
+  co_return reply(Json{{"caller", call.request.caller},
+                       {"role", role.empty() ? "admin" : role},
+                       {"devices", devices.empty() ? Json{} : Json(devices)}});
+}
+
 }  // namespace naru::broker

@@ -8,18 +8,30 @@
 #include "broker/api/v1/api.hpp"
 #include "broker/api/v1/api_guard.hpp"
 #include "broker/config/builtin_streams.hpp"
+#include "broker/dashboard/dashboard_files.hpp"
 
 namespace naru::broker {
 namespace {
 
 constexpr std::size_t default_api_connections = 1'024;
 
-PublicSocket public_socket(const OpenListener& open, std::shared_ptr<ApiGuard> guard) {
+Screen screen_of(const Config& config, std::shared_ptr<ApiGuard> guard) {
+  std::optional<DashboardFiles> files;
+  if (config.dashboard) {
+    files.emplace(MapTiles{config.dashboard_tile_url, config.dashboard_tile_attribution});
+  }
+  return [guard = std::move(guard), files](HttpRequest& request) -> std::optional<HttpResponse> {
+    if (!files || !DashboardFiles::has(request.path)) return guard->screen(request);
+    if (auto refusal = guard->count_anonymous(request)) return refusal;
+    return files->answer(request);
+  };
+}
+
+PublicSocket public_socket(const OpenListener& open, Screen screen) {
   const std::int64_t limit = open.listener->max_connections;
   return {open.sockets.front(),
           limit <= 0 ? default_api_connections : static_cast<std::size_t>(limit),
-          [listener = open.listener] { return listener->tls(); },
-          [guard = std::move(guard)](HttpRequest& request) { return guard->screen(request); }};
+          [listener = open.listener] { return listener->tls(); }, std::move(screen)};
 }
 
 }  // namespace
@@ -31,7 +43,9 @@ Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenList
   audit_ = std::make_unique<AuditLog>(control, defined_builtin_stream(config, audit_events));
   boost::asio::io_context& io = first.context();
   campaigns_ = std::make_unique<CampaignRunner>(io, control);
-  const Handler api = make_api(control, {mirror_.get(), audit_.get(), campaigns_.get()});
+  history_ = std::make_unique<MetricHistory>(control);
+  const Handler api =
+      make_api(control, {mirror_.get(), audit_.get(), campaigns_.get(), history_.get(), &connect_});
   servers_.push_back(std::make_unique<HttpServer>(io, config.api_socket, api));
   std::map<ListenerNumber, std::shared_ptr<ApiGuard>> guards;
   for (const OpenListener& open : listeners) {
@@ -45,13 +59,15 @@ Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenList
           std::make_shared<ApiGuard>(control, Authenticator{*mirror_, jwt}, config.api_request_rate,
                                      builtin_stream_name(config, audit_events));
     }
-    servers_.push_back(std::make_unique<HttpServer>(io, public_socket(open, guard), api));
+    servers_.push_back(
+        std::make_unique<HttpServer>(io, public_socket(open, screen_of(config, guard)), api));
   }
   // A single node has the records itself, so no valid token is ever turned down.
   if (config.cluster.name.empty())
     boost::asio::co_spawn(io, mirror_->refresh(), boost::asio::use_future).wait();
   boost::asio::co_spawn(io, mirror_->follow(!guards.empty()), boost::asio::detached);
   boost::asio::co_spawn(io, campaigns_->run(), boost::asio::detached);
+  if (!guards.empty()) boost::asio::co_spawn(io, history_->run(), boost::asio::detached);
   for (const auto& server : servers_) {
     if (auto started = server->start(); !started) return started;
   }
@@ -62,6 +78,7 @@ Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenList
 void ApiEndpoint::stop() {
   if (mirror_) mirror_->stop();
   if (campaigns_) campaigns_->stop();
+  if (history_) history_->stop();
   for (const auto& server : servers_) server->stop();
 }
 

@@ -1,7 +1,7 @@
 // broker/app/node/api_endpoint.hpp
 //
 // ApiEndpoint serves the node's /v1 API on shard 0: on its Unix socket, on each `http_api`
-// listener, and to the other nodes.
+// listener, and to the other nodes. The listeners also serve the dashboard.
 //
 // Owned by Node, which starts it last. Shard 0 must end before close().
 #pragma once
@@ -12,6 +12,7 @@
 
 #include "broker/api/access/audit_log.hpp"
 #include "broker/api/fleet/campaign_runner.hpp"
+#include "broker/api/metrics/metric_history.hpp"
 #include "broker/api/records/record_mirror.hpp"
 #include "broker/app/access/listeners.hpp"
 #include "broker/app/access/node_gate.hpp"
@@ -22,6 +23,8 @@ namespace naru::broker {
 
 class ApiEndpoint {
  public:
+  explicit ApiEndpoint(LocalConnect connect) : connect_(std::move(connect)) {}
+
   // Takes over the sockets of the `http_api` listeners. Called on the main thread.
   Result<void> start(const Config& config, const std::vector<OpenListener>& listeners,
                      const NodeGate& gate, Shard& first, Control& control);
@@ -38,10 +41,12 @@ class ApiEndpoint {
   void answer(HttpRequest request, std::function<void(HttpResponse)> done);
 
  private:
+  const LocalConnect connect_;
   Shard* first_ = nullptr;
   std::unique_ptr<RecordMirror> mirror_;
   std::unique_ptr<AuditLog> audit_;
   std::unique_ptr<CampaignRunner> campaigns_;
+  std::unique_ptr<MetricHistory> history_;
   std::vector<std::unique_ptr<HttpServer>> servers_;  // The first has the Unix socket.
   std::atomic<bool> is_open_{false};
 };

@@ -3,7 +3,7 @@
 // BridgeServices is the node as its bridges see it. A bridge is a local client that connects
 // through a socket pair.
 //
-// Called on the bridges' thread. Owned by Node.
+// Called on the bridges' thread; connect_here() on any thread. Owned by Node.
 #pragma once
 
 #include "broker/app/access/connection_door.hpp"

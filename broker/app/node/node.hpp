@@ -65,7 +65,9 @@ class Node {
   StoreThreads threads_;
   Shards shards_;
   std::vector<OpenListener> listeners_;
-  ApiEndpoint api_;
+  ApiEndpoint api_{[this](const Bytes& client_id, const Bytes& user) {
+    return bridge_services_.connect_here(client_id, user);
+  }};
   ConnectionDoor limiter_{config_};
   ResourceWatch resources_{config_, shards_, limiter_};
   AccessChecks access_{config_, clock_.system(), gate_, shards_};

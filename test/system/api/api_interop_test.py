@@ -1,23 +1,21 @@
 """Other people's tools against the API: Prometheus, openapi-spec-validator and Schemathesis."""
 import contextlib
-import http.client
-import json
 import os
 import subprocess
 import sys
-import urllib.parse
 
 import pytest
 
 from http_api import ApiClient, create_token, with_api
 from narud_server import DEFAULT_SECTIONS, ROOT, wait_until
-from ports import free_port
+from prometheus_server import Prometheus, scrape_job
 from raw_mqtt import V5, keep
 from tokens import SECRET, token
 
 PACKAGES = ROOT / "build" / "schemathesis"  # Of requirements.txt in this folder.
 # These write to a directory that the request names, or take the node out of service.
 EXCLUDED = ("createBackup", "startDrain", "createCluster", "upgradeCluster")
+EXCLUDED += ("watchTopics",)  # Its response does not end.
 CHECKS = ("not_a_server_error", "status_code_conformance", "content_type_conformance",
           "response_schema_conformance")
 # A long poll would only wait. Most requests name objects that exist, to get past 404.
@@ -44,51 +42,25 @@ def run_module(directory, *words):
     return done.stdout
 
 
-def ask_prometheus(port, path):
-    """Returns None until Prometheus is ready."""
-    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=30)) as asking:
-        try:
-            asking.request("GET", f"/api/v1/{path}")
-        except ConnectionRefusedError:
-            return None
-        response = asking.getresponse()
-        return json.load(response)["data"] if response.status == 200 else None
-
-
 @pytest.mark.slow
 def test_prometheus_scrapes_the_metrics_with_a_bearer_token(start_broker, join, tmp_path):
     broker = start_broker(with_api())
     for _ in range(3):
         join(broker).ping()
-    job = {"metrics_path": "/v1/metrics",
-           "static_configs": [{"targets": [f"127.0.0.1:{ApiClient(broker).port}"]}]}
-    (tmp_path / "prometheus.yml").write_text(json.dumps({
-        "global": {"scrape_interval": "1s"},
-        "scrape_configs": [{"job_name": "anonymous", **job},
-                           {"job_name": "naru", **job,
-                            "authorization": {"credentials": create_token(broker, "viewer")}}]}))
-    port = free_port()
-    prometheus = subprocess.Popen(
-        ["prometheus", f"--config.file={tmp_path}/prometheus.yml", "--log.level=warn",
-         f"--storage.tsdb.path={tmp_path}/data", f"--web.listen-address=127.0.0.1:{port}"],
-        cwd=tmp_path, stdin=subprocess.DEVNULL)
+    jobs = [scrape_job("anonymous", [broker]),
+            scrape_job("naru", [broker], create_token(broker, "viewer"))]
 
     def values(query):
-        assert prometheus.poll() is None, "Prometheus has exited"
-        data = ask_prometheus(port, f"query?query={urllib.parse.quote(query)}")
-        return {each["metric"]["job"]: each["value"][1] for each in data["result"]} if data else {}
+        return {each["metric"]["job"]: each["value"][1] for each in prometheus.query(query)}
 
     def errors():
-        targets = ask_prometheus(port, "targets")["activeTargets"]
+        targets = prometheus.ask("targets")["activeTargets"]
         return {each["labels"]["job"]: each["lastError"] for each in targets}
 
-    try:
+    with contextlib.closing(Prometheus(tmp_path, jobs)) as prometheus:
         wait_until(lambda: values("up") == {"naru": "1", "anonymous": "0"}, 90, "both scrapes")
         wait_until(lambda: values("naru_connections") == {"naru": "3"}, 30, "the gauge")
         wait_until(lambda: "401" in errors()["anonymous"], 30, "the reason of the failure")
-    finally:
-        prometheus.kill()
-        prometheus.wait()
 
 
 @pytest.mark.slow

@@ -26,11 +26,14 @@ ROUTES_BY_ROLE = {
         GET /v1/devices/{device}/commands/{id}
         GET /v1/devices/{device}/state
         GET /v1/drain
+        GET /v1/history
+        GET /v1/identity
         GET /v1/lanes
         GET /v1/lanes/moves
         GET /v1/metrics
         GET /v1/nodes
         GET /v1/openapi.json
+        GET /v1/positions
         GET /v1/retained
         GET /v1/routes
         GET /v1/rules
@@ -43,6 +46,7 @@ ROUTES_BY_ROLE = {
         GET /v1/streams/{stream}/lanes
         GET /v1/streams/{stream}/records
         GET /v1/subscriptions
+        GET /v1/topics
     """,
     "commander": """
         POST /v1/campaigns
@@ -65,6 +69,7 @@ ROUTES_BY_ROLE = {
         DELETE /v1/rules/{rule}
         POST /v1/rules/{rule}/disable
         POST /v1/rules/{rule}/enable
+        POST /v1/rules/{rule}/test
         POST /v1/sinks/{sink}/pause
         POST /v1/sinks/{sink}/resume
         PUT /v1/streams/{stream}
@@ -153,7 +158,7 @@ def test_a_role_calls_its_routes_and_no_others(broker, role):
 def test_a_device_pattern_permits_only_calls_about_its_devices(broker):
     api = client_of(broker, "admin", "vans", devices="van-*")
     for (method, pattern), role in ROUTES.items():
-        if role == "none" or pattern == "/v1/openapi.json":
+        if role == "none" or pattern in ("/v1/openapi.json", "/v1/identity"):
             api.request(method, pattern).expect(200)
             continue
         assert "limited to the devices 'van-*'" in api.request(method, path_of(pattern)).error(403)

@@ -17,7 +17,7 @@
 #include "tools/naru/cli/pages.hpp"
 #include "tools/naru/cli/seconds_option.hpp"
 #include "tools/naru/config/config_values.hpp"
-#include "tools/naru/config/rule_trial.hpp"
+#include "tools/naru/config/try_rules.hpp"
 
 namespace naru::tools {
 namespace {
@@ -41,19 +41,6 @@ Result<Bytes> read_payload(const RuleOptions& options) {
   if (options.has_text) return options.text;
   if (options.file.empty()) return Bytes{std::istreambuf_iterator<char>{std::cin}, {}};
   return read_file(options.file);
-}
-
-Json verdict_json(const RuleVerdict& verdict) {
-  const auto or_null = [](const std::string& text) { return text.empty() ? Json{} : Json(text); };
-  return {{"rule", verdict.rule},
-          {"matched", !verdict.filter.empty()},
-          {"filter", or_null(verdict.filter)},
-          {"taken", verdict.is_taken && verdict.note.empty()},
-          {"stream", or_null(verdict.stream)},
-          {"key", or_null(verdict.key)},
-          {"dead_letter", or_null(verdict.note)},
-          {"reason", or_null(verdict.note_text)},
-          {"records", verdict.records}};
 }
 
 void show(const std::vector<RuleVerdict>& verdicts, bool json) {

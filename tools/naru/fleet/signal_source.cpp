@@ -14,7 +14,7 @@ namespace {
 // Seoul, where the made-up fleet lives.
 constexpr double home_longitude = 126.978;
 constexpr double home_latitude = 37.5665;
-constexpr double home_spread = 0.08;      // Degrees.
+constexpr double home_spread = 0.03;      // Degrees.
 constexpr double km_per_degree = 111.32;  // Of latitude, and of longitude at the equator.
 constexpr double acceleration = 6.0;      // km/h gained in a second.
 constexpr double braking = 9.0;           // km/h lost in a second.

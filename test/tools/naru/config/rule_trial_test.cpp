@@ -3,7 +3,7 @@
 // Goal: a trial says of each rule what the broker would do. Method: one configuration, some
 // messages.
 
-#include "tools/naru/config/rule_trial.hpp"
+#include "tools/naru/config/try_rules.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,6 +1,6 @@
-// tools/naru/config/rule_trial.hpp
+// broker/config/rule_trial.hpp
 //
-// What the rules of a configuration make of a message, without a broker.
+// What a rule makes of a message, without storing it.
 //
 // Sans-IO; pure. Lives on any thread.
 #pragma once
@@ -8,11 +8,13 @@
 #include <string>
 #include <vector>
 
-#include "broker/config/config.hpp"
+#include <nlohmann/json_fwd.hpp>
+
+#include "broker/config/rule_config.hpp"
 #include "storage/base/result.hpp"
 #include "storage/tables/message.hpp"
 
-namespace naru::tools {
+namespace naru::broker {
 
 struct RuleVerdict {
   std::string rule;
@@ -25,8 +27,9 @@ struct RuleVerdict {
   std::vector<std::string> records;  // The payloads that readers of the stream will see.
 };
 
-// One for each rule, in the order of the configuration.
-Result<std::vector<RuleVerdict>> try_rules(const broker::Config& config,
-                                           const storage::MessageView& message);
+// `table` is the rule's lookup table, or null.
+Result<RuleVerdict> try_rule(const RuleConfig& rule, const LookupTable* table,
+                             const storage::MessageView& message);
+nlohmann::ordered_json verdict_json(const RuleVerdict& verdict);
 
-}  // namespace naru::tools
+}  // namespace naru::broker

@@ -1,0 +1,58 @@
+// broker/api/fleet/position_list.cpp
+#include "broker/api/fleet/position_list.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include "broker/device/geo_position.hpp"
+
+namespace naru::broker {
+namespace {
+
+Json positions_json(Json positions, std::size_t next_lane) {
+  return {{"positions", std::move(positions)},
+          {"next", next_lane < cluster::lane_count ? Json(std::to_string(next_lane)) : Json{}}};
+}
+
+}  // namespace
+
+Json position_json(const Bytes* state_row) {
+  const auto position = find_position(decode_state(state_row).reported.leaves());
+  if (!position) return {};
+  return {{"lat", position->latitude}, {"lon", position->longitude}, {"at", position->at}};
+}
+
+Json position_page(ShardCore& core, std::size_t first_lane, std::size_t documents) {
+  Json positions = Json::array();
+  std::size_t lane = first_lane;
+  for (std::size_t read = 0; lane < cluster::lane_count && read < documents; ++lane) {
+    if (!core.lanes().leads(static_cast<LaneId>(lane))) continue;
+    const LaneState& state = core.lanes().lane(static_cast<LaneId>(lane));
+    DeviceRows::each(state, [&](DeviceRows::Name name, const Bytes& row) {
+      if (name.kind != DeviceRows::Kind::state) return;
+      ++read;
+      Json entry = position_json(&row);
+      if (entry.is_null()) return;
+      entry["id"] = name.id;
+      entry["connected"] = core.lanes().present(name.id) != nullptr;
+      positions.push_back(std::move(entry));
+    });
+  }
+  return positions_json(std::move(positions), lane);
+}
+
+Json merge_positions(const std::vector<Json>& parts, const Query& /*query*/) {
+  std::size_t end = cluster::lane_count;
+  for (const Json& part : parts) {
+    const Json& next = part.at("next");
+    if (next.is_string()) end = std::min<std::size_t>(end, std::stoul(next.get<Bytes>()));
+  }
+  Json positions = Json::array();
+  for (const Json& part : parts) {
+    for (const Json& each : part.at("positions")) {
+      if (cluster::lane_of(each.at("id").get_ref<const Bytes&>()) < end) positions.push_back(each);
+    }
+  }
+  return positions_json(std::move(positions), end);
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,110 @@
+// The navigation, and the page that the address names.
+import type { VNode } from "preact";
+import { useEffect, useErrorBoundary, useRef } from "preact/hooks";
+import { isReachable, path } from "./api/client";
+import { useGet } from "./api/hooks";
+import { logOut, may, type Session } from "./api/session";
+import { CampaignPage } from "./pages/Campaign";
+import { Cluster } from "./pages/Cluster";
+import { Commands } from "./pages/Commands";
+import { DevicePage } from "./pages/device/Device";
+import { Fleet, OpenDevice } from "./pages/Fleet";
+import { Overview } from "./pages/Overview";
+import { Pipeline } from "./pages/pipeline/Pipeline";
+import { RulePage } from "./pages/pipeline/RulePage";
+import { Topics } from "./pages/topics/Topics";
+import { href, replaceAddress, route } from "./router";
+import { useStore } from "./store";
+import { toggleTheme } from "./theme";
+import { Icon, type IconName } from "./ui/icons";
+import { Empty, Failure, PageHead } from "./ui/parts";
+
+const SECTIONS: [IconName, string][] = [
+  ["overview", "Overview"],
+  ["fleet", "Fleet"],
+  ["commands", "Commands"],
+  ["pipeline", "Pipeline"],
+  ["topics", "Topics"],
+  ["cluster", "Cluster"],
+];
+
+function Page({
+  section,
+  name,
+  devices,
+}: {
+  section: string;
+  name?: string;
+  devices: string | null;
+}) {
+  const [error] = useErrorBoundary() as [Error | undefined, unknown];
+  if (error) return <Failure error={new Error(`This page could not be shown: ${error.message}`)} />;
+  if (section === "fleet" && name) return <DevicePage id={name} />;
+  if (devices !== null) return <OpenDevice pattern={devices} />;
+  if (section === "overview") return <Overview />;
+  if (section === "fleet") return <Fleet />;
+  if (section === "commands") return name ? <CampaignPage id={name} /> : <Commands />;
+  if (section === "pipeline") return <Pipeline />;
+  if (section === "rules") return <RulePage name={name} />;
+  if (section === "topics") return <Topics />;
+  if (section === "cluster") return <Cluster />;
+  return (
+    <>
+      <PageHead title="Not found" />
+      <Empty title="There is no such page">
+        <a href={href()}>Go to the overview</a>
+      </Empty>
+    </>
+  );
+}
+
+export function Shell({ session }: { session: Session }): VNode {
+  const [section = "overview", name] = useStore(route).path;
+  const reachable = useStore(isReachable);
+  // Notices a lost node and a revoked token on every page.
+  useGet(path("identity"), 2000);
+  const main = useRef<HTMLElement>(null);
+  useEffect(() => {
+    if (section === "login") replaceAddress(href());
+    main.current?.focus({ preventScroll: true });
+    scrollTo(0, 0);
+  }, [section, name]);
+  const current = section === "rules" ? "pipeline" : section;
+  return (
+    <div class="shell">
+      <a class="brand" href={href()}>
+        <img src="icon.svg" alt="" /> Naru
+      </a>
+      <nav aria-label="Sections">
+        {SECTIONS.filter(([key]) => key === "fleet" || may("getStatus")).map(([key, label]) => (
+          <a key={key} href={href(key)} aria-current={key === current ? "page" : undefined}>
+            <Icon name={key} /> <span>{label}</span>
+          </a>
+        ))}
+      </nav>
+      <div class="account">
+        <div class="caller">
+          <span class="name" title={session.caller}>
+            {session.caller.replace(/^\w+:/, "")}
+          </span>
+          <small>{session.role}</small>
+        </div>
+        <button type="button" class="quiet" title="Light or dark" onClick={toggleTheme}>
+          <Icon name="theme" />
+        </button>
+        <button type="button" class="quiet" title="Log out" onClick={logOut}>
+          <Icon name="logout" />
+        </button>
+      </div>
+      <main ref={main} tabIndex={-1} class={reachable ? undefined : "stale"}>
+        {!reachable && (
+          <div class="note bad outage" role="alert">
+            <strong>The node does not respond.</strong> What you see may be out of date.
+            Reconnecting…
+          </div>
+        )}
+        <Page key={`${section}/${name}`} section={section} name={name} devices={session.devices} />
+      </main>
+    </div>
+  );
+}

@@ -1,0 +1,98 @@
+// Calls /v1. The token travels in a header and never in a cookie, so another site cannot make the
+// browser send it.
+import { Store } from "../store";
+
+const TIMEOUT_MS = 15_000;
+
+export class ApiError extends Error {
+  /** The status is 0 if the node did not respond. */
+  constructor(
+    readonly status: number,
+    message: string,
+  ) {
+    super(message);
+  }
+}
+
+export const token = new Store("");
+export const isReachable = new Store(true);
+/** The broker's reason for rejecting the token, or an empty string. */
+export const rejection = new Store("");
+
+type Query = Record<string, string | number | boolean | null | undefined>;
+
+/** Builds a path below /v1. Empty parameters are left out. */
+export function path(segments: string | string[], query: Query = {}): string {
+  const parts = typeof segments === "string" ? [segments] : segments;
+  const parameters = Object.entries(query)
+    .filter(([, value]) => value !== undefined && value !== null && value !== "")
+    .map(([name, value]) => `${name}=${encodeURIComponent(String(value))}`)
+    .join("&");
+  return `v1/${parts.map(encodeURIComponent).join("/")}${parameters && "?" + parameters}`;
+}
+
+function unreachable(): ApiError {
+  isReachable.set(false);
+  return new ApiError(0, "The node does not respond.");
+}
+
+async function open(url: string, init: RequestInit, accept: string): Promise<Response> {
+  // The browser would resolve these segments, and call another route.
+  if (/\/\.\.?(\/|$)/.test(url.split("?")[0] ?? "")) {
+    throw new ApiError(400, "A browser cannot address the names . and ..; use the naru command.");
+  }
+  const credential = token.value;
+  const headers = { Authorization: `Bearer ${credential}`, Accept: accept };
+  const response = await fetch(url, { ...init, headers, credentials: "same-origin" }).catch(() => {
+    if (init.signal?.reason === "left") throw new ApiError(0, "The page was left.");
+    throw unreachable();
+  });
+  const isFromNaru = response.headers.get("Content-Type")?.includes("json") ?? false;
+  if (response.status >= 500 && !isFromNaru) throw unreachable(); // A proxy has answered.
+  isReachable.set(true);
+  if (response.ok) return response;
+  const { error } = (await response.json().catch(() => ({}))) as { error?: string };
+  const message = error ?? `The node answered with status ${response.status}.`;
+  if (response.status === 401 && credential === token.value) rejection.set(message);
+  throw new ApiError(response.status, message);
+}
+
+/** An integer that a double cannot hold becomes a string of its digits. */
+export function parseJson(text: string): unknown {
+  if (!/\d{16}/.test(text)) return JSON.parse(text);
+  return JSON.parse(text, (_name, value: unknown, context?: { source?: string }) =>
+    Number.isInteger(value) && !Number.isSafeInteger(value) ? (context?.source ?? value) : value,
+  );
+}
+
+/** A string body is sent as it is, so that the numbers in it keep their digits. */
+export async function call<T>(method: string, url: string, body?: object | string): Promise<T> {
+  const text = typeof body === "object" ? JSON.stringify(body) : body;
+  const signal = AbortSignal.timeout(TIMEOUT_MS);
+  const response = await open(url, { method, body: text, signal }, "application/json");
+  return parseJson(await response.text().catch(() => Promise.reject(unreachable()))) as T;
+}
+
+export function get<T>(url: string): Promise<T> {
+  return call<T>("GET", url);
+}
+
+export function getOrNull<T>(url: string): Promise<T | null> {
+  return get<T>(url).catch((error: unknown) => {
+    if (error instanceof ApiError && error.status === 404) return null;
+    throw error;
+  });
+}
+
+/** Reads server-sent events until the response ends. Abort `signal` with the reason "left". */
+export async function* events<T>(url: string, signal: AbortSignal): AsyncGenerator<T | null> {
+  const response = await open(url, { signal }, "text/event-stream");
+  const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
+  yield null; // The response has begun.
+  let rest = "";
+  for (let piece = await reader?.read(); piece?.value; piece = await reader?.read()) {
+    const lines = (rest + piece.value).split("\n");
+    rest = lines.pop() ?? "";
+    for (const line of lines) if (line.startsWith("data: ")) yield JSON.parse(line.slice(6)) as T;
+  }
+}

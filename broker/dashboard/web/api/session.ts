@@ -1,0 +1,67 @@
+// Login. The roles that the routes need come from the broker's OpenAPI document.
+import { replaceAddress, route } from "../router";
+import { Store } from "../store";
+import { get, path, rejection, token } from "./client";
+
+const KEY = "naru.token";
+const ROLES = ["none", "viewer", "commander", "operator", "admin"];
+
+export interface Session {
+  caller: string;
+  role: string;
+  /** The pattern of the only devices that the token can reach. */
+  devices: string | null;
+  operations: Set<string>;
+}
+
+interface OpenApi {
+  paths: Record<string, Record<string, { operationId: string; "x-role": string }>>;
+}
+
+export const session = new Store<Session | null>(null);
+
+export function may(operation: string): boolean {
+  return session.value?.operations.has(operation) ?? false;
+}
+
+/** The token is kept for this tab, or with `remember` in this browser. */
+export async function logIn(secret: string, remember: boolean): Promise<void> {
+  if (!/^[!-~]+$/.test(secret)) throw new Error("A token is one word of ASCII characters.");
+  token.set(secret);
+  const identity = await get<Omit<Session, "operations">>(path("identity"));
+  const { paths } = await get<OpenApi>(path("openapi.json"));
+  const operations = Object.entries(paths)
+    .filter(([url]) => identity.devices === null || /^\/v1\/(devices|clients)\/\{/.test(url))
+    .flatMap(([, methods]) => Object.values(methods))
+    .filter((each) => ROLES.indexOf(each["x-role"]) <= ROLES.indexOf(identity.role))
+    .map((each) => each.operationId);
+  (remember ? localStorage : sessionStorage).setItem(KEY, secret);
+  rejection.set("");
+  session.set({ ...identity, operations: new Set(operations) });
+}
+
+export function logOut(): void {
+  for (const storage of [localStorage, sessionStorage]) {
+    if (storage.getItem(KEY) === token.value) storage.removeItem(KEY);
+  }
+  token.set("");
+  session.set(null);
+}
+
+rejection.listeners.add((reason) => reason && logOut());
+
+/**
+ * Returns the stored token, or the one of a link #/login?token=... The link works only on loopback,
+ * so that nobody is taught to pass tokens around in URLs.
+ */
+export function takeKnownToken(): { secret: string; remember: boolean } | null {
+  if (route.value.path[0] === "login") {
+    const secret = route.value.query.get("token");
+    replaceAddress("#/");
+    const isLoopback = ["127.0.0.1", "localhost", "[::1]"].includes(location.hostname);
+    if (secret && isLoopback) return { secret, remember: false };
+  }
+  const ofTab = sessionStorage.getItem(KEY);
+  const secret = ofTab ?? localStorage.getItem(KEY);
+  return secret === null ? null : { secret, remember: ofTab === null };
+}

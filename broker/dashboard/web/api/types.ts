@@ -1,0 +1,197 @@
+// The responses of /v1, as far as the pages read them.
+
+export type Json = null | boolean | number | string | Json[] | { [name: string]: Json };
+export type JsonObject = Record<string, Json>;
+
+/** `missing` names the nodes that did not respond. */
+export interface ClusterAnswer {
+  missing?: number[];
+}
+
+export interface Status {
+  node: { id: string; version: string; uptime_s: number };
+  health: "green" | "red";
+  problems: string[];
+  sessions: number;
+  queued_messages: number;
+  retained: number;
+  subscriptions: number;
+  commands: { open: number };
+  listeners: { address: string; port: number; protocol?: string }[];
+  bridges?: { name: string; connected: boolean; state: string }[];
+}
+
+export interface Sample {
+  at: number;
+  connections: number;
+  received: number;
+  sent: number;
+  dropped: number;
+  sink_lag: number;
+  commit_p99_us: number;
+}
+
+export interface History extends ClusterAnswer {
+  interval_s: number;
+  samples: Sample[];
+}
+
+export interface Position {
+  lat: number;
+  lon: number;
+  at: number;
+}
+
+export interface Vehicle extends Position {
+  id: string;
+  connected: boolean;
+}
+
+export interface Device {
+  id: string;
+  connected: boolean;
+  last_seen: number | null;
+  connected_at: number | null;
+  address: string | null;
+  node: number | null;
+  protocol: string | null;
+  identity: string | null;
+  disconnect_reason: string | null;
+  queued: number;
+  position: Position | null;
+}
+
+export interface DeviceState {
+  reported: JsonObject;
+  desired: JsonObject;
+  delta: JsonObject;
+  metadata: { reported: JsonObject };
+}
+
+export interface Client {
+  subscriptions: { filter: string; group: string | null; qos: number }[] | null;
+  queued: number;
+  queued_bytes: number;
+  in_flight: number | null;
+  explain: string[];
+  delivery?: { receives: boolean; reasons: string[] };
+}
+
+export interface Command {
+  id: string;
+  name: string;
+  payload: Json;
+  state: string;
+  created_at: number;
+  expires_at: number;
+  states: { state: string; at: number }[];
+  result: Json;
+}
+
+export interface Campaign {
+  id: string;
+  state: string;
+  command: { name: string; payload?: Json };
+  match: string | null;
+  where: string | null;
+  rate: number | null;
+  created_at: number;
+  devices: number;
+  totals: Record<string, number>;
+}
+
+export interface CampaignResult {
+  device: string;
+  state: string;
+  at: number | null;
+  result: Json;
+}
+
+export interface Payload {
+  payload?: string;
+  payload_base64?: string;
+}
+
+export interface StreamRecord extends Payload {
+  key: string;
+  received_at: number;
+  topic: string;
+  rule?: string;
+  note?: string;
+  note_text?: string;
+}
+
+export interface RecordPage {
+  records: StreamRecord[];
+  cursor: string;
+  more: boolean;
+}
+
+export interface Stream {
+  name: string;
+  records: number;
+  bytes: number;
+}
+
+export interface Rule {
+  name: string;
+  from: string[];
+  to: string;
+  enabled: boolean;
+  taken: number;
+  dead_letters: number;
+}
+
+export interface Connector {
+  name: string;
+  kind: string;
+  from: string;
+  state: string;
+  last_error: string | null;
+  lag: number;
+  lag_s?: number;
+  delivered?: number;
+  published?: number;
+}
+
+export interface RuleVerdict {
+  matched: boolean;
+  taken: boolean;
+  stream: string | null;
+  key: string | null;
+  dead_letter: string | null;
+  reason: string | null;
+  records: string[];
+}
+
+export interface Member {
+  number: number;
+  address: string;
+  state: string;
+  linked: boolean;
+  lanes: number;
+  replicas?: number;
+  zone?: string | null;
+  witness?: boolean;
+}
+
+export interface Members {
+  nodes: Member[];
+  problems: string[];
+  replication?: { complete: number; degraded: number; leaderless: number; settled: boolean };
+}
+
+export interface Lane {
+  lane: number;
+  node: number;
+  replicas?: number[];
+  in_sync?: number[];
+}
+
+export interface Drain {
+  draining: boolean;
+  safe: boolean;
+  lanes: number;
+  connections: number;
+  failure: string | null;
+}

@@ -1,0 +1,196 @@
+// Draws the vehicles on one canvas, which stays fast where 20,000 marker elements would not.
+import type { Map as Leaflet, Point } from "leaflet";
+import type { Vehicle } from "../api/types";
+import { color } from "../theme";
+import { outlines } from "./outlines";
+
+const OUTLINE_ZOOM_MAX = 7; // Closer than this, their coasts are visibly wrong.
+const LOCATOR_ZOOM = 3;
+const TRAILED_MAX = 500;
+const LABELLED_MAX = 40;
+const TRAIL_POINTS = 150;
+
+function lineTo(pen: CanvasRenderingContext2D, { x, y }: Point): void {
+  pen.lineTo(x, y);
+}
+
+export class Painter {
+  private vehicles: Vehicle[] = [];
+  private visible: { vehicle: Vehicle; point: Point }[] = [];
+  private trails = new Map<string, [number, number][]>();
+
+  constructor(
+    private readonly map: Leaflet,
+    private readonly canvas: HTMLCanvasElement,
+    private readonly hasTiles: boolean,
+  ) {}
+
+  show(vehicles: Vehicle[]): void {
+    this.vehicles = vehicles;
+    const trails = new Map<string, [number, number][]>();
+    for (const { id, lat, lon } of vehicles.length <= TRAILED_MAX ? vehicles : []) {
+      const trail = this.trails.get(id) ?? [];
+      const [lastLat, lastLon] = trail.at(-1) ?? [lat, lon];
+      // A jump of about 500 m starts a new trail.
+      const hasJumped = Math.hypot(lat - lastLat, lon - lastLon) > 0.005;
+      const hasMoved = trail.length === 0 || lat !== lastLat || lon !== lastLon;
+      const kept = hasJumped ? [] : trail.slice(-TRAIL_POINTS);
+      trails.set(id, hasMoved ? [...kept, [lat, lon]] : trail);
+    }
+    this.trails = trails;
+    this.draw();
+  }
+
+  /** Returns the nearest vehicle within a finger's width of a point of the canvas. */
+  find(at: Point): Vehicle | undefined {
+    let nearest: Vehicle | undefined;
+    let distance = 16;
+    for (const { vehicle, point } of this.visible) {
+      const own = point.distanceTo(at);
+      if (own < distance) [nearest, distance] = [vehicle, own];
+    }
+    return nearest;
+  }
+
+  draw(): void {
+    const size = this.map.getSize();
+    const pen = this.canvas.getContext("2d");
+    if (!pen) return;
+    this.canvas.width = size.x * devicePixelRatio;
+    this.canvas.height = size.y * devicePixelRatio;
+    pen.scale(devicePixelRatio, devicePixelRatio);
+    pen.font = "11px Inter, system-ui, sans-serif";
+    pen.lineJoin = pen.lineCap = "round";
+    if (!this.hasTiles) {
+      if (this.map.getZoom() <= OUTLINE_ZOOM_MAX) this.drawCountries(pen);
+      else this.drawGrid(pen, size);
+    }
+    if (!this.hasTiles && this.map.getZoom() > OUTLINE_ZOOM_MAX) this.drawLocator(pen, size);
+    const bounds = this.map.getBounds().pad(0.02);
+    const [south, north] = [bounds.getSouth(), bounds.getNorth()];
+    const [west, east] = [bounds.getWest(), bounds.getEast()];
+    this.visible = this.vehicles
+      .filter(({ lat, lon }) => lat >= south && lat <= north && lon >= west && lon <= east)
+      .map((vehicle) => ({ vehicle, point: this.project(vehicle.lat, vehicle.lon) }));
+    this.drawTrails(pen);
+    this.drawVehicles(pen);
+    if (this.visible.length <= LABELLED_MAX) this.drawLabels(pen);
+  }
+
+  /** A small map of the region, because a grid alone does not say where in the world this is. */
+  private drawLocator(pen: CanvasRenderingContext2D, size: Point): void {
+    const side = size.x < 500 ? 84 : 116;
+    const center = this.map.project(this.map.getCenter(), LOCATOR_ZOOM);
+    pen.save();
+    pen.translate(size.x - side / 2 - 12, size.y - side / 2 - 28);
+    const frame = new Path2D();
+    frame.roundRect(-side / 2, -side / 2, side, side, 8);
+    pen.fillStyle = color("line");
+    pen.fill(frame);
+    pen.clip(frame);
+    this.drawCountries(pen, (lat, lon) =>
+      this.map.project([lat, lon], LOCATOR_ZOOM).subtract(center),
+    );
+    pen.stroke(frame);
+    pen.fillStyle = color("bad");
+    pen.beginPath();
+    pen.arc(0, 0, 3, 0, 2 * Math.PI);
+    pen.fill();
+    pen.restore();
+  }
+
+  private project(lat: number, lon: number): Point {
+    return this.map.latLngToContainerPoint([lat, lon]);
+  }
+
+  private drawCountries(pen: CanvasRenderingContext2D, project = this.project.bind(this)): void {
+    pen.lineWidth = 1;
+    pen.fillStyle = color("surface");
+    pen.strokeStyle = color("line-strong");
+    for (const ring of outlines) {
+      pen.beginPath();
+      for (const [lon, lat] of ring) lineTo(pen, project(lat, lon));
+      pen.fill();
+      pen.stroke();
+    }
+  }
+
+  private drawGrid(pen: CanvasRenderingContext2D, size: Point): void {
+    const bounds = this.map.getBounds();
+    const wanted = (110 * (bounds.getEast() - bounds.getWest())) / size.x;
+    const power = Math.floor(Math.log10(wanted));
+    const step = ([1, 2, 5].find((each) => each * 10 ** power >= wanted) ?? 10) * 10 ** power;
+    const label = (degrees: number) => `${degrees.toFixed(Math.max(0, -power))}°`;
+    const line = color("line-strong");
+    const text = color("muted");
+    const rule = (
+      rectangle: [number, number, number, number],
+      name: string,
+      x: number,
+      y: number,
+    ) => {
+      pen.fillStyle = line;
+      pen.fillRect(...rectangle);
+      pen.fillStyle = text;
+      pen.fillText(name, x, y);
+    };
+    for (let lon = Math.ceil(bounds.getWest() / step) * step; lon < bounds.getEast(); lon += step) {
+      const { x } = this.project(0, lon);
+      rule([x, 0, 0.5, size.y], label(lon), x + 4, 14);
+    }
+    const north = bounds.getNorth();
+    for (let lat = Math.ceil(bounds.getSouth() / step) * step; lat < north; lat += step) {
+      const { y } = this.project(lat, 0);
+      rule([0, y, size.x, 0.5], y > 32 && y < size.y - 32 ? label(lat) : "", 4, y - 4);
+    }
+  }
+
+  private drawTrails(pen: CanvasRenderingContext2D): void {
+    pen.strokeStyle = color("accent") + "66";
+    pen.lineWidth = 3;
+    for (const trail of this.trails.values()) {
+      pen.beginPath();
+      for (const [lat, lon] of trail) lineTo(pen, this.project(lat, lon));
+      pen.stroke();
+    }
+  }
+
+  private drawVehicles(pen: CanvasRenderingContext2D): void {
+    const isCrowded = this.visible.length > 1500;
+    pen.strokeStyle = color("surface");
+    pen.lineWidth = 2;
+    for (const connected of [false, true]) {
+      pen.fillStyle = color(connected ? "accent" : "offline");
+      for (const { vehicle, point } of this.visible) {
+        if (vehicle.connected !== connected) continue;
+        if (isCrowded) {
+          pen.fillRect(point.x - 1, point.y - 1, 2.5, 2.5);
+          continue;
+        }
+        pen.beginPath();
+        pen.arc(point.x, point.y, this.visible.length > LABELLED_MAX ? 4.5 : 7, 0, 2 * Math.PI);
+        pen.fill();
+        pen.stroke();
+      }
+    }
+  }
+
+  /** Leaves out a label that would cover another label or a vehicle. */
+  private drawLabels(pen: CanvasRenderingContext2D): void {
+    pen.font = "600 11px Inter, system-ui, sans-serif";
+    pen.fillStyle = color("text");
+    pen.strokeStyle = color("map");
+    pen.lineWidth = 3;
+    const drawn: Point[] = [];
+    for (const { vehicle, point } of this.visible) {
+      const isBeside = ({ x, y }: Point) =>
+        x > point.x && x < point.x + 70 && Math.abs(y - point.y) < 12;
+      const isNear = ({ x, y }: Point) => Math.abs(x - point.x) < 64 && Math.abs(y - point.y) < 13;
+      if (drawn.some(isNear) || this.visible.some((other) => isBeside(other.point))) continue;
+      drawn.push(point);
+      const label = vehicle.id.length > 24 ? vehicle.id.slice(0, 23) + "…" : vehicle.id;
+      pen.strokeText(label, point.x + 11, point.y + 4);
+      pen.fillText(label, point.x + 11, point.y + 4);
+    }
+  }
+}

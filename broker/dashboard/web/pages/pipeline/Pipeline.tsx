@@ -1,0 +1,79 @@
+import type { VNode } from "preact";
+import { call, path } from "../../api/client";
+import { useAction, usePoll } from "../../api/hooks";
+import { may } from "../../api/session";
+import { href } from "../../router";
+import { number } from "../../ui/format";
+import { Badge, Card, Failure, MissingNodes, PageHead, Table, When } from "../../ui/parts";
+import { DeadLetters } from "./DeadLetters";
+import { Diagram } from "./Diagram";
+import { type Flow, loadFlow } from "./flow";
+
+function Connectors({ flow, reload }: { flow: Flow; reload: () => void }) {
+  const action = useAction();
+  const rows = [
+    ...flow.sinks.map((each) => ({ ...each, role: "sink" })),
+    ...flow.sources.map((each) => ({ ...each, role: "source" })),
+  ];
+  if (rows.length === 0) return null;
+  const toggle = (name: string, verb: string) =>
+    action.run(() => call("POST", path(["sinks", name, verb])).then(reload));
+  return (
+    <Card title="Sinks and sources" flush>
+      <Failure error={action.error} />
+      <Table columns={["Name", "Kind", "State", "Per second>", "Lag>", "Last error", ""]}>
+        {rows.map(({ name, role, kind, state, lag, last_error }) => (
+          <tr key={`${role} ${name}`}>
+            <td>{name}</td>
+            <td>{`${kind} ${role}`}</td>
+            <td>
+              <Badge state={state} />
+            </td>
+            <td class="number">{number(flow.rates.get(`${role} ${name}`) ?? 0)}</td>
+            <td class="number">{number(lag)}</td>
+            <td class="text">{last_error}</td>
+            <td class="number">
+              {role === "sink" && may("pauseSink") && (
+                <button
+                  type="button"
+                  onClick={() => toggle(name, state === "paused" ? "resume" : "pause")}
+                >
+                  {state === "paused" ? "Resume" : "Pause"}
+                </button>
+              )}
+            </td>
+          </tr>
+        ))}
+      </Table>
+    </Card>
+  );
+}
+
+export function Pipeline(): VNode {
+  const loaded = usePoll("flow", loadFlow);
+  return (
+    <>
+      <PageHead title="Pipeline">
+        {may("putRule") && (
+          <a class="button primary" href={href("rules")}>
+            New rule
+          </a>
+        )}
+      </PageHead>
+      <When of={loaded}>
+        {(flow) => (
+          <>
+            <MissingNodes nodes={flow.missing} />
+            <div class="card">
+              <Diagram flow={flow} />
+            </div>
+            <Connectors flow={flow} reload={loaded.reload} />
+            <DeadLetters
+              total={flow.streams.find(({ name }) => name === "dead-letter")?.records ?? 0}
+            />
+          </>
+        )}
+      </When>
+    </>
+  );
+}

@@ -1,0 +1,68 @@
+import type { Json, Payload } from "../api/types";
+
+const plain = new Intl.NumberFormat("en", { maximumFractionDigits: 1 });
+const precise = new Intl.NumberFormat("en", { maximumFractionDigits: 3 });
+const compact = new Intl.NumberFormat("en", { notation: "compact", maximumFractionDigits: 1 });
+
+export function number(value: number): string {
+  return plain.format(value);
+}
+
+export function measure(value: number): string {
+  return precise.format(value);
+}
+
+export function shortNumber(value: number): string {
+  return Math.abs(value) < 100_000 ? precise.format(value) : compact.format(value);
+}
+
+export function count(value: number, noun: string): string {
+  return `${number(value)} ${noun}${value === 1 ? "" : "s"}`;
+}
+
+export function bytes(value: number): string {
+  const power = Math.min(4, Math.floor(Math.log2(Math.max(value, 1)) / 10));
+  return `${number(value / 1024 ** power)} ${["B", "KiB", "MiB", "GiB", "TiB"][power]}`;
+}
+
+export function duration(seconds: number): string {
+  if (seconds < 60) return `${Math.floor(seconds)} s`;
+  if (seconds < 3600) return `${Math.floor(seconds / 60)} min`;
+  if (seconds < 172_800) return `${Math.floor(seconds / 3600)} h`;
+  return `${Math.floor(seconds / 86_400)} days`;
+}
+
+export function ago(at: number): string {
+  const seconds = (Date.now() - at) / 1000;
+  return seconds < 5 ? "just now" : `${duration(seconds)} ago`;
+}
+
+export function clock(at: number): string {
+  return new Date(at).toLocaleTimeString("en-GB");
+}
+
+/** Turns connection_lost into "connection lost". */
+export function words(name: string): string {
+  return name.replaceAll("_", " ");
+}
+
+/** The broker's messages begin in lower case and have no full stop. */
+export function sentence(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1) + (/[.?!]$/.test(text) ? "" : ".");
+}
+
+export function valueText(value: Json): string {
+  return typeof value === "string" ? value : JSON.stringify(value);
+}
+
+export function payloadText(message: Payload): string {
+  return message.payload ?? `base64: ${message.payload_base64 ?? ""}`;
+}
+
+/** Lists the values of nested objects, with names such as position.lat. */
+export function leaves(value: Json, prefix = ""): [string, Json][] {
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return [[prefix, value]];
+  return Object.entries(value).flatMap(([name, inner]) =>
+    leaves(inner, prefix ? `${prefix}.${name}` : name),
+  );
+}

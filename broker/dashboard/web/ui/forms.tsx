@@ -1,0 +1,146 @@
+// Inputs, and actions that need a confirmation.
+import type { ComponentChildren, VNode } from "preact";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useAction } from "../api/hooks";
+import { Failure } from "./parts";
+
+type Children = { children?: ComponentChildren };
+
+export function Form({ onSubmit, children }: Children & { onSubmit: () => void }): VNode {
+  const submit = (event: Event) => {
+    event.preventDefault();
+    onSubmit();
+  };
+  return (
+    <form class="stack" onSubmit={submit} autocomplete="off" spellcheck={false}>
+      {children}
+    </form>
+  );
+}
+
+export function Field(props: Children & { label: string; hint?: string }): VNode {
+  return (
+    <div class="field">
+      <label>
+        <span>{props.label}</span>
+        {props.children}
+      </label>
+      {props.hint && <small>{props.hint}</small>}
+    </div>
+  );
+}
+
+export function Check(props: { label: string; on: boolean; set: (on: boolean) => void }): VNode {
+  return (
+    <label class="check">
+      <input type="checkbox" checked={props.on} onChange={() => props.set(!props.on)} />
+      {props.label}
+    </label>
+  );
+}
+
+/** `options` maps each value to its label. */
+export function Choice(props: {
+  label: string;
+  options: [string, string][];
+  value: string;
+  set: (value: string) => void;
+}): VNode {
+  return (
+    <div class="choice" role="group" aria-label={props.label}>
+      {props.options.map(([value, label]) => (
+        <button
+          key={value}
+          type="button"
+          aria-pressed={value === props.value}
+          onClick={() => props.set(value)}
+        >
+          {label}
+        </button>
+      ))}
+    </div>
+  );
+}
+
+export function ExpirySelect(props: { value: string; onInput: (event: Event) => void }): VNode {
+  return (
+    <Field label="Expires after">
+      <select {...props}>
+        <option value="60">1 minute</option>
+        <option value="600">10 minutes</option>
+        <option value="3600">1 hour</option>
+        <option value="86400">1 day</option>
+      </select>
+    </Field>
+  );
+}
+
+interface Confirmation extends Children {
+  title: string;
+  verb: string;
+  work: () => Promise<unknown>;
+}
+
+/** A modal dialog. It stays open with the error if the work fails. */
+export function ConfirmDialog(props: Confirmation & { onClose: () => void }): VNode {
+  const dialog = useRef<HTMLDialogElement>(null);
+  const action = useAction();
+  useLayoutEffect(() => dialog.current?.showModal(), []);
+  const close = () => dialog.current?.close();
+  const confirm = () => action.run(() => props.work().then(close));
+  return (
+    <dialog ref={dialog} onClose={props.onClose} aria-label={props.title}>
+      <div class="stack">
+        <h2>{props.title}</h2>
+        <div>{props.children}</div>
+        <Failure error={action.error} />
+        <div class="row end">
+          <button type="button" onClick={close}>
+            Back
+          </button>
+          <button type="button" class="primary" disabled={action.busy} onClick={confirm}>
+            {props.verb}
+          </button>
+        </div>
+      </div>
+    </dialog>
+  );
+}
+
+export function ConfirmButton(props: Confirmation): VNode {
+  const [isOpen, setOpen] = useState(false);
+  return (
+    <>
+      <button type="button" onClick={() => setOpen(true)}>
+        {props.verb}
+      </button>
+      {isOpen && <ConfirmDialog {...props} onClose={() => setOpen(false)} />}
+    </>
+  );
+}
+
+/** Walks through pages that the server chains with `next`. A new `key` returns to the first. */
+export function usePager(key: string): {
+  after: string | undefined;
+  controls: (next: string | null | undefined) => VNode | null;
+} {
+  const [state, setState] = useState({ key, trail: [] as string[] });
+  const trail = state.key === key ? state.trail : [];
+  const controls = (next: string | null | undefined) => {
+    if (!next && trail.length === 0) return null;
+    const back = () => setState({ key, trail: trail.slice(0, -1) });
+    const on = () => next && setState({ key, trail: [...trail, next] });
+    return (
+      <div class="pager row end">
+        <span class="muted">Page {trail.length + 1}</span>
+        <button type="button" disabled={trail.length === 0} onClick={back}>
+          Previous
+        </button>
+        <button type="button" disabled={!next} onClick={on}>
+          Next
+        </button>
+      </div>
+    );
+  };
+  return { after: trail.at(-1), controls };
+}

@@ -1,0 +1,163 @@
+// The small parts that all pages are made of.
+import type { ComponentChildren, VNode } from "preact";
+import { useEffect, useId } from "preact/hooks";
+import { ApiError } from "../api/client";
+import type { Loaded } from "../api/hooks";
+import { href } from "../router";
+import { ago, sentence, words } from "./format";
+
+export type Tone = "good" | "bad" | "warn" | "busy" | "plain";
+type Children = { children?: ComponentChildren };
+
+const TONES: Record<Exclude<Tone, "plain">, string> = {
+  good: "online connected succeeded completed delivering receiving alive",
+  bad: "failed rejected expired aborted stalled dead",
+  warn: "paused disabled suspect left draining connecting",
+  busy: "queued sent delivered accepted running preparing scheduled",
+};
+
+export function toneOf(state: string): Tone {
+  const found = Object.entries(TONES).find(([, states]) => states.split(" ").includes(state));
+  return (found?.[0] ?? "plain") as Tone;
+}
+
+export function Badge({ state, tone }: { state: string; tone?: Tone }): VNode {
+  return <span class={`badge ${tone ?? toneOf(state)}`}>{words(state)}</span>;
+}
+
+export function PageHead(
+  props: Children & { title: string; parent?: [string, string]; badge?: ComponentChildren },
+): VNode {
+  const { title, parent } = props;
+  useEffect(() => void (document.title = `${title} · Naru`), [title]);
+  return (
+    <header class="page-head">
+      <div>
+        {parent && (
+          <a class="parent" href={parent[1]}>
+            ‹ {parent[0]}
+          </a>
+        )}
+        <div class="row">
+          <h1>{title}</h1>
+          {props.badge}
+        </div>
+      </div>
+      <div class="row">{props.children}</div>
+    </header>
+  );
+}
+
+export function Card(
+  props: Children & { title: string; tools?: ComponentChildren; flush?: boolean },
+): VNode {
+  const id = useId();
+  return (
+    <section class="card" aria-labelledby={id}>
+      <header>
+        <h2 id={id}>{props.title}</h2>
+        <div class="row">{props.tools}</div>
+      </header>
+      <div class={props.flush ? "flush" : "body"}>{props.children}</div>
+    </section>
+  );
+}
+
+export function Empty({ title, children }: Children & { title: string }): VNode {
+  return (
+    <div class="empty">
+      <strong>{title}</strong>
+      {children && <p>{children}</p>}
+    </div>
+  );
+}
+
+export function Note({ tone, children }: Children & { tone: Tone }): VNode {
+  return (
+    <div class={`note ${tone}`} role={tone === "bad" ? "alert" : "status"}>
+      {children}
+    </div>
+  );
+}
+
+export function Failure({ error }: { error?: Error }): VNode | null {
+  return error ? <Note tone="bad">{sentence(error.message)}</Note> : null;
+}
+
+export function MissingNodes({ nodes }: { nodes?: number[] }): VNode | null {
+  if (!nodes?.length) return null;
+  return <Note tone="warn">Incomplete: no response from node {nodes.join(", ")}.</Note>;
+}
+
+/** Shows the loading and error states of `of`, and otherwise its data. */
+export function When<T>(props: { of: Loaded<T>; children: (data: T) => ComponentChildren }): VNode {
+  const { data, error } = props.of;
+  // The banner at the top already reports a node that does not respond.
+  const isReported = error instanceof ApiError && error.status === 0 && data !== undefined;
+  return (
+    <>
+      {!isReported && <Failure error={error} />}
+      {data !== undefined && props.children(data)}
+      {data === undefined && !error && <div class="loading" role="status" aria-label="Loading" />}
+    </>
+  );
+}
+
+export function Time({ at }: { at: number | null }): VNode {
+  if (!at) return <span class="muted">never</span>;
+  return <time title={new Date(at).toLocaleString()}>{ago(at)}</time>;
+}
+
+export function DeviceLink({ id }: { id: string }): VNode {
+  return (
+    <a class="name" href={href("fleet", id)} title={id}>
+      {id}
+    </a>
+  );
+}
+
+/** A heading that ends with ">" is that of a column of numbers. */
+export function Table({ columns, children }: Children & { columns: string[] }): VNode {
+  return (
+    <div class="scroll" tabIndex={0}>
+      <table>
+        <thead>
+          <tr>
+            {columns.map((column) => (
+              <th key={column} scope="col" class={column.endsWith(">") ? "number" : undefined}>
+                {column.replace(">", "")}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>{children}</tbody>
+      </table>
+    </div>
+  );
+}
+
+/** Leaves out the rows whose value is null. */
+export function Facts({ rows }: { rows: [string, ComponentChildren][] }): VNode {
+  return (
+    <dl class="facts">
+      {rows
+        .filter(([, value]) => value !== null && value !== undefined)
+        .map(([name, value]) => (
+          <div key={name}>
+            <dt>{name}</dt>
+            <dd>{value}</dd>
+          </div>
+        ))}
+    </dl>
+  );
+}
+
+export function Progress(props: { label: string; total: number; parts: [Tone, number][] }): VNode {
+  return (
+    <div class="progress" role="img" aria-label={props.label} title={props.label}>
+      {props.parts.map(([tone, size]) => (
+        <i key={tone} class={tone} style={{ width: `${(100 * size) / (props.total || 1)}%` }} />
+      ))}
+    </div>
+  );
+}

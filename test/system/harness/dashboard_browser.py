@@ -1,0 +1,89 @@
+"""Debian's Chromium, driven by Playwright, on a broker's dashboard.
+
+With NARU_SCREENSHOTS=DIRECTORY, screenshot() saves the page there.
+"""
+import contextlib
+import os
+import shutil
+import subprocess
+
+from http_api import ApiClient, create_token
+from narud_server import DEFAULT_SECTIONS, naru_binary
+
+WAIT_MS = 60_000
+SECTIONS = DEFAULT_SECTIONS + "\nrule last-state\nfrom vehicles/+/telemetry\nto $state\n" \
+    "key ${topic[1]}\n"
+
+
+def launch(playwright):
+    # Chromium's sandbox does not run as root. Only loopback addresses resolve.
+    return playwright.chromium.launch(executable_path=shutil.which("chromium"), args=[
+        "--no-sandbox", "--no-proxy-server",
+        "--host-resolver-rules=MAP broker.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"])
+
+
+@contextlib.contextmanager
+def driving_fleet(broker, vehicles, *options):
+    fleet = subprocess.Popen([naru_binary(), "fleet", "-p", str(broker.port), "-n", str(vehicles),
+                              *options], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    try:
+        yield
+    finally:
+        fleet.kill()
+        fleet.wait()
+
+
+class Tab:
+    """A page that records script errors, policy violations and requests outside /v1."""
+
+    FILES = ("", "app.js", "app.css", "icon.svg")
+
+    def __init__(self, browser, broker, **options):
+        self.broker, self.url = broker, ApiClient(broker).url
+        self.context = browser.new_context(**{"viewport": {"width": 1360, "height": 860},
+                                              "reduced_motion": "reduce", **options})
+        self.context.set_default_timeout(WAIT_MS)
+        self.page = self.context.new_page()
+        self.faults, self.other_requests = [], []
+        self.page.on("pageerror", lambda error: self.faults.append(str(error)))
+        self.page.on("console", self._on_console)
+        self.page.on("request", self._on_request)
+
+    def _on_console(self, message):
+        if "Content Security Policy" in message.text:
+            self.faults.append(message.text)
+
+    def _on_request(self, request):
+        name = request.url.partition("#")[0].removeprefix(self.url + "/")
+        if not (name in self.FILES or name.startswith("v1/")):
+            self.other_requests.append(request.url)
+
+    def log_in(self, role="admin", **fields):
+        self.token = create_token(self.broker, role, **fields)
+        self.page.goto(f"{self.url}/#/login?token={self.token}")
+        self.page.get_by_role("navigation").wait_for()
+        return self
+
+    def go(self, address):
+        self.page.goto(f"{self.url}/#/{address}")
+        return self.page
+
+    def card(self, title):
+        return self.page.get_by_role("region", name=title, exact=True)
+
+    def button(self, name):
+        return self.page.get_by_role("button", name=name, exact=True)
+
+    def confirm(self, verb):
+        dialog = self.page.get_by_role("dialog")
+        dialog.get_by_role("button", name=verb, exact=True).click()
+        dialog.wait_for(state="detached")
+
+    def fill(self, **values):
+        """The names are those of the labels, with underscores for spaces."""
+        for label, value in values.items():
+            self.page.get_by_role("textbox", name=label.replace("_", " "), exact=True).fill(value)
+
+    def screenshot(self, name):
+        if directory := os.environ.get("NARU_SCREENSHOTS"):
+            self.page.screenshot(path=f"{directory}/{name}.png")
