@@ -9,8 +9,8 @@
 #   --help        this text
 #
 # It installs missing packages (deploy/packages.txt), builds, starts narud and a fleet, shows
-# telemetry flowing, a command on its way to a vehicle, and the same over HTTP. Run it again as
-# often as you like: what is there is used, not started twice.
+# telemetry flowing, a command on its way to a vehicle, and the same over HTTP. Then it prints a
+# link to the dashboard. Run it again as often as you like: nothing is started twice.
 set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -204,7 +204,7 @@ is_waiting_fleet() {
 }
 
 start_fleet() {
-  local source=() recordings=$root/../shared/data before
+  local source=() recordings=$root/../shared/data/gps-tracks.csv before
   before=$(cat "$data/fleet.pid" 2> /dev/null || true)
   if is_waiting_fleet "$before" && ! is_driving; then
     say "the fleet of before is still there: waiting for its return"
@@ -214,8 +214,8 @@ start_fleet() {
     say "vehicles are already on the road: they are used"
     return
   fi
-  if [ -d "$recordings" ]; then
-    recordings=$(cd "$recordings" && pwd)
+  if [ -f "$recordings" ]; then  # Recordings without positions would leave the map empty.
+    recordings=$(realpath "$recordings")
     say "replaying the recordings in $recordings"
     source=(--recordings "$recordings")
   else
@@ -302,17 +302,20 @@ try_curl() {
 }
 
 check_api() {
-  local url
+  local base url
   if [ "$(status_value listeners.1.protocol)" != http_api ]; then
     die "the running broker has no API listener: stop it and run this again"
   fi
-  url=http://127.0.0.1:$(status_value listeners.1.port)/v1/devices
+  base=http://127.0.0.1:$(status_value listeners.1.port)
+  url=$base/v1/devices
   # Each run has its own token, so the lines of an earlier run keep working.
-  token=$(naru token create "demo-$(date +%s)-$$" --role commander --expires 7d)
+  token=$(naru token create "demo-$(date +%s)-$$" --role operator --expires 7d)
   say "export NARU_TOKEN=$token"
   try_curl '"id":"car-0001","connected":true' "'$url?prefix=car-&limit=5'"
   try_curl '"speed":' "$url/car-0001/state"
   try_curl '"state":"succeeded"' "'$url/car-0001/commands?wait=30' -d '{\"name\":\"unlock\"}'"
+  [[ $(curl -sS "$base/") == *'<title>Naru</title>'* ]] || die "the dashboard is not served"
+  dashboard="$base/#/login?token=$token"
 }
 
 # ---------------------------------------------------------------------- main
@@ -361,6 +364,9 @@ Try next:
   naru sub -p $port -t 'vehicles/car-0001/#' -v
   mosquitto_sub -p $port -t 'vehicles/+/telemetry' -v
   mosquitto_pub -p $port -q 1 -t vehicles/my-car/telemetry -m '{"speed":42}'
+
+See the cars drive, and unlock one. This link logs you in:
+  $dashboard
 TEXT
 }
 

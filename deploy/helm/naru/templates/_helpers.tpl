@@ -1,0 +1,30 @@
+{{/* Short enough for the suffixes of pods and services. */}}
+{{- define "naru.name" -}}
+{{- $name := ternary .Release.Name (printf "%s-naru" .Release.Name) (contains "naru" .Release.Name) -}}
+{{ $name | trunc 48 | trimSuffix "-" }}
+{{- end }}
+
+{{- define "naru.selector" -}}
+app.kubernetes.io/name: naru
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{- define "naru.labels" -}}
+{{ include "naru.selector" . }}
+app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- end }}
+
+{{- define "naru.peers" -}}
+{{ include "naru.name" . }}-peers.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{- define "naru.mqttPort" }}{{ ternary 1883 8883 (empty .Values.tlsSecret) }}{{ end }}
+{{- define "naru.apiPort" }}{{ ternary 8080 8443 (empty .Values.tlsSecret) }}{{ end }}
+
+{{- define "naru.tlsLines" -}}
+{{- if .Values.tlsSecret -}}
+certfile /etc/naru/tls/tls.crt
+keyfile /etc/naru/tls/tls.key
+{{- end -}}
+{{- end }}

@@ -1,0 +1,63 @@
+image:
+  repository: naru  # Build it with deploy/container/Dockerfile, and push it to your registry.
+  tag: ""  # By default the chart's appVersion.
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# At least 3. Before you lower it, read "Scaling" in the guide kubernetes.md.
+replicas: 3
+clusterDomain: cluster.local
+
+# A Secret with the key `cluster.key`. If empty, the chart creates one and keeps it.
+clusterKeySecret: ""
+# A Secret with the key `passwords`, a password file. Users can also be defined through the API.
+passwordsSecret: ""
+# A Secret of type kubernetes.io/tls. With it, MQTT is on 8883 and the API on 8443, both with TLS.
+tlsSecret: ""
+# Further Secrets, such as Kafka's credentials. Each is mounted at /etc/naru/secrets/NAME.
+extraSecrets: []
+
+# Global options of naru.conf.
+options: |
+  log_type information
+
+# Sections of naru.conf: streams, rules, sinks, sources, bridges and further listeners.
+sections: |
+  stream telemetry
+  retention 48h
+
+  rule telemetry
+  from vehicles/+/telemetry
+  to telemetry
+  key ${topic[1]}
+
+  rule last-state
+  from vehicles/+/telemetry
+  to $state
+  key ${topic[1]}
+
+storage:
+  size: 20Gi
+  className: ""  # By default the cluster's.
+
+# Only MQTT is in this Service. The API has its own, of type ClusterIP.
+mqttService:
+  type: ClusterIP
+  annotations: {}
+
+resources:
+  requests: {cpu: 500m, memory: 1Gi}
+  limits: {memory: 1Gi}
+shards: 2  # Threads that serve connections. Match it to the processors that a pod can use.
+
+# What to do if the pods cannot be spread evenly: DoNotSchedule or ScheduleAnyway.
+spread:
+  zones: ScheduleAnyway
+  hosts: DoNotSchedule
+
+drainSeconds: 90  # How long a stopping pod may hand over its lanes and clients.
+minReadySeconds: 30  # Lets a restarted pod catch up before an update stops the next.
+
+podAnnotations: {}
+nodeSelector: {}
+tolerations: []

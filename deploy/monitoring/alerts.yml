@@ -1,0 +1,106 @@
+# Prometheus alert rules for Naru. NaruDown expects the scrape job to be named "naru".
+groups:
+  - name: naru
+    rules:
+      - alert: NaruDown
+        expr: up{job="naru"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot be scraped"
+          description: Check that narud runs, and that the token has not expired.
+      - alert: NaruProblem
+        expr: naru_problems > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} reports a problem"
+          description: Run naru status on that node.
+      - alert: NaruLanesWithoutLeader
+        expr: max by (job) (naru_replicated_lanes{state="leaderless"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} lanes have no leader"
+          description: Some node cannot serve their sessions and streams. Run naru nodes.
+      - alert: NaruReplicasMissing
+        expr: max by (job) (naru_replicated_lanes{state="degraded"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} lanes lack a replica"
+          description: The loss of another node can stop them. Run naru nodes.
+      - alert: NaruDiskFilling
+        expr: naru_disk_used_percent > 70
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is {{ $value }} % full"
+          description: By default, streams reject records above 80 %. Add space or cut retention.
+      - alert: NaruDiskFull
+        expr: min without (work) (naru_disk_room) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} rejects writes for lack of disk space"
+          description: Add space, or clear a stream.
+      - alert: NaruMemoryLimit
+        expr: naru_memory_high > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has reached memory_limit"
+          description: It rejects new clients and stored messages.
+      - alert: NaruBackpressure
+        expr: avg_over_time(naru_shards_paused[5m]) > 0.5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} pauses publishers"
+          description: Its disk cannot keep up with the messages.
+      - alert: NaruSlowCommits
+        expr: histogram_quantile(0.99, rate(naru_commit_wait_seconds_bucket[5m])) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Commits on {{ $labels.instance }} are slow"
+          description: Acknowledgements wait for the disk for more than 500 ms.
+      - alert: NaruMessagesDropped
+        expr: increase(naru_dropped_total{cause!~"expired|slow|node_slow"}[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has dropped messages: {{ $labels.cause }}"
+          description: The metrics reference explains each cause.
+      - alert: NaruDeadLetters
+        expr: sum by (job, rule) (increase(naru_rule_dead_letters_total[10m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The rule {{ $labels.rule }} produces dead letters"
+          description: Run naru stream tail dead-letter.
+      - alert: NaruSinkBehind
+        expr: max by (job, sink) (naru_sink_lag_seconds) > 600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The sink {{ $labels.sink }} is more than 10 minutes behind"
+          description: Run naru sinks. Records are lost when the stream's retention ends.
+      - alert: NaruSinkLostRecords
+        expr: sum by (job, sink) (increase(naru_sink_lost_total[10m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The sink {{ $labels.sink }} has lost records"
+          description: They expired before it delivered them. Raise the stream's retention.
+      - alert: NaruSourceStalled
+        expr: max by (job, source) (naru_source_stalled) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The source {{ $labels.source }} is stalled"
+          description: Run naru sinks.
+      - alert: NaruBridgeDown
+        expr: max by (job, bridge) (naru_bridge_connected) == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The bridge {{ $labels.bridge }} is not connected"
+          description: Run naru status. A lazy bridge is idle by design.
