@@ -125,6 +125,7 @@ Result<void> NodeGate::load(const Config& config) {
                                              "command_signing_key " + signing_key + ": ");
   warnings_.clear();
   for (const auto& [path, file] : passwords.tables()) {
+    if (!file) continue;  // It could not be read.
     for (const PasswordFile::LineWarning& line : file->warnings()) {
       warnings_.push_back({Problem::Kind::warning, path, line.number, line.fault});
     }
