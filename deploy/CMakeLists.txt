@@ -53,8 +53,8 @@ install(FILES ${PACKED}/changelog.gz ${PACKED}/changelog.Debian.gz deb/copyright
         ${PACKED}/doc/README.md
         DESTINATION share/doc/naru COMPONENT docs)
 list(TRANSFORM guides PREPEND ${PACKED}/doc/ OUTPUT_VARIABLE linked_guides)
-install(FILES ${linked_guides} DESTINATION share/doc/naru/guide COMPONENT docs)
-install(DIRECTORY examples DESTINATION share/doc/naru COMPONENT docs)
+install(FILES ${linked_guides} guide/dashboard.png DESTINATION share/doc/naru/guide COMPONENT docs)
+install(DIRECTORY examples monitoring DESTINATION share/doc/naru COMPONENT docs)
 
 # ---- the Debian package
 set(CPACK_GENERATOR DEB)
