@@ -4,6 +4,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <cerrno>
 
 #include "broker/http/reply.hpp"
@@ -19,11 +20,16 @@ constexpr std::uint64_t subscription_wait_s = 10;
 // In pauses of 20 ms: four events a second, and a heartbeat every five seconds.
 constexpr int pauses_per_window = 12, windows_per_heartbeat = 20;
 
+std::atomic<std::size_t> open_watches{0};
+
 }  // namespace
+
+std::size_t TopicWatch::open_count() { return open_watches; }
 
 TopicWatch::TopicWatch(int fd, BytesView client_id, BytesView filter,
                        std::function<bool()> is_abandoned)
     : fd_(fd), is_abandoned_(std::move(is_abandoned)) {
+  ++open_watches;
   mqtt::Connect connect;
   connect.client_id = client_id;
   Bytes packets, entries;
@@ -34,7 +40,10 @@ TopicWatch::TopicWatch(int fd, BytesView client_id, BytesView filter,
   send(packets);
 }
 
-TopicWatch::~TopicWatch() { ::close(fd_); }
+TopicWatch::~TopicWatch() {
+  ::close(fd_);
+  --open_watches;
+}
 
 // The packets are so few that a full socket means a broker that does not read.
 void TopicWatch::send(BytesView packets) {

@@ -16,6 +16,10 @@ namespace naru::broker {
 
 class TopicWatch {
  public:
+  // Each watch takes one of the node's MQTT connections, and decodes messages on shard 0.
+  static constexpr std::size_t open_max = 16;
+  static std::size_t open_count();
+
   // Takes over `fd`, which does not block, and sends CONNECT and SUBSCRIBE.
   TopicWatch(int fd, BytesView client_id, BytesView filter, std::function<bool()> is_abandoned);
   ~TopicWatch();

@@ -20,6 +20,9 @@ Answer watch_topics(Call call) {
   if (!wants_events(call.request)) {
     co_return refuse(400, "this route sends events; set the header 'Accept: text/event-stream'");
   }
+  if (TopicWatch::open_count() >= TopicWatch::open_max) {
+    co_return refuse(503, "16 clients are already watching topics on this node; close one");
+  }
   // It has the form of an assigned client id, so it is not listed as a device.
   const Bytes client_id = "naru-" + encode_hex(random_bytes(10));
   const int fd = (*call.connect)(client_id, call.request.caller);

@@ -220,3 +220,11 @@ def test_any_node_answers_for_the_cluster(servers, join):
         api.delete(f"/v1/drain?node={other}").expect(202)
         wait_until(lambda: not nodes[2].get("/v1/drain")["draining"], 30, "the end of the drain")
         assert api.post("/v1/drain?node=99").status == 404
+
+
+def test_only_sixteen_clients_watch_topics_at_a_time(start_broker):
+    api = client_of(start_broker(with_api()), "viewer")
+    with contextlib.ExitStack() as watches:
+        for _ in range(16):
+            watches.enter_context(api.events("/v1/topics"))
+        assert "close one" in api.get("/v1/topics", {"Accept": "text/event-stream"}).error(503)

@@ -88,11 +88,15 @@ export function getOrNull<T>(url: string): Promise<T | null> {
 export async function* events<T>(url: string, signal: AbortSignal): AsyncGenerator<T | null> {
   const response = await open(url, { signal }, "text/event-stream");
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
-  yield null; // The response has begun.
-  let rest = "";
-  for (let piece = await reader?.read(); piece?.value; piece = await reader?.read()) {
-    const lines = (rest + piece.value).split("\n");
-    rest = lines.pop() ?? "";
-    for (const line of lines) if (line.startsWith("data: ")) yield JSON.parse(line.slice(6)) as T;
+  try {
+    yield null; // The response has begun.
+    let rest = "";
+    for (let piece = await reader?.read(); piece?.value; piece = await reader?.read()) {
+      const lines = (rest + piece.value).split("\n");
+      rest = lines.pop() ?? "";
+      for (const line of lines) if (line.startsWith("data: ")) yield JSON.parse(line.slice(6)) as T;
+    }
+  } finally {
+    await reader?.cancel().catch(() => {});
   }
 }
