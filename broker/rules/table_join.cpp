@@ -70,6 +70,16 @@ Value TableJoin::value_for(const Candidate& candidate, Scope& scope, BytesView j
 }
 
 void TableJoin::find_row(Scope& scope, BytesView json) const {
+  // A first member of distinct texts is the key in all releases, also if the rule looks it up.
+  const LookupTable::Key& first = scope.table->keys().front();
+  const bool is_first_usual = first.fault.empty() && first.by_number.empty();
+  for (const Candidate& candidate : candidates_) {
+    if (!is_first_usual || scope.table->find_key(candidate.name) != &first) continue;
+    const Value value = value_for(candidate, scope, json);
+    if (value.is_null()) break;
+    scope.row = scope.table->find_row(first, value);
+    return;
+  }
   const LookupTable::Key* faulty = nullptr;
   for (const Candidate& candidate : candidates_) {
     const LookupTable::Key* const key = scope.table->find_key(candidate.name);
@@ -81,7 +91,7 @@ void TableJoin::find_row(Scope& scope, BytesView json) const {
     }
     if (faulty == nullptr) faulty = key;
   }
-  if (faulty != nullptr) scope.fail("lookup table: " + faulty->fault);
+  if (faulty != nullptr && !is_first_usual) scope.fail("lookup table: " + faulty->fault);
 }
 
 }  // namespace naru::broker

@@ -80,6 +80,7 @@ bool is_title(std::span<const RecordShape> from) {
   for (const RecordShape& each : from.subspan(1)) widths.push_back(each.width);
   std::ranges::sort(widths);
   if (from[0].width < widths[widths.size() / 2]) return true;
+  if (from[0].width == from[1].width && !from[0].has_number) return false;  // It can be the header.
   return from[1].follows_gap && !from[1].has_number && !from[2].follows_gap && from[2].has_number &&
          from[1].width > 1 && from[1].width >= from[2].width;
 }

@@ -63,6 +63,18 @@ TEST_CASE("A mistake in the key of a JSON table is reported, not bypassed", "[lo
   CHECK(joined(saved, report, {}, "unit") == "object 2: unit 'V1' is a duplicate");
 }
 
+TEST_CASE("A first member of distinct texts stays the key", "[lookup]") {
+  constexpr BytesView saved =
+      R"([{"limit":"A7","speed":80,"depot":3},{"limit":"A8","speed":100,"depot":3}])";
+  CHECK(joined(saved, R"({"limit":"A7","speed":100})") == R"({"max":"A7"})");
+  CHECK(joined(saved, R"({"limit":"A9","speed":100})") == R"({"max":null})");
+  CHECK(joined(saved, R"({"depot":3})") == R"({"max":null})");
+}
+
+TEST_CASE("An empty row below the header does not make it a title", "[lookup]") {
+  CHECK(joined("unit,limit\n\nV0,none\nV1,80\nV2,90\n", report) == R"({"max":"80"})");
+}
+
 TEST_CASE("lookup_key chooses the key column", "[lookup]") {
   CHECK(joined("limit,unit\n80,V1\n", report, {}, "Unit") == R"({"max":"80"})");
   CHECK(joined("limit,unit\n80,V1\n", report, {}, "id") ==
