@@ -18,7 +18,7 @@ ConfigReader::Keys ConfigReader::keys_of_default_listener(const ListenerConfig& 
   };
   Keys keys;
   for (const auto& [key, place] : default_seen_) {
-    if (key == "auto_id_prefix") continue;  // It opens no listener, and protects nothing.
+    if (key.ends_with("auto_id_prefix")) continue;  // It opens no listener, and protects nothing.
     if (changes(key, listener_options()) || changes(key, own_options()))
       keys.push_back({key, place});
   }

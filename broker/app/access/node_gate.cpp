@@ -35,6 +35,11 @@ ClientIdRule::From from_of(ClientIdFrom from) {
 
 enum class Faults : std::uint8_t { of_lines, of_all };
 
+// Presence recognizes an assigned client id by "naru-" before its digits.
+std::string assigned_id_prefix(const std::string& configured) {
+  return configured.ends_with("naru-") ? configured : configured + "naru-";
+}
+
 // Reads each file once, however many listeners name it, and gathers what is wrong: all of it under
 // the line that names the file, but for faults of lines, which have their own.
 template <class Table>
@@ -102,23 +107,23 @@ Result<void> NodeGate::load(const Config& config) {
     const std::string &secret = access.jwt_secret_file, &keys = access.jwt_key_file;
     const std::string &users = password_file_of(config, listener),
                       &rights = acl_file_of(config, listener);
-    made.push_back(
-        {allows_anonymous(config, listener),
-         passwords.get(users, title("password_file", users)),
-         {{access.jwt_issuer, access.jwt_audience, access.jwt_username_claim,
-           access.jwt_role_claim},
-          secrets.get(secret, title("jwt_secret_file", secret)),
-          publics.get(keys, title("jwt_key_file", keys))},
-         {access.auth_http_url, access.acl_http_url, access.auth_http_timeout,
-          access.auth_http_cache},
-         acls.get(rights, title("acl_file", rights)),
-         {from_of(listener.clientid_from), config.clientid_prefixes,
-          access.allow_zero_length_clientid,
-          listener.own_id_prefix.empty() ? access.auto_id_prefix : listener.own_id_prefix},
-         listener.use_identity_as_username || listener.use_subject_as_username,
-         !listener.is_api(),
-         access.jwt_jwks_url,
-         access.jwt_jwks_refresh});
+    made.push_back({allows_anonymous(config, listener),
+                    passwords.get(users, title("password_file", users)),
+                    {{access.jwt_issuer, access.jwt_audience, access.jwt_username_claim,
+                      access.jwt_role_claim},
+                     secrets.get(secret, title("jwt_secret_file", secret)),
+                     publics.get(keys, title("jwt_key_file", keys))},
+                    {access.auth_http_url, access.acl_http_url, access.auth_http_timeout,
+                     access.auth_http_cache},
+                    acls.get(rights, title("acl_file", rights)),
+                    {from_of(listener.clientid_from), config.clientid_prefixes,
+                     access.allow_zero_length_clientid,
+                     assigned_id_prefix(listener.own_id_prefix.empty() ? access.auto_id_prefix
+                                                                       : listener.own_id_prefix)},
+                    listener.use_identity_as_username || listener.use_subject_as_username,
+                    !listener.is_api(),
+                    access.jwt_jwks_url,
+                    access.jwt_jwks_refresh});
   }
   const std::string& signing_key = config.command_signing_key;
   auto signer = signers.get(signing_key, place_text(config.places, "command_signing_key") +

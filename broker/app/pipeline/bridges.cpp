@@ -76,6 +76,11 @@ BridgeSettings settings_of(const Config& config, const BridgeConfig& one, std::u
   settings.lazy = is_lazy(config, one);
   settings.idle_timeout = Seconds{one.idle_timeout};
   settings.threshold = one.threshold;
+  // A lazy bridge must connect before its queue is full.
+  if (config.max_queued_bytes != 0) settings.threshold = 1;
+  if (config.max_queued_messages != 0 && config.max_queued_messages / 2 < settings.threshold) {
+    settings.threshold = (config.max_queued_messages + 1) / 2;
+  }
   if (one.protocol == BridgeProtocol::v5) settings.session_expiry_s = one.session_expiry;
   settings.receive_maximum = one.receive_maximum;
   settings.notifications = one.notifications;

@@ -211,6 +211,10 @@ void Outbound::on(hop::QueueDeliver& deliver) {
     if (is_queued) ack_to_lane(*c, deliver.packet_id, hop::AckKind::unfit);
     return;
   }
+  if (!is_visible(c->peer, view.topic)) {
+    context_.report_denial(*c, Denial::Kind::deliver, view.topic,
+                           "the session's subscription is outside this listener's mount_point");
+  }
   const bool is_allowed = may_receive(*c, view.topic);
   if (!is_allowed ||
       !fits(*c, view, context_.store_now, deliver.options, deliver.subscription_ids)) {

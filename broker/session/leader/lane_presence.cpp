@@ -46,9 +46,12 @@ bool has_session(LaneState& lane, BytesView device) {
 bool LanePresence::is_device(BytesView client_id) const {
   constexpr BytesView assigned = "naru-";
   constexpr std::size_t assigned_digits = 20;
+  // An assigned id ends in this form with any auto_id_prefix.
+  const BytesView end = client_id.substr(
+      client_id.size() - std::min(client_id.size(), assigned.size() + assigned_digits));
   const bool is_assigned =
-      client_id.size() == assigned.size() + assigned_digits && client_id.starts_with(assigned) &&
-      client_id.find_first_not_of("0123456789abcdef", assigned.size()) == BytesView::npos;
+      end.size() == assigned.size() + assigned_digits && end.starts_with(assigned) &&
+      end.find_first_not_of("0123456789abcdef", assigned.size()) == BytesView::npos;
   return !is_assigned && !is_group(client_id) &&
          std::ranges::count(context_.settings.bridge_clients, client_id) == 0;
 }

@@ -46,6 +46,20 @@ TEST_CASE("Numbers are read as mosquitto reads them", "[config]") {
   CHECK(config.listeners.at(0).max_connections == -1);
 }
 
+TEST_CASE("A quantity is not cut at a space", "[config]") {
+  const auto* const text =
+      GENERATE("max_queued_messages 100 000\n", "max_queued_bytes 10 apples\n",
+               "stream s\nretention_bytes 10 GB\n", "stream s\nretention 1h 30m # long\n");
+  CAPTURE(text);
+  CHECK_FALSE(parse_config({"a.conf", text}).ok());
+  CHECK(good("max_queued_messages 100 ; few\n").max_queued_messages == 100);
+}
+
+TEST_CASE("Options that were once ignored stay harmless", "[config]") {
+  CHECK(good("listener_auto_id_prefix a-\nlistener 1884\n").listeners.size() == 1);
+  CHECK(good(with_bridge("bridge_receive_maximum 0\n")).bridges.at(0).receive_maximum == 1000);
+}
+
 TEST_CASE("A written message_size_limit raises an unwritten max_packet_size", "[config]") {
   CHECK(good("message_size_limit 10000000\n").max_packet_size > 10'000'000 + 65'535);
   CHECK(good("message_size_limit 0\n").max_packet_size == 268'435'460);

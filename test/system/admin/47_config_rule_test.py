@@ -73,7 +73,8 @@ def test_the_files_it_names_are_read(config, tmp_path):
                   f"listener 8883\ncertfile {tmp_path}/no.crt\nkeyfile {tmp_path}/no.key\n")
     told = json.loads(naru("--json", "config", "check", file, code=2))["problems"]
     assert {str(passwords), str(rights), str(file)} <= {problem["file"] for problem in told}
-    assert all(problem["kind"] == "error" for problem in told)
+    assert all((problem["kind"] == "error") == (problem["file"] != str(passwords))
+               for problem in told)
     assert [problem["line"] for problem in told if problem["file"] == str(passwords)] == [1]
 
 

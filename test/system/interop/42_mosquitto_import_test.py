@@ -111,7 +111,7 @@ def test_a_session_is_its_first_clients_with_or_without_a_user(mosquitto, start_
         owner.disconnect()
         dial(broker, V311).connect(client_id, expect_code=5 if user else 0, clean=False,
                                    username="eve", password="secret")
-    again = join(broker, V311, "c1", clean=False, username="bob")
+    again = join(broker, V311, "c1", clean=False, username="bob", password="secret")
     assert again.connack.session_present
 
 

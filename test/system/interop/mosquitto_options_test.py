@@ -304,3 +304,41 @@ def test_sys_counts_every_packet_and_byte(start_broker, join):
     counters = broker.status()["counters"]
     assert (counters["packets_in"], counters["control_packets_out"]) == (4, 4)
     assert (counters["payload_bytes_in"], counters["socket_bytes_out"]) == (5, 4 + 4 + 4 + 2)
+
+
+def test_a_session_resumed_under_another_mount_point_counts_its_drops(start_broker, join):
+    broker = start_broker(TWO_LISTENERS + "mount_point flat/")
+    device = join(broker, V311, "meter", clean=False)
+    device.subscribe("a", 1)
+    device.disconnect()
+    join(broker).publish("a", b"hidden", 1)
+    with second(broker, V311) as tenant:
+        tenant.connect("meter", clean=False)
+        wait_until(lambda: broker.counter("denied_deliveries") == 1)
+    wait_until(lambda: "mount_point" in broker.log())
+
+
+def test_an_id_with_another_auto_id_prefix_is_no_device(start_broker, dial):
+    broker = start_broker("auto_id_prefix auto-")
+    assert dial(broker, V5).connect("").property("assigned_client_identifier").startswith("auto-")
+    assert broker.get("/v1/devices")["devices"] == []
+
+
+@pytest.mark.parametrize("limit", ["max_queued_messages 4", "max_queued_bytes 500"])
+def test_a_lazy_bridge_connects_before_its_queue_is_full(start_broker, join, limit):
+    hub = start_broker()
+    there = join(hub)
+    there.subscribe("a", 1)
+    house = start_broker(limit, f"connection up\naddress 127.0.0.1:{hub.port}\ntopic a out 1\n"
+                         "start_type lazy\nthreshold 2000")
+    for payload in b"1", b"2":
+        join(house).publish("a", payload, 1)
+    assert [there.take().payload, there.take().payload] == [b"1", b"2"]
+
+
+def test_a_password_file_that_is_gone_fails_the_reload(start_broker, join, tmp_path):
+    (tmp_path / "passwords").write_text(f"anna:{SECRET}\n")
+    broker = start_broker(f"password_file {tmp_path}/passwords")
+    (tmp_path / "passwords").unlink()
+    assert broker.api("POST", "/v1/config/reload")[0] == 422
+    join(broker, username="anna", password="secret")
