@@ -3,9 +3,11 @@
 // Goal: whatever is merged into a device's state, the document stays valid JSON and can be stored.
 // Method: each line of the input is tried as an update and as a condition, and the whole as a row.
 
+#include <cmath>
 #include <cstddef>
 #include <cstdint>
 
+#include "broker/device/geo_position.hpp"
 #include "broker/device/state_condition.hpp"
 #include "storage/base/check.hpp"
 #include "storage/tables/schema.hpp"
@@ -24,6 +26,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     }
     check_guard({naru::Bytes{line}, 1}, "car", state.reported, 1);
     NARU_CHECK(is_json(state.json("car", client_token_of(line))));
+  }
+  if (const auto position = find_position(state.reported.leaves())) {
+    NARU_CHECK(std::abs(position->latitude) <= 90 && std::abs(position->longitude) <= 180);
   }
   const naru::Bytes row = naru::storage::encode_row(state);
   NARU_CHECK(decode_state(&row).json("car") == state.json("car"));

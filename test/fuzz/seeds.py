@@ -61,7 +61,8 @@ def service_response():
 
 def device_state():
     return [b'{"reported":{"a":{"b":[1,{"c":null}]},"d":1.0},"version":0,"client_token":"t"}\n'
-            b'{"desired":{"a":null,"d":1},"reported":{"a":{"b":null}}}\na.b[0] = 1 and d < 2']
+            b'{"desired":{"a":null,"d":1},"reported":{"a":{"b":null}}}\na.b[0] = 1 and d < 2',
+            b'{"reported":{"gps":{"Lat":"37.5","lng":127},"lat":1e1,"lon":-2}}']
 
 
 def http():

@@ -5,9 +5,11 @@
 #include <cctype>
 #include <map>
 
+#include <boost/unordered/unordered_flat_set.hpp>
 #include <nlohmann/json.hpp>
 
 #include "broker/api/fleet/position_list.hpp"
+#include "storage/tables/schema.hpp"
 
 namespace naru::broker {
 namespace {
@@ -59,19 +61,47 @@ class PageCollector {
         query_.order == DeviceOrder::queued ? queue_depth(core_, lane, id, *row) : 0;
     Bytes position = position_of(query_.order, id, row->connected, row->last_seen, queued);
     if (!can_enter(position)) return;
-    ids_.emplace(std::move(position), id);
+    ids_.emplace(std::move(position), Listed{id, row->last_seen});
     if (ids_.size() > query_.limit + 1) ids_.erase(std::prev(ids_.end()));
+  }
+
+  // In other orders than by id, an offer costs several lookups, so each device gets at most one.
+  void offer_lane(LaneState& lane) {
+    if (query_.order == DeviceOrder::id) {
+      return each_device_id(lane, [this](BytesView id) { offer(id); });
+    }
+    offered_.clear();
+    DeviceRows::each(lane, [this](DeviceRows::Name name, const Bytes& value) {
+      if (name.kind != DeviceRows::Kind::presence) return;
+      offered_.insert(name.id);
+      if (!is_too_old(value)) offer(name.id);
+    });
+    each_device_id(lane, [this](BytesView id) {
+      if (offered_.insert(id).second) offer(id);
+    });
   }
 
   Json finish() {
     const bool has_more = ids_.size() > query_.limit;
     if (has_more) ids_.erase(std::prev(ids_.end()));
     Json devices = Json::array();
-    for (const auto& [position, id] : ids_) devices.push_back(device_json(core_, id));
+    for (const auto& [position, each] : ids_) devices.push_back(device_json(core_, each.id));
     return page_json(std::move(devices), has_more ? &ids_.rbegin()->first : nullptr);
   }
 
  private:
+  struct Listed {
+    BytesView id;
+    WallMillis last_seen = 0;
+  };
+
+  // Returns true if the stored row shows that the device was seen before all of a full page.
+  bool is_too_old(BytesView stored) {
+    return query_.order == DeviceOrder::last_seen && ids_.size() > query_.limit &&
+           storage::decode_row(stored, scratch_) && !scratch_.connected &&
+           scratch_.last_seen < ids_.rbegin()->second.last_seen;
+  }
+
   bool can_enter(BytesView position) const {
     return position > query_.after &&
            (ids_.size() <= query_.limit || position < ids_.rbegin()->first);
@@ -79,7 +109,9 @@ class PageCollector {
 
   ShardCore& core_;
   const DeviceQuery& query_;
-  std::map<Bytes, BytesView> ids_;  // By position.
+  std::map<Bytes, Listed> ids_;                                         // By position.
+  boost::unordered_flat_set<BytesView, std::hash<BytesView>> offered_;  // Of the current lane.
+  PresenceRow scratch_;
 };
 
 }  // namespace
@@ -140,8 +172,7 @@ Json device_json(ShardCore& core, BytesView device) {
 
 Json device_page(ShardCore& core, const DeviceQuery& query) {
   PageCollector page{core, query};
-  core.lanes().each_lane(
-      [&](LaneState& lane) { each_device_id(lane, [&](BytesView id) { page.offer(id); }); });
+  core.lanes().each_lane([&](LaneState& lane) { page.offer_lane(lane); });
   // The row of a device that has just connected is not committed yet.
   for (const auto& presence : core.lanes().present()) page.offer(presence->client_id);
   return page.finish();

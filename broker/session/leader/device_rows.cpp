@@ -35,7 +35,7 @@ const Bytes* DeviceRows::committed(const LaneState& lane, Name name) {
 
 const Bytes* DeviceRows::latest(const LaneState& lane, Name name) const {
   const Bytes consumer = consumer_of_row(name);
-  const auto found = pending_.find(consumer);
+  const auto found = pending_.empty() ? pending_.end() : pending_.find(consumer);
   if (found == pending_.end()) return lane.consumer(stream, consumer);
   return found->second.value.empty() ? nullptr : &found->second.value;
 }
@@ -51,12 +51,13 @@ void DeviceRows::add(Counts& counts, Kind kind, bool is_added) {
 }
 
 void DeviceRows::put(LaneState& lane, Name name, Bytes value, UnitDraft& unit) {
-  std::optional<Counts>& counts = counts_[lane.lane()];
-  if (counts && (latest(lane, name) == nullptr) != value.empty()) {
-    add(*counts, name.kind, !value.empty());
-  }
   Bytes consumer = consumer_of_row(name);
   Pending& pending = pending_[consumer];
+  if (std::optional<Counts>& counts = counts_[lane.lane()]) {
+    const bool is_absent =
+        pending.writes != 0 ? pending.value.empty() : lane.consumer(stream, consumer) == nullptr;
+    if (is_absent != value.empty()) add(*counts, name.kind, is_absent);
+  }
   pending.lane = lane.lane();
   pending.value = value;
   ++pending.writes;

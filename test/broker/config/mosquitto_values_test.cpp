@@ -126,6 +126,7 @@ TEST_CASE("The file plugins of mosquitto 2.1 apply to the listeners that use the
   const auto files = [](const Bytes& text) {
     const Config config = good(text);
     std::vector<Bytes> all;
+    all.reserve(config.listeners.size());
     for (const ListenerConfig& one : config.listeners) all.push_back(password_file_of(config, one));
     return all;
   };
