@@ -102,7 +102,7 @@ def command_latencies(nodes, count):
 
 
 def measure_latency(small):
-    count, rate = (100, 100) if small else (900, 2_000)
+    count, rate = (100, 100) if small else (900, 1_200)  # About one core for the nodes.
     with three_api_nodes() as nodes, telemetry(nodes[2], rate):
         begun, before = time.monotonic(), sum(node.cpu_seconds() for node in nodes)
         times = command_latencies(nodes, count)
