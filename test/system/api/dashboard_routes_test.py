@@ -50,7 +50,8 @@ def test_only_the_origin_of_the_tiles_is_added_to_the_policy(start_broker):
     broker = start_broker(with_api("dashboard_tile_url https://{s}.tiles.example/{z}/{x}/{y}?a&b\n"
                                    'dashboard_tile_attribution <b>"maps"</b>'))
     page = ApiClient(broker).get("/")
-    assert "img-src 'self' data: https://*.tiles.example;" in page.headers["Content-Security-Policy"]
+    policy = page.headers["Content-Security-Policy"]
+    assert "img-src 'self' data: https://*.tiles.example;" in policy
     assert b"&#60;b&#62;&#34;maps&#34;" in page.body and b"<b>" not in page.body
 
 
@@ -213,7 +214,8 @@ def test_any_node_answers_for_the_cluster(servers, join):
         assert all(each["at"] > last for each in samples(f"?since={last}"))
 
         other = number_of(nodes[2])
-        assert {each["zone"] for each in api.get("/v1/nodes").expect()["nodes"]} == {"z0", "z1", "z2"}
+        members = api.get("/v1/nodes").expect()["nodes"]
+        assert {each["zone"] for each in members} == {"z0", "z1", "z2"}
         api.post(f"/v1/drain?node={other}").expect(202)
         wait_until(lambda: api.get(f"/v1/drain?node={other}").expect()["safe"], 60, "the drain")
         assert nodes[2].get("/v1/drain")["draining"] and not nodes[0].get("/v1/drain")["draining"]

@@ -63,8 +63,8 @@ class Release:
         [self.container] = self.pod["containers"]
         self.config = kinds["ConfigMap"]["data"]
         self.secrets = {**secrets, kinds["Secret"]["metadata"]["name"]: {
-            name: base64.b64decode(text).decode() for name, text in kinds["Secret"]["data"].items()}}
-        [peers] = [each for each in manifests if each["metadata"]["name"] == self.set["serviceName"]]
+            key: base64.b64decode(text).decode() for key, text in kinds["Secret"]["data"].items()}}
+        [peers] = [one for one in manifests if one["metadata"]["name"] == self.set["serviceName"]]
         assert peers["spec"]["clusterIP"] == "None" and peers["spec"]["publishNotReadyAddresses"]
         (directory / "host.conf").write_text("multi on\n")
         self.publish_addresses()

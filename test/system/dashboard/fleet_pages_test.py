@@ -38,7 +38,7 @@ def test_a_new_user_finds_a_car_and_unlocks_it(site, open_tab):
         tab.screenshot("fleet")
         page.get_by_role("searchbox").fill("0007")
         expect(tab.card("Devices").get_by_role("link")).to_have_text(["car-0007"])
-        page.get_by_role("application", name="Map of 1 device").click()  # The car is in its middle.
+        page.get_by_role("link", name="car-0007").click()
 
         expect(page.get_by_role("heading", level=1)).to_have_text("car-0007")
         expect(tab.card("Position")).to_contain_text(re.compile(r"37\.\d+, 12[67]\.\d+"))
@@ -93,6 +93,9 @@ def test_the_map_and_the_list_handle_20000_vehicles(site, open_tab, join):
     page.get_by_role("searchbox").fill("1999")
     expect(page.get_by_role("application", name="Map of 12 devices")).to_be_visible()
     expect(tab.card("Devices").get_by_role("link")).to_have_count(12)
+    page.get_by_role("searchbox").fill("19999")
+    page.get_by_role("application", name="Map of 1 device").click()  # The car is in its middle.
+    expect(page.get_by_role("heading", level=1)).to_have_text("car-19999")
 
 
 def test_a_device_page_marks_a_spike_and_explains_a_missing_message(site, open_tab, join):

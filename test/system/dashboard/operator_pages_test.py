@@ -82,6 +82,7 @@ def test_topics_show_retained_and_live_messages(start_broker, open_tab, join):
     expect(page.get_by_role("alert")).to_contain_text("must be a topic filter")
     for number in range(5100):
         sensor.publish(f"many/{number}", b"x", int(number % 100 == 99), retain=True)
+    wait_until(lambda: broker.status()["retained"] == 5101, 30, "the retained messages")
     tab.fill(Topic_filter="many/#")
     tab.button("Watch").click()
     expect(tab.card("5,000 topics")).to_contain_text("4,800 more")

@@ -137,7 +137,7 @@ def test_markup_from_a_device_stays_text(site, open_tab, join):
 
 
 def test_an_export_has_no_formulas(site, open_tab, join):
-    payloads = ["=1+1", "+cmd", "-2+3", "@SUM(A1)", "\t=1", ' =HYPERLINK("x")', "-1.5", 'a,"b"\nç']
+    payloads = ["=1+1", "+cmd", "-2+3", "@SUM(A1)", "\t=1", ' =ABS("x")', "-1.5", 'a,"b"\nç']
     device = join(site)
     for number, payload in enumerate(payloads):
         device.publish(f"=A{number}", payload, 1, retain=True)
@@ -163,7 +163,7 @@ def test_another_site_can_neither_call_the_api_nor_frame_the_page(site, open_tab
                 method: "POST", body: '{"name": "unlock"}', credentials: "include", ...options,
             }).then((response) => response.type, () => "blocked");
             const frame = Object.assign(document.createElement("iframe"), {src: url});
-            await new Promise((resolve) => { frame.onload = resolve; document.body.append(frame); });
+            await new Promise((done) => { frame.onload = done; document.body.append(frame); });
             return [await post({mode: "no-cors"}),
                     await post({headers: {Authorization: "Bearer " + token}})];
         }""", [tab.url, tab.token])
