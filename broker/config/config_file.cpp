@@ -3,6 +3,7 @@
 #include "broker/config/config_file.hpp"
 
 #include <algorithm>
+#include <cctype>
 #include <iterator>
 #include <utility>
 
@@ -16,6 +17,19 @@
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {
+namespace {
+
+// Returns true if the words after a quantity may be meant as part of it, as in "10 GB" or "1h 30m".
+bool is_cut_quantity(const OptionSpec& spec, std::string_view value) {
+  using enum OptionType;
+  if (spec.type == text || spec.type == word || spec.type == boolean) return false;
+  value = trim(value.substr(0, value.find('#')));
+  const std::string_view tail =
+      trim(value.substr(std::min(value.find_first_of(" \t"), value.size())));
+  return !tail.empty() && std::isalnum(static_cast<unsigned char>(tail.front())) != 0;
+}
+
+}  // namespace
 
 void ConfigReader::read(const SourceFile& file) {
   auto outer = std::tuple{std::exchange(section_, {}), std::exchange(last_listener_, {}),
@@ -198,6 +212,10 @@ bool ConfigReader::set(const Line& line, Target& target, const Rows& rows,
   if (row == nullptr) return false;
   constexpr bool tells_columns = requires { fault_in_text(target, line.key, line.value); };
   const auto value = parse_option(row->spec, normalize_value(row->spec, line.value));
+  if (value && is_cut_quantity(row->spec, line.value)) {
+    notice(line.place, std::string{line.key} + " is read as " + format_option(row->spec, *value) +
+                           ", because a value ends at the first space; begin a remark with '#'");
+  }
   if (!value) {
     const std::string& text = value.error().text;  // "KEY cannot be ...".
     error(line.place, tells_columns

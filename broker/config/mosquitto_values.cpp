@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 #include <charconv>
 #include <cstdint>
 
@@ -41,14 +40,7 @@ std::string normalize_value(const OptionSpec& spec, std::string_view value) {
   if (spec.type == OptionType::text) return std::string{value};
   value = trim(value);
   std::string word{value.substr(0, value.find_first_of(" \t#"))};
-  const bool is_number = spec.type == OptionType::integer || spec.type == OptionType::bytes;
-  // What follows a quantity, as in "10 GB" or "1h 30m", may belong to it.
-  const std::string_view tail = trim(value.substr(word.size()));
-  const bool continues = !tail.empty() && std::isalnum(static_cast<unsigned char>(tail[0])) != 0;
-  if (continues && (is_number || spec.type == OptionType::duration)) {
-    return std::string{trim(value.substr(0, value.find('#')))};
-  }
-  if (!is_number) return word;
+  if (spec.type != OptionType::integer && spec.type != OptionType::bytes) return word;
   const bool is_hex = word.starts_with("0x") || word.starts_with("0X");
   const std::string digits = word.substr(is_hex ? 2 : word.starts_with('+') ? 1 : 0);
   const char* const end = digits.data() + digits.size();

@@ -49,6 +49,7 @@ struct RecordShape {
   std::size_t cells = 0, width = 0;
   bool has_number = false;
   bool follows_gap = false;
+  bool has_spaced_comma = false;  // As prose has.
 };
 
 bool is_number_cell(const Bytes& cell) {
@@ -65,8 +66,9 @@ std::vector<RecordShape> sample_records(BytesView whole, std::size_t offset, cha
     if (!take_csv_record(text, separator, cells)) break;
     const std::size_t width = used_width(cells);
     if (width != 0) {
-      shapes.push_back(
-          {offset, cells.size(), width, std::ranges::any_of(cells, is_number_cell), follows_gap});
+      const BytesView line = whole.substr(offset, whole.size() - text.size() - offset);
+      shapes.push_back({offset, cells.size(), width, std::ranges::any_of(cells, is_number_cell),
+                        follows_gap, line.find(", ") != BytesView::npos});
     }
     follows_gap = width == 0;
   }
@@ -80,7 +82,9 @@ bool is_title(std::span<const RecordShape> from) {
   for (const RecordShape& each : from.subspan(1)) widths.push_back(each.width);
   std::ranges::sort(widths);
   if (from[0].width < widths[widths.size() / 2]) return true;
-  if (from[0].width == from[1].width && !from[0].has_number) return false;  // It can be the header.
+  const bool is_prose =
+      from[0].has_number || (from[0].has_spaced_comma && !from[1].has_spaced_comma);
+  if (from[0].width == from[1].width && !is_prose) return false;
   return from[1].follows_gap && !from[1].has_number && !from[2].follows_gap && from[2].has_number &&
          from[1].width > 1 && from[1].width >= from[2].width;
 }

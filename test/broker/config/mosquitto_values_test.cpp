@@ -46,13 +46,14 @@ TEST_CASE("Numbers are read as mosquitto reads them", "[config]") {
   CHECK(config.listeners.at(0).max_connections == -1);
 }
 
-TEST_CASE("A quantity is not cut at a space", "[config]") {
+TEST_CASE("A quantity that is cut at a space gets a notice", "[config]") {
   const auto* const text =
       GENERATE("max_queued_messages 100 000\n", "max_queued_bytes 10 apples\n",
                "stream s\nretention_bytes 10 GB\n", "stream s\nretention 1h 30m # long\n");
   CAPTURE(text);
-  CHECK_FALSE(parse_config({"a.conf", text}).ok());
-  CHECK(good("max_queued_messages 100 ; few\n").max_queued_messages == 100);
+  CHECK(parse_config({"a.conf", text}).ok());
+  CHECK_THAT(problems_of(text), Catch::Contains(" is read as 1"));
+  CHECK(problems_of("max_queued_messages 100 # few\n").empty());
 }
 
 TEST_CASE("Options that were once ignored stay harmless", "[config]") {

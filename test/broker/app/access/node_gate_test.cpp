@@ -79,11 +79,11 @@ TEST_CASE("NodeGate keeps its tables where a file is wrong, and names all that i
   const Config config =
       with_files(files.write("p", line_of("alice", "one")), files.write("a", "topic read a\n"));
   REQUIRE(gate.load(config).has_value());
-  files.write("p", std::string{"alice\0\0\0", 8});
+  files.write("p", std::string{"\xff\xfe\0\0", 4});
   files.write("a", "topics\n");
   const auto again = gate.load(config);
   REQUIRE_FALSE(again.has_value());
-  CHECK(again.error().text.find("/p:") != std::string::npos);
+  CHECK(again.error().text.find("UTF-32") != std::string::npos);
   CHECK(again.error().text.find("/a:1: ") != std::string::npos);
   CHECK(gate.admit(named("alice", "one")).is_admitted());
   CHECK(gate.acl_of(0)->check({"", "c"}, Access::read, "a").allowed);
