@@ -18,7 +18,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const SourceFile file{"c", {reinterpret_cast<const char*>(data), size}};
   const auto directory = [&](const std::string&) { return std::vector<SourceFile>{file}; };
   const ConfigOutcome outcome = parse_config(file, directory);
-  const auto lines = static_cast<std::size_t>(std::ranges::count(file.text, '\n') + 1);
+  const auto lines = static_cast<std::size_t>(std::ranges::count(file.text, '\n') +
+                                              std::ranges::count(file.text, '\r') + 1);
   for (const Problem& each : outcome.problems) {
     NARU_CHECK(static_cast<std::size_t>(each.line) <= lines);
     NARU_CHECK(!each.text.empty());
