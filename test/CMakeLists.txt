@@ -55,6 +55,11 @@ add_executable(naru_unit_tsan EXCLUDE_FROM_ALL broker/net/shard/mailbox_test.cpp
                broker/net/shard/shared_routes_test.cpp storage/kv/committer_test.cpp)
 target_link_libraries(naru_unit_tsan PRIVATE broker_net_shard storage_kv_models naru_catch)
 
+add_library(naru_c11_threads OBJECT support/tsan/c11_threads.cpp)
+if(NARU_SANITIZE MATCHES thread)
+  target_link_libraries(narud PRIVATE naru_c11_threads)
+endif()
+
 # Clients, crashes and checkers around a real narud.
 file(GLOB KILL_LOOP_SOURCES CONFIGURE_DEPENDS crash/kill_loop*.cpp)
 add_executable(naru_kill_loop ${KILL_LOOP_SOURCES})

@@ -11,6 +11,7 @@ from narud_cluster import Cluster, free_ports
 from narud_server import DEFAULT_SECTIONS, let_pass, wait_until
 from raw_mqtt import (
     V5,
+    Closed,
     Kind,
     Will,
     ack_packet,
@@ -352,6 +353,7 @@ def test_all_nodes_are_killed_at_once(nodes, join):
     travellers.finish(is_replicated=True)
 
 
+@pytest.mark.unsanitized  # The sanitizer's own memory would reach memory_limit.
 def test_a_node_that_lags_beyond_the_log_gets_a_snapshot(found, join):
     nodes = found(ReplicatedCluster(settings="memory_limit 256M")).nodes  # A log of 32 MB.
     await_balance(nodes)
@@ -511,7 +513,13 @@ def test_a_lane_without_a_majority_holds_up_only_its_own_messages(found, join):
     assert take(wake(join, here, reader), 3) == [0, 1, 2]
     first.start()
     assert client.await_kind(Kind.PUBCOMP, 60).packet_id == waiting
-    assert take(wake(join, here, stuck), 1) == [1]
+
+    def connect_during_handover():
+        """The lane may be moving to the restarted node, which closes an unanswered CONNECT."""
+        with contextlib.suppress(Closed):
+            return wake(join, here, stuck)
+
+    assert take(wait_until(connect_during_handover, 60, "a CONNACK"), 1) == [1]
 
 
 def test_the_last_node_goes_on_only_by_force(nodes, join):

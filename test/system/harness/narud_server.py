@@ -30,6 +30,8 @@ from vehicles/+/telemetry
 to telemetry
 key ${topic[1]}
 """
+# The built-in configuration has this rule too.
+STATE_RULE = "rule last-state\nfrom vehicles/+/telemetry\nto $state\nkey ${topic[1]}\n"
 
 
 def build_directory():
@@ -140,6 +142,8 @@ class Server:
         if "listener " not in self.settings:
             lines.append("listener auto 127.0.0.1")
         lines.append(DEFAULT_SECTIONS if self.sections is None else self.sections)
+        if not self.settings and self.sections is None:  # Only the environment asks for a file.
+            lines.append(STATE_RULE)
         self.config_file.write_text("\n".join(lines) + "\n")
         return command + ["-c", str(self.config_file)]
 

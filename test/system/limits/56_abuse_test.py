@@ -470,6 +470,7 @@ def test_a_reconnect_storm_over_tls(start_broker, sanitized, authority):
 
 @pytest.mark.flood
 @pytest.mark.slow
+@pytest.mark.unsanitized  # The handshakes would outlast the connect timeout.
 def test_a_reconnect_storm_of_five_thousand_over_tls(start_broker, sanitized, authority):
     assert_calm(tls_storm(start_broker, sanitized, authority, 5_000), sanitized)
 
@@ -507,6 +508,7 @@ def flood(flooder, make, seconds=2):
             while flooder.socket.recv(1 << 20):
                 pass
 
+    flooder.socket.settimeout(120)  # The broker pauses a flooder for as long as it is behind.
     listening = threading.Thread(target=listen)
     listening.start()
     end, number = time.monotonic() + seconds, 0
