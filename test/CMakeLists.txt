@@ -103,6 +103,7 @@ if(NARU_FUZZ)
   target_link_libraries(mail_fuzz PRIVATE broker_session_hop)
   target_link_libraries(replication_fuzz PRIVATE broker_replication storage_kv_models)
   target_link_libraries(config_fuzz PRIVATE broker_config)
+  target_link_libraries(sink_service_fuzz PRIVATE broker_config)
   # Single files, since their libraries would bring the whole broker into this build.
   target_sources(http_fuzz PRIVATE ../broker/http/json_text.cpp ../broker/http/target.cpp
                  ../broker/http/query_warning.cpp ../broker/http/json_fields.cpp

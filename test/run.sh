@@ -38,6 +38,7 @@ STAGES=(
   "power-loop        | the same when all unsynced data is lost"
   "kafka             | sinks and sources against a real Kafka"
   "kafka4            | the same against Kafka 4"
+  "sinks             | the other sinks against MinIO, PostgreSQL, InfluxDB, moto and OpenSearch"
   "faults            | nodes in network namespaces, with network and process faults"
   "proxy-faults      | the same faults through a proxy"
   "replica-faults    | a replicated cluster, with such faults and lost disks in a random order"
@@ -46,9 +47,11 @@ STAGES=(
   "build-asan        | narud with AddressSanitizer and UBSan"
   "system-asan       | system tests under them, on one shard, with hops as bytes"
   "unit-asan         | unit tests under them"
+  "sinks-asan        | the gate's tests of sinks under them"
   "build-tsan        | narud with ThreadSanitizer"
   "unit-tsan         | unit tests of mailbox, routes and committer under it"
   "system-tsan       | system tests under it, on two shards"
+  "sinks-tsan        | the gate's tests of sinks under it"
   "build-fuzz        | the fuzz targets"
   "fuzz              | each fuzz target for a while"
   "deviations        | the tests find each deviation from MQTT that is planted on purpose"
@@ -69,8 +72,8 @@ STAGES=(
 
 QUICK="tidy format lint dashboard build-release unit system"
 GATE="tidy format lint dashboard build-release unit simulator cluster-simulator replica-simulator
-      planted-faults system browser deployment kill-loop power-loop kafka faults demo build-asan
-      system-asan"
+      planted-faults system browser deployment kill-loop power-loop kafka sinks faults demo
+      build-asan system-asan"
 
 # The groups of --long: name | stages. NAME:K/N is the Kth of N parts of a stage.
 LONG=(
@@ -79,6 +82,8 @@ LONG=(
   "floods          | build-release floods"
   "kafka           | build-release kafka"
   "kafka4          | build-release kafka4"
+  "sinks           | build-release sinks"
+  "sinks-sanitized | build-release build-asan sinks-asan build-tsan sinks-tsan"
   "faults          | build-release faults proxy-faults"
   "replica-faults  | build-release replica-faults"
   "upgrade         | build-release upgrade"

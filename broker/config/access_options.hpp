@@ -9,21 +9,9 @@
 #include <vector>
 
 #include "broker/config/access_config.hpp"
-#include "storage/base/options.hpp"
+#include "storage/base/base_option.hpp"
 
 namespace naru::broker {
-
-template <auto member, class Target>
-OptionRow<Target> access_option(OptionSpec spec) {
-  return {
-      spec,
-      [](Target& target, const OptionValue& value) { option_detail::store(target.*member, value); },
-      [](const Target& target) {
-        std::vector<OptionValue> values;
-        option_detail::load(target.*member, values);
-        return values;
-      }};
-}
 
 // clang-format off
 template <class Target>

@@ -291,8 +291,8 @@ std::string dump(const Config& config) {
     dump_options(out, one, rule_options());
   }
   for (const auto& one : config.sinks) {
-    out.append("\nsink ").append(name(one.kind)).append(" ").append(one.name).append("\n");
-    dump_options(out, one, sink_options(one.kind));
+    out.append("\nsink ").append(kind_of(one).name).append(" ").append(one.name).append("\n");
+    dump_options(out, one, kind_of(one).options);
   }
   for (const auto& one : config.sources) {
     out.append("\nsource kafka ").append(one.name).append("\n");
@@ -324,8 +324,8 @@ std::string reference_page() {
   append_table(page, "listener PORT [ADDRESS], under per_listener_settings", own_options());
   append_table(page, "stream NAME", stream_options(), true);
   append_table(page, "rule NAME", rule_options(), true);
-  for (const SinkKind kind : sink_kinds) {
-    append_table(page, "sink " + std::string{name(kind)} + " NAME", sink_options(kind), true);
+  for (const SinkKindRow& kind : sink_kinds()) {
+    append_table(page, "sink " + std::string{kind.name} + " NAME", kind.options, true);
   }
   append_table(page, "source kafka NAME", source_options());
   append_table(page, "connection NAME", bridge_options());
@@ -360,14 +360,16 @@ std::string fate_of(const ForeignKey& foreign) {
   return " is supported only with the value '" + std::string{foreign.only_value} + "'" + remedy;
 }
 
-std::string_view home_of_key(std::string_view key) {
+std::string home_of_key(std::string_view key) {
   if (find_option(bridge_options(), key) != nullptr) return "connection NAME";
   if (find_option(stream_options(), key) != nullptr) return "stream NAME";
   if (find_option(rule_options(), key) != nullptr) return "rule NAME";
   if (find_option(cluster_options(), key) != nullptr) return "cluster NAME";
   if (find_option(listener_options(), key) != nullptr) return "listener PORT";
-  if (find_option(sink_options(SinkKind::kafka), key) != nullptr) return "sink kafka NAME";
-  if (find_option(sink_options(SinkKind::file), key) != nullptr) return "sink file NAME";
+  for (const SinkKindRow& kind : sink_kinds()) {
+    if (find_option(kind.options, key) != nullptr)
+      return "sink " + std::string{kind.name} + " NAME";
+  }
   return find_option(source_options(), key) != nullptr ? "source kafka NAME" : "";
 }
 
@@ -382,8 +384,8 @@ std::vector<std::string_view> known_keys() {
   for (const auto& row : rule_options()) keys.push_back(row.spec.key);
   for (const auto& row : stream_options()) keys.push_back(row.spec.key);
   for (const auto& row : bridge_options()) keys.push_back(row.spec.key);
-  for (const SinkKind kind : sink_kinds) {
-    for (const auto& row : sink_options(kind)) keys.push_back(row.spec.key);
+  for (const SinkKindRow& kind : sink_kinds()) {
+    for (const auto& row : kind.options) keys.push_back(row.spec.key);
   }
   for (const auto& row : source_options()) keys.push_back(row.spec.key);
   for (const auto& row : cluster_options()) keys.push_back(row.spec.key);

@@ -142,7 +142,7 @@ std::optional<ForeignKey> find_foreign_key(std::string_view key);
 bool is_accepted(const ForeignKey& foreign, std::string_view value);
 std::string fate_of(const ForeignKey& foreign);  // What follows its name in a problem.
 // The opening line of the section that a key belongs to; empty: of none.
-std::string_view home_of_key(std::string_view key);
+std::string home_of_key(std::string_view key);
 // Every key somebody may have meant, ours and foreign.
 std::vector<std::string_view> known_keys();
 

@@ -151,14 +151,17 @@ void ConfigReader::open_named(const Line& line, Section section, std::vector<Nam
 void ConfigReader::open_sink(Line line) {
   const SourceLine place = line.place;
   const std::string_view word = take_word(line.value);
-  const auto kind = std::ranges::find(sink_kinds, word, [](SinkKind each) { return name(each); });
-  if (kind == std::end(sink_kinds)) {
+  const auto kind = std::ranges::find(sink_kinds(), word, &SinkKindRow::name);
+  if (kind == sink_kinds().end()) {
     section_ = {Section::unknown_kind, 0, {}};
-    return error(place, "unknown sink type " + in_quotes(word) +
-                            "; expected 'sink kafka NAME' or 'sink file NAME'");
+    std::string text = "unknown sink type " + in_quotes(word) + "; expected 'sink TYPE NAME' with";
+    for (const SinkKindRow& each : sink_kinds()) text.append(" ").append(each.name).append(",");
+    text.pop_back();
+    return error(place, text);
   }
-  open_named(line, Section::sink, config().sinks, sink_options(*kind));
-  config().sinks.back().kind = *kind;
+  open_named(line, Section::sink, config().sinks, kind->options);
+  config().sinks.back().kind = kind->kind;
+  config().sinks.back().service_kind = kind->service_kind;
   auto& places = config().sinks.back().places.by_key;
   places["sink"] = places["kind"] = place;
 }
@@ -290,7 +293,7 @@ bool ConfigReader::set_in_section(const Line& line, OpenSection& section) {
     case Section::cluster: return set_in_named(line, clusters_[index], cluster_options(), section);
     case Section::sink: {
       SinkConfig& one = config().sinks[index];
-      return set_in_named(line, one, sink_options(one.kind), section);
+      return set_in_named(line, one, kind_of(one).options, section);
     }
     case Section::source:
       return set_in_named(line, config().sources[index], source_options(), section);
@@ -320,12 +323,16 @@ void ConfigReader::on_foreign(const Line& line, const ForeignKey& foreign) {
 }
 
 void ConfigReader::on_unknown(const Line& line) {
-  if (const std::string_view home = home_of_key(line.key); !home.empty()) {
+  if (const std::string home = home_of_key(line.key); !home.empty()) {
     // Release 2e6de90 accepted these in any place.
     const auto harmless = {"bridge_receive_maximum", "bridge_session_expiry_interval",
                            "bridge_tcp_keepalive",   "bridge_tcp_user_timeout",
                            "idle_timeout",           "threshold"};
-    const std::string place = " belongs below a line " + in_quotes(home);
+    std::string place = " belongs below a line " + in_quotes(home);
+    if (section_.kind == Section::sink && config().sinks[section_.index].service_kind != nullptr) {
+      place = " is not an option of 'sink " +
+              std::string{kind_of(config().sinks[section_.index]).name} + "'";
+    }
     if (std::ranges::find(harmless, line.key) == harmless.end()) {
       return error(line.place, in_quotes(line.key) + place);
     }

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "broker/config/host_port.hpp"
+#include "broker/net/aws/msk_login.hpp"
 
 namespace naru::broker {
 
@@ -31,7 +32,15 @@ bool shows_token(const KafkaAccess& access) {
   return access.sasl_mechanism == SaslMechanism::oauthbearer;
 }
 
+bool uses_msk_iam(const KafkaAccess& access) {
+  return access.sasl_mechanism == SaslMechanism::aws_msk_iam;
+}
+
 }  // namespace
+
+ConfigFault fault_at_first_word(const std::string& text) {
+  return {text.substr(0, text.find_first_of(" :")), text};
+}
 
 std::string word_of(std::string_view words, std::size_t number) {
   for (; number > 0; --number) words.remove_prefix(words.find(' ') + 1);
@@ -39,7 +48,8 @@ std::string word_of(std::string_view words, std::size_t number) {
 }
 
 bool uses_scram(const KafkaAccess& access) {
-  return !shows_token(access) && access.sasl_mechanism != SaslMechanism::plain;
+  return access.sasl_mechanism == SaslMechanism::scram_sha_256 ||
+         access.sasl_mechanism == SaslMechanism::scram_sha_512;
 }
 
 std::optional<TextFault> fault_in_brokers(std::string_view text) {
@@ -61,6 +71,14 @@ std::vector<ConfigFault> faults_of_access(const KafkaAccess& access) {
   if (!shows_token(access) && !access.sasl_token_file.empty()) {
     faults.push_back({"sasl_token_file", "sasl_token_file needs 'sasl_mechanism oauthbearer'"});
   }
+  if (uses_msk_iam(access) && (access.region.empty() || !access.tls)) {
+    faults.push_back(
+        {"sasl_mechanism", "sasl_mechanism aws_msk_iam needs a region and 'tls true'"});
+  }
+  if (!uses_msk_iam(access) && static_cast<const AwsAccess&>(access) != AwsAccess{}) {
+    faults.push_back({"region", "region and the aws_ options need 'sasl_mechanism aws_msk_iam'"});
+  }
+  std::ranges::transform(faults_of_aws(access), std::back_inserter(faults), fault_at_first_word);
   if (!access.certfile.empty() != !access.keyfile.empty()) {
     faults.push_back({"certfile", "certfile and keyfile must be set together"});
   }
@@ -71,7 +89,8 @@ std::vector<ConfigFault> faults_of_access(const KafkaAccess& access) {
 }
 
 std::vector<std::pair<std::string, std::string>> access_properties(const KafkaAccess& access) {
-  const bool has_sasl = shows_token(access) || !access.sasl_username.empty();
+  const bool has_sasl =
+      shows_token(access) || uses_msk_iam(access) || !access.sasl_username.empty();
   std::vector<std::pair<std::string, std::string>> properties = {
       {"bootstrap.servers", bootstrap_of(access.brokers).value_or("")},
       {"security.protocol",
@@ -80,7 +99,10 @@ std::vector<std::pair<std::string, std::string>> access_properties(const KafkaAc
   const auto add = [&](const char* key, const std::string& value) {
     if (!value.empty()) properties.emplace_back(key, value);
   };
-  if (has_sasl) {
+  if (uses_msk_iam(access)) {
+    add("sasl.mechanism", "OAUTHBEARER");
+    add("sasl.oauthbearer.config", encode_msk_login(access));
+  } else if (has_sasl) {
     std::string mechanism =
         word_of(mechanism_words, static_cast<std::size_t>(access.sasl_mechanism));
     std::ranges::transform(mechanism, mechanism.begin(), [](char c) {

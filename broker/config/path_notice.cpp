@@ -31,8 +31,8 @@ constexpr auto path_options = std::to_array<PathOption>({
      .advice = "narud writes its ports to this file: to choose a port, write 'listener PORT'",
      .suggests_port = true},
     {.key = "directory",
-     .advice = "a file sink writes only to a local directory: mount the remote storage, or upload "
-               "the finished files"},
+     .advice = "a file sink writes only to a local directory: mount the remote storage, or use "
+               "'sink s3'"},
     {.key = "persistence_location", .advice = "the data directory must be local"},
     {.key = "log_dest", .advice = local_only},
     {.key = "lookup", .advice = local_only},

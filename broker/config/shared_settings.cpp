@@ -16,19 +16,21 @@ namespace {
 // Short, so that it does not confirm a guess of a secret.
 std::string setting_digest(BytesView text) { return encode_base64url(sha256(text).substr(0, 3)); }
 
-bool is_local_to_node(std::string_view key) {
+bool is_local_to_node(const OptionSpec& spec) {
   static const auto kafka_access = with_kafka_access<SinkConfig>({});
-  return key == "directory" || key == "lookup" || find_option(kafka_access, key) != nullptr;
+  const auto keys = {"directory", "lookup", "url", "endpoint", "username"};
+  return spec.secret || std::ranges::count(keys, spec.key) != 0 ||
+         find_option(kafka_access, spec.key) != nullptr;
 }
 
-template <class Section>
-std::string section_digest(const Section& section, const std::vector<OptionRow<Section>>& rows) {
+template <class Section, class Rows>
+std::string section_digest(const Section& section, const Rows& rows) {
   Section defaults;
   set_defaults(defaults, rows);
   std::string text;
-  for (const OptionRow<Section>& row : rows) {
+  for (const auto& row : rows) {
     const std::vector<OptionValue> values = row.get(section);
-    if (values != row.get(defaults) && !is_local_to_node(row.spec.key)) {
+    if (values != row.get(defaults) && !is_local_to_node(row.spec)) {
       append_option(text, row.spec, values);
     }
   }
@@ -82,7 +84,7 @@ std::map<std::string, std::string> shared_setting_digests(const Config& config) 
     digests["stream " + stream.name] = section_digest(stream, stream_options());
   }
   for (const SinkConfig& sink : config.sinks) {
-    digests["sink " + sink.name] = section_digest(sink, sink_options(sink.kind));
+    digests["sink " + sink.name] = section_digest(sink, kind_of(sink).options);
   }
   add_access_files(config, digests);
   return digests;

@@ -7,6 +7,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -14,24 +16,18 @@
 
 #include "broker/config/kafka_options.hpp"
 #include "broker/config/rule_config.hpp"
-#include "broker/connector/file_compression.hpp"
-#include "broker/connector/sink_format.hpp"
+#include "broker/connector/file_layout.hpp"
+#include "broker/net/sink/service/service_config.hpp"
 
 namespace naru::broker {
 
+struct ServiceKind;
+class SinkService;
+
+enum class SinkKind : std::uint8_t { kafka, file, service };
 // In the order of their words.
-enum class SinkKind : std::uint8_t { kafka, file };
 enum class Compression : std::uint8_t { none, gzip, snappy, lz4, zstd };
 enum class UnfitRecord : std::uint8_t { dead_letter, stall };
-
-// The options of a file sink that SinkFormat is made from.
-struct FileLayout {
-  SinkFormat::Kind format = SinkFormat::Kind::ndjson;
-  std::vector<std::string> columns;  // Of CSV; none: the payload is one.
-  CsvText csv_text = CsvText::safe;
-
-  bool operator==(const FileLayout&) const = default;
-};
 
 struct SinkConfig : KafkaAccess, FileLayout {
   std::string name;
@@ -41,10 +37,9 @@ struct SinkConfig : KafkaAccess, FileLayout {
   Compression compression = Compression::none;
 
   std::string directory;
-  std::string partition;  // As strftime() has it.
-  FileCompression file_compression = FileCompression::none;
-  Millis rotate_after{0};
-  std::uint64_t rotate_size = 0;
+
+  const ServiceKind* service_kind = nullptr;  // Set for SinkKind::service.
+  ServiceConfig service;
 
   std::string topic;                 // A template such as message-${type}.
   std::vector<std::string> headers;  // Each a name and a template.
@@ -57,9 +52,24 @@ struct SinkConfig : KafkaAccess, FileLayout {
   bool operator==(const SinkConfig&) const = default;
 };
 
-std::string_view name(SinkKind kind);
-const std::vector<OptionRow<SinkConfig>>& sink_options(SinkKind kind);
-inline constexpr SinkKind sink_kinds[] = {SinkKind::kafka, SinkKind::file};
+// Like OptionRow<SinkConfig>, but it can also wrap a row for the member `service`.
+struct SinkOptionRow {
+  OptionSpec spec;
+  std::function<void(SinkConfig&, const OptionValue&)> set;
+  std::function<std::vector<OptionValue>(const SinkConfig&)> get;
+};
+
+struct SinkKindRow {
+  std::string_view name;  // The word after `sink`.
+  SinkKind kind = SinkKind::service;
+  const ServiceKind* service_kind = nullptr;
+  std::vector<SinkOptionRow> options;
+};
+
+const std::vector<SinkKindRow>& sink_kinds();
+const SinkKindRow& kind_of(const SinkConfig& sink);
+// Does no IO. REQUIRES: SinkKind::service, and faults_of() finds nothing.
+std::unique_ptr<SinkService> make_service_of(const SinkConfig& sink);
 
 // What is wrong with one text of a sink.
 std::optional<TextFault> fault_in_text(const SinkConfig& sink, std::string_view key,

@@ -7,6 +7,14 @@
 
 #include "broker/config/config.hpp"
 #include "broker/connector/sink_record.hpp"
+#include "broker/net/sink/aws_json/kinesis_sink.hpp"
+#include "broker/net/sink/aws_json/sqs_sink.hpp"
+#include "broker/net/sink/opensearch/opensearch_sink.hpp"
+#include "broker/net/sink/postgres/postgres_sink.hpp"
+#include "broker/net/sink/s3/s3_sink.hpp"
+#include "broker/net/sink/series/influxdb_sink.hpp"
+#include "broker/net/sink/series/opentsdb_sink.hpp"
+#include "broker/net/sink/webhook/webhook_sink.hpp"
 
 namespace naru::broker {
 
@@ -14,34 +22,45 @@ using enum OptionType;
 
 namespace {
 
-constexpr std::array<std::string_view, 2> kind_names = {"kafka", "file"};
+// One row for each kind of sink besides Kafka and files.
+constexpr ServiceKind (*service_kind_makers[])() = {
+    webhook_kind,  s3_kind,      opensearch_kind, influxdb_kind, opentsdb_kind,
+    postgres_kind, kinesis_kind, firehose_kind,   sqs_kind,
+};
+
 constexpr std::string_view compression_words = "none gzip snappy lz4 zstd";
 
 // clang-format off
 const OptionRow<SinkConfig> from_row = option<&SinkConfig::from>({.key = "from", .help = "Stream to deliver, starting at its oldest record."});
 const OptionRow<SinkConfig> bytes_row = option<&SinkConfig::in_flight_bytes>({.key = "in_flight_bytes", .type = bytes, .default_text = "16M", .min = 1024, .max = 1LL << 30, .help = "Maximum bytes of uncommitted records, which bounds the sink's memory while its target is unreachable. One record is always allowed."});
 
-const std::vector<OptionRow<SinkConfig>>& file_options() {
+std::vector<OptionRow<SinkConfig>> file_options() {
   using S = SinkConfig;
-  static const std::vector<OptionRow<S>> rows = {
+  std::vector<OptionRow<S>> rows = {
     from_row,
     option<&S::directory>({.key = "directory", .help = "Output directory; created if missing."}),
-    option<&S::partition>({.key = "partition", .default_text = "dt=%Y-%m-%d/hour=%H", .help = "Subdirectory pattern in strftime format, applied to the time of receipt in UTC."}),
-    option<&S::rotate_after>({.key = "rotate_after", .type = duration, .default_text = "5m", .min = 1000, .max = 24 * 3600 * 1000, .help = "How long a file collects records before it is finished and gets its final name."}),
-    option<&S::rotate_size>({.key = "rotate_size", .type = bytes, .default_text = "64M", .min = 1024, .max = 1LL << 36, .help = "Size before compression at which a file is finished."}),
-    access_option<&S::format, S>({.key = "format", .type = word, .default_text = "ndjson", .words = "ndjson csv", .help = "File format: one JSON object per line, or CSV with a header."}),
-    access_option<&S::columns, S>({.key = "columns", .repeats = true, .help = "Payload fields that get their own CSV columns, in a rule's select syntax: 'device_no, position.lat as lat'. A payload that does not match, or any payload if this is not set, goes whole into the payload column."}),
-    access_option<&S::csv_text, S>({.key = "csv_text", .type = word, .default_text = "safe", .words = "safe exact", .help = "How CSV holds strings. safe puts an apostrophe before a string that a spreadsheet would evaluate as a formula; exact writes every string unchanged, for programs."}),
-    option<&S::file_compression>({.key = "compression", .type = word, .default_text = "none", .words = "none gzip zstd", .help = "Compression of finished files, whose names then end in .gz or .zst."}),
-    option<&S::in_flight_records>({.key = "in_flight_records", .type = integer, .default_text = "10000", .min = 1, .max = 1'000'000, .unit = "records", .help = "Maximum records written but not yet committed."}),
-    bytes_row,
   };
+  std::ranges::copy(file_layout_options<S>("64M", "none"), std::back_inserter(rows));
+  rows.push_back(option<&S::in_flight_records>({.key = "in_flight_records", .type = integer, .default_text = "10000", .min = 1, .max = 1'000'000, .unit = "records", .help = "Maximum records written but not yet committed."}));
+  rows.push_back(bytes_row);
   return rows;
 }
 
-const std::vector<OptionRow<SinkConfig>>& kafka_options() {
+// Those that follow a service's own options.
+std::vector<OptionRow<SinkConfig>> delivery_options(const ServiceKind& kind) {
   using S = SinkConfig;
-  static const std::vector<OptionRow<S>> rows = with_kafka_access<S>({
+  std::vector<OptionRow<S>> rows = {
+    option<&S::refused_record>({.key = "refused_record", .type = word, .default_text = "dead_letter", .words = "dead_letter stall", .help = "Action when a record is rejected: store it as a dead letter with the reason, or stall until it is accepted."}),
+    option<&S::in_flight_records>({.key = "in_flight_records", .type = integer, .default_text = kind.in_flight_records, .min = 1, .max = 10'000'000, .unit = "records", .help = "Maximum records read but not yet committed."}),
+    bytes_row,
+  };
+  rows.back().spec.default_text = kind.in_flight_bytes;
+  return rows;
+}
+
+std::vector<OptionRow<SinkConfig>> kafka_options() {
+  using S = SinkConfig;
+  return with_kafka_access<S>({
     from_row,
     option<&S::topic>({.key = "topic", .help = "Kafka topic. A template with ${client_id}, ${topic[N]} (level N of the MQTT topic, from 0) and ${field} or ${field.sub} of a JSON payload, such as message-${type}."}),
     option<&S::headers>({.key = "header", .repeats = true, .help = "Additional Kafka header: a name and a template as for topic, such as 'vehicle ${device_no}'. The header is omitted if a field is missing or the value exceeds 512 bytes."}),
@@ -53,28 +72,30 @@ const std::vector<OptionRow<SinkConfig>>& kafka_options() {
     bytes_row,
     option<&S::exactly_once>({.key = "exactly_once", .type = boolean, .default_text = "false", .help = "Deliver each record exactly once to consumers with isolation.level=read_committed. Uses Kafka transactions, which add tens of milliseconds of latency."}),
   });
-  return rows;
 }
 // clang-format on
 
-// strftime() leaves others as they are, or puts blanks and line breaks into the path.
-std::optional<TextFault> fault_in_partition(std::string_view text) {
-  constexpr std::string_view letters = "aAbBCdDFgGhHIjmMpRsSTuUVwWyYzZ%";
-  if (text.starts_with('/') || text.find("..") != text.npos) {
-    return TextFault{0, "the path must stay inside the directory"};
+std::vector<SinkOptionRow> sink_rows_of(const std::vector<OptionRow<SinkConfig>>& rows) {
+  std::vector<SinkOptionRow> wrapped;
+  for (const auto& row : rows) wrapped.push_back({row.spec, row.set, row.get});
+  return wrapped;
+}
+
+SinkKindRow row_of_service(const ServiceKind& kind) {
+  std::vector<SinkOptionRow> rows = sink_rows_of({from_row});
+  for (const OptionRow<ServiceConfig>& row : kind.options) {
+    rows.push_back(
+        {row.spec,
+         [set = row.set](SinkConfig& sink, const OptionValue& value) { set(sink.service, value); },
+         [get = row.get](const SinkConfig& sink) { return get(sink.service); }});
   }
-  for (std::size_t at = text.find('%'); at != text.npos; at = text.find('%', at + 2)) {
-    const std::string_view letter = text.substr(at + 1, 1);
-    if (letter.empty() || letters.find(letter) == letters.npos) {
-      return TextFault{
-          at, "unsupported specifier '%" + std::string{letter} + "'; a daily path is %Y-%m-%d"};
-    }
-  }
-  return std::nullopt;
+  std::ranges::move(sink_rows_of(delivery_options(kind)), std::back_inserter(rows));
+  return {kind.name, SinkKind::service, &kind, std::move(rows)};
 }
 
 // Whether it asks for more than is known of any payload.
 bool reads_payload(const SinkConfig& sink) {
+  if (sink.kind == SinkKind::service) return make_service_of(sink)->traits().reads_fields;
   TextFault none;
   const auto topic = KeyTemplate::parse(sink.topic, none);
   return !sink.columns.empty() || (topic && !topic->fields().paths().empty());
@@ -82,13 +103,31 @@ bool reads_payload(const SinkConfig& sink) {
 
 }  // namespace
 
-const std::vector<OptionRow<SinkConfig>>& sink_options(SinkKind kind) {
-  return kind == SinkKind::kafka ? kafka_options() : file_options();
+const std::vector<SinkKindRow>& sink_kinds() {
+  static std::vector<ServiceKind> services;
+  static const std::vector<SinkKindRow> kinds = [] {
+    std::vector<SinkKindRow> rows = {
+        {"kafka", SinkKind::kafka, nullptr, sink_rows_of(kafka_options())},
+        {"file", SinkKind::file, nullptr, sink_rows_of(file_options())}};
+    for (const auto make : service_kind_makers) services.push_back(make());
+    std::ranges::transform(services, std::back_inserter(rows), row_of_service);
+    return rows;
+  }();
+  return kinds;
 }
 
-std::string_view name(SinkKind kind) { return kind_names[static_cast<std::size_t>(kind)]; }
+const SinkKindRow& kind_of(const SinkConfig& sink) {
+  return *std::ranges::find_if(sink_kinds(), [&](const SinkKindRow& row) {
+    return row.kind == sink.kind && row.service_kind == sink.service_kind;
+  });
+}
 
-std::optional<TextFault> fault_in_text(const SinkConfig&, std::string_view key,
+std::unique_ptr<SinkService> make_service_of(const SinkConfig& sink) {
+  ServiceSetup setup{sink.service, sink.name, sink.from};
+  return sink.service_kind->make(setup);
+}
+
+std::optional<TextFault> fault_in_text(const SinkConfig& sink, std::string_view key,
                                        std::string_view text) {
   TextFault fault;
   if (key == "from" && !is_config_name(text)) return TextFault{0, "this needs a stream name"};
@@ -99,7 +138,7 @@ std::optional<TextFault> fault_in_text(const SinkConfig&, std::string_view key,
       return topic->fields().fault_in_sink();
     return TextFault{0, "not a valid Kafka topic name: use letters, digits, '.', '_' and '-'"};
   }
-  if (key == "header") {
+  if (key == "header" && sink.kind == SinkKind::kafka) {
     const auto header = SinkHeader::parse(text, fault);
     return header ? header->value.fields().fault_in_sink() : std::optional{fault};
   }
@@ -112,14 +151,16 @@ std::vector<ConfigFault> faults_of(const SinkConfig& sink) {
   std::vector<ConfigFault> faults;
   const std::string title = "sink " + sink.name;
   if (sink.from.empty()) faults.push_back({"sink", title + " has no 'from STREAM'"});
+  if (sink.kind == SinkKind::service) {
+    ServiceSetup setup{sink.service, sink.name, sink.from.empty() ? "stream" : sink.from};
+    sink.service_kind->make(setup);
+    std::ranges::transform(setup.faults(), std::back_inserter(faults), fault_at_first_word);
+    return faults;
+  }
   if (sink.kind == SinkKind::file) {
     if (sink.directory.empty()) faults.push_back({"sink", title + " has no 'directory PATH'"});
-    if (sink.columns.empty()) return faults;
-    const auto made = SinkFormat::make(sink.format, sink.columns);
-    if (!made) faults.push_back({"columns", made.error().text});
-    if (sink.format != SinkFormat::Kind::csv) {
-      faults.push_back({"columns", "columns are for CSV: add 'format csv'"});
-    }
+    const auto format = make_format(sink);
+    if (!format) faults.push_back(fault_at_first_word(format.error().text));
     return faults;
   }
   if (sink.brokers.empty()) faults.push_back({"sink", title + " has no 'brokers HOST:PORT'"});

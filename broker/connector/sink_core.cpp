@@ -86,6 +86,13 @@ bool SinkCore::is_at_rest() const {
          std::ranges::none_of(feeds_, [](const auto& feed) { return feed.second.wants_commit(); });
 }
 
+bool SinkCore::wants_flush() const {
+  if (load_.under_way == 0) return false;
+  if (state_ != State::delivering || batches_.single) return true;
+  return !has_room() && !committing_ &&
+         std::ranges::none_of(feeds_, [](const auto& feed) { return feed.second.wants_commit(); });
+}
+
 void SinkCore::on_ready(const std::vector<SinkPlace>& held, Instant now) {
   if (!open_ || std::exchange(ready_, true)) return;
   for (const SinkPlace& each : held) {

@@ -79,6 +79,10 @@ class SinkCore {
   void on_buried(SinkPlace place, bool ok, Instant now);
   void on_committed(const std::vector<SinkPlace>& offsets, bool ok, Instant now);
   void on_trouble(BytesView why);  // The target goes on trying.
+  // The target holds its records on purpose, until their batch is full. That is not a stall.
+  void on_collecting(Instant now) { moved_at_ = now; }
+  // Returns true if the target should not wait for fuller batches.
+  bool wants_flush() const;
   void set_paused(bool paused, Instant now);
   // Paused, with nothing under way and all that has arrived committed.
   bool is_at_rest() const;

@@ -22,6 +22,12 @@ struct SinkFacts {
   std::uint64_t lost_in_state = 0;
 };
 
+// The outcome of `naru sinks test`.
+struct SinkTest {
+  bool is_ok = false;
+  std::string detail;  // What was checked, or what is wrong.
+};
+
 std::string_view name(SinkCore::State state);
 // A sentence for `naru status` while it is stalled, or loses records for being paused; else empty.
 std::string problem_of(const SinkFacts& sink);

@@ -4,8 +4,7 @@
 #include <array>
 #include <charconv>
 
-#include <nlohmann/json.hpp>
-
+#include "broker/connector/record_json.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/rules/device_json.hpp"
 #include "broker/rules/expression_parser.hpp"
@@ -15,8 +14,7 @@ namespace naru::broker {
 
 namespace {
 
-using Json = nlohmann::ordered_json;
-
+constexpr auto format_endings = std::to_array<BytesView>({".ndjson", ".csv", ".parquet"});
 constexpr BytesView own_columns =
     "lane,offset,part,parts,key,sequence,received_at,client_id,epoch,publish,topic";
 constexpr BytesView payload_columns = ",payload,payload_base64";
@@ -26,27 +24,10 @@ bool has_own(BytesView name) {
   return all.find("," + Bytes{name} + ",") != Bytes::npos;
 }
 
-// The parser takes a zero for the end of its input, and a byte order mark for nothing.
-bool is_json_text(BytesView payload) {
-  constexpr BytesView byte_order_mark = "\xef\xbb\xbf";
-  const bool is_plain =
-      !payload.starts_with(byte_order_mark) && payload.find('\0') == BytesView::npos;
-  // is_json() limits the depth, and accept() the size of numbers.
-  return is_json(payload) || (is_plain && Json::accept(payload));
-}
-
-// Every byte of it stays, but for line breaks, which cannot stand in its strings.
 Bytes on_one_line(BytesView json) {
-  Bytes text{json};
-  std::ranges::replace(text, '\n', ' ');
-  std::ranges::replace(text, '\r', ' ');
+  Bytes text;
+  append_json_line(text, json);
   return text;
-}
-
-Bytes payload_member(BytesView payload) {
-  if (is_json_text(payload)) return ",\"payload\":" + on_one_line(payload);
-  if (mqtt::is_utf8(payload)) return ",\"payload\":" + Json(payload).dump();
-  return ",\"payload_base64\":\"" + encode_base64(payload) + "\"";
 }
 
 // ---- CSV ---------------------------------------------------------------------------------------
@@ -102,9 +83,10 @@ void add_value(Bytes& line, const JsonSpan& value, CsvText mode) {
 }
 
 // Takes `NUMBER,` off the front.
-bool take_cell(BytesView& text, std::uint64_t& number) {
+bool take_cell(BytesView& text, std::uint64_t& number, char separator = ',') {
   const auto [stop, failure] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (failure != std::errc{} || stop == text.data() + text.size() || *stop != ',') return false;
+  if (failure != std::errc{} || stop == text.data() + text.size() || *stop != separator)
+    return false;
   text.remove_prefix(static_cast<std::size_t>(stop - text.data()) + 1);
   return true;
 }
@@ -116,33 +98,19 @@ bool take_number(BytesView& text, BytesView name, std::uint64_t& number) {
   return take_cell(text, number);
 }
 
-Bytes json_line(SinkPlace place, const SinkRecord& record) {
-  const storage::MessageView& view = record.message->view();
-  Json line;
-  line["lane"] = place.lane;
-  line["offset"] = place.offset;
-  if (record.parts > 1) {
-    line["part"] = record.part;
-    line["parts"] = record.parts;
-  }
-  line["key"] = record.key;
-  line["sequence"] = record.sequence;
-  line["received_at"] = view.stamp.received_at;
-  line["client_id"] = view.sender;
-  line["epoch"] = view.stamp.epoch;
-  line["publish"] = view.stamp.publish;
-  line["topic"] = view.topic;
-  Bytes text = line.dump(-1, ' ', false, Json::error_handler_t::replace);
-  text.pop_back();
-  return text + payload_member(view.payload) + "}\n";
-}
-
 }  // namespace
 
-Result<SinkFormat> SinkFormat::make(Kind kind, const std::vector<Bytes>& columns, CsvText text) {
+Result<SinkFormat> SinkFormat::make(Kind kind, const std::vector<Bytes>& columns, CsvText text,
+                                    const std::vector<Bytes>& types) {
   SinkFormat format;
   format.kind_ = kind;
   format.text_ = text;
+  if (kind == Kind::parquet) {
+    auto table = TableLayout::make(columns, types);
+    if (!table) return table.error();
+    format.table_ = std::move(*table);
+    format.head_ = format.table_.head();
+  }
   if (kind != Kind::csv) return format;
   for (const Bytes& line : columns) {
     const auto fault = format.columns_.add(line, format.fields_);
@@ -167,8 +135,29 @@ std::optional<TextFault> SinkFormat::fault_in_columns(BytesView line) {
   return fields.fault_in_sink();
 }
 
+SinkFormat::Kind SinkFormat::kind_of_ending(BytesView ending) {
+  const auto* const found = std::ranges::find(format_endings, ending);
+  return found == format_endings.end() ? Kind::ndjson
+                                       : static_cast<Kind>(found - format_endings.begin());
+}
+
+BytesView SinkFormat::ending() const { return format_endings.at(static_cast<std::size_t>(kind_)); }
+
 Bytes SinkFormat::line_of(SinkPlace place, const SinkRecord& record) const {
-  if (kind_ == Kind::ndjson) return json_line(place, record);
+  Bytes line;
+  append_line(line, place, record);
+  return line;
+}
+
+void SinkFormat::append_line(Bytes& out, SinkPlace place, const SinkRecord& record) const {
+  if (kind_ == Kind::parquet) return table_.append_row(out, place, record);
+  if (kind_ == Kind::csv) return void(out += csv_line(place, record));
+  append_record_members(out += '{', place, record);
+  append_payload_member(out, record.message->view().payload);
+  out += "}\n";
+}
+
+Bytes SinkFormat::csv_line(SinkPlace place, const SinkRecord& record) const {
   const storage::MessageView& view = record.message->view();
   Bytes line;
   for (const std::uint64_t number : {std::uint64_t{place.lane}, place.offset,
@@ -197,7 +186,7 @@ void SinkFormat::add_payload(Bytes& line, const storage::MessageView& message) c
     line.push_back(',');
     return add_text(line, encode_base64(payload), text_);  // Base64 can start with '+'.
   }
-  if (is_json_text(payload)) {
+  if (is_json_payload(payload)) {
     add_cell(line, on_one_line(payload), text_);  // A '-' at the start belongs to a number.
   } else {
     add_text(line, payload, text_);
@@ -219,7 +208,7 @@ bool SinkFormat::add_columns(Bytes& line, const storage::MessageView& message) c
 }
 
 bool SinkFormat::is_whole(BytesView line) const {
-  return kind_ == Kind::ndjson || std::ranges::count(line, '"') % 2 == 0;
+  return kind_ != Kind::csv || std::ranges::count(line, '"') % 2 == 0;
 }
 
 std::optional<LinePlace> SinkFormat::place_of(BytesView line) const {
@@ -228,9 +217,10 @@ std::optional<LinePlace> SinkFormat::place_of(BytesView line) const {
   std::uint64_t part = 1;
   std::uint64_t parts = 1;
   bool is_good = false;
-  if (kind_ == Kind::csv) {
-    is_good = take_cell(line, lane) && take_cell(line, offset) && take_cell(line, part) &&
-              take_cell(line, parts);
+  if (kind_ != Kind::ndjson) {
+    const char separator = kind_ == Kind::csv ? ',' : '\t';
+    is_good = take_cell(line, lane, separator) && take_cell(line, offset, separator) &&
+              take_cell(line, part, separator) && take_cell(line, parts, separator);
   } else {
     is_good = take_number(line, R"({"lane":)", lane) && take_number(line, R"("offset":)", offset) &&
               (!take_number(line, R"("part":)", part) || take_number(line, R"("parts":)", parts));

@@ -1,7 +1,8 @@
 // broker/connector/sink_format.hpp
 //
 // SinkFormat is how the records of a sink are written into files, as lines of NDJSON or of CSV, and
-// what a line says of its place: a sink that writes files finds in them how far it had come.
+// what a line says of its place: a sink that writes files finds in them how far it had come. The
+// lines of Parquet are the rows of TableLayout, which ParquetWriter converts.
 //
 // Sans-IO. Made at start and never changed; any thread may use it. Bounded by the record.
 //
@@ -15,6 +16,7 @@
 #include <optional>
 
 #include "broker/connector/sink_record.hpp"
+#include "broker/connector/table_layout.hpp"
 #include "broker/rules/selection.hpp"
 
 namespace naru::broker {
@@ -32,18 +34,25 @@ enum class CsvText : std::uint8_t {
 
 class SinkFormat {
  public:
-  enum class Kind : std::uint8_t { ndjson, csv };
+  enum class Kind : std::uint8_t { ndjson, csv, parquet };
 
-  // columns: lines as `select` has them, for CSV alone. Without any the payload is one column.
+  // columns: lines as `select` has them, not for NDJSON. Without any the payload is one column.
   static Result<SinkFormat> make(Kind kind, const std::vector<Bytes>& columns,
-                                 CsvText text = CsvText::safe);
+                                 CsvText text = CsvText::safe,
+                                 const std::vector<Bytes>& types = {});
   static std::optional<TextFault> fault_in_columns(BytesView line);
 
-  BytesView ending() const { return kind_ == Kind::csv ? ".csv" : ".ndjson"; }
-  const Bytes& head() const { return head_; }  // The first line of each file; empty: none.
+  // Returns NDJSON for an unknown ending.
+  static Kind kind_of_ending(BytesView ending);
+
+  Kind kind() const { return kind_; }
+  BytesView ending() const;
+  const TableLayout& table() const { return table_; }  // REQUIRES: Parquet.
+  const Bytes& head() const { return head_; }          // The first line of each file; empty: none.
   // Ends with a newline. In NDJSON that is the only one; is_whole() finds it in CSV. A payload that
   // is JSON stands as such, else as text or base64.
   Bytes line_of(SinkPlace place, const SinkRecord& record) const;
+  void append_line(Bytes& out, SinkPlace place, const SinkRecord& record) const;
 
   // What lies before a newline: a whole line, or the begin of one that goes on behind it.
   bool is_whole(BytesView line) const;
@@ -51,6 +60,7 @@ class SinkFormat {
   std::optional<LinePlace> place_of(BytesView line) const;
 
  private:
+  Bytes csv_line(SinkPlace place, const SinkRecord& record) const;
   void add_payload(Bytes& line, const storage::MessageView& message) const;
   bool add_columns(Bytes& line, const storage::MessageView& message) const;
 
@@ -58,6 +68,7 @@ class SinkFormat {
   CsvText text_ = CsvText::safe;
   Selection columns_;
   FieldList fields_;
+  TableLayout table_;
   Bytes head_;
 };
 

@@ -15,6 +15,8 @@ namespace naru::broker {
 struct SinkSettings {
   std::uint64_t records_max = 10'000;
   std::uint64_t bytes_max = 16u << 20;
+  // Records of one lane that are read before the next lane gets its turn.
+  std::uint64_t turn_records = UINT64_MAX;
   bool buries_unfit = true;      // Records that the target never takes are dead letters...
   bool buries_homeless = false;  // ...and so are those whose topic there is not.
   // The target takes what is sent together or nothing of it: there single records need not go one

@@ -6,7 +6,7 @@
 #include "broker/rules/device_json.hpp"
 #include "broker/rules/expansion.hpp"
 #include "broker/rules/expression_parser.hpp"
-#include "broker/rules/time_text.hpp"
+#include "broker/rules/unix_time.hpp"
 #include "broker/text/csv_table.hpp"
 
 namespace naru::broker {
@@ -75,14 +75,6 @@ std::size_t beside(const MessageView& message) {
 bool starts_like_object(BytesView payload) {
   const std::size_t first = payload.find_first_not_of(" \t\r\n\xef\xbb\xbf");  // And a BOM.
   return first != BytesView::npos && payload[first] == '{';
-}
-
-// Reads a date and time, or a Unix time in seconds or milliseconds.
-std::optional<double> unix_millis_of(const Value& value) {
-  constexpr double seconds_below = 1e11;  // The year 5138 in seconds, and 1973 in milliseconds.
-  if (value.is_number()) return value.number() * (value.number() < seconds_below ? 1000 : 1);
-  const auto millis = value.kind == Value::Kind::text ? parse_time_text(value.text) : std::nullopt;
-  return millis ? std::optional{static_cast<double>(*millis)} : std::nullopt;
 }
 
 }  // namespace

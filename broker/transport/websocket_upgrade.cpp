@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "broker/text/take_until.hpp"
 #include "storage/base/check.hpp"
 #include "storage/base/limits.hpp"
 

@@ -124,6 +124,21 @@ def srv_answer():
     return [struct.pack(">HHHHI", 1, 0x8180, 1, 1, 0) + question + answer]
 
 
+def sink_service():
+    """Each is a payload, and a response or a stored file."""
+    keys = {"AccessKeyId": "k", "SecretAccessKey": "s", "Expiration": "2026-11-22T09:00:00Z"}
+    xml = "".join(f"<{name}>{value}</{name}>" for name, value in keys.items())
+    return [text.encode() for text in (
+        '{"a":"x y","b":1795338000,"c":1.5,"d":true,"e":"2026-11-22","f":{"g":[1],"h":2}}',
+        '{"errors":true,"items":[{"create":{"status":400,"error":{"type":"t","reason":"r"}}}]}',
+        '{"Records":[{"ErrorCode":"c","SequenceNumber":"1"}],"__type":"a#b","message":"m"}',
+        '{"Successful":[{"Id":"1"}],"Failed":[{"Id":"0","Code":"InvalidParameterValue"}]}',
+        "naru-s3-journal 1\n0 0=1 1\nupload a.csv.gz\n0 0=3 2 1\n",
+        '"a" int64\t"b" string\t"c" double\t"d" boolean\n1\t"\\u00e9"\t1.5\ttrue\n',
+        "[default]\naws_access_key_id = k\n", repr(keys).replace("'", '"'),
+        f"<R><Code>c</Code>{xml}</R>")]
+
+
 SEEDS = {
     "device_state": (device_state, "check_values"),
     "exact_json": (exact_json, "append_exact"),
@@ -133,6 +148,7 @@ SEEDS = {
     "rule": (rule, "iso_time"),
     "saved_file": (saved_file, "choose_notations"),
     "service_response": (service_response, "is_denial_value"),
+    "sink_service": (sink_service, "empty_body_of"),
     "srv_answer": (srv_answer, "~SrvTarget"),
     "token": (token, "values_of"),
     "websocket": (websocket, "upgrade_reply"),

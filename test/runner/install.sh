@@ -19,7 +19,7 @@ install_debian_packages() {
   [ "${#missing[@]}" -gt 0 ] || return 0
   echo "installing: ${missing[*]}"
   # The tests start these on free ports. Debian would start them on their default ports.
-  for service in mosquitto haproxy nginx prometheus; do
+  for service in mosquitto haproxy nginx prometheus influxdb postgresql; do
     if [[ " ${missing[*]} " == *" $service"* ]] && [ -d /run/systemd/system ]; then
       as_root systemctl mask "$service.service"
     fi
@@ -69,16 +69,25 @@ install_linearizability_checker() {
     -o "$to/linearizability") > "$LOGS/go.log" 2>&1 && cat $from/* > "$to/.of"
 }
 
-# Debian has neither program. conda-forge has both.
+# install_conda_packages DIRECTORY PACKAGE...: for programs that Debian does not have.
+install_conda_packages() {
+  local to=$PWD/$1
+  shift
+  [ "$(cat "$to/.of" 2> /dev/null)" != "$*" ] || return 0
+  command -v micromamba > /dev/null || { echo "install micromamba, to fetch $*"; return 1; }
+  echo "installing: $*"
+  rm -rf "$to" && micromamba create -y -p "$to" --override-channels -c conda-forge "$@" \
+    > "$LOGS/conda.log" 2>&1 && echo "$*" > "$to/.of"
+}
+
 install_deployment_tools() {
-  local to=$PWD/build/conda wanted=(kubernetes-helm=4.2.0 docker-compose)
-  [ "$(cat "$to/.of" 2> /dev/null)" != "${wanted[*]}" ] || return 0
   command -v helm > /dev/null && command -v docker-compose > /dev/null && return 0
-  command -v micromamba > /dev/null ||
-    { echo "install helm and docker-compose, or micromamba to fetch them"; return 1; }
-  echo "installing: ${wanted[*]}"
-  rm -rf "$to" && micromamba create -y -p "$to" --override-channels -c conda-forge "${wanted[@]}" \
-    > "$LOGS/conda.log" 2>&1 && echo "${wanted[*]}" > "$to/.of"
+  install_conda_packages build/conda kubernetes-helm=4.2.0 docker-compose
+}
+
+install_sink_servers() {
+  install_python_packages test/system/sinks/requirements.txt build/sinks --no-deps || return 1
+  command -v minio > /dev/null || install_conda_packages build/minio minio-server=2025.01.20
 }
 
 install_everything() {
@@ -87,5 +96,6 @@ install_everything() {
     install_python_packages test/system/api/requirements.txt build/schemathesis --no-deps &&
     install_python_packages test/system/containers/requirements.txt build/kubernetes --no-deps &&
     tools/dashboard install > "$LOGS/npm.log" 2>&1 && install_deployment_tools &&
-    install_python_packages tools/requirements.txt build/linters && install_kafka build/kafka
+    install_python_packages tools/requirements.txt build/linters && install_kafka build/kafka &&
+    install_sink_servers
 }

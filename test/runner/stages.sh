@@ -11,9 +11,10 @@ REPLICATED_FAULTS=test/system/cluster/replicated_faults_test.py
 UPGRADE=test/system/compatibility/rolling_upgrade_test.py
 BROWSER=test/system/dashboard
 DEPLOYMENT=test/system/containers
+SINKS=test/system/sinks
 # The system tests that have no stage of their own.
 FUNCTIONAL=(test/system --ignore "$KAFKA" --ignore "$FAULTS" --ignore "$REPLICATED_FAULTS"
-  --ignore "$UPGRADE" --ignore "$BROWSER" --ignore "$DEPLOYMENT")
+  --ignore "$UPGRADE" --ignore "$BROWSER" --ignore "$DEPLOYMENT" --ignore "$SINKS")
 # Most system tests wait for timers and sockets, so they get more workers than there are cores.
 WORKERS=${WORKERS:-$((4 * JOBS))}
 # The faults that a power loss reveals. naru_sim --plants lists those of the simulators.
@@ -160,6 +161,13 @@ stage_kafka() {
     run_pytest 0 $KAFKA -m "$(by_mode smoke '')" --timeout "$(by_mode 180 3600)"
 }
 
+stage_sinks() {
+  needs $RELEASE/narud $RELEASE/naru || return 1
+  is_long || { run_pytest $((3 * JOBS)) $SINKS -m 'not long'; return; }
+  install_conda_packages build/opensearch opensearch=3.5.0 &&
+    run_pytest $((2 * JOBS)) $SINKS --timeout 600
+}
+
 stage_kafka4() {
   install_kafka build/kafka4 -Dkafka.version=$KAFKA4_VERSION &&
     NARU_KAFKA=$PWD/build/kafka4 stage_kafka
@@ -214,6 +222,16 @@ sanitized() {
 stage_system_asan() {
   NARU_FRONT_HOP=encode NARU_SHARDS=1 with_asan sanitized asan 'core and threads'
 }
+
+# sanitized_sinks PRESET
+sanitized_sinks() {
+  needs "build/$1/bin/narud" $RELEASE/naru &&
+    NARUD=$PWD/build/$1/bin/narud NARU=$PWD/$RELEASE/naru \
+      run_pytest $((2 * JOBS)) $SINKS -m 'not long'
+}
+
+stage_sinks_asan() { with_asan sanitized_sinks asan; }
+stage_sinks_tsan() { with_tsan sanitized_sinks tsan; }
 
 stage_build_tsan() { build tsan narud naru_unit_tsan; }
 

@@ -68,6 +68,10 @@ class Control {
   // Reads of the store, on the reader thread; resumes on shard 0.
   virtual awaitable<void> read(std::function<void(const storage::KvStore&)> f) = 0;
   virtual bool pause_sink(std::string_view, bool) { return false; }  // Or resume it. False: none.
+  // Contacts the sink's target. An error means that no test ran.
+  virtual awaitable<Result<SinkTest>> test_sink(Bytes /*name*/) {
+    co_return Error{Errc::not_found, "there are no sinks"};
+  }
   // Enables a rule or disables it. Every shard goes by it, and it is on disk, when this resumes; a
   // change that is older than the last is none. changed_at 0: now. Nothing: it could not be stored.
   virtual awaitable<std::optional<storage::RuleSwitch>> switch_rule(storage::RuleSwitch) {

@@ -107,6 +107,7 @@ constexpr auto bodies = std::to_array<BodySchema>({
   {"Tokens", "tokens![Token] next:str"},
   {"TokenRevoked", "name!str revoked!bool missing:[int]"},
   {"Sinks", "sinks![Object] sources![Object] missing:[int]"},
+  {"SinkTest", "name!str ok!bool detail!str"},
   {"SinkSwitch", "name!str paused!bool missing:[int]"},
 });
 

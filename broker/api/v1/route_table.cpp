@@ -216,6 +216,8 @@ constexpr auto rows = std::to_array<RouteRow>({
    {"revokeToken", "Revoke an API token", "TokenRevoked"}, "", key_of_record_set},
   {"GET", "v1/sinks", list_sinks, Role::viewer,
    {"listSinks", "List sinks and sources", "Sinks"}, "local", nullptr, merge_sinks},
+  {"POST", "v1/sinks/{sink}/test", test_sink, Role::operate,
+   {"testSink", "Check a sink's address, credentials and permissions", "SinkTest"}},
   {"POST", "v1/sinks/{sink}/pause", pause_sink, Role::operate,
    {"pauseSink", "Pause a sink", "SinkSwitch"}, "local"},
   {"POST", "v1/sinks/{sink}/resume", resume_sink, Role::operate,

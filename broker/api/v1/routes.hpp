@@ -111,6 +111,7 @@ inline constexpr BytesView redriver = "redrive";  // The consumer that remembers
 
 // sinks.cpp
 Answer list_sinks(Call call);
+Answer test_sink(Call call);
 Answer pause_sink(Call call);
 Answer resume_sink(Call call);
 

@@ -144,6 +144,22 @@ Answer list_sinks(Call call) {
   co_return reply(body);
 }
 
+// POST /v1/sinks/NAME/test
+Answer test_sink(Call call) {
+  auto testing = call.control->test_sink(call.request.path[2]);
+  const Result<SinkTest> outcome = co_await std::move(testing);
+  if (!outcome) {
+    const Errc code = outcome.error().code;
+    co_return refuse(code == Errc::not_found ? 404
+                     : code == Errc::busy    ? 409
+                                             : 503,
+                     outcome.error().text);
+  }
+  const Json answer{
+      {"name", call.request.path[2]}, {"ok", outcome->is_ok}, {"detail", outcome->detail}};
+  co_return reply(answer);
+}
+
 // POST /v1/sinks/NAME/pause
 Answer pause_sink(Call call) {
   Answer setting = set_paused(std::move(call), true);

@@ -12,7 +12,7 @@
 #include "broker/app/pipeline/bridges.hpp"
 #include "broker/app/pipeline/kafka_notices.hpp"
 #include "broker/app/pipeline/rule_book.hpp"
-#include "broker/app/pipeline/sinks.hpp"
+#include "broker/app/pipeline/sink_checks.hpp"
 #include "broker/app/pipeline/sources.hpp"
 #include "broker/config/cluster_keys.hpp"
 #include "broker/config/config_line.hpp"
@@ -130,6 +130,8 @@ std::vector<Problem> open_secrets(const Config& config) {
   };
   std::ranges::for_each(config.sinks, add_kafka);
   std::ranges::for_each(config.sources, add_kafka);
+  for (const SinkConfig& one : config.sinks)
+    secrets.add(one.places, "keyfile", one.service.keyfile);
   secrets.add(config.cluster.places, "cluster_key_file", config.cluster.key_file);
   return secrets.take();
 }

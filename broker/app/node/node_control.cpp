@@ -100,6 +100,18 @@ awaitable<ReloadOutcome> NodeControl::reload() {
   co_return std::move(*outcome);
 }
 
+awaitable<Result<SinkTest>> NodeControl::test_sink(Bytes name) {
+  auto outcome = std::make_shared<Result<SinkTest>>();
+  auto testing = wait_for([this, outcome, name](const Finish& finish) {
+    sinks_.test(name, [outcome, finish](Result<SinkTest> result) {
+      *outcome = std::move(result);
+      finish(true);
+    });
+  });
+  co_await std::move(testing);
+  co_return std::move(*outcome);
+}
+
 awaitable<Result<void>> NodeControl::check_definition(BytesView kind, Bytes name, Bytes json) {
   auto result = std::make_shared<Result<void>>();
   auto checking = run_on(node_.threads.reader.get(), [this, result, kind, name, json] {

@@ -37,6 +37,7 @@ class NodeControl final : public Control {
   bool pause_sink(std::string_view name, bool paused) override {
     return sinks_.set_paused(name, paused);
   }
+  awaitable<Result<SinkTest>> test_sink(Bytes name) override;
   awaitable<std::optional<storage::RuleSwitch>> switch_rule(storage::RuleSwitch wanted) override;
   bool takes_commands() const override { return node_.config.commands; }
   NodeFacts facts() const override { return node_.gather(); }

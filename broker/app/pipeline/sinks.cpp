@@ -1,17 +1,11 @@
 #include "broker/app/pipeline/sinks.hpp"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <cstdlib>
-#include <filesystem>
 #include <random>
 #include <utility>
 
-#include "broker/mqtt/bridge_path.hpp"
-#include "broker/net/sink/file/file_target.hpp"
-#include "broker/net/sink/kafka/kafka_target.hpp"
-#include "broker/net/sink/kafka/kafka_transactions.hpp"
+#include "broker/app/pipeline/sink_plans.hpp"
 #include "broker/session/shard_core.hpp"
 #include "storage/base/log.hpp"
 #include "storage/tables/meta.hpp"
@@ -65,122 +59,13 @@ void commit_in_lanes(const Shards& shards, const SinkIdentity& sink, const std::
   }
 }
 
-SinkSettings settings_of(const SinkConfig& one) {
-  SinkSettings settings;
-  settings.records_max = one.in_flight_records;
-  settings.bytes_max = one.in_flight_bytes;
-  settings.is_atomic = one.exactly_once;
-  // A dead letter of a dead letter would come by here again.
-  const bool may_bury = one.from != dead_letter_stream;
-  settings.buries_unfit = may_bury && one.refused_record == UnfitRecord::dead_letter;
-  settings.buries_homeless = may_bury && one.missing_topic == UnfitRecord::dead_letter;
-  return settings;
-}
-
-// What a sink of this name has written is its own only while node, store and stream are the same.
-std::string name_of_writer(const SinkConfig& one, std::uint64_t node) {
-  return one.name + "@" + one.from + "-" + mqtt::node_text(node);
-}
-
-SinkLink::MakeTarget kafka_maker(const SinkConfig& one, std::uint64_t node) {
-  return
-      [properties = kafka_properties(one), id = "naru-" + name_of_writer(one, node),
-       exactly_once = one.exactly_once](boost::asio::io_context& context, SinkTargetOwner& owner,
-                                        const SinkBatches& batches) -> std::unique_ptr<SinkTarget> {
-        if (!exactly_once)
-          return std::make_unique<KafkaTarget>(context, owner, properties, batches);
-        return std::make_unique<KafkaTransactions>(context, owner, properties, batches, id);
-      };
-}
-
-FileSettings file_settings(const SinkConfig& one, std::uint64_t node, bool is_replicated) {
-  return {one.directory,
-          one.partition,
-          name_of_writer(one, node),
-          one.rotate_after,
-          one.rotate_size,
-          one.file_compression,
-          SinkFormat::make(one.format, one.columns, one.csv_text).value(),
-          is_replicated};
-}
-
 // Returns true if `next` continues the unfinished files of the file sink `one`.
 bool continues_files(const SinkConfig& one, const SinkConfig& next) {
   return next.kind == SinkKind::file && next.name == one.name && next.from == one.from &&
          next.directory == one.directory;
 }
 
-SinkLink::MakeTarget file_maker(FileSettings settings) {
-  return [settings = std::move(settings)](boost::asio::io_context& context, SinkTargetOwner& owner,
-                                          const SinkBatches&) -> std::unique_ptr<SinkTarget> {
-    return std::make_unique<FileTarget>(context, owner, settings);
-  };
-}
-
-// A device's trace context goes along by the names that W3C gives it.
-SinkRecords kafka_records(const SinkConfig& one) {
-  std::vector<std::string> lines = {"traceparent ${property('traceparent')}",
-                                    "tracestate ${property('tracestate')}"};
-  std::ranges::copy(one.headers, std::back_inserter(lines));
-  std::vector<SinkHeader> headers;
-  TextFault none;  // Checked with the configuration.
-  for (const std::string& line : lines) headers.push_back(SinkHeader::parse(line, none).value());
-  return SinkRecords{KeyTemplate::parse(one.topic).value(), std::move(headers)};
-}
-
-SinkLink::Plan plan_of(const SinkConfig& one, std::uint64_t node, bool is_replicated) {
-  const bool is_kafka = one.kind == SinkKind::kafka;
-  return {{one.name, one.from},
-          std::string{name(one.kind)},
-          is_kafka ? one.brokers : one.directory,
-          settings_of(one),
-          is_kafka ? kafka_records(one) : SinkRecords{std::nullopt},
-          is_kafka ? kafka_maker(one, node) : file_maker(file_settings(one, node, is_replicated))};
-}
-
-// It is made when the sink starts: what there is of its path has to let that happen.
-std::string fault_of_directory(const std::string& directory) {
-  std::filesystem::path at = std::filesystem::absolute(directory);
-  std::error_code ignored;
-  while (!std::filesystem::exists(at, ignored) && at != at.parent_path()) at = at.parent_path();
-  if (::access(at.c_str(), W_OK | X_OK) == 0 && std::filesystem::is_directory(at, ignored)) {
-    return {};
-  }
-  return "directory " + directory + " cannot be created or written: check " + at.string();
-}
-
 }  // namespace
-
-std::vector<Problem> notices_of_sinks(const Config& config) {
-  std::vector<Problem> notices;
-  for (const SinkConfig& one : config.sinks) {
-    std::string fault = one.kind == SinkKind::file && !one.directory.empty()
-                            ? fault_of_directory(one.directory)
-                            : std::string{};
-    if (fault.empty()) continue;
-    Problem& notice = notices.emplace_back();
-    notice.kind = Problem::Kind::notice;
-    notice.text = "sink " + one.name + ": " + fault;
-    if (const SourceLine* const place = find_place(one.places, "directory")) {
-      notice.file = place->file;
-      notice.line = place->line;
-    }
-  }
-  return notices;
-}
-
-std::vector<std::string> faults_of_sinks(const Config& config) {
-  std::vector<std::string> faults;
-  for (const SinkConfig& one : config.sinks) {
-    // Where its lines do not fit together that is told already.
-    if (one.kind != SinkKind::kafka || !faults_of(one).empty()) continue;
-    const std::string fault = fault_of(kafka_properties(one), KafkaClient::Role::producer);
-    if (!fault.empty()) {
-      faults.push_back(place_text(one.places, "sink") + "sink " + one.name + ": " + fault);
-    }
-  }
-  return faults;
-}
 
 Result<void> Sinks::start(const Config& config, const storage::KvStore& store, std::uint64_t node,
                           bool is_replicated) {
@@ -198,13 +83,6 @@ Result<void> Sinks::start(const Config& config, const storage::KvStore& store, s
 
 void Sinks::start_one(const SinkConfig& one) {
   SinkLink::Plan plan = plan_of(one, node_, is_replicated_);
-  if (is_replicated_ && one.kind == SinkKind::kafka && one.exactly_once) {
-    plan.node = node_;
-    plan.make_former = [one](boost::asio::io_context& context, SinkTargetOwner& owner,
-                             std::uint64_t former) {
-      return kafka_maker(one, former)(context, owner, {});
-    };
-  }
   std::random_device device;
   const Rng rng{std::uint64_t{device()} << 32 | device()};
   const std::scoped_lock lock{paused_mutex_, running_mutex_};
@@ -265,6 +143,7 @@ std::function<void(Value)> Sinks::keeping(const SinkIdentity& sink,
 void Sinks::stop() {
   const std::lock_guard changing{change_mutex_};
   is_stopped_ = true;
+  tester_.stop();
   const std::vector<Running> all = running();
   for (const Running& each : all) each.link->begin_stop();
   for (const Running& each : all) {
@@ -294,6 +173,13 @@ bool Sinks::set_paused(std::string_view name, bool paused) {
   });
   link->set_paused(paused);
   return true;
+}
+
+void Sinks::test(std::string_view name, SinkTester::Done done) {
+  for (const Running& each : running()) {
+    if (each.config.name == name) return tester_.start(each.config, std::move(done));
+  }
+  done(Error{Errc::not_found, "there is no sink '" + Bytes{name} + "'"});
 }
 
 std::vector<SinkFacts> Sinks::facts() const {

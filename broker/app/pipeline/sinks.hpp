@@ -11,8 +11,8 @@
 #include <memory>
 #include <vector>
 
+#include "broker/app/pipeline/sink_checks.hpp"
 #include "broker/config/config.hpp"
-#include "broker/config/config_file.hpp"
 #include "broker/net/shard/shards.hpp"
 #include "broker/net/sink/sink_link.hpp"
 
@@ -34,6 +34,7 @@ class Sinks final : public SinkHost {
   void wake();  // Something was committed.
   // Lasts until it is changed, over restarts as well. False: there is no such sink.
   bool set_paused(std::string_view name, bool paused);
+  void test(std::string_view name, SinkTester::Done done);
   std::vector<SinkFacts> facts() const;
 
   // ---- SinkHost ----
@@ -73,11 +74,7 @@ class Sinks final : public SinkHost {
   std::vector<Running> running_;
   std::mutex paused_mutex_;
   std::vector<Bytes> paused_;  // Also of sinks that are not in the configuration now.
+  SinkTester tester_;
 };
-
-// What is wrong with what the configuration says of sinks, and only their makers know.
-std::vector<std::string> faults_of_sinks(const Config& config);
-// What may be mended while it runs: a disk that is not there yet.
-std::vector<Problem> notices_of_sinks(const Config& config);
 
 }  // namespace naru::broker

@@ -123,6 +123,7 @@ void SinkLink::turn() {
   while (auto action = core_.next(host_.now())) {
     std::visit([this](auto& each) { perform(each); }, *action);
   }
+  if (target_ && core_.wants_flush()) target_->flush();
   if (!stopping_) tell_state();
   keep_facts();
   arm_timer();
@@ -150,7 +151,7 @@ void SinkLink::perform(const SinkCore::Read& read) {
   const auto at =
       host_.store().scan(storage::Family::stream, storage::stream_key(read.lane, stream, read.from),
                          storage::stream_key(read.lane, stream, read.end));
-  for (; at->valid(); at->next()) {
+  for (auto left = plan_.settings.turn_records; at->valid() && left != 0; at->next(), --left) {
     const BytesView key = at->key();
     ByteReader number{key.substr(key.size() - std::min<std::size_t>(key.size(), 8))};
     const SinkPlace place{read.lane, number.u64()};

@@ -21,6 +21,8 @@ class SinkTargetOwner {
   virtual void on_target_trouble(BytesView why) = 0;  // It goes on trying.
   // Nobody answers, and nothing is under way: on_target_ready() follows.
   virtual void on_target_away() = 0;
+  // No request is pending, and records wait for their batch to fill. Repeats every second.
+  virtual void on_target_collecting() {}
   // Each part of a record that was sent gets one of these.
   virtual void on_delivered(SinkPlace place) = 0;
   virtual void on_refused(SinkPlace place, Refusal refusal, BytesView why) = 0;
@@ -33,6 +35,7 @@ class SinkTarget {
   // Of one place all parts come one after another, in the order of the stream.
   virtual void send(SinkPlace place, const SinkRecord& record) = 0;
   virtual void on_lanes(const std::vector<SinkLane>&) {}  // As they are now.
+  virtual void flush() {}  // Sends what it has without waiting for more.
 };
 
 }  // namespace naru::broker

@@ -86,6 +86,9 @@ TEST_CASE("What is wrong with a sink is said at its line", "[config][sink]") {
       {"sink file m\nfrom reports\n", 2, "has no 'directory"},
       {"sink file m\nfrom reports\ndirectory /x\npartition ../%Y\n", 5, "inside the directory"},
       {"sink file m\nfrom reports\ndirectory /x\nbrokers b\n", 5, "below a line 'sink kafka"},
+      {"sink file m\nfrom reports\ndirectory /x\ncolumn_types a int64\n", 5, "format parquet"},
+      {"sink kafka m\nfrom reports\nbrokers b\ntopic t\nsasl_mechanism aws_msk_iam\n", 6, "region"},
+      {"sink kafka m\nfrom reports\nbrokers b\ntopic t\nregion r\n", 6, "aws_msk_iam"},
   };
   for (const Row& row : rows) {
     INFO(row.text);

@@ -107,6 +107,7 @@ def test_every_naru_command_that_uses_the_api_works_with_a_url(broker, join, tmp
         "stream consumers telemetry": "reader", "stream redrive": "",
         "stream clear dead-letter --yes": "", "rule list": "telemetry", "rule stat telemetry": "",
         "rule disable telemetry": "", "rule enable telemetry": "", "sinks": "archive",
+        "sinks test archive": "archive",
         "sinks pause archive": "", "sinks resume archive": "", "sources": "", "config reload": "",
         "store stat": "", f"store backup {tmp_path}/backup": "",
         "token create other --role viewer": "naru_", "token list": "other",

@@ -70,6 +70,7 @@ ROUTES_BY_ROLE = {
         POST /v1/rules/{rule}/disable
         POST /v1/rules/{rule}/enable
         POST /v1/rules/{rule}/test
+        POST /v1/sinks/{sink}/test
         POST /v1/sinks/{sink}/pause
         POST /v1/sinks/{sink}/resume
         PUT /v1/streams/{stream}

@@ -77,7 +77,24 @@ Outcome run_change(const Invocation& invocation, const std::string& name, const 
   return ExitCode::done;
 }
 
-void add_change(CLI::App& sinks, Invocation& invocation, const char* change, const char* help) {
+Outcome run_sink_test(const Invocation& invocation, const std::string& name, const char*) {
+  auto broker = ControlClient::open(invocation.api);
+  if (!broker) return broker.error();
+  const auto answer = broker->call(
+      {.method = "POST", .path = "/v1/sinks/" + url_encode(name) + "/test", .limit = Seconds{120}});
+  if (!answer) return with_remedy(answer.error(), "naru sinks");
+  const bool is_ok = find_member(*answer, "ok") == true;
+  if (output_shape(invocation.json) == Shape::json) {
+    print_json(*answer);
+  } else {
+    print("sink " + name + (is_ok ? ": ok: " : ": failed: ") + member_cell(*answer, "detail") +
+          "\n");
+  }
+  return is_ok ? ExitCode::done : ExitCode::not_done;
+}
+
+void add_change(CLI::App& sinks, Invocation& invocation, const char* change, const char* help,
+                decltype(&run_change) run = run_change) {
   CLI::App* command = sinks.add_subcommand(change, help);
   const auto name = std::make_shared<std::string>();
   command->add_option("sink", *name, "Sink name")
@@ -85,8 +102,8 @@ void add_change(CLI::App& sinks, Invocation& invocation, const char* change, con
       ->required()
       ->check(refuse_empty);
   command->footer(std::string{"Example: naru sinks "} + change + " main");
-  command->callback([&invocation, name, change] {
-    invocation.run = [&invocation, name, change] { return run_change(invocation, *name, change); };
+  command->callback([&invocation, name, change, run] {
+    invocation.run = [&invocation, name, change, run] { return run(invocation, *name, change); };
   });
 }
 
@@ -101,11 +118,14 @@ void add_sources(CLI::App& app, Invocation& invocation) {
 
 void add_sinks_command(CLI::App& app, Invocation& invocation) {
   add_sources(app, invocation);
-  CLI::App* sinks = app.add_subcommand("sinks", "Show the state and lag of Kafka and file sinks");
+  CLI::App* sinks = app.add_subcommand("sinks", "Show the state and lag of sinks");
   sinks->require_subcommand(0, 1);
   sinks->fallthrough();
   add_change(*sinks, invocation, "pause", "Pause delivery until the sink is resumed");
   add_change(*sinks, invocation, "resume", "Resume delivery from where it was paused");
+  add_change(*sinks, invocation, "test",
+             "Check the target's address, credentials and permissions; exit 1 if one is wrong",
+             run_sink_test);
   sinks->footer("Example: naru sinks pause main");
   sinks->callback([sinks, &invocation] {
     if (!sinks->get_subcommands().empty()) return;

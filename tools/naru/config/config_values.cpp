@@ -10,8 +10,8 @@ Json value_of(const OptionSpec& spec, const OptionValue& value) {
   return format_option(spec, value);
 }
 
-template <class Target>
-void add_options(Json& out, const Target& target, const std::vector<OptionRow<Target>>& rows) {
+template <class Target, class Rows>
+void add_options(Json& out, const Target& target, const Rows& rows) {
   for (const auto& row : rows) {
     Json& place = out[std::string{row.spec.key}];
     const std::vector<OptionValue> values = row.get(target);
@@ -26,9 +26,8 @@ void add_options(Json& out, const Target& target, const std::vector<OptionRow<Ta
   }
 }
 
-template <class Target>
-Json named(const std::string& name, const Target& target,
-           const std::vector<OptionRow<Target>>& rows) {
+template <class Target, class Rows>
+Json named(const std::string& name, const Target& target, const Rows& rows) {
   Json out{{"name", name}};
   add_options(out, target, rows);
   return out;
@@ -61,8 +60,8 @@ Json config_values(const broker::Config& config) {
     values["rules"].push_back(named(one.name, one, broker::rule_options()));
   }
   for (const auto& one : config.sinks) {
-    Json sink = named(one.name, one, broker::sink_options(one.kind));
-    sink["kind"] = broker::name(one.kind);
+    Json sink = named(one.name, one, broker::kind_of(one).options);
+    sink["kind"] = broker::kind_of(one).name;
     values["sinks"].push_back(std::move(sink));
   }
   for (const auto& one : config.sources) {

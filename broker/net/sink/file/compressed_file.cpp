@@ -2,13 +2,11 @@
 
 #include <fcntl.h>
 #include <unistd.h>
-#include <zlib.h>
-#include <zstd.h>
 
+#include <cerrno>
 #include <fstream>
-#include <memory>
 
-#include "storage/base/bytes.hpp"
+#include "broker/connector/encoding/parquet_writer.hpp"
 
 namespace naru::broker {
 
@@ -18,78 +16,54 @@ namespace {
 
 constexpr std::size_t copy_bytes = 256 * 1024;
 
-// Gives what was read to `put` until there is no more, or that fails. The last piece may be empty.
-template <class Put>
-bool each_piece(std::ifstream& in, Put put) {
-  Bytes buffer(copy_bytes, '\0');
-  while (in) {
-    in.read(buffer.data(), static_cast<std::streamsize>(buffer.size()));
-    const BytesView piece{buffer.data(), static_cast<std::size_t>(in.gcount())};
-    if (!put(piece, !in)) return false;
-  }
-  return !in.bad();
-}
-
-bool write_gzip(std::ifstream& in, const fs::path& to) {
-  gzFile const out = ::gzopen(to.c_str(), "wb6");
-  if (out == nullptr) return false;
-  const bool is_good = each_piece(in, [out](BytesView piece, bool) {
-    const auto size = static_cast<unsigned>(piece.size());
-    return size == 0 || ::gzwrite(out, piece.data(), size) == static_cast<int>(size);
-  });
-  return ::gzclose(out) == Z_OK && is_good;
-}
-
-bool write_zstd(std::ifstream& in, const fs::path& to) {
-  std::ofstream out{to, std::ios::binary | std::ios::trunc};
-  const std::unique_ptr<ZSTD_CCtx, decltype(&ZSTD_freeCCtx)> context{ZSTD_createCCtx(),
-                                                                     &ZSTD_freeCCtx};
-  ZSTD_CCtx_setParameter(context.get(), ZSTD_c_checksumFlag, 1);
-  Bytes made(ZSTD_CStreamOutSize(), '\0');
-  const bool is_good = each_piece(in, [&](BytesView piece, bool is_last) {
-    ZSTD_inBuffer input{piece.data(), piece.size(), 0};
-    const ZSTD_EndDirective mode = is_last ? ZSTD_e_end : ZSTD_e_continue;
-    for (bool is_taken = false; !is_taken && out;) {
-      ZSTD_outBuffer output{made.data(), made.size(), 0};
-      const std::size_t left = ZSTD_compressStream2(context.get(), &output, &input, mode);
-      if (ZSTD_isError(left) != 0) return false;
-      out.write(made.data(), static_cast<std::streamsize>(output.pos));
-      is_taken = is_last ? left == 0 : input.pos == input.size;
-    }
-    return static_cast<bool>(out);
-  });
-  out.close();
-  return is_good && out;
-}
-
-bool sync_file(const fs::path& path) {
-  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+// Writes what step(bytes) appends until it returns false, and syncs the file.
+template <class Step>
+bool write_synced(const fs::path& to, Step step) {
+  const int fd = ::open(to.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0640);  // As uncompressed ones.
   if (fd < 0) return false;
-  const bool is_synced = ::fdatasync(fd) == 0;
+  std::ofstream out{to, std::ios::binary | std::ios::trunc};
+  Bytes bytes;
+  for (bool has_more = true; has_more && out; bytes.clear()) {
+    has_more = step(bytes);
+    out << bytes;
+  }
+  out.close();
+  const bool is_synced = out && ::fdatasync(fd) == 0;
   ::close(fd);
   return is_synced;
 }
 
 }  // namespace
 
-std::string_view ending_of(FileCompression compression) {
-  switch (compression) {
-    case FileCompression::none: return "";
-    case FileCompression::gzip: return ".gz";
-    case FileCompression::zstd: return ".zst";
-  }
-  return "";
-}
-
 bool compress(FileCompression compression, const fs::path& from, const fs::path& to) {
   std::ifstream in{from, std::ios::binary};
   if (!in) return false;
-  const int fd = ::open(to.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0640);  // As uncompressed ones.
-  if (fd < 0) return false;
-  ::close(fd);
-  const bool is_made =
-      compression == FileCompression::gzip ? write_gzip(in, to) : write_zstd(in, to);
-  return is_made && sync_file(to);
+  Compressor compressor{compression, Compressor::Effort::usual};
+  Bytes piece(copy_bytes, '\0');
+  const bool is_written = write_synced(to, [&](Bytes& bytes) {
+    in.read(piece.data(), static_cast<std::streamsize>(piece.size()));
+    compressor.write({piece.data(), static_cast<std::size_t>(in.gcount())}, bytes);
+    if (!in) compressor.finish(bytes);
+    return static_cast<bool>(in);
+  });
+  return is_written && !in.bad();
+}
+
+bool convert_to_parquet(FileCompression compression, const fs::path& from, const fs::path& to) {
+  std::ifstream in{from, std::ios::binary};
+  Bytes line;
+  if (!std::getline(in, line)) return false;
+  auto columns = parse_table_head(line);
+  if (!columns) {
+    errno = EBADMSG;
+    return false;
+  }
+  ParquetWriter writer{std::move(*columns), compression};
+  const bool is_written = write_synced(to, [&](Bytes& bytes) {
+    std::getline(in, line) ? writer.add_row(line, bytes) : writer.finish(bytes);
+    return static_cast<bool>(in);
+  });
+  return is_written && !in.bad();
 }
 
 }  // namespace naru::broker

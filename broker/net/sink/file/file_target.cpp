@@ -6,11 +6,12 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
-#include <ctime>
 #include <fstream>
 #include <map>
 
 #include <boost/asio/io_context.hpp>
+
+#include "broker/text/format_utc.hpp"
 
 namespace naru::broker {
 
@@ -57,12 +58,8 @@ bool sync_directory(const fs::path& directory) {
   return file && file.sync();
 }
 
-std::string partition_of(const std::string& format, WallMillis time) {
-  const auto seconds = static_cast<std::time_t>(time / 1000);
-  std::tm parts{};
-  ::gmtime_r(&seconds, &parts);
-  std::array<char, 256> text{};
-  return {text.data(), std::strftime(text.data(), text.size(), format.c_str(), &parts)};
+SinkFormat::Kind kind_of_part(const fs::path& part) {
+  return SinkFormat::kind_of_ending(part.stem().extension().native());
 }
 
 }  // namespace
@@ -165,13 +162,11 @@ void FileTarget::take_up(const fs::path& path, bool is_orphan) {
 
 // False: nothing may be written behind them.
 bool FileTarget::read_lines(Part& part) const {
-  const bool is_csv = part.path.stem().extension() == ".csv";
-  const auto kind = is_csv ? SinkFormat::Kind::csv : SinkFormat::Kind::ndjson;
-  const SinkFormat written = SinkFormat::make(kind, {}).value();
+  const SinkFormat written = SinkFormat::make(kind_of_part(part.path), {}).value();
   std::ifstream in{part.path, std::ios::binary};
   std::uint64_t at = 0;
   Bytes head;
-  if (is_csv && std::getline(in, head) && !in.eof()) {
+  if (!written.head().empty() && std::getline(in, head) && !in.eof()) {
     head.push_back('\n');
     at = head.size();
   }
@@ -201,9 +196,9 @@ void FileTarget::send(SinkPlace place, const SinkRecord& record) {
   // What is on disk is always the beginning of what was sent, in whichever parts it lies.
   if (writing_ != nullptr && writing_ != part && !write_out(*writing_)) return arm(Duration{0});
   writing_ = part;
-  const Bytes line = settings_.format.line_of(place, record);
-  part->unwritten += line;
-  part->size += line.size();
+  const std::size_t size_before = part->unwritten.size();
+  settings_.format.append_line(part->unwritten, place, record);
+  part->size += part->unwritten.size() - size_before;
   part->behind[place.lane] = place.offset + 1;
   unsynced_.push_back(place);
   if (unsynced_.size() == 1) arm(sync_every);
@@ -211,7 +206,7 @@ void FileTarget::send(SinkPlace place, const SinkRecord& record) {
 
 FileTarget::Part* FileTarget::part_for(WallMillis received_at) {
   if (!failure_.empty()) return nullptr;
-  const std::string partition = partition_of(settings_.partition, received_at);
+  const std::string partition = format_utc(settings_.partition, received_at);
   const auto found = std::ranges::find_if(
       parts_, [&](const PartRef& part) { return part->partition == partition && !part->is_full; });
   return found != parts_.end() ? found->get() : open_part(partition);
@@ -263,7 +258,8 @@ void FileTarget::sync() {
 fs::path FileTarget::finished(const fs::path& part, FileCompression compression) {
   std::string name = part.filename();
   name = name.substr(1, name.size() - 1 - part_end.size());
-  return part.parent_path() / name.append(ending_of(compression));
+  if (kind_of_part(part) != SinkFormat::Kind::parquet) name += ending_of(compression);
+  return part.parent_path() / name;
 }
 
 void FileTarget::on_lanes(const std::vector<SinkLane>& lanes) {
@@ -298,16 +294,18 @@ bool FileTarget::finish(const Part& part) {
   std::error_code failure;
   if (part.size == 0) return fs::remove(part.path, failure) || fail("cannot remove", part.path);
   const fs::path target = finished(part.path, settings_.compression);
-  const bool is_compressed = settings_.compression != FileCompression::none;
+  const bool is_parquet = kind_of_part(part.path) == SinkFormat::Kind::parquet;
+  const bool is_copied = is_parquet || settings_.compression != FileCompression::none;
   fs::path whole = part.path;
-  if (is_compressed) {
+  if (is_copied) {
     whole += ".tmp";  // No pattern for finished files takes it for one.
-    if (!compress(settings_.compression, part.path, whole)) return fail("cannot write", whole);
+    const auto copy = is_parquet ? convert_to_parquet : compress;
+    if (!copy(settings_.compression, part.path, whole)) return fail("cannot write", whole);
   }
   if (::rename(whole.c_str(), target.c_str()) != 0 || !sync_directory(target.parent_path())) {
     return fail("cannot write", target);
   }
-  if (is_compressed) fs::remove(part.path, failure);
+  if (is_copied) fs::remove(part.path, failure);
   return true;
 }
 

@@ -7,6 +7,7 @@
 
 #include <librdkafka/rdkafka.h>
 
+#include "broker/net/aws/msk_login.hpp"
 #include "broker/net/sink/kafka/kafka_scram.hpp"
 #include "broker/net/sink/kafka/kafka_token.hpp"
 #include "storage/base/check.hpp"
@@ -84,8 +85,16 @@ void on_assignment(rd_kafka_t*, rd_kafka_resp_err_t code, rd_kafka_topic_partiti
   owner_of(opaque).on_assignment(code == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS, *of);
 }
 
-void show_token(rd_kafka_t* client, const char* file, void*) {
-  const KafkaToken token = read_kafka_token(file == nullptr ? "" : file);
+KafkaToken obtain_token(const std::string& config) {
+  const auto access = decode_msk_login(config);
+  if (!access) return read_kafka_token(config);
+  const auto token = fetch_msk_token(*access);
+  if (!token) return {{}, {}, 0, token.error().text};
+  return {token->text, "naru", static_cast<std::int64_t>(token->expires_at), {}};
+}
+
+void show_token(rd_kafka_t* client, const char* config, void*) {
+  const KafkaToken token = obtain_token(config == nullptr ? "" : config);
   std::array<char, 512> why{};
   if (!token.fault.empty()) {
     rd_kafka_oauthbearer_set_token_failure(client, token.fault.c_str());

@@ -27,7 +27,8 @@ struct rd_kafka_topic_partition_list_s;
 namespace naru::broker {
 
 // Keys and values as librdkafka names them. Of sasl.oauthbearer.config the value is a file: the
-// token in it is shown to the brokers, and read again before it expires.
+// token in it is shown to the brokers, and read again before it expires. Or it is the text of
+// encode_msk_login().
 using KafkaProperties = std::vector<std::pair<std::string, std::string>>;
 
 class KafkaClientOwner {

@@ -1,0 +1,90 @@
+// broker/connector/batch_queue.hpp
+//
+// BatchQueue forms the batches of one connection to a service, and decides what follows a failure.
+// One batch is in flight at a time, and its unfinished items are sent again before any later item.
+// A batch that the service rejects as a whole is halved until the rejected record is alone.
+//
+// No IO. Lives on the sink's thread. Owned by ServiceTarget. Bounded by SinkSettings.
+#pragma once
+
+#include <deque>
+#include <list>
+#include <vector>
+
+#include <boost/unordered/unordered_flat_map.hpp>
+
+#include "broker/connector/sink_feed.hpp"
+#include "storage/base/back_off.hpp"
+#include "storage/base/bytes.hpp"
+
+namespace naru::broker {
+
+struct BatchItem {
+  enum class Fate : std::uint8_t { pending, delivered, rejected };
+
+  SinkPlace place;
+  std::uint32_t parts = 1;  // How many parts of the record `data` holds.
+  Fate fate = Fate::pending;
+  std::uint64_t key_hash = 0;
+  std::uint64_t origin = 0;  // The low half of the id of the node that received it.
+  WallMillis received_at = 0;
+  std::uint64_t committed = 0;  // The sink has committed at least this offset in the lane.
+  Bytes data{};                 // As the service encodes it. After reject(), the reason.
+
+  void reject(Bytes why) {
+    fate = Fate::rejected;
+    data = std::move(why);
+  }
+};
+
+// What became of the items that are still pending after a request.
+struct BatchAttempt {
+  Bytes error{};             // Empty if they can be sent at once.
+  bool is_rejected = false;  // Set if at least one of them will never be accepted.
+  Duration retry_after{0};   // The wait that the service asks for.
+};
+
+struct BatchLimits {
+  std::uint64_t records = 1;
+  std::uint64_t bytes = 0;  // A larger item is sent alone.
+  Millis wait{0};           // For more items, from the first one on.
+  // Set for a service that can fail one item of a batch and accept the next one.
+  bool one_per_key = false;
+};
+
+class BatchQueue {
+ public:
+  static constexpr Seconds retry_after_max{120};  // SinkCore gives up after five minutes.
+
+  BatchQueue(BatchLimits limits, Rng rng) : limits_(limits), rng_(rng) {}
+
+  void add(BatchItem item, Instant now);
+  // Sends the items that are queued now without waiting for more.
+  void flush(Instant now) { due_at_ = std::min(due_at_, now); }
+  // Returns the next batch, or none. Each batch comes back through on_attempt().
+  std::vector<BatchItem> next(Instant now);
+  // Returns the items that are delivered or rejected.
+  std::vector<BatchItem> on_attempt(std::vector<BatchItem> batch, const BatchAttempt& attempt,
+                                    Instant now);
+
+  Instant deadline() const;  // From when next() returns a batch.
+  bool is_sending() const { return is_in_flight_ || !retries_.empty(); }
+
+ private:
+  void make_ready(BatchItem item, Instant due_at);
+  void release_key(std::uint64_t key_hash, Instant now);
+  void schedule_retry(std::vector<BatchItem> batch, const BatchAttempt& attempt, Instant now);
+
+  const BatchLimits limits_;
+  Rng rng_;
+  BackOff back_off_{Millis{100}, Seconds{5}};
+  std::deque<BatchItem> ready_;
+  std::uint64_t ready_bytes_ = 0;
+  // With one_per_key: the keys that have an item in ready_ or in a batch, and their later items.
+  boost::unordered_flat_map<std::uint64_t, std::list<BatchItem>> blocked_;
+  std::vector<std::vector<BatchItem>> retries_;  // The last one is sent first.
+  Instant due_at_{}, retry_at_{};
+  bool is_in_flight_ = false;
+};
+
+}  // namespace naru::broker

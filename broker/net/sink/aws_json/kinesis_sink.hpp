@@ -1,0 +1,14 @@
+// broker/net/sink/aws_json/kinesis_sink.hpp
+//
+// `sink kinesis` and `sink firehose`. Both services can fail single records of a batch, so a batch
+// holds at most one record of each key.
+#pragma once
+
+#include "broker/net/sink/service/sink_service.hpp"
+
+namespace naru::broker {
+
+ServiceKind kinesis_kind();
+ServiceKind firehose_kind();
+
+}  // namespace naru::broker

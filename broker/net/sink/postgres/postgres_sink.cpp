@@ -1,0 +1,213 @@
+// broker/net/sink/postgres/postgres_sink.cpp
+#include "broker/net/sink/postgres/postgres_sink.hpp"
+
+#include "broker/connector/delivery_mark.hpp"
+#include "broker/net/sink/postgres/pg_connection.hpp"
+#include "broker/net/sink/postgres/pg_table.hpp"
+
+namespace naru::broker {
+namespace {
+
+TableLayout layout_of(ServiceSetup& setup) {
+  auto layout = TableLayout::make(setup.config.columns, setup.config.column_types);
+  if (layout) return std::move(*layout);
+  setup.fail(layout.error().text);
+  return {};
+}
+
+// REQUIRES: the elements hold only digits and spaces.
+Bytes array_literal(const std::vector<Bytes>& elements) {
+  Bytes text = "{";
+  for (const Bytes& element : elements) {
+    text.append(text.size() == 1 ? "\"" : ",\"").append(element).push_back('"');
+  }
+  return text += '}';
+}
+
+class Postgres final : public SinkService {
+ public:
+  explicit Postgres(ServiceSetup& setup)
+      : layout_(layout_of(setup)),
+        writer_(setup.sink + '@' + setup.stream + ' ' + setup.config.destination),
+        timeout_(setup.config.timeout),
+        traits_{{}, setup.limits(), {}, true, !setup.config.columns.empty()},
+        table_(setup.require(setup.config.destination, "table NAME"), layout_.columns()),
+        connection_(setup.require(setup.config.url, "url URL"), timeout_) {
+    const auto server = PgConnection::describe(setup.config.url);
+    if (!server) setup.fail("url: " + server.error().text);
+    traits_.target = (server ? *server : "") + ' ' + setup.config.destination;
+  }
+
+  ServiceTraits traits() const override { return traits_; }
+
+  Result<void> encode(SinkPlace place, const SinkRecord& record, Bytes& out) const override {
+    layout_.append_row(out, place, record);
+    return {};
+  }
+
+  Result<void> prepare(const ServiceIo& io) override {
+    Result<void> step = connection_.open(io.cancellation);
+    if (step) step = set_up_session();
+    if (!step) connection_.close();
+    return step;
+  }
+
+  BatchAttempt deliver(const ServiceIo& io, std::span<BatchItem> items) override {
+    if (!connection_.is_open()) {
+      if (const auto prepared = prepare(io); !prepared) return {prepared.error().text};
+    }
+    Result<void> stored = store(items, false);
+    if (stored) return accept_all(items);
+    const Error error = stored.error();
+    if (error.code == Errc::invalid && connection_.run("ROLLBACK")) {
+      if (items.size() > 1) return {error.text, true};
+      // The mark must list the record before it moves on, or a crash could lose the dead letter.
+      stored = store(items, true);
+      if (stored) return {error.text, true};
+    }
+    connection_.close();  // This rolls back, and the table's columns are read again.
+    return {stored.error().text};
+  }
+
+  Result<Bytes> test(const ServiceIo& io) override {
+    if (const auto prepared = prepare(io); !prepared) return prepared.error();
+    Result<PgRows> step = connection_.run("BEGIN");
+    if (step) step = connection_.copy(table_.copy_statement(), {});
+    if (!step) return step.error();
+    if (const auto written = write_marks({}, {}); !written) return written.error();
+    return "rows can be copied into " + table_.name() + ", and " + table_.offsets_name() +
+           " can be updated";
+  }
+
+ private:
+  // A commit must be durable, and a frozen node must not keep its locks.
+  Result<void> set_up_session() {
+    Result<PgRows> step = connection_.run(
+        "SET idle_in_transaction_session_timeout = " + std::to_string(timeout_.count()) +
+        "; SET default_transaction_isolation = 'read committed'"
+        "; SELECT set_config('synchronous_commit', 'on', false)"
+        " WHERE current_setting('synchronous_commit') = 'off'");
+    if (!step) return step.error();
+    const auto offsets =
+        columns_of(table_.offsets_name(), "CREATE TABLE " + table_.offsets_name() +
+                                              " (sink text, source text, mark text NOT NULL,"
+                                              " PRIMARY KEY (sink, source))");
+    if (!offsets) return offsets.error();
+    const auto columns = columns_of(table_.name(), table_.create_statement());
+    return columns ? table_.use_columns(*columns) : columns.error();
+  }
+
+  // Creates the table if it is missing. Another node may do so at the same time.
+  Result<std::vector<Bytes>> columns_of(const Bytes& table, const Bytes& create) {
+    const Bytes query =
+        "SELECT attname FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0"
+        " AND NOT attisdropped";
+    Result<PgRows> found = connection_.run(query, {table});
+    if (found && found->rows.empty()) {
+      const Result<PgRows> created = connection_.run(create);
+      found = connection_.run(query, {table});
+      if (!created && (!found || found->rows.empty())) {
+        return Error{Errc::refused, "cannot create " + table + ": " + created.error().text};
+      }
+    }
+    if (!found) return found.error();
+    std::vector<Bytes> names;
+    for (std::vector<Bytes>& row : found->rows) names.push_back(std::move(row.at(0)));
+    return names;
+  }
+
+  // Runs one transaction. With `is_rejected` it only notes the items in their marks.
+  Result<void> store(std::span<BatchItem> items, bool is_rejected) {
+    const auto before = read_marks(items);
+    if (!before) return before.error();
+    DeliveryMarks after;
+    Bytes data;
+    for (const BatchItem& item : items) {
+      const auto old = before->find(source_of(item));
+      if (old != before->end() && old->second.covers(item)) continue;
+      if (!is_rejected) {
+        if (const auto added = table_.append_copy_data(data, item.data); !added) return added;
+      }
+      const auto [mark, is_new] = after.try_emplace(source_of(item));
+      if (is_new && old != before->end()) mark->second = old->second;
+      mark->second.add(item, is_rejected);
+    }
+    if (after.empty()) {
+      // A constraint has rejected the record because another leader stored it meanwhile.
+      return is_rejected ? Error{Errc::busy, "another node has stored the record"} : Result<void>{};
+    }
+    Result<PgRows> step = connection_.run("BEGIN");
+    if (step && !data.empty()) step = connection_.copy(table_.copy_statement(), data);
+    if (!step) return step.error();
+    if (const auto written = write_marks(*before, after); !written) return written;
+    step = connection_.run("COMMIT");
+    return step ? Result<void>{} : step.error();
+  }
+
+  Result<DeliveryMarks> read_marks(std::span<const BatchItem> items) {
+    DeliveryMarks marks;
+    std::vector<Bytes> sources;
+    for (const BatchItem& item : items) {
+      if (marks.try_emplace(source_of(item)).second)
+        sources.push_back(source_text(source_of(item)));
+    }
+    marks.clear();
+    const auto found = connection_.run("SELECT source, mark FROM " + table_.offsets_name() +
+                                           " WHERE sink = $1 AND source = ANY($2::text[])",
+                                       {writer_, array_literal(sources)});
+    if (!found) return Error{Errc::refused, found.error().text};
+    for (const std::vector<Bytes>& row : found->rows) {
+      const auto source = parse_source(row.at(0));
+      auto mark = DeliveryMark::parse(row.at(1));
+      if (!source || !mark) {
+        return Error{Errc::corrupt, table_.offsets_name() + " has a damaged row for " + writer_};
+      }
+      marks[*source] = std::move(*mark);
+    }
+    return marks;
+  }
+
+  Result<void> write_marks(const DeliveryMarks& before, const DeliveryMarks& after) {
+    std::vector<Bytes> sources, new_marks, old_marks;
+    for (const auto& [source, mark] : after) {
+      const auto old = before.find(source);
+      sources.push_back(source_text(source));
+      new_marks.push_back(mark.text());
+      old_marks.push_back(old == before.end() ? "" : old->second.text());
+    }
+    const auto written = connection_.run(
+        "INSERT INTO " + table_.offsets_name() +
+            " AS stored (sink, source, mark) SELECT $1, * FROM unnest($2::text[], $3::text[])"
+            " ON CONFLICT (sink, source) DO UPDATE SET mark = excluded.mark"
+            " WHERE stored.mark = ($4::text[])[array_position($2::text[], stored.source)]",
+        {writer_, array_literal(sources), array_literal(new_marks), array_literal(old_marks)});
+    if (!written) return Error{Errc::refused, written.error().text};
+    if (written->affected == std::to_string(after.size())) return {};
+    return Error{Errc::busy, "another node has written the same lanes"};
+  }
+
+  const TableLayout layout_;
+  const Bytes writer_;  // Its rows in naru_offsets.
+  const Millis timeout_;
+  ServiceTraits traits_;
+  // These belong to the worker thread.
+  PgTable table_;
+  PgConnection connection_;
+};
+
+}  // namespace
+
+// clang-format off
+ServiceKind postgres_kind() {
+  using S = ServiceConfig;
+  const ServiceOptions own = {
+    service_option<&S::url>({.key = "url", .secret = true, .help = "Connection string of libpq, such as postgresql://USER:PASSWORD@HOST/DATABASE?sslmode=verify-full."}),
+    service_option<&S::destination>({.key = "table", .help = "TABLE or SCHEMA.TABLE, with case as written. It is created if it is missing."}),
+    service_option<&S::columns>({.key = "columns", .repeats = true, .help = "Payload fields that get their own columns, in a rule's select syntax: 'device_no, position.lat as lat'. Without this, the payload is one jsonb column."}),
+    column_types_option<S>(),
+  };
+  return {"postgres", join_options({own, batch_options({"5000", "4M", ""}), timeout_options()}), make_service<Postgres>};
+}
+// clang-format on
+
+}  // namespace naru::broker

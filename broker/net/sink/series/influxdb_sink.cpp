@@ -1,0 +1,141 @@
+// broker/net/sink/series/influxdb_sink.cpp
+#include "broker/net/sink/series/influxdb_sink.hpp"
+
+#include <algorithm>
+
+#include "broker/connector/record_json.hpp"
+#include "broker/mqtt/topics.hpp"
+#include "broker/net/sink/series/point_layout.hpp"
+#include "broker/rules/expansion.hpp"
+#include "storage/base/crc32c.hpp"
+
+namespace naru::broker {
+namespace {
+
+// Line protocol has no way to escape a backslash or a line break in a name or a tag. InfluxDB 1
+// also miscounts the quotes of a line whose field names hold one.
+Result<void> append_line_name(Bytes& out, BytesView name, BytesView escaped,
+                              BytesView forbidden = "\\") {
+  const auto is_forbidden = [forbidden](char c) {
+    return static_cast<unsigned char>(c) < ' ' || forbidden.find(c) != BytesView::npos;
+  };
+  if (name.empty() || std::ranges::any_of(name, is_forbidden) || !mqtt::is_utf8(name)) {
+    return Error{Errc::invalid,
+                 "'" + printable_excerpt(name) + "' cannot be a name or a tag in line protocol"};
+  }
+  for (const char c : name) {
+    if (escaped.find(c) != BytesView::npos) out.push_back('\\');
+    out.push_back(c);
+  }
+  return {};
+}
+
+// Every number is written as a float, because a field keeps the type of its first value.
+void append_line_value(Bytes& out, const JsonSpan& value) {
+  if (value.kind == JsonSpan::Kind::number || value.kind == JsonSpan::Kind::boolean) {
+    out += value.raw;
+    return;
+  }
+  Bytes scratch;
+  out.push_back('"');
+  for (const char c : value.kind == JsonSpan::Kind::text ? said(value, scratch) : value.raw) {
+    if (c == '"' || c == '\\' || c == '\n') out.push_back('\\');
+    out.push_back(c == '\n' ? 'n' : c);
+  }
+  out.push_back('"');
+}
+
+// Points of one series with the same time overwrite each other. So a time of receipt gets
+// nanoseconds that tell apart the records of one millisecond.
+void append_line_time(Bytes& out, const SeriesPoint& point, const SinkRecord& record) {
+  constexpr std::uint64_t nanos_per_milli = 1'000'000;
+  if (point.time) return append_decimal(out, *point.time * nanos_per_milli);
+  constexpr std::uint64_t sequence_stride = 6'007;  // A prime above parts_max.
+  static_assert(sequence_stride > parts_max);
+  const std::uint64_t nanos = crc32c(record.key) + record.sequence * sequence_stride + record.part;
+  append_decimal(
+      out, record.message->view().stamp.received_at * nanos_per_milli + nanos % nanos_per_milli);
+}
+
+HttpUrl influx_write_url(ServiceSetup& setup) {
+  const ServiceConfig& config = setup.config;
+  const Bytes database = percent_encode(setup.require(config.destination, "database NAME"));
+  if (config.organization.empty()) return setup.url("url").below("/write", "db=" + database);
+  return setup.url("url").below(
+      "/api/v2/write", "bucket=" + database + "&org=" + percent_encode(config.organization));
+}
+
+class InfluxDb final : public SinkService {
+ public:
+  explicit InfluxDb(ServiceSetup& setup)
+      : url_(influx_write_url(setup)), layout_(setup, "measurement"), limits_(setup.limits()) {}
+
+  ServiceTraits traits() const override {
+    return {.target = url_.text(), .limits = limits_, .reads_fields = true};
+  }
+
+  Result<void> encode(SinkPlace, const SinkRecord& record, Bytes& out) const override {
+    SeriesPoint point;
+    Result<void> step = layout_.make(record, point);
+    if (step && point.name.starts_with('#')) {
+      return Error{Errc::invalid, "a measurement cannot start with '#', which begins a comment"};
+    }
+    if (step) step = append_line_name(out, point.name, ", ");
+    for (const auto& [name, value] : point.tags) {
+      if (step) step = append_line_name(out.append(",").append(name) += '=', value, ",= ");
+    }
+    if (step) step = append_fields(out, point);
+    if (!step) return step;
+    append_line_time(out += ' ', point, record);
+    out.push_back('\n');
+    return {};
+  }
+
+  // A 400 leaves the valid lines written. Writing them again is harmless.
+  BatchAttempt deliver(const ServiceIo& io, std::span<BatchItem> items) override {
+    return judge_by_status(post(io, join_items(items)), items);
+  }
+
+  Result<Bytes> test(const ServiceIo& io) override { return judge_empty_batch(post(io, {})); }
+
+ private:
+  Result<void> append_fields(Bytes& out, const SeriesPoint& point) const {
+    char separator = ' ';
+    for (const auto& [name, value] : point.fields) {
+      // InfluxDB reserves the name time, and version 3 refuses a field with the name of a tag.
+      const bool is_taken = name == "time" || layout_.has_tag(name);
+      const auto named = append_line_name(out += separator, name, ",= ", "\\\"");
+      if (!named) return named;
+      append_line_value(out += is_taken ? "_=" : "=", value);
+      separator = ',';
+    }
+    if (separator == ' ') return Error{Errc::invalid, "the record has no value for any field"};
+    return {};
+  }
+
+  HttpReply post(const ServiceIo& io, BytesView body) const {
+    return io.http.perform({"POST", url_, {{"Content-Type", "text/plain; charset=utf-8"}}, body});
+  }
+
+  const HttpUrl url_;
+  const PointLayout layout_;
+  const BatchLimits limits_;
+};
+
+}  // namespace
+
+// clang-format off
+ServiceKind influxdb_kind() {
+  using S = ServiceConfig;
+  const ServiceOptions own = {
+    service_option<&S::url>({.key = "url", .help = "URL of InfluxDB, such as http://localhost:8086."}),
+    service_option<&S::destination>({.key = "database", .help = "Database, or with org the bucket. It must exist."}),
+    service_option<&S::organization>({.key = "org", .help = "Organization in InfluxDB 2. If set, the sink writes to /api/v2/write instead of /write."}),
+    service_option<&S::token>({.key = "token", .secret = true, .help = "API token of InfluxDB 2 or 3."}),
+    service_option<&S::prefix>({.key = "measurement", .help = "Template for the measurement. Defaults to the name of the stream."}),
+  };
+  return {"influxdb", join_options({own, PointLayout::options(), login_options(), batch_options({"5000", "4M", "2"}), tls_options()}), make_service<InfluxDb>};
+}
+// clang-format on
+
+}  // namespace naru::broker

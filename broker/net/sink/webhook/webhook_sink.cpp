@@ -1,0 +1,57 @@
+// broker/net/sink/webhook/webhook_sink.cpp
+#include "broker/net/sink/webhook/webhook_sink.hpp"
+
+#include "broker/auth/digest.hpp"
+#include "broker/connector/record_json.hpp"
+#include "broker/text/hex.hpp"
+
+namespace naru::broker {
+namespace {
+
+class Webhook final : public SinkService {
+ public:
+  explicit Webhook(ServiceSetup& setup)
+      : stream_(setup.stream), url_(setup.url("url", true)), limits_(setup.limits()) {}
+
+  ServiceTraits traits() const override { return {url_.origin(), limits_}; }
+
+  Result<void> encode(SinkPlace place, const SinkRecord& record, Bytes& out) const override {
+    append_identified_record(out, stream_, place, record);
+    out.push_back('\n');
+    return {};
+  }
+
+  BatchAttempt deliver(const ServiceIo& io, std::span<BatchItem> items) override {
+    return judge_by_status(post(io, join_items(items)), items);
+  }
+
+  Result<Bytes> test(const ServiceIo& io) override { return judge_empty_batch(post(io, {})); }
+
+ private:
+  // The key depends on the body alone, so a retry has the same key and another batch never has.
+  HttpReply post(const ServiceIo& io, BytesView body) const {
+    constexpr std::size_t key_bytes = 16;
+    return io.http.perform({"POST",
+                            url_,
+                            {{"Content-Type", "application/x-ndjson"},
+                             {"Idempotency-Key", encode_hex(sha256(body).substr(0, key_bytes))}},
+                            body});
+  }
+
+  const Bytes stream_;
+  const HttpUrl url_;
+  const BatchLimits limits_;
+};
+
+}  // namespace
+
+// clang-format off
+ServiceKind webhook_kind() {
+  const ServiceOptions own = {
+    service_option<&ServiceConfig::url>({.key = "url", .secret = true, .help = "URL that receives each batch as a POST of JSON lines. Only its host is shown, because the rest may hold a secret."}),
+  };
+  return {"http", join_options({own, login_options(), batch_options({"500", "1M", "1"}), tls_options()}), make_service<Webhook>};
+}
+// clang-format on
+
+}  // namespace naru::broker

@@ -1,0 +1,12 @@
+// broker/net/sink/webhook/webhook_sink.hpp
+//
+// `sink http`: posts batches of JSON lines to a URL.
+#pragma once
+
+#include "broker/net/sink/service/sink_service.hpp"
+
+namespace naru::broker {
+
+ServiceKind webhook_kind();
+
+}  // namespace naru::broker

@@ -1,0 +1,160 @@
+"""`sink opensearch` against a scripted server, and in the long run against OpenSearch."""
+
+import json
+import re
+import subprocess
+
+import duckdb
+import pytest
+
+from kafka_checks import await_drained, await_state, send, sink
+from narud_server import ROOT, naru_binary, wait_until
+from scripted_http import Response
+from sink_destinations import check_sink, dead_letters, sections
+from sink_servers import KEY_ID, SECRET
+
+
+def real_server(test):
+    return pytest.mark.long(pytest.mark.xdist_group("opensearch")(test))
+
+
+def test_each_item_of_a_bulk_response_is_judged(scripted, start_broker, join):
+    failures = {
+        1: [(429, "rejected_execution_exception"), (400, "index_closed_exception")],
+        2: [(400, "mapper_parsing_exception")],
+        3: [(409, "version_conflict_engine_exception")],
+    }
+    ids = {}
+
+    def script(request):
+        lines, items = request.lines(), []
+        for action, document in zip(lines[::2], lines[1::2], strict=True):
+            number = document["payload"]["n"]
+            ids.setdefault(number, []).append(action["create"]["_id"])
+            status, kind = failures[number].pop(0) if failures.get(number) else (201, None)
+            items.append({"create": {"status": status, "error": {"type": kind, "reason": "why"}}})
+        return Response(200, {"errors": True, "items": items})
+
+    broker = start_broker(
+        "", sections("opensearch", f"url {scripted(script).url}\nindex fleet\nindex_template false")
+    )
+    send(join(broker), "a", range(5))
+    await_drained(broker)
+    assert {number: len(each) for number, each in ids.items()} == {0: 1, 1: 3, 2: 1, 3: 1, 4: 1}
+    assert len({each for some in ids.values() for each in some}) == 5
+    (letter,) = dead_letters(broker, 1)
+    assert letter["payload"] == {"n": 2} and "mapper_parsing_exception: why" in str(letter)
+
+
+def test_a_200_of_another_server_delivers_nothing(scripted, start_broker, join):
+    broker = start_broker("", sections("opensearch", f"url {scripted().url}\nindex fleet"))
+    send(join(broker), "a", range(1))
+    wait_until(lambda: "not that of the bulk API" in sink(broker)["last_error"])
+    assert sink(broker)["lag"] == 1
+
+
+def test_a_refused_template_stalls_the_sink(scripted, start_broker):
+    server = scripted(lambda _: Response(403))
+    broker = start_broker("", sections("opensearch", f"url {server.url}\nindex fleet"))
+    assert "index template naru-fleet: HTTP 403" in await_state(broker, "stalled")["last_error"]
+
+
+@real_server
+def test_documents_are_searchable_and_devices_stay_in_their_indices(service, start_broker, join):
+    server = service("opensearch")
+    broker = start_broker(
+        "", sections("opensearch", f"url {server.url}\nindex cars-${{topic[1]}}\nindex_date %Y.%m")
+    )
+    assert check_sink(broker)[0] == 0
+    car = join(broker)
+    for payload in '{"speed":1}', '{"speed":\n1.5}', '{"speed":"fast"}', "[1]", b"\xff":
+        car.publish("report/Log", payload, 1)
+    await_drained(broker)
+    car.publish("report/Log", '{"speed":{"a":1},"":2}', 1)
+    car.publish('report/x","_id":"1', "{}", 1)
+    letters = str(dead_letters(broker, 2))
+    assert "is not a valid index name" in letters and "status 400" in letters
+    hits = server.documents("cars-*")
+    assert len(hits) == 5 and all(
+        re.fullmatch(r"cars-log-\d{4}\.\d\d", hit["_index"]) for hit in hits
+    )
+    found = server.call(
+        "POST",
+        "/cars-*/_search",
+        {
+            "query": {"range": {"@timestamp": {"gte": "now-1h"}}},
+            "aggs": {
+                "top": {"max": {"field": "payload.speed"}},
+                "keys": {"terms": {"field": "key"}},
+            },
+        },
+    )
+    assert found["aggregations"]["top"]["value"] == 1.5
+    assert found["aggregations"]["keys"]["buckets"] == [{"key": "Log", "doc_count": 5}]
+
+
+@real_server
+def test_the_example_fills_kafka_a_lake_and_an_index(
+    kafka, service, destination, start_broker, monkeypatch, tmp_path
+):
+    example = ROOT / "deploy" / "examples" / "socar"
+    search, bucket = service("opensearch"), destination("s3")
+    for topic in "message-boot", "message-log", "message-door", "kinematic":
+        kafka.create_topic(topic)
+    text = (example / "analytics.conf").read_text()
+    for ours, theirs in (
+        ("listener 1883", ""),
+        ("allow_anonymous true", ""),
+        ("127.0.0.1:9092", kafka.address),
+        ("http://127.0.0.1:9200", search.url),
+        ("http://127.0.0.1:9000", bucket.server.url),
+        ("bucket fleet", f"bucket {bucket.name}"),
+        ("rotate_after 1m", "rotate_after 1s"),
+    ):
+        assert ours in text
+        text = text.replace(ours, theirs)
+    monkeypatch.setenv("AWS_ACCESS_KEY_ID", KEY_ID)
+    monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", SECRET)
+    broker = start_broker("", text)
+    subprocess.run(
+        [
+            naru_binary(),
+            "fleet",
+            "--profile",
+            "sharing",
+            "-n",
+            "10",
+            "--speed",
+            "600",
+            "--duration",
+            "3s",
+            "-p",
+            str(broker.port),
+        ],
+        check=True,
+        timeout=60,
+        capture_output=True,
+    )
+    wait_until(lambda: not any(each["lag"] for each in broker.get("/v1/sinks")["sinks"]), 120)
+    stored = {each["name"]: each["records"] for each in broker.get("/v1/streams")["streams"]}
+    assert stored["dead-letter"] == 0 < stored["seconds"]
+    assert len(kafka.records("kinematic")) == 60 * stored["seconds"]
+    assert len(search.documents("reports-*")) == stored["reports"]
+
+    readme = (example / "README.md").read_text()
+    bucket.download(tmp_path)
+    query = re.search(r'duckdb -c "([^"]*parquet[^"]*)"', readme)[1]
+    rows = duckdb.connect().sql(query.replace("lake/", f"{tmp_path}/")).fetchall()
+    assert sum(row[2] for row in rows) == 60 * stored["seconds"] and max(row[3] for row in rows) > 0
+    path, body = re.search(r"curl .*:9200(\S+) .*?-d '(.*?)'", readme, re.DOTALL).groups()
+    buckets = search.call("POST", path, json.loads(body))["aggregations"]["cars"]["buckets"]
+    assert sum(each["doc_count"] for each in buckets) == len(kafka.records("message-door")) > 0
+
+
+def test_an_index_that_a_device_has_named_cannot_stall_the_sink(scripted, start_broker, join):
+    item = {"create": {"status": 400, "error": {"type": "validation_exception"}}}
+    server = scripted(lambda _: Response(200, {"errors": True, "items": [item]}))
+    lines = f"url {server.url}\nindex fleet-${{n}}\nindex_template false"
+    broker = start_broker("", sections("opensearch", lines))
+    send(join(broker), "a", range(1))
+    assert "validation_exception" in str(dead_letters(broker, 1))

@@ -1,0 +1,129 @@
+"""`sink postgres` against PostgreSQL."""
+
+import json
+
+from kafka_checks import await_drained, await_state, send, sink
+from narud_server import ids_of_shard, wait_until
+from sink_destinations import STREAM, check_sink, dead_letters
+
+HOSTILE = "'); drop table reports; --\t\\N\\.\r\n\\.\n서울"
+
+
+def test_a_created_table_has_typed_columns_and_text_stays_text(destination, start_broker, join):
+    database = destination("postgres")
+    database.run('create schema "Fleet"')
+    broker = start_broker(
+        "",
+        database.sections("""table Fleet.my "reports"
+        columns speed, at, name, door, open
+        column_types speed double, at timestamp, door json, open boolean"""),
+    )
+    car = join(broker, client_id="o'brien\\")
+    car.publish(
+        "report/a",
+        json.dumps(
+            {
+                "speed": 1.5,
+                "at": 1795338000250,
+                "name": HOSTILE,
+                "door": {"a": HOSTILE},
+                "open": True,
+            }
+        ),
+        1,
+    )
+    for payload in '{"speed":"fast"}', HOSTILE, b"\xff":
+        car.publish("report/a", payload, 1)
+    await_drained(broker)
+    rows = database.rows(
+        'select *, extract(epoch from at) * 1000 as millis from "Fleet"."my '
+        '""reports""" order by "offset"'
+    )
+    assert [
+        rows[0][name]
+        for name in ("speed", "millis", "name", "door", "open", "client_id", "payload")
+    ] == [1.5, 1795338000250, HOSTILE, {"a": HOSTILE}, True, "o'brien\\", None]
+    assert [(row["speed"], row["payload"], row["payload_base64"]) for row in rows[1:]] == [
+        (None, {"speed": "fast"}, None),
+        (None, HOSTILE, None),
+        (None, None, "/w=="),
+    ]
+    assert database.server.password not in json.dumps(sink(broker)) + broker.log()
+
+
+def test_rows_that_an_own_table_rejects_become_dead_letters(destination, start_broker, join):
+    database = destination("postgres")
+    database.run(
+        "create table speeds (key text, n int check (n <> 13), note text, extra int default 7)"
+    )
+    stream = STREAM + "split samples\n"
+    broker = start_broker("", database.sections("table speeds\ncolumns n, note", stream))
+    car = join(broker)
+    for samples in (
+        [{"n": 1}, {"n": 2}],
+        [{"n": 12}, {"n": 13}],
+        [{"n": "x"}],
+        [{"n": 3, "note": "\0"}],
+        [{"n": 4}],
+    ):
+        car.publish("report/a", json.dumps({"samples": samples}), 1)
+    letters = dead_letters(broker, 3)
+    await_drained(broker)
+    assert all("PostgreSQL error 2" in str(letter) for letter in letters)
+    assert database.rows("select key, n, extra from speeds order by n") == [
+        {"key": "a", "n": n, "extra": 7} for n in (1, 2, 4)
+    ]
+
+
+def test_a_rejected_row_is_stored_once_when_it_fits(destination, start_broker, join):
+    database = destination("postgres")
+    database.run(
+        "create table reports (key text, payload jsonb constraint no_five check "
+        "(payload->>'n' <> '5'))"
+    )
+    broker = start_broker("", database.sections("refused_record stall"))
+    send(join(broker), "a", range(10))
+    assert "no_five" in await_state(broker, "stalled")["last_error"]
+    broker.crash_and_restart()
+    database.run("alter table reports drop constraint no_five")
+    await_drained(broker)
+    assert sorted(database.arrived()) == [("a", n) for n in range(10)]
+
+
+def test_a_dropped_column_stalls_the_sink_until_it_is_back(destination, start_broker, join):
+    database = destination("postgres")
+    broker = start_broker("", database.sections("columns n"))
+    await_state(broker, "delivering")
+    database.run("alter table reports drop column n")
+    send(join(broker), "a", range(2))
+    wait_until(lambda: 'has no column "n"' in sink(broker)["last_error"])
+    database.run("alter table reports add column n int")
+    await_drained(broker)
+    assert database.rows("select n from reports order by n") == [{"n": 0}, {"n": 1}]
+
+
+def test_the_test_names_what_is_wrong(destination, start_broker):
+    database = destination("postgres")
+    database.server.run("create table others (payload jsonb)", database.name)
+    text = database.sections()
+    assert check_sink(start_broker("", text))[0] == 0
+    for ours, wrong, words in (
+        (database.server.password, "wrong-pw", "password authentication failed"),
+        ("table reports", "table others", "permission denied for table others"),
+        ("table reports", "table nowhere.reports", "cannot create"),
+    ):
+        code, detail = check_sink(start_broker("", text.replace(ours, wrong)))
+        assert code == 1 and words in detail and "wrong-pw" not in detail
+
+
+def test_a_lane_has_one_mark_whatever_shard_or_run_received_a_record(
+    destination, start_broker, join
+):
+    database = destination("postgres")
+    broker = start_broker("shards 2", database.sections())
+    for _ in range(2):
+        for shard in 0, 1:
+            send(join(broker, client_id=ids_of_shard(shard, 1)[0]), "a", range(1))
+        await_drained(broker)
+        broker.restart()
+    assert len(database.arrived()) == 4 and len(database.rows("select * from naru_offsets")) == 1

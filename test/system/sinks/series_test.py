@@ -1,0 +1,191 @@
+"""`sink influxdb` and `sink opentsdb` against InfluxDB, which has both inputs."""
+
+import itertools
+import json
+
+from kafka_checks import await_drained, send, sink
+from narud_server import wait_until
+from raw_mqtt import publish_packet
+from scripted_http import Response
+from sink_destinations import STREAM, check_sink, dead_letters, sections
+
+
+def publish_all(client, payloads):
+    for payload in payloads:
+        client.publish("report/a", payload if isinstance(payload, str) else json.dumps(payload), 1)
+
+
+def test_points_come_from_templates_and_text_stays_text(destination, start_broker, join):
+    database = destination("influxdb")
+    broker = start_broker(
+        "",
+        database.sections("""
+        measurement ${type}
+        tag car ${device_no}
+        tag zone ${zone}
+        fields speed, position, note, open, list, 1 as time
+        time ${at}"""),
+    )
+    note = 'a" 1\nevil x=1\\'
+    publish_all(
+        join(broker),
+        [
+            {
+                "type": "a b,c",
+                "device_no": 'x=1,y="2 서울',
+                "at": 1795338000,
+                "speed": 1,
+                "note": note,
+                "position": {"lat": 37.5, "a b": None},
+                "open": True,
+                "list": [1, "2"],
+            },
+            {
+                "type": "a b,c",
+                "device_no": 7,
+                "zone": "z",
+                "at": "2026-11-22T09:00:01.5Z",
+                "speed": 1.5,
+            },
+        ],
+    )
+    await_drained(broker)
+    points = [
+        {name: value for name, value in point.items() if value is not None}
+        for point in database.points()
+    ]
+    assert points == [
+        {
+            "measurement": "a b,c",
+            "time": 1795338000 * 10**9,
+            "car": 'x=1,y="2 서울',
+            "speed": 1,
+            "position.lat": 37.5,
+            "note": note.replace("\n", "\\n"),
+            "open": True,
+            "list": '[1, "2"]',
+            "time_": 1,
+        },
+        {
+            "measurement": "a b,c",
+            "time": 1795338001500 * 10**6,
+            "car": "7",
+            "zone": "z",
+            "speed": 1.5,
+            "time_": 1,
+        },
+    ]
+
+
+def test_what_line_protocol_cannot_hold_becomes_a_dead_letter(destination, start_broker, join):
+    database = destination("influxdb")
+    broker = start_broker(
+        "",
+        database.sections("""
+        measurement ${type}
+        tag car ${car}
+        fields v
+        time ${at}
+        connections 1"""),
+    )
+    bad = [
+        {"type": "m", "v": "a string in a float field"},
+        {"type": "#m", "v": 1},
+        {"type": "m", "car": "x\\", "v": 1},
+        {"type": "m", "car": "x\nevil v=1", "v": 1},
+        {"type": "m"},
+        {"v": 1},
+        {"type": "m", "v": 1, "at": "soon"},
+        "no json",
+        '{"type":"m","v":1e999}',
+    ]
+    publish_all(join(broker), [{"type": "m", "v": 1}, *bad, {"type": "m", "v": 2}])
+    assert "field type conflict" in str(dead_letters(broker, len(bad)))
+    await_drained(broker)
+    assert sink(broker)["dead_letters"] == len(bad)
+    assert sorted((point["measurement"], point["v"]) for point in database.points()) == [
+        ("m", 1),
+        ("m", 2),
+    ]
+
+
+def test_records_of_one_millisecond_do_not_overwrite_each_other(destination, start_broker, join):
+    database = destination("influxdb")
+    broker = start_broker("", database.sections("", STREAM + "split samples\n"))
+    car = join(broker)
+    numbers = itertools.count()
+    packets = [
+        publish_packet(
+            "report/a", json.dumps({"samples": [{"n": next(numbers)} for _ in range(size)]})
+        )
+        for size in [3, 2, 1, 1, 60, 59, 30] * 10
+    ]
+    car.send(b"".join(packets))
+    count = next(numbers)
+    wait_until(lambda: sink(broker)["delivered"] == count, 60)
+    assert sorted(database.arrived()) == [("a", n) for n in range(count)]
+
+
+def test_a_missing_database_is_named(service, start_broker):
+    broker = start_broker("", sections("influxdb", f"url {service('influxdb').url}\ndatabase none"))
+    code, detail = check_sink(broker)
+    assert code == 1 and "database not found" in detail
+
+
+def test_influxdb_2_gets_its_own_path_and_token(scripted, start_broker, join):
+    server = scripted(lambda _: Response(204))
+    broker = start_broker(
+        "", sections("influxdb", f"url {server.url}/\ndatabase a&b\norg my org\ntoken t0ken==")
+    )
+    send(join(broker), "a", range(1))
+    await_drained(broker)
+    assert server.requests[0].target == "/api/v2/write?bucket=a%26b&org=my%20org"
+    assert server.requests[0].headers["Authorization"] == "Token t0ken=="
+
+
+def test_opentsdb_gets_a_data_point_for_each_number(destination, start_broker, join):
+    metric = destination("opentsdb")
+    broker = start_broker("", metric.sections('tag car ${car}\nfields speed, "on", text, at'))
+    publish_all(
+        join(broker),
+        [
+            {"n": 1, "car": 'a:"b', "speed": 1.5, "on": True, "text": "x", "at": {"l t": 3}},
+            {"n": 2, "car": "a", "text": "x"},
+            {"n": 3, "speed": 1},
+        ],
+    )
+    letters = dead_letters(broker, 2)
+    await_drained(broker)
+    assert "no number" in str(letters[0]) and "at least one tag" in str(letters[1])
+    assert metric.front.requests[0].target == "/api/put?details&sync"
+    assert [tuple(point.values()) for point in metric.points()] == [
+        (f"{metric.name}.{name}", 1800000001 * 10**9, "a_3A_22b", value)
+        for name, value in (("at.l_20t", 3), ("on", 1), ("speed", 1.5))
+    ]
+
+
+def test_opentsdb_tells_its_own_faults_from_a_points(scripted, start_broker, join):
+    errors, stored = ["Storage exception: down", "Write timedout"], []
+
+    def script(request):
+        values = [point["value"] for point in request.json()]
+        if not errors and 2 not in values:
+            stored.extend(values)
+            return Response(200, {"success": len(values), "failed": 0, "errors": []})
+        error = errors.pop() if errors else "Unknown metric"
+        return Response(400, json.dumps({"errors": [{"error": error}]}, separators=(",", ":")))
+
+    broker = start_broker("", sections("opentsdb", f"url {scripted(script).url}"))
+    send(join(broker), "a", range(4))
+    await_drained(broker)
+    assert stored == [0, 1, 3]
+    assert [letter["payload"] for letter in dead_letters(broker, 1)] == [{"n": 2}]
+
+
+def test_opentsdb_gets_a_wide_record_in_small_requests(scripted, start_broker, join):
+    server = scripted()
+    broker = start_broker("", sections("opentsdb", f"url {server.url}"))
+    publish_all(join(broker), [{f"field{n}": n for n in range(200)}])
+    await_drained(broker)
+    assert [point["value"] for each in server.requests for point in each.json()] == list(range(200))
+    assert 3900 < max(len(each.body) for each in server.requests) <= 4000
