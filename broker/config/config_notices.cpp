@@ -101,6 +101,14 @@ std::vector<Problem> notices_of_listeners(const Config& whole, const std::string
                        "no client can connect: set a password_file, or allow_anonymous true"});
   }
   for (const Unproved& row : unproved) notice_unproved(config, file, row, notices);
+  for (const ListenerConfig& one : config.listeners) {
+    if (!config.aws_iot || one.clientid_from != ClientIdFrom::none) continue;
+    const SourceLine at = place_of(one, file);
+    notices.push_back({Kind::notice, at.file, at.line,
+                       "clients of listener " + name_of(one) +
+                           " choose their id, and with it their thing's shadow and jobs; set "
+                           "clientid_from, or grant $aws/things/%u/# in an ACL"});
+  }
   return notices;
 }
 

@@ -19,6 +19,7 @@ struct FleetConfig {
   Millis device_retention{0};
   std::string command_signing_key;  // A path; empty if commands are not signed.
   bool commands = true;
+  bool aws_iot = false;
   bool dashboard = true;
   std::string dashboard_tile_url, dashboard_tile_attribution;
 

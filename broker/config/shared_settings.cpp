@@ -77,6 +77,7 @@ std::map<std::string, std::string> shared_setting_digests(const Config& config) 
   std::map<std::string, std::string> digests;
   digests["command_prefix"] = setting_digest(config.command_prefix);
   if (!config.commands) digests["command_prefix"] = "off";
+  if (config.aws_iot) digests["aws_iot"] = "on";
   for (const RuleConfig& rule : config.rules) {
     digests["rule " + rule.name] = section_digest(rule, rule_options());
   }

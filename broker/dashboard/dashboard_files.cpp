@@ -76,7 +76,7 @@ HttpResponse DashboardFiles::answer(const HttpRequest& request) const {
   response.body = *file->content;
   if (file->name.empty()) response.body.insert(response.body.find(settings_mark), settings_);
   response.etag = '"' + std::to_string(std::hash<Bytes>{}(response.body)) + '"';
-  if (request.if_none_match.find(response.etag) != Bytes::npos) response.status = 304;
+  if (request.headers.if_none_match.find(response.etag) != Bytes::npos) response.status = 304;
   return response;
 }
 

@@ -100,10 +100,15 @@ awaitable<HttpExchange::Failure> HttpExchange::read_header(HttpRequest* request)
   const auto& header = parser_->get();
   request->method = Bytes{header.method_string()};
   request->target = Bytes{header.target()};
-  request->accept = Bytes{header[http::field::accept]};
-  request->last_event_id = Bytes{header["Last-Event-ID"]};
+  request->headers.accept = Bytes{header[http::field::accept]};
+  request->headers.last_event_id = Bytes{header["Last-Event-ID"]};
   request->authorization = Bytes{header[http::field::authorization]};
-  request->if_none_match = Bytes{header[http::field::if_none_match]};
+  request->headers.if_none_match = Bytes{header[http::field::if_none_match]};
+  if (request->authorization.starts_with("AWS4-")) {
+    for (const auto& field : header) {
+      request->headers.of_signature.emplace_back(Bytes{field.name_string()}, Bytes{field.value()});
+    }
+  }
   if (header.count("Idempotency-Key") != 0) {
     request->idempotency_key = Bytes{header["Idempotency-Key"]};
   }

@@ -26,25 +26,31 @@ struct HttpGrant {
   Bytes role, devices;
 };
 
+struct RequestHeaders {
+  Bytes accept, last_event_id, if_none_match;
+  // Names and values of all headers, but only of a request with an AWS signature, which covers
+  // them.
+  std::vector<std::pair<Bytes, Bytes>> of_signature;
+};
+
 struct HttpRequest {
   Bytes method;
   Bytes target;             // As it was written: what path and query come from.
   std::vector<Bytes> path;  // Decoded segments: /v1/clients/a%2Fb is {"v1", "clients", "a/b"}.
   Query query;              // Decoded; of a name that repeats the last one counts.
   Bytes body;
-  Bytes accept, last_event_id;  // Headers.
-  bool passed_on = false;       // By another node, which takes this one for the home of its lane.
+  bool passed_on = false;  // By another node, which takes this one for the home of its lane.
   // True when nobody waits for the answer any more: the client is gone or the server stops. Ask
   // it between the steps of a long wait.
   std::function<bool()> abandoned = [] { return false; };
-  Bytes authorization{};  // Headers, too.
+  Bytes authorization{};  // This and the next are headers.
   std::optional<Bytes> idempotency_key{};
   HttpPeer peer{};
   // The authenticated client, such as "token:backend" or "uid:0". Empty for a health check, and
   // for a request of the broker itself or of another node.
   Bytes caller{};
   HttpGrant grant{};
-  Bytes if_none_match{};  // A header.
+  RequestHeaders headers{};
 };
 
 struct HttpResponse {

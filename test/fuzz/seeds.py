@@ -59,6 +59,17 @@ def service_response():
     return [b'{"result":"allow","Ok":false}', b'{"result":{"error":"no"}}', b'"deny"']
 
 
+def aws_iot():
+    return [b'{"state":{"desired":{"a":{"b":[1]}},"reported":null},"version":1,"clientToken":"t"}',
+            b'{"status":"IN_PROGRESS","statusDetails":{"a":"1"},"expectedVersion":"1"}',
+            b"$aws/things/a/shadow/name/n/update\n$aws/things/a/jobs/j/get\n$aws/rules/r/t\n"
+            b"$aws/commands/things/a/executions/e/response/json\nuser?SDK=a&Version=1",
+            b"AWS4-HMAC-SHA256 Credential=k/20260101/r/iotdata/aws4_request, "
+            b"SignedHeaders=host;x-amz-date, Signature=00",
+            b"POST /topics/a%2Fb?qos=1&retain=true HTTP/1.1\r\nContent-Length: 2\r\n\r\n{}"
+            b"POST /topics/a HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n0\r\n\r\n"]
+
+
 def device_state():
     return [b'{"reported":{"a":{"b":[1,{"c":null}]},"d":1.0},"version":0,"client_token":"t"}\n'
             b'{"desired":{"a":null,"d":1},"reported":{"a":{"b":null}}}\na.b[0] = 1 and d < 2',
@@ -140,6 +151,7 @@ def sink_service():
 
 
 SEEDS = {
+    "aws_iot": (aws_iot, "shadow_updated_json"),
     "device_state": (device_state, "check_values"),
     "exact_json": (exact_json, "append_exact"),
     "gossip": (gossip, "body_size"),

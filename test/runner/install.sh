@@ -50,16 +50,18 @@ install_python_packages() {
       > "$LOGS/pip.log" 2>&1 && cp "$from" "$to/.of"
 }
 
-# install_kafka DIRECTORY [MAVEN OPTION...]
-install_kafka() {
-  local from=test/kafka/pom.xml to=$1
-  shift
-  cmp -s <(cat $from; echo "$*") "$to/.of" && return 0
-  echo "installing: Kafka into $to"
-  rm -rf "$to" && mkdir -p "$to" && mvn -q -B -f $from "$@" dependency:copy-dependencies \
+# install_maven_packages POM DIRECTORY [MAVEN OPTION...]
+install_maven_packages() {
+  local from=$1 to=$2
+  shift 2
+  cmp -s <(cat "$from"; echo "$*") "$to/.of" && return 0
+  echo "installing: $from into $to"
+  rm -rf "$to" && mkdir -p "$to" && mvn -q -B -f "$from" "$@" dependency:copy-dependencies \
     -DincludeScope=runtime -DoutputDirectory="$PWD/$to" > "$LOGS/maven.log" 2>&1 &&
-    { cat $from; echo "$*"; } > "$to/.of"
+    { cat "$from"; echo "$*"; } > "$to/.of"
 }
+
+install_kafka() { install_maven_packages test/kafka/pom.xml "$@"; }
 
 install_linearizability_checker() {
   local from=test/linearizability to=$PWD/build/go
@@ -90,6 +92,11 @@ install_sink_servers() {
   command -v minio > /dev/null || install_conda_packages build/minio minio-server=2025.01.20
 }
 
+install_aws_sdks() {
+  install_python_packages test/system/aws_iot/requirements.txt build/aws_iot --no-deps &&
+    install_maven_packages test/system/aws_iot/pom.xml build/aws_iot_java
+}
+
 install_everything() {
   install_debian_packages && install_node_modules && install_linearizability_checker &&
     install_python_packages test/system/requirements.txt build/python --no-deps &&
@@ -97,5 +104,5 @@ install_everything() {
     install_python_packages test/system/containers/requirements.txt build/kubernetes --no-deps &&
     tools/dashboard install > "$LOGS/npm.log" 2>&1 && install_deployment_tools &&
     install_python_packages tools/requirements.txt build/linters && install_kafka build/kafka &&
-    install_sink_servers
+    install_sink_servers && install_aws_sdks
 }

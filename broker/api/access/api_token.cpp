@@ -8,12 +8,14 @@
 #include "broker/auth/digest.hpp"
 #include "broker/http/json_fields.hpp"
 #include "broker/mqtt/topics.hpp"
+#include "broker/text/hex.hpp"
 #include "storage/base/base64.hpp"
 
 namespace naru::broker {
 namespace {
 
 constexpr std::size_t token_name_bytes = 64, device_pattern_bytes = 256, token_random_bytes = 32;
+constexpr std::size_t aws_secret_bytes = 30;  // 40 characters, as in AWS.
 constexpr std::uint64_t token_lifetime_max_s = 3'660ULL * 24 * 3600;
 
 bool is_token_name(BytesView name) {
@@ -31,7 +33,8 @@ bool is_token_name(BytesView name) {
 }  // namespace
 
 Result<ApiToken> parse_token_request(BytesView body, WallMillis now) {
-  JsonFields fields{body, "name role devices expires_s", R"({"name":"backend","role":"viewer"})"};
+  JsonFields fields{body, "name role devices expires_s aws",
+                    R"({"name":"backend","role":"viewer"})"};
   ApiToken token;
   token.name = fields.text("name").value_or("");
   fields.require(is_token_name(token.name),
@@ -45,6 +48,8 @@ Result<ApiToken> parse_token_request(BytesView body, WallMillis now) {
                    "'car-*'");
     token.devices = std::move(*devices);
   }
+  if (fields.flag("aws").value_or(false))
+    token.aws_secret = encode_base64(random_bytes(aws_secret_bytes));
   token.created_at = now;
   if (const auto seconds = fields.number("expires_s", 1, token_lifetime_max_s)) {
     token.expires_at = now + *seconds * 1000;
@@ -53,21 +58,27 @@ Result<ApiToken> parse_token_request(BytesView body, WallMillis now) {
   return token;
 }
 
+Bytes ApiToken::aws_key_id() const { return "NARU" + encode_hex(sha256(digest).substr(0, 8)); }
+
 Bytes new_token_secret() {
   return Bytes{token_prefix} + encode_base64url(random_bytes(token_random_bytes));
 }
 
 Json token_json(const ApiToken& token) {
-  return {{"name", token.name},
-          {"role", name_of(token.role)},
-          {"devices", token.devices.empty() ? Json{} : Json(token.devices)},
-          {"created_at", token.created_at},
-          {"expires_at", token.expires_at == 0 ? Json{} : Json(token.expires_at)}};
+  Json json{{"name", token.name},
+            {"role", name_of(token.role)},
+            {"devices", token.devices.empty() ? Json{} : Json(token.devices)},
+            {"created_at", token.created_at},
+            {"expires_at", token.expires_at == 0 ? Json{} : Json(token.expires_at)}};
+  if (!token.aws_secret.empty()) json["aws_access_key_id"] = token.aws_key_id();
+  return json;
 }
 
 Bytes encode_token_record(const ApiToken& token) {
   Json record = token_json(token);
   record.erase("name");
+  record.erase("aws_access_key_id");
+  if (!token.aws_secret.empty()) record["aws_secret"] = token.aws_secret;
   record["sha256"] = encode_base64(token.digest);
   return dump(record);
 }
@@ -75,13 +86,14 @@ Bytes encode_token_record(const ApiToken& token) {
 // An unknown field may be a restriction that a later release has added.
 std::optional<ApiToken> decode_token_record(BytesView name, BytesView value) {
   constexpr WallMillis latest = ~WallMillis{0};
-  JsonFields fields{value, "role devices created_at expires_at sha256", {}};
+  JsonFields fields{value, "role devices created_at expires_at sha256 aws_secret", {}};
   ApiToken token{Bytes{name},
                  parse_role(fields.text("role").value_or("")).value_or(Role::none),
                  fields.text("devices").value_or(""),
                  fields.number("created_at", 0, latest).value_or(0),
                  fields.number("expires_at", 1, latest).value_or(0),
-                 decode_base64(fields.text("sha256").value_or("")).value_or("")};
+                 decode_base64(fields.text("sha256").value_or("")).value_or(""),
+                 fields.text("aws_secret").value_or("")};
   const bool is_whole = token.role != Role::none && token.digest.size() == sha256_bytes;
   return is_whole && !fields.error() ? std::optional{std::move(token)} : std::nullopt;
 }

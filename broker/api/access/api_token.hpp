@@ -7,6 +7,9 @@
 //
 //   {"role": "viewer", "devices": null, "created_at": 1, "expires_at": null, "sha256": "BASE64"}
 //
+// A token can also have an AWS access key. Verifying a signature needs that key's secret, so the
+// record then has it in "aws_secret".
+//
 // No IO. Any thread.
 #pragma once
 
@@ -27,6 +30,9 @@ struct ApiToken {
   WallMillis created_at = 0;
   WallMillis expires_at = 0;  // 0 if it does not expire.
   Bytes digest;               // SHA-256 of the secret.
+  Bytes aws_secret{};         // Empty unless the token has an AWS access key.
+
+  Bytes aws_key_id() const;
 };
 
 // Reads the body of POST /v1/tokens. The result has no digest yet.

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/auth/digest.hpp"
+#include "broker/net/aws/sigv4.hpp"
 
 namespace naru::broker {
 namespace {
@@ -48,7 +49,7 @@ Result<Principal> Authenticator::authenticate(BytesView credential, WallMillis n
   return wrong_credential("the credential is neither a JWT nor a token from `naru token create`");
 }
 
-Result<Principal> Authenticator::check_token(BytesView secret, WallMillis now) {
+Result<void> Authenticator::index_tokens() {
   if (!mirror_.records()) {
     return Error{Errc::unavailable,
                  "this node has not read the tokens from its cluster yet; try again, or use "
@@ -62,11 +63,44 @@ Result<Principal> Authenticator::check_token(BytesView secret, WallMillis now) {
          at != indexed_->end() && at->first.starts_with(prefix); ++at) {
       const auto token = decode_token_record(at->first.substr(prefix.size()), at->second);
       if (token) tokens_.emplace(token->digest, *token);
+      if (token && !token->aws_secret.empty()) tokens_.emplace(token->aws_key_id(), *token);
     }
   }
+  return {};
+}
+
+Result<Principal> Authenticator::check_token(BytesView secret, WallMillis now) {
+  if (const auto indexed = index_tokens(); !indexed) return indexed.error();
   const auto found = tokens_.find(sha256(secret));
   if (found == tokens_.end()) return wrong_credential("the token is unknown or has been revoked");
-  const ApiToken& token = found->second;
+  return principal_of(found->second, now);
+}
+
+Result<Principal> Authenticator::authenticate_signed(const HttpRequest& request, WallMillis now,
+                                                     bool has_body) {
+  const std::optional<Sigv4Claim> claim = parse_sigv4_claim(request.authorization);
+  if (!claim || (claim->service != "iotdata" && claim->service != "iotdevicegateway")) {
+    return wrong_credential("the request needs an AWS Signature Version 4 for the service iotdata");
+  }
+  if (const auto indexed = index_tokens(); !indexed) return indexed.error();
+  const auto found = tokens_.find(claim->key_id);
+  if (found == tokens_.end() || found->second.aws_secret.empty()) {
+    return wrong_credential("the access key is unknown or has been revoked");
+  }
+  if (!has_body) return principal_of(found->second, now);
+  HttpCall call{request.method, {}, request.headers.of_signature, request.body};
+  call.url.path = request.target.substr(0, request.target.find('?'));
+  for (const auto& [name, value] : request.query) {
+    call.url.query.append(percent_encode(name))
+        .append("=")
+        .append(percent_encode(value))
+        .append("&");
+  }
+  const auto verified = verify_sigv4(std::move(call), *claim, found->second.aws_secret, now);
+  return verified ? principal_of(found->second, now) : verified.error();
+}
+
+Result<Principal> Authenticator::principal_of(const ApiToken& token, WallMillis now) const {
   if (token.expires_at != 0 && now >= token.expires_at) {
     return wrong_credential("token '" + token.name + "' has expired; create a new one");
   }

@@ -9,6 +9,7 @@
 #include "broker/api/access/api_token.hpp"
 #include "broker/api/records/record_mirror.hpp"
 #include "broker/auth/token_check.hpp"
+#include "broker/http/http_message.hpp"
 #include "storage/base/recent_map.hpp"
 
 namespace naru::broker {
@@ -33,6 +34,9 @@ class Authenticator {
   // Errc::refused: the credential is wrong. Errc::unavailable: it cannot be checked now.
   // Unless `may_verify` is set, no signature is verified, and only a JWT in the cache is accepted.
   Result<Principal> authenticate(BytesView credential, WallMillis now, bool may_verify);
+  // The same for a request with an AWS signature. Unless `has_body` is set, only its access key is
+  // checked.
+  Result<Principal> authenticate_signed(const HttpRequest& request, WallMillis now, bool has_body);
 
  private:
   struct VerifiedJwt {
@@ -42,13 +46,15 @@ class Authenticator {
     Bytes role_claim;
   };
 
+  Result<void> index_tokens();
+  Result<Principal> principal_of(const ApiToken& token, WallMillis now) const;
   Result<Principal> check_token(BytesView secret, WallMillis now);
   Result<Principal> check_jwt(BytesView token, WallMillis now, bool may_verify);
 
   const RecordMirror& mirror_;
   JwtSource jwt_;
   std::shared_ptr<const RecordMirror::Records> indexed_;  // What `tokens_` was made from.
-  std::map<Bytes, ApiToken> tokens_;                      // By digest.
+  std::map<Bytes, ApiToken> tokens_;                      // By digest, and by AWS access key.
   RecentMap<Bytes, VerifiedJwt> verified_{1'024};         // By digest.
 };
 

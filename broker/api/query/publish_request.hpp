@@ -17,6 +17,7 @@ struct PublishRequest {
   std::uint8_t qos = 1;
   bool retain = false;
   std::uint64_t expires_s = 0;  // 0 if the message does not expire.
+  Bytes properties;             // Of MQTT 5, encoded.
 };
 
 Result<PublishRequest> parse_publish(BytesView body);

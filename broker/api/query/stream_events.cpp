@@ -39,7 +39,7 @@ awaitable<std::optional<Bytes>> next_events(std::shared_ptr<Following> following
 }  // namespace
 
 bool wants_events(const HttpRequest& request) {
-  return request.accept.find("text/event-stream") != Bytes::npos;
+  return request.headers.accept.find("text/event-stream") != Bytes::npos;
 }
 
 Bytes events_of(BytesView stream, const StreamCursor& begin, const Page& page) {

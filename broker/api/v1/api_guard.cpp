@@ -42,7 +42,37 @@ std::optional<HttpResponse> ApiGuard::screen(HttpRequest& request) {
                   "`naru token create`");
   }
   Principal principal;
-  if (auto refusal = authenticate(request, credential, principal)) return refusal;
+  const auto check = [&](bool may_fail) {
+    return authenticator_.authenticate(credential, control_.wall(), may_fail);
+  };
+  if (auto refusal = authenticate(request, check, principal)) return refusal;
+  if (auto refusal = admit(request, row, std::move(principal))) return refusal;
+  request.abandoned = [self = shared_from_this(), is_gone = std::move(request.abandoned),
+                       credential = Bytes{credential}] {
+    return is_gone() || !self->authenticator_.authenticate(credential, self->control_.wall(), true);
+  };
+  return std::nullopt;
+}
+
+std::optional<HttpResponse> ApiGuard::screen_signed(const HttpRequest& request) {
+  Principal principal;
+  const auto check = [&](bool) {
+    return authenticator_.authenticate_signed(request, control_.wall(), false);
+  };
+  return authenticate(request, check, principal);
+}
+
+std::optional<HttpResponse> ApiGuard::admit_signed(const HttpRequest& request, HttpRequest& call) {
+  Principal principal;
+  const auto check = [&](bool) {
+    return authenticator_.authenticate_signed(request, control_.wall(), true);
+  };
+  if (auto refusal = authenticate(request, check, principal)) return refusal;
+  return admit(call, choose_route(call.method, call.path).row, std::move(principal));
+}
+
+std::optional<HttpResponse> ApiGuard::admit(HttpRequest& request, const RouteRow* row,
+                                            Principal principal) {
   if (auto refusal = limit_rate(principal.name)) return refusal;
   if (principal.role == Role::none) {
     return deny(request, 403,
@@ -55,10 +85,6 @@ std::optional<HttpResponse> ApiGuard::screen(HttpRequest& request) {
   }
   request.caller = std::move(principal.name);
   request.grant = {Bytes{name_of(principal.role)}, std::move(principal.devices)};
-  request.abandoned = [self = shared_from_this(), is_gone = std::move(request.abandoned),
-                       credential = Bytes{credential}] {
-    return is_gone() || !self->authenticator_.authenticate(credential, self->control_.wall(), true);
-  };
   return std::nullopt;
 }
 
@@ -72,11 +98,12 @@ std::optional<HttpResponse> ApiGuard::limit_rate(const Bytes& key) {
 
 // An address with too many failures can still use a credential that is known to be valid, so one
 // broken client does not lock out the others behind the same proxy.
-std::optional<HttpResponse> ApiGuard::authenticate(const HttpRequest& request, BytesView credential,
-                                                   Principal& principal) {
+std::optional<HttpResponse> ApiGuard::authenticate(
+    const HttpRequest& request, const std::function<Result<Principal>(bool)>& check,
+    Principal& principal) {
   TokenBucket& failures = refilled(failures_.put(request.peer.network), failed_logins_per_second);
   const bool may_fail = TokenBucket{failures}.try_take();
-  auto found = authenticator_.authenticate(credential, control_.wall(), may_fail);
+  auto found = check(may_fail);
   if (found) {
     principal = std::move(*found);
     return std::nullopt;

@@ -26,6 +26,10 @@ class ApiGuard : public std::enable_shared_from_this<ApiGuard> {
 
   // A Screen. A long poll or event stream that it admits ends when its credential does.
   std::optional<HttpResponse> screen(HttpRequest& request);
+  // For a request with an AWS signature, before its body is read. Checks only the access key.
+  std::optional<HttpResponse> screen_signed(const HttpRequest& request);
+  // Verifies the signature of `request`, and then treats `call` as screen() would.
+  std::optional<HttpResponse> admit_signed(const HttpRequest& request, HttpRequest& call);
   // Counts a request that needs no credential. Returns a refusal if its network has made too many.
   std::optional<HttpResponse> count_anonymous(const HttpRequest& request) {
     return limit_rate(request.peer.network);
@@ -35,9 +39,12 @@ class ApiGuard : public std::enable_shared_from_this<ApiGuard> {
   using Buckets = RecentMap<Bytes, std::optional<TokenBucket>>;
 
   std::optional<HttpResponse> limit_rate(const Bytes& key);
-  // Sets `principal`, or returns a refusal.
-  std::optional<HttpResponse> authenticate(const HttpRequest& request, BytesView credential,
+  // Sets `principal` from check(may_fail), or returns a refusal.
+  std::optional<HttpResponse> authenticate(const HttpRequest& request,
+                                           const std::function<Result<Principal>(bool)>& check,
                                            Principal& principal);
+  // Applies the rate limit and the permissions, and sets the request's caller.
+  std::optional<HttpResponse> admit(HttpRequest& request, const RouteRow* row, Principal principal);
   std::optional<HttpResponse> authorize(const HttpRequest& request, const RouteRow& row,
                                         const Principal& principal);
   HttpResponse deny(const HttpRequest& request, unsigned status, const Bytes& reason);

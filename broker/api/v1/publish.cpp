@@ -6,6 +6,7 @@
 #include "broker/api/query/control.hpp"
 #include "broker/api/query/publish_request.hpp"
 #include "broker/api/v1/routes.hpp"
+#include "broker/aws_iot/aws_topics.hpp"
 #include "broker/session/front/delayed_topic.hpp"
 #include "broker/session/front/topic_kind.hpp"
 #include "broker/session/shard_core.hpp"
@@ -28,13 +29,19 @@ struct PublishAttempt {
 std::optional<HttpResponse> refuse_publish(const PublishRequest& message,
                                            const ShardSettings& settings) {
   BytesView command_id;
-  if (topic_kind(message.topic, settings.reserved_prefix(), {}, command_id) !=
-          TopicKind::ordinary ||
+  if (topic_kind(message.topic, settings.reserved_prefix(), {{}, false, settings.fleet.aws_iot},
+                 command_id) != TopicKind::ordinary ||
       message.topic.starts_with("$SYS/")) {
     return refuse(403,
                   "the topic is reserved for the broker; send a command with POST "
                   "/v1/devices/DEVICE/commands, and change state with PATCH "
                   "/v1/devices/DEVICE/state");
+  }
+  const auto request = settings.fleet.aws_iot ? parse_aws_request(message.topic) : std::nullopt;
+  if (request && request->kind > AwsRequest::Kind::shadow_update) {
+    return refuse(403,
+                  "only a device can report on its jobs and commands; delete a shadow with DELETE "
+                  "/v1/devices/DEVICE/shadow");
   }
   if (is_delayed(message.topic)) return refuse(400, "delayed publishes need an MQTT connection");
   if (message.retain && !settings.retain_available) {
@@ -43,7 +50,8 @@ std::optional<HttpResponse> refuse_publish(const PublishRequest& message,
   if (settings.max_payload_size != 0 && message.payload.size() > settings.max_payload_size) {
     return refuse(413, "the payload exceeds message_size_limit");
   }
-  if (message.topic.size() + message.payload.size() > settings.max_packet_size) {
+  if (message.topic.size() + message.properties.size() + message.payload.size() >
+      settings.max_packet_size) {
     return refuse(413, "the message exceeds max_packet_size");
   }
   return std::nullopt;
@@ -66,6 +74,7 @@ bool try_publish(PublishAttempt& attempt, ShardCore& core, std::uint64_t request
   view.retain = message.retain;
   view.user = attempt.user;
   view.topic = message.topic;
+  view.properties = message.properties;
   view.payload = message.payload;
   Route from;
   from.place = api_publisher_place;

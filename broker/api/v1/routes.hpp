@@ -75,6 +75,12 @@ Answer get_device(Call call);
 Answer get_state(Call call);
 Answer patch_state(Call call);
 Answer delete_state(Call call);
+
+// shadows.cpp
+Answer get_shadow(Call call);
+Answer update_shadow(Call call);
+Answer delete_shadow(Call call);
+Answer list_shadows(Call call);
 Answer answer_fleet_peer(Call call);
 
 // campaigns.cpp

@@ -179,7 +179,8 @@ Answer read_records(Call call) {
         400,
         "consumer cannot be used with server-sent events, whose ids carry the position; omit it");
   }
-  if (as_events && !call.request.last_event_id.empty()) from = call.request.last_event_id;
+  if (as_events && !call.request.headers.last_event_id.empty())
+    from = call.request.headers.last_event_id;
   if (from.empty() && !consumer.empty()) {
     auto asking = ask_committed(call.control, wish.name, consumer);
     from = co_await std::move(asking);

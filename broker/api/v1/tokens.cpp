@@ -52,6 +52,7 @@ Answer create_token(Call call) {
   token->digest = sha256(secret);
   Json answer = token_json(*token);
   answer["token"] = secret;
+  if (!token->aws_secret.empty()) answer["aws_secret_access_key"] = token->aws_secret;
   RecordSet::Change change{Bytes{token_kind}, token->name, encode_token_record(*token), 0};
   Answer changing = change_token(std::move(call), std::move(change), std::move(answer), 201);
   HttpResponse response = co_await std::move(changing);

@@ -23,6 +23,11 @@ namespace naru::broker {
 
 namespace {
 
+bool serves_aws_devices(const Config& config, const ListenerConfig& listener) {
+  return config.aws_iot && listener.protocol == ListenerProtocol::mqtt &&
+         listener.require_certificate && !listener.certfile.empty() && listener.psk_hint.empty();
+}
+
 constexpr int backlog = 4'096;
 
 std::string title_of(const ListenerConfig& listener) {
@@ -188,6 +193,7 @@ std::vector<std::string> make_tls(const Config& config, const ListenerConfig& li
   settings.ciphersuites = listener.ciphersuites;
   settings.only_version_1_3 = listener.tls_version == TlsVersion::v1_3;
   settings.require_certificate = listener.require_certificate;
+  settings.has_aws_protocols = serves_aws_devices(config, listener);
   std::vector<TlsFault> faults;
   made = TlsContext::make(settings, faults);
   std::vector<std::string> texts;
@@ -285,6 +291,7 @@ Result<std::vector<OpenListener>> open_listeners(const Config& config, std::uint
                                                                : IdentityFrom::connect;
     shared->proxy_version = listener.proxy_version;
     shared->websockets = listener.protocol == ListenerProtocol::websockets;
+    shared->takes_https = serves_aws_devices(config, listener);
     shared->websocket_origins = listener.websockets_origin;
     for (std::size_t i = first; i < all.size(); ++i) {
       all[i].listener = shared;

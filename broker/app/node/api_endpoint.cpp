@@ -5,6 +5,7 @@
 #include <boost/asio/detached.hpp>
 #include <boost/asio/use_future.hpp>
 
+#include "broker/api/aws/iot_data_api.hpp"
 #include "broker/api/v1/api.hpp"
 #include "broker/api/v1/api_guard.hpp"
 #include "broker/config/builtin_streams.hpp"
@@ -59,8 +60,11 @@ Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenList
           std::make_shared<ApiGuard>(control, Authenticator{*mirror_, jwt}, config.api_request_rate,
                                      builtin_stream_name(config, audit_events));
     }
+    Screen screen = screen_of(config, guard);
+    if (config.aws_iot) screen = with_iot_data(std::move(screen), guard);
     servers_.push_back(
-        std::make_unique<HttpServer>(io, public_socket(open, screen_of(config, guard)), api));
+        std::make_unique<HttpServer>(io, public_socket(open, std::move(screen)),
+                                     config.aws_iot ? with_iot_data(api, guard) : api));
   }
   // A single node has the records itself, so no valid token is ever turned down.
   if (config.cluster.name.empty())

@@ -105,7 +105,8 @@ ShardSettings Node::settings_of(const Config& config, std::uint16_t shard) const
                     defined_builtin_stream(config, command_events),
                     store_.last_run.until,
                     gate_.command_signer(),
-                    config.commands};
+                    config.commands,
+                    config_.aws_iot};
   for (const StreamConfig& stream : config.streams) {
     settings.stream_keys[stream.name] = keys_per_lane(stream.keys_max);
   }

@@ -5,6 +5,7 @@
 #include <map>
 
 #include "broker/auth/digest.hpp"
+#include "broker/rules/time_text.hpp"
 #include "broker/text/format_utc.hpp"
 #include "broker/text/hex.hpp"
 #include "broker/text/take_until.hpp"
@@ -95,6 +96,48 @@ void sign_request(HttpCall& call, const AwsCredentials& credentials, const AwsSc
       "Authorization", Bytes{sigv4_algorithm} + " Credential=" + credentials.key_id + '/' +
                            credential_scope(scope) + ", SignedHeaders=" + signature.signed_headers +
                            ", Signature=" + signature.hex);
+}
+
+std::optional<Sigv4Claim> parse_sigv4_claim(BytesView authorization) {
+  if (take_until(authorization, ' ') != sigv4_algorithm) return std::nullopt;
+  Sigv4Claim claim;
+  while (!authorization.empty()) {
+    BytesView value = trim(take_until(authorization, ','));
+    const BytesView name = take_until(value, '=');
+    if (name == "SignedHeaders") claim.signed_headers = value;
+    if (name == "Signature") claim.signature = value;
+    if (name != "Credential") continue;
+    claim.key_id = take_until(value, '/');
+    take_until(value, '/');  // The day follows from X-Amz-Date.
+    claim.region = take_until(value, '/');
+    claim.service = take_until(value, '/');
+  }
+  const bool is_whole =
+      !claim.service.empty() && !claim.signed_headers.empty() && !claim.signature.empty();
+  return is_whole ? std::optional{std::move(claim)} : std::nullopt;
+}
+
+Result<void> verify_sigv4(HttpCall call, const Sigv4Claim& claim, const Bytes& secret,
+                          WallMillis now) {
+  constexpr std::int64_t skew_ms_max = 900'000;
+  const Bytes listed = ';' + claim.signed_headers + ';';
+  for (auto& header : call.headers) header.first = ascii_lower(header.first);
+  std::erase_if(call.headers, [&](const auto& header) {
+    return listed.find(';' + header.first + ';') == Bytes::npos;
+  });
+  const HttpReply covered{0, {}, {}, call.headers};
+  const auto signed_at = parse_time_text(covered.header("x-amz-date"));
+  if (!signed_at || covered.header("host").empty()) {
+    return Error{Errc::refused, "the signature must cover the headers Host and X-Amz-Date"};
+  }
+  if (std::abs(*signed_at - static_cast<std::int64_t>(now)) > skew_ms_max) {
+    return Error{Errc::refused, "the signature is more than 15 minutes off; check the clock"};
+  }
+  const AwsScope scope{claim.region, claim.service, static_cast<WallMillis>(*signed_at)};
+  const Bytes body_hash = encode_hex(sha256(call.body));
+  if (is_same(compute_sigv4(call, body_hash, {claim.key_id, secret}, scope).hex, claim.signature))
+    return {};
+  return Error{Errc::refused, "the signature does not match; check the secret access key"};
 }
 
 // The token is a presigned URL that nobody fetches.

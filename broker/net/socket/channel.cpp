@@ -30,7 +30,8 @@ std::unique_ptr<Channel> Channel::of(const Listener& listener) {
   return listener.has_layers() ? std::make_unique<Channel>(listener) : nullptr;
 }
 
-Channel::Channel(const Listener& listener) : proxy_version_(listener.proxy_version) {
+Channel::Channel(const Listener& listener)
+    : may_be_https_(listener.takes_https), proxy_version_(listener.proxy_version) {
   if (auto tls = listener.tls()) tls_.emplace(std::move(tls));
   if (listener.websockets) websocket_.emplace(Websocket{listener, {}, false, {}, {}});
 }
@@ -44,7 +45,22 @@ BytesView Channel::receive(BytesView wire, ChannelBuffers& buffers) {
     plain = tls_->receive(wire, buffers.decrypted, unsent);
     look_at_tls();
   }
-  return websocket_ && !plain.empty() ? unframe(plain, buffers) : plain;
+  if (plain.empty()) return plain;
+  if (std::exchange(may_be_https_, false)) {
+    // An HTTP method starts with a capital letter, and CONNECT with 0x10.
+    if (plain.front() >= 'A' && plain.front() <= 'Z') https_ = std::make_unique<HttpsPublisher>();
+    opened_ = true;
+  }
+  if (https_) return take_requests(plain, buffers);
+  return websocket_ ? unframe(plain, buffers) : plain;
+}
+
+BytesView Channel::take_requests(BytesView plain, ChannelBuffers& buffers) {
+  buffers.data.clear();
+  buffers.frames.clear();
+  https_->receive(plain, buffers.data, buffers.frames);
+  seal(buffers.frames);
+  return buffers.data;
 }
 
 // Returns what stands behind the header, once that is whole.
@@ -64,7 +80,7 @@ BytesView Channel::skip_header(BytesView wire, ChannelBuffers& buffers) {
 }
 
 void Channel::look_at_tls() {
-  if (tls_->is_established() && !websocket_) opened_ = true;
+  if (tls_->is_established() && !websocket_ && !may_be_https_) opened_ = true;
   if (tls_->state() == TlsStream::State::ended) end({});
   if (tls_->state() == TlsStream::State::failed) end(tls_->failure());
 }
@@ -125,6 +141,12 @@ void Channel::end(BytesView why) {
 }
 
 std::size_t Channel::send(BytesView output, ChannelBuffers& buffers) {
+  if (https_) {
+    buffers.frames.clear();
+    https_->send(output, buffers.frames);
+    seal(buffers.frames);
+    return output.size();
+  }
   if (!websocket_) {
     seal(output);
     return output.size();
@@ -152,6 +174,7 @@ PeerNames Channel::names(IdentityFrom from) const {
     return names;
   }
   names.certificate = tls_->certificate();
+  names.is_https = https_ != nullptr;
   names.common_name = names.certificate.value(CertificateField::common_name);
   if (from == IdentityFrom::common_name) names.user = names.common_name;
   if (from == IdentityFrom::subject) names.user = names.certificate.subject();

@@ -1,7 +1,7 @@
 // broker/net/socket/channel.hpp
 //
 // Channel is what stands between a socket and MQTT where that is not nothing: the PROXY header, TLS
-// and WebSocket, any of them, in this order. A socket without such layers has no Channel.
+// and WebSocket or HTTPS, in this order. A socket without such layers has no Channel.
 //
 // Edge (OpenSSL), but touches no socket: bytes in, bytes out, `unsent` for the wire.
 // Lives on:   one shard; handed to another together with the socket, between calls.
@@ -14,6 +14,7 @@
 #include <memory>
 #include <optional>
 
+#include "broker/net/socket/https_publisher.hpp"
 #include "broker/net/socket/listener.hpp"
 #include "broker/net/tls/tls_stream.hpp"
 #include "broker/session/context/shard_output.hpp"
@@ -79,15 +80,18 @@ class Channel {
   void look_at_tls();
   BytesView unframe(BytesView plain, ChannelBuffers& buffers);
   BytesView upgrade(BytesView plain, ChannelBuffers& buffers);
+  BytesView take_requests(BytesView plain, ChannelBuffers& buffers);
   void seal(BytesView plain);
   void end(BytesView why);
 
   bool opened_ = false, over_ = false;
+  bool may_be_https_;       // Set until the first byte shows the protocol.
   unsigned proxy_version_;  // Of a header that is still to come; 0: none.
   Bytes header_;            // What has come of it.
   Bytes address_;
   std::optional<TlsStream> tls_;
   std::optional<Websocket> websocket_;
+  std::unique_ptr<HttpsPublisher> https_;
   Bytes failure_;
 };
 

@@ -36,6 +36,7 @@ struct Listener {
   IdentityFrom identity_from = IdentityFrom::connect;
   unsigned proxy_version = 0;  // Of the PROXY header before everything else; 0: there is none.
   bool websockets = false;
+  bool takes_https = false;  // Set if HTTPS requests may come in place of MQTT. It needs TLS.
   std::vector<std::string> websocket_origins;  // Of pages that may connect; empty: any.
   std::int64_t max_connections = -1;           // -1: no limit.
   mqtt::Qos max_qos = mqtt::Qos::exactly_once;

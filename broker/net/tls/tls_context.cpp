@@ -44,6 +44,15 @@ bool load_directory(SSL_CTX* context, const std::string& path) {
 // Nobody is there to type it.
 int no_passphrase(char*, int, int, void*) { return -1; }
 
+// The name only has to be confirmed: a connection's first byte decides between MQTT and HTTPS.
+int select_aws_protocol(SSL*, const unsigned char** chosen, unsigned char* size,
+                        const unsigned char* offered, unsigned offered_size, void*) {
+  static constexpr unsigned char known[] = "\016x-amzn-mqtt-ca\016x-amzn-http-ca\4mqtt\10http/1.1";
+  const int outcome = SSL_select_next_proto(const_cast<unsigned char**>(chosen), size, known,
+                                            sizeof known - 1, offered, offered_size);
+  return outcome == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
+}
+
 }  // namespace
 
 TlsContext::TlsContext(const SSL_METHOD* method) : context_(SSL_CTX_new(method)) {}
@@ -72,6 +81,8 @@ bool TlsContext::set_up(const TlsSettings& settings, std::vector<TlsFault>& faul
   enforce_ticket_deadlines(context_, terms_);
   SSL_CTX_set_default_passwd_cb(context_, no_passphrase);
   SSL_CTX_set_dh_auto(context_, 1);
+  if (settings.has_aws_protocols)
+    SSL_CTX_set_alpn_select_cb(context_, select_aws_protocol, nullptr);
   if (!settings.psk_hint.empty()) {
     load_psks(settings, faults);
     set_ciphers(settings, faults);

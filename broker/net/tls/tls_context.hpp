@@ -31,6 +31,7 @@ struct TlsSettings {
   bool checks_dates = true;  // Of client certificates.
   // With a hint, pre-shared keys take the place of all certificates.
   std::string psk_hint{}, psk_file{};
+  bool has_aws_protocols = false;  // Set to accept the ALPN names of AWS IoT Core.
 };
 
 // Of a bridge, which is the client.

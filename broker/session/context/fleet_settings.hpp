@@ -19,6 +19,7 @@ struct FleetSettings {
   WallMillis last_run_until = 0;                // The last time that the previous run has stored.
   std::shared_ptr<const CommandSigner> signer;  // Null if commands are not signed.
   bool commands = true;
+  bool aws_iot = false;  // It never changes while narud runs.
 };
 
 }  // namespace naru::broker

@@ -42,6 +42,7 @@ struct PeerNames {
   Bytes user;         // Whom the certificate names; empty: nobody.
   Bytes common_name;  // Of the certificate; empty: it has none.
   PeerCertificate certificate;
+  bool is_https = false;  // Set if the packets are made from HTTPS requests.
 };
 
 // What is known of a connection before its first packet.

@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/aws_iot/aws_topics.hpp"
+#include "broker/mqtt/topics.hpp"
 #include "broker/session/front/connection_values.hpp"
+#include "broker/text/take_until.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {
@@ -70,7 +73,7 @@ ReasonCode Authorizer::admit(Connection& c, const mqtt::Connect& connect,
     context_.report_denial(c, Denial::Kind::connect, {}, credential_revoked);
     return ReasonCode::bad_user_name_or_password;
   }
-  const Bytes fault = client_id_fault(gate_.client_ids(c.peer.listener), connect.client_id);
+  const Bytes fault = client_id_fault(client_ids_of(gate_, c), connect.client_id);
   if (!fault.empty()) {
     context_.report_denial(c, Denial::Kind::connect, {}, fault);
     return ReasonCode::not_authorized;
@@ -89,7 +92,7 @@ BytesView Authorizer::reload(Connection& c) {
   learn_certificate(c);
   if (c.access.granted) c.access.granted->known.clear();
   if (is_credential_revoked(c)) return credential_revoked;
-  if (would_keep_client_id(gate_.client_ids(c.peer.listener), c)) return {};
+  if (would_keep_client_id(client_ids_of(gate_, c), c)) return {};
   return "the client id is no longer valid after the reload";
 }
 
@@ -109,6 +112,22 @@ bool Authorizer::check_acls(const Connection& c, Action action, BytesView topic)
     return false;
   }
   return true;
+}
+
+bool Authorizer::check_aws_topic(const Connection& c, Action action, BytesView topic) {
+  if (action == Action::subscribe && mqtt::is_shared(topic)) {
+    for (int level = 0; level < 2; ++level) take_until(topic, '/');
+  }
+  if (!is_aws_topic(topic) || c.peer.own_bridge) return true;
+  if (action != Action::publish && topic.starts_with("$aws/rules/")) {
+    context_.report_denial(c, action, topic, "only rules receive the topics under $aws/rules");
+    return false;
+  }
+  if (c.access.has_acl() || c.access.asks_service) return true;
+  if (!reaches_other_thing(topic, c.client_id)) return true;
+  context_.report_denial(c, action, topic,
+                         "the topic belongs to another thing; an ACL can grant it");
+  return false;
 }
 
 bool Authorizer::find_or_ask(Connection& c, Action action, BytesView topic) {

@@ -29,6 +29,7 @@ class Authorizer {
 
   // Returns true if the ACLs allow the action. Counts and logs a denial.
   bool acls_allow(const Connection& c, Action action, BytesView topic) {
+    if (context_.settings.fleet.aws_iot && !check_aws_topic(c, action, topic)) return false;
     return !c.access.has_acl() || check_acls(c, action, topic);
   }
   // Returns true if the service's answer is known or not needed. Otherwise asks the service.
@@ -52,6 +53,8 @@ class Authorizer {
 
  private:
   bool check_acls(const Connection& c, Action action, BytesView topic);
+  // Without an ACL, a client reaches only the thing with its own id.
+  bool check_aws_topic(const Connection& c, Action action, BytesView topic);
   bool find_or_ask(Connection& c, Action action, BytesView topic);
   bool check_answer(const Connection& c, Action action, BytesView topic);
   bool is_credential_revoked(const Connection& c) const;

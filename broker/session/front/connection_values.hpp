@@ -14,6 +14,11 @@ namespace naru::broker {
 
 // Views of the connection's own; valid until it changes.
 AclSubject subject_of(const Connection& c);
+// Over HTTPS a client gets an assigned id, so that it does not take over its own MQTT session.
+inline ClientIdRule client_ids_of(const Gate& gate, const Connection& c) {
+  const bool is_https = c.peer.names && c.peer.names->is_https;
+  return is_https ? ClientIdRule{} : gate.client_ids(c.peer.listener);
+}
 // Where its messages go and its filters point. here: the front's.
 Route route_of(const Connection& c, Place here);
 hop::Attach attach_of(const Connection& c);  // But for its will.

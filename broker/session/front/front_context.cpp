@@ -1,6 +1,6 @@
 #include "broker/session/front/front_context.hpp"
 
-#include "broker/session/context/command_topic.hpp"
+#include "broker/session/context/command_route.hpp"
 
 namespace naru::broker {
 
@@ -13,8 +13,7 @@ Denial denial_of(const Connection& c, Denial::Kind kind, BytesView topic, BytesV
 }  // namespace
 
 void FrontContext::offer_commands(const Connection& c) {
-  const Bytes own_commands = command_topic(settings.command_prefix, c.client_id, "x");
-  if (!c.is_persistent() && any_brings_command(c.subscriptions.filters, own_commands)) {
+  if (!c.is_persistent() && takes_commands(settings, c.subscriptions.filters, c.client_id)) {
     to_leader(c.lane).emplace_back(hop::CommandOffer{c.client_id, c.id});
   }
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/aws_iot/aws_topics.hpp"
 #include "broker/mqtt/bridge_path.hpp"
 #include "broker/mqtt/varint.hpp"
 #include "broker/session/context/bridge_lock_id.hpp"
@@ -96,7 +97,7 @@ bool Handshake::on_connect(Connection& c, const mqtt::Frame& frame) {
     return true;
   }
   const Admission admission = authenticate(c, connect);
-  use_token_name(gate_.client_ids(c.peer.listener), admission, connect);
+  use_token_name(client_ids_of(gate_, c), admission, connect);
   if (hand_over(c, connect.client_id)) return false;
   if (admission.verdict != Admission::Verdict::later) {
     decide(c, connect, frame, admission);
@@ -131,6 +132,10 @@ bool Handshake::decode(Connection& c, const mqtt::Frame& frame, mqtt::Connect& c
     }
     return false;
   }
+  if (context_.settings.fleet.aws_iot && connect.username) {
+    connect.username = strip_sdk_statistics(*connect.username);
+    if (connect.username->empty()) connect.username.reset();
+  }
   if (connect.authentication_method && !c.peer.user_from_certificate && !connect.username) {
     if (auto user = ScramServer::user_of(connect.authentication_data.value_or(BytesView{}))) {
       pending_connect(c).scram_user = std::move(*user);
@@ -141,7 +146,7 @@ bool Handshake::decode(Connection& c, const mqtt::Frame& frame, mqtt::Connect& c
   if (c.peer.user_from_certificate || c.peer.own_bridge) connect.username = c.peer.user();
   c.handshake.client_id_assigned = connect.client_id.empty();
   using From = ClientIdRule::From;
-  const From from = c.peer.own_bridge ? From::client : gate_.client_ids(c.peer.listener).from;
+  const From from = c.peer.own_bridge ? From::client : client_ids_of(gate_, c).from;
   if (from == From::user) connect.client_id = connect.username.value_or(BytesView{});
   if (from == From::common_name) connect.client_id = c.peer.common_name();
   return true;
@@ -183,7 +188,7 @@ void Handshake::resume(Connection& c, const Admission& admission) {
                           1 + mqtt::varint_size(body.size()) + body.size()};
   mqtt::Connect connect;
   if (!decode(c, frame, connect)) return;
-  use_token_name(gate_.client_ids(c.peer.listener), admission, connect);
+  use_token_name(client_ids_of(gate_, c), admission, connect);
   // A reload may have changed where client ids come from, and with it the lane.
   const bool is_local =
       shard_of_client(context_.settings, connect.client_id) == context_.settings.shard;
@@ -213,7 +218,7 @@ void Handshake::decide(Connection& c, mqtt::Connect& connect, const mqtt::Frame&
 
 ReasonCode Handshake::identify(Connection& c, const mqtt::Connect& connect,
                                const Admission& admission) {
-  const ClientIdRule ids = gate_.client_ids(c.peer.listener);
+  const ClientIdRule ids = client_ids_of(gate_, c);
   const bool is_chosen = ids.from == ClientIdRule::From::client;
   const bool may_be_empty =
       ids.assigns_ids && (c.is_v5() || (c.version == mqtt::Version::v3_1_1 && connect.clean_start));
@@ -238,7 +243,7 @@ ReasonCode Handshake::identify(Connection& c, const mqtt::Connect& connect,
 void Handshake::attach(Connection& c, const mqtt::Connect& connect) {
   const ShardSettings& settings = context_.settings;
   if (c.client_id.empty()) {
-    const Bytes prefix = gate_.client_ids(c.peer.listener).assigned_prefix;
+    const Bytes prefix = client_ids_of(gate_, c).assigned_prefix;
     c.client_id = new_client_id(settings, prefix, context_.rng);
   }
   c.lane = cluster::lane_of(c.client_id);

@@ -112,8 +112,9 @@ bool Inbound::permit(Connection& c, const mqtt::Publish& p, bool has_bad_delay) 
 
 void Inbound::accept(Connection& c, const mqtt::Publish& p, std::uint32_t delay_s) {
   BytesView command_id;
-  const TopicKind kind = topic_kind(p.topic, context_.settings.reserved_prefix(),
-                                    {c.client_id, c.peer.own_bridge}, command_id);
+  const TopicKind kind =
+      topic_kind(p.topic, context_.settings.reserved_prefix(),
+                 {c.client_id, c.peer.own_bridge, context_.settings.fleet.aws_iot}, command_id);
   // The reply to a command cannot be delayed: the ledger records it when it arrives.
   if (kind == TopicKind::forbidden || (kind == TopicKind::reply && delay_s != 0)) {
     context_.report_denial(c, Denial::Kind::publish, p.topic, brokers_own);

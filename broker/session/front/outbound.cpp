@@ -4,7 +4,7 @@
 
 #include "broker/mqtt/encoder.hpp"
 #include "broker/mqtt/topics.hpp"
-#include "broker/session/context/command_topic.hpp"
+#include "broker/session/context/command_route.hpp"
 #include "broker/session/context/group_identity.hpp"
 #include "broker/session/front/answers.hpp"
 #include "broker/session/front/resumption.hpp"
@@ -165,10 +165,13 @@ void Outbound::on(hop::CommandDeliver& deliver) {
     return;
   }
   OutboundState& state = c->outbound;
-  const MessageView& view = deliver.message.message->view();
   const bool is_in_flight = std::ranges::any_of(
       state.commands, [&](const auto& each) { return each.second == deliver.id; });
-  if (is_in_flight || !any_brings_command(c->subscriptions.filters, view.topic)) return;
+  if (is_in_flight) return;
+  const MessageRef message = command_for(context_.settings, c->subscriptions.filters, c->client_id,
+                                         deliver.id, deliver.message.message);
+  if (!message) return;
+  const MessageView& view = message->view();
   if (!fits(*c, view, context_.store_now, 1, {}) || !may_receive(*c, view.topic)) return;
   if (!state.window.has_room()) {
     state.has_deferred_commands = true;

@@ -3,9 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/aws_iot/lifecycle_events.hpp"
 #include "broker/device/device_topics.hpp"
 #include "broker/mqtt/topics.hpp"
-#include "broker/session/context/command_topic.hpp"
+#include "broker/session/context/command_route.hpp"
 #include "broker/session/context/filter_quota.hpp"
 #include "broker/session/context/group_identity.hpp"
 #include "broker/session/front/answers.hpp"
@@ -81,6 +82,20 @@ void request_delta(FrontContext& context, const Connection& c,
   }
 }
 
+// The lane publishes the event, because a front cannot publish in the middle of a packet.
+void announce_to_aws(FrontContext& context, const Connection& c, bool is_added,
+                     std::span<const Bytes> filters) {
+  if (filters.empty() || context.settings.leader_of(c.lane) == nowhere) return;
+  const LifecycleEvent event =
+      aws_subscription_event({c.client_id, c.identity, c.id, is_added, filters}, context.wall);
+  storage::MessageView view;
+  view.sender = c.client_id;
+  view.topic = event.topic;
+  view.payload = event.payload;
+  context.to_leader(c.lane).emplace_back(
+      append_to_state(storage::Message::make(view), Repeat::none));
+}
+
 }  // namespace
 
 // ---- SUBSCRIBE ---------------------------------------------------------------------------------
@@ -122,6 +137,12 @@ bool Subscriptions::on_subscribe(Connection& c, const mqtt::Frame& frame) {
   if (!join.groups.empty()) state.joins[packet.packet_id] = std::move(join);
   ++state.pending_subscribes;
   budget_.spend_on_filters(request.filters.size());
+  if (context_.settings.fleet.aws_iot) {
+    std::vector<Bytes> filters;
+    std::ranges::transform(request.filters, std::back_inserter(filters),
+                           &storage::FilterRow::filter);
+    announce_to_aws(context_, c, true, filters);
+  }
   if (c.is_persistent()) {
     send_to_lane(context_, c, std::move(request));
   } else {
@@ -160,8 +181,6 @@ void Subscriptions::subscribe_clean(Connection& c, hop::Subscribe request) {
   const bool has_memory = !settings.low_memory || c.peer.own_bridge;
   refuse_beyond_limit(filters, request.filters, request.codes,
                       has_memory ? settings.limits.subscriptions : filters.size());
-  const Bytes own_commands = command_topic(settings.command_prefix, c.client_id, "x");
-  bool takes_commands = false;
   std::vector<storage::FilterRow> retained_for;
   std::vector<RouteChange> routes;
   for (const storage::FilterRow& row : request.filters) {
@@ -175,7 +194,6 @@ void Subscriptions::subscribe_clean(Connection& c, hop::Subscribe request) {
       const int handling = row.options >> 4 & 3;
       if (handling == 0 || (handling == 1 && is_new)) retained_for.push_back(row);
     }
-    takes_commands = takes_commands || brings_command(row, own_commands);
     filters.put(row);
   }
   routes_.change(routes);
@@ -186,7 +204,9 @@ void Subscriptions::subscribe_clean(Connection& c, hop::Subscribe request) {
     const Place here = settings.place();
     context_.output.hops[here].emplace_back(hop::RoutesAdded{here, std::move(done)});
   }
-  if (takes_commands) context_.to_leader(c.lane).emplace_back(hop::CommandOffer{c.client_id, c.id});
+  if (takes_commands(settings, request.filters, c.client_id)) {
+    context_.to_leader(c.lane).emplace_back(hop::CommandOffer{c.client_id, c.id});
+  }
 }
 
 void Subscriptions::on(hop::Subscribed& subscribed) {
@@ -291,6 +311,7 @@ void Subscriptions::on_unsubscribe(Connection& c, const mqtt::Frame& frame) {
     filters.push_back(mount_point != nullptr ? mount_filter(*mount_point, filter) : Bytes{filter});
   }
   budget_.spend_on_filters(filters.size());
+  if (context_.settings.fleet.aws_iot) announce_to_aws(context_, c, false, filters);
   ++c.subscriptions.pending_unsubscribes;
   unsubscribe(c, packet.packet_id, std::move(filters));
 }

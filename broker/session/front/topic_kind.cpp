@@ -1,5 +1,6 @@
 #include "broker/session/front/topic_kind.hpp"
 
+#include "broker/aws_iot/aws_topics.hpp"
 #include "broker/device/device_topics.hpp"
 
 namespace naru::broker {
@@ -24,6 +25,10 @@ TopicKind topic_kind(BytesView topic, BytesView prefix, const TopicAsker& who,
                                  ? !is_own_state(topic, who)
                                  : is_reserved_device_topic(topic, who.client_id);
     if (is_reserved) return TopicKind::forbidden;
+    if (who.aws_iot && is_aws_topic(topic) && !parse_aws_request(topic) &&
+        !parse_basic_ingest(topic)) {
+      return TopicKind::forbidden;
+    }
   }
   if (!topic.starts_with(prefix) || topic.size() <= prefix.size() || topic[prefix.size()] != '/' ||
       prefix.empty()) {

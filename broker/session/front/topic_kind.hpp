@@ -17,6 +17,7 @@ inline constexpr BytesView brokers_own =
 struct TopicAsker {
   BytesView client_id;
   bool own_bridge = false;  // One of ours: it may tell whether any bridge is up.
+  bool aws_iot = false;     // Set if the topics under $aws are reserved.
 };
 
 // prefix: of the topics of commands. Fills in command_id where the topic is a reply's.

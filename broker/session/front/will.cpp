@@ -24,7 +24,8 @@ NotOffered check_will(FrontContext& context, Authorizer& authorizer, const Conne
   }
   BytesView command_id;
   const TopicKind kind =
-      topic_kind(topic, settings.reserved_prefix(), {c.client_id, c.peer.own_bridge}, command_id);
+      topic_kind(topic, settings.reserved_prefix(),
+                 {c.client_id, c.peer.own_bridge, settings.fleet.aws_iot}, command_id);
   if (kind != TopicKind::ordinary) {
     context.report_denial(c, publish, topic, brokers_own);
     return not_authorized;

@@ -41,8 +41,8 @@ const Bytes* DeviceRows::latest(const LaneState& lane, Name name) const {
 }
 
 void DeviceRows::add(Counts& counts, Kind kind, bool is_added) {
-  if (kind != Kind::presence && kind != Kind::state) return;
-  std::size_t& count = kind == Kind::presence ? counts.presence : counts.state;
+  if (kind != Kind::presence && kind != Kind::state && kind != Kind::shadows) return;
+  std::size_t& count = counts.of(kind);
   if (is_added) {
     ++count;
   } else if (count != 0) {
@@ -71,7 +71,7 @@ std::size_t DeviceRows::count(const LaneState& lane, Kind kind) {
     each(lane, [&](Name name, const Bytes& /*value*/) { add(found, name.kind, true); });
     counts = found;
   }
-  return kind == Kind::presence ? counts->presence : counts->state;
+  return counts->of(kind);
 }
 
 std::optional<DeviceRows::Name> DeviceRows::settle(LaneId lane, const storage::ConsumerPut& record,

@@ -1,8 +1,8 @@
 // broker/session/leader/device_rows.hpp
 //
-// DeviceRows stores small values about devices in their lanes: presence, state and the guards of
-// commands. Like the record set's, they are consumer rows of a stream that no configuration can
-// define, so they are replicated, moved and backed up with their lane.
+// DeviceRows stores small values about devices in their lanes: presence, state, shadows and the
+// guards of commands. Like the record set's, they are consumer rows of a stream that no
+// configuration can define, so they are replicated, moved and backed up with their lane.
 //
 // A leader decides on latest(), which includes the writes that are not committed yet.
 //
@@ -19,7 +19,8 @@ namespace naru::broker {
 class DeviceRows {
  public:
   static constexpr BytesView stream = "$devices";
-  enum class Kind : char { presence = 'p', state = 's', guard = 'g' };  // Stored.
+  // Stored. The id of a named shadow is the thing's, a zero byte and the name.
+  enum class Kind : char { presence = 'p', state = 's', guard = 'g', shadow = 'n', shadows = 'i' };
   struct Name {
     Kind kind = Kind::presence;
     BytesView id;
@@ -30,7 +31,7 @@ class DeviceRows {
   const Bytes* latest(const LaneState& lane, Name name) const;
   // An empty value deletes the row.
   void put(LaneState& lane, Name name, Bytes value, UnitDraft& unit);
-  // Returns about how many rows of presence or of state the lane has.
+  // Returns about how many rows of presence, of state or of shadow indexes the lane has.
   std::size_t count(const LaneState& lane, Kind kind);
 
   // Calls visit(name, value) for each committed row.
@@ -52,7 +53,10 @@ class DeviceRows {
     Bytes value;
   };
   struct Counts {
-    std::size_t presence = 0, state = 0;
+    std::size_t presence = 0, state = 0, shadows = 0;
+    std::size_t& of(Kind kind) {
+      return kind == Kind::presence ? presence : kind == Kind::state ? state : shadows;
+    }
   };
   static std::optional<Name> name_of_key(BytesView key);
   static void add(Counts& counts, Kind kind, bool is_added);

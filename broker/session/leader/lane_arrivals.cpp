@@ -73,7 +73,10 @@ void LaneClients::on(hop::Present& present) {
     return context_.to_front(attach.connection,
                              hop::Attached{attach.connection, accepted, false, 0, known->epoch});
   }
-  if (known == nullptr && !is_busy(attach.client_id)) return attach_now(attach);
+  if (known == nullptr && !is_busy(attach.client_id)) {
+    attach_now(attach);
+    return parts_.aws.on_failover(attach.client_id);
+  }
   ++context_.counters.takeovers;
   context_.to_front(attach.connection, hop::Evict{attach.connection, taken_over});
 }

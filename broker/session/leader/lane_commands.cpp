@@ -9,7 +9,7 @@
 #include "broker/device/device_topics.hpp"
 #include "broker/rules/exact_json.hpp"
 #include "broker/rules/json_object_writer.hpp"
-#include "broker/session/context/command_topic.hpp"
+#include "broker/session/context/command_route.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/byte_writer.hpp"
@@ -23,8 +23,6 @@ namespace {
 
 constexpr std::uint8_t response_topic = 0x08;
 constexpr std::uint8_t correlation_data = 0x09;
-// Each report of progress is a step, which wakes long polls. Further ones replace the last.
-constexpr std::size_t progress_steps_max = 1'000;
 
 Bytes ledger_name(BytesView device, BytesView id) {
   Bytes name{device};
@@ -37,6 +35,10 @@ Bytes ledger_name(BytesView device, BytesView id) {
 bool was_stopped_by_guard(const CommandRow& row) {
   return state_of(row) == CommandState::rejected &&
          row.steps[row.steps.size() - 2].state <= CommandState::sent;
+}
+
+bool is_only_job(const ShardSettings& settings, const CommandRow& row) {
+  return settings.fleet.aws_iot && row.name.starts_with(job_only_prefix);
 }
 
 }  // namespace
@@ -90,6 +92,7 @@ void LaneCommands::put(LaneState& lane, CommandRow row, UnitDraft& unit, Message
   LatestCommand& latest = latest_[ledger_name(row.device, row.id)];
   latest.row = row;
   ++latest.in_flight;
+  if (context_.settings.fleet.aws_iot) parts_.states.replies().begin_write(row.device);
   if (message) {
     Enqueued body{
         Message::encoded_of(message), {Reference{row.session, row.queue_number, 1, {}}}, false};
@@ -99,12 +102,16 @@ void LaneCommands::put(LaneState& lane, CommandRow row, UnitDraft& unit, Message
   unit.add(lane, CommandPutIn{std::move(row)});
 }
 
-// The device's session, where it has subscribed to this command with QoS 1 or 2.
-Session* LaneCommands::session_for(LaneState& lane, const CommandRow& row) {
+MessageRef LaneCommands::reserve_in_session(LaneState& lane, CommandRow& row) {
   Client* const client = lane.find_client(row.device);
-  if (client == nullptr || !client->session) return nullptr;
-  const Bytes topic = command_topic(context_.settings.command_prefix, row.device, row.id);
-  return any_brings_command(client->session->filters, topic) ? client->session.get() : nullptr;
+  if (client == nullptr || !client->session || is_only_job(context_.settings, row)) return nullptr;
+  Session& session = *client->session;
+  if (!takes_commands(context_.settings, session.filters, row.device, row.id)) return nullptr;
+  MessageRef message =
+      command_for(context_.settings, session.filters, row.device, row.id, message_of(row));
+  row.session = session.number;
+  row.queue_number = session.queue.reserve();
+  return message;
 }
 
 bool LaneCommands::submit(const NewCommand& command, std::uint64_t request) {
@@ -128,12 +135,7 @@ bool LaneCommands::submit(const NewCommand& command, std::uint64_t request) {
   row.created_at = context_.wall;
   row.expires_wall = command.expires_wall;
   row.expires_at = command.expires_at;
-  MessageRef message;
-  if (Session* const session = session_for(lane, row)) {
-    row.session = session->number;
-    row.queue_number = session->queue.reserve();
-    message = message_of(row);
-  }
+  MessageRef message = reserve_in_session(lane, row);
   UnitDraft unit{context_.units};
   supersede(lane, row, unit);
   add_step(lane, row, CommandState::queued, unit);
@@ -211,13 +213,10 @@ void LaneCommands::queue(LaneState& lane, const CommandRow& row) {
   const CommandRow* const now = latest(lane, row.device, row.id);
   if (now == nullptr || state_of(*now) > CommandState::sent) return;
   if (now->session != 0 && lane.find_session(now->session) != nullptr) return;
-  Session* const session = session_for(lane, *now);
-  if (session == nullptr) return;
   CommandRow changed = *now;
-  changed.session = session->number;
-  changed.queue_number = session->queue.reserve();
+  MessageRef message = reserve_in_session(lane, changed);
+  if (!message) return;
   UnitDraft unit{context_.units};
-  MessageRef message = message_of(changed);
   put(lane, std::move(changed), unit, std::move(message));
   unit.submit(true);
 }
@@ -277,6 +276,7 @@ void LaneCommands::restart(LaneState& lane, const CommandRow& row) {
 // To a connected client whose session is clean: its front sends it where it is subscribed.
 void LaneCommands::offer(LaneState& lane, const CommandRow& row, ConnectionId connection) {
   if (row.expires_at <= context_.store_now || lane.find_session(row.session) != nullptr) return;
+  if (is_only_job(context_.settings, row)) return;
   // That its device has it, or that it has ended, may be on its way to the disk.
   const CommandRow* const now = latest(lane, row.device, row.id);
   if (now == nullptr || state_of(*now) > CommandState::sent || !pass_guard(lane, row)) return;
@@ -292,11 +292,11 @@ void LaneCommands::on(const hop::CommandOffer& wanted) {
 }
 
 bool LaneCommands::append_step(LaneState& lane, BytesView device, BytesView id, CommandState state,
-                               BytesView result, UnitDraft& unit) {
+                               BytesView result, UnitDraft& unit, bool counts_repeats) {
   const CommandRow* const now = latest(lane, device, id);
   if (now == nullptr) return false;
   const bool is_progress = state == CommandState::running && state_of(*now) == state &&
-                           !result.empty() && result != now->result;
+                           (counts_repeats || (!result.empty() && result != now->result));
   const bool is_result = has_ended(state) && device_may_report(state);
   if (!is_progress && !may_follow(state_of(*now), state) &&
       !(is_result && was_stopped_by_guard(*now)))
@@ -338,10 +338,14 @@ void LaneCommands::due(LaneState& lane, BytesView name) {
 void LaneCommands::committed(LaneState& lane, const CommandRow& row) {
   forget_latest(row);
   follow(lane, row);
+  if (!context_.settings.fleet.aws_iot) return;
+  parts_.states.replies().settle(row.device, false);
+  parts_.aws.jobs().on_committed(lane, row);
 }
 
 void LaneCommands::failed(LaneState& lane, const CommandRow& row) {
   forget_latest(row);
+  if (context_.settings.fleet.aws_iot) parts_.states.replies().settle(row.device, true);
   failed_.push_back({lane.lane(), row.device, row.id, state_of(row)});
 }
 

@@ -22,6 +22,9 @@ struct LaneParts;
 
 class LaneCommands {
  public:
+  // Each report of progress is a step, which wakes long polls. Further ones replace the last.
+  static constexpr std::size_t progress_steps_max = 1'000;
+
   LaneCommands(LaneContext& context, LaneParts& parts, Publisher& publisher)
       : context_(context), parts_(parts), publisher_(publisher) {}
 
@@ -50,20 +53,24 @@ class LaneCommands {
   bool pass_guard(LaneState& lane, const storage::CommandRow& row);
   static std::optional<CommandGuard> guard_of(const LaneState& lane,
                                               const storage::CommandRow& row);
+  // Returns the command with the changes that are not committed yet, or null.
+  const storage::CommandRow* latest(LaneState& lane, BytesView device, BytesView id);
+  // Returns false if the command cannot take this state. With `counts_repeats`, running again is a
+  // step even if the result is the same.
+  bool append_step(LaneState& lane, BytesView device, BytesView id, storage::CommandState state,
+                   BytesView result, UnitDraft& unit, bool counts_repeats = false);
 
  private:
   // What follows from a command as it is now.
   void follow(LaneState& lane, const storage::CommandRow& row);
-  bool append_step(LaneState& lane, BytesView device, BytesView id, storage::CommandState state,
-                   BytesView result, UnitDraft& unit);
   // Adds the step to the row, and its event to the unit.
   void add_step(LaneState& lane, storage::CommandRow& row, storage::CommandState state,
                 UnitDraft& unit);
-  const storage::CommandRow* latest(LaneState& lane, BytesView device, BytesView id);
   void put(LaneState& lane, storage::CommandRow row, UnitDraft& unit, storage::MessageRef message);
   void supersede(LaneState& lane, const storage::CommandRow& by, UnitDraft& unit);
   void forget_latest(const storage::CommandRow& row);
-  Session* session_for(LaneState& lane, const storage::CommandRow& row);
+  // Gives the row a place in its device's session and returns its message, if that has subscribed.
+  storage::MessageRef reserve_in_session(LaneState& lane, storage::CommandRow& row);
   void queue(LaneState& lane, const storage::CommandRow& row);
   storage::MessageRef message_of(const storage::CommandRow& row);
   void offer(LaneState& lane, const storage::CommandRow& row, ConnectionId connection);

@@ -79,16 +79,19 @@ void LaneDeviceStates::write(Draft& draft, UnitDraft& unit) {
   draft.state.updated_at = context_.wall;
   parts_.rows.put(draft.lane, {DeviceRows::Kind::state, draft.device},
                   storage::encode_row(draft.state), unit);
-  after_writes_[Bytes{draft.device}].emplace_back();
+  replies_.begin_write(draft.device);
   const Bytes delta = draft.state.delta_json();
   if (delta != draft.old_delta && parts_.clients.find(draft.device) != nullptr) {
     publish_delta(draft.device, draft.state, delta);
   }
 }
 
-void LaneDeviceStates::publish_after_writes(BytesView device, Outgoing message) {
-  const auto writes = after_writes_.find(device);
-  (writes == after_writes_.end() ? ready_ : writes->second.back()).push_back(std::move(message));
+void LaneDeviceStates::write_and_announce(Draft& draft, UnitDraft& unit) {
+  if (!context_.settings.fleet.aws_iot) return write(draft, unit);
+  const DeviceState previous = open(draft.device).state;
+  write(draft, unit);
+  parts_.aws.shadows().announce({draft.device, {}}, previous, draft.state,
+                                draft.state.delta_json() != draft.old_delta, AwsMessage{{}});
 }
 
 void LaneDeviceStates::publish_delta(BytesView device, const DeviceState& state, BytesView delta) {
@@ -96,7 +99,7 @@ void LaneDeviceStates::publish_delta(BytesView device, const DeviceState& state,
   JsonObjectWriter payload;
   payload.number("version", state.version);
   payload.raw("delta", delta);
-  publish_after_writes(device, {state_topic(device, "delta"), payload.finish()});
+  replies_.add(device, {state_topic(device, "delta"), payload.finish()});
 }
 
 void LaneDeviceStates::send_delta(LaneState& lane, BytesView device) {
@@ -105,33 +108,6 @@ void LaneDeviceStates::send_delta(LaneState& lane, BytesView device) {
   if (row == nullptr) return;
   const DeviceState state = decode_state(row);
   publish_delta(device, state, state.delta_json());
-}
-
-void LaneDeviceStates::settle(BytesView device, bool has_failed) {
-  const auto writes = after_writes_.find(device);
-  if (writes == after_writes_.end()) return;
-  if (!has_failed) std::ranges::move(writes->second.front(), std::back_inserter(ready_));
-  writes->second.erase(writes->second.begin());
-  if (writes->second.empty()) after_writes_.erase(writes);
-}
-
-void LaneDeviceStates::forget(LaneId lane) {
-  erase_if(after_writes_,
-           [lane](const auto& each) { return cluster::lane_of(each.first) == lane; });
-}
-
-void LaneDeviceStates::end_turn(LiveSink& live) {
-  if (ready_.empty()) return;
-  for (const Outgoing& each : std::exchange(ready_, {})) {
-    if (!publisher_.is_wanted(each.topic)) continue;
-    storage::MessageView view;
-    view.origin = publisher_.next_origin();
-    view.stamp.received_at = context_.wall;
-    view.qos = 1;
-    view.topic = each.topic;
-    view.payload = each.payload;
-    publisher_.publish(view, nullptr, {}, Publisher::Attempt::only, {}, live);
-  }
 }
 
 // ---- the API -----------------------------------------------------------------------------------
@@ -146,7 +122,7 @@ StateVerdict LaneDeviceStates::update(BytesView device, const StateUpdate& updat
     return verdict;
   }
   UnitDraft unit{context_.units};
-  write(draft, unit);
+  write_and_announce(draft, unit);
   unit.request(request);
   unit.submit(true);
   return {state_ok, draft.state.json(device)};
@@ -160,7 +136,7 @@ StateVerdict LaneDeviceStates::erase(BytesView device, std::uint64_t request) {
   }
   UnitDraft unit{context_.units};
   parts_.rows.put(draft.lane, {DeviceRows::Kind::state, device}, {}, unit);
-  after_writes_[Bytes{device}].emplace_back();
+  replies_.begin_write(device);
   unit.request(request);
   unit.submit(true);
   return {state_ok, draft.state.json(device)};
@@ -171,6 +147,9 @@ StateVerdict LaneDeviceStates::erase(BytesView device, std::uint64_t request) {
 void LaneDeviceStates::on(hop::StreamAppend& append) {
   if (context_.units.is_behind_failed(append.reply)) return context_.units.refuse(append.reply);
   // Only the append of a rule has a note.
+  if (append.note_text.empty() && is_aws_topic(append.message.message->view().topic)) {
+    return parts_.aws.on(append);
+  }
   const auto topic = append.note_text.empty()
                          ? parse_state_topic(append.message.message->view().topic)
                          : std::nullopt;
@@ -203,7 +182,7 @@ void LaneDeviceStates::on_telemetry(hop::StreamAppend& append) {
     return parts_.streams.to_dead_letters(std::move(append), StreamNote::wrong_type, verdict.text);
   }
   UnitDraft unit{context_.units};
-  write(draft, unit);
+  write_and_announce(draft, unit);
   unit.reply(append.reply);
   unit.submit(append.reply.number != 0);
 }
@@ -230,10 +209,10 @@ void LaneDeviceStates::on_update(const hop::StreamAppend& append) {
     }
     const StateVerdict verdict = check(draft, update->version);
     if (verdict.status != state_ok) return reject(append, verdict);
-    write(draft, unit);
+    write_and_announce(draft, unit);
   }
-  publish_after_writes(append.key, {state_topic(append.key, "update/accepted"),
-                                    draft.state.json(append.key, client_token_of(request))});
+  replies_.add(append.key, {state_topic(append.key, "update/accepted"),
+                            draft.state.json(append.key, client_token_of(request))});
   unit.reply(append.reply);
   unit.submit(true);
 }
@@ -242,8 +221,8 @@ void LaneDeviceStates::on_get(const hop::StreamAppend& append) {
   const Draft draft = open(append.key);
   if (draft.state.version == 0) return reject(append, no_state(append.key));
   const Bytes token = client_token_of(append.message.message->view().payload);
-  publish_after_writes(
-      append.key, {state_topic(append.key, "get/accepted"), draft.state.json(append.key, token)});
+  replies_.add(append.key,
+               {state_topic(append.key, "get/accepted"), draft.state.json(append.key, token)});
   context_.units.accept(append.reply);
 }
 
@@ -255,7 +234,7 @@ void LaneDeviceStates::reject(const hop::StreamAppend& append, const StateVerdic
   if (const Bytes token = client_token_of(request.payload); !token.empty()) {
     error.raw("client_token", token);
   }
-  publish_after_writes(append.key, {Bytes{request.topic} + "/rejected", error.finish()});
+  replies_.add(append.key, {Bytes{request.topic} + "/rejected", error.finish()});
   context_.units.accept(append.reply);
 }
 

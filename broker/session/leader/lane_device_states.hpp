@@ -13,8 +13,8 @@
 #pragma once
 
 #include "broker/device/device_state.hpp"
+#include "broker/session/leader/device_replies.hpp"
 #include "broker/session/leader/device_rows.hpp"
-#include "broker/session/publish/publisher.hpp"
 
 namespace naru::broker {
 
@@ -28,7 +28,7 @@ class LaneDeviceStates {
   };
 
   LaneDeviceStates(LaneContext& context, LaneParts& parts, Publisher& publisher)
-      : context_(context), parts_(parts), publisher_(publisher) {}
+      : context_(context), parts_(parts), replies_(context, publisher) {}
 
   // Each completes `request`: at once if the status is an error, or else after the commit.
   // REQUIRES: this shard leads the device's lane.
@@ -38,15 +38,9 @@ class LaneDeviceStates {
   void on(hop::StreamAppend& append);
   // Publishes the device's delta if it has one.
   void send_delta(LaneState& lane, BytesView device);
-  // Call when a write of the device's document was committed, or has failed.
-  void settle(BytesView device, bool has_failed);
-  void forget(LaneId lane);
-  void end_turn(LiveSink& live);
+  DeviceReplies& replies() { return replies_; }
 
- private:
-  struct Outgoing {
-    Bytes topic, payload;
-  };
+  // For the classic shadow, which is the same document.
   // A document between the start of a change and its write.
   struct Draft {
     LaneState& lane;
@@ -59,8 +53,10 @@ class LaneDeviceStates {
   // Returns a status of 200 if the changed document may be stored.
   Verdict check(const Draft& draft, std::optional<std::uint64_t> version);
   void write(Draft& draft, UnitDraft& unit);
-  // Publishes when the device's pending writes are committed.
-  void publish_after_writes(BytesView device, Outgoing message);
+
+ private:
+  // Writes, and with aws_iot publishes the change on the topics of the shadow too.
+  void write_and_announce(Draft& draft, UnitDraft& unit);
   void publish_delta(BytesView device, const DeviceState& state, BytesView delta);
   void on_telemetry(hop::StreamAppend& append);
   void on_update(const hop::StreamAppend& append);
@@ -69,10 +65,7 @@ class LaneDeviceStates {
 
   LaneContext& context_;
   LaneParts& parts_;
-  Publisher& publisher_;
-  // By device, one list for each of its pending writes.
-  TextMap<std::vector<std::vector<Outgoing>>> after_writes_;
-  std::vector<Outgoing> ready_;
+  DeviceReplies replies_;
 };
 
 }  // namespace naru::broker

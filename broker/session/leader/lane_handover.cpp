@@ -185,11 +185,11 @@ void LaneHandover::forget(LaneId id) {
   release_journal(lane);
   parts_.clients.forget(id);
   parts_.outboxes.forget(lane);
-  parts_.paces.forget(lane);
+  parts_.streams.paces().forget(lane);
   parts_.origins.forget(id);
   parts_.commands.forget(id);
   parts_.rows.forget(id);
-  parts_.states.forget(id);
+  parts_.states.replies().forget(id);
   context_.units.replicated().abandon(id);
   context_.closed.reset(id);
   context_.begin_lane(id);
@@ -251,7 +251,7 @@ void LaneHandover::begin(LaneState& lane, LiveSink& live, bool sent) {
     if (client.session) parts_.groups.restart(lane, *client.session);
   }
   parts_.outboxes.restart(lane, live);
-  parts_.paces.restart(lane);
+  parts_.streams.paces().restart(lane);
   for (const Seen& seen : lane.seen()) parts_.origins.take_up(seen, lane.lane());
   lane.ledger().each([&](const CommandRow& row) { parts_.commands.restart(lane, row); });
   parts_.presence.begin(lane);

@@ -9,7 +9,7 @@
 // all that waits is appended in front of it, at once. So a key has one envelope here at most, and
 // is never later than that.
 //
-// Sans-IO. Lives on one shard. Owned by LaneParts.
+// Sans-IO. Lives on one shard. Owned by LaneStreams.
 // Bounded by: 128 MiB of envelopes in memory; what is beyond is appended at once.
 #pragma once
 

@@ -6,6 +6,7 @@
 // Sans-IO. Lives on one shard. Owned by LaneShard, which gives every hop to the part it is for.
 #pragma once
 
+#include "broker/session/leader/lane_aws_iot.hpp"
 #include "broker/session/leader/lane_clients.hpp"
 #include "broker/session/leader/lane_commands.hpp"
 #include "broker/session/leader/lane_device_states.hpp"
@@ -26,8 +27,7 @@ struct LaneParts {
   LaneParts(LaneContext& context, Publisher& publisher)
       : origins(context),
         retained(context),
-        paces(context),
-        streams(context, origins, paces),
+        streams(context, origins),
         queues(context, *this),
         filters(context, queues),
         groups(context, *this),
@@ -37,13 +37,13 @@ struct LaneParts {
         spool(context, publisher),
         records(context),
         presence(context, *this, publisher),
-        states(context, *this, publisher) {
+        states(context, *this, publisher),
+        aws(context, *this) {
     publisher.use_lanes(spool, context.units.failures());
   }
 
   LaneOrigins origins;
   LaneRetained retained;
-  LanePaces paces;
   LaneStreams streams;
   LaneQueues queues;
   LaneFilters filters;
@@ -56,6 +56,7 @@ struct LaneParts {
   DeviceRows rows;
   LanePresence presence;
   LaneDeviceStates states;
+  LaneAwsIot aws;
 };
 
 }  // namespace naru::broker

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/aws_iot/lifecycle_events.hpp"
 #include "broker/device/device_topics.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 #include "storage/tables/schema.hpp"
@@ -82,22 +83,33 @@ void LanePresence::record(LaneState& lane, BytesView device, const PresenceRow& 
   parts_.rows.put(lane, {DeviceRows::Kind::presence, device}, storage::encode_row(row), unit);
   const Bytes& stream = context_.settings.fleet.presence_stream;
   const Bytes topic = event_topic("presence", device);
-  const bool is_streamed = !stream.empty() && context_.room.streams;
-  const bool is_published = context_.room.sessions && publisher_.is_wanted(topic);
-  if (is_streamed || is_published) {
-    const Bytes payload = presence_event(device, row, context_.wall);
+  const auto message_of = [&](BytesView event_name, BytesView payload) {
     storage::MessageView view;
     view.origin = publisher_.next_origin();
     view.stamp = {row.epoch, 0, context_.wall};
     view.qos = 1;
     view.sender = device;
-    view.topic = topic;
+    view.topic = event_name;
     view.payload = payload;
-    const storage::MessageRef message = storage::Message::make(view);
+    return storage::Message::make(view);
+  };
+  const auto publish = [&](const storage::MessageRef& message) {
+    parts_.outboxes.owe(lane, {storage::OutboxKind::will, Bytes{device}, 0, 0, true, 0}, message,
+                        unit);
+  };
+  const bool is_streamed = !stream.empty() && context_.room.streams;
+  bool is_published = context_.room.sessions && publisher_.is_wanted(topic);
+  if (is_streamed || is_published) {
+    const storage::MessageRef message =
+        message_of(topic, presence_event(device, row, context_.wall));
     if (is_streamed) parts_.streams.append_event(lane, stream, message, unit);
-    if (is_published) {
-      parts_.outboxes.owe(lane, {storage::OutboxKind::will, Bytes{device}, 0, 0, true, 0}, message,
-                          unit);
+    if (is_published) publish(message);
+  }
+  if (context_.settings.fleet.aws_iot && context_.room.sessions) {
+    const LifecycleEvent event = aws_presence_event(device, row, context_.wall);
+    if (publisher_.is_wanted(event.topic)) {
+      publish(message_of(event.topic, event.payload));
+      is_published = true;
     }
   }
   unit.submit(is_published);

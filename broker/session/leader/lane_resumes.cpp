@@ -53,6 +53,7 @@ void LaneClients::on(hop::Resume& resume) {
   put_row(lane, client_id, std::move(row), 0, unit);
   begin(client_id);
   unit.submit(true);
+  parts_.aws.on_failover(client_id);
 }
 
 // This leader has stored the connection as lost with its node, unless the first Detach was

@@ -143,7 +143,7 @@ void LaneShard::fail(const PendingRecord& each) {
     parts_.origins.failed(*origin, lane.lane());
   } else if (std::holds_alternative<StreamAppended>(body)) {
     parts_.streams.failed(each.record, each.message);
-    parts_.paces.failed();
+    parts_.streams.paces().failed();
   } else if (const auto* more = std::get_if<FiltersPut>(&body)) {
     parts_.filters.settled(lane, more->session);
   } else if (const auto* fewer = std::get_if<FiltersErased>(&body)) {
@@ -156,7 +156,9 @@ void LaneShard::fail(const PendingRecord& each) {
 
 void LaneShard::settle_row(LaneState& lane, const ConsumerPut& record, bool has_failed) {
   const auto name = parts_.rows.settle(lane.lane(), record, has_failed);
-  if (name && name->kind == DeviceRows::Kind::state) parts_.states.settle(name->id, has_failed);
+  if (name && (name->kind == DeviceRows::Kind::state || name->kind == DeviceRows::Kind::shadow)) {
+    parts_.states.replies().settle(name->id.substr(0, name->id.find('\0')), has_failed);
+  }
 }
 
 void LaneShard::take_effects(LaneState& lane) {
@@ -262,7 +264,7 @@ void LaneShard::due(const Due& due) {
     case DueKind::will: return parts_.clients.due(due.kind, lane, due.name);
     case DueKind::command: return parts_.commands.due(lane, due.name);
     case DueKind::outbox: return parts_.outboxes.due(due.lane, due.name);
-    case DueKind::pace: return parts_.paces.due(lane, due.name);
+    case DueKind::pace: return parts_.streams.paces().due(lane, due.name);
   }
 }
 
@@ -284,12 +286,12 @@ void LaneShard::retry_failed(Instant now) {
   parts_.retained.retry();
   parts_.groups.retry();
   parts_.clients.retry();
-  parts_.paces.retry();
+  parts_.streams.paces().retry();
 }
 
 bool LaneShard::end_turn(LiveSink& live) {
   const bool is_left = parts_.outboxes.end_turn(live);
-  parts_.states.end_turn(live);
+  parts_.states.replies().end_turn(live);
   parts_.queues.end_turn();
   parts_.spool.end_turn();
   routes_.set_uncommitted(context_.units.filters());

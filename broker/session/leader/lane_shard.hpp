@@ -73,6 +73,7 @@ class LaneShard {
   LaneStreams& streams() { return parts_.streams; }  // For consumers and sinks.
   RecordSet& records() { return parts_.records; }
   LaneDeviceStates& states() { return parts_.states; }
+  LaneShadows& shadows() { return parts_.aws.shadows(); }
   const LanePresence& presence() const { return parts_.presence; }
   // Returns false, and fails the request, if this shard cannot change the key's lane now.
   bool decides(BytesView key, std::uint64_t request);

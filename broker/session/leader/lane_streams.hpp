@@ -21,8 +21,10 @@ class LaneOrigins;
 
 class LaneStreams {
  public:
-  LaneStreams(LaneContext& context, LaneOrigins& origins, LanePaces& paces)
-      : context_(context), origins_(origins), paces_(paces) {}
+  LaneStreams(LaneContext& context, LaneOrigins& origins)
+      : context_(context), origins_(origins), paces_(context) {}
+
+  LanePaces& paces() { return paces_; }
 
   void on(hop::StreamAppend& append);
   // Adds one of the broker's own events to the unit. Its key is the message's sender.
@@ -74,7 +76,7 @@ class LaneStreams {
 
   LaneContext& context_;
   LaneOrigins& origins_;
-  LanePaces& paces_;
+  LanePaces paces_;
   Arrivals arrived_{arrived_most};
   TextMap<std::uint32_t> names_;  // Of stream and rule.
 };

@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "broker/aws_iot/aws_topics.hpp"
 #include "broker/device/device_topics.hpp"
 #include "broker/mqtt/types.hpp"
 #include "broker/session/context/origin_node.hpp"
@@ -36,9 +37,14 @@ std::uint8_t delivery_options(const ShardSettings& settings, const MessageView& 
   return static_cast<std::uint8_t>(qos | (retain ? retain_flag : 0));
 }
 
-bool is_state_request(const MessageView& view) {
-  const auto parts = view.topic.starts_with('$') ? parse_state_topic(view.topic) : std::nullopt;
-  return parts && parts->is_request() && parts->device == view.sender;
+// Returns the place of the built-in rule that takes this message, if there is one.
+std::optional<std::size_t> built_in_rule(const ShardSettings& settings, const MessageView& view) {
+  if (!view.topic.starts_with('$')) return std::nullopt;
+  if (settings.fleet.aws_iot && parse_basic_ingest(view.topic)) return RuleEngine::basic_ingest;
+  const auto parts = parse_state_topic(view.topic);
+  const bool is_request = parts ? parts->is_request() && parts->device == view.sender
+                                : settings.fleet.aws_iot && parse_aws_request(view.topic);
+  return is_request ? std::optional{RuleEngine::state_request} : std::nullopt;
 }
 
 }  // namespace
@@ -74,7 +80,7 @@ bool Publisher::is_wanted(BytesView topic) {
 }
 
 bool Publisher::has_durable_target(const MessageView& view) {
-  if (view.retain || is_state_request(view)) return true;
+  if (view.retain || built_in_rule(settings_, view)) return true;
   match(view.topic);
   return std::ranges::any_of(matches_.routes, [](const Route& route) {
     return route.kind == Route::Kind::rule || route.is_queued();
@@ -244,9 +250,9 @@ void Publisher::begin_turn(StoreMillis now) {
 Publisher::Outcome Publisher::publish(const MessageView& view, MessageRef kept, const Route& from,
                                       Attempt attempt, const Waiter& waiter, LiveSink& live) {
   match(view.topic);
-  if (is_state_request(view)) {
-    matches_.routes.push_back({RuleEngine::state_request, 0, 0, Route::Kind::rule, 2});
-  }
+  const std::optional<std::size_t> built_in = built_in_rule(settings_, view);
+  if (built_in == RuleEngine::basic_ingest) matches_.routes.clear();
+  if (built_in) matches_.routes.push_back({*built_in, 0, 0, Route::Kind::rule, 2});
   const bool matched = !matches_.routes.empty() || command_reply_;
   if (!matched) ++counters_.no_match;
   if (attempt == Attempt::repeat) {
@@ -275,7 +281,7 @@ Publisher::Outcome Publisher::publish(const MessageView& view, MessageRef kept, 
   }
   settings_.cluster.is_replicated ? take_replicated_lanes() : join_what_waits(view, attempt);
   sort_out(view, kept, from, attempt, live);
-  const bool retains = view.retain && !overtakes;
+  const bool retains = view.retain && !overtakes && built_in != RuleEngine::basic_ingest;
   return {matched, hand_on(view, std::move(kept), from, attempt, retains, std::move(open))};
 }
 

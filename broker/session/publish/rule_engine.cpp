@@ -45,6 +45,7 @@ void RuleEngine::replace(const RuleSet& rules) {
 std::optional<hop::StreamAppend> RuleEngine::ask(std::size_t place, const MessageRef& kept,
                                                  BytesView user, Repeat repeat) {
   if (place == state_request) return append_to_state(kept, repeat);
+  if (place == basic_ingest) return ingest(kept->view(), user, repeat);
   if (rules_[place].name.empty()) return std::nullopt;
   RuleCounts& counts = counts_[place];
   if (is_disabled(place)) return ++counts.passed_over, std::nullopt;
@@ -60,6 +61,26 @@ std::optional<hop::StreamAppend> RuleEngine::ask(std::size_t place, const Messag
   ++(is_dead(outcome.note) ? counts.dead_letters : counts.taken);
   if (is_dead(outcome.note)) ++counters_.dead_letters;
   return append_of(rule, std::move(outcome), kept, repeat);
+}
+
+std::optional<hop::StreamAppend> RuleEngine::ingest(const MessageView& sent, BytesView user,
+                                                    Repeat repeat) {
+  const BasicIngest target = parse_basic_ingest(sent.topic).value_or(BasicIngest{});
+  MessageView view = sent;
+  view.topic = target.topic;
+  const MessageRef message = storage::Message::make(view);
+  const auto rule = std::ranges::find(rules_, target.rule, &Rule::name);
+  // The device chooses the topic, which no ACL has seen, and with it whose state would change.
+  const bool is_known = rule != rules_.end(), is_allowed = is_known && rule->stream != state_stream;
+  if (is_allowed)
+    return ask(static_cast<std::size_t>(rule - rules_.begin()), message, user, repeat);
+  // A redrive gives the dead letter to the rule.
+  const char* const reason =
+      is_known ? ": Basic Ingest cannot change device state" : ": there is no rule of this name";
+  Rule::Outcome dead{true, Bytes{sent.sender}, StreamNote::no_topic, Bytes{target.rule} + reason,
+                     std::nullopt};
+  ++counters_.dead_letters;
+  return append_of({}, std::move(dead), message, repeat);
 }
 
 // All sinks of the stream get it, and whoever reads it.

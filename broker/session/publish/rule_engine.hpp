@@ -27,6 +27,8 @@ class RuleEngine {
 
   // The place of the built-in rule that takes a device's request to its state.
   static constexpr std::size_t state_request = ~std::size_t{0};
+  // The same for the one that gives a message under $aws/rules to the rule that its topic names.
+  static constexpr std::size_t basic_ingest = state_request - 1;
 
   // The counts of a place start again when it gets another rule.
   void replace(const RuleSet& rules);
@@ -45,6 +47,8 @@ class RuleEngine {
  private:
   hop::StreamAppend append_of(const Rule& rule, Rule::Outcome outcome,
                               const storage::MessageRef& kept, Repeat repeat) const;
+  std::optional<hop::StreamAppend> ingest(const storage::MessageView& sent, BytesView user,
+                                          Repeat repeat);
   hop::StreamAppend back_to_stream(const DeadLetter& letter, const SinkNote& was) const;
 
   const ShardSettings& settings_;

@@ -43,7 +43,7 @@ TEST_CASE("A sink to AWS finds the endpoint of its region", "[config][sink]") {
   REQUIRE(outcome.problems.empty());
   FirstUrl http;
   const Cancellation cancellation;
-  CHECK_FALSE(make_service_of(outcome.config.sinks.at(0))->test({http, cancellation}));
+  CHECK_FALSE(make_service_of(outcome.config.sinks.at(0))->test({http, cancellation}).has_value());
   CHECK(http.url == url);
 }
 

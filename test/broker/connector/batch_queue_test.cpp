@@ -55,7 +55,8 @@ TEST_CASE("Each item is delivered once and in its key's order, or rejected alone
   Instant now{};
   for (std::uint64_t added = 0; finished.size() < items; now = now + Millis{30}) {
     for (std::uint64_t more = rng.below(6); more != 0 && added < items; --more) {
-      BatchItem item = item_at(++added, rng.below(7), added % 50 == 49 ? 80 : 1 + rng.below(9));
+      ++added;
+      BatchItem item = item_at(added, rng.below(7), added % 50 == 49 ? 80 : 1 + rng.below(9));
       if (!ModelService::is_bad(item)) expected[item.key_hash].push_back(added);
       queue.add(std::move(item), now);
     }

@@ -24,6 +24,8 @@ ROUTES_BY_ROLE = {
         GET /v1/devices/{device}
         GET /v1/devices/{device}/commands
         GET /v1/devices/{device}/commands/{id}
+        GET /v1/devices/{device}/shadow
+        GET /v1/devices/{device}/shadows
         GET /v1/devices/{device}/state
         GET /v1/drain
         GET /v1/history
@@ -53,6 +55,7 @@ ROUTES_BY_ROLE = {
         DELETE /v1/campaigns/{id}
         POST /v1/devices/{device}/commands
         DELETE /v1/devices/{device}/commands/{id}
+        POST /v1/devices/{device}/shadow
         PATCH /v1/devices/{device}/state
         POST /v1/publish
         PUT /v1/streams/{stream}/consumers/{consumer}
@@ -60,6 +63,7 @@ ROUTES_BY_ROLE = {
     "operator": """
         DELETE /v1/clients/{client_id}/connection
         DELETE /v1/clients/{client_id}/session
+        DELETE /v1/devices/{device}/shadow
         DELETE /v1/devices/{device}/state
         POST /v1/drain
         DELETE /v1/drain

@@ -15,18 +15,27 @@ namespace {
 struct TokenOptions {
   std::string name, role, devices;
   std::uint64_t expires_s = 0;
+  bool aws = false;
 };
 
 Outcome create_token(ControlClient& broker, bool json, const TokenOptions& options) {
   Json body{{"name", options.name}, {"role", options.role}};
   if (!options.devices.empty()) body["devices"] = options.devices;
   if (options.expires_s != 0) body["expires_s"] = options.expires_s;
+  if (options.aws) body["aws"] = true;
   const auto token = broker.call({.method = "POST",
                                   .path = "/v1/tokens",
                                   .body = json_text(body),
                                   .limit = cluster_change_time});
   if (!token) return token.error();
-  json ? print_json(*token) : print(member_cell(*token, "token") + "\n");
+  if (json) {
+    print_json(*token);
+  } else if (options.aws) {
+    print("AWS_ACCESS_KEY_ID=" + member_cell(*token, "aws_access_key_id") +
+          "\nAWS_SECRET_ACCESS_KEY=" + member_cell(*token, "aws_secret_access_key") + "\n");
+  } else {
+    print(member_cell(*token, "token") + "\n");
+  }
   if (output_shape(json) == Shape::aligned)
     print_error("store this token now; it cannot be shown again");
   warn_of_unreached_nodes(*token);
@@ -82,6 +91,8 @@ void add_token_command(CLI::App& app, Invocation& invocation) {
   create.add_option("--expires", options->expires_s, "Lifetime, such as 90d (default: unlimited)")
       ->type_name("DURATION")
       ->transform(seconds_between(1, most_seconds));
+  create.add_flag("--aws", options->aws,
+                  "Print an access key for the iot-data API of the AWS SDKs");
   add_api_command(token, invocation,
                   {"list", "List tokens, without their secrets", "token list --json", list_tokens});
   add_api_command(token, invocation,

@@ -132,8 +132,8 @@ export function Diagram({ flow }: { flow: Flow }): VNode {
             ))}
             {sinks.length === 0 && (
               <li class="box absent">
-                A <code>sink</code> section in the configuration sends a stream to Kafka, files,
-                S3, a database or a webhook.
+                A <code>sink</code> section in the configuration sends a stream to Kafka, files, S3,
+                a database or a webhook.
               </li>
             )}
           </ul>

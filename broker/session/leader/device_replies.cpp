@@ -1,0 +1,49 @@
+// broker/session/leader/device_replies.cpp
+#include "broker/session/leader/device_replies.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace naru::broker {
+
+void DeviceReplies::add(BytesView device, Reply reply) {
+  const auto writes = after_writes_.find(device);
+  (writes == after_writes_.end() ? ready_ : writes->second.back()).push_back(std::move(reply));
+}
+
+void DeviceReplies::settle(BytesView device, bool has_failed) {
+  const auto writes = after_writes_.find(device);
+  if (writes == after_writes_.end()) return;
+  if (!has_failed) std::ranges::move(writes->second.front(), std::back_inserter(ready_));
+  writes->second.erase(writes->second.begin());
+  if (writes->second.empty()) after_writes_.erase(writes);
+}
+
+void DeviceReplies::forget(LaneId lane) {
+  erase_if(after_writes_,
+           [lane](const auto& each) { return cluster::lane_of(each.first) == lane; });
+}
+
+void DeviceReplies::end_turn(LiveSink& live) {
+  if (ready_.empty()) return;
+  for (const Reply& each : std::exchange(ready_, {})) {
+    if (each.connection == 0 && !publisher_.is_wanted(each.topic)) continue;
+    storage::MessageView view;
+    view.origin = publisher_.next_origin();
+    view.stamp.received_at = context_.wall;
+    view.qos = each.connection == 0 ? 1 : 0;
+    view.topic = each.topic;
+    view.payload = each.payload;
+    if (each.connection == 0) {
+      publisher_.publish(view, nullptr, {}, Publisher::Attempt::only, {}, live);
+      continue;
+    }
+    const Delivery delivery{
+        Route::Kind::connection, place_of(each.connection), each.connection, 0, {}};
+    context_.to_front(
+        each.connection,
+        hop::PublishTo{Carried{storage::Message::make(view)}, {delivery}, Repeat::none, ReplyTo{}});
+  }
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,42 @@
+// broker/session/leader/device_replies.hpp
+//
+// DeviceReplies holds messages about a device until the device's pending writes are committed, so
+// that no response shows a change that could still be lost. The messages are not stored.
+//
+// No IO. Used on one shard. Owned by LaneDeviceStates. Bounded by the pending writes.
+#pragma once
+
+#include "broker/session/leader/lane_context.hpp"
+#include "broker/session/publish/publisher.hpp"
+
+namespace naru::broker {
+
+class DeviceReplies {
+ public:
+  struct Reply {
+    Bytes topic, payload;
+    // If set, only this connection gets the message, with QoS 0 and without a subscription.
+    ConnectionId connection = 0;
+  };
+
+  DeviceReplies(LaneContext& context, Publisher& publisher)
+      : context_(context), publisher_(publisher) {}
+
+  // Each begin_write() needs one settle(). The messages after a failed write are dropped.
+  void begin_write(BytesView device) { after_writes_[Bytes{device}].emplace_back(); }
+  void settle(BytesView device, bool has_failed);
+  void add(BytesView device, Reply reply);
+  bool is_wanted(BytesView topic) { return publisher_.is_wanted(topic); }
+
+  void forget(LaneId lane);
+  void end_turn(LiveSink& live);
+
+ private:
+  LaneContext& context_;
+  Publisher& publisher_;
+  // By device, one list for each of its pending writes.
+  TextMap<std::vector<std::vector<Reply>>> after_writes_;
+  std::vector<Reply> ready_;
+};
+
+}  // namespace naru::broker

@@ -1,0 +1,63 @@
+// broker/session/leader/lane_jobs.hpp
+//
+// LaneJobs serves AWS IoT jobs, and takes the responses to AWS IoT commands. Both are views of the
+// ledger, so it keeps no state of its own. A command is a job unless it reaches its device through
+// a subscription to commands.
+//
+// No IO. Used on one shard. Owned by LaneAwsIot.
+#pragma once
+
+#include "broker/aws_iot/aws_topics.hpp"
+#include "broker/aws_iot/job_documents.hpp"
+#include "broker/session/leader/lane_context.hpp"
+
+namespace naru::broker {
+
+struct LaneParts;
+
+class LaneJobs {
+ public:
+  LaneJobs(LaneContext& context, LaneParts& parts) : context_(context), parts_(parts) {}
+
+  void on(const hop::StreamAppend& append, const AwsRequest& request);
+  // Call after a command's record was applied. Publishes notify and notify-next.
+  void on_committed(LaneState& lane, const CommandRow& row);
+  // Publishes both again if the device has a pending job.
+  void repeat_notices(LaneState& lane, BytesView device);
+
+ private:
+  using Rows = std::vector<const CommandRow*>;
+  // One request, and the members of its response so far.
+  struct Exchange {
+    LaneState& lane;
+    const AwsRequest& request;
+    AwsMessage message;
+    bool is_repeat = false;  // Set if an earlier leader may have served it.
+    UnitDraft& unit;
+    JsonObjectWriter response{};
+  };
+  using Outcome = std::optional<ExecutionError>;
+
+  Outcome serve(Exchange& exchange);
+  void list(Exchange& exchange);
+  void start_next(Exchange& exchange);
+  Outcome describe(Exchange& exchange);
+  Outcome update(Exchange& exchange);
+  Outcome take_command_response(Exchange& exchange);
+  Outcome report(Exchange& exchange, CommandState state, BytesView result);
+
+  void notify_list(BytesView device, Rows rows);
+  void notify_next(LaneState& lane, BytesView device);
+
+  bool is_job(const CommandRow& row) const;
+  // Returns the jobs in progress and then the queued ones, each oldest first.
+  Rows pending(LaneState& lane, BytesView device);
+  // These return null if there is no such job. They reject a job whose guard fails.
+  const CommandRow* find_job(const Exchange& exchange);
+  const CommandRow* next_job(LaneState& lane, BytesView device);
+
+  LaneContext& context_;
+  LaneParts& parts_;
+};
+
+}  // namespace naru::broker

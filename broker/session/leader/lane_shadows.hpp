@@ -1,0 +1,61 @@
+// broker/session/leader/lane_shadows.hpp
+//
+// LaneShadows serves AWS IoT device shadows, over MQTT and for the API. A thing's classic shadow is
+// its state document. Its named shadows are further rows of DeviceRows.
+//
+// No IO. Used on one shard. Owned by LaneAwsIot. Bounded by ShadowIndex::named_max shadows for each
+// of FleetSettings::devices_per_lane things in a lane.
+#pragma once
+
+#include "broker/aws_iot/aws_topics.hpp"
+#include "broker/aws_iot/shadow_documents.hpp"
+#include "broker/session/leader/lane_device_states.hpp"
+
+namespace naru::broker {
+
+struct ShadowName {
+  BytesView thing, name;  // The name of the classic shadow is empty.
+};
+
+class LaneShadows {
+ public:
+  using Verdict = LaneDeviceStates::Verdict;
+
+  LaneShadows(LaneContext& context, LaneParts& parts) : context_(context), parts_(parts) {}
+
+  void on(const hop::StreamAppend& append, const AwsRequest& request);
+  // For the API: updates or deletes, and completes `number` as LaneDeviceStates::update() does.
+  Verdict change(const AwsRequest& request, BytesView body, std::uint64_t number);
+  // These read what is committed.
+  static Verdict get(const LaneState& lane, ShadowName shadow, WallMillis now);
+  static std::vector<Bytes> names(const LaneState& lane, BytesView thing);
+
+  // Publishes the documents of a change that was just written, and its delta if there is one.
+  void announce(ShadowName shadow, const DeviceState& previous, const DeviceState& current,
+                bool with_delta, const AwsMessage& request);
+  void repeat_deltas(BytesView thing);
+
+ private:
+  // Each adds its writes to the unit and its accepted response to the replies, and returns that
+  // response. `own` is set for the thing's own request.
+  Verdict serve(const AwsRequest& request, BytesView body, const AwsMessage& message,
+                const hop::StreamAppend* own, UnitDraft& unit);
+  Verdict update(ShadowName shadow, const AwsMessage& message, const hop::StreamAppend* own,
+                 UnitDraft& unit);
+  Verdict erase(ShadowName shadow, const AwsMessage& message, const hop::StreamAppend* own,
+                UnitDraft& unit);
+  Verdict accept(ShadowName shadow, BytesView operation, Bytes document);
+
+  DeviceState load(ShadowName shadow) const;
+  ShadowIndex load_index(BytesView thing) const;
+  // An empty row deletes the shadow.
+  void put(ShadowName shadow, Bytes row, UnitDraft& unit);
+  void put_index(BytesView thing, const ShadowIndex& index, UnitDraft& unit);
+  bool has_room_for_index(BytesView thing, bool is_for_deletion) const;
+  LaneState& lane_of_thing(BytesView thing) const { return context_.led(cluster::lane_of(thing)); }
+
+  LaneContext& context_;
+  LaneParts& parts_;
+};
+
+}  // namespace naru::broker

@@ -1,0 +1,199 @@
+"""ALPN, publishing over HTTPS, lifecycle events and Basic Ingest."""
+
+import contextlib
+import http.client
+import json
+import subprocess
+import sys
+
+import pytest
+
+from aws_fleet import PACKAGES, device_port
+from bounds import HANG_SECONDS
+from command_devices import await_command, send_command
+from narud_server import DEFAULT_SECTIONS, ROOT, STATE_RULE, narud_binary, wait_until
+from raw_mqtt import V5, keep, let_quiet
+
+BROKER_SECTIONS = f"""{DEFAULT_SECTIONS}
+stream trips
+stream others
+rule trips
+from trips/+
+where km > 0
+select km, topic[1] as car, username as thing
+to trips
+rule others
+from trips/+
+to others
+{STATE_RULE}"""
+STATISTICS = "?SDK=PythonV2&Version=1.31.0&Platform=Linux"
+NOT_AUTHORIZED = 0x87
+
+
+@contextlib.contextmanager
+def https(fleet, broker, name):
+    context = fleet.authority.context(fleet.certificate(name))
+    context.set_alpn_protocols(["x-amzn-http-ca"])
+    connection = http.client.HTTPSConnection(
+        "localhost", device_port(broker), context=context, timeout=HANG_SECONDS
+    )
+
+    def call(target, body=b"{}", method="POST"):
+        connection.request(method, target, body)
+        response = connection.getresponse()
+        assert json.load(response)["message"]
+        return response.status
+
+    with contextlib.closing(connection):
+        yield call
+
+
+def test_mqtt_311_connects_with_alpn(broker, fleet, join, unique):
+    from awscrt import io, mqtt
+
+    name, reader = unique("car"), join(broker)
+    reader.subscribe(f"alpn/{name}", 1)
+    options = io.TlsContextOptions.create_client_with_mtls_from_path(*fleet.certificate(name))
+    options.override_default_trust_store_from_path(None, fleet.authority.crt)
+    options.alpn_list = ["x-amzn-mqtt-ca"]  # The SDK's builder sets it only for port 443.
+    client = mqtt.Client(tls_ctx=io.ClientTlsContext(options))
+    connection = mqtt.Connection(client, "localhost", device_port(broker), name)
+    connection.connect().result(HANG_SECONDS)
+    connection.publish(f"alpn/{name}", b"hello", mqtt.QoS.AT_LEAST_ONCE)[0].result(HANG_SECONDS)
+    connection.disconnect().result(HANG_SECONDS)
+    assert reader.take().payload == b"hello"
+
+
+def test_the_sdk_statistics_are_no_part_of_the_user_name(start_broker, fleet, join, tmp_path):
+    passwords = tmp_path / "passwords"
+    subprocess.run(["mosquitto_passwd", "-b", "-c", passwords, "fleet", "secret"], check=True)
+    broker = start_broker(fleet.settings(f"password_file {passwords}\nallow_anonymous false"))
+    for number, statistics in enumerate((STATISTICS, "?SDK=Java&Version=2", "")):
+        car = join(broker, V5, "car", username=f"fleet{statistics}", password="secret", **keep(V5))
+        assert len(broker.get("/v1/subscriptions")["subscriptions"]) == number
+        car.subscribe(f"topic/{number}", 1)
+        car.disconnect()
+
+
+def test_https_publishes_beside_the_mqtt_connection(broker, fleet, join, thing):
+    reader = join(broker)
+    reader.subscribe(f"https/{thing.name}/#", 1)
+    with https(fleet, broker, thing.name) as post:
+        for number, topic in enumerate((f"https/{thing.name}/a", f"https%2F{thing.name}%2Fa")):
+            assert post(f"/topics/{topic}?qos={number}", b"\0%d" % number) == 200
+            message = reader.take()
+            assert (message.topic, message.payload) == (f"https/{thing.name}/a", b"\0%d" % number)
+        assert post("/topics/$SYS/x?qos=1") == 403
+        assert post(f"/topics/https/{thing.name}/b") == 200
+    assert broker.session(thing.name)["connected"]
+
+
+@pytest.mark.parametrize(
+    ("target", "method", "status"),
+    [
+        ("/topics/a/%23", "POST", 400),
+        ("/topics/a%zz", "POST", 400),
+        ("/topics/a?qos=2", "POST", 400),
+        ("/topics/a", "PUT", 405),
+        ("/v1/status", "GET", 404),
+    ],
+)
+def test_a_bad_https_request_gets_its_status(broker, fleet, target, method, status):
+    with https(fleet, broker, "car") as call:
+        assert call(target, method=method) == status
+
+
+def test_https_needs_a_certificate(broker, fleet):
+    context = fleet.authority.context()
+    connection = http.client.HTTPSConnection("localhost", device_port(broker), context=context)
+    with contextlib.closing(connection), pytest.raises(OSError):
+        connection.request("POST", "/topics/a", b"{}")
+        connection.getresponse()
+
+
+def test_lifecycle_events(broker, join, unique):
+    name, observer = unique("car"), join(broker)
+    observer.subscribe(f"$aws/events/+/+/{name}", 1)
+
+    def take(topic):
+        message = observer.take()
+        event = json.loads(message.payload)
+        assert message.topic == f"$aws/events/{topic}/{name}"
+        assert (event["clientId"], event["eventType"]) == (name, topic.partition("/")[2])
+        return event
+
+    car = join(broker, V5, name)
+    connected = take("presence/connected")
+    assert connected["ipAddress"] == "127.0.0.1"
+    car.subscribe("a/+", 1)
+    assert take("subscriptions/subscribed")["topics"] == ["a/+"]
+    car.unsubscribe("a/+")
+    assert take("subscriptions/unsubscribed")["topics"] == ["a/+"]
+    car.disconnect()
+    ended = take("presence/disconnected")
+    assert ended["clientInitiatedDisconnect"] is True
+    for field in ("versionNumber", "sessionIdentifier"):
+        assert ended[field] == connected[field]
+
+    join(broker, V5, name)
+    assert take("presence/connected")["versionNumber"] > connected["versionNumber"]
+    car = join(broker, V5, name)
+    assert take("presence/disconnected")["disconnectReason"] == "DUPLICATE_CLIENTID"
+    take("presence/connected")
+    car.close()
+    assert take("presence/disconnected")["disconnectReason"] == "CONNECTION_LOST"
+
+
+def test_basic_ingest_reaches_one_rule_and_no_subscriber(broker, fleet, join):
+    observer = join(broker)
+    assert observer.subscribe("$aws/rules/#", 1) == NOT_AUTHORIZED
+    observer.subscribe("trips/#", 1)
+    car = join(broker)
+    car.publish("$aws/rules/trips/trips/a", '{"km":0}', 1)
+    car.publish("$aws/rules/trips/trips/a", '{"km":3}', 1, retain=True)
+    with https(fleet, broker, "van") as post:
+        assert post("/topics/$aws/rules/trips/trips/b?qos=1", b'{"km":4}') == 200
+    rows = sorted((json.loads(each["payload"]) for each in broker.records("trips")), key=str)
+    assert rows == [{"km": 3, "car": "a", "thing": None}, {"km": 4, "car": "b", "thing": "van"}]
+    assert broker.records("others") == [] and broker.get("/v1/retained")["retained"] == []
+    assert let_quiet(observer) == []
+
+
+@pytest.mark.parametrize(("rule", "reason"), [("missing", "no rule"), ("last-state", "state")])
+def test_basic_ingest_that_no_rule_may_take_is_a_dead_letter(broker, join, rule, reason):
+    car = join(broker)
+    car.publish(f"$aws/rules/{rule}/vehicles/other/telemetry", '{"km":5}', 1)
+    [letter] = [each for each in broker.records("dead-letter") if each["key"] == car.client_id]
+    assert letter["payload"] == '{"km":5}' and reason in json.dumps(letter)
+    assert broker.api("GET", "/v1/devices/other/state")[0] == 404
+
+
+def test_check_names_a_listener_where_clients_choose_their_thing(tmp_path):
+    config = tmp_path / "naru.conf"
+    for lines, is_named in (("", True), ("clientid_from username\n", False)):
+        config.write_text(f"aws_iot true\nallow_anonymous true\nlistener auto 127.0.0.1\n{lines}")
+        command = [narud_binary(), "--check", "-c", config, "--data", tmp_path]
+        done = subprocess.run(command, capture_output=True, text=True, check=True)
+        assert ("choose their id" in done.stdout + done.stderr) == is_named
+
+
+def test_the_example_device(broker, fleet, unique, monkeypatch):
+    name = unique("car")
+    certificate, key = fleet.certificate(name)
+    monkeypatch.setenv("PYTHONPATH", str(PACKAGES))
+    command = [sys.executable, ROOT / "deploy/examples/aws-device/device.py", name]
+    command += ["--endpoint", "localhost", "--port", str(device_port(broker))]
+    command += ["--ca", fleet.authority.crt, "--cert", certificate, "--key", key]
+    path = f"/v1/devices/{name}/state"
+    send_command(broker, name, "a", name="install", payload={"version": "2.0"})
+    device = subprocess.Popen(command)
+    try:
+        await_command(broker, name, "a", "succeeded")
+        assert broker.api("PATCH", path, {"desired": {"locked": False}})[0] == 200
+        expected = {"locked": False, "firmware": "2.0"}
+        wait_until(lambda: broker.get(path)["reported"] == expected, HANG_SECONDS, "the report")
+        send_command(broker, name, "b", name="dance")
+        await_command(broker, name, "b", "rejected")
+    finally:
+        device.kill()
+        device.wait()

@@ -1,0 +1,20 @@
+"""Stored shadows and access keys open."""
+
+import contextlib
+import json
+
+from aws_fleet import iot_data
+from aws_iot_fixture import ARCHIVE, SETTINGS
+from narud_server import Server
+from release_files import extract
+
+
+def test_stored_shadows_and_keys_open():
+    with contextlib.closing(Server(SETTINGS)) as broker:
+        extract(ARCHIVE, broker.data)
+        key_file = (broker.data / "key.json").replace(broker.directory / "key.json")
+        with iot_data(broker.start(), json.loads(key_file.read_text())) as backend:
+            assert backend.list_named_shadows_for_thing(thingName="car")["results"] == ["kept"]
+            for options in ({}, {"shadowName": "kept"}):
+                shadow = json.load(backend.get_thing_shadow(thingName="car", **options)["payload"])
+                assert (shadow["state"]["desired"], shadow["version"]) == ({"a": 1}, 1)
