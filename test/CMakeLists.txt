@@ -110,7 +110,7 @@ if(NARU_FUZZ)
                  ../broker/api/access/api_token.cpp ../broker/api/fleet/campaign.cpp
                  ../broker/api/query/publish_request.cpp
                  ../broker/api/query/command_request.cpp ../broker/api/query/stream_cursor.cpp)
-  target_link_libraries(http_fuzz PRIVATE boost_url broker_command broker_device)
+  target_link_libraries(http_fuzz PRIVATE boost_url broker_command broker_device cluster_net)
   target_link_libraries(device_state_fuzz PRIVATE broker_device)
   target_sources(aws_iot_fuzz PRIVATE ../broker/net/socket/https_publisher.cpp)
   target_link_libraries(aws_iot_fuzz PRIVATE broker_aws_iot broker_net_aws)

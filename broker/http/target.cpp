@@ -22,7 +22,8 @@ Result<Target> parse_target(BytesView target) {
   // Clients such as curl send UTF-8, '|' and '"' unescaped, which RFC 3986 does not allow.
   Bytes escaped;
   for (const char each : rest) {
-    const bool is_allowed = urls::pchars(each) || each == '/' || each == '?' || each == '%';
+    const auto byte = static_cast<unsigned char>(each);
+    const bool is_allowed = urls::pchars(byte) || each == '/' || each == '?' || each == '%';
     escaped += is_allowed ? Bytes(1, each) : urls::encode({&each, 1}, urls::unreserved_chars);
   }
   const auto url = urls::parse_origin_form(escaped);
