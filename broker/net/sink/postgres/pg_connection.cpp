@@ -92,7 +92,7 @@ Result<void> PgConnection::open(const Cancellation& cancellation) {
   if (!connection_ || PQstatus(connection_.get()) == CONNECTION_BAD) return fail();
   PQsetNoticeProcessor(connection_.get(), [](void*, const char*) {}, nullptr);
   for (auto state = PGRES_POLLING_WRITING; state != PGRES_POLLING_OK;) {
-    const auto ready = await_socket(state == PGRES_POLLING_READING ? POLLIN : POLLOUT);
+    auto ready = await_socket(state == PGRES_POLLING_READING ? POLLIN : POLLOUT);
     if (!ready) return ready;
     state = PQconnectPoll(connection_.get());
     if (state == PGRES_POLLING_FAILED) return fail();

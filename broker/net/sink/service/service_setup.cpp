@@ -45,7 +45,7 @@ ServiceSetup::ServiceSetup(const ServiceConfig& service_config, Bytes sink_name,
 
 const Bytes& ServiceSetup::require(const Bytes& value, BytesView usage) {
   if (value.empty()) fail("sink " + sink + " has no '" + Bytes{usage} + "'");
-  return value;
+  return value;  // NOLINT(bugprone-return-const-ref-from-parameter): it is a member of `config`.
 }
 
 HttpUrl ServiceSetup::url(BytesView key, bool is_secret) {
