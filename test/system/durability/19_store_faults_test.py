@@ -49,6 +49,11 @@ def is_refusing(broker):
     return any("full" in problem for problem in broker.status()["problems"])
 
 
+def refuses_sessions(broker):
+    """A disk that is measured while it fills may refuse only streams at first."""
+    return any("messages for sessions" in problem for problem in broker.status()["problems"])
+
+
 def try_publish(client, payload, qos=1):
     """True: acknowledged. False: refused; a client of 3.1.1 is held, and may then be closed."""
     try:
@@ -137,7 +142,7 @@ def test_it_goes_on_by_itself_when_there_is_room(full_disk_broker, dial, version
     sleeper.disconnect()
     assert publish_again(broker, dial, version, b"before", 1)
     disk.fill(percent)
-    wait_until(lambda: is_refusing(broker), 10, "the notice that the disk is full")
+    wait_until(lambda: refuses_sessions(broker), 10, "the notice that the disk is full")
     assert broker.status()["health"] == "red"
     assert not publish_again(broker, dial, version, b"refused", 1)
     assert broker.counter("refused_disk_full") > 0
@@ -160,7 +165,7 @@ def test_a_publisher_of_3_1_1_is_held_until_there_is_room(full_disk_broker, dial
     sleeper.disconnect()
     publisher = back(broker, dial, V311, "publisher")
     disk.fill(percent)
-    wait_until(lambda: is_refusing(broker), 10, "the notice that the disk is full")
+    wait_until(lambda: refuses_sessions(broker), 10, "the notice that the disk is full")
     publisher.publish_unanswered("a", b"held", qos)
     wait_until(lambda: broker.counter("held_clients") == 1, 10, "a held client")
     with pytest.raises(Missing):
