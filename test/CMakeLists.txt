@@ -114,5 +114,11 @@ if(NARU_FUZZ)
   target_link_libraries(device_state_fuzz PRIVATE broker_device)
   target_sources(aws_iot_fuzz PRIVATE ../broker/net/socket/https_publisher.cpp)
   target_link_libraries(aws_iot_fuzz PRIVATE broker_aws_iot broker_net_aws)
+  target_sources(provisioning_fuzz PRIVATE ../broker/http/json_text.cpp
+                 ../broker/http/json_fields.cpp ../broker/http/query_warning.cpp
+                 ../broker/http/target.cpp ../broker/api/ca/device_identity.cpp
+                 ../broker/api/ca/device_template.cpp ../broker/api/ca/provisioning_messages.cpp)
+  target_link_libraries(provisioning_fuzz PRIVATE boost_url cluster_net)
+  target_link_libraries(chirpstack_fuzz PRIVATE broker_lorawan)
   target_sources(mosquitto_db_fuzz PRIVATE ../tools/naru/import/mosquitto_db.cpp)
 endif()

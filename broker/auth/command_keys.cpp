@@ -8,6 +8,7 @@
 #include <openssl/pem.h>
 
 #include "broker/auth/digest.hpp"
+#include "broker/auth/pem_text.hpp"
 #include "broker/auth/text_file.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/base/check.hpp"
@@ -20,11 +21,6 @@ constexpr BytesView signature_start = R"(,"signature":")", signature_end = R"("}
 constexpr std::size_t ed25519_key_bytes = 32, ed25519_signature_bytes = 64;
 constexpr std::size_t signature_text_bytes = 88, key_id_bytes = 8;
 
-auto pem_source(const std::string& text) {
-  return std::unique_ptr<BIO, decltype(&BIO_free)>{
-      BIO_new_mem_buf(text.data(), static_cast<int>(text.size())), &BIO_free};
-}
-
 auto new_signature_context() {
   return std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)>{EVP_MD_CTX_new(),
                                                                  &EVP_MD_CTX_free};
@@ -32,10 +28,6 @@ auto new_signature_context() {
 
 const unsigned char* octets_of(BytesView text) {
   return reinterpret_cast<const unsigned char*>(text.data());
-}
-
-int refuse_passphrase(char* /*buffer*/, int /*size*/, int /*is_writing*/, void* /*data*/) {
-  return -1;
 }
 
 }  // namespace

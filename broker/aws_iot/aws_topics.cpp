@@ -1,18 +1,13 @@
 // broker/aws_iot/aws_topics.cpp
 #include "broker/aws_iot/aws_topics.hpp"
 
+#include "broker/text/take_prefix.hpp"
 #include "broker/text/take_until.hpp"
 
 namespace naru::broker {
 namespace {
 
 using RequestKind = AwsRequest::Kind;
-
-bool take_prefix(BytesView& text, BytesView prefix) {
-  const bool has_it = text.starts_with(prefix);
-  if (has_it) text.remove_prefix(prefix.size());
-  return has_it;
-}
 
 bool take_command_prefix(BytesView& topic) {
   return take_prefix(topic, "$aws/commands/things/") ||

@@ -1,6 +1,6 @@
 // broker/config/fleet_config.hpp
 //
-// FleetConfig has the options of presence, device state, commands and the dashboard.
+// FleetConfig has the options of presence, device state, commands, provisioning and the dashboard.
 //
 // No IO. A value, part of Config.
 #pragma once
@@ -20,6 +20,8 @@ struct FleetConfig {
   std::string command_signing_key;  // A path; empty if commands are not signed.
   bool commands = true;
   bool aws_iot = false;
+  bool chirpstack = false;
+  std::string device_ca;  // A directory; empty if there is no device CA.
   bool dashboard = true;
   std::string dashboard_tile_url, dashboard_tile_attribution;
 

@@ -57,6 +57,7 @@ std::string access_file_digest(std::string_view key, const std::string& path) {
 void add_access_files(const Config& config, std::map<std::string, std::string>& digests) {
   std::set<std::pair<std::string, std::string>> files, contents;
   files.emplace("command_signing_key", config.command_signing_key);
+  if (!config.device_ca.empty()) files.emplace("device_ca", config.device_ca + "/ca.crt");
   for (const ListenerConfig& listener : config.listeners) {
     const std::string& url = access_of(config, listener).jwt_jwks_url;
     if (!url.empty()) contents.emplace("jwt_jwks_url", setting_digest(url));
@@ -78,6 +79,7 @@ std::map<std::string, std::string> shared_setting_digests(const Config& config) 
   digests["command_prefix"] = setting_digest(config.command_prefix);
   if (!config.commands) digests["command_prefix"] = "off";
   if (config.aws_iot) digests["aws_iot"] = "on";
+  if (config.chirpstack) digests["chirpstack"] = "on";
   for (const RuleConfig& rule : config.rules) {
     digests["rule " + rule.name] = section_digest(rule, rule_options());
   }

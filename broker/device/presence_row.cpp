@@ -13,6 +13,7 @@ BytesView protocol_name(std::uint8_t protocol) {
   switch (protocol) {
     case 3: return "3.1";
     case 5: return "5.0";
+    case PresenceRow::lorawan: return "lorawan";
     default: return "3.1.1";
   }
 }

@@ -13,6 +13,8 @@ namespace naru::broker {
 struct PresenceRow {
   // A reason that is no MQTT reason code: the client's node crashed, stopped or was cut off.
   static constexpr std::uint8_t node_down = 0xff;
+  // The protocol of a device behind ChirpStack. Its row has only `last_seen` beside it.
+  static constexpr std::uint8_t lorawan = 0x4c;
 
   bool connected = false;
   std::uint64_t connection = 0;  // A ConnectionId, which names the node.

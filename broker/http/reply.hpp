@@ -19,6 +19,7 @@ namespace naru::broker {
 
 class CampaignRunner;
 class Control;
+class DeviceRegistry;
 class MetricHistory;
 class RecordMirror;
 
@@ -33,6 +34,7 @@ struct Call {
   CampaignRunner* campaigns = nullptr;
   const MetricHistory* history = nullptr;
   const LocalConnect* connect = nullptr;
+  const DeviceRegistry* registry = nullptr;  // Null without a device CA.
 };
 
 HttpResponse reply(const Json& body, unsigned status = 200);

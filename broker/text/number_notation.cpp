@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <array>
 
+#include "broker/text/take_prefix.hpp"
+
 namespace naru::broker {
 namespace {
 
@@ -11,12 +13,6 @@ BytesView take_digit_run(BytesView& text) {
   const BytesView digits = text.substr(0, text.find_first_not_of("0123456789"));
   text.remove_prefix(digits.size());
   return digits;
-}
-
-bool take_prefix(BytesView& text, BytesView prefix) {
-  if (!text.starts_with(prefix)) return false;
-  text.remove_prefix(prefix.size());
-  return true;
 }
 
 // A plain space is no separator here: "123 456" is more often a plate or a phone number.

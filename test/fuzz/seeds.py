@@ -3,8 +3,10 @@
 A decoder that only ever sees what it refuses at the door is not fuzzed. SEEDS has, by target, what
 gives them and a function that only a right input gets to; run.py fails if that was not reached.
 """
+import json
 import pathlib
 import struct
+import subprocess
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system" / "harness"))
@@ -57,6 +59,31 @@ def saved_file():
 
 def service_response():
     return [b'{"result":"allow","Ok":false}', b'{"result":{"error":"no"}}', b'"deny"']
+
+
+def provisioning():
+    make_csr = ["openssl", "req", "-new", "-newkey", "ed25519", "-nodes", "-subj", "/CN=a",
+                "-keyout", "/dev/null"]
+    csr = subprocess.run(make_csr, capture_output=True, text=True, check=True).stdout
+    certificate = {"id": "a", "key": "b", "created_at": 1, "expires_at": 2, "imported": True}
+    bodies = {"$provision/certificate": {"csr": csr, "parameters": {"name": "a"}},
+              "$aws/certificates/create-from-csr/json": {"certificateSigningRequest": csr},
+              "$aws/provisioning-templates/a/provision/json": {"certificateOwnershipToken": "a.b"},
+              "car": {"acl": ["read a/%u"], "device_name": "a${name}", "configuration": {"a": ""}},
+              "van": {"certificates": [certificate], "token": {"id": "a", "expires_at": 1}}}
+    return [b"$aws/certificates/create/cbor\n\xa1\x61a\x01",
+            *(f"{topic}\n{json.dumps(body)}".encode() for topic, body in bodies.items())]
+
+
+def chirpstack():
+    bodies = {"up": {"deduplicationId": "a", "time": "2026-01-01T00:00:00.5+00:00", "fPort": 1,
+                     "object": {"a": {"b": 1}}, "rxInfo": [{"rssi": -1, "snr": 0.5}]},
+              "ack": {"queueItemId": "a", "acknowledged": True, "fPort": 1, "data": "AQ=="},
+              "log": {"code": "A", "description": "a", "context": {"queue_item_id": "a"}},
+              "status": {"batteryLevel": 1, "margin": 1},
+              "location": {"location": {"latitude": 1, "longitude": 2}}}
+    return [f"application/a/device/0102030405060708/event/{kind}\n{json.dumps(body)}".encode()
+            for kind, body in bodies.items()]
 
 
 def aws_iot():
@@ -152,11 +179,13 @@ def sink_service():
 
 SEEDS = {
     "aws_iot": (aws_iot, "shadow_updated_json"),
+    "chirpstack": (chirpstack, "downlink_id"),
     "device_state": (device_state, "check_values"),
     "exact_json": (exact_json, "append_exact"),
     "gossip": (gossip, "body_size"),
     "http": (http, "check_command_id"),
     "mqtt": (mqtt, "write_properties(naru::mqtt::Will"),
+    "provisioning": (provisioning, "parse_certificate"),
     "rule": (rule, "iso_time"),
     "saved_file": (saved_file, "choose_notations"),
     "service_response": (service_response, "is_denial_value"),

@@ -104,5 +104,7 @@ install_everything() {
     install_python_packages test/system/containers/requirements.txt build/kubernetes --no-deps &&
     tools/dashboard install > "$LOGS/npm.log" 2>&1 && install_deployment_tools &&
     install_python_packages tools/requirements.txt build/linters && install_kafka build/kafka &&
-    install_sink_servers && install_aws_sdks
+    install_sink_servers && install_aws_sdks &&
+    install_python_packages test/system/lorawan/requirements.txt build/lorawan --no-deps \
+      --no-binary chirpstack-api
 }

@@ -176,6 +176,7 @@ int run(int argc, char** argv) {
   add_passwd_command(app, invocation);
   add_definition_commands(app, invocation);
   add_token_command(app, invocation);
+  add_ca_command(app, invocation);
   add_fleet_command(app, invocation);
   add_bench_command(app, invocation);
   add_drill_command(app, invocation);

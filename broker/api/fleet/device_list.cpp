@@ -154,7 +154,8 @@ Json device_json(ShardCore& core, BytesView device) {
   if (!row) return {};
   const auto text = [](BytesView value) { return value.empty() ? Json{} : Json(value); };
   const auto number = [](std::uint64_t value) { return value == 0 ? Json{} : Json(value); };
-  const bool has_ended = !row->connected && row->protocol != 0;
+  const bool has_ended =
+      !row->connected && row->protocol != 0 && row->protocol != PresenceRow::lorawan;
   Json json;
   json["id"] = device;
   json["connected"] = row->connected;

@@ -78,6 +78,8 @@ class Control {
     co_return std::nullopt;
   }
   virtual bool takes_commands() const { return true; }
+  // Returns true if a password file or a definition has this MQTT user.
+  virtual bool has_user(BytesView /*name*/) const { return false; }
   virtual NodeFacts facts() const = 0;
   virtual std::uint32_t store_id() const { return 0; }  // For StreamCursor::store.
   virtual awaitable<StoreFacts> store_facts() = 0;

@@ -82,11 +82,15 @@ awaitable<bool> RecordMirror::refresh() {
   co_return true;
 }
 
-std::shared_ptr<void> RecordMirror::try_lock() {
-  if (!lock_.expired()) return nullptr;
+awaitable<std::shared_ptr<void>> RecordMirror::lock(Patience patience) {
+  while (!lock_.expired()) {
+    if (patience.over()) co_return nullptr;
+    auto pausing = Patience::pause();
+    co_await std::move(pausing);
+  }
   std::shared_ptr<void> held = std::make_shared<bool>();
   lock_ = held;
-  return held;
+  co_return held;
 }
 
 awaitable<bool> RecordMirror::copy() {
@@ -112,6 +116,7 @@ awaitable<bool> RecordMirror::copy() {
       if ((next || !records_) && (version_ == base_version || version_ < newest)) {
         records_ = next ? next : std::make_shared<Records>();
         version_ = newest;
+        observer_(records_);
       }
       confirmed_at_ = SystemClock{}.now();
       co_return true;

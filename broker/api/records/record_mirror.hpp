@@ -22,7 +22,11 @@ class RecordMirror {
  public:
   using Records = std::map<Bytes, Bytes, std::less<>>;  // JSON values by KIND/NAME.
 
-  explicit RecordMirror(Control& control) : control_(control) {}
+  using Observer = std::function<void(std::shared_ptr<const Records>)>;
+
+  // The observer gets each new copy, before the refresh that has made it ends.
+  RecordMirror(Control& control, Observer observer)
+      : control_(control), observer_(std::move(observer)) {}
 
   // Keeps the copy current until stop(). While it is empty and no token is needed, that takes only
   // one request in five seconds.
@@ -39,15 +43,16 @@ class RecordMirror {
   const std::shared_ptr<const Records>& records() const { return records_; }
   // Returns true if the copy has not been confirmed for 30 seconds.
   bool is_stale() const;
-  // Returns null while another caller holds the result. A change of a definition holds it from its
-  // check until it is in force.
-  std::shared_ptr<void> try_lock();
+  // Waits while another caller holds the result, and returns null if that takes too long. A change
+  // that must agree with other records holds it from its check until it is committed.
+  awaitable<std::shared_ptr<void>> lock(Patience patience);
 
  private:
   awaitable<std::optional<Json>> fetch(std::uint64_t since);
   awaitable<bool> copy();
 
   Control& control_;
+  Observer observer_;
   std::shared_ptr<const Records> records_;
   std::uint64_t version_ = 0;  // Of the record set, when `records_` was complete.
   Instant confirmed_at_;

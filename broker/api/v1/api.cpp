@@ -147,7 +147,7 @@ Answer call_api(Call call) { return dispatch(std::move(call), nullptr); }
 Handler make_api(Control& control, ApiParts parts) {
   return [control = &control, parts](HttpRequest request) {
     return dispatch(Call{control, std::move(request), parts.mirror, parts.campaigns, parts.history,
-                         parts.connect},
+                         parts.connect, parts.registry},
                     parts.audit);
   };
 }

@@ -19,6 +19,7 @@ struct ApiParts {
   CampaignRunner* campaigns = nullptr;
   const MetricHistory* history = nullptr;
   const LocalConnect* connect = nullptr;
+  const DeviceRegistry* registry = nullptr;
 };
 Handler make_api(Control& control, ApiParts parts = {});
 

@@ -178,8 +178,10 @@ Answer cancel_command(Call call) {
   const MaybeCommand row = co_await std::move(asking);
   if (!row) co_return no_such_command(device, id);
   if (!*cancelled) {
-    co_return refuse(409, "command '" + id + "' cannot be cancelled, it is " +
-                              Bytes{name(state_of(*row))} + "; send another command instead");
+    co_return refuse(
+        409, "command '" + id + "' cannot be cancelled, it is " +
+                 Bytes{has_ended(state_of(*row)) ? name(state_of(*row)) : "in ChirpStack's queue"} +
+                 "; send another command instead");
   }
   co_return reply_with(*row);
 }

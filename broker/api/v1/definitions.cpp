@@ -76,13 +76,9 @@ Result<Bytes> definition_record(const HttpRequest& request) {
 Answer change_definition(Call call, Bytes json) {
   const BytesView kind = kind_in(call.request).kind;
   const Bytes name = call.request.path[2];
-  const Patience patience{call.request, definition_wait_s};
-  std::shared_ptr<void> lock = call.mirror->try_lock();
-  for (; !lock; lock = call.mirror->try_lock()) {
-    if (patience.over()) co_return refuse_change(RecordSet::Outcome::busy);
-    auto pausing = Patience::pause();
-    co_await std::move(pausing);
-  }
+  auto locking = call.mirror->lock(Patience{call.request, definition_wait_s});
+  const std::shared_ptr<void> lock = co_await std::move(locking);
+  if (!lock) co_return refuse_change(RecordSet::Outcome::busy);
   auto refreshing = call.mirror->refresh();
   const bool is_current = co_await std::move(refreshing);
   if (!is_current) co_return not_committed();

@@ -136,6 +136,17 @@ Answer create_token(Call call);
 Answer revoke_token(Call call);
 Answer get_identity(Call call);
 
+// device_ca.cpp
+Answer list_certificates(Call call);
+Answer issue_certificate(Call call);
+Answer revoke_certificates(Call call);
+Answer create_enrollment_token(Call call);
+Answer remove_identity(Call call);
+Answer list_templates(Call call);
+Answer put_template(Call call);
+Answer delete_template(Call call);
+Answer enroll_device(Call call);
+
 // topics.cpp
 Answer watch_topics(Call call);
 

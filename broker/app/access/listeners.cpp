@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "broker/app/access/listener_address.hpp"
+#include "broker/auth/device_authority.hpp"
 #include "broker/config/cluster_keys.hpp"
 #include "broker/net/socket/http_directory.hpp"
 #include "broker/net/tls/tls_context.hpp"
@@ -194,6 +195,10 @@ std::vector<std::string> make_tls(const Config& config, const ListenerConfig& li
   settings.only_version_1_3 = listener.tls_version == TlsVersion::v1_3;
   settings.require_certificate = listener.require_certificate;
   settings.has_aws_protocols = serves_aws_devices(config, listener);
+  if (!config.device_ca.empty()) {  // NodeGate reports its faults.
+    if (const auto found = DeviceAuthority::load(config.device_ca))
+      settings.device_ca = found->name();
+  }
   std::vector<TlsFault> faults;
   made = TlsContext::make(settings, faults);
   std::vector<std::string> texts;

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "broker/api/ca/device_registry.hpp"
 #include "broker/auth/text_file.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/base/limits.hpp"
@@ -128,6 +129,10 @@ Result<void> NodeGate::load(const Config& config) {
   const std::string& signing_key = config.command_signing_key;
   auto signer = signers.get(signing_key, place_text(config.places, "command_signing_key") +
                                              "command_signing_key " + signing_key + ": ");
+  Library<DeviceAuthority> authorities{&DeviceAuthority::load, Faults::of_all, faults};
+  const auto authority =
+      authorities.get(config.device_ca, place_text(config.places, "device_ca") + "device_ca " +
+                                            config.device_ca + ": ");
   warnings_.clear();
   for (const auto& [path, file] : passwords.tables()) {
     if (!file) continue;  // It could not be read.
@@ -137,6 +142,8 @@ Result<void> NodeGate::load(const Config& config) {
   }
   if (!faults.empty()) return Error{Errc::invalid, faults};
   signer_ = std::move(signer);
+  if (authority && !device_registry_)
+    device_registry_ = std::make_shared<DeviceRegistry>(*authority);
   of_files_ = std::move(made);
   install_with_definitions();
   return {};
@@ -175,6 +182,12 @@ void NodeGate::install_with_definitions() {
   }
   const std::lock_guard lock{mutex_};
   install(std::move(made));
+}
+
+bool NodeGate::has_user(BytesView name) const {
+  return std::ranges::any_of(*doors(), [name](const Door& each) {
+    return each.passwords && each.passwords->proof_of(name) != 0;
+  });
 }
 
 Result<void> NodeGate::check_user(const std::string& name, BytesView json) const {

@@ -23,6 +23,8 @@
 
 namespace naru::broker {
 
+class DeviceRegistry;
+
 // The operator's service behind a listener; empty addresses: there is none.
 struct AccessService {
   std::string auth_url, acl_url;
@@ -41,12 +43,15 @@ class NodeGate final : public Gate {
   // Adds their users to every password_file and their ACL entries to every acl_file, also after
   // later loads. A user of the file has precedence. On the thread that loads.
   void use_definitions(std::shared_ptr<const storage::Definitions> definitions);
+  bool has_user(BytesView name) const;  // With a password, on any listener. Any thread.
   // Each returns an error if the definition is wrong, or would have no effect.
   Result<void> check_user(const std::string& name, BytesView json) const;
   Result<void> check_acl_entry(const std::string& name, BytesView json) const;
   std::shared_ptr<const CommandSigner> command_signer() const {
     return signer_;
   }  // The same thread.
+  // Null without device_ca. It does not change after the first load().
+  const std::shared_ptr<DeviceRegistry>& device_registry() const { return device_registry_; }
 
   // Returns each jwt_jwks_url with its refresh interval.
   std::map<std::string, Millis> key_set_urls() const;
@@ -103,6 +108,7 @@ class NodeGate final : public Gate {
   std::shared_ptr<const storage::Definitions> definitions_ =
       std::make_shared<storage::Definitions>();
   std::shared_ptr<const CommandSigner> signer_;
+  std::shared_ptr<DeviceRegistry> device_registry_;
   mutable std::mutex mutex_;
   std::shared_ptr<const Doors> doors_ = std::make_shared<Doors>();
   std::map<std::string, std::shared_ptr<const TokenKeys>> key_sets_;  // By URL.

@@ -38,15 +38,20 @@ PublicSocket public_socket(const OpenListener& open, Screen screen) {
 }  // namespace
 
 Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenListener>& listeners,
-                                const NodeGate& gate, Shard& first, Control& control) {
-  first_ = &first;
-  mirror_ = std::make_unique<RecordMirror>(control);
+                                const NodeGate& gate, const Shards& shards, Control& control) {
+  first_ = shards.front().get();
+  DeviceRegistry* const registry = gate.device_registry().get();
+  mirror_ = std::make_unique<RecordMirror>(control, [registry, &shards](auto records) {
+    if (registry == nullptr || !registry->update(std::move(records))) return;
+    post_to_all(shards, [](ShardCore& core) { core.front().device_access().review(); });
+  });
   audit_ = std::make_unique<AuditLog>(control, defined_builtin_stream(config, audit_events));
-  boost::asio::io_context& io = first.context();
+  boost::asio::io_context& io = first_->context();
   campaigns_ = std::make_unique<CampaignRunner>(io, control);
   history_ = std::make_unique<MetricHistory>(control);
-  const Handler api =
-      make_api(control, {mirror_.get(), audit_.get(), campaigns_.get(), history_.get(), &connect_});
+  const Handler api = make_api(control, {mirror_.get(), audit_.get(), campaigns_.get(),
+                                         history_.get(), &connect_, registry});
+  if (registry != nullptr) provisioner_ = std::make_unique<Provisioner>(control, *registry, api);
   servers_.push_back(std::make_unique<HttpServer>(io, config.api_socket, api));
   std::map<ListenerNumber, std::shared_ptr<ApiGuard>> guards;
   for (const OpenListener& open : listeners) {
@@ -69,7 +74,8 @@ Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenList
   // A single node has the records itself, so no valid token is ever turned down.
   if (config.cluster.name.empty())
     boost::asio::co_spawn(io, mirror_->refresh(), boost::asio::use_future).wait();
-  boost::asio::co_spawn(io, mirror_->follow(!guards.empty()), boost::asio::detached);
+  boost::asio::co_spawn(io, mirror_->follow(!guards.empty() || registry != nullptr),
+                        boost::asio::detached);
   boost::asio::co_spawn(io, campaigns_->run(), boost::asio::detached);
   if (!guards.empty()) boost::asio::co_spawn(io, history_->run(), boost::asio::detached);
   for (const auto& server : servers_) {
@@ -83,12 +89,25 @@ void ApiEndpoint::stop() {
   if (mirror_) mirror_->stop();
   if (campaigns_) campaigns_->stop();
   if (history_) history_->stop();
+  if (provisioner_) provisioner_->stop();
   for (const auto& server : servers_) server->stop();
 }
 
 void ApiEndpoint::answer(HttpRequest request, std::function<void(HttpResponse)> done) {
   first_->post([this, request = std::move(request), done = std::move(done)](ShardCore&) {
     servers_.front()->answer(request, done);
+  });
+}
+
+void ApiEndpoint::provision(Shard& shard, ProvisioningRequest request) {
+  const auto respond = [&shard, connection = request.connection](const std::exception_ptr&,
+                                                                 ProvisioningResponse response) {
+    shard.post([connection, response = std::move(response)](ShardCore& core) {
+      core.front().device_access().on_response(connection, response);
+    });
+  };
+  first_->post([this, request = std::move(request), respond](ShardCore&) {
+    boost::asio::co_spawn(first_->context(), provisioner_->answer(request), respond);
   });
 }
 

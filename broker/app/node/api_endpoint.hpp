@@ -1,9 +1,10 @@
 // broker/app/node/api_endpoint.hpp
 //
 // ApiEndpoint serves the node's /v1 API on shard 0: on its Unix socket, on each `http_api`
-// listener, and to the other nodes. The listeners also serve the dashboard.
+// listener, and to the other nodes. The listeners also serve the dashboard. It also runs the
+// device CA's provisioning.
 //
-// Owned by Node, which starts it last. Shard 0 must end before close().
+// Owned by Node. Shard 0 must end before close().
 #pragma once
 
 #include <atomic>
@@ -11,6 +12,7 @@
 #include <memory>
 
 #include "broker/api/access/audit_log.hpp"
+#include "broker/api/ca/provisioner.hpp"
 #include "broker/api/fleet/campaign_runner.hpp"
 #include "broker/api/metrics/metric_history.hpp"
 #include "broker/api/records/record_mirror.hpp"
@@ -27,7 +29,7 @@ class ApiEndpoint {
 
   // Takes over the sockets of the `http_api` listeners. Called on the main thread.
   Result<void> start(const Config& config, const std::vector<OpenListener>& listeners,
-                     const NodeGate& gate, Shard& first, Control& control);
+                     const NodeGate& gate, const Shards& shards, Control& control);
   // Called on shard 0. Each connection closes after its current response.
   void stop();
   void close() {
@@ -39,6 +41,8 @@ class ApiEndpoint {
   // Answers a request that came through no socket. Any thread; `done` runs on shard 0.
   // REQUIRES: is_open().
   void answer(HttpRequest request, std::function<void(HttpResponse)> done);
+  // Posts the response to the shard. Any thread. REQUIRES: is_open(), and there is a device CA.
+  void provision(Shard& shard, ProvisioningRequest request);
 
  private:
   const LocalConnect connect_;
@@ -47,6 +51,7 @@ class ApiEndpoint {
   std::unique_ptr<AuditLog> audit_;
   std::unique_ptr<CampaignRunner> campaigns_;
   std::unique_ptr<MetricHistory> history_;
+  std::unique_ptr<Provisioner> provisioner_;          // Null without a device CA.
   std::vector<std::unique_ptr<HttpServer>> servers_;  // The first has the Unix socket.
   std::atomic<bool> is_open_{false};
 };

@@ -5,6 +5,7 @@
 #include <future>
 #include <random>
 
+#include "broker/api/ca/device_registry.hpp"
 #include "broker/api/metrics/sys_topics.hpp"
 #include "broker/app/store/stream_keeper.hpp"
 #include "broker/config/builtin_streams.hpp"
@@ -106,7 +107,9 @@ ShardSettings Node::settings_of(const Config& config, std::uint16_t shard) const
                     store_.last_run.until,
                     gate_.command_signer(),
                     config.commands,
-                    config_.aws_iot};
+                    config_.aws_iot,
+                    config_.chirpstack,
+                    gate_.device_registry()};
   for (const StreamConfig& stream : config.streams) {
     settings.stream_keys[stream.name] = keys_per_lane(stream.keys_max);
   }
@@ -316,6 +319,10 @@ Result<void> Node::start_listeners() {
   auto opened = open_listeners(config_, control_.shards());
   if (!opened) return opened.error();
   listeners_ = std::move(*opened);
+  for (const OpenListener& each : listeners_) each.listener->devices = gate_.device_registry();
+  // The API comes first, because a single node reads its device registry there.
+  const auto serving = api_.start(config_, listeners_, gate_, shards_, control_);
+  if (!serving) return serving;
   for (const OpenListener& each : listeners_) {
     for (std::size_t shard = 0; shard < shards_.size() && !each.is_api; ++shard) {
       const int fd = each.sockets[shard];
@@ -325,8 +332,6 @@ Result<void> Node::start_listeners() {
     log(Severity::notice, "listening", {{"address", each.address}, {"port", each.port}});
   }
   asio::io_context& first = shards_[0]->context();
-  const auto serving = api_.start(config_, listeners_, gate_, *shards_[0], control_);
-  if (!serving) return serving;
   if (config_.sys_interval != 0) start_sys_topics(first, &control_, Seconds{config_.sys_interval});
   if (!config_.port_file.empty()) return write_port_file(config_.port_file, listeners_);
   return {};

@@ -2,7 +2,7 @@
 //
 // Node builds, starts and stops one broker. It owns all parts and gives each the parts it calls.
 //
-// Start: inspect the store, join the cluster, recover, committer, shards, pipeline, listeners, API.
+// Start: inspect the store, join the cluster, recover, committer, shards, pipeline, API, listeners.
 // Stop:  pipeline, listeners and clients, pending commits, cluster, committer, shards, store.
 //
 // Used on the main thread and owned by run_narud().
@@ -72,7 +72,8 @@ class Node {
   ResourceWatch resources_{config_, shards_, limiter_};
   AccessChecks access_{config_, clock_.system(), gate_, shards_};
 
-  ShardServices shard_services_{clock_, store_, threads_, shards_, membership_, access_, limiter_};
+  ShardServices shard_services_{clock_,      store_,  threads_, shards_,
+                                membership_, access_, limiter_, api_};
   BridgeServices bridge_services_{clock_.system(), shards_, limiter_};
   ClusterServices cluster_services_;
   Bridges bridges_{bridge_services_};

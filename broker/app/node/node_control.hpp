@@ -40,6 +40,7 @@ class NodeControl final : public Control {
   awaitable<Result<SinkTest>> test_sink(Bytes name) override;
   awaitable<std::optional<storage::RuleSwitch>> switch_rule(storage::RuleSwitch wanted) override;
   bool takes_commands() const override { return node_.config.commands; }
+  bool has_user(BytesView name) const override { return reloader_.has_user(name); }
   NodeFacts facts() const override { return node_.gather(); }
   std::uint32_t store_id() const override;
   awaitable<StoreFacts> store_facts() override;

@@ -59,6 +59,7 @@ class Reloader {
   Result<void> start(const storage::DefinitionsRow& stored, bool is_replicated);
   // The configuration in force, with the definitions.
   Config effective() const;
+  bool has_user(BytesView name) const { return targets_.gate.has_user(name); }
   // Returns why the definition KIND/NAME cannot be set, or be deleted if `json` is empty.
   Result<void> check_definition(BytesView kind, const Bytes& name, BytesView json) const;
   // Applies the definitions among these records. Returns the row to store, unless it is unchanged.

@@ -10,6 +10,7 @@
 
 #include "broker/app/access/access_checks.hpp"
 #include "broker/app/access/connection_door.hpp"
+#include "broker/app/node/api_endpoint.hpp"
 #include "broker/app/node/cluster_membership.hpp"
 #include "broker/app/node/node_clock.hpp"
 #include "broker/app/node/store_threads.hpp"
@@ -20,7 +21,7 @@ class ShardServices final : public ShardHost {
  public:
   ShardServices(const NodeClock& clock, NodeStore& store, const StoreThreads& threads,
                 const Shards& shards, const ClusterMembership& membership, AccessChecks& access,
-                ConnectionDoor& limiter)
+                ConnectionDoor& limiter, ApiEndpoint& api)
       : clock_(clock),
         store_(store),
         threads_(threads),
@@ -28,6 +29,7 @@ class ShardServices final : public ShardHost {
         membership_(membership),
         access_(access),
         limiter_(limiter),
+        api_(api),
         pressure_([&shards] { std::ranges::for_each(shards, &Shard::give_turn); }) {}
 
   Instant now() const override { return clock_.now(); }
@@ -57,6 +59,9 @@ class ShardServices final : public ShardHost {
   void ask_right(std::uint16_t shard, RightQuestion question) override {
     access_.authorize(shard, question);
   }
+  void provision(std::uint16_t shard, ProvisioningRequest request) override {
+    api_.provision(*shards_[shard], std::move(request));
+  }
 
   ConnectionQuota::Refusal admit_connection(int fd, Listener& to, BytesView address) override {
     return limiter_.admit(fd, to, address, now());
@@ -77,6 +82,7 @@ class ShardServices final : public ShardHost {
   const ClusterMembership& membership_;
   AccessChecks& access_;
   ConnectionDoor& limiter_;
+  ApiEndpoint& api_;
   NodePressure pressure_;
 };
 

@@ -228,6 +228,9 @@ bool Shard::carry_out() {
   for (RightQuestion& each : std::exchange(output.questions, {})) {
     host_.ask_right(self, std::move(each));
   }
+  for (ProvisioningRequest& each : core_.front().device_access().take_requests()) {
+    host_.provision(self, std::move(each));
+  }
   send_all();
   close_all();
   const bool more = !output.resumed.empty() || !output.fetches.empty();

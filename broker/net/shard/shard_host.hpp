@@ -45,6 +45,8 @@ class ShardHost {
   // Judges on another thread, then calls Shard::post with the answer.
   virtual void judge_later(std::uint16_t shard, Application application) = 0;
   virtual void ask_right(std::uint16_t shard, RightQuestion question) = 0;
+  // Has the device CA answer, then calls Shard::post with the response.
+  virtual void provision(std::uint16_t shard, ProvisioningRequest request) = 0;
   // Whether a limit keeps the connection out. address: as our logs write it.
   virtual ConnectionQuota::Refusal admit_connection(int fd, Listener& listener,
                                                     BytesView address) = 0;

@@ -32,7 +32,7 @@ std::unique_ptr<Channel> Channel::of(const Listener& listener) {
 
 Channel::Channel(const Listener& listener)
     : may_be_https_(listener.takes_https), proxy_version_(listener.proxy_version) {
-  if (auto tls = listener.tls()) tls_.emplace(std::move(tls));
+  if (auto tls = listener.tls()) tls_.emplace(std::move(tls), listener.devices.get());
   if (listener.websockets) websocket_.emplace(Websocket{listener, {}, false, {}, {}});
 }
 
@@ -174,6 +174,7 @@ PeerNames Channel::names(IdentityFrom from) const {
     return names;
   }
   names.certificate = tls_->certificate();
+  names.is_pinned = tls_->is_pinned();
   names.is_https = https_ != nullptr;
   names.common_name = names.certificate.value(CertificateField::common_name);
   if (from == IdentityFrom::common_name) names.user = names.common_name;

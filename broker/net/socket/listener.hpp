@@ -21,6 +21,7 @@
 
 namespace naru::broker {
 
+class DeviceCredentials;
 class HttpDirectory;
 class TlsContext;
 
@@ -42,7 +43,8 @@ struct Listener {
   mqtt::Qos max_qos = mqtt::Qos::exactly_once;
   std::uint8_t refused_versions = 0;  // As in Peer.
   std::string mount_point;
-  std::shared_ptr<HttpDirectory> http_dir;  // Null: it serves no files.
+  std::shared_ptr<HttpDirectory> http_dir;           // Null: it serves no files.
+  std::shared_ptr<const DeviceCredentials> devices;  // Null without a device CA.
 
   // Something stands between the socket and MQTT (broker/net/socket/channel.hpp).
   bool has_layers() const { return proxy_version != 0 || tls() || websockets; }

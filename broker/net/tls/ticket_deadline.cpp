@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "broker/net/tls/tls_stream.hpp"
 #include "storage/base/byte_reader.hpp"
 #include "storage/base/byte_writer.hpp"
 
@@ -24,19 +25,22 @@ int on_ticket_issued(SSL* ssl, void* terms) {
   SSL_SESSION* const session = SSL_get_session(ssl);
   if (read_deadline(session)) return 1;  // A resumed session keeps its deadline.
   const WallMillis now = SystemClock{}.wall();
-  const WallMillis deadline = std::min(
+  WallMillis deadline = std::min(
       now + static_cast<WallMillis>(ticket_chain_age_max.count()),
       verified_until(SSL_get0_verified_chain(ssl), *static_cast<const TlsTerms*>(terms), now));
+  if (static_cast<const TlsStream*>(SSL_get_app_data(ssl))->is_pinned()) deadline = 0;
   Bytes data;
   ByteWriter{data}.u64(deadline);
   return SSL_SESSION_set1_ticket_appdata(session, data.data(), data.size());
 }
 
-SSL_TICKET_RETURN on_ticket_received(SSL* /*ssl*/, SSL_SESSION* session,
+SSL_TICKET_RETURN on_ticket_received(SSL* ssl, SSL_SESSION* session,
                                      const unsigned char* /*key_name*/, std::size_t /*key_size*/,
                                      SSL_TICKET_STATUS status, void* /*terms*/) {
   const bool is_decrypted = status == SSL_TICKET_SUCCESS || status == SSL_TICKET_SUCCESS_RENEW;
-  if (!is_decrypted || SystemClock{}.wall() >= read_deadline(session).value_or(0)) {
+  if (!is_decrypted || SystemClock{}.wall() >= read_deadline(session).value_or(0) ||
+      static_cast<const TlsStream*>(SSL_get_app_data(ssl))
+          ->is_withdrawn(SSL_SESSION_get0_peer(session))) {
     return SSL_TICKET_RETURN_IGNORE_RENEW;
   }
   return status == SSL_TICKET_SUCCESS ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_USE_RENEW;

@@ -19,7 +19,8 @@ inline constexpr Millis ticket_chain_age_max = std::chrono::hours{24};
 
 // Makes a server context ignore a ticket after its deadline, which causes a full handshake. The
 // deadline is ticket_chain_age_max after the full handshake, or verified_until() if that is
-// earlier. REQUIRES: `terms` outlives the context's connections.
+// earlier. A ticket is also ignored once the device CA has revoked its certificate.
+// REQUIRES: `terms` outlives the context's connections, and each of them is a TlsStream.
 void enforce_ticket_deadlines(SSL_CTX* context, TlsTerms& terms);
 
 }  // namespace naru::broker

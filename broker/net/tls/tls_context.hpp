@@ -32,6 +32,7 @@ struct TlsSettings {
   // With a hint, pre-shared keys take the place of all certificates.
   std::string psk_hint{}, psk_file{};
   bool has_aws_protocols = false;  // Set to accept the ALPN names of AWS IoT Core.
+  std::string device_ca{};         // Its subject. It needs no CRL.
 };
 
 // Of a bridge, which is the client.

@@ -1,5 +1,6 @@
 #include "broker/net/tls/tls_stream.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include <openssl/err.h>
@@ -11,8 +12,8 @@
 
 namespace naru::broker {
 
-TlsStream::TlsStream(std::shared_ptr<const TlsContext> context)
-    : context_(std::move(context)), pipe_(context_->get()) {
+TlsStream::TlsStream(std::shared_ptr<const TlsContext> context, const DeviceCredentials* devices)
+    : context_(std::move(context)), devices_(devices), pipe_(context_->get()) {
   SSL_set_app_data(pipe_.get(), this);
   SSL_set_accept_state(pipe_.get());
 }
@@ -58,14 +59,49 @@ void TlsStream::note(int result) {
 
 // Once it has failed, OpenSSL has the certificate no more.
 int TlsStream::on_verified(int is_good, X509_STORE_CTX* verified) {
-  if (is_good != 0) return is_good;
   const int place = SSL_get_ex_data_X509_STORE_CTX_idx();
   const SSL* const ssl = static_cast<SSL*>(X509_STORE_CTX_get_ex_data(verified, place));
   X509* const shown = X509_STORE_CTX_get0_cert(verified);
-  if (ssl != nullptr && shown != nullptr && X509_up_ref(shown) == 1) {
-    static_cast<TlsStream*>(SSL_get_app_data(ssl))->refused_ = PeerCertificate{shown};
+  if (ssl == nullptr || shown == nullptr) return is_good;
+  auto* const stream = static_cast<TlsStream*>(SSL_get_app_data(ssl));
+  if (stream->check_device(is_good != 0, verified)) return 1;
+  if (X509_up_ref(shown) == 1) stream->refused_ = PeerCertificate{shown};
+  return 0;
+}
+
+bool TlsStream::check_device(bool is_good, X509_STORE_CTX* verified) {
+  const bool is_leaf = X509_STORE_CTX_get_error_depth(verified) == 0;
+  if (devices_ == nullptr || (is_good && !is_leaf)) return is_good;
+  const auto credential = devices_->find_certificate(X509_STORE_CTX_get0_cert(verified));
+  if (!credential) return is_good;
+  if (!credential->is_active) {
+    const bool is_known = !credential->name.empty();
+    X509_STORE_CTX_set_error(verified,
+                             is_known ? X509_V_ERR_CERT_REVOKED : X509_V_ERR_CERT_REJECTED);
+    return false;
   }
-  return is_good;
+  if (is_good) return true;
+  const int error = X509_STORE_CTX_get_error(verified);
+  const bool is_about_leaf =
+      is_leaf && (error == X509_V_ERR_CERT_HAS_EXPIRED || error == X509_V_ERR_CERT_NOT_YET_VALID ||
+                  error == X509_V_ERR_CERT_REVOKED);
+  // An imported certificate needs no chain where the device CA is trusted: the registry has its
+  // fingerprint. The registry also replaces a CRL.
+  const bool is_pinned =
+      credential->is_imported && !is_about_leaf &&
+      std::ranges::any_of(context_->terms(), [this](const TlsTerm& term) {
+        return term.kind == TlsTerm::Kind::authority && term.name == devices_->authority_name();
+      });
+  if (!is_pinned && error != X509_V_ERR_UNABLE_TO_GET_CRL) return false;
+  is_pinned_ = is_pinned_ || credential->is_imported;
+  X509_STORE_CTX_set_error(verified, X509_V_OK);
+  return true;
+}
+
+bool TlsStream::is_withdrawn(X509* certificate) const {
+  if (devices_ == nullptr || certificate == nullptr) return false;
+  const auto credential = devices_->find_certificate(certificate);
+  return credential && !credential->is_active;
 }
 
 void TlsStream::fail(std::string why) {

@@ -14,6 +14,7 @@
 #include <string>
 
 #include "broker/auth/certificate_fields.hpp"
+#include "broker/auth/device_credentials.hpp"
 #include "broker/net/tls/tls_context.hpp"
 #include "cluster/net/tls_pipe.hpp"
 #include "storage/base/bytes.hpp"
@@ -29,8 +30,9 @@ class TlsStream {
     failed,  // failure() says why; what was answered (an alert) still has to be sent.
   };
 
-  // The server's end.
-  explicit TlsStream(std::shared_ptr<const TlsContext> context);
+  // The server's end. `devices` is null without a device CA, and must outlive the stream.
+  explicit TlsStream(std::shared_ptr<const TlsContext> context,
+                     const DeviceCredentials* devices = nullptr);
   // The client's: whom it calls; checks_name: the server's certificate must name that host.
   struct Called {
     std::string host;
@@ -65,18 +67,28 @@ class TlsStream {
   // Authenticated once the handshake is done. Empty without a pre-shared key.
   const Bytes& psk_identity() const { return psk_identity_; }
 
+  // Returns true if the certificate is one of the device CA that is revoked or not registered.
+  bool is_withdrawn(X509* certificate) const;
+  // Returns true if only the registry vouches for the client's certificate. Such a session is not
+  // resumed: once the registry has forgotten the certificate, it would pass for a verified one.
+  bool is_pinned() const { return is_pinned_; }
+
   // What OpenSSL asks while it verifies a client.
   static int on_verified(int is_good, X509_STORE_CTX* verified);
 
  private:
   void fail(std::string why);
   void note(int result);
+  // Returns OpenSSL's verdict on one step of the verification, as the device registry amends it.
+  bool check_device(bool is_good, X509_STORE_CTX* verified);
 
   std::shared_ptr<const TlsContext> context_;
+  const DeviceCredentials* devices_;
   cluster::TlsPipe pipe_;
   State state_ = State::handshake;
   bool established_ = false;
   bool has_ticket_ = false;  // The client, to resume with.
+  bool is_pinned_ = false;
   std::size_t handshake_bytes_ = 0;
   std::string failure_;
   PeerCertificate refused_;

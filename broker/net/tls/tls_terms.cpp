@@ -160,6 +160,7 @@ TlsTerms terms_of(SSL_CTX* context, const TlsSettings& settings) {
   if (settings.crlfile.empty()) {
     std::erase_if(terms, [](const TlsTerm& each) { return each.kind == Kind::list; });
   } else if (settings.capath.empty()) {
+    std::erase(signers, settings.device_ca);
     add_missing(terms, signers, settings.crlfile);
   }
   return terms;

@@ -18,8 +18,8 @@ inline Bytes command_topic(BytesView prefix, BytesView device, BytesView id) {
 }
 
 // Or its reply, which nobody delivers from a queue of its device.
-inline bool is_command(BytesView prefix, BytesView topic) {
-  if (topic.starts_with("$aws/commands/")) return !prefix.empty();
+inline bool is_command(BytesView prefix, bool aws_iot, BytesView topic) {
+  if (aws_iot && topic.starts_with("$aws/commands/")) return !prefix.empty();
   return !prefix.empty() && topic.size() > prefix.size() && topic.starts_with(prefix) &&
          topic[prefix.size()] == '/' && topic.find("/commands/", prefix.size()) != BytesView::npos;
 }

@@ -7,6 +7,7 @@
 
 #include <memory>
 
+#include "broker/auth/device_credentials.hpp"
 #include "broker/command/command_signer.hpp"
 #include "storage/base/clock.hpp"
 
@@ -19,7 +20,10 @@ struct FleetSettings {
   WallMillis last_run_until = 0;                // The last time that the previous run has stored.
   std::shared_ptr<const CommandSigner> signer;  // Null if commands are not signed.
   bool commands = true;
-  bool aws_iot = false;  // It never changes while narud runs.
+  // These three never change while narud runs.
+  bool aws_iot = false;
+  bool chirpstack = false;
+  std::shared_ptr<const DeviceCredentials> credentials{};  // Null without a device CA.
 };
 
 }  // namespace naru::broker

@@ -42,7 +42,8 @@ struct PeerNames {
   Bytes user;         // Whom the certificate names; empty: nobody.
   Bytes common_name;  // Of the certificate; empty: it has none.
   PeerCertificate certificate;
-  bool is_https = false;  // Set if the packets are made from HTTPS requests.
+  bool is_https = false;   // Set if the packets are made from HTTPS requests.
+  bool is_pinned = false;  // Set if only the device registry vouches for the certificate.
 };
 
 // What is known of a connection before its first packet.

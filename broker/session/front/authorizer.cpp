@@ -78,18 +78,21 @@ ReasonCode Authorizer::admit(Connection& c, const mqtt::Connect& connect,
     context_.report_denial(c, Denial::Kind::connect, {}, fault);
     return ReasonCode::not_authorized;
   }
-  c.access.acl = gate_.acl_of(c.peer.listener);
-  c.access.asks_service = gate_.asks_rights(c.peer.listener);
   learn_claims(c, admission.claims);
-  learn_certificate(c);
+  choose_permissions(c);
   return ReasonCode::success;
 }
 
-BytesView Authorizer::reload(Connection& c) {
-  c.access.acl = gate_.acl_of(c.peer.listener);
-  c.access.asks_service = gate_.asks_rights(c.peer.listener);
-  c.access.review_due = c.access.asks_service;
+void Authorizer::choose_permissions(Connection& c) {
+  const DeviceCredential* const device = c.access.device();
+  c.access.acl = device != nullptr && device->acl ? device->acl : gate_.acl_of(c.peer.listener);
+  c.access.asks_service = !c.access.is_claim() && gate_.asks_rights(c.peer.listener);
   learn_certificate(c);
+}
+
+BytesView Authorizer::reload(Connection& c) {
+  choose_permissions(c);
+  c.access.review_due = c.access.asks_service;
   if (c.access.granted) c.access.granted->known.clear();
   if (is_credential_revoked(c)) return credential_revoked;
   if (would_keep_client_id(client_ids_of(gate_, c), c)) return {};
@@ -130,7 +133,17 @@ bool Authorizer::check_aws_topic(const Connection& c, Action action, BytesView t
   return false;
 }
 
+bool Authorizer::check_provisioning(const Connection& c, Action action, BytesView topic) {
+  const bool is_reserved = is_provisioning_topic(context_.settings.fleet, topic);
+  if (is_reserved && action == Action::subscribe) return true;
+  context_.report_denial(c, action, topic,
+                         is_reserved ? "the topic is reserved for provisioning"
+                                     : "a claim or one-time token can only ask for a certificate");
+  return false;
+}
+
 bool Authorizer::find_or_ask(Connection& c, Action action, BytesView topic) {
+  if (is_provisioning_topic(context_.settings.fleet, topic)) return true;
   const KnownRight* const known = find_right(c, access_of(action), topic);
   if (known != nullptr && context_.now < known->until) return true;
   // The cache is emptied only between packets: one packet needs all its answers at once.
@@ -156,6 +169,7 @@ bool Authorizer::has_answers(Connection& c, const mqtt::Subscribe& packet) {
 }
 
 bool Authorizer::check_answer(const Connection& c, Action action, BytesView topic) {
+  if (is_provisioning_topic(context_.settings.fleet, topic)) return true;
   const KnownRight* const known = find_right(c, access_of(action), topic);
   if (known != nullptr && known->allowed) return true;
   context_.report_denial(c, action, topic, why_denied(known));

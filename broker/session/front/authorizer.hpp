@@ -27,8 +27,15 @@ class Authorizer {
   // Applies reloaded access files. Returns why the client must be disconnected, or an empty string.
   BytesView reload(Connection& c);
 
+  // Gives the connection the ACL of its template or listener.
+  void choose_permissions(Connection& c);
+
   // Returns true if the ACLs allow the action. Counts and logs a denial.
   bool acls_allow(const Connection& c, Action action, BytesView topic) {
+    if (context_.settings.fleet.credentials &&
+        (c.access.is_claim() || is_provisioning_topic(context_.settings.fleet, topic))) {
+      return check_provisioning(c, action, topic);
+    }
     if (context_.settings.fleet.aws_iot && !check_aws_topic(c, action, topic)) return false;
     return !c.access.has_acl() || check_acls(c, action, topic);
   }
@@ -55,6 +62,9 @@ class Authorizer {
   bool check_acls(const Connection& c, Action action, BytesView topic);
   // Without an ACL, a client reaches only the thing with its own id.
   bool check_aws_topic(const Connection& c, Action action, BytesView topic);
+  // Any client may subscribe to a provisioning topic, but no message is delivered on one. That is
+  // all that a claim may do, apart from its requests.
+  bool check_provisioning(const Connection& c, Action action, BytesView topic);
   bool find_or_ask(Connection& c, Action action, BytesView topic);
   bool check_answer(const Connection& c, Action action, BytesView topic);
   bool is_credential_revoked(const Connection& c) const;

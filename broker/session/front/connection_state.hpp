@@ -48,6 +48,8 @@ enum class ReadBlock : std::uint8_t {
   // Set from the loss of a replicated lane's leader until the next one has taken over the session.
   // The connection ends at held_until.
   failover = 64,
+  // Set while a request for a certificate is unanswered.
+  provisioning = 128,
 };
 
 // Belongs to ReadGate. The other parts set and clear their own ReadBlock.
@@ -74,6 +76,11 @@ struct ReadState {
 // Belongs to Authorizer.
 struct AccessState {
   const Acl* token_acl() const { return granted ? granted->token_acl.get() : nullptr; }
+  DeviceCredential* device() const { return granted ? granted->device.get() : nullptr; }
+  // Returns true if the client may only ask for a certificate.
+  bool is_claim() const {
+    return device() != nullptr && device()->kind != DeviceCredential::Kind::device;
+  }
   bool has_acl() const { return acl || token_acl() != nullptr; }
   // Returns when the client's token expires; 0: never.
   WallMillis expires_at() const { return granted ? granted->end_at : 0; }

@@ -14,10 +14,14 @@ namespace naru::broker {
 
 // Views of the connection's own; valid until it changes.
 AclSubject subject_of(const Connection& c);
-// Over HTTPS a client gets an assigned id, so that it does not take over its own MQTT session.
+// Over HTTPS a client gets an assigned id, so that it does not take over its own MQTT session. So
+// does a claim, which many devices share. A device of the device CA has its name as its id.
 inline ClientIdRule client_ids_of(const Gate& gate, const Connection& c) {
   const bool is_https = c.peer.names && c.peer.names->is_https;
-  return is_https ? ClientIdRule{} : gate.client_ids(c.peer.listener);
+  if (is_https || c.access.is_claim()) return {};
+  ClientIdRule rule = gate.client_ids(c.peer.listener);
+  if (c.access.device() != nullptr) rule.from = ClientIdRule::From::user;
+  return rule;
 }
 // Where its messages go and its filters point. here: the front's.
 Route route_of(const Connection& c, Place here);

@@ -8,6 +8,7 @@
 // Used on one shard's thread and owned by ShardCore. The constructor's arguments must outlive it.
 #pragma once
 
+#include "broker/session/front/device_access.hpp"
 #include "broker/session/front/handshake.hpp"
 #include "broker/session/front/inbound.hpp"
 #include "broker/session/front/missed_subscribers.hpp"
@@ -71,6 +72,7 @@ class Front {
   Subscriptions& subscriptions() { return subscriptions_; }
   Outbound& outbound() { return outbound_; }
   Inbound& inbound() { return inbound_; }
+  DeviceAccess& device_access() { return device_access_; }
   Resumption& resumption() { return resumption_; }
   MissedSubscribers& missed_subscribers() { return missed_subscribers_; }
 
@@ -92,6 +94,7 @@ class Front {
   Outbound outbound_;
   Inbound inbound_;
   MissedSubscribers missed_subscribers_;
+  DeviceAccess device_access_{context_, disconnector_, read_gate_, authorizer_};
   Resumption resumption_{context_, timers_, authorizer_};
 };
 

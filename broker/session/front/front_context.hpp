@@ -7,6 +7,7 @@
 // it.
 #pragma once
 
+#include "broker/session/context/provisioning_request.hpp"
 #include "broker/session/front/connection_table.hpp"
 #include "broker/session/front/denials.hpp"
 #include "storage/base/rng.hpp"
@@ -57,6 +58,7 @@ struct FrontContext {
   ShardCounters& counters;
   ConnectionTable connections;
   Denials denials;
+  std::vector<ProvisioningRequest> provisioning;  // Until the end of this event loop iteration.
   Rng rng;
   Instant now;
   StoreMillis store_now = 0;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/auth/acl.hpp"
+#include "broker/auth/device_credentials.hpp"
 #include "broker/auth/policy_values.hpp"
 #include "storage/base/clock.hpp"
 
@@ -32,6 +33,7 @@ struct Grants {
   WallMillis end_at = 0;                 // When its token expires; 0: never.
   std::vector<KnownRight> known;
   std::unique_ptr<PolicyValues> values;  // None: its credentials say nothing that patterns name.
+  std::unique_ptr<DeviceCredential> device;  // Null unless it has one of the device CA.
 };
 
 }  // namespace naru::broker

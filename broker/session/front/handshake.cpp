@@ -10,6 +10,7 @@
 #include "broker/session/front/answers.hpp"
 #include "broker/session/front/connection_events.hpp"
 #include "broker/session/front/connection_values.hpp"
+#include "broker/session/front/device_access.hpp"
 #include "broker/session/front/mount_point.hpp"
 #include "broker/session/front/negotiation.hpp"
 #include "broker/session/front/will.hpp"
@@ -136,6 +137,7 @@ bool Handshake::decode(Connection& c, const mqtt::Frame& frame, mqtt::Connect& c
     connect.username = strip_sdk_statistics(*connect.username);
     if (connect.username->empty()) connect.username.reset();
   }
+  find_device_credential(context_, c, connect);
   if (connect.authentication_method && !c.peer.user_from_certificate && !connect.username) {
     if (auto user = ScramServer::user_of(connect.authentication_data.value_or(BytesView{}))) {
       pending_connect(c).scram_user = std::move(*user);
@@ -145,6 +147,7 @@ bool Handshake::decode(Connection& c, const mqtt::Frame& frame, mqtt::Connect& c
   // A certificate that names its user overrides the user name in CONNECT.
   if (c.peer.user_from_certificate || c.peer.own_bridge) connect.username = c.peer.user();
   c.handshake.client_id_assigned = connect.client_id.empty();
+  if (c.access.device() != nullptr) use_device_identity(c, connect);
   using From = ClientIdRule::From;
   const From from = c.peer.own_bridge ? From::client : client_ids_of(gate_, c).from;
   if (from == From::user) connect.client_id = connect.username.value_or(BytesView{});
@@ -164,6 +167,7 @@ bool Handshake::hand_over(Connection& c, BytesView client_id) {
 
 Admission Handshake::authenticate(const Connection& c, const mqtt::Connect& connect) const {
   if (c.peer.own_bridge) return {Admission::Verdict::admitted};
+  if (c.access.device() != nullptr) return admit_device(context_, c);
   if (!c.peer.user_from_certificate) {
     return gate_.admit(
         {c.peer.listener, connect.username, connect.password.value_or(BytesView{}), context_.wall});
@@ -182,12 +186,13 @@ void Handshake::on_will_answered(Connection& c) {
   resume(c, std::exchange(c.handshake.pending->admission, {}));
 }
 
-void Handshake::resume(Connection& c, const Admission& admission) {
+void Handshake::resume(Connection& c, Admission admission) {
   const Bytes body = std::exchange(c.handshake.pending->packet, {});
   const mqtt::Frame frame{static_cast<std::uint8_t>(PacketType::connect) << 4, body,
                           1 + mqtt::varint_size(body.size()) + body.size()};
   mqtt::Connect connect;
   if (!decode(c, frame, connect)) return;
+  if (c.access.device() != nullptr) admission = admit_device(context_, c);
   use_token_name(client_ids_of(gate_, c), admission, connect);
   // A reload may have changed where client ids come from, and with it the lane.
   const bool is_local =
@@ -221,7 +226,9 @@ ReasonCode Handshake::identify(Connection& c, const mqtt::Connect& connect,
   const ClientIdRule ids = client_ids_of(gate_, c);
   const bool is_chosen = ids.from == ClientIdRule::From::client;
   const bool may_be_empty =
-      ids.assigns_ids && (c.is_v5() || (c.version == mqtt::Version::v3_1_1 && connect.clean_start));
+      c.access.is_claim() ||
+      (ids.assigns_ids &&
+       (c.is_v5() || (c.version == mqtt::Version::v3_1_1 && connect.clean_start)));
   if ((connect.client_id.empty() && is_chosen && !may_be_empty) ||
       connect.client_id.size() > limits::client_id_bytes) {
     return ReasonCode::client_identifier_not_valid;

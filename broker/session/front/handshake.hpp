@@ -57,7 +57,7 @@ class Handshake {
   // Returns true if the client id belongs to another shard; `c` is then destroyed.
   bool hand_over(Connection& c, BytesView client_id);
   Admission authenticate(const Connection& c, const mqtt::Connect& connect) const;
-  void resume(Connection& c, const Admission& admission);
+  void resume(Connection& c, Admission admission);
   void decide(Connection& c, mqtt::Connect& connect, const mqtt::Frame& frame,
               const Admission& admission);
   mqtt::ReasonCode identify(Connection& c, const mqtt::Connect& connect,

@@ -8,6 +8,7 @@
 #include "broker/session/front/command_reply.hpp"
 #include "broker/session/front/connection_values.hpp"
 #include "broker/session/front/delayed_topic.hpp"
+#include "broker/session/front/device_access.hpp"
 #include "broker/session/front/forwarded_properties.hpp"
 #include "broker/session/front/mount_point.hpp"
 #include "broker/session/front/topic_kind.hpp"
@@ -97,6 +98,8 @@ bool Inbound::permit(Connection& c, const mqtt::Publish& p, bool has_bad_delay) 
   } else if (has_bad_delay) {
     context_.report_denial(c, action, p.topic, no_delayed_topic);
     discard(c, p, ReasonCode::topic_name_invalid, AckText::delayed_topic);
+  } else if (settings.fleet.credentials && take_provisioning_request(context_, c, p)) {
+    discard(c, p, ReasonCode::success);
   } else if (!authorizer_.acls_allow(c, action, p.topic) ||
              !authorizer_.service_allows(c, action, p.topic)) {
     discard(c, p, ReasonCode::not_authorized);

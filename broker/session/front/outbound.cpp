@@ -209,7 +209,8 @@ void Outbound::on(hop::QueueDeliver& deliver) {
   // The message expired between two nodes. A queued one is sent all the same: if the hop that
   // reports the drop were lost, it would be sent again after later ones. A command is never late.
   if (deliver.message.message->expired(context_.store_now) &&
-      (!is_queued || is_command(context_.settings.reserved_prefix(), view.topic))) {
+      (!is_queued || is_command(context_.settings.reserved_prefix(),
+                                context_.settings.fleet.aws_iot, view.topic))) {
     ++context_.counters.dropped_expired;
     if (is_queued) ack_to_lane(*c, deliver.packet_id, hop::AckKind::unfit);
     return;

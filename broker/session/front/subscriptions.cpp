@@ -85,7 +85,8 @@ void request_delta(FrontContext& context, const Connection& c,
 // The lane publishes the event, because a front cannot publish in the middle of a packet.
 void announce_to_aws(FrontContext& context, const Connection& c, bool is_added,
                      std::span<const Bytes> filters) {
-  if (filters.empty() || context.settings.leader_of(c.lane) == nowhere) return;
+  if (filters.empty() || c.access.is_claim() || context.settings.leader_of(c.lane) == nowhere)
+    return;
   const LifecycleEvent event =
       aws_subscription_event({c.client_id, c.identity, c.id, is_added, filters}, context.wall);
   storage::MessageView view;
@@ -167,7 +168,7 @@ std::uint8_t Subscriptions::check_filter(const Connection& c, const mqtt::Subscr
   // As in mosquitto, an MQTT 3 subscription is accepted and delivers only what the ACL allows. A
   // shared one is checked, because a member without permission would lose its QoS 0 messages.
   constexpr auto action = Denial::Kind::subscribe;
-  const bool checks_acls = c.is_v5() || mqtt::is_shared(entry.filter);
+  const bool checks_acls = c.is_v5() || mqtt::is_shared(entry.filter) || c.access.is_claim();
   if ((checks_acls && !authorizer_.acls_allow(c, action, entry.filter)) ||
       !authorizer_.service_allows(c, action, entry.filter)) {
     return static_cast<std::uint8_t>(ReasonCode::not_authorized);

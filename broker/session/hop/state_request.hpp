@@ -1,20 +1,24 @@
 // broker/session/hop/state_request.hpp
 //
-// Carries a message on one of a device's $state or $aws topics to its lane.
+// Carries a message on one of a device's $state or $aws topics, or an event of ChirpStack, to the
+// device's lane.
 //
 // A pure function. Any thread.
 #pragma once
 
 #include "broker/aws_iot/aws_topics.hpp"
+#include "broker/lorawan/chirpstack_topics.hpp"
 #include "broker/rules/stream_note.hpp"
 #include "broker/session/hop/hops_to_lane.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
 namespace naru::broker {
 
-// The device is the thing of a request under $aws, and otherwise the message's sender.
+// The device is the one that the topic names, or else the message's sender.
 inline hop::StreamAppend append_to_state(const storage::MessageRef& message, Repeat repeat) {
-  const BytesView device = thing_in_topic(message->view().topic).value_or(message->view().sender);
+  const storage::MessageView& view = message->view();
+  const auto event = parse_chirpstack_topic(view.topic);
+  const BytesView device = event ? event->device : thing_in_topic(view.topic).value_or(view.sender);
   return {cluster::lane_of(device), Bytes{state_stream}, Bytes{device}, 0, {}, message, repeat, {}};
 }
 

@@ -1,8 +1,9 @@
 // broker/session/leader/device_rows.hpp
 //
-// DeviceRows stores small values about devices in their lanes: presence, state, shadows and the
-// guards of commands. Like the record set's, they are consumer rows of a stream that no
-// configuration can define, so they are replicated, moved and backed up with their lane.
+// DeviceRows stores small values about devices in their lanes: presence, state, shadows, the
+// guards of commands and what LoRaWAN needs. Like the record set's, they are consumer rows of a
+// stream that no configuration can define, so they are replicated, moved and backed up with their
+// lane.
 //
 // A leader decides on latest(), which includes the writes that are not committed yet.
 //
@@ -20,7 +21,14 @@ class DeviceRows {
  public:
   static constexpr BytesView stream = "$devices";
   // Stored. The id of a named shadow is the thing's, a zero byte and the name.
-  enum class Kind : char { presence = 'p', state = 's', guard = 'g', shadow = 'n', shadows = 'i' };
+  enum class Kind : char {
+    presence = 'p',
+    state = 's',
+    guard = 'g',
+    shadow = 'n',
+    shadows = 'i',
+    lorawan = 'l'
+  };
   struct Name {
     Kind kind = Kind::presence;
     BytesView id;

@@ -179,16 +179,21 @@ bool LaneCommands::pass_guard(LaneState& lane, const CommandRow& row) {
   const DeviceState state =
       decode_state(parts_.rows.latest(lane, {DeviceRows::Kind::state, row.device}));
   const Bytes reason = check_guard(*guard, row.device, state.reported, context_.wall);
-  if (reason.empty()) return true;
-  CommandRow rejected = *latest(lane, row.device, row.id);
+  if (!reason.empty()) stop(lane, row, CommandState::rejected, "guard: " + reason);
+  return reason.empty();
+}
+
+void LaneCommands::stop(LaneState& lane, const CommandRow& row, CommandState state,
+                        BytesView reason) {
+  CommandRow ended = *latest(lane, row.device, row.id);
+  if (has_ended(state_of(ended))) return;
   JsonObjectWriter result;
-  result.text("reason", "guard: " + reason);
-  rejected.result = result.finish();
+  result.text("reason", reason);
+  ended.result = result.finish();
   UnitDraft unit{context_.units};
-  add_step(lane, rejected, CommandState::rejected, unit);
-  put(lane, std::move(rejected), unit, nullptr);
+  add_step(lane, ended, state, unit);
+  put(lane, std::move(ended), unit, nullptr);
   unit.submit(true);
-  return false;
 }
 
 // In a group the newest wins: those that are open have ended when it is on disk.
@@ -259,10 +264,18 @@ void LaneCommands::follow(LaneState& lane, const CommandRow& row) {
   }
   queue(lane, row);
   if (state_of(row) != CommandState::queued) return;
+  if (context_.settings.fleet.chirpstack && parts_.lorawan.offer(lane, row)) {
+    context_.dues.set(DueKind::command, lane.lane(), name,
+                      std::min(due_at(row), context_.store_now + retry_after));
+  }
   const Presence* const presence = parts_.clients.find(row.device);
   // An offer checks the guard, which must wait until the device can get the command.
   if (presence == nullptr || (!presence->takes_commands && guard_of(lane, row))) return;
   offer(lane, row, presence->connection);
+}
+
+void LaneCommands::follow_open(LaneState& lane, BytesView device) {
+  for (const CommandRow* row : lane.ledger().open_of(device)) follow(lane, *row);
 }
 
 // After a start. Where nobody knows how long the node was away, the clock on the wall decides: a
@@ -295,6 +308,8 @@ bool LaneCommands::append_step(LaneState& lane, BytesView device, BytesView id, 
                                BytesView result, UnitDraft& unit, bool counts_repeats) {
   const CommandRow* const now = latest(lane, device, id);
   if (now == nullptr) return false;
+  const bool is_withdrawal = state == CommandState::cancelled || state == CommandState::superseded;
+  if (is_withdrawal && parts_.lorawan.has_left(lane, *now)) return false;
   const bool is_progress = state == CommandState::running && state_of(*now) == state &&
                            (counts_repeats || (!result.empty() && result != now->result));
   const bool is_result = has_ended(state) && device_may_report(state);
@@ -325,7 +340,10 @@ void LaneCommands::due(LaneState& lane, BytesView name) {
   const BytesView id = name.substr(zero + 1);
   const CommandRow* const row = lane.ledger().find(device, id);
   if (row == nullptr) return;
-  if (!has_ended(state_of(*row))) return step(lane, device, id, CommandState::expired, true);
+  if (!has_ended(state_of(*row))) {
+    if (due_at(*row) > context_.store_now) return follow(lane, *row);
+    return step(lane, device, id, CommandState::expired, true);
+  }
   // Due again, in case this record is not committed.
   context_.dues.set(DueKind::command, lane.lane(), name, context_.store_now + retry_after);
   if (latest_.contains(name)) return;  // A late result is being committed.

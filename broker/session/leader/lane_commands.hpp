@@ -30,7 +30,7 @@ class LaneCommands {
 
   // For the API; `request` is answered when it is on disk.
   bool submit(const NewCommand& command, std::uint64_t request);  // False if it was not created.
-  bool cancel(BytesView device, BytesView id, std::uint64_t request);  // False: it has ended.
+  bool cancel(BytesView device, BytesView id, std::uint64_t request);  // False: it is too late.
 
   void on(const hop::CommandOffer& offer);
   void on(const hop::CommandAcked& acked);
@@ -38,7 +38,7 @@ class LaneCommands {
   // The queue has sent it, or its device has it.
   void step(LaneState& lane, BytesView device, BytesView id, storage::CommandState state,
             bool urgent);
-  // Expires an open command, or erases an ended one whose retention is over.
+  // Expires an open command or offers it again, or erases an ended one whose retention is over.
   void due(LaneState& lane, BytesView name);
   void committed(LaneState& lane, const storage::CommandRow& row);
   // Its record was not written: tried again by retry().
@@ -51,6 +51,11 @@ class LaneCommands {
   void restart(LaneState& lane, const storage::CommandRow& row);    // Left by the last run.
   // Call at the moment of delivery. Returns false, and rejects the command, if its guard fails.
   bool pass_guard(LaneState& lane, const storage::CommandRow& row);
+  // Ends an open command without the step `delivered`, in a unit of its own.
+  void stop(LaneState& lane, const storage::CommandRow& row, storage::CommandState state,
+            BytesView reason);
+  // Call when there is a new way to the device.
+  void follow_open(LaneState& lane, BytesView device);
   static std::optional<CommandGuard> guard_of(const LaneState& lane,
                                               const storage::CommandRow& row);
   // Returns the command with the changes that are not committed yet, or null.

@@ -147,12 +147,10 @@ StateVerdict LaneDeviceStates::erase(BytesView device, std::uint64_t request) {
 void LaneDeviceStates::on(hop::StreamAppend& append) {
   if (context_.units.is_behind_failed(append.reply)) return context_.units.refuse(append.reply);
   // Only the append of a rule has a note.
-  if (append.note_text.empty() && is_aws_topic(append.message.message->view().topic)) {
-    return parts_.aws.on(append);
-  }
-  const auto topic = append.note_text.empty()
-                         ? parse_state_topic(append.message.message->view().topic)
-                         : std::nullopt;
+  const BytesView request = append.note_text.empty() ? append.message.message->view().topic : "";
+  if (is_aws_topic(request)) return parts_.aws.on(append);
+  if (const auto event = parse_chirpstack_topic(request)) return parts_.lorawan.on(append, *event);
+  const auto topic = parse_state_topic(request);
   if (topic && topic->operation == "get") return on_get(append);
   if (topic && topic->operation == "delta")
     return send_delta(context_.led(append.lane), append.key);

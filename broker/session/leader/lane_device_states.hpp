@@ -40,7 +40,7 @@ class LaneDeviceStates {
   void send_delta(LaneState& lane, BytesView device);
   DeviceReplies& replies() { return replies_; }
 
-  // For the classic shadow, which is the same document.
+  // For the classic shadow, which is the same document, and for LoRaWAN events.
   // A document between the start of a change and its write.
   struct Draft {
     LaneState& lane;
@@ -53,10 +53,10 @@ class LaneDeviceStates {
   // Returns a status of 200 if the changed document may be stored.
   Verdict check(const Draft& draft, std::optional<std::uint64_t> version);
   void write(Draft& draft, UnitDraft& unit);
-
- private:
   // Writes, and with aws_iot publishes the change on the topics of the shadow too.
   void write_and_announce(Draft& draft, UnitDraft& unit);
+
+ private:
   void publish_delta(BytesView device, const DeviceState& state, BytesView delta);
   void on_telemetry(hop::StreamAppend& append);
   void on_update(const hop::StreamAppend& append);

@@ -54,7 +54,10 @@ void LaneOutboxes::publish(LaneState& lane, std::uint64_t id, Outbox& outbox, Li
   const bool is_early = !context_.settings.cluster.can_publish();  // Its readers may be elsewhere.
   const bool is_behind =
       outbox.row.kind == OutboxKind::inbound && is_behind_failed(lane, id, outbox.row.client_id);
-  const bool waits = is_early || is_behind || !context_.decides(lane.lane());
+  const auto& registry = context_.settings.fleet.credentials;
+  const bool lacks_registry =
+      outbox.row.kind == OutboxKind::delayed && registry && !registry->is_loaded();
+  const bool waits = is_early || is_behind || lacks_registry || !context_.decides(lane.lane());
   if (waits) return again(lane.lane(), id, outbox);
   if (!outbox.message) {
     context_.output.fetches.push_back({lane.lane(), 0, id, {0}, {outbox.journal_number}});

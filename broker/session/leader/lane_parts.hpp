@@ -12,13 +12,13 @@
 #include "broker/session/leader/lane_device_states.hpp"
 #include "broker/session/leader/lane_filters.hpp"
 #include "broker/session/leader/lane_groups.hpp"
+#include "broker/session/leader/lane_lorawan.hpp"
 #include "broker/session/leader/lane_origins.hpp"
 #include "broker/session/leader/lane_outboxes.hpp"
 #include "broker/session/leader/lane_presence.hpp"
 #include "broker/session/leader/lane_queues.hpp"
 #include "broker/session/leader/lane_retained.hpp"
 #include "broker/session/leader/lane_streams.hpp"
-#include "broker/session/leader/record_set.hpp"
 #include "broker/session/leader/spool.hpp"
 
 namespace naru::broker {
@@ -35,10 +35,10 @@ struct LaneParts {
         commands(context, *this, publisher),
         clients(context, *this, publisher),
         spool(context, publisher),
-        records(context),
         presence(context, *this, publisher),
         states(context, *this, publisher),
-        aws(context, *this) {
+        aws(context, *this),
+        lorawan(context, *this, publisher) {
     publisher.use_lanes(spool, context.units.failures());
   }
 
@@ -52,11 +52,11 @@ struct LaneParts {
   LaneCommands commands;
   LaneClients clients;
   Spool spool;
-  RecordSet records;
   DeviceRows rows;
   LanePresence presence;
   LaneDeviceStates states;
   LaneAwsIot aws;
+  LaneLorawan lorawan;
 };
 
 }  // namespace naru::broker

@@ -116,8 +116,7 @@ void LanePresence::record(LaneState& lane, BytesView device, const PresenceRow& 
 }
 
 void LanePresence::on_connected(const Presence& presence) {
-  const std::size_t limit = context_.settings.fleet.devices_per_lane;
-  if (limit == 0 || !is_device(presence.client_id)) return;
+  if (context_.settings.fleet.devices_per_lane == 0 || !is_device(presence.client_id)) return;
   LaneState& lane = context_.led(cluster::lane_of(presence.client_id));
   std::optional<PresenceRow> last = latest(lane, presence.client_id);
   if (!last && !context_.room.sessions) return;
@@ -130,9 +129,28 @@ void LanePresence::on_connected(const Presence& presence) {
     }
     record(lane, presence.client_id, *last);
   }
-  const std::size_t rows = parts_.rows.count(lane, DeviceRows::Kind::presence);
-  if (!last && rows >= std::max(limit, notes_[lane.lane()].sweep_above)) sweep(lane);
+  if (!last) make_room(lane);
   record(lane, presence.client_id, row_of_connection(presence));
+}
+
+bool LanePresence::on_uplink(LaneState& lane, BytesView device, WallMillis at) {
+  if (context_.settings.fleet.devices_per_lane == 0) return false;
+  const std::optional<PresenceRow> last = latest(lane, device);
+  if (last && (last->connected || last->last_seen >= at)) return true;
+  if (!last) make_room(lane);
+  PresenceRow row;
+  row.protocol = PresenceRow::lorawan;
+  row.last_seen = at;
+  UnitDraft unit{context_.units};
+  parts_.rows.put(lane, {DeviceRows::Kind::presence, device}, storage::encode_row(row), unit);
+  unit.submit(false);
+  return true;
+}
+
+void LanePresence::make_room(LaneState& lane) {
+  const std::size_t limit = context_.settings.fleet.devices_per_lane;
+  const std::size_t rows = parts_.rows.count(lane, DeviceRows::Kind::presence);
+  if (rows >= std::max(limit, notes_[lane.lane()].sweep_above)) sweep(lane);
 }
 
 void LanePresence::on_disconnected(const hop::Detach& detach) {
@@ -180,6 +198,8 @@ void LanePresence::sweep(LaneState& lane) {
     if (name.kind != DeviceRows::Kind::presence || parts_.clients.find(name.id) != nullptr) return;
     std::optional<PresenceRow> row = latest(lane, name.id);
     if (row && !row->connected && !has_session(lane, name.id)) {
+      // Its other row says which commands ChirpStack has.
+      if (row->protocol == PresenceRow::lorawan && !lane.ledger().open_of(name.id).empty()) return;
       offline.emplace_back(row->last_seen, name.id);
     } else if (row && row->connected && notes.attach_until <= context_.store_now) {
       lost.emplace_back(name.id, std::move(*row));
@@ -199,6 +219,8 @@ void LanePresence::sweep(LaneState& lane) {
   for (const auto& [last_seen, device] : offline) {
     if (rows <= kept && last_seen + settings.device_retention > context_.wall) break;
     parts_.rows.put(lane, {DeviceRows::Kind::presence, device}, {}, unit);
+    const DeviceRows::Name lorawan{DeviceRows::Kind::lorawan, device};
+    if (parts_.rows.latest(lane, lorawan) != nullptr) parts_.rows.put(lane, lorawan, {}, unit);
     rows -= std::min<std::size_t>(rows, 1);
   }
   unit.submit(false);

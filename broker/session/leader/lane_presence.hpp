@@ -30,6 +30,8 @@ class LanePresence {
   void on_connected(const Presence& presence);
   // Does nothing unless this connection is the device's last one, and still counts as connected.
   void on_disconnected(const hop::Detach& detach);
+  // Notes that a LoRaWAN device was heard, in a unit of its own. Returns false if presence is off.
+  bool on_uplink(LaneState& lane, BytesView device, WallMillis at);
   // Call when this shard starts to lead the lane.
   void begin(LaneState& lane);
   // Call every 50 ms. It checks each lane about once a minute.
@@ -54,6 +56,7 @@ class LanePresence {
   // Ends a row that says connected, of a connection that is gone without a Detach.
   void mark_lost(const LaneState& lane, PresenceRow& row) const;
   void record(LaneState& lane, BytesView device, const PresenceRow& row);
+  void make_room(LaneState& lane);
   void sweep(LaneState& lane);
 
   LaneContext& context_;

@@ -13,6 +13,7 @@
 #include <functional>
 
 #include "broker/session/leader/lane_handover.hpp"
+#include "broker/session/leader/record_set.hpp"
 
 namespace naru::broker {
 
@@ -71,7 +72,7 @@ class LaneShard {
     return parts_.retained.clear(topics, request);
   }
   LaneStreams& streams() { return parts_.streams; }  // For consumers and sinks.
-  RecordSet& records() { return parts_.records; }
+  RecordSet& records() { return records_; }
   LaneDeviceStates& states() { return parts_.states; }
   LaneShadows& shadows() { return parts_.aws.shadows(); }
   const LanePresence& presence() const { return parts_.presence; }
@@ -163,6 +164,7 @@ class LaneShard {
 
   LaneContext context_;
   LaneParts parts_;
+  RecordSet records_{context_};
   ShardRoutes& routes_;
   LaneHandover handover_{context_, parts_, routes_};
   Effects effects_;

@@ -8,7 +8,7 @@
 // like any lane, on one node and on many. Every call is linearizable: in a replicated cluster, one
 // that writes nothing commits an empty record, which a deposed leader cannot do.
 //
-// No IO. Used on the shard that leads its lane. Owned by LaneParts. Bounded by `capacity`.
+// No IO. Used on the shard that leads its lane. Owned by LaneShard. Bounded by `capacity`.
 #pragma once
 
 #include <optional>

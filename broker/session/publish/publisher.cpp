@@ -6,6 +6,7 @@
 
 #include "broker/aws_iot/aws_topics.hpp"
 #include "broker/device/device_topics.hpp"
+#include "broker/lorawan/chirpstack_topics.hpp"
 #include "broker/mqtt/types.hpp"
 #include "broker/session/context/origin_node.hpp"
 #include "broker/session/hop/live_batch.hpp"
@@ -29,6 +30,18 @@ BytesView no_more(Late what) {
   return {};
 }
 
+// A device's template replaces the listeners' ACLs.
+bool is_still_authorized(const Gate& gate, const FleetSettings& fleet, Late what,
+                         const AclSubject& subject, BytesView topic) {
+  const bool may_be_device = fleet.credentials && subject.user == subject.client_id;
+  // The will was authorized at CONNECT. Delayed publishes wait for the registry.
+  if (may_be_device && !fleet.credentials->is_loaded()) return true;
+  const auto device = may_be_device ? fleet.credentials->find_device(subject.user) : std::nullopt;
+  if (device && !device->is_active && what == Late::delayed) return false;
+  if (device && device->acl) return device->acl->could_grant(subject, Access::write, topic);
+  return gate.admits_late(what, subject, topic);
+}
+
 // What a subscription makes of a message: its QoS, and the retain flag where it asked for that.
 std::uint8_t delivery_options(const ShardSettings& settings, const MessageView& view,
                               std::uint8_t subscription) {
@@ -39,6 +52,10 @@ std::uint8_t delivery_options(const ShardSettings& settings, const MessageView& 
 
 // Returns the place of the built-in rule that takes this message, if there is one.
 std::optional<std::size_t> built_in_rule(const ShardSettings& settings, const MessageView& view) {
+  if (settings.fleet.chirpstack) {
+    const auto event = parse_chirpstack_topic(view.topic);
+    if (event && event->device != view.sender) return RuleEngine::chirpstack_event;
+  }
   if (!view.topic.starts_with('$')) return std::nullopt;
   if (settings.fleet.aws_iot && parse_basic_ingest(view.topic)) return RuleEngine::basic_ingest;
   const auto parts = parse_state_topic(view.topic);
@@ -77,6 +94,12 @@ void Publisher::match(BytesView topic) {
 bool Publisher::is_wanted(BytesView topic) {
   match(topic);
   return !matches_.routes.empty();
+}
+
+bool Publisher::has_subscriber(BytesView topic) {
+  match(topic);
+  return std::ranges::any_of(matches_.routes,
+                             [](const Route& route) { return route.kind != Route::Kind::rule; });
 }
 
 bool Publisher::has_durable_target(const MessageView& view) {
@@ -251,7 +274,8 @@ Publisher::Outcome Publisher::publish(const MessageView& view, MessageRef kept, 
                                       Attempt attempt, const Waiter& waiter, LiveSink& live) {
   match(view.topic);
   const std::optional<std::size_t> built_in = built_in_rule(settings_, view);
-  if (built_in == RuleEngine::basic_ingest) matches_.routes.clear();
+  const bool is_diverted = built_in && built_in != RuleEngine::state_request;
+  if (is_diverted) matches_.routes.clear();
   if (built_in) matches_.routes.push_back({*built_in, 0, 0, Route::Kind::rule, 2});
   const bool matched = !matches_.routes.empty() || command_reply_;
   if (!matched) ++counters_.no_match;
@@ -281,7 +305,7 @@ Publisher::Outcome Publisher::publish(const MessageView& view, MessageRef kept, 
   }
   settings_.cluster.is_replicated ? take_replicated_lanes() : join_what_waits(view, attempt);
   sort_out(view, kept, from, attempt, live);
-  const bool retains = view.retain && !overtakes && built_in != RuleEngine::basic_ingest;
+  const bool retains = view.retain && !overtakes && !is_diverted;
   return {matched, hand_on(view, std::move(kept), from, attempt, retains, std::move(open))};
 }
 
@@ -353,7 +377,8 @@ void Publisher::publish_later(hop::PublishLater later, const Waiter& waiter) {
 }
 
 bool Publisher::admits_late(Late what, const AclSubject& subject, BytesView topic) {
-  if (gate_ == nullptr || gate_->admits_late(what, subject, topic)) return true;
+  if (gate_ == nullptr || is_still_authorized(*gate_, settings_.fleet, what, subject, topic))
+    return true;
   ++counters_.denied_publishes;
   output_.denials.push_back({Denial::Kind::publish,
                              Bytes{subject.client_id},

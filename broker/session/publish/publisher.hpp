@@ -60,7 +60,8 @@ class Publisher {
   void publish_later(hop::PublishLater later, const Waiter& waiter);
   // What the next publish also says of a command; it is done when that is on disk, too.
   void add_command_reply(hop::CommandReply reply) { command_reply_ = std::move(reply); }
-  bool is_wanted(BytesView topic);  // By anybody.
+  bool is_wanted(BytesView topic);       // By anybody.
+  bool has_subscriber(BytesView topic);  // Rules do not count.
   // Whether a publish of this topic would be stored for anybody.
   bool has_durable_target(const storage::MessageView& view);
 

@@ -44,7 +44,7 @@ void RuleEngine::replace(const RuleSet& rules) {
 
 std::optional<hop::StreamAppend> RuleEngine::ask(std::size_t place, const MessageRef& kept,
                                                  BytesView user, Repeat repeat) {
-  if (place == state_request) return append_to_state(kept, repeat);
+  if (place == state_request || place == chirpstack_event) return append_to_state(kept, repeat);
   if (place == basic_ingest) return ingest(kept->view(), user, repeat);
   if (rules_[place].name.empty()) return std::nullopt;
   RuleCounts& counts = counts_[place];

@@ -29,6 +29,8 @@ class RuleEngine {
   static constexpr std::size_t state_request = ~std::size_t{0};
   // The same for the one that gives a message under $aws/rules to the rule that its topic names.
   static constexpr std::size_t basic_ingest = state_request - 1;
+  // The same for the one that takes an event of ChirpStack to its device, which publishes it.
+  static constexpr std::size_t chirpstack_event = state_request - 2;
 
   // The counts of a place start again when it gets another rule.
   void replace(const RuleSet& rules);

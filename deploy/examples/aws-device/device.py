@@ -1,25 +1,64 @@
 #!/usr/bin/env python3
-"""A car written with the AWS IoT Device SDK. It reports its state, follows deltas and runs jobs."""
+"""A car written with the AWS IoT Device SDK.
+
+It provisions itself, reports its state, follows deltas and runs jobs.
+"""
 
 import argparse
+import json
+import os
+import pathlib
 import queue
 from typing import Any
 
 from awscrt import mqtt_request_response  # type: ignore[import-not-found]
 from awsiot import (  # type: ignore[import-not-found]
     ServiceStreamOptions,
+    iotidentity,
     iotjobs,
     iotshadow,
     mqtt5_client_builder,
 )
 
+REQUEST_OPTIONS = mqtt_request_response.ClientOptions(6, 2, 30)
+
+
+def create_client(arguments: argparse.Namespace, name: str, certificate: str, key: str) -> Any:
+    return mqtt5_client_builder.mtls_from_bytes(
+        endpoint=arguments.endpoint,
+        port=arguments.port,
+        ca_filepath=arguments.ca,
+        cert_bytes=certificate.encode(),
+        pri_key_bytes=key.encode(),
+        client_id=name,
+    )
+
+
+def provision(arguments: argparse.Namespace) -> dict[str, str]:
+    """Returns the car's own name, certificate and key, which it gets with the claim."""
+    claim = arguments.claim_cert.read_text(), arguments.claim_key.read_text()
+    mqtt = create_client(arguments, arguments.serial, *claim)
+    identity = iotidentity.IotIdentityClientV2(mqtt, REQUEST_OPTIONS)
+    mqtt.start()
+    made = identity.create_keys_and_certificate(
+        iotidentity.CreateKeysAndCertificateRequest()
+    ).result()
+    request = iotidentity.RegisterThingRequest(
+        template_name=arguments.template,
+        certificate_ownership_token=made.certificate_ownership_token,
+        parameters={"SerialNumber": arguments.serial},
+    )
+    name = identity.register_thing(request).result().thing_name
+    mqtt.stop()
+    print("provisioned as", name, flush=True)
+    return {"name": name, "certificate": made.certificate_pem, "key": made.private_key}
+
 
 class Car:
     def __init__(self, name: str, mqtt: Any) -> None:
-        options = mqtt_request_response.ClientOptions(6, 2, 30)
         self.name = name
-        self.shadows = iotshadow.IotShadowClientV2(mqtt, options)
-        self.jobs = iotjobs.IotJobsClientV2(mqtt, options)
+        self.shadows = iotshadow.IotShadowClientV2(mqtt, REQUEST_OPTIONS)
+        self.jobs = iotjobs.IotJobsClientV2(mqtt, REQUEST_OPTIONS)
 
     def report(self, values: dict[str, Any]) -> None:
         state = iotshadow.ShadowState(reported=values)
@@ -69,20 +108,21 @@ class Car:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("thing")
-    for option in ("--endpoint", "--ca", "--cert", "--key"):
+    parser.add_argument("serial")
+    for option in ("--endpoint", "--ca"):
         parser.add_argument(option, required=True)
+    for option in ("--claim-cert", "--claim-key"):
+        parser.add_argument(option, required=True, type=pathlib.Path)
     parser.add_argument("--port", type=int, default=8883)
+    parser.add_argument("--template", default="car")
     arguments = parser.parse_args()
-    mqtt = mqtt5_client_builder.mtls_from_path(
-        endpoint=arguments.endpoint,
-        port=arguments.port,
-        ca_filepath=arguments.ca,
-        cert_filepath=arguments.cert,
-        pri_key_filepath=arguments.key,
-        client_id=arguments.thing,
-    )
-    car = Car(arguments.thing, mqtt)
+    saved = pathlib.Path(f"{arguments.serial}.json")
+    if not saved.exists():
+        os.umask(0o077)
+        saved.write_text(json.dumps(provision(arguments)))
+    own = json.loads(saved.read_text())
+    mqtt = create_client(arguments, own["name"], own["certificate"], own["key"])
+    car = Car(own["name"], mqtt)
     mqtt.start()
     car.run()
 

@@ -15,6 +15,7 @@ ROUTES_BY_ROLE = {
         GET /v1/health/ready
     """,
     "viewer": """
+        GET /v1/ca/certificates
         GET /v1/campaigns
         GET /v1/campaigns/{id}
         GET /v1/campaigns/{id}/results
@@ -88,6 +89,14 @@ ROUTES_BY_ROLE = {
         GET /v1/acl/{name}
         PUT /v1/acl/{name}
         DELETE /v1/acl/{name}
+        DELETE /v1/ca/identities/{name}
+        POST /v1/ca/identities/{name}/certificates
+        DELETE /v1/ca/identities/{name}/certificates
+        DELETE /v1/ca/identities/{name}/certificates/{id}
+        POST /v1/ca/identities/{name}/token
+        GET /v1/ca/templates
+        PUT /v1/ca/templates/{name}
+        DELETE /v1/ca/templates/{name}
         POST /v1/cluster
         POST /v1/cluster/upgrade
         POST /v1/config/reload

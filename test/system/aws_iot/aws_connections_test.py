@@ -4,14 +4,12 @@ import contextlib
 import http.client
 import json
 import subprocess
-import sys
 
 import pytest
 
-from aws_fleet import PACKAGES, device_port
+from aws_fleet import device_port, https
 from bounds import HANG_SECONDS
-from command_devices import await_command, send_command
-from narud_server import DEFAULT_SECTIONS, ROOT, STATE_RULE, narud_binary, wait_until
+from narud_server import DEFAULT_SECTIONS, STATE_RULE, narud_binary
 from raw_mqtt import V5, keep, let_quiet
 
 BROKER_SECTIONS = f"""{DEFAULT_SECTIONS}
@@ -28,24 +26,6 @@ to others
 {STATE_RULE}"""
 STATISTICS = "?SDK=PythonV2&Version=1.31.0&Platform=Linux"
 NOT_AUTHORIZED = 0x87
-
-
-@contextlib.contextmanager
-def https(fleet, broker, name):
-    context = fleet.authority.context(fleet.certificate(name))
-    context.set_alpn_protocols(["x-amzn-http-ca"])
-    connection = http.client.HTTPSConnection(
-        "localhost", device_port(broker), context=context, timeout=HANG_SECONDS
-    )
-
-    def call(target, body=b"{}", method="POST"):
-        connection.request(method, target, body)
-        response = connection.getresponse()
-        assert json.load(response)["message"]
-        return response.status
-
-    with contextlib.closing(connection):
-        yield call
 
 
 def test_mqtt_311_connects_with_alpn(broker, fleet, join, unique):
@@ -175,25 +155,3 @@ def test_check_names_a_listener_where_clients_choose_their_thing(tmp_path):
         command = [narud_binary(), "--check", "-c", config, "--data", tmp_path]
         done = subprocess.run(command, capture_output=True, text=True, check=True)
         assert ("choose their id" in done.stdout + done.stderr) == is_named
-
-
-def test_the_example_device(broker, fleet, unique, monkeypatch):
-    name = unique("car")
-    certificate, key = fleet.certificate(name)
-    monkeypatch.setenv("PYTHONPATH", str(PACKAGES))
-    command = [sys.executable, ROOT / "deploy/examples/aws-device/device.py", name]
-    command += ["--endpoint", "localhost", "--port", str(device_port(broker))]
-    command += ["--ca", fleet.authority.crt, "--cert", certificate, "--key", key]
-    path = f"/v1/devices/{name}/state"
-    send_command(broker, name, "a", name="install", payload={"version": "2.0"})
-    device = subprocess.Popen(command)
-    try:
-        await_command(broker, name, "a", "succeeded")
-        assert broker.api("PATCH", path, {"desired": {"locked": False}})[0] == 200
-        expected = {"locked": False, "firmware": "2.0"}
-        wait_until(lambda: broker.get(path)["reported"] == expected, HANG_SECONDS, "the report")
-        send_command(broker, name, "b", name="dance")
-        await_command(broker, name, "b", "rejected")
-    finally:
-        device.kill()
-        device.wait()

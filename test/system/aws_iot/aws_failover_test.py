@@ -1,15 +1,15 @@
-"""Shadows, jobs, keys and Basic Ingest across a crash and across the loss of a node."""
+"""The features for AWS IoT across a crash and across the loss of a node."""
 
 import contextlib
 import json
 
 import pytest
 
-from aws_fleet import create_access_key, iot_data, iotshadow
+from aws_fleet import create_access_key, https, iot_data, iotshadow
 from bounds import HANG_SECONDS
 from cluster_actions import names_on
 from command_devices import await_command, send_command
-from narud_server import DEFAULT_SECTIONS
+from narud_server import DEFAULT_SECTIONS, wait_until
 from raw_mqtt import V5, keep
 from replicated_cluster import ReplicatedCluster, await_balance, await_leaders, wipe
 
@@ -52,11 +52,46 @@ def finish_work(node, thing, key):
     assert [record["payload"] for record in node.records("trips")] == ["1"]
 
 
+class CommandsAndEvents:
+    """Queues a command for a car, and events and an HTTPS message for an observer."""
+
+    def __init__(self, fleet, node, join, name, observer):
+        self.fleet, self.join, self.name, self.observer = fleet, join, name, observer
+        self.prefix = f"$aws/commands/things/{name}/executions"
+        reader = join(node, V5, observer, **keep(V5))
+        reader.subscribe_many([(f"$aws/events/presence/+/{name}", 1), ("https", 1)])
+        reader.disconnect()
+        car = join(node, V5, name, **keep(V5))
+        car.subscribe(f"{self.prefix}/+/request/json", 1)
+        car.disconnect()
+        send_command(node, name, "c")
+        wait_until(lambda: node.session(observer)["queued"] == 2, 30, "the lifecycle events")
+        self.post(node, b"before")
+
+    def post(self, node, body):
+        with https(self.fleet, node, "sensor") as call:
+            assert call("/topics/https?qos=1", body) == 200
+
+    def finish(self, node):
+        self.post(node, b"after")
+        reader = self.join(node, V5, self.observer, **keep(V5))
+        events = [json.loads(reader.take().payload)["eventType"] for _ in range(2)]
+        assert events == ["connected", "disconnected"]
+        assert [reader.take().payload for _ in range(2)] == [b"before", b"after"]
+        car = self.join(node, V5, self.name, **keep(V5))
+        assert car.take().topic == f"{self.prefix}/c/request/json"
+        car.publish(f"{self.prefix}/c/response/json", '{"status":"SUCCEEDED"}', 1)
+        await_command(node, self.name, "c", "succeeded")
+        assert json.loads(reader.take().payload)["eventType"] == "connected"
+
+
 def test_a_crash_loses_nothing(start_broker, fleet, connect_thing, join):
     broker = start_broker(fleet.settings(), SECTIONS)
     with contextlib.closing(connect_thing(broker, "car")) as thing:
         key = begin_work(broker, thing, join)
+    more = CommandsAndEvents(fleet, broker, join, "van", "observer")
     broker.crash_and_restart()
+    more.finish(broker)
     finish_work(broker, connect_thing(broker, "car"), key)
 
 
@@ -67,8 +102,10 @@ def test_a_connected_device_goes_on_after_a_failover(fleet, connect_thing, join,
         await_balance(cluster.nodes)
         with contextlib.closing(connect_thing(front, names_on(leader, "car")[0])) as thing:
             key = begin_work(other, thing, join)
+            more = CommandsAndEvents(fleet, other, join, *names_on(leader, "van", 2))
             wipe(leader)
             await_leaders([front, other])
+            more.finish(other)
             finish_work(other, thing, key)
 
 

@@ -115,6 +115,16 @@ def test_tls_walkthrough_works(etc, start_broker):
     assert broker.counter("publishes_in") == 1
 
 
+def test_device_ca_walkthrough_works(etc, start_broker, tmp_path):
+    listener = block_with("provisioning.md", "conf", "device_ca")
+    broker = start_broker(listener.replace("8883", "auto 127.0.0.1").replace("/etc/naru", str(etc)))
+    link_socket(broker, tmp_path)
+    (tmp_path / "ca.crt").symlink_to(etc / "ca.crt")
+    script = block_with("provisioning.md", "sh", "naru pub")
+    assert "valid" in shell(script.replace("8883", str(broker.port)), tmp_path)
+    assert len(broker.records("telemetry")) == 1
+
+
 # Configuration examples
 
 
@@ -125,6 +135,7 @@ def etc(tmp_path_factory):
     script = block_with("tls.md", "sh", "openssl req")
     script += "".join(blocks(GUIDE / "security.md", "sh"))
     script += block_with("cluster.md", "sh", "openssl rand").splitlines()[0]
+    script += "\n" + block_with("provisioning.md", "sh", "ca init").splitlines()[0]
     shell("umask 077\n" + script.replace("/etc/naru", str(directory)), directory)
     (directory / "acl").write_text(blocks(GUIDE / "authorization.md", "acl")[0])
     (directory / "vehicles.csv").write_text(blocks(GUIDE / "rules.md", "csv")[0])

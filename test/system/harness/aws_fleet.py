@@ -4,6 +4,7 @@
 # ruff: noqa: E402
 
 import contextlib
+import http.client
 import json
 import queue
 import sys
@@ -24,6 +25,7 @@ from awscrt import mqtt5, mqtt_request_response
 from awsiot import (
     ServiceStreamOptions,
     V2ServiceException,
+    iotidentity,
     iotjobs,
     iotshadow,
     mqtt5_client_builder,
@@ -56,14 +58,14 @@ def device_port(broker):
 
 
 class Thing:
-    """A connected MQTT 5 client of the device SDK, with its clients for shadows and jobs."""
+    """A connected MQTT 5 client of the device SDK, with its service clients."""
 
-    def __init__(self, fleet, broker, name):
+    def __init__(self, fleet, broker, name, credentials=None):
         self.name = name
         self.streams = []
         self.stopped = threading.Event()
         connected = threading.Event()
-        certificate, key = fleet.certificate(name)
+        certificate, key = credentials or fleet.certificate(name)
         self.mqtt = mqtt5_client_builder.mtls_from_path(
             endpoint="localhost",
             port=device_port(broker),
@@ -77,6 +79,7 @@ class Thing:
         options = mqtt_request_response.ClientOptions(8, 4, int(HANG_SECONDS))
         self.shadows = iotshadow.IotShadowClientV2(self.mqtt, options)
         self.jobs = iotjobs.IotJobsClientV2(self.mqtt, options)
+        self.identity = iotidentity.IotIdentityClientV2(self.mqtt, options)
         self.mqtt.start()
         assert connected.wait(HANG_SECONDS), f"{name} did not connect"
 
@@ -147,3 +150,22 @@ def request(client, topic, body=b""):
     response = client.take()
     assert response.topic.startswith(f"{topic}/")
     return response.topic.rpartition("/")[2], json.loads(response.payload)
+
+
+@contextlib.contextmanager
+def https(fleet, broker, name, credentials=None):
+    """Yields a function that makes a request as the thing, and returns the status."""
+    context = fleet.authority.context(credentials or fleet.certificate(name))
+    context.set_alpn_protocols(["x-amzn-http-ca"])
+    connection = http.client.HTTPSConnection(
+        "localhost", device_port(broker), context=context, timeout=HANG_SECONDS
+    )
+
+    def call(target, body=b"{}", method="POST"):
+        connection.request(method, target, body)
+        response = connection.getresponse()
+        assert json.load(response)["message"]
+        return response.status
+
+    with contextlib.closing(connection):
+        yield call

@@ -1,0 +1,207 @@
+// broker/api/ca/device_registry.cpp
+#include "broker/api/ca/device_registry.hpp"
+
+#include <algorithm>
+#include <mutex>
+
+#include "broker/auth/digest.hpp"
+#include "broker/text/hex.hpp"
+
+namespace naru::broker {
+namespace {
+
+using RecordChanges = std::vector<std::pair<Bytes, BytesView>>;  // No value: it was deleted.
+
+RecordChanges changes_of_kind(const storage::Definitions& before, const storage::Definitions& after,
+                              BytesView kind) {
+  const Bytes first = Bytes{kind} + '/', beyond = Bytes{kind} + static_cast<char>('/' + 1);
+  RecordChanges changes;
+  auto old = before.lower_bound(first), now = after.lower_bound(first);
+  const auto old_end = before.lower_bound(beyond), now_end = after.lower_bound(beyond);
+  while (old != old_end || now != now_end) {
+    const int order = old == old_end ? 1 : now == now_end ? -1 : old->first.compare(now->first);
+    if (order < 0) changes.emplace_back(old->first.substr(first.size()), BytesView{});
+    if (order > 0 || (order == 0 && old->second != now->second)) {
+      changes.emplace_back(now->first.substr(first.size()), now->second);
+    }
+    if (order <= 0) ++old;
+    if (order >= 0) ++now;
+  }
+  return changes;
+}
+
+bool withdraws_anything(const DeviceIdentity& before, const DeviceIdentity& after) {
+  const auto is_withdrawn = [&](const RegisteredCertificate& each) {
+    const RegisteredCertificate* const now = after.find(each.id);
+    return each.revoked_at == 0 && (now == nullptr || now->revoked_at != 0);
+  };
+  return before.template_name != after.template_name || before.is_claim != after.is_claim ||
+         (before.token && (!after.token || after.token->id != before.token->id)) ||
+         std::ranges::any_of(before.certificates, is_withdrawn);
+}
+
+// Returns the certificate that lasts longest of those that are not revoked, or null.
+const RegisteredCertificate* last_to_expire(const DeviceIdentity& identity) {
+  const RegisteredCertificate* last = nullptr;
+  for (const RegisteredCertificate& each : identity.certificates) {
+    if (each.revoked_at == 0 && (last == nullptr || each.expires_at >= last->expires_at))
+      last = &each;
+  }
+  return last;
+}
+
+Bytes list_position(const RegisteredCertificate& certificate) {
+  constexpr std::size_t digits = 20;
+  const Bytes time = std::to_string(certificate.expires_at);
+  return Bytes(digits - time.size(), '0').append(time).append(certificate.id);
+}
+
+}  // namespace
+
+Bytes enrollment_token_id(BytesView secret) { return encode_hex(sha256(secret)); }
+
+bool DeviceRegistry::update(std::shared_ptr<const storage::Definitions> records) {
+  // Only this thread changes `records_`. The old ones are freed after the lock is released.
+  const auto before = records_ ? records_ : std::make_shared<const storage::Definitions>();
+  const RecordChanges templates = changes_of_kind(*before, *records, template_kind);
+  const RecordChanges identities = changes_of_kind(*before, *records, identity_kind);
+  const std::unique_lock lock{mutex_};
+  records_ = std::move(records);
+  for (const auto& [name, json] : templates) {
+    templates_.erase(name);
+    if (auto parsed = parse_template(name, json)) templates_.emplace(name, std::move(*parsed));
+  }
+  bool needs_review = !templates.empty();
+  for (const auto& [name, json] : identities) needs_review |= put_identity(name, json);
+  return needs_review;
+}
+
+bool DeviceRegistry::put_identity(const Bytes& name, BytesView json) {
+  const auto each_id = [](const DeviceIdentity& identity, auto&& visit) {
+    for (const RegisteredCertificate& each : identity.certificates) {
+      visit(each.id);
+      if (each.is_imported) visit(each.key_id);
+    }
+    if (identity.token) visit(identity.token->id);
+  };
+  std::optional<DeviceIdentity> next = decode_identity(json);
+  bool withdraws = false;
+  if (const auto old = identities_.find(name); old != identities_.end()) {
+    withdraws = !next || withdraws_anything(old->second, *next);
+    each_id(old->second, [&](const Bytes& id) {
+      // An earlier change of this update may have given the id to another name.
+      if (const auto owner = names_.find(id); owner != names_.end() && owner->second == name) {
+        names_.erase(owner);
+      }
+    });
+    identities_.erase(old);
+  }
+  if (!next) return withdraws;
+  each_id(*next, [&](const Bytes& id) { names_[id] = name; });
+  identities_.emplace(name, std::move(*next));
+  return withdraws;
+}
+
+bool DeviceRegistry::is_loaded() const {
+  const std::shared_lock lock{mutex_};
+  return records_ != nullptr;
+}
+
+std::shared_ptr<const Acl> DeviceRegistry::acl_of(const DeviceIdentity& identity) const {
+  if (identity.template_name.empty()) return nullptr;
+  const auto found = templates_.find(identity.template_name);
+  return found != templates_.end() ? found->second.acl : std::make_shared<const Acl>();
+}
+
+DeviceCredential DeviceRegistry::find(BytesView id) const {
+  using enum DeviceCredential::Kind;
+  const std::shared_lock lock{mutex_};
+  const auto name = names_.find(id);
+  if (name == names_.end()) return {Bytes{id}};
+  const DeviceIdentity& identity = identities_.at(name->second);
+  if (const RegisteredCertificate* const held = identity.find(id)) {
+    return {Bytes{id},
+            name->second,
+            identity.is_claim ? claim : device,
+            held->revoked_at == 0,
+            held->is_imported,
+            held->expires_at,
+            acl_of(identity)};
+  }
+  if (!identity.token || identity.token->id != id) return {Bytes{id}};
+  return {Bytes{id}, name->second, token, true, false, identity.token->expires_at};
+}
+
+DeviceCredential DeviceRegistry::find_token(BytesView secret) const {
+  constexpr auto token = DeviceCredential::Kind::token;
+  DeviceCredential found = find(enrollment_token_id(secret));
+  return found.kind == token ? found : DeviceCredential{{}, {}, token};
+}
+
+std::optional<DeviceCredential> DeviceRegistry::find_certificate(x509_st* certificate) const {
+  DeviceCredential found = find(certificate_id(certificate));
+  if (!found.name.empty() || authority_.is_issuer_of(certificate)) return found;
+  // Anyone can change an ECDSA signature, and so the fingerprint, and keep it valid. An imported
+  // certificate must not leave the registry that way.
+  const Bytes key = public_key_id(certificate);
+  const std::shared_lock lock{mutex_};
+  return names_.contains(key) ? std::optional{found} : std::nullopt;
+}
+
+std::optional<DeviceCredential> DeviceRegistry::find_device(BytesView name) const {
+  const std::shared_lock lock{mutex_};
+  const auto found = identities_.find(name);
+  if (found == identities_.end() || found->second.is_claim) return std::nullopt;
+  DeviceCredential device{{}, found->first};
+  device.is_active = last_to_expire(found->second) != nullptr;
+  device.acl = acl_of(found->second);
+  return device;
+}
+
+std::size_t DeviceRegistry::size() const {
+  const std::shared_lock lock{mutex_};
+  return identities_.size();
+}
+
+Bytes DeviceRegistry::template_of(BytesView name) const {
+  const std::shared_lock lock{mutex_};
+  const auto found = identities_.find(name);
+  return found != identities_.end() ? found->second.template_name : Bytes{};
+}
+
+std::optional<DeviceTemplate> DeviceRegistry::find_template(BytesView name) const {
+  const std::shared_lock lock{mutex_};
+  const auto found = templates_.find(name);
+  return found != templates_.end() ? std::optional{found->second} : std::nullopt;
+}
+
+std::size_t DeviceRegistry::count_users(BytesView template_name) const {
+  const std::shared_lock lock{mutex_};
+  const auto uses_it = [&](const auto& each) { return each.second.template_name == template_name; };
+  return static_cast<std::size_t>(std::count_if(identities_.begin(), identities_.end(), uses_it));
+}
+
+std::vector<ListedCertificate> DeviceRegistry::list(const CertificateQuery& query) const {
+  const std::shared_lock lock{mutex_};
+  std::map<Bytes, ListedCertificate> first;
+  for (const auto& [name, identity] : identities_) {
+    if (!query.name.empty() && name != query.name) continue;
+    for (const RegisteredCertificate& each : identity.certificates) {
+      if (query.expires_by &&
+          (each.expires_at > *query.expires_by || &each != last_to_expire(identity))) {
+        continue;
+      }
+      const Bytes position = list_position(each);
+      const bool is_full = first.size() > query.limit;
+      if (position <= query.after || (is_full && position > first.rbegin()->first)) continue;
+      if (is_full) first.erase(std::prev(first.end()));
+      first[position] = {position, name, identity.template_name, identity.is_claim, each};
+    }
+  }
+  std::vector<ListedCertificate> page;
+  page.reserve(first.size());
+  for (auto& [position, each] : first) page.push_back(std::move(each));
+  return page;
+}
+
+}  // namespace naru::broker

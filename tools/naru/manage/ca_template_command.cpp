@@ -1,0 +1,102 @@
+// tools/naru/manage/ca_template_command.cpp
+#include "tools/naru/manage/ca_template_command.hpp"
+
+#include <CLI/CLI.hpp>
+
+#include "tools/naru/cli/pages.hpp"
+#include "tools/naru/cli/seconds_option.hpp"
+
+namespace naru::tools {
+namespace {
+
+struct TemplateOptions {
+  std::string name, device_name, configuration;
+  std::vector<std::string> acl;
+  std::uint64_t lifetime_s = 0;
+};
+
+Outcome change_template(ControlClient& broker, bool json, const std::string& name,
+                        const Json& body) {
+  const auto answer = broker.call({.method = body.is_null() ? "DELETE" : "PUT",
+                                   .path = "/v1/ca/templates/" + url_encode(name),
+                                   .body = body.is_null() ? "" : json_text(body),
+                                   .limit = cluster_change_time});
+  if (!answer) return with_remedy(answer.error(), "`naru ca template list` lists them");
+  json ? print_json(*answer)
+       : print("template " + name + (body.is_null() ? " is deleted\n" : " is set\n"));
+  warn_of_unreached_nodes(*answer);
+  return ExitCode::done;
+}
+
+Outcome set_template(ControlClient& broker, bool json, const TemplateOptions& options) {
+  Json body{{"acl", options.acl}};
+  if (!options.device_name.empty()) body["device_name"] = options.device_name;
+  if (options.lifetime_s != 0) body["lifetime_s"] = options.lifetime_s;
+  if (!options.configuration.empty()) {
+    auto values = read_json(options.configuration);
+    if (!values)
+      return Error{Errc::invalid, R"(--configuration must be JSON, such as '{"region":"eu"}')"};
+    body["configuration"] = std::move(*values);
+  }
+  return change_template(broker, json, options.name, body);
+}
+
+Outcome delete_template(ControlClient& broker, bool json, const TemplateOptions& options) {
+  return change_template(broker, json, options.name, Json{});
+}
+
+Outcome list_templates(ControlClient& broker, bool json) {
+  const auto templates =
+      collect_pages(broker, {.path = "/v1/ca/templates?", .name = "templates", .page_max = 200});
+  if (!templates) return templates.error();
+  print_list(*templates,
+             {{"NAME", "name"},
+              {"DEVICE NAME", "device_name"},
+              {"LIFETIME (S)", "lifetime_s"},
+              {"ACL", "acl"}},
+             json);
+  return ExitCode::done;
+}
+
+}  // namespace
+
+void add_ca_template_command(CLI::App& ca, Invocation& invocation) {
+  CLI::App& group = add_command_group(ca, "template", "Set, list or delete provisioning templates",
+                                      "ca template list");
+  const auto options = std::make_shared<TemplateOptions>();
+  const auto add_name = [&](CLI::App& command) {
+    command.add_option("name", options->name, "Name of the template")
+        ->required()
+        ->check(refuse_empty);
+  };
+  CLI::App& set = add_api_command(
+      group, invocation,
+      {"set", "Create or replace a template; its devices get the new permissions at once",
+       "ca template set car --acl 'readwrite cars/%u/#' --device-name 'car-${vin}'",
+       with_options(set_template, options)});
+  add_name(set);
+  set.add_option("--acl", options->acl,
+                 "A pattern as in acl_file, with its access; repeat for more")
+      ->type_name("PATTERN")
+      ->allow_extra_args(false)
+      ->required();
+  set.add_option(
+         "--device-name", options->device_name,
+         "Name of a device that a claim provisions; ${X} is its parameter X (default: ${name})")
+      ->type_name("PATTERN")
+      ->check(refuse_empty);
+  set.add_option("--lifetime", options->lifetime_s, "Lifetime of its certificates (default: 3650d)")
+      ->type_name("DURATION")
+      ->transform(seconds_between(1, most_seconds));
+  set.add_option("--configuration", options->configuration,
+                 "An object of strings that a device gets with its certificate")
+      ->type_name("JSON")
+      ->check(refuse_empty);
+  add_api_command(group, invocation,
+                  {"list", "List templates", "ca template list --json", list_templates});
+  add_name(add_api_command(group, invocation,
+                           {"delete", "Delete a template that is not in use",
+                            "ca template delete car", with_options(delete_template, options)}));
+}
+
+}  // namespace naru::tools
