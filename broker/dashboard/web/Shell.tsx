@@ -5,6 +5,7 @@ import { isReachable, path } from "./api/client";
 import { useGet } from "./api/hooks";
 import { logOut, may, type Session } from "./api/session";
 import { CampaignPage } from "./pages/Campaign";
+import { Certificates } from "./pages/Certificates";
 import { Cluster } from "./pages/Cluster";
 import { Commands } from "./pages/Commands";
 import { DevicePage } from "./pages/device/Device";
@@ -43,6 +44,7 @@ function Page({
   if (devices !== null) return <OpenDevice pattern={devices} />;
   if (section === "overview") return <Overview />;
   if (section === "fleet") return <Fleet />;
+  if (section === "certificates") return <Certificates />;
   if (section === "commands") return name ? <CampaignPage id={name} /> : <Commands />;
   if (section === "pipeline") return <Pipeline />;
   if (section === "rules") return <RulePage name={name} />;
@@ -69,7 +71,7 @@ export function Shell({ session }: { session: Session }): VNode {
     main.current?.focus({ preventScroll: true });
     scrollTo(0, 0);
   }, [section, name]);
-  const current = section === "rules" ? "pipeline" : section;
+  const current = { rules: "pipeline", certificates: "fleet" }[section] ?? section;
   return (
     <div class="shell">
       <a class="brand" href={href()}>

@@ -61,6 +61,21 @@ export interface Device {
   position: Position | null;
 }
 
+export interface Certificate {
+  id: string;
+  name: string;
+  claim: boolean;
+  template: string | null;
+  state: string;
+  expires_at: number;
+}
+
+export interface CertificatePage {
+  ca: string | null;
+  certificates: Certificate[];
+  next: string | null;
+}
+
 export interface DeviceState {
   reported: JsonObject;
   desired: JsonObject;

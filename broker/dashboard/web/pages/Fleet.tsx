@@ -4,16 +4,16 @@ import { get, path } from "../api/client";
 import { useFields, useGet, usePoll } from "../api/hooks";
 import type { ClusterAnswer, Device, Vehicle } from "../api/types";
 import { VehicleMap } from "../map/VehicleMap";
-import { navigate, useParameter } from "../router";
+import { href, navigate, useParameter } from "../router";
 import { number } from "../ui/format";
 import { Choice, Field, Form, usePager } from "../ui/forms";
 import {
-  Badge,
   Card,
   DeviceLink,
   Empty,
   MissingNodes,
   PageHead,
+  PresenceBadge,
   Table,
   Time,
   When,
@@ -67,7 +67,7 @@ function DeviceList({ query }: { query: { search: string; connected: string; sor
                     <DeviceLink id={device.id} />
                   </td>
                   <td>
-                    <Badge state={device.connected ? "online" : "offline"} />
+                    <PresenceBadge device={device} />
                   </td>
                   <td>{device.connected ? "now" : <Time at={device.last_seen} />}</td>
                   <td class="number">{number(device.queued)}</td>
@@ -146,6 +146,9 @@ export function Fleet(): VNode {
           onInput={(event) => setSearch(event.currentTarget.value)}
         />
         <Choice label="Status" options={states} value={connected} set={setConnected} />
+        <a class="button" href={href("certificates")}>
+          Certificates
+        </a>
       </PageHead>
       <div class="fleet">
         <Card

@@ -8,6 +8,7 @@ import { count, duration, number, sentence } from "../ui/format";
 import { Choice } from "../ui/forms";
 import { Icon } from "../ui/icons";
 import { Card, Empty, Facts, MissingNodes, PageHead, When } from "../ui/parts";
+import { ExpiryNote } from "./Certificates";
 
 const HOUR_MS = 3_600_000;
 
@@ -101,6 +102,7 @@ export function Overview(): VNode {
         <Choice label="Time range" options={ranges} value={minutes} set={setMinutes} />
       </PageHead>
       <When of={status}>{(data) => <Health status={data} />}</When>
+      <ExpiryNote />
       <MissingNodes nodes={history.data?.missing} />
       <When of={history}>
         {(data) => <Charts history={data} minutes={Number(minutes) || 60} />}

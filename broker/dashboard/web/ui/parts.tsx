@@ -3,6 +3,7 @@ import type { ComponentChildren, VNode } from "preact";
 import { useEffect, useId } from "preact/hooks";
 import { ApiError } from "../api/client";
 import type { Loaded } from "../api/hooks";
+import type { Device } from "../api/types";
 import { href } from "../router";
 import { ago, sentence, words } from "./format";
 
@@ -23,6 +24,12 @@ export function toneOf(state: string): Tone {
 
 export function Badge({ state, tone }: { state: string; tone?: Tone }): VNode {
   return <span class={`badge ${tone ?? toneOf(state)}`}>{words(state)}</span>;
+}
+
+/** A LoRaWAN device has no connection, so it is neither online nor offline. */
+export function PresenceBadge({ device }: { device: Device }): VNode {
+  if (device.protocol === "lorawan") return <span class="badge plain">LoRaWAN</span>;
+  return <Badge state={device.connected ? "online" : "offline"} />;
 }
 
 export function PageHead(

@@ -7,7 +7,17 @@ import type { Device, DeviceState } from "../../api/types";
 import { VehicleMap } from "../../map/VehicleMap";
 import { href } from "../../router";
 import { leaves, valueText, words } from "../../ui/format";
-import { Badge, Card, Empty, Facts, PageHead, Table, Time, When } from "../../ui/parts";
+import {
+  Badge,
+  Card,
+  Empty,
+  Facts,
+  PageHead,
+  PresenceBadge,
+  Table,
+  Time,
+  When,
+} from "../../ui/parts";
 import { DeviceCommands } from "./DeviceCommands";
 import { Delivery } from "./Delivery";
 import { Presence } from "./Presence";
@@ -90,17 +100,19 @@ async function load(id: string): Promise<{ device: Device; state: DeviceState } 
 
 function Details({ device, state }: { device: Device; state: DeviceState }) {
   const reason = device.disconnect_reason;
+  const isLorawan = device.protocol === "lorawan";
+  const mqtt = isLorawan ? null : device.protocol;
   return (
     <>
       <div class="card body">
         <Facts
           rows={[
-            ["Connected", <Time at={device.connected_at} />],
+            ["Connected", isLorawan ? null : <Time at={device.connected_at} />],
             ["Last seen", device.connected ? "now" : <Time at={device.last_seen} />],
             ["Disconnected by", reason && words(reason)],
             ["Address", device.address],
-            ["MQTT", device.protocol],
-            ["User", device.protocol && (device.identity ?? "anonymous")],
+            ["MQTT", mqtt],
+            ["User", mqtt && (device.identity ?? "anonymous")],
             ["Node", device.node],
           ]}
         />
@@ -131,7 +143,7 @@ export function DevicePage({ id }: { id: string }): VNode {
       <PageHead
         title={id}
         parent={["Fleet", href("fleet")]}
-        badge={device && <Badge state={device.connected ? "online" : "offline"} />}
+        badge={device && <PresenceBadge device={device} />}
       />
       <When of={loaded}>
         {(data) =>
