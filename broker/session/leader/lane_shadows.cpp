@@ -36,6 +36,18 @@ bool was_applied(const hop::StreamAppend* own, const DeviceState& shadow) {
   return stamp.epoch == shadow.last_request.epoch && stamp.publish <= shadow.last_request.publish;
 }
 
+// Returns the shadow without the values that it had at this time.
+DeviceState written_after(const DeviceState& shadow, WallMillis time) {
+  const StateLeaves removal = *flatten_patch({JsonSpan::Kind::null, "null"});
+  DeviceState rest = shadow;
+  rest.merge({removal, removal, {}}, time, StateSection::Order::wins_ties);
+  const auto size = [](const DeviceState& each) {
+    return each.reported.leaves().size() + each.desired.leaves().size();
+  };
+  if (size(rest) != size(shadow)) ++rest.version;
+  return rest;
+}
+
 ShadowIndex decode_shadow_index(const Bytes* row) {
   ShadowIndex index;
   return row != nullptr && storage::decode_row(*row, index) ? index : ShadowIndex{};
@@ -208,6 +220,11 @@ ShadowVerdict LaneShadows::erase(ShadowName shadow, const AwsMessage& message,
                   shadow_deleted_json(std::max(version, deleted), message, context_.wall));
   }
   if (version == 0) return no_shadow(shadow);
+  const WallMillis asked_at = is_repeat ? own->message.message->view().stamp.received_at : 0;
+  if (is_repeat && state.updated_at > asked_at) {  // It may have been created again since.
+    put(shadow, storage::encode_row(written_after(state, asked_at)), unit);
+    return accept(shadow, "delete", shadow_deleted_json(version, message, context_.wall));
+  }
   if (has_room_for_index(shadow.thing, true)) {
     ShadowIndex index = load_index(shadow.thing);
     index.note_deleted(shadow.name, version, context_.wall);
