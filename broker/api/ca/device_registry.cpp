@@ -10,26 +10,6 @@
 namespace naru::broker {
 namespace {
 
-using RecordChanges = std::vector<std::pair<Bytes, BytesView>>;  // No value: it was deleted.
-
-RecordChanges changes_of_kind(const storage::Definitions& before, const storage::Definitions& after,
-                              BytesView kind) {
-  const Bytes first = Bytes{kind} + '/', beyond = Bytes{kind} + static_cast<char>('/' + 1);
-  RecordChanges changes;
-  auto old = before.lower_bound(first), now = after.lower_bound(first);
-  const auto old_end = before.lower_bound(beyond), now_end = after.lower_bound(beyond);
-  while (old != old_end || now != now_end) {
-    const int order = old == old_end ? 1 : now == now_end ? -1 : old->first.compare(now->first);
-    if (order < 0) changes.emplace_back(old->first.substr(first.size()), BytesView{});
-    if (order > 0 || (order == 0 && old->second != now->second)) {
-      changes.emplace_back(now->first.substr(first.size()), now->second);
-    }
-    if (order <= 0) ++old;
-    if (order >= 0) ++now;
-  }
-  return changes;
-}
-
 bool withdraws_anything(const DeviceIdentity& before, const DeviceIdentity& after) {
   const auto is_withdrawn = [&](const RegisteredCertificate& each) {
     const RegisteredCertificate* const now = after.find(each.id);
@@ -60,19 +40,18 @@ Bytes list_position(const RegisteredCertificate& certificate) {
 
 Bytes enrollment_token_id(BytesView secret) { return encode_hex(sha256(secret)); }
 
-bool DeviceRegistry::update(std::shared_ptr<const storage::Definitions> records) {
-  // Only this thread changes `records_`. The old ones are freed after the lock is released.
-  const auto before = records_ ? records_ : std::make_shared<const storage::Definitions>();
-  const RecordChanges templates = changes_of_kind(*before, *records, template_kind);
-  const RecordChanges identities = changes_of_kind(*before, *records, identity_kind);
+bool DeviceRegistry::update(const storage::Definitions& changes) {
   const std::unique_lock lock{mutex_};
-  records_ = std::move(records);
-  for (const auto& [name, json] : templates) {
+  is_loaded_ = true;
+  bool needs_review = false;
+  storage::each_definition(changes, template_kind, [&](const Bytes& name, BytesView json) {
+    needs_review = true;
     templates_.erase(name);
     if (auto parsed = parse_template(name, json)) templates_.emplace(name, std::move(*parsed));
-  }
-  bool needs_review = !templates.empty();
-  for (const auto& [name, json] : identities) needs_review |= put_identity(name, json);
+  });
+  storage::each_definition(changes, identity_kind, [&](const Bytes& name, BytesView json) {
+    needs_review |= put_identity(name, json);
+  });
   return needs_review;
 }
 
@@ -104,7 +83,7 @@ bool DeviceRegistry::put_identity(const Bytes& name, BytesView json) {
 
 bool DeviceRegistry::is_loaded() const {
   const std::shared_lock lock{mutex_};
-  return records_ != nullptr;
+  return is_loaded_;
 }
 
 std::shared_ptr<const Acl> DeviceRegistry::acl_of(const DeviceIdentity& identity) const {

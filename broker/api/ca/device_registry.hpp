@@ -4,7 +4,7 @@
 // node's copy of the record set, so a CONNECT asks no other node. It is an allow list: a
 // certificate of the device CA that it does not have is rejected.
 //
-// Any thread; update() runs on shard 0. Owned by NodeGate. In memory only, and bounded by
+// Any thread. Owned by NodeGate. In memory only, and bounded by
 // identities_max.
 #pragma once
 
@@ -41,8 +41,8 @@ class DeviceRegistry final : public DeviceCredentials {
 
   explicit DeviceRegistry(DeviceAuthority authority) : authority_(std::move(authority)) {}
 
-  // Parses only the records that have changed. Returns true if connections must be reviewed.
-  bool update(std::shared_ptr<const storage::Definitions> records);
+  // Takes the changes of the record set. Returns true if connections must be reviewed.
+  bool update(const storage::Definitions& changes);
 
   bool is_loaded() const override;
   const Bytes& authority_name() const override { return authority_.name(); }
@@ -68,7 +68,7 @@ class DeviceRegistry final : public DeviceCredentials {
 
   const DeviceAuthority authority_;
   mutable std::shared_mutex mutex_;
-  std::shared_ptr<const storage::Definitions> records_;  // Null before the first update.
+  bool is_loaded_ = false;  // Set by the first update.
   TextMap<DeviceIdentity> identities_;
   TextMap<Bytes> names_;  // By the id of a certificate, a token, or an imported certificate's key.
   TextMap<DeviceTemplate> templates_;

@@ -1,6 +1,8 @@
 // broker/api/records/record_mirror.cpp
 #include "broker/api/records/record_mirror.hpp"
 
+#include <algorithm>
+
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/this_coro.hpp>
 #include <nlohmann/json.hpp>
@@ -93,11 +95,33 @@ awaitable<std::shared_ptr<void>> RecordMirror::lock(Patience patience) {
   co_return held;
 }
 
+void RecordMirror::merge(Records fetched, bool is_whole) {
+  if (is_whole) {
+    for (const auto& [name, value] : all_) fetched.try_emplace(name);
+  }
+  std::erase_if(fetched, [this](const auto& each) {
+    const auto known = all_.find(each.first);
+    return known != all_.end() && known->second == each.second;
+  });
+  const Bytes bulk = Bytes{bulk_kind_} + '/',
+              after_bulk = Bytes{bulk_kind_} + static_cast<char>('/' + 1);
+  bool is_outdated = !records_;
+  for (const auto& [name, value] : fetched) {
+    value.empty() ? void(all_.erase(name)) : void(all_.insert_or_assign(name, value));
+    is_outdated = is_outdated || !name.starts_with(bulk);
+  }
+  if (is_outdated) {
+    auto rest = std::make_shared<Records>(all_.begin(), all_.lower_bound(bulk));
+    rest->insert(all_.lower_bound(after_bulk), all_.end());
+    records_ = std::move(rest);
+  }
+  observer_(fetched);
+}
+
 awaitable<bool> RecordMirror::copy() {
-  const std::shared_ptr<const Records> base = records_;
   const std::uint64_t base_version = version_;
   std::uint64_t since = base_version;
-  std::shared_ptr<Records> next;  // Null until something has changed.
+  Records fetched;
   for (int copies = 0; copies < copies_max;) {
     auto fetching = fetch(since);
     const std::optional<Json> page = co_await std::move(fetching);
@@ -106,22 +130,25 @@ awaitable<bool> RecordMirror::copy() {
     // With replication only a deposed leader is behind. Without it, the lane was restored or lost.
     if (newest < since && control_.replication()) co_return false;
     if (newest > since) {
-      if (!next) next = base ? std::make_shared<Records>(*base) : std::make_shared<Records>();
-      since = merge_changes(*page, *next);
+      since = merge_changes(*page, fetched);
       if (since < newest) continue;
     }
-    const bool is_unchanged = newest == since && (!next || newest == 0);
-    if (is_unchanged || (newest == since && next->size() == page->at("count"))) {
-      // A concurrent refresh may have got further.
-      if ((next || !records_) && (version_ == base_version || version_ < newest)) {
-        records_ = next ? next : std::make_shared<Records>();
+    const bool is_whole = copies != 0, has_news = is_whole || since != base_version;
+    const auto is_new = [&](const auto& each) { return is_whole || !all_.contains(each.first); };
+    const std::size_t count = (is_whole ? 0 : all_.size()) +
+                              static_cast<std::size_t>(std::ranges::count_if(fetched, is_new));
+    // A concurrent refresh may have got further.
+    const bool is_overtaken = version_ != base_version && version_ >= newest;
+    if (newest == since &&
+        (is_overtaken || !has_news || newest == 0 || count == page->at("count"))) {
+      if (!is_overtaken && (has_news || !records_)) {
         version_ = newest;
-        observer_(records_);
+        merge(std::move(fetched), is_whole);
       }
       confirmed_at_ = SystemClock{}.now();
       co_return true;
     }
-    next = std::make_shared<Records>();
+    fetched.clear();
     since = 0;
     ++copies;
   }
@@ -136,7 +163,7 @@ awaitable<void> RecordMirror::follow(bool needs_tokens) {
     failures = is_current ? 0 : failures + 1;
     // A replicated node holds its publishes until the first copy.
     const bool is_awaited = !records_ && control_.replication();
-    const bool is_idle = !needs_tokens && (!records_ || records_->empty());
+    const bool is_idle = !needs_tokens && all_.empty();
     const bool hurries = is_awaited || (failures != 0 && failures < quick_retries);
     timer.expires_after(hurries ? retry_interval : is_idle ? idle_poll_interval : poll_interval);
     auto woken = co_await timer.async_wait(no_throw);

@@ -22,11 +22,13 @@ class RecordMirror {
  public:
   using Records = std::map<Bytes, Bytes, std::less<>>;  // JSON values by KIND/NAME.
 
-  using Observer = std::function<void(std::shared_ptr<const Records>)>;
+  // Gets the records that have changed, before the refresh ends. An empty value is a deletion.
+  using Observer = std::function<void(const Records& changes)>;
 
-  // The observer gets each new copy, before the refresh that has made it ends.
-  RecordMirror(Control& control, Observer observer)
-      : control_(control), observer_(std::move(observer)) {}
+  // The records of `bulk_kind`, a constant, are too many to copy at each change. They reach only
+  // the observer.
+  RecordMirror(Control& control, BytesView bulk_kind, Observer observer)
+      : control_(control), bulk_kind_(bulk_kind), observer_(std::move(observer)) {}
 
   // Keeps the copy current until stop(). While it is empty and no token is needed, that takes only
   // one request in five seconds.
@@ -39,7 +41,7 @@ class RecordMirror {
   // Has all nodes refresh their copies, and returns the numbers of those that did not.
   awaitable<std::vector<std::uint16_t>> announce_change();
 
-  // Null before the first refresh. A change replaces the pointer.
+  // All but the bulk kind. Null before the first refresh. A change replaces the pointer.
   const std::shared_ptr<const Records>& records() const { return records_; }
   // Returns true if the copy has not been confirmed for 30 seconds.
   bool is_stale() const;
@@ -50,11 +52,15 @@ class RecordMirror {
  private:
   awaitable<std::optional<Json>> fetch(std::uint64_t since);
   awaitable<bool> copy();
+  // `is_whole` is set if the records that are not among `fetched` are deleted.
+  void merge(Records fetched, bool is_whole);
 
   Control& control_;
+  BytesView bulk_kind_;
   Observer observer_;
+  Records all_;
   std::shared_ptr<const Records> records_;
-  std::uint64_t version_ = 0;  // Of the record set, when `records_` was complete.
+  std::uint64_t version_ = 0;  // Of the record set, when `all_` was complete.
   Instant confirmed_at_;
   std::shared_ptr<const Records> applied_;  // The last ones whose definitions are in force.
   std::weak_ptr<void> lock_;
