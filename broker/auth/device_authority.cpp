@@ -98,7 +98,7 @@ Result<SharedPkey> key_of_csr(BytesView pem) {
       PEM_read_bio_X509_REQ(pem_source(pem).get(), nullptr, refuse_passphrase, nullptr),
       &X509_REQ_free};
   if (!request) return wrong_pem("the CSR is not a certificate request in PEM");
-  const SharedPkey key{X509_REQ_get_pubkey(request.get()), &EVP_PKEY_free};
+  SharedPkey key{X509_REQ_get_pubkey(request.get()), &EVP_PKEY_free};
   if (!key || !is_acceptable_key(key.get())) {
     return wrong_pem("the CSR's key must be P-256, P-384, Ed25519, or RSA of 2048 to 4096 bits");
   }

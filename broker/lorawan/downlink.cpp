@@ -17,8 +17,8 @@ constexpr std::size_t frame_payload_bytes_max = 242;  // At the highest data rat
 
 bool is_application_port(BytesView json) {
   unsigned port = 0;
-  const char* const end = json.data() + json.size();
-  return std::from_chars(json.data(), end, port).ptr == end && port >= 1 && port <= 255;
+  const auto read = std::from_chars(json.data(), json.data() + json.size(), port);
+  return read.ptr == json.data() + json.size() && port >= 1 && port <= 255;
 }
 
 bool is_frame_payload(const JsonSpan& data) {

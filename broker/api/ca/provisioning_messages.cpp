@@ -102,8 +102,7 @@ std::optional<ProvisioningError> parse_provisioning_call(const ProvisioningReque
     call.ownership_token = token.get<Bytes>();
   }
   const Json parameters = body.value("parameters", Json{});
-  const ProvisioningError wrong{400, "parameters must be an object of strings",
-                                "InvalidParameters"};
+  ProvisioningError wrong{400, "parameters must be an object of strings", "InvalidParameters"};
   if (!parameters.is_object() && !parameters.is_null()) return wrong;
   for (const auto& [name, value] : parameters.items()) {
     if (!value.is_string()) return wrong;

@@ -103,6 +103,14 @@ bool Authorizer::is_credential_revoked(const Connection& c) const {
   return c.access.has_proof && !gate_.still_admits(c.peer.listener, c.identity, c.access.proof);
 }
 
+bool Authorizer::check(const Connection& c, Action action, BytesView topic) {
+  const FleetSettings& fleet = context_.settings.fleet;
+  if (c.access.is_claim() || is_provisioning_topic(fleet, topic)) {
+    return check_provisioning(c, action, topic);
+  }
+  return (!fleet.aws_iot || check_aws_topic(c, action, topic)) && check_acls(c, action, topic);
+}
+
 bool Authorizer::check_acls(const Connection& c, Action action, BytesView topic) {
   const AclSubject subject = subject_of(c);
   for (const Acl* const acl : {c.access.acl.get(), c.access.token_acl()}) {

@@ -32,12 +32,8 @@ class Authorizer {
 
   // Returns true if the ACLs allow the action. Counts and logs a denial.
   bool acls_allow(const Connection& c, Action action, BytesView topic) {
-    if (context_.settings.fleet.credentials &&
-        (c.access.is_claim() || is_provisioning_topic(context_.settings.fleet, topic))) {
-      return check_provisioning(c, action, topic);
-    }
-    if (context_.settings.fleet.aws_iot && !check_aws_topic(c, action, topic)) return false;
-    return !c.access.has_acl() || check_acls(c, action, topic);
+    const FleetSettings& fleet = context_.settings.fleet;
+    return (!c.access.has_acl() && !fleet.aws_iot && !fleet.credentials) || check(c, action, topic);
   }
   // Returns true if the service's answer is known or not needed. Otherwise asks the service.
   bool has_answer(Connection& c, Action action, BytesView topic) {
@@ -59,6 +55,7 @@ class Authorizer {
   void on(const hop::FiltersFound& found);
 
  private:
+  bool check(const Connection& c, Action action, BytesView topic);
   bool check_acls(const Connection& c, Action action, BytesView topic);
   // Without an ACL, a client reaches only the thing with its own id.
   bool check_aws_topic(const Connection& c, Action action, BytesView topic);
