@@ -97,7 +97,9 @@ Result<SharedPkey> key_of_csr(BytesView pem) {
   const std::unique_ptr<X509_REQ, decltype(&X509_REQ_free)> request{
       PEM_read_bio_X509_REQ(pem_source(pem).get(), nullptr, refuse_passphrase, nullptr),
       &X509_REQ_free};
-  if (!request) return wrong_pem("the CSR is not a certificate request in PEM");
+  if (!request)
+    return wrong_pem(
+        "expected a certificate request in PEM; `openssl req -inform der` converts DER");
   SharedPkey key{X509_REQ_get_pubkey(request.get()), &EVP_PKEY_free};
   if (!key || !is_acceptable_key(key.get())) {
     return wrong_pem("the CSR's key must be P-256, P-384, Ed25519, or RSA of 2048 to 4096 bits");
@@ -170,7 +172,8 @@ Bytes public_key_id(const x509_st* certificate) {
 
 Result<SignedCertificate> parse_certificate(BytesView pem) {
   const SharedX509 certificate = read_x509(pem);
-  if (!certificate) return wrong_pem("the certificate is not in PEM");
+  if (!certificate)
+    return wrong_pem("expected a certificate in PEM; `openssl x509 -inform der` converts DER");
   return summary_of(certificate.get());
 }
 

@@ -1,6 +1,7 @@
 #include "broker/config/config_notices.hpp"
 
 #include <algorithm>
+#include <filesystem>
 #include <functional>
 
 #include "broker/config/api_config.hpp"
@@ -82,6 +83,12 @@ void notice_unproved(const Config& config, const std::string& file, const Unprov
   }
 }
 
+bool trusts_only_device_ca(const Config& config, const ListenerConfig& one) {
+  std::error_code ignored;
+  return one.require_certificate && one.capath.empty() && !config.device_ca.empty() &&
+         std::filesystem::equivalent(one.cafile, config.device_ca + "/ca.crt", ignored);
+}
+
 }  // namespace
 
 std::vector<Problem> notices_of_listeners(const Config& whole, const std::string& file) {
@@ -94,7 +101,8 @@ std::vector<Problem> notices_of_listeners(const Config& whole, const std::string
     return notices;
   }
   const bool open = std::ranges::any_of(config.listeners, [&](const ListenerConfig& one) {
-    return proves_names(config, one) || allows_anonymous(config, one);
+    return proves_names(config, one) || allows_anonymous(config, one) ||
+           (one.require_certificate && !config.device_ca.empty());
   });
   if (!open) {
     notices.push_back({Kind::notice, file, 0,
@@ -103,6 +111,7 @@ std::vector<Problem> notices_of_listeners(const Config& whole, const std::string
   for (const Unproved& row : unproved) notice_unproved(config, file, row, notices);
   for (const ListenerConfig& one : config.listeners) {
     if (!config.aws_iot || one.clientid_from != ClientIdFrom::none) continue;
+    if (trusts_only_device_ca(config, one)) continue;  // Its registry sets the client ids.
     const SourceLine at = place_of(one, file);
     notices.push_back({Kind::notice, at.file, at.line,
                        "clients of listener " + name_of(one) +

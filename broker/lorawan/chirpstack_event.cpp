@@ -101,7 +101,7 @@ StateUpdate link_values(const ChirpstackTopic& topic, const EventFields& fields)
   using enum EventFields::Name;
   JsonObjectWriter link;
   link.text("application", topic.application);
-  link.raw("name", fields.scalar(device_name));
+  if (const BytesView known = fields.scalar(device_name); !known.empty()) link.raw("name", known);
   if (topic.event == "up") {
     link.raw("f_port", fields.scalar(f_port, "0"));
     link.raw("f_cnt", fields.scalar(f_cnt, "0"));

@@ -38,7 +38,8 @@ std::optional<ProvisioningError> Provisioner::choose_name(Plan& plan) const {
   if (plan.requester.kind != DeviceCredential::Kind::claim) {
     plan.name = plan.requester.name;
     if (!asked || *asked == plan.name) return std::nullopt;
-    return ProvisioningError{403, "a device can only ask for its own certificate"};
+    return ProvisioningError{
+        403, "the credential is for '" + plan.name + "', but the parameters name '" + *asked + "'"};
   }
   if (plan.call.kind == CallKind::aws_create) return std::nullopt;
   if (!asked) return ProvisioningError{400, asked.error().text, "InvalidParameters"};

@@ -10,6 +10,7 @@
 #include "broker/api/v1/api.hpp"
 #include "broker/auth/digest.hpp"
 #include "broker/http/json_fields.hpp"
+#include "broker/text/hex.hpp"
 #include "storage/base/base64.hpp"
 
 namespace naru::broker {
@@ -44,6 +45,14 @@ Json listed_certificate(const ListedCertificate& listed, WallMillis now) {
           {"revoked_at", each.revoked_at != 0 ? Json(each.revoked_at) : Json{}}};
 }
 
+// Also reads a fingerprint as OpenSSL prints it.
+Bytes normalized_id(const Bytes& text) {
+  Bytes digits = text;
+  std::erase(digits, ':');
+  const std::optional<Bytes> bytes = decode_hex(digits);
+  return bytes && !bytes->empty() ? encode_hex(*bytes) : text;
+}
+
 Json listed_template(const RecordSet::Entry& entry) {
   Json json{{"name", entry.name}};
   json.update(parse_json(entry.value).value_or(Json::object()));
@@ -74,6 +83,9 @@ Result<SignedCertificate> obtain_certificate(const DeviceRegistry& registry, con
     auto parsed = parse_certificate(*wanted.imported);
     if (parsed && parsed->expires_at <= now)
       return Error{Errc::invalid, "the certificate has expired"};
+    if (parsed && parsed->pem == registry.authority().pem()) {
+      return Error{Errc::invalid, "this is the certificate of the device CA itself"};
+    }
     return parsed;
   }
   const auto terms =
@@ -159,7 +171,7 @@ Answer issue_certificate(Call call) {
 Answer revoke_certificates(Call call) {
   if (call.registry == nullptr) return refuse_without_ca();
   const Bytes name = call.request.path[3];
-  const Bytes id = call.request.path.size() > 5 ? call.request.path[5] : "";
+  const Bytes id = call.request.path.size() > 5 ? normalized_id(call.request.path[5]) : "";
   IdentityEdit edit = [now = call.control->wall(), name, id](
                           std::optional<DeviceIdentity>& identity, Json& answer) -> Result<void> {
     if (!identity) return no_such_identity(name);

@@ -7,6 +7,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
@@ -175,6 +176,20 @@ Bytes ticket_secret_of(const Config& config) {
   return keys && !keys->empty() ? keys->front() : Bytes{};
 }
 
+// Returns an empty string without a device CA, or if it has a fault, which NodeGate reports.
+std::string device_ca_name(const Config& config) {
+  if (config.device_ca.empty()) return {};
+  const auto found = DeviceAuthority::load(config.device_ca);
+  return found ? found->name() : "";
+}
+
+bool may_accept_devices(const ListenerConfig& listener, const TlsContext& context,
+                        const std::string& authority) {
+  return listener.require_certificate && !listener.is_api() &&
+         (!listener.capath.empty() ||
+          std::ranges::count(context.terms(), authority, &TlsTerm::name) != 0);
+}
+
 // Stays null where the listener has no TLS. What is wrong comes back, with its place.
 std::vector<std::string> make_tls(const Config& config, const ListenerConfig& listener,
                                   const Bytes& ticket_secret,
@@ -195,10 +210,7 @@ std::vector<std::string> make_tls(const Config& config, const ListenerConfig& li
   settings.only_version_1_3 = listener.tls_version == TlsVersion::v1_3;
   settings.require_certificate = listener.require_certificate;
   settings.has_aws_protocols = serves_aws_devices(config, listener);
-  if (!config.device_ca.empty()) {  // NodeGate reports its faults.
-    if (const auto found = DeviceAuthority::load(config.device_ca))
-      settings.device_ca = found->name();
-  }
+  settings.device_ca = device_ca_name(config);
   std::vector<TlsFault> faults;
   made = TlsContext::make(settings, faults);
   std::vector<std::string> texts;
@@ -228,8 +240,17 @@ std::vector<std::string> make_tls_contexts(const Config& config, TlsContexts& ma
 
 std::vector<Problem> tls_notices(const Config& config, const TlsContexts& made, WallMillis now) {
   std::vector<Problem> notices;
+  const std::string authority = device_ca_name(config);
+  bool is_unused = !authority.empty();
   for (std::size_t i = 0; i < made.size(); ++i) {
-    if (made[i]) add_tls_notices(notices, *made[i], config.listeners[i].places, now);
+    if (!made[i]) continue;
+    add_tls_notices(notices, *made[i], config.listeners[i].places, now);
+    is_unused = is_unused && !may_accept_devices(config.listeners[i], *made[i], authority);
+  }
+  if (const SourceLine* const at = is_unused ? find_place(config.places, "device_ca") : nullptr) {
+    notices.push_back({Problem::Kind::notice, at->file, at->line,
+                       "no listener accepts the certificates of the device CA: give one 'cafile " +
+                           config.device_ca + "/ca.crt' and 'require_certificate true'"});
   }
   return notices;
 }

@@ -59,7 +59,9 @@ def test_a_device_appears_with_its_last_seen_time_and_state(broker, server):
 
     emit(server, "status", eui, battery_level=75, margin=9)
     emit(server, "location", eui, location={"latitude": 37.5, "longitude": 127.25})
-    assert reported(broker, eui)["lorawan"]["battery_level"] == 75
+    server.publish(event("status", eui)[0], '{"batteryLevel": 75, "margin": 8}', 1)
+    expected = {"battery_level": 75, "margin": 8, "name": "Meter"}
+    assert reported(broker, eui)["lorawan"].items() >= expected.items()
     device = broker.get(f"/v1/devices/{eui}")
     assert (device["position"]["lat"], device["position"]["lon"]) == (37.5, 127.25)
     assert device["last_seen"] > heard.timestamp() * 1000

@@ -1,5 +1,6 @@
 """`naru ca`: the CA's files, issuing, importing, listing and revoking."""
 
+import hashlib
 import json
 import os
 import pathlib
@@ -55,6 +56,21 @@ def test_check_names_a_fault_of_the_files(broker, tmp_path, damage, text):
     assert done.returncode != 0 and text in done.stdout + done.stderr
 
 
+@pytest.mark.parametrize("is_trusted", [False, True])
+def test_check_says_whether_a_listener_accepts_the_devices(ca, tmp_path, is_trusted):
+    cafile = f"{ca.home}/ca.crt" if is_trusted else ca.authority.crt
+    (tmp_path / "narud.conf").write_text(
+        f"device_ca {ca.home}\naws_iot true\nlistener auto 127.0.0.1\nrequire_certificate true\n"
+        f"certfile {ca.server[0]}\nkeyfile {ca.server[1]}\ncafile {cafile}\n"
+    )
+    command = [narud_binary(), "--check", "-c", tmp_path / "narud.conf", "--data", tmp_path]
+    done = subprocess.run(command, capture_output=True, text=True, check=True)
+    output = done.stdout + done.stderr
+    assert "no client can connect" not in output
+    for notice in ("no listener accepts", "choose their id"):
+        assert (notice in output) != is_trusted
+
+
 def test_an_issued_certificate_names_its_device(broker, ca, unique):
     name = unique("car")
     certificate, key = ca.issue(broker, name, "--expires", "20000d")
@@ -106,7 +122,9 @@ def test_one_certificate_of_a_device_can_be_revoked(broker, ca, unique):
     name = unique("car")
     first, second = (ca.issue(broker, name, "--expires", days) for days in ("1d", "2d"))
     car = ca.join(broker, second)
-    naru(broker, "ca", "revoke", name, "--id", listed(broker, name)[0]["id"])
+    der = ssl.PEM_cert_to_DER_cert(pathlib.Path(first[0]).read_text())
+    assert run_naru(broker, "ca", "revoke", name, "--id", ":").returncode == 1
+    naru(broker, "ca", "revoke", name, "--id", hashlib.sha256(der).digest().hex(":").upper())
     assert [each["state"] for each in listed(broker, name)] == ["revoked", "valid"]
     ca.expect_rejected(broker, first)
     assert let_quiet(car) == []
@@ -119,6 +137,7 @@ def test_certificates_of_another_ca_with_one_common_name_are_imported(broker, ca
     for name, certificate in zip(names[:2], (first, second), strict=True):
         naru(broker, "ca", "import", name, certificate[0], "--template", "car")
     assert run_naru(broker, "ca", "import", names[2], first[0]).returncode == 1
+    assert run_naru(broker, "ca", "import", names[2], ca.home / "ca.crt").returncode == 2
     ca.expect_rejected(broker, unknown)
     context = ca.authority.context(first)
     car = ca.dial(broker, context=context)
