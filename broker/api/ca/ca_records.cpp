@@ -3,6 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/api/query/ask.hpp"
 #include "broker/api/records/record_calls.hpp"
 #include "broker/api/records/record_mirror.hpp"
 
@@ -61,6 +62,10 @@ awaitable<HttpResponse> change_ca_record(Call call, BytesView kind, CaChange cha
   lock.reset();  // A node that does not respond must not hold up the next change.
   auto announcing = call.mirror->announce_change();
   const std::vector<std::uint16_t> missing = co_await std::move(announcing);
+  // The shards review their connections before they run this.
+  Question<int> nothing = [](ShardCore&) { return 0; };
+  auto waiting = ask_all<int>(call.control, std::move(nothing));
+  co_await std::move(waiting);
   if (!missing.empty()) answer["missing"] = missing;
   co_return reply(answer, change.status);
 }

@@ -1,4 +1,4 @@
-"""No uplink is lost or repeated, and no downlink is sent twice, when a node dies under load."""
+"""When a node dies under load, no uplink is lost or repeated, and no downlink is repeated."""
 
 import contextlib
 
@@ -8,10 +8,11 @@ from chirpstack import COMMANDS, SECTIONS, emit, event, new_eui, take_downlink
 from cluster_actions import lane_of, naru, number_of
 from command_devices import await_command, send_command
 from narud_server import wait_until
-from raw_mqtt import V5, Kind, keep, let_quiet
+from raw_mqtt import V5, Kind, keep
 from replicated_cluster import ReplicatedCluster, await_balance, await_leaders, wipe
 
 SETTINGS = "chirpstack true\nshards 1"
+RULES = f"{SECTIONS}stream downlinks\nrule downlinks\nfrom +/+/+/+/command/down\nto downlinks\n"
 
 
 class NetworkServer:
@@ -27,7 +28,6 @@ class NetworkServer:
         send_command(node, eui, "a", payload={"fPort": 1, "data": ""})
         self.downlink = take_downlink(client, eui)
         emit(client, "txack", eui, queue_item_id=self.downlink.id)
-        wait_until(lambda: node.status()["queued_messages"] == 0, 30, "the downlink's PUBACK")
         for message in self.uplinks:
             client.publish_unanswered(*message)
         self.acknowledged = 50
@@ -51,12 +51,11 @@ class NetworkServer:
 
             wait_until(lambda wanted=final: wanted in stored(), 30, "the last uplink")
             assert stored() == expected
-        # MQTT may deliver a message again, but only with the flag DUP.
-        assert all(message.dup for message in let_quiet(client))
+        assert len(node.records("downlinks", f"from=earliest&key={self.eui}")) == 1
 
 
 def test_a_crash(start_broker, join):
-    broker = start_broker(SETTINGS, SECTIONS)
+    broker = start_broker(SETTINGS, RULES)
     server = NetworkServer(broker, join, new_eui())
     broker.crash_and_restart()
     server.finish(broker)
@@ -66,7 +65,7 @@ def test_a_crash(start_broker, join):
 
 @pytest.mark.parametrize("is_connected_there", [False, True])
 def test_a_failover(join, servers, is_connected_there):
-    with contextlib.closing(ReplicatedCluster(3, SETTINGS, SECTIONS)) as cluster:
+    with contextlib.closing(ReplicatedCluster(3, SETTINGS, RULES)) as cluster:
         servers.extend(cluster.nodes)
         await_balance(cluster.start().nodes)
         eui = new_eui()

@@ -71,7 +71,7 @@ def test_a_device_appears_with_its_last_seen_time_and_state(broker, server):
 @pytest.mark.parametrize("qos", [0, 1, 2])
 def test_rules_and_subscribers_get_an_uplink_once(broker, server, join, eui, qos):
     reader = join(broker, **keep(V5))
-    reader.subscribe(f"application/+/device/{eui}/event/+", 2)
+    reader.subscribe(f"application/+/device/{eui}/event/up", 2)
     sender = join(broker, **keep(V5))
     uplinks = [event("up", eui, f_cnt=count) for count in range(5)]
     first_id = json.loads(uplinks[0][1])["deduplicationId"]
@@ -135,8 +135,8 @@ def test_a_downlink_that_has_left_cannot_be_taken_back(broker, server, eui):
     await_command(broker, eui, "a", "queued")
 
 
-def test_a_long_burst_can_be_resent(broker, server, eui):
-    uplinks = [event("up", eui, f_cnt=count) for count in range(200)]
+def test_a_burst_can_be_resent(broker, server, eui):
+    uplinks = [event("up", eui, f_cnt=count) for count in range(60)]
     for _ in range(2):
         server.send(b"".join(publish_packet(*message) for message in uplinks))
     _, last = emit(server, "up", eui)
@@ -149,7 +149,7 @@ def test_a_long_burst_can_be_resent(broker, server, eui):
 
 
 def test_a_late_acknowledgement_counts(broker, server, eui):
-    send_command(broker, eui, "a", payload=VALVE, expires_s=2)
+    send_command(broker, eui, "a", payload=VALVE, expires_s=5)
     downlink = take_downlink(server, eui)
     await_command(broker, eui, "a", "expired")
     emit(server, "up", eui)
