@@ -99,9 +99,29 @@ def test_the_cache_follows_content_and_not_the_directory(checkout, tmp_path):
     assert "bugprone-integer-division" in clone.lint(status=1)
 
 
+def test_the_files_of_a_folder_are_checked_in_one_run(checkout):
+    checkout.write({f"broker/{name}.cpp": FAULTY_CPP.replace("half", name) for name in "abc"})
+    output = checkout.lint(status=1)
+    assert re.findall(r"^(\S+?):\d+:.*integer-division", output, re.MULTILINE) == [
+        "broker/a.cpp", "broker/b.cpp", "broker/c.cpp"]
+    assert "suspicious-include" not in output and len(checkout.cached_results()) == 1
+    checkout.write({"broker/a.cpp": "int a();\n"})
+    assert "broker/a.cpp" not in checkout.lint(status=1)
+
+
+def test_files_that_define_the_same_name_are_checked_separately(checkout):
+    checkout.write({"broker/a.cpp": FAULTY_CPP, "broker/b.cpp": FAULTY_CPP})
+    for _ in ("from clang-tidy", "from the cache"):
+        output = checkout.lint(status=1)
+        assert "redefinition" not in output
+        assert re.findall(r"^(\S+?):\d+:.*integer-division", output, re.MULTILINE) == [
+            "broker/a.cpp", "broker/b.cpp"]
+
+
 def test_a_file_that_does_not_compile_fails(checkout):
-    checkout.write({"broker/new.cpp": '#include "broker/old.hpp"\n', "broker/old.hpp": "int x = ;"})
-    assert "broker/new.cpp: clang-tidy-19 failed" in checkout.lint(status=1)
+    checkout.write({"broker/new.cpp": '#include "broker/old.hpp"\n', "broker/old.hpp": "int x = ;",
+                    "broker/sound.cpp": "int sound();\n"})
+    assert "broker/new.cpp: clang-tidy-22 failed" in checkout.lint(status=1)
 
 
 def test_a_new_file_cannot_be_added_to_the_exempt_list(checkout):

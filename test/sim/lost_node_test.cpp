@@ -21,6 +21,7 @@ class Fleet : public ScriptedReplicas {
   Fleet() : ScriptedReplicas{0} {}
 
   // Also moves the bytes of the clients.
+  // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method): the base class has no clients.
   void pass(Duration time) {
     for (const Instant end = now() + time; now() < end;) {
       ScriptedReplicas::pass(Duration{1});
