@@ -51,12 +51,16 @@ endfunction()
 precompiled_header(standard)
 precompiled_header(asio ${ASIO_HEADERS})
 
+set(NARU_COMPILE_APART "" CACHE STRING
+    "Absolute paths of source files to compile separately, so that a change to one builds quickly")
+
 # Compiles the target's sources as one translation unit, so names in their unnamed namespaces must
 # differ. The files that follow the target are compiled separately.
 function(compile_together target)
   if(NOT NARU_FUZZ)
     set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
-    set_source_files_properties(${ARGN} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+    set_source_files_properties(${ARGN} ${NARU_COMPILE_APART}
+                                PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
   endif()
 endfunction()
 

@@ -96,9 +96,12 @@ def plant(row):
     return {0: "NOT NOTICED", 1: "caught", 124: "caught"}.get(code, "no answer"), said
 
 
-def prepare():
+def prepare(rows):
+    """Builds the copy. The files of the rows stay out of the unity build, which is slow to redo."""
     copy_tree()
-    code, said = run(["cmake", "--preset", "test"], BUILD_SECONDS, cwd=TREE)
+    apart = ";".join(sorted({str(TREE / row["file"]) for row in rows}))
+    code, said = run(["cmake", "--preset", "test", f"-DNARU_COMPILE_APART={apart}"], BUILD_SECONDS,
+                     cwd=TREE)
     if code == 0:
         code, said = build()
     if code != 0:
@@ -144,12 +147,12 @@ def main():
     if found or arguments.check:
         print(f"{len(rows)} deviations, {len(found)} problems")
         return 1 if found else 0
+    prepare(rows)
     rows = rows[arguments.first - 1:]
     rows = [row for row in rows[:arguments.count]
             if not arguments.only or row["name"] in arguments.only]
     part, parts = map(int, arguments.part.split("/"))
     rows = rows[part - 1::parts]
-    prepare()
     good = sound(rows)
     results = []
     for row in rows:
