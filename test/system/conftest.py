@@ -14,6 +14,7 @@ import bounds
 import kafka_server
 import raw_mqtt
 import scheduling
+from device_ca import DeviceCa
 from mosquitto_tools import Tools
 from narud_cluster import NODES, Cluster
 from narud_server import ROOT, Server
@@ -122,6 +123,12 @@ def start_broker(servers):
     yield start
     for server in own:
         server.close()
+
+
+@pytest.fixture(scope="module")
+def ca(tmp_path_factory):
+    with contextlib.closing(DeviceCa(tmp_path_factory.mktemp("device-ca"))) as made:
+        yield made
 
 
 @pytest.fixture(scope="session")

@@ -12,17 +12,11 @@ from bounds import HANG_SECONDS
 from certificates import Authority
 from cluster_actions import lane_of, naru, number_of
 from command_devices import await_command, send_command
-from device_ca import DeviceCa, set_template
+from device_ca import set_template
 from narud_server import ROOT, Server, wait_until
 from replicated_cluster import ReplicatedCluster, await_balance, await_leaders, wipe
 
 TEMPLATE = {"device_name": "car-${SerialNumber}", "configuration": {"region": "eu"}}
-
-
-@pytest.fixture(scope="module")
-def ca(tmp_path_factory):
-    with contextlib.closing(DeviceCa(tmp_path_factory.mktemp("device-ca"))) as made:
-        yield made
 
 
 @pytest.fixture(scope="module")

@@ -4,16 +4,10 @@ import contextlib
 
 import pytest
 
-from device_ca import DeviceCa, set_template
+from device_ca import set_template
 from narud_server import Server
 
 SECTIONS = "stream all\nrule all\nfrom #\nfrom $provision/#\nto all\n"
-
-
-@pytest.fixture(scope="module")
-def ca(tmp_path_factory):
-    with contextlib.closing(DeviceCa(tmp_path_factory.mktemp("device-ca"))) as made:
-        yield made
 
 
 @pytest.fixture(scope="module")
