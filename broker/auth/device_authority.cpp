@@ -116,7 +116,7 @@ struct CertificateTerms {
   WallMillis now = 0, expires_at = 0;
 };
 
-// Makes a CA if there is no issuer.
+// Creates a self-signed CA certificate if `issuer` is null.
 SignedCertificate sign_certificate(const CertificateTerms& terms, X509* issuer, EVP_PKEY* signer) {
   const SharedX509 owned{X509_new(), &X509_free};
   X509* const made = owned.get();

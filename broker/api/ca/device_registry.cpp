@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <mutex>
+#include <ranges>
 
 #include "broker/auth/digest.hpp"
 #include "broker/text/hex.hpp"
@@ -163,8 +164,9 @@ std::size_t DeviceRegistry::count_users(BytesView template_name) const {
 std::vector<ListedCertificate> DeviceRegistry::list(const CertificateQuery& query) const {
   const std::shared_lock lock{mutex_};
   std::map<Bytes, ListedCertificate> first;
-  for (const auto& [name, identity] : identities_) {
-    if (!query.name.empty() && name != query.name) continue;
+  const auto [begin, end] = query.name.empty() ? std::pair{identities_.begin(), identities_.end()}
+                                               : identities_.equal_range(query.name);
+  for (const auto& [name, identity] : std::ranges::subrange{begin, end}) {
     for (const RegisteredCertificate& each : identity.certificates) {
       if (query.expires_by &&
           (each.expires_at > *query.expires_by || &each != last_to_expire(identity))) {
