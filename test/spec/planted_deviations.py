@@ -78,6 +78,7 @@ def run_test(test):
     return run([PYTHON, "-m", "pytest", "-q", "-x", "-p", "no:cacheprovider", "--timeout", "60",
                 str(ROOT / "test" / file), "-k", name], TEST_SECONDS,
                env={**os.environ, "NARUD": str(BUILD / "bin" / "narud"),
+                    "NARU_MEASURE": "1",  # Some deviations only make the broker late.
                     "NARU_BIN": str(ROOT / "build" / "release" / "bin")})
 
 
