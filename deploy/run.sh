@@ -129,8 +129,8 @@ build_jobs() {
   echo $((fit < cores ? fit : cores))
 }
 
-# The first build takes about this many minutes of one core of a server. A Raspberry Pi is slower.
-build_cpu_minutes=18
+# The first build takes this many minutes of one core of a 2 GHz Xeon.
+build_cpu_minutes=31
 
 say_build_time() {
   local jobs minutes
@@ -141,8 +141,8 @@ say_build_time() {
   jobs=$(build_jobs)
   minutes=$(((build_cpu_minutes + jobs - 1) / jobs))
   [ "$minutes" -ge 2 ] || minutes=2  # The longest file takes a minute by itself.
-  say "compiling $jobs files at a time: the first build takes about $minutes minutes on a server,"
-  say "and several times as long on a Raspberry Pi"
+  say "compiling $jobs files at a time: the first build takes about $minutes minutes on a 2 GHz"
+  say "server, and several times as long on a Raspberry Pi"
 }
 
 build() {
