@@ -19,8 +19,13 @@ def watcher(broker, join, unique, version):
     return client
 
 
-def assert_no_will(watcher):
-    assert let_quiet(watcher) == []
+def assert_no_will(broker, join, watcher):
+    """A will is stored before it is published, so an ordinary message could overtake it. This
+    waits for the will of a client that connects later."""
+    topic = f"later-will/{watcher.client_id}"
+    watcher.subscribe(topic, 1)
+    join(broker, V5, will=Will(topic, b"later-will", 1)).close()
+    assert watcher.take_until(b"later-will") + let_quiet(watcher) == []
 
 
 def lasting(seconds):
@@ -32,12 +37,12 @@ def test_a_lost_connection_publishes_the_will(broker, join, watcher, version, qo
     join(broker, version, will=Will(watcher.topic, b"gone", qos)).close()
     message = watcher.take()
     assert (message.payload, message.qos, message.retain) == (b"gone", qos, False)
-    assert_no_will(watcher)
+    assert_no_will(broker, join, watcher)
 
 
 def test_disconnect_drops_the_will(broker, join, watcher, version):
     join(broker, version, will=Will(watcher.topic, qos=1)).disconnect()
-    assert_no_will(watcher)
+    assert_no_will(broker, join, watcher)
 
 
 def test_disconnect_is_heard_of_who_hears_no_more(broker, join, watcher, unique, version):
@@ -51,14 +56,14 @@ def test_disconnect_is_heard_of_who_hears_no_more(broker, join, watcher, unique,
         leaving.send(disconnect_packet(version))
         leaving.close()
         publisher.ping()
-    assert_no_will(watcher)
+    assert_no_will(broker, join, watcher)
 
 
 def test_a_persistent_client_s_will_is_dropped_by_disconnect_too(broker, join, watcher, version):
     properties = lasting(600) if version == V5 else ()
     join(broker, version, clean=False, properties=properties,
          will=Will(watcher.topic, qos=1)).disconnect()
-    assert_no_will(watcher)
+    assert_no_will(broker, join, watcher)
 
 
 @pytest.mark.measures
@@ -95,7 +100,7 @@ def test_take_over_publishes_the_will_of_the_old_connection(broker, join, watche
     new = join(broker, version, old.client_id, will=Will(watcher.topic, b"new", 1))
     assert watcher.take().payload == b"old"
     new.disconnect()
-    assert_no_will(watcher)
+    assert_no_will(broker, join, watcher)
 
 
 def test_a_new_connect_replaces_the_will(broker, join, watcher, version):
@@ -103,7 +108,7 @@ def test_a_new_connect_replaces_the_will(broker, join, watcher, version):
     first.disconnect()
     join(broker, version, first.client_id, will=Will(watcher.topic, b"second", 1)).close()
     assert watcher.take().payload == b"second"
-    assert_no_will(watcher)
+    assert_no_will(broker, join, watcher)
 
 
 def test_a_will_reaches_a_sleeping_subscriber(own_broker, join, dial, version):
@@ -200,7 +205,7 @@ def test_v5_reconnecting_in_time_cancels_the_delayed_will(broker, join, dial, un
     again = join(broker, V5, name, clean=False, properties=lasting(600))
     assert again.connack.session_present
     let_pass(3.8)
-    assert_no_will(watcher)
+    assert_no_will(broker, join, watcher)
 
 
 @pytest.mark.measures
@@ -231,7 +236,7 @@ def test_v5_take_over_of_a_session_that_goes_on_drops_the_delayed_will(broker, j
     join(broker, V5, name, will=delayed(topic, 3), properties=lasting(600))
     join(broker, V5, name, clean=False, properties=lasting(600))
     let_pass(3.8)
-    assert_no_will(watcher)
+    assert_no_will(broker, join, watcher)
 
 
 @pytest.mark.slow
