@@ -210,12 +210,13 @@ with_asan() {
 
 stage_unit_asan() { build asan naru_unit && with_asan run_catch2 "$JOBS" build/asan/bin/naru_unit; }
 
-# sanitized PRESET MARKS: with --long, every test that can run under a sanitizer.
+# sanitized PRESET MARKS: with --long, every test that can run under a sanitizer. Floods need the
+# machine to themselves, so they follow one at a time.
 sanitized() {
-  needs "build/$1/bin/narud" $RELEASE/naru &&
-    NARUD=$PWD/build/$1/bin/narud NARU=$PWD/$RELEASE/naru \
-      run_pytest $((2 * JOBS)) "${FUNCTIONAL[@]}" \
-      -m "$(by_mode "$2 and not slow and not flood" 'not unsanitized')"
+  local -x NARUD=$PWD/build/$1/bin/narud NARU=$PWD/$RELEASE/naru
+  needs "$NARUD" "$NARU" && run_pytest $((2 * JOBS)) "${FUNCTIONAL[@]}" \
+    -m "$(by_mode "$2 and not slow" 'not unsanitized') and not flood" || return 1
+  ! is_long || run_pytest 0 "${FUNCTIONAL[@]}" -m 'flood and not unsanitized'
 }
 
 # The gate runs the tests of publishing, QoS 2, takeover, shared subscriptions and streams.
