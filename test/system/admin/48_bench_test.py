@@ -1,6 +1,9 @@
 """naru bench: every scenario, small, against the real broker; and that it finds what is wrong."""
+import contextlib
 import csv
 import json
+import mmap
+import os
 import resource
 import signal
 import subprocess
@@ -8,6 +11,7 @@ import subprocess
 import pytest
 
 import bounds
+from access_service import AccessService
 from certificates import Authority
 from narud_server import ROOT, Server, let_pass, naru_binary, narud_binary, wait_until
 
@@ -411,6 +415,36 @@ def test_memory_that_was_reused_is_not_told_as_none(start_broker):
     grown = [bench(broker.port, *arguments)["bytes_per_filter"] for _ in range(4)]
     assert grown[0] > 0
     assert all(each is None or each > 0 for each in grown)
+
+
+@pytest.mark.parametrize("scenario, figure, arguments", [
+    ("filters", "bytes_per_filter", ["--publishers", 1, "--filters", 9, "--phase", 0]),
+    ("idle", "bytes_per_connection", ["--hold", "1ms"]),
+])
+def test_dropped_file_pages_do_not_hide_growth(start_broker, tmp_path, scenario, figure, arguments):
+    """The bench measures this process. While the last client subscribes, the process allocates
+    32 MiB and drops twice as many pages of a file."""
+    size, subscribers = 32 << 20, 10
+    (tmp_path / "pages").write_bytes(bytes(2 * size))
+    with open(tmp_path / "pages", "rb") as file:
+        pages = mmap.mmap(file.fileno(), 0, mmap.MAP_SHARED | mmap.MAP_POPULATE, mmap.PROT_READ)
+    with pages, contextlib.closing(AccessService()) as service:
+        clients, allocated = set(), []
+
+        def allow(question):
+            if question["access"] == "read":
+                clients.add(question["client_id"])
+            if len(clients) == subscribers and not allocated:
+                allocated.append(b"x" * size)
+                pages.madvise(mmap.MADV_DONTNEED)
+            return 200
+
+        service.allow = allow
+        broker = start_broker(f"acl_http_url {service.url}/acl")
+        result = bench(broker.port, scenario, "--subscribers", subscribers, "--pid", os.getpid(),
+                       *arguments)
+    assert allocated
+    assert result[figure] is not None
 
 
 def test_a_wrong_password_is_a_refusal(start_broker, tmp_path):

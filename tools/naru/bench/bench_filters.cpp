@@ -46,8 +46,8 @@ Result<Json> BenchRun::run_filters() {
   if (pid_ != 0) {
     const auto now = usage_of(pid_);
     if (!now) return now.error();
-    const double grown =
-        static_cast<double>(now->memory_bytes) - static_cast<double>(before->usage.memory_bytes);
+    const double grown = static_cast<double>(now->anonymous_bytes) -
+                         static_cast<double>(before->usage.anonymous_bytes);
     result["bytes_per_filter"] = memory_of_each(grown, static_cast<double>(filters));
   }
   if (context_.plan.phase.count() > 0) {

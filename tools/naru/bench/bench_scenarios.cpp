@@ -201,7 +201,7 @@ Result<Json> BenchRun::run_idle() {
   const auto subscribed = wait_until(
       [this] { return board_.subscribed + board_.dropped >= subscribers_.size(); }, "subscribing");
   if (!subscribed) return subscribed.error();
-  auto result = watch_idle(before->usage.memory_bytes, counted);
+  auto result = watch_idle(before->usage.anonymous_bytes, counted);
   if (!result) return result.error();
   (*result)["connects_per_s"] = std::round(counted / seconds);
 
@@ -243,7 +243,7 @@ Result<Json> BenchRun::watch_idle(std::uint64_t before, double counted) {
   if (pid_ == 0) return result;
   const auto now = usage_of(pid_);
   if (!now) return now.error();
-  const auto grown = static_cast<double>(now->memory_bytes) - static_cast<double>(before);
+  const auto grown = static_cast<double>(now->anonymous_bytes) - static_cast<double>(before);
   result["bytes_per_connection"] = memory_of_each(grown, counted);
   result["broker_memory_bytes"] = now->memory_bytes;
   result["idle_cores"] =

@@ -24,6 +24,17 @@ Duration cpu_time_of(int pid) {
   return Seconds{time.tv_sec} + Duration{time.tv_nsec / 1000};
 }
 
+std::uint64_t anonymous_bytes_in(const std::string& status) {
+  std::istringstream lines{status};
+  std::uint64_t kibibytes = 0;
+  for (std::string line; std::getline(lines, line);) {
+    if (line.starts_with("RssAnon:") || line.starts_with("VmSwap:")) {
+      kibibytes += std::stoull(line.substr(line.find(':') + 1));
+    }
+  }
+  return kibibytes * 1024;
+}
+
 }  // namespace
 
 Result<ProcessUsage> usage_of(int pid) {
@@ -48,6 +59,7 @@ Result<ProcessUsage> usage_of(int pid) {
   for (std::string name; io >> name >> field;) {
     if (name == "write_bytes:") usage.written_bytes = std::stoull(field);
   }
+  usage.anonymous_bytes = anonymous_bytes_in(read_text(folder + "/status"));
   return usage;
 }
 

@@ -16,6 +16,8 @@ struct ProcessUsage {
   Duration cpu{0};                  // In user and system mode, all threads.
   std::uint64_t memory_bytes = 0;   // Resident now.
   std::uint64_t written_bytes = 0;  // To disks; 0 when it may not be read.
+  // Resident or swapped, without pages of files, which the kernel may drop at any time.
+  std::uint64_t anonymous_bytes = 0;
 };
 
 Result<ProcessUsage> usage_of(int pid);
