@@ -102,16 +102,14 @@ cluster_key_file $data/cluster.key
 TEXT
 }
 
-# The new process has the name narud only after setsid and nohup have run.
-is_running_or_exited() { is_running "$1" || ! kill -0 "$(pid_of "$1")" 2> /dev/null; }
 start_node() {  # start_node NODE
   is_running "$1" && return
   setsid nohup "$bin/narud" -c "$data/$1/narud.conf" >> "$data/$1/narud.log" 2>&1 < /dev/null &
   echo $! > "$data/$1/narud.pid"
   disown  # Whoever kills it is not told by this shell, too.
-  wait_for 60 is_running_or_exited "$1" || true
 }
-started_or_gone() { answers "$1" || is_gone "$1"; }
+# Not is_gone: the new process has the name narud only after setsid and nohup have run.
+started_or_gone() { answers "$1" || ! kill -0 "$(pid_of "$1")" 2> /dev/null; }
 await_node() {
   wait_for 60 started_or_gone "$1" || true
   answers "$1" && return
