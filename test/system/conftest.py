@@ -18,6 +18,7 @@ from device_ca import DeviceCa
 from mosquitto_tools import Tools
 from narud_cluster import NODES, Cluster
 from narud_server import ROOT, Server
+from travellers import Travellers
 
 sys.path.append(str(ROOT / "build" / "python"))  # test/system/requirements.txt
 
@@ -123,6 +124,14 @@ def start_broker(servers):
     yield start
     for server in own:
         server.close()
+
+
+@pytest.fixture
+def start_travellers():
+    """start_travellers(nodes, **options) returns running Travellers, which end with the test."""
+    with contextlib.ExitStack() as groups:
+        yield lambda nodes, **options: groups.enter_context(
+            contextlib.closing(Travellers(nodes, **options))).start()
 
 
 @pytest.fixture(scope="module")

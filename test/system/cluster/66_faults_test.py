@@ -12,7 +12,6 @@ from narud_network import Lan, log_lines, some_network
 from narud_server import let_pass, wait_until
 from other_travellers import others
 from raw_mqtt import V5, keep
-from travellers import Travellers
 
 LONG = os.environ.get("NARU_TEST_MODE") == "long"
 ROUNDS = 10 if LONG else 1
@@ -37,9 +36,9 @@ def lan(servers, network):
 
 
 @pytest.fixture
-def travellers(lan):
+def travellers(lan, start_travellers):
     """Under way; whatever the test does, they are judged in the end."""
-    group = Travellers(lan.nodes, pairs=6, others=others(lan.nodes)).start()
+    group = start_travellers(lan.nodes, pairs=6, others=others(lan.nodes))
     group.go_on()
     yield group
     lan.network.heal()

@@ -17,7 +17,6 @@ from narud_server import let_pass, wait_until
 from other_travellers import others
 from record_writers import RecordWriters
 from replicated_cluster import await_green, replication_of, wipe
-from travellers import Travellers
 
 MINUTES = float(os.environ.get("NARU_FAULT_MINUTES", "30"))
 IS_LONG = os.environ.get("NARU_TEST_MODE") == "long"
@@ -117,13 +116,13 @@ def go_on(travellers, healthy):
 
 
 @pytest.mark.smoke
-def test_faults_in_a_random_order(servers, kafka, unique):
+def test_faults_in_a_random_order(servers, kafka, unique, start_travellers):
     choices = random.Random(32)
     topic = kafka.create_topic(unique("faults"))
     with contextlib.closing(Lan(len(NUMBERS), replicas=3)) as lan, kafka_sink(lan, kafka, topic):
         servers.extend(lan.nodes)
         await_green(lan.start().nodes)
-        travellers = Travellers(lan.nodes, pairs=6, others=others(lan.nodes)).start()
+        travellers = start_travellers(lan.nodes, pairs=6, others=others(lan.nodes))
         travellers.go_on()
         writers = RecordWriters(lan.nodes).start()
         end = time.monotonic() + MINUTES * 60

@@ -30,7 +30,6 @@ from replicated_cluster import (
     replication_of,
     wipe,
 )
-from travellers import Travellers
 
 TELEMETRY = "vehicles/{}/telemetry"
 
@@ -328,8 +327,8 @@ def test_a_will_and_a_shared_subscription_move_to_the_next_leader(nodes, join):
     assert watcher.take(60).payload == b"gone"
 
 
-def test_every_disk_is_lost_in_turn_under_load(nodes):
-    travellers = Travellers(nodes).start()
+def test_every_disk_is_lost_in_turn_under_load(nodes, start_travellers):
+    travellers = start_travellers(nodes)
     for node in nodes:
         travellers.go_on()
         wipe(node)
@@ -340,8 +339,8 @@ def test_every_disk_is_lost_in_turn_under_load(nodes):
     assert sorted(number_of(node) for node in nodes) == [4, 5, 6]
 
 
-def test_all_nodes_are_killed_at_once(nodes, join):
-    travellers = Travellers(nodes).start()
+def test_all_nodes_are_killed_at_once(nodes, join, start_travellers):
+    travellers = start_travellers(nodes)
     travellers.go_on()
     for node in nodes:
         node.kill9()
@@ -561,7 +560,7 @@ def test_two_nodes_and_a_witness_survive_the_loss_of_any_one(found, join):
     assert witness.get("/v1/store")["journal"]["last"] is None
 
 
-def test_an_upgrade_under_load_turns_replication_on(found, join):
+def test_an_upgrade_under_load_turns_replication_on(found, join, start_travellers):
     cluster = Cluster(3, sections=DEFAULT_SECTIONS)
     for node, port in zip(cluster.nodes, free_ports(3), strict=True):
         node.settings = f"listener {port} 127.0.0.1"  # Clients find it again after its restart.
@@ -575,7 +574,7 @@ def test_an_upgrade_under_load_turns_replication_on(found, join):
     status, answer = nodes[0].api("POST", "/v1/cluster/upgrade")
     assert status == 409 and "unreachable" in answer["error"]
     nodes[2].start()
-    travellers = Travellers(nodes).start()
+    travellers = start_travellers(nodes)
     travellers.go_on()
     await_upgradable(nodes)
     assert "the cluster is replicated" in naru(nodes[1], "cluster", "upgrade")

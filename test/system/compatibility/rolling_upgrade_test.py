@@ -9,7 +9,6 @@ from narud_cluster import Cluster, free_ports
 from narud_server import DEFAULT_SECTIONS, ROOT, wait_until
 from raw_mqtt import V5, keep
 from replicated_cluster import await_balance, await_leaders, await_upgradable, wipe
-from travellers import Travellers
 
 RELEASED_NARUD = ROOT / "build" / "2e6de90" / "bin" / "narud"
 
@@ -18,7 +17,7 @@ class ReleasedCluster(Cluster):
     replicas_line = ""  # That release does not know the option.
 
 
-def test_nothing_is_lost_from_the_release_to_a_replicated_cluster(servers, join):
+def test_nothing_is_lost_from_the_release_to_a_replicated_cluster(servers, join, start_travellers):
     with contextlib.closing(ReleasedCluster(3, sections=DEFAULT_SECTIONS)) as cluster:
         nodes = cluster.nodes
         servers.extend(nodes)
@@ -33,7 +32,7 @@ def test_nothing_is_lost_from_the_release_to_a_replicated_cluster(servers, join)
             client.subscribe("news", 1)
             client.disconnect()
         assert join(nodes[1], V5).publish("news", "from the release", 1).code == 0
-        travellers = Travellers(nodes).start()
+        travellers = start_travellers(nodes)
         travellers.go_on()
         for node in nodes:
             assert node.terminate() == 0

@@ -129,6 +129,11 @@ class Travellers:
             sender.start()
         return self
 
+    def close(self):
+        """Stops all clients, which would otherwise keep reconnecting after a failed test."""
+        for client in self.senders + self.receivers:
+            client.ended.set()
+
     def go_on(self, messages=20, seconds=40):
         """Until every sender has been heard so many times more."""
         before = [len(sender.acknowledged) for sender in self.senders]
