@@ -434,10 +434,11 @@ SimResult ClusterSimulation::finish() {
   if (result_.failures.empty()) check_retained();
   if (result_.failures.empty()) check_routes();
   if (result_.failures.empty() && options_.is_replicated) check_replicas();
-  for (Violation& violation : check_all(history_)) {
+  const Timeline timeline{history_};
+  for (Violation& violation : check_all(timeline)) {
     fail(violation.checker + ": " + violation.text);
   }
-  result_.summary = summarize(Timeline{history_});
+  result_.summary = summarize(timeline);
   result_.hop_resets = network_->losses();
   if (groups_) result_.shared = groups_->received();
   result_.hash = history_.digest();

@@ -236,17 +236,18 @@ void Simulation::check_ledger() {
 SimResult Simulation::run() {
   for (std::size_t i = 0; i < options_.steps; ++i) step();
   settle();
+  const Timeline timeline{history_};
   if (node_ != nullptr && result_.failures.empty()) {
     check_queues();
     check_members();
     check_recovery();
-    for (std::string& why : check_telemetry({&disk_}, Timeline{history_})) fail(std::move(why));
+    for (std::string& why : check_telemetry({&disk_}, timeline)) fail(std::move(why));
   }
-  for (Violation& violation : check_all(history_)) {
+  for (Violation& violation : check_all(timeline)) {
     fail(violation.checker + ": " + violation.text);
   }
   check_ledger();
-  result_.summary = summarize(Timeline{history_});
+  result_.summary = summarize(timeline);
   if (groups_) result_.shared = groups_->received();
   result_.hash = history_.digest() ^ (disk_.counts().commits * 0x9e3779b97f4a7c15);
   if (commands_) result_.hash ^= commands_->seen().digest();

@@ -186,7 +186,7 @@ Violations check_duplicates(const Timeline& run) {
   for (const Session& session : run.sessions) {
     if (is_member(run, session)) continue;
     for (const auto& [id, where] : deliveries(run, session)) {
-      const Publish* publish = run.find(id);
+      const Publish* publish = where.size() > 1 ? run.find(id) : nullptr;
       if (publish == nullptr) continue;
       const std::size_t allowed = publish->attempts * copies_allowed(run, session, *publish);
       if (where.size() <= allowed) continue;
@@ -269,8 +269,9 @@ void find_replays(const Timeline& run, const Session& session, Findings& finding
       newest_subscribe[records[i].connection] = i;
   for (const std::size_t index : session.received) {
     const Record& record = records[index];
+    if (!record.has(flag::retain) || !session.complete) continue;
     const Publish* publish = run.find(record.message);
-    if (!record.has(flag::retain) || !session.complete || publish == nullptr) continue;
+    if (publish == nullptr) continue;
     if (newest_subscribe.count(record.connection) != 0 || newest_subscribe.empty()) continue;
     // A replay with QoS > 0 may still be on its way from an earlier SUBSCRIBE; but not a message
     // that is younger than the last SUBACK, and one with QoS 0 is never queued.
@@ -390,8 +391,9 @@ std::span<const Checker> all_checkers() {
   return rows;
 }
 
-Violations check_all(const History& history) {
-  const Timeline run{history};
+Violations check_all(const History& history) { return check_all(Timeline{history}); }
+
+Violations check_all(const Timeline& run) {
   Violations all;
   for (const Checker& checker : all_checkers())
     for (Violation& violation : checker.check(run)) all.push_back(std::move(violation));

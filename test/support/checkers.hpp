@@ -62,6 +62,7 @@ struct Checker {
   Violations (*check)(const Timeline&);
 };
 std::span<const Checker> all_checkers();
+Violations check_all(const Timeline& run);
 Violations check_all(const History& history);
 
 // Figures of a run, for its closing line.

@@ -203,9 +203,14 @@ class TimelineBuilder {
   void build() {
     const auto& records = history_.records();
     for (std::size_t i = 0; i < records.size(); ++i) {
-      on_connection(i, records[i]);
-      on_subscription(i, records[i]);
-      on_publish(i, records[i]);
+      const Record& record = records[i];
+      if (record.event == Event::received) {  // Most records are of these two kinds.
+        if (Session* session = current(record)) session->received.push_back(i);
+      } else if (record.event != Event::ack_sent) {
+        on_connection(i, record);
+        on_subscription(i, record);
+        on_publish(i, record);
+      }
     }
     // PUBREC binds the broker too, if the publisher's session lived on to finish the handshake.
     for (Publish& publish : out_.publishes) {
@@ -330,8 +335,6 @@ class TimelineBuilder {
         if (each.filter == record.text) each.gone = std::min(each.gone, at);
       }
       leaving.pop_front();
-    } else if (record.event == Event::received) {
-      session->received.push_back(at);
     }
   }
 

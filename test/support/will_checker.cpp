@@ -88,7 +88,8 @@ Violations check_wills(const Timeline& run) {
     if (records[i].event == Event::will_cancelled) fates[records[i].message].cancelled = i;
   }
   for (const Session& session : run.sessions) {
-    const Places received = wills_received(run, session), delivered = deliveries(run, session);
+    const Places received = wills_received(run, session);
+    const Places delivered = received.empty() ? Places{} : deliveries(run, session);
     for (const Publish& will : run.publishes) {
       if (!will.id.is_will()) continue;
       check_will(run, will, fates[will.id], session, of(received, will.id), findings);
