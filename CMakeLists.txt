@@ -63,6 +63,7 @@ if(NARU_SANITIZE)
 endif()
 if(NARU_FUZZ)
   add_compile_options(-Wno-deprecated-declarations)  # clang 19 warns inside libstdc++ 12.
+  add_compile_options(-Wno-shadow)  # clang also warns across the files of a unity build.
   add_compile_options(-fsanitize=fuzzer-no-link,address,undefined)
   add_link_options(-fsanitize=address,undefined)
 endif()

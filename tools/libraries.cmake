@@ -57,11 +57,9 @@ set(NARU_COMPILE_APART "" CACHE STRING
 # Compiles the target's sources as one translation unit, so names in their unnamed namespaces must
 # differ. The files that follow the target are compiled separately.
 function(compile_together target)
-  if(NOT NARU_FUZZ)
-    set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
-    set_source_files_properties(${ARGN} ${NARU_COMPILE_APART}
-                                PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-  endif()
+  set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
+  set_source_files_properties(${ARGN} ${NARU_COMPILE_APART}
+                              PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 endfunction()
 
 set(LAYERS ${PROJECT_SOURCE_DIR}/tools/layers.txt)
