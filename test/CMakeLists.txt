@@ -79,7 +79,7 @@ add_executable(naru_core_bench EXCLUDE_FROM_ALL bench/core_bench.cpp)
 target_link_libraries(naru_core_bench PRIVATE broker_session storage_kv_models benchmark::benchmark)
 
 add_executable(naru_rule_bench EXCLUDE_FROM_ALL bench/rule_bench.cpp)
-target_link_libraries(naru_rule_bench PRIVATE broker_stream benchmark::benchmark)
+target_link_libraries(naru_rule_bench PRIVATE broker_rules benchmark::benchmark)
 
 # How fast the store alone takes what a stream takes.
 add_executable(naru_stream_store EXCLUDE_FROM_ALL bench/stream_store.cpp)
