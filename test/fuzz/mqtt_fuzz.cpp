@@ -139,6 +139,15 @@ void check_promises(const Publish& publish) {
   NARU_CHECK(publish.properties_clean == (forwardable(publish.properties) == publish.properties));
 }
 
+// Not inlined, so that the coverage report shows whether an input got here: see seeds.py.
+[[gnu::noinline]] void check_will_properties(const Will& will) {
+  NARU_CHECK(will.properties_clean == (forwardable(will.properties) == will.properties));
+}
+
+void check_promises(const Connect& connect) {
+  if (connect.will && !connect.will->properties.empty()) check_will_properties(*connect.will);
+}
+
 void check_promises(const Subscribe& subscribe) {
   NARU_CHECK(!subscribe.entries.empty());
   for (const SubscribeEntry& entry : subscribe.entries) {

@@ -82,7 +82,8 @@ def fuzz(name, options):
     if status != 0:
         print(*said.splitlines()[-40:], sep="\n")
     elif deepest and not has_reached(said, deepest):
-        print(f"{name}: no input has reached {deepest}; mend its seeds in test/fuzz/seeds.py")
+        print(f"{name}: no input has reached {deepest}, or the compiler has inlined it; "
+              "see test/fuzz/seeds.py")
         status = 1
     inputs, edges, last = progress_of(said)
     print(f"| {name} | {seconds / 60:.1f} | {inputs:,} | {edges:,} | {last:,} | "
