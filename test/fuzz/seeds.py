@@ -188,7 +188,7 @@ SEEDS = {
     "provisioning": (provisioning, "parse_certificate"),
     "rule": (rule, "iso_time"),
     "saved_file": (saved_file, "choose_notations"),
-    "service_response": (service_response, "is_denial_value"),
+    "service_response": (service_response, "check_denying_object"),
     "sink_service": (sink_service, "empty_body_of"),
     "srv_answer": (srv_answer, "check_target"),
     "token": (token, "values_of"),

@@ -6,10 +6,22 @@
 #include "broker/auth/service_response.hpp"
 #include "storage/base/check.hpp"
 
+namespace {
+
+using naru::broker::BodyVerdict, naru::broker::read_body_verdict;
+
+// Not inlined, so that the coverage report shows whether an input got here: see seeds.py.
+[[gnu::noinline]] void check_denying_object(const naru::Bytes& object) {
+  NARU_CHECK(read_body_verdict("\r\n " + object, false) == BodyVerdict::denial);
+}
+
+}  // namespace
+
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  using naru::broker::BodyVerdict, naru::broker::read_body_verdict;
   const naru::Bytes body{reinterpret_cast<const char*>(data), size};
-  NARU_CHECK(read_body_verdict(body, false) != BodyVerdict::unknown);
+  const BodyVerdict verdict = read_body_verdict(body, false);
+  NARU_CHECK(verdict != BodyVerdict::unknown);
+  if (verdict == BodyVerdict::denial && body.starts_with('{')) check_denying_object(body);
   NARU_CHECK(read_body_verdict(R"({"result":"deny","a":)" + body + "}", false) ==
              BodyVerdict::denial);
   return 0;
