@@ -38,9 +38,16 @@ def end(*sockets):
 
 
 def files_of(process):
-    for file in pathlib.Path(f"/proc/{process}/fd").iterdir():
-        with contextlib.suppress(OSError):
-            yield os.readlink(file)
+    with contextlib.suppress(OSError):  # The process may have exited.
+        for file in pathlib.Path(f"/proc/{process}/fd").iterdir():
+            with contextlib.suppress(OSError):
+                yield os.readlink(file)
+
+
+def tcp_sockets():
+    """Maps each socket's name in /proc/PID/fd to its local and remote port."""
+    rows = (line.split() for line in pathlib.Path("/proc/net/tcp").read_text().splitlines()[1:])
+    return {f"socket:[{row[9]}]": (int(row[1][-4:], 16), int(row[2][-4:], 16)) for row in rows}
 
 
 def host_of(machine):
@@ -61,6 +68,7 @@ class FaultProxy:
         self.nodes, self.ports, self.doors = {}, {}, {}  # By machine.
         self.connections = set()
         self.healed = threading.Condition()
+        self.scanning, self.scanned_at, self.callers = threading.Lock(), 0.0, {}
         self.heal()
         for number in range(1, machines + 1):
             self.move(number)
@@ -132,12 +140,20 @@ class FaultProxy:
                 with contextlib.suppress(OSError):
                     self.doors[speaker][1].sendto(datagram, self._node_at(listener))
 
-    def _caller(self, port):
-        """The machine whose process has the socket with this port."""
-        rows = [line.split() for line in pathlib.Path("/proc/net/tcp").read_text().splitlines()]
-        files = {f"socket:[{row[9]}]" for row in rows if row[1].endswith(f":{port:04X}")}
-        return next((number for number, node in list(self.nodes.items())
-                     if node.running() and files & set(files_of(node.process.pid))), None)
+    def _caller(self, ports):
+        """The machine whose process has the socket with this local and remote port.
+
+        Connections that arrive together share one scan of /proc. With a scan for each, the nodes'
+        handshakes time out after a partition, and their retries keep the proxy overloaded."""
+        accepted_at = time.monotonic()
+        with self.scanning:
+            if self.scanned_at <= accepted_at:
+                began, sockets = time.monotonic(), tcp_sockets()
+                self.callers = {sockets[file]: number for number, node in list(self.nodes.items())
+                                if node.running() for file in files_of(node.process.pid)
+                                if file in sockets}
+                self.scanned_at = began
+            return self.callers.get(ports)
 
     def _accept(self, called, door):
         while True:
@@ -146,7 +162,7 @@ class FaultProxy:
 
     def _connect(self, called, stream, port):
         with stream:
-            caller = self._caller(port)
+            caller = self._caller((port, stream.getsockname()[1]))
             if caller is None or {caller, called} in self.barred:
                 return
             onward = socket.create_connection(self._node_at(called))
