@@ -176,7 +176,7 @@ stage_kafka4() {
 stage_faults() {
   needs $RELEASE/narud || return 1
   is_long || { run_pytest 3 $FAULTS $REPLICATED_FAULTS -m smoke; return; }
-  run_pytest 4 $FAULTS --timeout 3600
+  run_pytest "${FAULT_WORKERS:-4}" $FAULTS --timeout 3600
 }
 
 stage_replica_faults() { needs $RELEASE/narud && run_pytest 0 $REPLICATED_FAULTS -s --timeout 3600; }
@@ -190,8 +190,9 @@ stage_upgrade() {
     cmake --build $build --parallel "$JOBS" --target narud && run_pytest 0 $UPGRADE --timeout 600
 }
 
-# The same faults as on a machine that permits no network namespaces.
-stage_proxy_faults() { NARU_NETWORK=proxy stage_faults; }
+# The same faults as on a machine that permits no network namespaces. The proxy runs in the test's
+# process, and the nodes lose their links if it waits for a core.
+stage_proxy_faults() { NARU_NETWORK=proxy FAULT_WORKERS=$JOBS stage_faults; }
 
 stage_demo() {
   rm -rf "$LOGS/demo-var" "$LOGS/demo-cluster"
