@@ -81,12 +81,11 @@ void ClusterSimulation::check_retained() {
   }
 }
 
-void ClusterSimulation::check_stream() {
-  std::vector<const storage::KvStore*> stores;
-  for (const auto& member : members_) stores.push_back(&member->disk);
-  for (std::string& why : check_telemetry(stores, Timeline{history_})) fail(std::move(why));
+void ClusterSimulation::check_stream(const std::vector<const storage::KvStore*>& stores,
+                                     const Timeline& timeline) {
+  for (std::string& why : check_telemetry(stores, timeline)) fail(std::move(why));
   if (!has_devices(options_.seed)) return;
-  for (std::string& why : check_devices(stores, Timeline{history_}, result_.full_disks == 0))
+  for (std::string& why : check_devices(stores, timeline, result_.full_disks == 0))
     fail(std::move(why));
 }
 

@@ -445,10 +445,12 @@ SimResult ClusterSimulation::finish() {
   check_ledger();
   if (!stores_telemetry_ || !result_.failures.empty()) return result_;
   if (options_.is_replicated) {
-    check_replicated_stream();
+    check_replicated_stream(timeline);
   } else {
     clean_up();
-    check_stream();
+    std::vector<const storage::KvStore*> stores;
+    for (const auto& member : members_) stores.push_back(&member->disk);
+    check_stream(stores, timeline);
   }
   return result_;
 }

@@ -76,7 +76,7 @@ class ClusterSimulation {
   void outlast_one_node();
   // ---- replica_checks.cpp
   void check_replicas();
-  void check_replicated_stream();
+  void check_replicated_stream(const Timeline& timeline);
 
   void pause(Member& member, Instant until);
   void start(Member& member);
@@ -101,7 +101,7 @@ class ClusterSimulation {
   void check_queues();
   void check_routes();
   void check_retained();
-  void check_stream();
+  void check_stream(const std::vector<const storage::KvStore*>& stores, const Timeline& timeline);
   void clean_up();
   void fail(std::string why) { result_.failures.push_back(std::move(why)); }
 

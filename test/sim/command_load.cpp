@@ -164,8 +164,10 @@ void CommandLoad::read(const Broker& broker, std::size_t which, Instant now) {
     }
     add(CommandEvent::step, command, now, step);
   }
-  command.steps = row->steps;
-  device.sums()[command.id] = sum_of(*row);
+  if (command.steps.size() != row->steps.size()) {
+    command.steps = row->steps;
+    device.sums()[command.id] = sum_of(*row);
+  }
   if (!command.open || command.promised) return;
   // An answer that came sooner than the command itself: the interface waits for it.
   const bool asks = std::any_of(asked_.begin(), asked_.end(), [&](const auto& each) {

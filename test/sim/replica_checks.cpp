@@ -7,8 +7,6 @@
 #include "storage/kv/mem_kv.hpp"
 #include "storage/tables/schema.hpp"
 #include "test/sim/cluster_simulation.hpp"
-#include "test/sim/device_check.hpp"
-#include "test/sim/stream_check.hpp"
 
 namespace naru::test {
 namespace {
@@ -63,7 +61,7 @@ void ClusterSimulation::check_replicas() {
 }
 
 // Any replica must have the whole stream.
-void ClusterSimulation::check_replicated_stream() {
+void ClusterSimulation::check_replicated_stream(const Timeline& timeline) {
   storage::Batch rows;
   for (broker::LaneId lane = 0; lane < cluster::lane_count; ++lane) {
     std::vector<const Member*> holders;
@@ -78,10 +76,7 @@ void ClusterSimulation::check_replicated_stream() {
   }
   storage::MemKv merged;
   NARU_CHECK(merged.commit(rows, storage::Durability::synced).has_value());
-  for (std::string& why : check_telemetry({&merged}, Timeline{history_})) fail(std::move(why));
-  if (!has_devices(options_.seed)) return;
-  for (std::string& why : check_devices({&merged}, Timeline{history_}, result_.full_disks == 0))
-    fail(std::move(why));
+  check_stream({&merged}, timeline);
 }
 
 }  // namespace naru::test

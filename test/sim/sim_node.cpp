@@ -200,7 +200,7 @@ Bytes SimNode::take_output(LinkId link, std::size_t most) {
   const auto [shard, id] = found->second;
   Bytes* const output = shards_[shard]->front().output(id);
   if (output == nullptr) return {};
-  const Bytes taken = output->substr(0, most);
+  Bytes taken = output->substr(0, most);
   output->erase(0, taken.size());
   if (!output->empty()) return taken;
   if (sockets_[shard][id].closing) {
@@ -248,6 +248,7 @@ void SimNode::take_mail(std::uint16_t shard) {
 
 void SimNode::read_sockets(std::uint16_t shard) {
   std::vector<ConnectionId> ids;
+  ids.reserve(sockets_[shard].size());
   for (const auto& [id, socket] : sockets_[shard]) ids.push_back(id);
   for (const ConnectionId id : ids) {
     Socket& socket = sockets_[shard][id];
@@ -371,8 +372,9 @@ void SimNode::step_committer(Instant now, Duration sync_time) {
 
 std::size_t SimNode::drop_journal(const std::set<MessageId>& unanswered) {
   storage::Batch batch;
-  const auto rows = disk_.scan(storage::Family::journal, {}, {});
-  for (; rows->valid(); rows->next()) {
+  // The iterator ends with the loop, or the commit would copy the whole journal.
+  for (const auto rows = disk_.scan(storage::Family::journal, {}, {}); rows->valid();
+       rows->next()) {
     if (horizon_.droppable(storage::Family::journal, rows->key(), rows->value()) &&
         !is_only_record_of(rows->value(), unanswered)) {
       batch.erase(storage::Family::journal, rows->key());

@@ -9,6 +9,7 @@
 // ShardOutput's order.
 #pragma once
 
+#include <boost/unordered/unordered_flat_map.hpp>
 #include <map>
 #include <memory>
 #include <optional>
@@ -189,8 +190,8 @@ class SimNode final : private broker::LivenessHost {
   std::vector<std::uint64_t> submitted_, told_;  // By shard: tickets so far.
   std::vector<broker::Answered> answered_;
   std::vector<Sockets> sockets_;  // By shard.
-  std::map<LinkId, std::pair<std::uint16_t, broker::ConnectionId>> links_;
-  std::map<LinkId, Ending> endings_;
+  boost::unordered_flat_map<LinkId, std::pair<std::uint16_t, broker::ConnectionId>> links_;
+  boost::unordered_flat_map<LinkId, Ending> endings_;
   std::optional<ModelCommitter> committer_;
   std::unique_ptr<SimMoves> moves_;
   std::unique_ptr<SimReplication> replication_;

@@ -3,9 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <map>
-#include <set>
 #include <tuple>
-#include <unordered_set>
 
 #include "test/support/claims.hpp"
 #include "test/support/findings.hpp"
@@ -13,11 +11,9 @@
 namespace naru::test {
 namespace {
 
-using Ids = std::unordered_set<MessageId, MessageIdHash>;
-
 // What reached the application: a packet id held for another message hides a message.
 Ids live_ids(const Timeline& run, const Session& session) {
-  Ids ids;
+  Ids ids(session.received.size());
   for (const std::size_t index : session.received)
     if (is_live(at(run, index)) && !at(run, index).has(flag::again))
       ids.insert(at(run, index).message);
@@ -68,14 +64,14 @@ Violations check_acked_delivery(const Timeline& run) {
 Violations check_exactly_once(const Timeline& run) {
   Findings findings{run, "exactly once"};
   for (const Session& session : run.sessions) {
-    std::map<MessageId, std::vector<std::size_t>> copies;
+    Places copies;
     for (const std::size_t index : session.received) {
       const Record& record = at(run, index);
       if (record.qos == 2 && is_live(record) && !record.has(flag::again))
         copies[record.message].push_back(index);
     }
     for (const auto& [id, where] : copies) {
-      const Publish* publish = run.find(id);
+      const Publish* publish = where.size() > 1 ? run.find(id) : nullptr;
       if (publish == nullptr || where.size() <= copies_allowed(run, session, *publish)) continue;
       findings.add(name_of(run, *publish) + " with QoS 2 was delivered " +
                        std::to_string(where.size()) + " times to " + name_of(session),
@@ -132,7 +128,7 @@ Violations check_order(const Timeline& run) {
   for (const Session& session : run.sessions) {
     if (is_member(run, session)) continue;
     std::map<Source, Last> last;
-    Ids seen;
+    Ids seen(session.received.size());
     for (const std::size_t index : session.received) {
       const Record& record = at(run, index);
       const Publish* publish = is_live(record) ? run.find(record.message) : nullptr;
@@ -154,7 +150,9 @@ Violations check_order(const Timeline& run) {
       };
       const bool same_connection =
           before.copy != never && at(run, before.copy).connection == record.connection;
-      const bool once = publish->attempts == 1 && copies_allowed(run, session, *publish) == 1;
+      const auto is_due_once = [&] {
+        return publish->attempts == 1 && copies_allowed(run, session, *publish) == 1;
+      };
       const auto came_elsewhere = [&](std::size_t other) {
         // What waits on one node does not hold up what another takes.
         if (!run.history.several_nodes || publish->qos == 2) return false;
@@ -170,8 +168,8 @@ Violations check_order(const Timeline& run) {
           !came_elsewhere(before.index))
         findings.add(name_of(run, *publish) + " reached " + name_of(session) + " after a later one",
                      publish, {before.index, index});
-      else if (!first && once && same_connection && !record.has(flag::dup) && behind(before.copy) &&
-               !is_new() && !came_elsewhere(before.copy))
+      else if (!first && same_connection && !record.has(flag::dup) && behind(before.copy) &&
+               is_due_once() && !is_new() && !came_elsewhere(before.copy))
         findings.add(name_of(run, *publish) + " came again, out of order, to " + name_of(session),
                      publish, {before.copy, index});
       if (first && !behind(before.index)) before.index = index;
@@ -185,7 +183,7 @@ Violations check_duplicates(const Timeline& run) {
   Findings findings{run, "duplicates"};
   for (const Session& session : run.sessions) {
     if (is_member(run, session)) continue;
-    for (const auto& [id, where] : deliveries(run, session)) {
+    for (const auto& [id, where] : deliveries(run, session.received)) {
       const Publish* publish = where.size() > 1 ? run.find(id) : nullptr;
       if (publish == nullptr) continue;
       const std::size_t allowed = publish->attempts * copies_allowed(run, session, *publish);
@@ -261,12 +259,12 @@ std::size_t last_answer(const Timeline& run, const Record& of) {
 }
 
 // The retained replays of a session that no SUBSCRIBE explains.
-void find_replays(const Timeline& run, const Session& session, Findings& findings) {
+void find_replays(const Timeline& run, const Session& session,
+                  const std::vector<std::size_t>& subscribes, Findings& findings) {
   std::map<std::uint32_t, std::size_t> newest_subscribe;  // By connection.
   const auto& records = run.history.records();
-  for (std::size_t i = session.begin; i < std::min(session.end, records.size()); ++i)
-    if (records[i].client == session.client && records[i].event == Event::subscribe_sent)
-      newest_subscribe[records[i].connection] = i;
+  for (const std::size_t i : subscribes)
+    if (i >= session.begin && i < session.end) newest_subscribe[records[i].connection] = i;
   for (const std::size_t index : session.received) {
     const Record& record = records[index];
     if (!record.has(flag::retain) || !session.complete) continue;
@@ -295,15 +293,19 @@ Violations check_session_state(const Timeline& run) {
   Findings findings{run, "session state"};
   std::map<std::uint32_t, SessionModel> clients;
   std::map<std::uint32_t, std::size_t> connects;
+  std::map<std::uint32_t, std::vector<std::size_t>> subscribes;  // By client.
   const auto& records = run.history.records();
   for (std::size_t i = 0; i < records.size(); ++i) {
+    if (records[i].event == Event::received || records[i].event == Event::ack_sent) continue;
+    if (records[i].event == Event::subscribe_sent) subscribes[records[i].client].push_back(i);
     const std::string wrong = clients[records[i].client].on_record(records[i]);
     if (records[i].event == Event::connect_sent) connects[records[i].client] = i;
     if (!wrong.empty())
       findings.add("client " + std::to_string(records[i].client) + " got " + wrong, nullptr,
                    {connects[records[i].client], i});
   }
-  for (const Session& session : run.sessions) find_replays(run, session, findings);
+  for (const Session& session : run.sessions)
+    find_replays(run, session, subscribes[session.client], findings);
   return findings.take();
 }
 
@@ -311,8 +313,8 @@ namespace {
 
 // What one client holds unacknowledged, by packet id.
 struct Window {
-  std::map<std::uint16_t, std::size_t> open;  // Of the session.
-  std::set<std::uint16_t> here;               // Of these, received on this connection.
+  boost::unordered_flat_map<std::uint16_t, std::size_t> open;  // Of the session.
+  boost::unordered_flat_set<std::uint16_t> here;  // Of these, received on this connection.
   std::uint64_t receive_maximum = 65'535;
 };
 
@@ -341,7 +343,7 @@ void check_window(const Timeline& run, Window& window, std::size_t index, Findin
 
 Violations check_bounds(const Timeline& run) {
   Findings findings{run, "bounds"};
-  std::map<std::uint32_t, Window> windows;
+  boost::unordered_flat_map<std::uint32_t, Window> windows;
   const auto& records = run.history.records();
   for (std::size_t i = 0; i < records.size(); ++i) {
     const Record& record = records[i];

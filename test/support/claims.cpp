@@ -54,12 +54,12 @@ bool disk_full_between(const Timeline& run, std::size_t from, std::size_t to) {
   return false;
 }
 
-Places deliveries(const Timeline& run, const Session& session) {
-  Places found;
-  for (const std::size_t index : session.received) {
+Places deliveries(const Timeline& run, std::span<const std::size_t> received) {
+  Places found(received.size());
+  for (const std::size_t index : received) {
     const Record& record = at(run, index);
     if (!is_live(record) || record.qos == 2) continue;
-    std::vector<std::size_t>& earlier = found[record.message];
+    Indices& earlier = found[record.message];
     const bool repeated = std::any_of(earlier.begin(), earlier.end(), [&](std::size_t other) {
       const Record& that = at(run, other);
       return record.qos == 1 && that.packet_id == record.packet_id &&

@@ -6,14 +6,17 @@
 // Sans-IO; free functions over a Timeline, which must outlive what they return.
 #pragma once
 
-#include <map>
-#include <vector>
+#include <boost/container/small_vector.hpp>
+#include <boost/unordered/unordered_flat_set.hpp>
+#include <span>
 
 #include "test/support/checkers.hpp"
 
 namespace naru::test {
 
-using Places = std::map<MessageId, std::vector<std::size_t>>;  // In the history, by message.
+using Ids = boost::unordered_flat_set<MessageId, MessageIdHash>;
+using Indices = boost::container::small_vector<std::size_t, 1>;  // Of records in the history.
+using Places = boost::unordered_flat_map<MessageId, Indices, MessageIdHash>;
 
 bool wants(const Timeline& run, const Subscription& subscription, const Publish& publish,
            std::uint32_t client);
@@ -30,6 +33,6 @@ bool fault_between(const Timeline& run, std::size_t from, std::size_t to);
 bool disk_full_between(const Timeline& run, std::size_t from, std::size_t to);
 // The deliveries of each message to a session; a delivery repeated under its own packet id after
 // a reconnect or with DUP is still the same one.
-Places deliveries(const Timeline& run, const Session& session);
+Places deliveries(const Timeline& run, std::span<const std::size_t> received);
 
 }  // namespace naru::test

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <charconv>
 #include <cstdio>
 #include <deque>
@@ -94,15 +95,18 @@ std::size_t MessageIdHash::operator()(const MessageId& id) const {
 Bytes payload_of(MessageId id, std::string_view topic, std::size_t size) {
   Bytes payload = "naru " + std::to_string(id.publisher) + ' ' + std::to_string(id.counter) + ' ';
   // The whole length, in a field of fixed width: no two texts claim the same message.
-  char length[16];
-  const std::size_t whole = std::max(size, payload.size() + 9 + topic.size() + 1);
-  std::snprintf(length, sizeof length, "%08u ", static_cast<unsigned>(whole));
-  payload.append(length).append(topic).append("\n");
+  constexpr std::size_t width = 8;
+  const std::size_t whole = std::max(size, payload.size() + width + 1 + topic.size() + 1);
+  const std::string length = std::to_string(whole);
+  payload.reserve(whole);
+  payload.append(width - length.size(), '0').append(length).append(" ").append(topic).append("\n");
   // The filler differs from message to message, so bytes of another one are noticed.
   std::uint64_t state = mixed(mixed(7, id.publisher), id.counter);
   while (payload.size() < size) {
     state = mixed(state, 11);
-    payload += static_cast<char>('a' + state % 26);
+    const auto letters =  // Eight of 'a' to 'p'.
+        std::bit_cast<std::array<char, 8>>((state & 0x0f0f0f0f0f0f0f0fu) + 0x6161616161616161u);
+    payload.append(letters.data(), std::min(letters.size(), size - payload.size()));
   }
   return payload;
 }
@@ -139,7 +143,7 @@ bool filter_matches(std::string_view filter, std::string_view topic) {
 
 std::uint32_t History::intern(std::string_view text) {
   const auto id = static_cast<std::uint32_t>(texts_.size());
-  const auto [place, inserted] = ids_.emplace(text, id);
+  const auto [place, inserted] = ids_.try_emplace(std::string{text}, id);
   if (inserted) texts_.emplace_back(text);
   return place->second;
 }

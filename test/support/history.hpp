@@ -6,10 +6,10 @@
 // Sans-IO values. One History per thread, merged by time; owned, and bounded, by the run.
 #pragma once
 
+#include <boost/unordered/unordered_flat_map.hpp>
 #include <cstdint>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 #include <vector>
 
 #include "storage/base/bytes.hpp"
@@ -110,7 +110,7 @@ class History {
  private:
   std::vector<Record> records_;
   std::vector<std::string> texts_{""};
-  std::unordered_map<std::string, std::uint32_t> ids_{{"", 0}};
+  boost::unordered_flat_map<std::string, std::uint32_t> ids_{{"", 0}};
 };
 
 constexpr std::size_t never = SIZE_MAX;  // An index of no record; later than every other.
@@ -146,7 +146,7 @@ struct Timeline {
   std::vector<Session> sessions;
   std::vector<Publish> publishes;
   std::vector<std::size_t> faults;  // Crashes and power losses.
-  std::unordered_map<MessageId, std::size_t, MessageIdHash> by_id;
+  boost::unordered_flat_map<MessageId, std::size_t, MessageIdHash> by_id;
 };
 
 }  // namespace naru::test

@@ -1,7 +1,6 @@
 // Figures of a run, for its closing line.
 
-#include <unordered_set>
-
+#include "test/support/claims.hpp"
 #include "test/support/findings.hpp"
 
 namespace naru::test {
@@ -14,7 +13,7 @@ Summary summarize(const Timeline& run) {
     ++(publish.acked == never ? summary.unknown : summary.acked);
   }
   for (const Session& session : run.sessions) {
-    std::unordered_set<MessageId, MessageIdHash> seen;
+    Ids seen(session.received.size());
     for (const std::size_t index : session.received) {
       if (!is_live(at(run, index))) continue;
       const bool first = seen.insert(at(run, index).message).second;

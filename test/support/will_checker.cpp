@@ -48,24 +48,23 @@ bool is_unsettled(const Timeline& run, std::size_t cancelled) {
   return fault_between(run, cancelled, static_cast<std::size_t>(known - records.begin()));
 }
 
-Places wills_received(const Timeline& run, const Session& session) {
-  Places found;
+std::vector<std::size_t> wills_received(const Timeline& run, const Session& session) {
+  std::vector<std::size_t> found;
   for (const std::size_t index : session.received) {
     const Record& record = at(run, index);
-    if (record.message.is_will() && is_live(record)) found[record.message].push_back(index);
+    if (record.message.is_will() && is_live(record)) found.push_back(index);
   }
   return found;
 }
 
-const std::vector<std::size_t>& of(const Places& places, const MessageId& id) {
-  static const std::vector<std::size_t> none;
+const Indices& of(const Places& places, const MessageId& id) {
+  static const Indices none;
   const auto found = places.find(id);
   return found == places.end() ? none : found->second;
 }
 
 void check_will(const Timeline& run, const Publish& will, const WillFate& fate,
-                const Session& session, const std::vector<std::size_t>& copies,
-                Findings& findings) {
+                const Session& session, const Indices& copies, Findings& findings) {
   if (!copies.empty() && fate.cancelled != never && !is_unsettled(run, fate.cancelled)) {
     findings.add(name_of(run, will) + " was cancelled and reached " + name_of(session), &will,
                  {copies.begin(), copies.end()});
@@ -87,14 +86,18 @@ Violations check_wills(const Timeline& run) {
     if (records[i].event == Event::will_due) fates[records[i].message].due = i;
     if (records[i].event == Event::will_cancelled) fates[records[i].message].cancelled = i;
   }
+  std::vector<std::pair<Publish, WillFate>> wills;
+  for (const Publish& publish : run.publishes)
+    if (publish.id.is_will()) wills.emplace_back(publish, fates[publish.id]);
   for (const Session& session : run.sessions) {
-    const Places received = wills_received(run, session);
-    const Places delivered = received.empty() ? Places{} : deliveries(run, session);
-    for (const Publish& will : run.publishes) {
-      if (!will.id.is_will()) continue;
-      check_will(run, will, fates[will.id], session, of(received, will.id), findings);
-      const std::vector<std::size_t>& times = of(delivered, will.id);
-      if (times.size() <= copies_allowed(run, session, will)) continue;
+    const std::vector<std::size_t> indices = wills_received(run, session);
+    const Places delivered = deliveries(run, indices);
+    Places received;
+    for (const std::size_t index : indices) received[at(run, index).message].push_back(index);
+    for (const auto& [will, fate] : wills) {
+      check_will(run, will, fate, session, of(received, will.id), findings);
+      const Indices& times = of(delivered, will.id);
+      if (times.size() <= 1 || times.size() <= copies_allowed(run, session, will)) continue;
       findings.add(name_of(run, will) + " fired more than once for " + name_of(session), &will,
                    {times.begin(), times.end()});
     }
