@@ -49,9 +49,10 @@ def test_bad_input_is_refused(broker, path, body, status, words):
     assert broker.get("/v1/records/user") == {"records": []}
 
 
-def test_concurrent_writes_are_linearizable_and_the_checker_can_fail(start_broker):
+def test_concurrent_writes_are_linearizable_and_the_checker_can_fail(start_broker, request):
     broker = start_broker()
     writers = RecordWriters([broker] * 3).start()
+    request.addfinalizer(writers.close)
     wait_until(lambda: writers.count("ok") > 50 and writers.count("conflict"), 60, "writes")
     writers.finish()
     first = next(call for call in writers.history if call["is_write"] and call["outcome"] == "ok")

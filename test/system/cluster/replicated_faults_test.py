@@ -116,7 +116,7 @@ def go_on(travellers, healthy):
 
 
 @pytest.mark.smoke
-def test_faults_in_a_random_order(servers, kafka, unique, start_travellers):
+def test_faults_in_a_random_order(servers, kafka, unique, start_travellers, request):
     choices = random.Random(32)
     topic = kafka.create_topic(unique("faults"))
     with contextlib.closing(Lan(len(NUMBERS), replicas=3)) as lan, kafka_sink(lan, kafka, topic):
@@ -125,6 +125,7 @@ def test_faults_in_a_random_order(servers, kafka, unique, start_travellers):
         travellers = start_travellers(lan.nodes, pairs=6, others=others(lan.nodes))
         travellers.go_on()
         writers = RecordWriters(lan.nodes).start()
+        request.addfinalizer(writers.close)
         end = time.monotonic() + MINUTES * 60
         rounds = 0
         while time.monotonic() < end if IS_LONG else rounds == 0:

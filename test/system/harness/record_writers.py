@@ -66,10 +66,13 @@ class RecordWriters:
     def count(self, outcome):
         return sum(call["is_write"] and call["outcome"] == outcome for call in self.history)
 
-    def finish(self):
-        """Checks the history, and returns the number of writes by outcome."""
+    def close(self):
         self.ended.set()
         for thread in self.threads:
             thread.join()
+
+    def finish(self):
+        """Checks the history, and returns the number of writes by outcome."""
+        self.close()
         assert verdict_of(self.history) == "Ok"
         return {outcome: self.count(outcome) for outcome in ("ok", "conflict", "unknown")}
