@@ -74,9 +74,11 @@ simulate() {
   skipped=$((($2 - 1) * seeds))
   shift 3
   needs $RELEASE/naru_sim || return 1
-  # The simulator allocates and frees many small blocks; this keeps them in glibc's fast cache.
+  # The simulator allocates and frees many small blocks; this keeps them in glibc's fast cache,
+  # and on huge pages.
   local -x GLIBC_TUNABLES=glibc.malloc.tcache_count=60000:glibc.malloc.mxfast=0
   GLIBC_TUNABLES+=:glibc.malloc.trim_threshold=1000000000:glibc.malloc.top_pad=64000000
+  GLIBC_TUNABLES+=:glibc.malloc.hugetlb=1
   for ((worker = 0; worker < JOBS && worker < seeds; worker++)); do
     from=$((skipped + (worker * seeds + JOBS - 1) / JOBS))
     to=$((skipped + ((worker + 1) * seeds + JOBS - 1) / JOBS))
@@ -173,11 +175,14 @@ stage_kafka4() {
     NARU_KAFKA=$PWD/build/kafka4 stage_kafka
 }
 
-stage_faults() {
+# network_faults WORKERS: the number of workers applies to --long.
+network_faults() {
   needs $RELEASE/narud || return 1
   is_long || { run_pytest 3 $FAULTS $REPLICATED_FAULTS -m smoke; return; }
-  run_pytest "${FAULT_WORKERS:-4}" $FAULTS --timeout 3600
+  run_pytest "$1" $FAULTS --timeout 3600
 }
+
+stage_faults() { network_faults 4; }
 
 stage_replica_faults() { needs $RELEASE/narud && run_pytest 0 $REPLICATED_FAULTS -s --timeout 3600; }
 
@@ -192,7 +197,7 @@ stage_upgrade() {
 
 # The same faults as on a machine that permits no network namespaces. The proxy runs in the test's
 # process, and the nodes lose their links if it waits for a core.
-stage_proxy_faults() { NARU_NETWORK=proxy FAULT_WORKERS=$JOBS stage_faults; }
+stage_proxy_faults() { NARU_NETWORK=proxy network_faults "$JOBS"; }
 
 stage_demo() {
   rm -rf "$LOGS/demo-var" "$LOGS/demo-cluster"
@@ -211,13 +216,18 @@ with_asan() {
 
 stage_unit_asan() { build asan naru_unit && with_asan run_catch2 "$JOBS" build/asan/bin/naru_unit; }
 
+# pytest_against PRESET WORKERS ARGUMENT...: with that preset's narud and the release's naru.
+pytest_against() {
+  local -x NARUD=$PWD/build/$1/bin/narud NARU=$PWD/$RELEASE/naru
+  needs "$NARUD" "$NARU" && run_pytest "${@:2}"
+}
+
 # sanitized PRESET MARKS: with --long, every test that can run under a sanitizer. Floods need the
 # machine to themselves, so they follow one at a time.
 sanitized() {
-  local -x NARUD=$PWD/build/$1/bin/narud NARU=$PWD/$RELEASE/naru
-  needs "$NARUD" "$NARU" && run_pytest $((2 * JOBS)) "${FUNCTIONAL[@]}" \
+  pytest_against "$1" $((2 * JOBS)) "${FUNCTIONAL[@]}" \
     -m "$(by_mode "$2 and not slow" 'not unsanitized') and not flood" || return 1
-  ! is_long || run_pytest 0 "${FUNCTIONAL[@]}" -m 'flood and not unsanitized'
+  ! is_long || pytest_against "$1" 0 "${FUNCTIONAL[@]}" -m 'flood and not unsanitized'
 }
 
 # The gate runs the tests of publishing, QoS 2, takeover, shared subscriptions and streams.
@@ -225,12 +235,7 @@ stage_system_asan() {
   NARU_FRONT_HOP=encode NARU_SHARDS=1 with_asan sanitized asan 'core and threads'
 }
 
-# sanitized_sinks PRESET
-sanitized_sinks() {
-  needs "build/$1/bin/narud" $RELEASE/naru &&
-    NARUD=$PWD/build/$1/bin/narud NARU=$PWD/$RELEASE/naru \
-      run_pytest $((2 * JOBS)) $SINKS -m 'not long'
-}
+sanitized_sinks() { pytest_against "$1" $((2 * JOBS)) $SINKS -m 'not long'; }
 
 stage_sinks_asan() { with_asan sanitized_sinks asan; }
 stage_sinks_tsan() { with_tsan sanitized_sinks tsan; }
