@@ -125,10 +125,13 @@ Violations check_order(const Timeline& run) {
     std::size_t copy = never;   // Of the last copy on the current connection.
   };
   Findings findings{run, "order"};
+  std::map<std::uint32_t, Ids> seen_by_client;
   for (const Session& session : run.sessions) {
     if (is_member(run, session)) continue;
     std::map<Source, Last> last;
-    Ids seen(session.received.size());
+    // A session that began unseen may continue the client's last one, and repeat its deliveries.
+    Ids& seen = seen_by_client[session.client];
+    if (session.complete) seen = Ids(session.received.size());
     for (const std::size_t index : session.received) {
       const Record& record = at(run, index);
       const Publish* publish = is_live(record) ? run.find(record.message) : nullptr;

@@ -150,6 +150,24 @@ TEST_CASE("order accepts a redelivery in sequence and another QoS beside it", "[
   accept(story);
 }
 
+TEST_CASE("order remembers deliveries across a clean start that did not happen", "[checkers]") {
+  const bool was_delivered = GENERATE(false, true);
+  Story story = beginning();
+  story.send(1).ack(1).send(2).ack(2);
+  if (was_delivered) story.receive(1, 1).acknowledge(1);
+  Record unanswered;
+  unanswered.client = bob;
+  unanswered.event = Event::connect_sent;
+  unanswered.flags = flag::clean_start | flag::persistent;
+  story.lose(bob).say(unanswered).lose(bob);
+  story.connect(bob, flag::persistent, true).receive(2, 2).acknowledge(2);
+  story.event(0, Event::broker_power_loss).lose(bob);
+  story.connect(bob, flag::persistent, true).receive(1, 1, 1, flag::dup).acknowledge(1);
+  end(story);
+  if (was_delivered) accept(story);
+  if (!was_delivered) refuse(story, "order", "after a later one");
+}
+
 TEST_CASE("order excuses what a full disk refused and its publisher sent again", "[checkers]") {
   Story story = beginning();
   const bool full = GENERATE(false, true);
