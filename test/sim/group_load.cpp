@@ -92,7 +92,8 @@ struct GroupLoad::Member {
   std::set<std::uint32_t> wants, left, leaving, granted;
   // By filter: SUBSCRIBEs without an answer, and how many of these an UNSUBSCRIBE has followed.
   std::map<std::uint32_t, std::size_t> asking, undone;
-  bool asked = false;  // On this connection.
+  std::multiset<std::uint32_t> unsubscribing;  // This connection's unanswered UNSUBSCRIBEs.
+  bool asked = false;                          // On this connection.
   bool awake = true;
   bool gone = false;  // Never comes back.
 };
@@ -132,6 +133,7 @@ void GroupLoad::on_record(Member& member, const Record& record) {
     case Event::session_unsure:  // The one that it finds may be another one, and empty.
       member.asking.clear();
       member.undone.clear();
+      member.unsubscribing.clear();
       if (record.event == Event::connect_sent && !record.has(flag::clean_start)) break;
       member.granted.clear();
       member.leaving.clear();
@@ -143,6 +145,7 @@ void GroupLoad::on_record(Member& member, const Record& record) {
     case Event::suback: on_subscribed(member, record); break;
     case Event::unsubscribe_sent:
       member.leaving.insert(record.text);
+      member.unsubscribing.insert(record.text);
       member.undone[record.text] = member.asking[record.text];
       [[fallthrough]];
     case Event::unsuback: on_unsubscribed(member, record); break;
@@ -164,7 +167,11 @@ void GroupLoad::on_subscribed(Member& member, const Record& record) {
 }
 
 void GroupLoad::on_unsubscribed(Member& member, const Record& record) {
-  if (record.event == Event::unsuback) member.leaving.erase(record.text);
+  if (record.event == Event::unsuback) {
+    member.unsubscribing.extract(record.text);
+    if (member.unsubscribing.contains(record.text)) return;  // A later UNSUBSCRIBE decides.
+    member.leaving.erase(record.text);
+  }
   if (record.reason >= 0x80) member.undone[record.text] = 0;
   if (record.reason < 0x80) {
     member.granted.erase(record.text);
