@@ -24,7 +24,10 @@ void BatchQueue::make_ready(BatchItem item, Instant due_at) {
 void BatchQueue::release_key(std::uint64_t key_hash, Instant now) {
   const auto entry = blocked_.find(key_hash);
   if (entry == blocked_.end()) return;
-  if (entry->second.empty()) return blocked_.erase(entry);
+  if (entry->second.empty()) {
+    blocked_.erase(entry);
+    return;
+  }
   make_ready(std::move(entry->second.front()), now);
   entry->second.pop_front();
 }
