@@ -267,7 +267,8 @@ CommandLoad::Broker ClusterSimulation::broker() const {
 // Whoever cannot be reached stores nothing, as on a full disk.
 bool ClusterSimulation::all_can_store() const {
   return network_->is_whole() && std::ranges::all_of(members_, [](const auto& each) {
-           return each->full_until == Instant::never();
+           const bool refuses = each->node && each->node->refuses_writes();
+           return each->full_until == Instant::never() && !refuses;
          });
 }
 
@@ -317,10 +318,7 @@ void ClusterSimulation::step() {
     clients_->excuse_subscribing(now_);
     if (groups_) groups_->excuse_subscribing(now_);
   }
-  if (all_can_store() != stores_) {
-    stores_ = !stores_;
-    note(stores_ ? Event::disk_has_room : Event::disk_full);
-  }
+  history_.note_disk(now_, all_can_store());
   options_.is_replicated ? note_leader_changes() : note_moves();  // Before clients feel it.
   std::vector<SimNode*> running;
   for (const auto& member : members_) {

@@ -119,7 +119,7 @@ class ClusterSimulation {
   double crash_ = 0, move_ = 0, pause_ = 0, full_ = 0;
   std::uint64_t directory_ = 0;  // The newest that a node has.
   bool hunts_ = false;           // Who keeps something for a node that is away is the next to go.
-  bool calm_ = false, stores_ = true;
+  bool calm_ = false;
   bool stores_telemetry_ = false;  // Its nodes have a rule.
   struct Twice {
     std::string client_id;  // That is connected twice.

@@ -28,6 +28,7 @@ class ModelCommitter {
 
   void submit(std::size_t source, std::vector<storage::CommitUnit>&& units);
   void resume(std::size_t source) { sources_[source].failing = false; }
+  bool is_failing(std::size_t source) const { return sources_[source].failing; }
   // Writes a batch, or ends the sync of one; then its outcomes are to be told, by source.
   // sync_time: how long the disk takes at most.
   std::vector<Outcomes> step(Instant now, Duration sync_time);

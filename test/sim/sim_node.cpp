@@ -359,6 +359,13 @@ void SimNode::set_room(bool room) {
   for (const auto& shard : shards_) shard->set_room({room, room, room});
 }
 
+bool SimNode::refuses_writes() const {
+  for (std::size_t shard = 0; shard < options_.shards; ++shard) {
+    if (committer_->is_failing(shard)) return true;
+  }
+  return false;
+}
+
 void SimNode::step_committer(Instant now, Duration sync_time) {
   const auto outcomes = committer_->step(now, sync_time);
   if (outcomes.empty()) return;

@@ -57,6 +57,9 @@ class SimNode final : private broker::LivenessHost {
   // ---- running ----
   void turn(std::uint16_t shard, Instant now);
   void set_room(bool room);  // What looking at the disk says.
+  // After a failed commit a shard refuses writes until all its earlier ones are answered, even if
+  // the disk has room again.
+  bool refuses_writes() const;
   void step_committer(Instant now, Duration sync_time);
   // Drops what nobody needs from the journal, as the store does when it writes files.
   // It keeps the entries of the publishes in `unanswered`, unless the horizon tracks their origin.

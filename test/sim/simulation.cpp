@@ -95,7 +95,7 @@ void Simulation::make_room() {
   disk_.heal();
   node_->set_room(false);  // As if it had been looked at between.
   node_->set_room(true);
-  note(Event::disk_has_room);
+  full_until_ = Instant::never();
 }
 
 void Simulation::disturb() {
@@ -108,10 +108,8 @@ void Simulation::disturb() {
     full_until_ = now_ + Millis{static_cast<std::int64_t>(rng_.below(2'000))};
     ++result_.full_disks;
     if (rng_.chance(0.5)) node_->set_room(false);  // Else the first commit finds out.
-    note(Event::disk_full);
   } else if (now_ >= full_until_) {
     make_room();
-    full_until_ = Instant::never();
   }
   if (rng_.chance(drop_)) result_.journal_drops += node_->drop_journal();
   if (rng_.chance(crash_)) crash();
@@ -120,6 +118,7 @@ void Simulation::disturb() {
 void Simulation::step() {
   advance();
   if (!calm_) disturb();
+  history_.note_disk(now_, full_until_ == Instant::never() && !(node_ && node_->refuses_writes()));
   clients_->step(node_.get(), now_);
   if (commands_) commands_->step(CommandLoad::only(node_.get()), now_);
   if (groups_) groups_->step(node_.get(), now_);

@@ -51,6 +51,7 @@ class Simulation {
  public:
   explicit Simulation(SimOptions options);
   SimResult run();
+  const History& history() const { return history_; }
 
  private:
   void choose_weather();

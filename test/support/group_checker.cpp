@@ -333,7 +333,8 @@ class GroupCheck {
         moves_, from, {}, [this](std::size_t index) { return records_[index].at; });
     return (move != moves_.end() && *move < received) ||
            (run_.history.is_replicated && moved_between(run_, publish.sent, received)) ||
-           fault_between(run_, publish.sent, received);
+           fault_between(run_, publish.sent, received) ||
+           disk_full_between(run_, publish.sent, received);
   }
 
   const Timeline& run_;

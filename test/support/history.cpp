@@ -148,6 +148,12 @@ std::uint32_t History::intern(std::string_view text) {
   return place->second;
 }
 
+void History::note_disk(Instant at, bool can_store) {
+  if (can_store == can_store_) return;
+  can_store_ = can_store;
+  add({.at = at, .event = can_store ? Event::disk_has_room : Event::disk_full});
+}
+
 void History::merge(const History& other) {
   const std::size_t own = records_.size();
   for (Record record : other.records_) {

@@ -94,6 +94,8 @@ struct Record {
 class History {
  public:
   void add(const Record& record) { records_.push_back(record); }
+  // Adds disk_full or disk_has_room if `can_store` has changed since the last call.
+  void note_disk(Instant at, bool can_store);
   std::uint32_t intern(std::string_view text);
   const std::string& text(std::uint32_t id) const { return texts_[id]; }
   const std::vector<Record>& records() const { return records_; }
@@ -111,6 +113,7 @@ class History {
   std::vector<Record> records_;
   std::vector<std::string> texts_{""};
   boost::unordered_flat_map<std::string, std::uint32_t> ids_{{"", 0}};
+  bool can_store_ = true;
 };
 
 constexpr std::size_t never = SIZE_MAX;  // An index of no record; later than every other.
