@@ -161,9 +161,10 @@ class OpenSearch final : public SinkService {
   Result<Bytes> test(const ServiceIo& io) override {
     if (const auto prepared = prepare(io); !prepared) return prepared.error();
     if (const auto judged = judge_empty_batch(post_bulk(io, {})); !judged) return judged;
-    return Bytes{"the bulk API is reachable and does not refuse the credentials"} +
-           (installs_template_ ? "; the index template is installed" : "") +
-           "; permissions on the index show only with a document";
+    Bytes report{"the bulk API is reachable and does not refuse the credentials"};
+    if (installs_template_) report += "; the index template is installed";
+    report += "; permissions on the index show only with a document";
+    return report;
   }
 
  private:
