@@ -71,6 +71,8 @@ void LaneGroups::open(const Bytes& client_id, hop::GroupMember& member) {
 
 // The last member has gone, and what waits is for nobody.
 void LaneGroups::end(LaneState& lane, Session& session) {
+  // Members may wait behind a failed record. retry() admits them, or ends the group.
+  if (failed_.contains(session.client_id)) return;
   context_.counters.dropped_group_ended += session.queue.waiting();
   const Bytes client_id = session.client_id;
   parts_.clients.begin(client_id);

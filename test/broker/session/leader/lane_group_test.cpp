@@ -373,6 +373,28 @@ TEST_CASE("What was lent and did not arrive is another member's", "[group][clust
   CHECK(again[0].connection == clean_two);
 }
 
+TEST_CASE("A member joins a group whose removal found a full disk", "[group]") {
+  Bench bench;
+  bench.join(clean_one);
+  bench.leave(clean_one);
+  bench.core.reopen({});  // The last answer to this query makes the shard remove empty groups.
+  bench.take(bench.member(clean_two));
+  const auto queries = bench.told<hop::LentQuery>();
+  REQUIRE(queries.size() == 1);
+  bench.commit(Errc::no_space);
+
+  hop::LentFound answer = found(queries[0].number, {});
+  for (LaneId lane = 1; lane < cluster::lane_count; lane += 2) answer.lanes.push_back(lane);
+  bench.take(answer);
+  bench.commit(Errc::no_space);
+  bench.later();
+  bench.commit();
+  const auto joined = bench.told<hop::GroupJoined>();
+  REQUIRE(joined.size() == 1);
+  CHECK(joined[0].connection == clean_two);
+  CHECK(bench.queue_session().group->size() == 1);
+}
+
 TEST_CASE("Only who holds a message can give it back", "[group][cluster]") {
   Bench bench;
   bench.join(clean_one);

@@ -131,6 +131,24 @@ TEST_CASE("Who comes by a shard that has heard sooner of a lane that comes here 
   CHECK(node.core.lanes().present(node.client) != nullptr);
 }
 
+TEST_CASE("A group that found a full disk is not created after its lane has moved away",
+          "[session][cluster][moves]") {
+  Node node;
+  Bytes group = "$share/g/t";
+  while (lane_of_group(group) >= first_of_two) group += 'x';
+  node.take(hop::GroupMember{group, Route::Kind::connection, there, far_client,
+                             MemberState::connected, 1, 0, 10, far_client, 5});
+  node.commit(Errc::no_space);
+  const bool has_moved = GENERATE(false, true);
+  if (has_moved) node.core.set_cluster(view(0));
+  node.core.begin_turn(Instant{} + Seconds{1}, 1'000, 1'000);
+  node.core.end_turn();
+  node.commit();
+  const Client* const created =
+      node.core.lanes().lane(lane_of_group(group)).find_client(group_client_id(group));
+  CHECK((created == nullptr) == has_moved);
+}
+
 TEST_CASE("A lane that an earlier run has given tells what it wants until it has gone",
           "[session][cluster][moves]") {
   test::HalfShard shard;
