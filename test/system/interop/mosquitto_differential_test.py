@@ -217,12 +217,11 @@ def test_a_session_without_an_authenticated_user_is_resumed_by_any(lines, before
     both_give(b"x", LISTENER + lines, dialogue, PASSWORDS)
 
 
-@pytest.mark.parametrize("tls", ["tlsv1.2", "tlsv1.3"])
-def test_psk_identity_is_the_user(tls):
+def test_psk_identity_is_the_user():
     def dialogue(site):
         def publish(identity, key):
             command = ["mosquitto_pub", "-h", "127.0.0.1", "-p", str(site.ports[1]), "-q", "1",
-                       "-t", "cars/car1", "-m", identity, "--tls-version", tls,
+                       "-t", "cars/car1", "-m", identity, "--tls-version", "tlsv1.2",
                        "--psk-identity", identity, "--psk", key]
             return subprocess.run(command, capture_output=True, timeout=20, check=False).returncode
 

@@ -11,7 +11,8 @@ from both_brokers import SECRET
 from mosquitto_server import Mosquitto
 from narud_server import narud_binary, wait_until
 from ports import free_port
-from raw_mqtt import V5, V311, Client, Kind, keep, let_quiet, publish_packet
+from raw_mqtt import (V5, V311, Client, Kind, connect_packet, disconnect_packet, keep, let_quiet,
+                      publish_packet)
 
 ANNA = {"username": "anna", "password": "secret"}
 TWO_LISTENERS = "listener auto 127.0.0.1\nlistener auto 127.0.0.1\n"
@@ -213,6 +214,31 @@ def test_http_dir_serves_nothing_outside_or_hidden(start_broker, tmp_path):
     assert get("/huge")[0] == 403
     for path in "/../secret", "/%2e%2e/secret", "/.secret", "/link", f"/{tmp_path}/secret", "/%0":
         assert get(path)[0] == 404, path
+
+
+def test_psk_identity_is_the_user_with_tls_1_3(start_broker, join, tmp_path):
+    """From 2.0.12 on, mosquitto and its clients turn TLS 1.3 off when they use a pre-shared key."""
+    (tmp_path / "keys").write_text("# cars\ncar1:DEADBEEF\ncar2:00ff11\n")
+    (tmp_path / "acl").write_text("topic read #\npattern write cars/%u\n")
+    port = free_port()
+    broker = start_broker(f"psk_file {tmp_path}/keys\nacl_file {tmp_path}/acl\n"
+                          f"listener auto 127.0.0.1\nlistener {port} 127.0.0.1\n"
+                          "psk_hint fleet\nuse_identity_as_username true")
+
+    def publish(identity, key):
+        """Returns true if the broker has accepted the connection."""
+        packets = (connect_packet(identity, V311) +
+                   publish_packet("cars/car1", identity, 1, 1, V311) + disconnect_packet(V311))
+        done = subprocess.run(["openssl", "s_client", "-connect", f"127.0.0.1:{port}", "-quiet",
+                               "-tls1_3", "-psk_identity", identity, "-psk", key],
+                              input=packets, capture_output=True, timeout=20, check=False)
+        return done.stdout.startswith(b"\x20\x02\x00\x00")
+
+    watcher = join(broker)
+    watcher.subscribe("cars/#", 1)
+    logins = ("car2", "00ff11"), ("car1", "beef"), ("nobody", "beef"), ("car1", "deadbeef")
+    assert [publish(*login) for login in logins] == [True, False, False, True]
+    assert watcher.take().payload == b"car1"
 
 
 def test_a_bridge_with_a_pre_shared_key_ends_when_the_key_is_removed(start_broker, tmp_path):
