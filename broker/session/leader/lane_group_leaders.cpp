@@ -249,14 +249,14 @@ void LaneGroups::tell_groups(const std::function<bool(LaneId)>& is_led_anew) {
   });
 }
 
+void LaneGroups::forget(LaneId lane) {
+  erase_if(failed_, [lane](const auto& each) { return cluster::lane_of(each.first) == lane; });
+}
+
 void LaneGroups::leaders_changed(const ClusterView& before) {
   const ClusterView& now = context_.settings.cluster;
   if (now.is_whole && !before.is_whole) wait_for_members();
   if (before.homes != now.homes) {
-    // These members announce themselves to the group's new leader.
-    erase_if(failed_, [&](const auto& each) {
-      return now.home_of(cluster::lane_of(each.first)) != now.member;
-    });
     if (now.is_replicated) wait_for_members();
     const auto has_moved = [&](LaneId lane) { return before.home_of(lane) != now.home_of(lane); };
     lose([&](const Group::Holder& holder) {

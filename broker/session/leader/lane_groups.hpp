@@ -51,6 +51,8 @@ class LaneGroups {
   void find(MemberNumber node);
   // The same for lanes that have changed their home.
   void leaders_changed(const ClusterView& before);
+  // Drops the failed writes of a lane that has moved. Their members join at the new leader.
+  void forget(LaneId lane);
   void started();   // All lanes have begun.
   void reopened();  // Some lanes were closed, and have missed all that.
   // Asks every shard of the cluster what its members hold. A shard has announced its members before

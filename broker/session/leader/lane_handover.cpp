@@ -184,6 +184,7 @@ void LaneHandover::forget(LaneId id) {
   routes_.forget(id);
   release_journal(lane);
   parts_.clients.forget(id);
+  parts_.groups.forget(id);
   parts_.outboxes.forget(lane);
   parts_.streams.paces().forget(lane);
   parts_.origins.forget(id);
