@@ -6,12 +6,11 @@
 
 #include <catch2/catch.hpp>
 
+#include "broker/mqtt/types.hpp"
 #include "test/support/claims.hpp"
 
 namespace naru::test::simulation_test {
 namespace {
-
-constexpr std::uint8_t quota_exceeded = 0x97;
 
 TEST_CASE("a publish is refused only while the history shows a full disk", "[sim]") {
   std::size_t refusals = 0;
@@ -23,7 +22,8 @@ TEST_CASE("a publish is refused only while the history shows a full disk", "[sim
     for (std::size_t index = 0; index < records.size(); ++index) {
       const Record& answer = records[index];
       const bool answers_publish = answer.event == Event::puback || answer.event == Event::pubrec;
-      if (!answers_publish || answer.reason != quota_exceeded) continue;
+      if (!answers_publish || mqtt::ReasonCode{answer.reason} != mqtt::ReasonCode::quota_exceeded)
+        continue;
       ++refusals;
       INFO("seed " << seed << ": " << run.history.line(index));
       REQUIRE(disk_full_between(run, run.find(answer.message)->sent, index));

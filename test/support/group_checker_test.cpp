@@ -258,6 +258,15 @@ TEST_CASE("A member gets messages in order until somebody gives one back", "[che
   CHECK(between_members.faults() == 0);
 }
 
+TEST_CASE("A group may redeliver out of order for as long as a disk is full", "[checkers]") {
+  const bool has_room_again = GENERATE(false, true);
+  Story story;
+  story.say(0, Event::disk_full);
+  if (has_room_again) story.say(0, Event::disk_has_room);
+  story.pass(Seconds{60}).publish(1, 1).publish(2, 1).receive(kept, 2, 1, 1).receive(kept, 1, 2, 1);
+  CHECK(story.faults() == (has_room_again ? 1 : 0));
+}
+
 TEST_CASE("A member gets no retained messages", "[checkers]") {
   Story story;
   story.publish(1).receive(kept, 1, 1).receive(clean, 1, 1, 2, flag::retain);
