@@ -86,17 +86,19 @@ void LaneOutboxes::publish_taken(LiveSink& live) {
 // What the journal has of it. A release that knows nothing of delayed publishes lets them go.
 void LaneOutboxes::on_delayed_read(LaneState& lane, std::uint64_t id, Outbox& outbox) {
   if (outbox.message) return;
-  ++context_.counters.dropped_lost;
+  ending_[{lane.lane(), id}].drop = EndingDelayed::Drop::lost;
   outbox.publishing = true;
   erase(lane, id, outbox);
 }
 
 // It goes out as of now, whenever it came in: streams keep it from here on. False: it does not,
 // because it has expired, or its publisher may not publish it any more.
-bool LaneOutboxes::begin_delayed(Outbox& outbox) {
+bool LaneOutboxes::begin_delayed(LaneId lane, std::uint64_t id, Outbox& outbox) {
   if (!outbox.published) {  // Else once more, for whom there was no room the first time.
-    if (outbox.message->expired(context_.store_now))
-      return ++context_.counters.dropped_expired, false;
+    if (outbox.message->expired(context_.store_now)) {
+      ending_[{lane, id}].drop = EndingDelayed::Drop::expired;
+      return false;
+    }
     const OutboxRow& row = outbox.row;
     const MessageView& view = outbox.message->view();
     if (row.user && !publisher_.admits_late(Late::delayed, {*row.user, row.client_id}, view.topic))
@@ -122,6 +124,8 @@ void LaneOutboxes::ended(LaneState& lane, std::uint64_t id, LiveSink& live) {
   const EndingDelayed last = std::move(found->second);
   ending_.erase(found);
   delayed_.discount(last.client_id);
+  if (last.drop == EndingDelayed::Drop::expired) ++context_.counters.dropped_expired;
+  if (last.drop == EndingDelayed::Drop::lost) ++context_.counters.dropped_lost;
   if (!last.message) return;
   ++context_.counters.delayed_published;
   const Route from = parts_.clients.route_of(lane, last.client_id);

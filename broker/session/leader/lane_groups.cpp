@@ -73,7 +73,6 @@ void LaneGroups::open(const Bytes& client_id, hop::GroupMember& member) {
 void LaneGroups::end(LaneState& lane, Session& session) {
   // Members may wait behind a failed record. retry() admits them, or ends the group.
   if (failed_.contains(session.client_id)) return;
-  context_.counters.dropped_group_ended += session.queue.waiting();
   const Bytes client_id = session.client_id;
   parts_.clients.begin(client_id);
   UnitDraft unit{context_.units};

@@ -66,7 +66,7 @@ void LaneOutboxes::publish(LaneState& lane, std::uint64_t id, Outbox& outbox, Li
   if (failed_.erase({lane.lane(), id}) != 0) wake_next(lane, id, outbox.row.client_id);
   outbox.publishing = true;
   if (outbox.row.kind == OutboxKind::delayed) {
-    if (!begin_delayed(outbox)) return erase(lane, id, outbox);
+    if (!begin_delayed(lane.lane(), id, outbox)) return erase(lane, id, outbox);
     if (outbox.message->view().qos == 0) return erase_first(lane, id, outbox);
   }
   const MessageRef message = outbox.message;

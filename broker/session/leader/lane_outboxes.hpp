@@ -85,7 +85,7 @@ class LaneOutboxes {
   void take_due();
   void publish_taken(LiveSink& live);
   void on_delayed_read(LaneState& lane, std::uint64_t id, Outbox& outbox);
-  bool begin_delayed(Outbox& outbox);
+  bool begin_delayed(LaneId lane, std::uint64_t id, Outbox& outbox);
   void erase_first(LaneState& lane, std::uint64_t id, Outbox& outbox);
   void ended(LaneState& lane, std::uint64_t id, LiveSink& live);
   void delayed_again(LaneId lane, std::uint64_t id, Outbox& outbox);

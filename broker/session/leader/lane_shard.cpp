@@ -190,7 +190,7 @@ void LaneShard::take_effects(LaneState& lane) {
   for (const GroupPlace& place : effects_.forfeited) {
     parts_.groups.answer(answer_of(place, AnswerKind::done));
   }
-  context_.counters.dropped_group_ended += effects_.forfeited.size();
+  context_.counters.dropped_group_ended += effects_.forfeited.size() + effects_.dropped_with_groups;
   for (const hop::GroupAnswer& each : effects_.received) parts_.groups.confirm(each);
   for (const SessionNumber number : effects_.sendable) {
     if (Session* const session = lane.find_session(number)) parts_.queues.touch(lane, *session);

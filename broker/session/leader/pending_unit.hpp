@@ -49,6 +49,8 @@ struct LatestCommand {
 struct EndingDelayed {
   Bytes client_id;
   storage::MessageRef message;  // QoS 0: goes out behind it, at most once.
+  // Why it is not published. Counted when the removal commits, because a failed one is repeated.
+  enum class Drop : std::uint8_t { none, expired, lost } drop = Drop::none;
 };
 // A step of a command that found no room.
 struct FailedCommand {

@@ -186,7 +186,10 @@ void LaneState::end_session(Client& client, Effects& effects) {
     }
   }
   client.session->returns.append_to(effects.returned);
-  if (client.session->group) client.session->group->receipts.append_to(effects.received);
+  if (client.session->group) {
+    client.session->group->receipts.append_to(effects.received);
+    effects.dropped_with_groups += queue.waiting();
+  }
   effects.ended.push_back(number);
   sessions_.erase(number);
   client.session.reset();

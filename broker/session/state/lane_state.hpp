@@ -62,6 +62,7 @@ struct Effects {
   std::vector<GroupPlace> forfeited;
   // PUBRECs that waited for the cursor of a group that has ended: nobody else can get those now.
   std::vector<hop::GroupAnswer> received;
+  std::size_t dropped_with_groups = 0;  // Messages that were queued in groups that have ended.
   void clear() {
     routes.clear();
     sendable.clear();
@@ -69,6 +70,7 @@ struct Effects {
     returned.clear();
     forfeited.clear();
     received.clear();
+    dropped_with_groups = 0;
   }
 };
 

@@ -392,4 +392,21 @@ TEST_CASE("LaneShard lets a delayed publish go whose message the journal has not
   CHECK(bench.core.counters().dropped_lost == 1);
 }
 
+TEST_CASE("LaneShard counts a dropped delayed publish once if its removal finds a full disk",
+          "[session][delayed]") {
+  Bench bench;
+  const bool is_lost = GENERATE(false, true);
+  bench.take(bench.later(1, 5'000, 1, 5'000));
+  bench.commit();
+  if (is_lost) bench.messages.clear();
+  bench.time(5'000);
+  bench.commit(Errc::no_space);
+  REQUIRE(bench.owed() == 1);
+  bench.time(6'000);
+  bench.commit();
+  REQUIRE(bench.owed() == 0);
+  CHECK(bench.core.counters().dropped_expired == (is_lost ? 0 : 1));
+  CHECK(bench.core.counters().dropped_lost == (is_lost ? 1 : 0));
+}
+
 }  // namespace naru::broker::lane_delayed_test

@@ -395,6 +395,24 @@ TEST_CASE("A member joins a group whose removal found a full disk", "[group]") {
   CHECK(bench.queue_session().group->size() == 1);
 }
 
+TEST_CASE("A group's messages count as dropped once, when its removal commits", "[group]") {
+  Bench bench;
+  bench.join(clean_one);
+  bench.publish(1, 1);
+  bench.publish(2, 1);
+  bench.commit();
+  bench.leave(clean_one);
+  bench.commit(Errc::no_space);
+  CHECK(bench.core.counters().dropped_group_ended == 0);
+
+  const bool is_kept = GENERATE(false, true);
+  if (is_kept) bench.join(clean_two);
+  bench.later();
+  bench.commit();
+  REQUIRE(bench.is_there() == is_kept);
+  CHECK(bench.core.counters().dropped_group_ended == (is_kept ? 0 : 2));
+}
+
 TEST_CASE("Only who holds a message can give it back", "[group][cluster]") {
   Bench bench;
   bench.join(clean_one);
