@@ -19,7 +19,7 @@ def test_a_fleet_reports_into_files(start_broker, tmp_path):
     broker = start_broker("", text)
     done = subprocess.run([naru_binary(), "--json", "fleet", "--profile", "sharing", "-n", "30",
                            "--speed", "600", "--duration", "5s", "-p", str(broker.port)],
-                          text=True, check=False, timeout=60, stdout=subprocess.PIPE)
+                          text=True, check=False, stdout=subprocess.PIPE)
     assert done.returncode == 0, done.stdout
     told = json.loads(done.stdout.splitlines()[-1])
     streams = {s["name"]: s["records"] for s in broker.get("/v1/streams")["streams"]}
@@ -33,7 +33,7 @@ def test_a_fleet_reports_into_files(start_broker, tmp_path):
         return ask(f"select count(*) from {source}").fetchall()[0][0] if list(
             tmp_path.glob(files)) else 0
 
-    wait_until(lambda: count(seconds, "seconds/*/*/*.zst") == 60 * streams["seconds"], 30, "all")
+    wait_until(lambda: count(seconds, "seconds/*/*/*.zst") == 60 * streams["seconds"], 150, "all")
     wait_until(lambda: count(reports, "reports/*/*/*.gz") == streams["reports"], 30, "all")
     # Of each car the seconds follow one another, but for those it was parked.
     assert ask("select count(*) from (select timestamp_iso, lag(timestamp_iso) over (partition by "

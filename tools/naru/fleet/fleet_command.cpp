@@ -18,7 +18,7 @@ namespace naru::tools {
 namespace {
 
 constexpr Seconds reach_time{5};    // For the first vehicle to connect at all.
-constexpr Seconds finish_time{10};  // For what is not acknowledged when the drive is over.
+constexpr Seconds finish_time{10};  // For each further acknowledgement when the drive is over.
 
 struct FleetOptions {
   ConnectionOptions connection;
@@ -149,6 +149,8 @@ class Fleet final : public ClientOwner {
   }
 
   void on_finish_timer(Instant now) {
+    if (phase_ == Phase::draining && lost() < unacknowledged_) ends_ = now + finish_time;
+    unacknowledged_ = lost();
     if (phase_ == Phase::draining && (waiting() == 0 || now >= ends_)) {
       phase_ = Phase::leaving;
       for (const auto& vehicle : vehicles_) vehicle->leave();
@@ -232,6 +234,7 @@ class Fleet final : public ClientOwner {
   Instant started_;
   Instant ends_ = Instant::never();
   Phase phase_ = Phase::driving;
+  std::uint64_t unacknowledged_ = 0;  // At the last finish timer.
   bool given_up_ = false;
   FleetCounters counters_;
   std::vector<std::unique_ptr<Vehicle>> vehicles_;
