@@ -217,23 +217,27 @@ with_asan() {
 stage_unit_asan() { build asan naru_unit && with_asan run_catch2 "$JOBS" build/asan/bin/naru_unit; }
 
 # pytest_against PRESET WORKERS ARGUMENT...: with that preset's narud and the release's naru.
+# Under TSan on a busy machine, a test of three replicated nodes can take over three minutes.
 pytest_against() {
   local -x NARUD=$PWD/build/$1/bin/narud NARU=$PWD/$RELEASE/naru
-  needs "$NARUD" "$NARU" && run_pytest "${@:2}"
+  needs "$NARUD" "$NARU" && run_pytest "${@:2}" --timeout 600
 }
 
-# sanitized PRESET MARKS: with --long, every test that can run under a sanitizer. Floods need the
-# machine to themselves, so they follow one at a time.
+# sanitized PRESET MARKS: with --long, every test that can run under a sanitizer, except floods.
 sanitized() {
   pytest_against "$1" $((2 * JOBS)) "${FUNCTIONAL[@]}" \
-    -m "$(by_mode "$2 and not slow" 'not unsanitized') and not flood" || return 1
-  ! is_long || pytest_against "$1" 0 "${FUNCTIONAL[@]}" -m 'flood and not unsanitized'
+    -m "$(by_mode "$2 and not slow" 'not unsanitized') and not flood"
 }
+
+# Floods need the machine to themselves, so they run one at a time.
+sanitized_floods() { pytest_against "$1" 0 "${FUNCTIONAL[@]}" -m 'flood and not unsanitized'; }
 
 # The gate runs the tests of publishing, QoS 2, takeover, shared subscriptions and streams.
 stage_system_asan() {
   NARU_FRONT_HOP=encode NARU_SHARDS=1 with_asan sanitized asan 'core and threads'
 }
+
+stage_floods_asan() { NARU_FRONT_HOP=encode NARU_SHARDS=1 with_asan sanitized_floods asan; }
 
 sanitized_sinks() { pytest_against "$1" $((2 * JOBS)) $SINKS -m 'not long'; }
 
@@ -251,6 +255,7 @@ stage_unit_tsan() {
 }
 
 stage_system_tsan() { NARU_SHARDS=2 with_tsan sanitized tsan threads; }
+stage_floods_tsan() { NARU_SHARDS=2 with_tsan sanitized_floods tsan; }
 
 stage_build_fuzz() { build fuzz naru_fuzz; }
 
