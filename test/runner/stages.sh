@@ -220,7 +220,7 @@ stage_unit_asan() { build asan naru_unit && with_asan run_catch2 "$JOBS" build/a
 # Under TSan on a busy machine, a test of three replicated nodes can take over three minutes.
 pytest_against() {
   local -x NARUD=$PWD/build/$1/bin/narud NARU=$PWD/$RELEASE/naru
-  needs "$NARUD" "$NARU" && run_pytest "${@:2}" --timeout 600
+  needs "$NARUD" "$NARU" && run_pytest "${@:2}" --timeout "$(by_mode 180 600)"
 }
 
 # sanitized PRESET MARKS: with --long, every test that can run under a sanitizer, except floods.
@@ -232,12 +232,11 @@ sanitized() {
 # Floods need the machine to themselves, so they run one at a time.
 sanitized_floods() { pytest_against "$1" 0 "${FUNCTIONAL[@]}" -m 'flood and not unsanitized'; }
 
-# The gate runs the tests of publishing, QoS 2, takeover, shared subscriptions and streams.
-stage_system_asan() {
-  NARU_FRONT_HOP=encode NARU_SHARDS=1 with_asan sanitized asan 'core and threads'
-}
+with_asan_on_one_shard() { NARU_FRONT_HOP=encode NARU_SHARDS=1 with_asan "$@"; }
 
-stage_floods_asan() { NARU_FRONT_HOP=encode NARU_SHARDS=1 with_asan sanitized_floods asan; }
+# The gate runs the tests of publishing, QoS 2, takeover, shared subscriptions and streams.
+stage_system_asan() { with_asan_on_one_shard sanitized asan 'core and threads'; }
+stage_floods_asan() { with_asan_on_one_shard sanitized_floods asan; }
 
 sanitized_sinks() { pytest_against "$1" $((2 * JOBS)) $SINKS -m 'not long'; }
 
@@ -254,8 +253,10 @@ stage_unit_tsan() {
   needs build/tsan/bin/naru_unit_tsan && with_tsan run_catch2 "$JOBS" build/tsan/bin/naru_unit_tsan
 }
 
-stage_system_tsan() { NARU_SHARDS=2 with_tsan sanitized tsan threads; }
-stage_floods_tsan() { NARU_SHARDS=2 with_tsan sanitized_floods tsan; }
+with_tsan_on_two_shards() { NARU_SHARDS=2 with_tsan "$@"; }
+
+stage_system_tsan() { with_tsan_on_two_shards sanitized tsan threads; }
+stage_floods_tsan() { with_tsan_on_two_shards sanitized_floods tsan; }
 
 stage_build_fuzz() { build fuzz naru_fuzz; }
 

@@ -1,4 +1,5 @@
 """When its drive is over, `naru fleet` waits for a slow broker and gives up on a silent one."""
+import contextlib
 import json
 import socket
 import subprocess
@@ -13,20 +14,15 @@ from raw_mqtt import Kind
 GIVES_UP_AFTER = 10  # Seconds without an acknowledgement.
 
 
-def publish_ids(stream):
+def publish_ids(connection):
     """Accepts an MQTT 5 connection, and yields the packet id of each PUBLISH until it ends."""
-    while first := stream.read(1):
-        length, shift = 0, 0
-        while (byte := stream.read(1)[0]) & 0x80:
-            length, shift = length | (byte & 0x7F) << shift, shift + 7
-        packet = raw_mqtt.Packet(first[0], stream.read(length | byte << shift), raw_mqtt.V5)
-        if packet.kind == Kind.DISCONNECT:
-            return
-        if packet.kind == Kind.CONNECT:
-            stream.write(raw_mqtt.frame(Kind.CONNACK, bytes(3)))
-            stream.flush()
-        if packet.kind == Kind.PUBLISH:
-            yield packet.packet_id
+    peer = raw_mqtt.Client(0, stream=connection)
+    with contextlib.suppress(raw_mqtt.Closed):
+        while (packet := peer.receive(GIVES_UP_AFTER * 12)).kind != Kind.DISCONNECT:
+            if packet.kind == Kind.CONNECT:
+                peer.send(raw_mqtt.frame(Kind.CONNACK, bytes(3)))
+            if packet.kind == Kind.PUBLISH:
+                yield packet.packet_id
 
 
 @pytest.mark.slow
@@ -36,8 +32,8 @@ def test_the_fleet_waits_while_acknowledgements_arrive(acknowledges):
             [naru_binary(), "--json", "fleet", "-n", "1", "--rate", "50", "--duration", "1s",
              "--no-answers", "-p", str(listener.getsockname()[1])],
             text=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE) as fleet:
-        with listener.accept()[0] as connection, connection.makefile("rwb") as stream:
-            for number, packet_id in enumerate(publish_ids(stream)):
+        with listener.accept()[0] as connection:
+            for number, packet_id in enumerate(publish_ids(connection)):
                 if acknowledges:
                     time.sleep(1 if number < GIVES_UP_AFTER + 3 else 0)
                     connection.sendall(raw_mqtt.ack_packet(Kind.PUBACK, packet_id))
