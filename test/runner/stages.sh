@@ -217,9 +217,10 @@ with_asan() {
 stage_unit_asan() { build asan naru_unit && with_asan run_catch2 "$JOBS" build/asan/bin/naru_unit; }
 
 # pytest_against PRESET WORKERS ARGUMENT...: with that preset's narud and the release's naru.
-# Under TSan on a busy machine, a test of three replicated nodes can take over three minutes.
+# Under TSan on a busy machine, the answer to a payload of 2 MB can take over eight seconds, and a
+# test of three replicated nodes over three minutes.
 pytest_against() {
-  local -x NARUD=$PWD/build/$1/bin/narud NARU=$PWD/$RELEASE/naru
+  local -x NARUD=$PWD/build/$1/bin/narud NARU=$PWD/$RELEASE/naru NARU_WAIT=30
   needs "$NARUD" "$NARU" && run_pytest "${@:2}" --timeout "$(by_mode 180 600)"
 }
 

@@ -18,6 +18,7 @@ import time
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 START_SECONDS = 40.0  # A sanitizer build on a busy machine; a plain one takes a blink.
 STOP_SECONDS = 30.0
+MIN_WAIT_SECONDS = float(os.environ.get("NARU_WAIT", "0"))
 # The pause between polls once a wait has lasted a second. Parallel workers share the processors.
 LATE_POLL_SECONDS = 0.05 if "PYTEST_XDIST_WORKER" in os.environ else 0.01
 
@@ -71,6 +72,7 @@ def slow_acl(directory):
 
 def wait_until(condition, deadline=10.0, what="the condition"):
     """Polls until condition() is true and returns its value; the only waiting there is."""
+    deadline = max(deadline, MIN_WAIT_SECONDS)
     began = time.monotonic()
     end = began + deadline
     while True:
