@@ -137,16 +137,20 @@ def expect_signs_of_life(systemd):
     wait_until(lambda: systemd.count("WATCHDOG") >= before + 3, what="three signs of life")
 
 
+def expect_status(systemd, text):
+    wait_until(lambda: text in systemd.last("STATUS"), what=f"the status '{text}'")
+
+
 @pytest.mark.parametrize("systemd", ["path"], indirect=True)
 @pytest.mark.parametrize("thread", ["naru-shard-0", "naru-shard-1"])
 def test_a_shard_that_hangs_ends_the_signs_of_life(systemd, watched, thread):
     expect_signs_of_life(systemd)
     with Stopped(watched.process, thread):
         wait_until(lambda: falls_silent(systemd), what="silence")
-        assert "is not responding" in systemd.last("STATUS")
+        expect_status(systemd, "is not responding")
         assert "no_progress" in watched.log()
     expect_signs_of_life(systemd)
-    assert systemd.last("STATUS").startswith("listening on")
+    expect_status(systemd, "listening on")
 
 
 @pytest.mark.parametrize("systemd", ["path"], indirect=True)
@@ -156,7 +160,7 @@ def test_a_commit_that_hangs_ends_the_signs_of_life(systemd, watched, join):
     with Stopped(watched.process, "naru-commit"):
         keeper.publish_unanswered("a", b"x")
         wait_until(lambda: falls_silent(systemd), what="silence")
-        assert "waited for the disk" in systemd.last("STATUS")
+        expect_status(systemd, "waited for the disk")
     expect_signs_of_life(systemd)
 
 

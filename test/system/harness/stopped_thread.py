@@ -3,6 +3,8 @@ import ctypes
 import os
 import pathlib
 
+from narud_server import wait_until
+
 PTRACE_SEIZE, PTRACE_INTERRUPT, PTRACE_DETACH = 0x4206, 0x4207, 17
 WALL = 0x40000000
 
@@ -20,8 +22,13 @@ class Stopped:
         done = self.libc.ptrace(ctypes.c_long(request), ctypes.c_long(self.thread), None, None)
         assert done == 0, os.strerror(ctypes.get_errno())
 
+    def _is_asleep(self):
+        return "\nState:\tS" in pathlib.Path(f"/proc/{self.thread}/status").read_text()
+
     def __enter__(self):
         self._ptrace(PTRACE_SEIZE)
+        # A running thread may hold a lock, and would then stop the threads that need it too.
+        wait_until(self._is_asleep, 30, "an idle thread")
         self._ptrace(PTRACE_INTERRUPT)
         os.waitpid(self.thread, WALL)
         return self
