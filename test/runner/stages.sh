@@ -224,9 +224,10 @@ pytest_against() {
   needs "$NARUD" "$NARU" && run_pytest "${@:2}" --timeout "$(by_mode 180 600)"
 }
 
-# sanitized PRESET MARKS: with --long, every test that can run under a sanitizer, except floods.
+# sanitized PRESET MARKS [ARGUMENT...]: with --long, every test that can run under a sanitizer,
+# except floods.
 sanitized() {
-  pytest_against "$1" $((2 * JOBS)) "${FUNCTIONAL[@]}" \
+  pytest_against "$1" $((2 * JOBS)) "${FUNCTIONAL[@]}" "${@:3}" \
     -m "$(by_mode "$2 and not slow" 'not unsanitized') and not flood"
 }
 
@@ -256,7 +257,12 @@ stage_unit_tsan() {
 
 with_tsan_on_two_shards() { NARU_SHARDS=2 with_tsan "$@"; }
 
-stage_system_tsan() { with_tsan_on_two_shards sanitized tsan threads; }
+# Part 2 has the tests with "cluster" in their path or name, and part 1 the others.
+stage_system_tsan() {
+  local parts=('' 'not cluster' cluster)
+  with_tsan_on_two_shards sanitized tsan threads -k "${parts[${1:-0}]}"
+}
+
 stage_floods_tsan() { with_tsan_on_two_shards sanitized_floods tsan; }
 
 stage_build_fuzz() { build fuzz naru_fuzz; }
