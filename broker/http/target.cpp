@@ -9,6 +9,22 @@ namespace naru::broker {
 
 namespace urls = boost::urls;
 
+namespace {
+
+// Boost.URL's segments() is not used, because it drops the "." of a path that begins with "/./".
+std::vector<Bytes> decode_segments(BytesView encoded_path) {
+  std::vector<Bytes> segments;
+  if (encoded_path == "/") return segments;
+  for (std::size_t slash = 0; slash != BytesView::npos;) {
+    const std::size_t begin = slash + 1;
+    slash = encoded_path.find('/', begin);
+    segments.push_back(urls::pct_string_view{encoded_path.substr(begin, slash - begin)}.decode());
+  }
+  return segments;
+}
+
+}  // namespace
+
 Result<Target> parse_target(BytesView target) {
   BytesView rest = target.substr(0, target.find('#'));
   if (rest.starts_with("http://")) {
@@ -30,7 +46,7 @@ Result<Target> parse_target(BytesView target) {
   if (!url)
     return Error{Errc::invalid, "'" + Bytes{target} + "': '%' must be followed by two hex digits"};
   Target parsed;
-  for (Bytes segment : url->segments()) parsed.path.push_back(std::move(segment));
+  parsed.path = decode_segments({url->encoded_path().data(), url->encoded_path().size()});
   urls::encoding_opts form;
   form.space_as_plus = true;
   for (const auto& each : url->encoded_params()) {

@@ -23,6 +23,7 @@ TEST_CASE("A target's path is split before it is decoded", "[http]") {
       {"/v1/clients/a%20b%2F%C3%BC%3F", {"v1", "clients", "a b/\xc3\xbc?"}},
       {"/v1/clients/\xc3\xbc|[\"]", {"v1", "clients", "\xc3\xbc|[\"]"}},
       {"/v1//./..", {"v1", "", ".", ".."}},
+      {"/./v1/status", {".", "v1", "status"}},
       {"/v1/clients/a+b", {"v1", "clients", "a+b"}},
       {"/v1/clients/", {"v1", "clients", ""}},
       {"/", {}},
@@ -36,6 +37,24 @@ TEST_CASE("A target's path is split before it is decoded", "[http]") {
   const auto target = parse_target(row.target);
   REQUIRE(target.has_value());
   CHECK(target->path == row.path);
+}
+
+TEST_CASE("Empty and dot segments are kept at every position of a path", "[http]") {
+  const Path segments{"", ".", "..", "/", "a"};
+  std::vector<Path> paths;
+  for (const Bytes& first : segments) {
+    if (!first.empty()) paths.push_back({first});  // "/" has no segments.
+    for (const Bytes& second : segments) {
+      paths.push_back({first, second});
+      for (const Bytes& third : segments) paths.push_back({first, second, third});
+    }
+  }
+  for (const Path& path : paths) {
+    CAPTURE(write_path(path));
+    const auto target = parse_target(write_path(path));
+    REQUIRE(target.has_value());
+    CHECK(target->path == path);
+  }
 }
 
 TEST_CASE("A query is decoded by name, with '+' for a blank", "[http]") {
