@@ -151,6 +151,7 @@ def test_a_shard_that_hangs_ends_the_signs_of_life(systemd, watched, thread):
         assert "no_progress" in watched.log()
     expect_signs_of_life(systemd)
     expect_status(systemd, "listening on")
+    assert systemd.last("STATUS").startswith("listening on")
 
 
 @pytest.mark.parametrize("systemd", ["path"], indirect=True)
