@@ -220,7 +220,8 @@ stage_unit_asan() { build asan naru_unit && with_asan run_catch2 "$JOBS" build/a
 # Under TSan on a busy machine, the answer to a payload of 2 MB can take over eight seconds, and a
 # test of three replicated nodes over three minutes.
 pytest_against() {
-  local -x NARUD=$PWD/build/$1/bin/narud NARU=$PWD/$RELEASE/naru NARU_WAIT=30
+  local -x NARUD=$PWD/build/$1/bin/narud NARU=$PWD/$RELEASE/naru
+  if is_long; then local -x NARU_WAIT=30 NARU_MIN_WAIT=30; fi
   needs "$NARUD" "$NARU" && run_pytest "${@:2}" --timeout "$(by_mode 180 600)"
 }
 

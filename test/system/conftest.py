@@ -3,7 +3,8 @@
 NARUD        the binary (default build/release/bin/narud); naru is looked for beside it
 NARU_FRONT_HOP=encode, NARU_SHARDS=N    run every test again under these options
 NARU_MEASURE=1    also assert upper bounds on time and memory (harness/bounds.py)
-NARU_WAIT=SECONDS    for a slow binary: the default wait for a packet, and the least for a condition
+NARU_WAIT=SECONDS    for a slow binary: the default wait for a packet
+NARU_MIN_WAIT=SECONDS    for a slow binary: the shortest deadline of wait_until()
 """
 import contextlib
 import itertools

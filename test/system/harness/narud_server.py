@@ -18,7 +18,7 @@ import time
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 START_SECONDS = 40.0  # A sanitizer build on a busy machine; a plain one takes a blink.
 STOP_SECONDS = 30.0
-MIN_WAIT_SECONDS = float(os.environ.get("NARU_WAIT", "0"))
+MIN_WAIT_SECONDS = float(os.environ.get("NARU_MIN_WAIT", "0"))
 # The pause between polls once a wait has lasted a second. Parallel workers share the processors.
 LATE_POLL_SECONDS = 0.05 if "PYTEST_XDIST_WORKER" in os.environ else 0.01
 

@@ -3,6 +3,7 @@ import ctypes
 import os
 import pathlib
 
+from bounds import HANG_SECONDS
 from narud_server import wait_until
 
 PTRACE_SEIZE, PTRACE_INTERRUPT, PTRACE_DETACH = 0x4206, 0x4207, 17
@@ -28,7 +29,7 @@ class Stopped:
     def __enter__(self):
         self._ptrace(PTRACE_SEIZE)
         # A running thread may hold a lock, and would then stop the threads that need it too.
-        wait_until(self._is_asleep, 30, "an idle thread")
+        wait_until(self._is_asleep, HANG_SECONDS, "an idle thread")
         self._ptrace(PTRACE_INTERRUPT)
         os.waitpid(self.thread, WALL)
         return self
