@@ -1,5 +1,6 @@
 #include "broker/http/target.hpp"
 
+#include <algorithm>
 #include <boost/url/encode.hpp>
 #include <boost/url/parse.hpp>
 #include <boost/url/rfc/pchars.hpp>
@@ -27,16 +28,15 @@ std::vector<Bytes> decode_segments(BytesView encoded_path) {
 
 Result<Target> parse_target(BytesView target) {
   BytesView rest = target.substr(0, target.find('#'));
+  Bytes escaped;
   if (rest.starts_with("http://")) {
-    const std::size_t path = rest.find('/', 7);
-    rest = path == BytesView::npos ? BytesView{"/"} : rest.substr(path);
-  }
-  if (!rest.starts_with('/')) {
+    rest.remove_prefix(std::min(rest.find_first_of("/?", 7), rest.size()));
+    if (!rest.starts_with('/')) escaped = "/";
+  } else if (!rest.starts_with('/')) {
     return Error{Errc::invalid,
                  "'" + Bytes{target} + "' is not a valid path; it must begin with '/'"};
   }
   // Clients such as curl send UTF-8, '|' and '"' unescaped, which RFC 3986 does not allow.
-  Bytes escaped;
   for (const char each : rest) {
     const auto byte = static_cast<unsigned char>(each);
     const bool is_allowed = urls::pchars(byte) || each == '/' || each == '?' || each == '%';

@@ -30,6 +30,8 @@ TEST_CASE("A target's path is split before it is decoded", "[http]") {
       {"/?a=b", {}},
       {"http://naru/v1/status", {"v1", "status"}},
       {"http://naru", {}},
+      {"http://naru?next=/v1/status", {}},
+      {"http://naru#/v1/status", {}},
       {"/a//b", {"a", "", "b"}},
       {"/v1/status#part", {"v1", "status"}},
   }));
