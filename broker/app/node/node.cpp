@@ -1,9 +1,13 @@
 #include "broker/app/node/node.hpp"
 
+#include <pthread.h>
+
 #include <algorithm>
 #include <cmath>
 #include <future>
 #include <random>
+
+#include <boost/asio/post.hpp>
 
 #include "broker/api/ca/device_registry.hpp"
 #include "broker/api/metrics/sys_topics.hpp"
@@ -27,6 +31,13 @@ constexpr Seconds stop_limit{10};  // For commits that are under way when the no
 std::uint16_t shard_count(const Config& config) {
   const unsigned processors = std::max(1u, std::thread::hardware_concurrency());
   return static_cast<std::uint16_t>(config.shards != 0 ? config.shards : processors);
+}
+
+// `name` is a literal, which debuggers and top show.
+std::unique_ptr<asio::thread_pool> start_thread(const char* name) {
+  auto pool = std::make_unique<asio::thread_pool>(1);
+  asio::post(*pool, [name] { pthread_setname_np(pthread_self(), name); });
+  return pool;
 }
 
 // A lane's share of a stream's keys, and some more, since keys do not spread evenly.
@@ -131,8 +142,8 @@ Result<void> Node::start() {
   const auto recovered = recover_lanes();
   if (!recovered) return recovered.error();
   start_committer(recovered->next_journal_number);
-  threads_.reader = std::make_unique<asio::thread_pool>(1);
-  threads_.copier = std::make_unique<asio::thread_pool>(1);
+  threads_.reader = start_thread("naru-reader");
+  threads_.copier = start_thread("naru-backup");
   access_.start();
   start_shards();
   resources_.check_disk();
@@ -374,6 +385,9 @@ void Node::stop() {
   if (threads_.reader) threads_.reader->join();
   if (threads_.copier) threads_.copier->join();
   for (const auto& shard : shards_) shard->join();
+  // Work that the shards posted after those joins never ran, and holds coroutines of shard 0.
+  threads_.reader.reset();
+  threads_.copier.reset();
   api_.close();
   if (store_.kv && threads_.committer) store_stop(is_clean);
   // Shard 0 goes last: unfinished work of the others holds coroutines that end in its context.

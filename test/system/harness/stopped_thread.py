@@ -1,4 +1,5 @@
 """A thread that hangs, as with a disk that does not answer."""
+import contextlib
 import ctypes
 import os
 import pathlib
@@ -10,13 +11,20 @@ PTRACE_SEIZE, PTRACE_INTERRUPT, PTRACE_DETACH = 0x4206, 0x4207, 17
 WALL = 0x40000000
 
 
+def find_thread(process, name):
+    """Returns the id of the process's thread of that name, or None."""
+    for task in pathlib.Path(f"/proc/{process.pid}/task").iterdir():
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # It has just ended.
+            if (task / "comm").read_text().strip() == name:
+                return int(task.name)
+    return None
+
+
 class Stopped:
     """One thread of a process that stands still while all others run."""
 
     def __init__(self, process, name):
-        tasks = pathlib.Path(f"/proc/{process.pid}/task")
-        self.thread = next(int(task.name) for task in tasks.iterdir()
-                           if (task / "comm").read_text().strip() == name)
+        self.thread = wait_until(lambda: find_thread(process, name), what=f"the thread {name}")
         self.libc = ctypes.CDLL(None, use_errno=True)
 
     def _ptrace(self, request):
