@@ -209,9 +209,10 @@ stage_demo() {
 
 stage_build_asan() { build asan narud; }
 
+# A report exits with 66, as under TSan. The default, 1, is also the status of a failed start.
 with_asan() {
-  ASAN_OPTIONS=detect_leaks=1:detect_stack_use_after_return=1 \
-    UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 "$@"
+  ASAN_OPTIONS=detect_leaks=1:detect_stack_use_after_return=1:exitcode=66 \
+    UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1:exitcode=66 "$@"
 }
 
 stage_unit_asan() { build asan naru_unit && with_asan run_catch2 "$JOBS" build/asan/bin/naru_unit; }

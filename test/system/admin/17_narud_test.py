@@ -131,7 +131,7 @@ def test_a_data_directory_has_one_narud(own_broker):
     done = subprocess.run([narud_binary(), "--data", str(own_broker.data), "--listen", "auto"],
                           stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True, timeout=60, check=False)
-    assert done.returncode not in (0, -11, -6), done
+    assert done.returncode == 1, done
     Client(own_broker.port, V5).connect("")
 
 
@@ -143,7 +143,7 @@ def test_a_port_in_use_is_said_and_not_shared(tmp_path):
         done = subprocess.run([narud_binary(), "--data", str(tmp_path), "--listen", str(port)],
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True, timeout=60, check=False)
-    assert done.returncode not in (0, -11, -6), done
+    assert done.returncode == 1, done
     assert str(port) in done.stdout
 
 
@@ -152,7 +152,7 @@ def test_two_naruds_do_not_share_a_port(own_broker, tmp_path):
                            str(own_broker.port)], stdin=subprocess.DEVNULL,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                           timeout=60, check=False)
-    assert done.returncode not in (0, -11, -6), done
+    assert done.returncode == 1, done
 
 
 def test_a_configuration_of_mosquitto_works(start_broker, join, version):
