@@ -4,10 +4,8 @@
 #include <sstream>
 #include <utility>
 
-#include <boost/beast/http/parser.hpp>
-#include <boost/beast/http/string_body.hpp>
-
 #include "broker/http/reply.hpp"
+#include "broker/net/socket/request_parser.hpp"
 
 namespace naru::broker {
 namespace {
@@ -65,13 +63,9 @@ Bytes chunk_of(BytesView piece) {
 
 }  // namespace
 
-struct HttpExchange::Parser : http::request_parser<http::string_body> {};
-
 HttpExchange::HttpExchange(HttpChannel& channel)
-    : channel_(channel), parser_(std::make_unique<Parser>()) {
-  parser_->header_limit(header_bytes_max);
-  parser_->body_limit(body_bytes_max);
-}
+    : channel_(channel),
+      parser_(std::make_unique<RequestParser>(header_bytes_max, body_bytes_max)) {}
 
 HttpExchange::~HttpExchange() = default;
 
@@ -80,7 +74,7 @@ awaitable<HttpExchange::Failure> HttpExchange::read_until(bool is_whole) {
   while (!(is_whole ? parser_->is_done() : parser_->is_header_done())) {
     if (!input.empty()) {
       boost::system::error_code error;
-      input.erase(0, parser_->put(boost::asio::buffer(input), error));
+      input.erase(0, parser_->put(input, error));
       if (!error) continue;
       if (error != http::error::need_more || input.size() > unparsed_bytes_max) {
         co_return response_to_error(error);

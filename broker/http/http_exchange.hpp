@@ -14,6 +14,8 @@
 
 namespace naru::broker {
 
+class RequestParser;
+
 class HttpExchange {
  public:
   // Empty if the part was read. Otherwise the response to send, or status 0 if the peer is gone.
@@ -31,13 +33,11 @@ class HttpExchange {
   awaitable<bool> respond(HttpResponse response, bool is_last);
 
  private:
-  struct Parser;
-
   awaitable<Failure> read_until(bool is_whole);
   awaitable<void> stream(HttpResponse response);
 
   HttpChannel& channel_;
-  std::unique_ptr<Parser> parser_;
+  std::unique_ptr<RequestParser> parser_;
 };
 
 // Returns the bytes of a complete response that ends the connection.

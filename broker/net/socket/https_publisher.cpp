@@ -4,11 +4,9 @@
 #include <optional>
 #include <utility>
 
-#include <boost/beast/http/parser.hpp>
-#include <boost/beast/http/string_body.hpp>
-
 #include "broker/mqtt/encoder.hpp"
 #include "broker/mqtt/topics.hpp"
+#include "broker/net/socket/request_parser.hpp"
 #include "broker/text/hex.hpp"
 #include "broker/text/take_until.hpp"
 
@@ -62,11 +60,8 @@ std::optional<Bytes> percent_decode(BytesView text) {
 
 }  // namespace
 
-struct HttpsPublisher::Parser : http::request_parser<http::string_body> {
-  Parser() {
-    header_limit(https_header_bytes_max);
-    body_limit(https_body_bytes_max);
-  }
+struct HttpsPublisher::Parser : RequestParser {
+  Parser() : RequestParser(https_header_bytes_max, https_body_bytes_max) {}
 };
 
 HttpsPublisher::HttpsPublisher() : parser_(std::make_unique<Parser>()) {}
@@ -77,7 +72,7 @@ void HttpsPublisher::receive(BytesView input, Bytes& packets, Bytes& responses) 
   BytesView rest = input_ += input;
   while (!rest.empty() && !has_failed_) {
     boost::system::error_code error;
-    rest.remove_prefix(parser_->put(boost::asio::buffer(rest.data(), rest.size()), error));
+    rest.remove_prefix(parser_->put(rest, error));
     if (error == http::error::need_more && rest.size() <= https_header_bytes_max) break;
     if (error == http::error::body_limit) {
       fail(413, "the body is larger than 128 KiB");

@@ -9,7 +9,7 @@ import pytest
 
 from bounds import HANG_SECONDS
 from http_api import ApiClient, Response, client_of, with_api
-from narud_server import wait_until
+from narud_server import let_pass, wait_until
 from tokens import SECRET, token
 
 BROKER_SETTINGS = with_api("shards 1")  # HTTP and every MQTT client share one thread.
@@ -100,6 +100,19 @@ def test_malformed_requests_get_400(broker, send_raw):
                     header(api, "POST /v1/publish", "Content-Length: 1", "Content-Length: 2"),
                     header(api, "POST /v1/publish", "Transfer-Encoding: chunked") + b"zz\r\n"):
         assert response_on(send_raw(api, request)).error(400), request
+
+
+@pytest.mark.core
+@pytest.mark.threads  # The gate's ASan build has the assertions of Beast.
+@pytest.mark.parametrize("chunks", [b"0\r\n\r\n", b"00\r\n\r\n", b"3\r\n0\r\n\r\n0\r\n\r\n"])
+def test_a_chunked_body_may_arrive_byte_by_byte(broker, send_raw, chunks):
+    api = client_of(broker)
+    stream = send_raw(api, header(api, "GET /v1/status", "Transfer-Encoding: chunked"))
+    stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    for byte in chunks:
+        let_pass(0.05)  # So that the broker reads each byte by itself.
+        stream.sendall(bytes([byte]))
+    assert response_on(stream).status == 200
 
 
 def test_json_nests_at_most_64_levels(broker):
