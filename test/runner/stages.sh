@@ -227,14 +227,16 @@ pytest_against() {
 }
 
 # sanitized PRESET MARKS [ARGUMENT...]: with --long, every test that can run under a sanitizer,
-# except floods.
+# except those of sanitized_floods.
 sanitized() {
   pytest_against "$1" $((2 * JOBS)) "${FUNCTIONAL[@]}" "${@:3}" \
-    -m "$(by_mode "$2 and not slow" 'not unsanitized') and not flood"
+    -m "$(by_mode "$2 and not slow" 'not unsanitized') and not (flood or heavy)"
 }
 
-# Floods need the machine to themselves, so they run one at a time.
-sanitized_floods() { pytest_against "$1" 0 "${FUNCTIONAL[@]}" -m 'flood and not unsanitized'; }
+# Floods and heavy tests need the machine to themselves, so they run one at a time.
+sanitized_floods() {
+  pytest_against "$1" 0 "${FUNCTIONAL[@]}" -m '(flood or heavy) and not unsanitized'
+}
 
 with_asan_on_one_shard() { NARU_FRONT_HOP=encode NARU_SHARDS=1 with_asan "$@"; }
 

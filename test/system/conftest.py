@@ -33,6 +33,7 @@ MARKS = {
     "unsanitized": "measures memory or speed, or preloads a library; never under a sanitizer",
     "measures": "has an upper bound on time or memory, asserted only with NARU_MEASURE=1",
     "flood": "a flood or storm; not in the gate; runs alone with NARU_MEASURE=1",
+    "heavy": "needs both cores under a sanitizer, and then runs alone with the floods",
     "long": "a test of a sink that the gate leaves to `--long sinks`",
     "smoke": "one of the few Kafka and network fault tests that the gate runs",
 }

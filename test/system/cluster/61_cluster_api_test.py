@@ -237,6 +237,7 @@ def test_a_reader_gets_the_part_of_a_dead_node_later(cluster, join, unique):
     assert sorted(early + late) == sorted(names)
 
 
+@pytest.mark.heavy  # Under TSan a page costs 30 CPU seconds, and a starved node is declared dead.
 def test_a_long_record_hides_none_behind_it(asked, join, unique):
     start = asked.get("/v1/streams/telemetry/records?from=latest&limit=1")["cursor"]
     names, payload = [unique("car") for _ in range(6)], '"' * 1_900_000
