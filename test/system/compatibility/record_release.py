@@ -1,6 +1,6 @@
 """Records a release in releases/NAME: its store fixtures and the lists of its public surface.
 
-Run it from the repository's root with the binaries of that release:
+Run it from the repository's root with narud, naru and naru-drill of that release:
 
     NARU_BIN=/path/to/release/bin PYTHONPATH=test/system/harness unshare --uts --map-root-user \\
         sh -c 'hostname fixture && python3 test/system/compatibility/record_release.py NAME'
@@ -12,9 +12,12 @@ import argparse
 import pathlib
 import tempfile
 
+from command_help import find_commands
+from feature_fixture import write_archives
+from feature_items import write_features
 from release_files import RELEASES_DIRECTORY
 from store_fixture import write_fixtures
-from surface_commands import collect_environment, collect_options, find_commands
+from surface_commands import collect_environment, collect_options
 from surface_configuration import collect_configuration
 from surface_scenario import run_scenario
 
@@ -29,7 +32,10 @@ def record(release):
     target = RELEASES_DIRECTORY / release
     target.mkdir(parents=True)  # A recorded release is never overwritten.
     write_fixtures(target)
-    lists = run_scenario(release)
+    write_archives(target / "features", write_features)
+    # A name that depends on timing is not part of the contract.
+    runs = [run_scenario([release]) for _ in range(3)]
+    lists = {name: set.intersection(*(run[name] for run in runs)) for name in runs[0]}
     lists["json_fields"] = drop_redundant_fields(lists["json_fields"])
     lists["command_line"] = collect_options(["narud", *find_commands()])
     lists["environment"] = collect_environment()

@@ -6,7 +6,10 @@ import socket
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
-from narud_server import Server, naru_binary, narud_binary, wait_until
+from certificates import Authority
+from command_help import read_help
+from http_api import create_token, run_naru, with_api
+from narud_server import Server, naru_binary, wait_until
 from store_fixture import PATIENCE_SECONDS
 
 # The first column of an option in the help, such as "-t,--topic TEXT". The parser generates this
@@ -15,27 +18,10 @@ OPTION_COLUMN = re.compile(r"^ {1,10}(-[\w-]+(?:, *-[\w-]+)*)( [A-Z]+(?![a-z]))?
                            re.MULTILINE)
 
 
-def run(command, **options):
-    return subprocess.run([str(word) for word in command], stdin=subprocess.DEVNULL,
+def run(command, stdin="", **options):
+    return subprocess.run([str(word) for word in command], input=stdin,
                           capture_output=True, text=True, timeout=PATIENCE_SECONDS, check=False,
                           **options)
-
-
-def read_help(command):
-    """Returns the help of a command such as "naru clients list", or "" if it has none."""
-    program, *words = command.split()
-    binary = narud_binary() if program == "narud" else naru_binary()
-    done = run([binary, *words, "--help"])
-    # An unknown word can be taken for an argument; the help is then that of the parent command.
-    is_own = re.search(rf"{' '.join(command.split())} \[", done.stdout)
-    return done.stdout if done.returncode == 0 and is_own else ""
-
-
-def find_commands(command="naru"):
-    """Returns a command and all its subcommands. Only recording needs this."""
-    _, _, listing = read_help(command).partition("\nSubcommands:\n")
-    names = re.findall(r"^  ([a-z][\w-]*)  ", listing.split("\n\n")[0], re.MULTILINE)
-    return [command, *(each for name in names for each in find_commands(f"{command} {name}"))]
 
 
 def collect_options(commands):
@@ -96,4 +82,16 @@ def collect_environment():
             "narud JOURNAL_STREAM": bool(re.search(r"^<\d>", server.log(), re.MULTILINE)),
             "naru NARU_SOCKET": server.status()["node"]["id"] in status.stdout,
         }
-    return {name for name, has_effect in effects.items() if has_effect}
+    return {name for name, has_effect in effects.items() if has_effect} | collect_api_environment()
+
+
+def collect_api_environment():
+    """A remote call succeeds only if all three variables have their effect."""
+    with contextlib.closing(Server()) as server:
+        authority = Authority(server.directory / "tls")
+        certificate, key = authority.issue("server", "server", alternative="IP:127.0.0.1")
+        server.settings = with_api("shards 1", f"certfile {certificate}\nkeyfile {key}")
+        variables = {"NARU_TOKEN": create_token(server.start()), "NARU_API_CAFILE": authority.crt,
+                     "NARU_URL": f"https://127.0.0.1:{server.listeners[-1][1]}"}
+        done = run_naru(server, "status", NARU_SOCKET=str(server.directory / "none"), **variables)
+    return {f"naru {name}" for name in variables if done.returncode == 0}

@@ -10,6 +10,8 @@ from narud_server import naru_binary, narud_binary
 from surface_commands import run
 
 PREAMBLE = "stream s\n"
+URL = "https://127.0.0.1:1"
+AWS = {"region": "r", "aws_metadata_url": URL}
 # The opening line of each section and the keys that it requires. {n} makes a name unique.
 SECTIONS = {
     "global": ("", {}),
@@ -19,6 +21,18 @@ SECTIONS = {
     "rule": ("rule r{n}", {"from": "a/#", "to": "s"}),
     "sink kafka": ("sink kafka k{n}", {"from": "s", "brokers": "127.0.0.1:1", "topic": "t"}),
     "sink file": ("sink file f{n}", {"from": "s", "directory": "files{n}"}),
+    "sink http": ("sink http h{n}", {"from": "s", "url": URL}),
+    "sink s3": ("sink s3 b{n}", {"from": "s", "bucket": "bucket{n}", "endpoint": URL, **AWS}),
+    "sink opensearch": ("sink opensearch o{n}", {"from": "s", "url": URL, "index": "i"}),
+    "sink influxdb": ("sink influxdb i{n}", {"from": "s", "url": URL, "database": "d",
+                                             "measurement": "m"}),
+    "sink opentsdb": ("sink opentsdb t{n}", {"from": "s", "url": URL, "metric": "m"}),
+    "sink postgres": ("sink postgres p{n}", {"from": "s", "url": "postgresql://127.0.0.1:1/d",
+                                             "table": "t"}),
+    **{f"sink {kind}": (f"sink {kind} a{{n}}",
+                        {"from": "s", "stream_name": "s", "endpoint": URL, **AWS})
+       for kind in ("kinesis", "firehose")},
+    "sink sqs": ("sink sqs q{n}", {"from": "s", "queue_url": f"{URL}/1/q", **AWS}),
     "source kafka": ("source kafka q{n}", {"from": "t", "brokers": "127.0.0.1:1", "to": "a"}),
     "connection": ("connection c{n}", {"address": "127.0.0.1:1", "topic": "a/# out",
                                        "remote_clientid": "c{n}"}),
@@ -36,18 +50,28 @@ MUTUAL_TLS = f"{TLS}; cafile file; require_certificate true"
 # The recorder tries these in order, and records the first with which the release accepts a key.
 VALUES = ["file", "127.0.0.1", "http://127.0.0.1:1/", "true", "a/# out", "s", "name text",
           "stderr", "660"]
+# Tried first for these keys.
+KEY_VALUES = {"column_types": "speed double", "dashboard_tile_url": URL + "/{z}/{x}/{y}.png",
+              "bridge_tcp_keepalive": "60 10 3", "bridge_psk": "00ff", "header": "name text",
+              "tag": "name text", "aws_sts_url": URL, "aws_metadata_url": URL}
+AWS_KEYS = ["region r", "region r; aws_access_key_id a", "region r; aws_secret_access_key s"]
+SINK = ["certfile file", "keyfile file", "username u", "password p", "format csv", "columns speed",
+        "format parquet; columns speed", *AWS_KEYS]
+MSK = "tls true; sasl_mechanism aws_msk_iam"
 KAFKA = ["tls true", "sasl_username u", "sasl_token_file file", "sasl_mechanism oauthbearer",
-         "tls true; certfile file", "tls true; keyfile file"]
+         "tls true; certfile file", "tls true; keyfile file", "tls true; region r", MSK,
+         *(f"{MSK}; {keys}" for keys in AWS_KEYS)]
 REQUIRED_LINES = {
     "global": ["jwt_secret_file file"],
     "listener": [TLS, MUTUAL_TLS, f"{TLS}; cafile file", "certfile file", "keyfile file",
-                 "protocol websockets", "listener 0 /run/naru/mqtt.sock"],
+                 "protocol websockets", "listener 0 /run/naru/mqtt.sock", "psk_file file"],
     "per-listener": ["jwt_secret_file file"],
-    "rule": ["split samples"],
+    "rule": ["split samples", "to $state", "lookup file", "lookup_key k"],
+    **{section: SINK for section in SECTIONS if section.startswith("sink")},
     "sink kafka": KAFKA,
-    "sink file": ["format csv"],
     "source kafka": KAFKA,
-    "connection": ["bridge_cafile file", "remote_username u",
+    "connection": ["bridge_cafile file", "remote_username u", "bridge_psk 00ff",
+                   "bridge_identity i",
                    "bridge_cafile file; bridge_certfile file",
                    "bridge_cafile file; bridge_keyfile file"],
 }
@@ -127,9 +151,13 @@ def collect_configuration(directory):
         return next((f"{section}: {entry}" for entry in entries
                      if not find_errors(section, [entry], directory)), None)
 
-    lines = set(NOT_IN_THE_REFERENCE)
+    lines, invalid = set(NOT_IN_THE_REFERENCE), []
     for section, key, values in read_reference():
-        found = [find_entry(section, key, each) for each in [[v] for v in values] or [VALUES]]
-        assert any(found), f"no valid value for {key} in {section}; extend VALUES or REQUIRED_LINES"
+        known = SECTIONS[section][1].get(key) or KEY_VALUES.get(key)
+        strings = [known, *VALUES] if known else VALUES
+        found = [find_entry(section, key, each) for each in [[v] for v in values] or [strings]]
+        if not any(found):
+            invalid.append(f"{section}: {key}")
         lines.update(filter(None, found))
+    assert not invalid, f"no valid value for {invalid}; extend VALUES or REQUIRED_LINES"
     return lines

@@ -25,11 +25,13 @@ from store_fixture import (
     subscribe_offline,
 )
 from surface_commands import run
+from surface_features import observe_features, observe_replication
 
 JSON_TYPES = {dict: "object", list: "array", str: "string", bool: "boolean", int: "number",
               float: "number"}
 # Fields that are null or not depending on timing. They are recorded with the type "any".
-VARYING_FIELDS = re.compile(r"(sinks|sources).*\.(last_error|lag|lag_s)$|^naru bench ")
+VARYING_FIELDS = re.compile(r"(sinks|sources).*\.(last_error|lag|lag_s)$|^naru bench "
+                            r"|campaign.*ended_at$")
 
 SECTIONS = """
 stream telemetry
@@ -111,10 +113,10 @@ class Observer:
         self.note_json(f"{route} {status}", answer)
         return answer
 
-    def naru(self, server, command, *arguments, case=None):
+    def naru(self, server, command, *arguments, case=None, stdin=""):
         """Runs `naru --json COMMAND ARGUMENTS`. `case` names the situation of a failure."""
         done = run([naru_binary(), "--socket", server.api_socket, "--json", *command.split(),
-                    *arguments], cwd=server.directory)
+                    *arguments], stdin, cwd=server.directory)
         name = f"naru {command}" + (f" ({case})" if case else "")
         self.lists["exit_codes"].add(f"{name}: {done.returncode}")
         text = done.stdout.strip()
@@ -211,7 +213,8 @@ def observe_reads(observer, server):
     for command, *arguments in (
             ("clients show", "car"), ("clients show", "away"), ("clients explain", "car"),
             ("rule stat", "telemetry"), ("stream consumers", "telemetry"),
-            ("stream tail", "telemetry"), ("stream tail", "dead-letter")):
+            ("stream tail", "telemetry"), ("stream tail", "dead-letter"),
+            ("sinks test", "archive")):
         observer.naru(server, command, *arguments)
     observer.note_metrics(server)
     observer.note_sys_topics(server)
@@ -233,6 +236,7 @@ def observe_changes(observer, server, device):
     device.publish("vehicles/car/telemetry", RECORD, 1)
     for request, body in (
             ("POST /v1/sinks/{archive}/pause", None), ("POST /v1/sinks/{archive}/resume", None),
+            ("POST /v1/sinks/{archive}/test", None),
             ("POST /v1/config/reload", None), ("POST /v1/streams/{dead-letter}/redrive", {}),
             ("POST /v1/store/backup", {"directory": str(server.directory / "backup")}),
             ("DELETE /v1/streams/{telemetry}/consumers/{one}", None),
@@ -286,15 +290,16 @@ def mosquitto_database():
         struct.pack(">II", kind, len(chunk)) + chunk for kind, chunk in chunks)
 
 
-def observe_file_commands(observer, server, release):
+def observe_file_commands(observer, server, releases):
     observer.naru(server, "config check", server.config_file)
     observer.naru(server, "config dump", server.config_file)
     test = ("-c", server.config_file, "-t", "vehicles/car/telemetry", "-m")
     observer.naru(server, "rule test", *test, RECORD)
     observer.naru(server, "rule test", *test, "{}", case="dead letter")
-    unpack(release, "data", server.directory / "fixture")
-    observer.naru(server, "store check", "--data", "fixture")
-    observer.naru(server, "store dump", "--data", "fixture", "--limit", 0)
+    for release in releases:
+        unpack(release, "data", server.directory / release)
+        observer.naru(server, "store check", "--data", release)
+        observer.naru(server, "store dump", "--data", release, "--limit", 0)
     (server.directory / "mosquitto.db").write_bytes(mosquitto_database())
     observer.naru(server, "import", "mosquitto.db", "--data", "imported")
     (server.directory / "passwords").write_text("user:$7$101$c2FsdA==$aGFzaA==\n")
@@ -302,7 +307,7 @@ def observe_file_commands(observer, server, release):
     observer.naru(server, "drill sim", "--seed", 1, "--nodes", 3, "--minutes", 1)
 
 
-def observe_single_node(observer, release):
+def observe_single_node(observer, releases):
     with contextlib.ExitStack() as stack:
         closed = stack.enter_context(socket.socket())  # Bound, but not listening.
         closed.bind(("127.0.0.1", 0))
@@ -316,7 +321,7 @@ def observe_single_node(observer, release):
         observe_reads(observer, server)
         observe_mqtt_commands(observer, server)
         observe_changes(observer, server, device)
-        observe_file_commands(observer, server, release)
+        observe_file_commands(observer, server, releases)
         observe_failures(observer, server, closed_port)
 
 
@@ -397,11 +402,13 @@ def observe_cluster(observer):
         observer.naru(first, "nodes --forget", numbers[1], "--force")
 
 
-def run_scenario(release, expected_sys_topics=()):
+def run_scenario(releases, expected_sys_topics=()):
     """Returns the lines of routes, json_fields, metrics, sys_topics and exit_codes by name."""
     observer = Observer(expected_sys_topics)
     with ThreadPoolExecutor(1) as pool:  # The cluster's half mostly waits.
         cluster = pool.submit(observe_cluster, observer)
-        observe_single_node(observer, release)
+        observe_single_node(observer, releases)
+        observe_features(observer)
         cluster.result()
+    observe_replication(observer)
     return observer.lists

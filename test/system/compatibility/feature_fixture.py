@@ -1,0 +1,66 @@
+"""Writes and opens archives with the stores of one node or of a replicated cluster, and their CA.
+
+An archive has the CA's key, which signs nothing else.
+"""
+
+import contextlib
+import socket
+import tempfile
+
+from cluster_actions import naru
+from device_ca import DeviceCa
+from feature_items import feature_settings
+from narud_server import STATE_RULE, Server
+from release_files import extract
+from replicated_cluster import await_balance
+from replicated_fixture import make_nodes, start_all
+from store_fixture import SECTIONS, pack
+
+KINDS = ("node", "cluster")
+
+
+@contextlib.contextmanager
+def stopped_nodes(kind, host):
+    """Yields the nodes and their CA."""
+    with contextlib.ExitStack() as stack:
+        ca = DeviceCa(stack.enter_context(tempfile.TemporaryDirectory()))
+        nodes = make_nodes(host) if kind == "cluster" else [Server("", SECTIONS)]
+        for node in nodes:
+            stack.callback(node.close)
+            node.settings = feature_settings(ca)
+            node.sections += STATE_RULE
+        stack.callback(ca.close)
+        yield nodes, ca
+
+
+def start(nodes):
+    start_all(nodes)
+    if len(nodes) > 1:
+        await_balance(nodes)
+
+
+def write_archives(stem, write):
+    """Writes STEM_node.tar.xz and STEM_cluster.tar.xz. write(node, ca) fills the stores."""
+    assert socket.gethostname() == "fixture", "RocksDB stores the host name; see record_release.py"
+    for kind in KINDS:
+        # The nodes try each other's stored addresses in the test. No test listens on this one.
+        with stopped_nodes(kind, "127.78.82.3") as (nodes, ca):
+            start(nodes)
+            write(nodes[0], ca)
+            for node in nodes:
+                node.kill9()
+            stores = {f"{index}/": node.data for index, node in enumerate(nodes)}
+            pack({"ca/": ca.home, **stores}, f"{stem}_{kind}.tar.xz")
+
+
+@contextlib.contextmanager
+def opened_archive(stem, kind, servers):
+    """Runs the current build on an archive. Yields a node and the CA."""
+    with stopped_nodes(kind, "127.0.0.1") as (nodes, ca):
+        servers.extend(nodes)
+        extract(f"{stem}_{kind}.tar.xz", ca.directory)
+        for index, node in enumerate(nodes):
+            (ca.directory / str(index)).replace(node.data)
+            naru(node, "store", "check", "--data", node.data)
+        start(nodes)
+        yield nodes[-1], ca

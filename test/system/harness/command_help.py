@@ -1,0 +1,23 @@
+"""Reads the commands of narud and naru from their help."""
+import re
+import subprocess
+
+from narud_server import naru_binary, narud_binary
+
+
+def read_help(command):
+    """Returns the help of a command such as "naru clients list", or "" if it has none."""
+    program, *words = command.split()
+    binary = narud_binary() if program == "narud" else naru_binary()
+    done = subprocess.run([binary, *words, "--help"], stdin=subprocess.DEVNULL,
+                          capture_output=True, text=True, timeout=60, check=False)
+    # An unknown word can be taken for an argument; the help is then that of the parent command.
+    is_own = re.search(rf"{' '.join(command.split())} \[", done.stdout)
+    return done.stdout if done.returncode == 0 and is_own else ""
+
+
+def find_commands(command="naru"):
+    """Returns a command and all its subcommands."""
+    _, _, listing = read_help(command).partition("\nSubcommands:\n")
+    names = re.findall(r"^  ([a-z][\w-]*)  ", listing.split("\n\n")[0], re.MULTILINE)
+    return [command, *(each for name in names for each in find_commands(f"{command} {name}"))]
