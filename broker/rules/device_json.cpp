@@ -62,9 +62,12 @@ Result<Bytes> repair_device_json(BytesView payload) {
   BytesView text = payload.substr(start);
   text = text.substr(0, text.find_last_not_of(BytesView{"\0 \t\r\n", 5}) + 1);
   Bytes json;
-  each_token(text, [&json](BytesView /*token*/, BytesView replacement) {
+  std::size_t depth = 0;
+  each_token(text, [&](BytesView token, BytesView replacement) {
     json += replacement;
-    return true;
+    if (token == "[" || token == "{") ++depth;
+    if ((token == "]" || token == "}") && depth > 0) --depth;
+    return depth <= scan_depth_max;  // The scan ends at this bracket or before it.
   });
   const std::optional<std::size_t> fault = find_json_fault(json);
   if (!fault) return json;

@@ -1,6 +1,7 @@
 #include "broker/rules/exact_json.hpp"
 
 #include <algorithm>
+#include <numeric>
 #include <string>
 #include <vector>
 
@@ -66,22 +67,95 @@ Document exact_number(BytesView digits) {
   return Document::binary(std::vector<std::uint8_t>(digits.begin(), digits.end()));
 }
 
-void unmask_numbers(Document& json, const std::vector<BytesView>& numbers) {
-  if (json.is_number_float()) {
-    json = exact_number(numbers.at(static_cast<std::size_t>(json.get<double>())));
-  } else if (json.is_structured()) {
-    for (Document& each : json) unmask_numbers(each, numbers);
+// Builds the document of a masked text. The library's own builder searches an object for each name
+// that it adds, which takes quadratic time.
+class DocumentBuilder final : public nlohmann::json_sax<Document> {
+ public:
+  explicit DocumentBuilder(const std::vector<BytesView>& numbers) : numbers_(numbers), open_(1) {}
+
+  // REQUIRES: the parser has succeeded.
+  Document take() { return std::move(open_.front().values.front()); }
+
+  bool null() override { return add(nullptr); }
+  bool boolean(bool value) override { return add(value); }
+  bool number_integer(number_integer_t value) override { return add(value); }
+  bool number_unsigned(number_unsigned_t value) override { return add(value); }
+  // The start of an invalid number, such as the 9.5 of 9.5.1, arrives without a mask.
+  bool number_float(number_float_t index, const string_t&) override {
+    return index >= 0 && index < static_cast<double>(numbers_.size()) &&
+           add(exact_number(numbers_[static_cast<std::size_t>(index)]));
   }
-}
+  bool string(string_t& value) override { return add(value); }
+  bool binary(binary_t&) override { return false; }
+  bool start_array(std::size_t) override { return open(); }
+  bool end_array() override { return add(close().values); }
+  bool start_object(std::size_t) override { return open(); }
+  bool key(string_t& name) override {
+    open_.back().names.push_back(name);
+    return true;
+  }
+  bool end_object() override { return add(make_object(close())); }
+  bool parse_error(std::size_t, const std::string&, const nlohmann::detail::exception&) override {
+    return false;
+  }
+
+ private:
+  struct Level {
+    std::vector<Bytes> names;  // One for each value of an object.
+    Document::array_t values;
+  };
+
+  // A repeated name keeps its first place and its last value.
+  static Document::object_t make_object(Level level) {
+    std::vector<std::size_t> order(level.names.size());
+    std::iota(order.begin(), order.end(), std::size_t{0});
+    std::ranges::sort(order, {},
+                      [&](std::size_t i) { return std::pair{BytesView{level.names[i]}, i}; });
+    for (std::size_t end = order.size(); end > 1; --end) {
+      const std::size_t earlier = order[end - 2], later = order[end - 1];
+      if (level.names[earlier] != level.names[later]) continue;
+      level.values[earlier] = std::move(level.values[later]);
+      level.values[later] = Document(Document::value_t::discarded);
+    }
+    Document::object_t members;
+    members.reserve(order.size());  // Growing would copy all values, because the names are const.
+    for (std::size_t i = 0; i < order.size(); ++i) {
+      if (level.values[i].is_discarded()) continue;
+      members.emplace_back(std::move(level.names[i]), std::move(level.values[i]));
+    }
+    return members;
+  }
+
+  bool add(Document value) {
+    open_.back().values.push_back(std::move(value));
+    return true;
+  }
+  bool open() {
+    open_.emplace_back();
+    return true;
+  }
+  Level close() {
+    Level level = std::move(open_.back());
+    open_.pop_back();
+    return level;
+  }
+
+  const std::vector<BytesView>& numbers_;
+  std::vector<Level> open_;  // The first level receives the whole document.
+};
 
 bool holds_digits(const Document& json) {
   if (!json.is_structured()) return json.is_binary();
   return std::any_of(json.begin(), json.end(), holds_digits);
 }
 
+Bytes dump_plain(const Document& json) {
+  return json.dump(-1, ' ', false, Document::error_handler_t::replace);
+}
+
 void append_exact(Bytes& out, const Document& json) {
-  if (!holds_digits(json)) {
-    out += json.dump(-1, ' ', false, Document::error_handler_t::replace);
+  if (!json.is_structured() && !json.is_binary()) {
+    out += dump_plain(json);
     return;
   }
   if (json.is_binary()) {
@@ -105,13 +179,13 @@ void append_exact(Bytes& out, const Document& json) {
 std::optional<Document> parse_exact_json(BytesView text, int depth_max) {
   const auto masked = mask_numbers(text, depth_max);
   if (!masked) return std::nullopt;
-  Document json = Document::parse(masked->text, nullptr, false);
-  if (json.is_discarded()) return std::nullopt;
-  if (!masked->numbers.empty()) unmask_numbers(json, masked->numbers);
-  return std::optional<Document>{std::in_place, std::move(json)};
+  DocumentBuilder builder{masked->numbers};
+  if (!Document::sax_parse(masked->text, &builder)) return std::nullopt;
+  return std::optional<Document>{std::in_place, builder.take()};
 }
 
 Bytes dump_exact_json(const Document& json) {
+  if (!holds_digits(json)) return dump_plain(json);
   Bytes text;
   append_exact(text, json);
   return text;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cmath>
+#include <cstring>
 #include <numbers>
 
 #include "broker/mqtt/properties.hpp"
@@ -61,6 +62,13 @@ Value substring(Scope&,
     if (place >= last) end = std::min(end, i);
   }
   return Value::of(text.substr(begin, end - std::min(begin, end)));
+}
+
+// A device can choose both strings. Unlike find(), memmem() stays linear for any pair.
+Value contains_text(Scope&, Arguments a) {
+  const BytesView text = a[0].text, part = a[1].text;
+  if (part.empty() || text.empty()) return Value::of(part.empty());
+  return Value::of(::memmem(text.data(), text.size(), part.data(), part.size()) != nullptr);
 }
 
 Value concat(Scope& scope, Arguments a) {
@@ -204,8 +212,7 @@ constexpr FunctionRow rows[] = {
    [](Scope&, Arguments a) { return Value::of(a[0].text.starts_with(a[1].text)); }},
   {"ends_with", "ends_with(TEXT, END)", "true if TEXT ends with END", "tt",
    [](Scope&, Arguments a) { return Value::of(a[0].text.ends_with(a[1].text)); }},
-  {"contains", "contains(TEXT, PART)", "true if TEXT contains PART", "tt",
-   [](Scope&, Arguments a) { return Value::of(a[0].text.find(a[1].text) != BytesView::npos); }},
+  {"contains", "contains(TEXT, PART)", "true if TEXT contains PART", "tt", contains_text},
   {"substring", "substring(TEXT, FROM[, COUNT])", "COUNT characters from position FROM, which counts from 0", "tn[n]", substring},
   {"concat", "concat(VALUE, ...)", "the values joined into one string", "a*", concat},
   {"length", "length(VALUE)", "the number of characters in a string or elements in an array", "a", length},

@@ -21,6 +21,12 @@ TEST_CASE("JSON numbers are written as they were read", "[json]") {
         R"({"a":2.20,"b":3.30})");
 }
 
+TEST_CASE("A repeated name keeps its first place and its last value", "[json]") {
+  const BytesView text = R"({"z":1,"a":{"z":[],"z":{}},"z":2,"":null,"\u007a":[3]})";
+  CHECK(dump_exact_json(parse_exact_json(text, 3).value_or(nullptr)) ==
+        R"({"z":[3],"a":{"z":{}},"":null})");
+}
+
 TEST_CASE("JSON numbers that the library can hold stay ordinary numbers", "[json]") {
   CHECK(parse_exact_json("18446744073709551615", 0).value_or(nullptr).is_number_unsigned());
   CHECK(parse_exact_json("0.25", 0).value_or(nullptr) == 0.25);
