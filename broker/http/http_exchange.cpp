@@ -136,19 +136,27 @@ awaitable<bool> HttpExchange::respond(HttpResponse response, bool is_last) {
   co_return is_written&& keeps_alive;
 }
 
-// It sends no final chunk, so that the client sees an interrupted response and resumes.
+// An interrupted response has no final chunk, so that the client notices and can resume.
 awaitable<void> HttpExchange::stream(HttpResponse response) {
-  Bytes text = header_of(response) + "Transfer-Encoding: chunked\r\n\r\n";
+  const bool has_chunks = parser_->get().version() >= 11;  // Some proxies speak HTTP/1.0.
+  Bytes text = header_of(response);
+  if (!is_event_stream(response)) text += "Connection: close\r\n";
+  text += has_chunks ? "Transfer-Encoding: chunked\r\n\r\n" : "\r\n";
   std::optional<Bytes> piece = std::move(response.body);
   while (piece) {
     channel_.set_deadline(write_timeout);
-    auto writing = channel_.write(std::exchange(text, {}) + chunk_of(*piece));
+    text += has_chunks ? chunk_of(*piece) : *piece;
+    auto writing = channel_.write(std::exchange(text, {}));
     const bool is_written = co_await std::move(writing);
-    if (!is_written) co_return;
+    if (!is_written || piece->empty()) co_return;
     channel_.clear_deadline();
     auto coming = response.more();
     piece = co_await std::move(coming);
   }
+}
+
+bool is_event_stream(const HttpResponse& response) {
+  return response.type.starts_with("text/event-stream");
 }
 
 Bytes final_response(HttpResponse response) {

@@ -40,6 +40,9 @@ class HttpExchange {
   std::unique_ptr<RequestParser> parser_;
 };
 
+// Returns true for server-sent events, which continue until the client disconnects.
+bool is_event_stream(const HttpResponse& response);
+
 // Returns the bytes of a complete response that ends the connection.
 Bytes final_response(HttpResponse response);
 

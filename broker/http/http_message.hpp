@@ -59,7 +59,7 @@ struct HttpResponse {
   Bytes allow;  // Of 405: the methods there are.
   Bytes type = "application/json";
   // What follows the body for as long as it lasts. It is asked for the next piece when the one
-  // before it was taken, and none is empty; nothing: that was the last.
+  // before it was taken. An empty piece completes the response; no piece interrupts it.
   std::function<awaitable<std::optional<Bytes>>()> more = nullptr;
   Bytes warning = {};  // The value of the Warning header; empty: no header.
   Bytes etag = {};     // If set, a client may cache the response and validate it with this tag.

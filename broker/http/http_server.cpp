@@ -259,10 +259,10 @@ awaitable<bool> HttpServer::Acceptor::exchange(Ref self, ConnectionRef connectio
     auto handling = handle(self, std::move(request));
     response = co_await std::move(handling);
   }
-  if (response->more && followers_ == followers_max) {
+  if (is_event_stream(*response) && followers_ == followers_max) {
     response = refuse(503, "64 readers are already following streams; close one, or use wait=60");
   }
-  const std::size_t follows = response->more ? 1 : 0;
+  const std::size_t follows = is_event_stream(*response) ? 1 : 0;
   followers_ += follows;
   auto responding = http.respond(std::move(*response), is_last || is_stopped_);
   const bool continues = co_await std::move(responding);
