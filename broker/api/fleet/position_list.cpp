@@ -8,6 +8,8 @@
 namespace naru::broker {
 namespace {
 
+constexpr std::size_t usual_state_bytes = 4'096;  // A larger document counts as several.
+
 Json positions_json(Json positions, std::size_t next_lane) {
   return {{"positions", std::move(positions)},
           {"next", next_lane < cluster::lane_count ? Json(std::to_string(next_lane)) : Json{}}};
@@ -29,7 +31,7 @@ Json position_page(ShardCore& core, std::size_t first_lane, std::size_t document
     const LaneState& state = core.lanes().lane(static_cast<LaneId>(lane));
     DeviceRows::each(state, [&](DeviceRows::Name name, const Bytes& row) {
       if (name.kind != DeviceRows::Kind::state) return;
-      ++read;
+      read += 1 + row.size() / usual_state_bytes;
       Json entry = position_json(&row);
       if (entry.is_null()) return;
       entry["id"] = name.id;

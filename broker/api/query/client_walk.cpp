@@ -1,6 +1,8 @@
 #include "broker/api/query/client_walk.hpp"
+#include "broker/api/query/page_budget.hpp"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <set>
 
@@ -142,6 +144,41 @@ awaitable<void> gather(Control* control, std::uint16_t shard,
   }
 }
 
+void count_client(PageBudget& budget, const ClientFacts& client) {
+  budget.add_entry(client.client_id.size() + client.user.size() +
+                   (client.will ? client.will->topic.size() : 0));
+  for (const auto& [variable, value] : client.variables) budget.add_entry(value.size());
+  // The list of subscriptions repeats the client id for each filter.
+  for (const storage::FilterRow& row : client.filters)
+    budget.add_entry(client.client_id.size() + row.filter.size());
+}
+
+// Returns this shard's clients among the ids, in order, until they fill a page by themselves.
+std::vector<ClientFacts> describe_clients(ShardCore& core, const std::set<Bytes>& ids,
+                                          bool has_guests) {
+  std::map<BytesView, const Connection*> guests;
+  if (has_guests) {
+    for (const auto& each : core.front().connections()) {
+      if (is_guest(core, *each) && ids.contains(each->client_id))
+        guests.emplace(each->client_id, &*each);
+    }
+  }
+  std::vector<ClientFacts> clients;
+  PageBudget budget;
+  for (auto id = ids.begin(); id != ids.end() && !budget.is_spent(); ++id) {
+    std::optional<ClientFacts> client;
+    if (const auto guest = guests.find(*id); guest != guests.end()) {
+      client = facts_of_guest(core, *guest->second);
+    } else if (core.lanes().leads(cluster::lane_of(*id))) {
+      client = find_client(core, *id);
+    }
+    if (!client) continue;
+    count_client(budget, *client);
+    clients.push_back(std::move(*client));
+  }
+  return clients;
+}
+
 }  // namespace
 
 awaitable<FoundClients> find_clients(Control* control, ClientQuery query) {
@@ -159,23 +196,19 @@ awaitable<FoundClients> find_clients(Control* control, ClientQuery query) {
                             return control->home_elsewhere(id) != 0;
                           });
   Question<std::vector<ClientFacts>> question = [ids, has_guests](ShardCore& core) {
-    std::vector<ClientFacts> clients;
-    for (const Bytes& id : *ids) {
-      if (!core.lanes().leads(cluster::lane_of(id))) continue;
-      if (auto client = find_client(core, id)) clients.push_back(std::move(*client));
-    }
-    if (!has_guests) return clients;
-    for (const auto& each : core.front().connections()) {
-      if (is_guest(core, *each) && ids->contains(each->client_id)) {
-        clients.push_back(facts_of_guest(core, *each));
-      }
-    }
-    return clients;
+    return describe_clients(core, *ids, has_guests);
   };
   auto asking = ask_all<std::vector<ClientFacts>>(control, std::move(question));
   std::vector<std::vector<ClientFacts>> parts = co_await std::move(asking);
   for (auto& part : parts) std::ranges::move(part, std::back_inserter(found.clients));
   std::ranges::sort(found.clients, {}, &ClientFacts::client_id);
+  // The same budget ends the page no later than the part of any shard.
+  PageBudget budget;
+  std::size_t kept = 0;
+  while (kept < found.clients.size() && !budget.is_spent())
+    count_client(budget, found.clients[kept++]);
+  found.clients.resize(kept);
+  if (budget.is_spent() && found.clients.back().client_id != *ids->rbegin()) found.more = true;
   co_return found;
 }
 

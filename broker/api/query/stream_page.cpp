@@ -19,17 +19,21 @@ namespace {
 
 using storage::Family, storage::Message, storage::MessageRef, storage::StreamRow;
 
-// One lane on its way through the stream, standing at a record or at its end.
+constexpr std::size_t large_row_bytes = 16'384;
+
+// One lane on its way through the stream, standing at a record or at its end. All 256 lanes stand
+// at once, so a walk does not hold a large record while it waits, but reads it again.
 class LaneWalk {
  public:
   LaneWalk(const storage::KvStore& store, const PageRequest& request, cluster::LaneId lane)
-      : lane_(lane),
+      : store_(store),
+        stream_(request.stream),
+        lane_(lane),
         next_(request.from.next[lane]),
         end_(request.spans[lane].end),
         since_(request.since),
         key_(request.key),
-        at_(store.scan(Family::stream, storage::stream_key(lane, request.stream, next_),
-                       storage::stream_key(lane, request.stream, end_))) {}
+        at_(scan_from(next_)) {}
 
   // Stands at the next record that counts. `rows` is what may still be looked at.
   void settle(std::size_t& rows) {
@@ -41,10 +45,17 @@ class LaneWalk {
       offset_ = offset.u64();
       if (storage::decode_row(at_->value(), row_) && row_.message &&
           (key_.empty() || row_.key == key_)) {
-        message_ = Message::decode(*row_.message);
-        standing_ = message_ && message_->view().stamp.received_at >= since_;
+        const MessageRef message = Message::decode(*row_.message);
+        if (message) received_at_ = message->view().stamp.received_at;
+        standing_ = message && received_at_ >= since_;
       }
-      if (standing_) return;
+      const std::size_t extra_rows = at_->value().size() / large_row_bytes;
+      if (extra_rows != 0) row_ = {};
+      if (standing_) {
+        if (extra_rows != 0) at_.reset();  // It holds the record's block.
+        return;
+      }
+      rows -= std::min(rows, extra_rows);
       next_ = offset_ + 1;
     }
     // Rows that are missing at the end were trimmed while we read.
@@ -55,17 +66,32 @@ class LaneWalk {
     at_->next();
     settle(rows);
   }
+  // Makes row() and pass() usable. Returns false if the record has been trimmed meanwhile or cannot
+  // be read; the page must then end.
+  bool load() {
+    if (at_) return true;
+    at_ = scan_from(offset_);
+    return at_->valid() && at_->key() == storage::stream_key(lane_, stream_, offset_) &&
+           storage::decode_row(at_->value(), row_);
+  }
 
   bool standing() const { return standing_; }
   bool finished() const { return next_ >= end_; }
-  WallMillis received_at() const { return message_->view().stamp.received_at; }
+  WallMillis received_at() const { return received_at_; }
   cluster::LaneId lane() const { return lane_; }
   std::uint64_t offset() const { return offset_; }
   std::uint64_t next() const { return next_; }
   const StreamRow& row() const { return row_; }
-  Result<void> status() const { return at_->status(); }
+  Result<void> status() const { return at_ ? at_->status() : Result<void>{}; }
 
  private:
+  std::unique_ptr<storage::KvIterator> scan_from(std::uint64_t first) const {
+    return store_.scan(Family::stream, storage::stream_key(lane_, stream_, first),
+                       storage::stream_key(lane_, stream_, end_));
+  }
+
+  const storage::KvStore& store_;
+  BytesView stream_;
   cluster::LaneId lane_;
   std::uint64_t next_;
   std::uint64_t end_;
@@ -75,7 +101,7 @@ class LaneWalk {
   bool standing_ = false;
   std::uint64_t offset_ = 0;
   StreamRow row_;
-  MessageRef message_;
+  WallMillis received_at_ = 0;
 };
 
 using Walks = std::vector<std::unique_ptr<LaneWalk>>;
@@ -131,6 +157,7 @@ void merge(const Walks& walks, const PageRequest& request, std::size_t& rows, Pa
   while (!heap.empty() && page.records.size() < request.limit) {
     std::ranges::pop_heap(heap, later);
     LaneWalk& walk = *heap.back();
+    if (!walk.load()) break;
     std::vector<Bytes> texts = texts_of(request, walk);
     for (const Bytes& text : texts) bytes += text.size();
     if (bytes > page_bytes_max && !page.records.empty()) break;

@@ -67,6 +67,7 @@ void add_record(const Json& record, Bytes text, WallMillis since, Line& line) {
 void take_in_order(std::vector<Line>& lines, std::size_t limit, Page& page) {
   std::vector<std::size_t> taken(lines.size());
   std::pair<std::size_t, std::uint64_t> last{};  // Lane and offset of what was taken last.
+  std::size_t bytes = 0;  // Also of the records that are left out, so that no later one fits.
   while (true) {
     std::size_t first = lines.size();
     for (std::size_t i = 0; i < lines.size(); ++i) {
@@ -80,7 +81,9 @@ void take_in_order(std::vector<Line>& lines, std::size_t limit, Page& page) {
     if (first == lines.size()) return;
     PlacedRecord& next = lines[first][taken[first]++];
     const std::pair place{next.lane, next.offset};
-    if (page.records.size() < limit || place == last) {
+    bytes += next.text.size();
+    const bool fits = bytes <= page_bytes_max || page.records.empty();
+    if ((fits && page.records.size() < limit) || place == last) {
       last = place;
       page.records.push_back(std::move(next.text));
       continue;

@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/query/ask.hpp"
+#include "broker/api/query/page_budget.hpp"
 #include "broker/api/v1/routes.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/shard_core.hpp"
@@ -17,7 +18,6 @@ namespace naru::broker {
 namespace {
 
 constexpr std::size_t topics_a_step = 10'000;
-constexpr std::size_t page_payload_bytes = std::size_t{1} << 20;
 
 struct RetainedFacts {
   Bytes topic;
@@ -72,10 +72,12 @@ RetainedPage merge(std::vector<RetainedPart> parts, std::size_t limit) {
   if (!page.next.empty()) {
     std::erase_if(page.messages, [&](const RetainedFacts& each) { return each.topic > page.next; });
   }
-  std::size_t bytes = 0;
+  PageBudget budget;
   for (std::size_t i = 0; i < std::min(limit, page.messages.size()); ++i) {
-    if (page.messages[i].message) bytes += page.messages[i].payload_bytes;
-    if (bytes >= page_payload_bytes) limit = i + 1;
+    const RetainedFacts& each = page.messages[i];
+    budget.add_entry(each.topic.size() + each.sender.size() +
+                     (each.message ? each.message->view().payload.size() : 0));
+    if (budget.is_spent()) limit = i + 1;
   }
   if (page.messages.size() > limit) {
     page.messages.resize(limit);

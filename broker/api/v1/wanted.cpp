@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/query/control.hpp"
+#include "broker/api/query/page_budget.hpp"
 #include "broker/api/v1/routes.hpp"
 
 namespace naru::broker {
@@ -30,17 +31,24 @@ Answer list_routes(Call call) {
     counts.push_back({{"node", number}, {"by_clients", count.clients}, {"by_lanes", count.lanes}});
   }
   Json& routes = json["routes"] = Json::array();
+  PageBudget budget;
+  Json next = found.has_more ? Json(found.filters.rbegin()->first) : Json(nullptr);
   for (const auto& [filter, nodes] : found.filters) {
+    if (budget.is_spent()) {
+      next = routes.back().at("filter");
+      break;
+    }
     for (const auto& [number, wanted] : nodes) {
       std::vector<std::uint16_t> lanes = wanted.lanes;
       std::ranges::sort(lanes);
+      budget.add_entry(filter.size() + lanes.size() * sizeof "256");
       routes.push_back({{"filter", filter},
                         {"node", number},
                         {"by_clients", wanted.by_clients},
                         {"lanes", lanes}});
     }
   }
-  json["next"] = found.has_more ? Json(found.filters.rbegin()->first) : Json(nullptr);
+  json["next"] = std::move(next);
   co_return reply(json);
 }
 

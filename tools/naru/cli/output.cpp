@@ -25,7 +25,7 @@ void append_aligned(std::string& out, const Table::Row& row,
                     const std::vector<std::size_t>& widths) {
   for (std::size_t i = 0; i < row.size(); ++i) {
     out += row[i];
-    if (i + 1 < row.size()) out.append(widths[i] - width(row[i]) + 2, ' ');
+    if (i + 1 < row.size()) out.append(widths[i] - std::min(widths[i], width(row[i])) + 2, ' ');
   }
   out += '\n';
 }
@@ -56,10 +56,13 @@ std::string Table::text(Shape shape) const {
 }
 
 std::string Table::aligned() const {
+  // One huge cell must not pad every other row to its width.
+  constexpr std::size_t padded_max = 256;
   std::vector<std::size_t> widths;
   for (const std::string& title : header_) widths.push_back(width(title));
   for (const Row& row : rows_) {
-    for (std::size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], width(row[i]));
+    for (std::size_t i = 0; i < row.size(); ++i)
+      widths[i] = std::max(widths[i], std::min(width(row[i]), padded_max));
   }
   std::string out;
   if (!header_.front().empty()) append_aligned(out, header_, widths);
