@@ -66,6 +66,42 @@ Result<std::optional<StreamCursor>> parse_until(BytesView stream, BytesView body
   return std::optional{*cursor};
 }
 
+// Takes the switch to the other nodes. Returns the newest change by which one of them has kept the
+// opposite setting, or 0.
+awaitable<WallMillis> spread_switch(Call call, storage::RuleSwitch turned, Json* answer) {
+  Bytes target = write_path(call.request.path) + "?changed_at=" + std::to_string(turned.changed_at);
+  auto telling = ask_others(call.control, std::move(target), "POST");
+  const OtherNodes others = co_await std::move(telling);
+  if (!others.silent.empty()) (*answer)["missing"] = others.silent;
+  WallMillis newest = 0;
+  for (const OtherNodes::Told& each : others.told) {
+    const auto body = parse_json(each.body);
+    if (!body || body->at("enabled").get<bool>() == turned.enabled) continue;
+    newest = std::max(newest, body->at("changed_at").get<WallMillis>());
+  }
+  co_return newest;
+}
+
+// A peer gets the setting that is in force. A client gets the one that it has asked for, or 409.
+Answer apply_switch(Call call, storage::RuleSwitch wanted) {
+  // A node whose clock is ahead can hold a change from the future. The second attempt follows it.
+  for (int attempts = wanted.changed_at == 0 ? 2 : 1; attempts > 0; --attempts) {
+    auto turning = call.control->switch_rule(wanted);
+    const std::optional<storage::RuleSwitch> turned = co_await std::move(turning);
+    if (!turned) co_return not_committed();
+    if (turned->enabled != wanted.enabled && !call.request.passed_on) break;
+    Json answer{
+        {"name", wanted.rule}, {"enabled", turned->enabled}, {"changed_at", turned->changed_at}};
+    if (is_local(call.request)) co_return reply(answer);
+    auto spreading = spread_switch(call, *turned, &answer);
+    const WallMillis opposed_at = co_await std::move(spreading);
+    if (opposed_at == 0) co_return reply(answer);
+    wanted.changed_at = opposed_at + 1;
+  }
+  co_return refuse(409, "a later change has " + Bytes{wanted.enabled ? "disabled" : "enabled"} +
+                            " rule '" + wanted.rule + "'; repeat the request without changed_at");
+}
+
 // On every node, since each asks the rules about what is published to it.
 Answer turn_rule(Call call, bool enabled) {
   const Bytes& rule = call.request.path[2];
@@ -79,18 +115,12 @@ Answer turn_rule(Call call, bool enabled) {
   auto asking = ask<bool>(call.control, 0, std::move(question));
   const bool is_there = co_await std::move(asking);
   if (!is_there) co_return refuse(404, "there is no rule '" + rule + "'");
-  auto turning = call.control->switch_rule({rule, enabled, *changed_at});
-  const std::optional<storage::RuleSwitch> turned = co_await std::move(turning);
-  if (!turned) co_return not_committed();
-  Json answer{{"name", rule}, {"enabled", enabled}, {"changed_at", turned->changed_at}};
-  if (!is_local(call.request)) {
-    Bytes target = call.request.target.substr(0, call.request.target.find('?')) +
-                   "?changed_at=" + std::to_string(turned->changed_at);
-    auto telling = ask_others(call.control, std::move(target), "POST");
-    const OtherNodes others = co_await std::move(telling);
-    if (!others.silent.empty()) answer["missing"] = others.silent;
-  }
-  co_return reply(answer);
+  storage::RuleSwitch wanted{rule, enabled, *changed_at};
+  // A client's time in the future would outlast the changes that follow it.
+  if (!call.request.passed_on && wanted.changed_at > call.control->wall()) wanted.changed_at = 0;
+  Answer applying = apply_switch(std::move(call), std::move(wanted));
+  HttpResponse response = co_await std::move(applying);
+  co_return response;
 }
 
 }  // namespace

@@ -177,8 +177,17 @@ bool RuleBook::turn(storage::RuleSwitch& wanted, WallMillis now) {
   auto last = std::ranges::find(switches_, wanted.rule, &storage::RuleSwitch::rule);
   if (last == switches_.end())
     last = switches_.insert(last, storage::RuleSwitch{wanted.rule, true, 0});
-  if (wanted.changed_at == 0) wanted.changed_at = std::max(now, last->changed_at + 1);
-  if (wanted.changed_at <= last->changed_at) return false;
+  // Earlier releases stored any time that a client gave. No change could follow the largest one, so
+  // a time that no clock shows counts as the oldest.
+  const auto order_of = [now](WallMillis at) {
+    constexpr WallMillis thousand_years = WallMillis{1'000} * 365 * 24 * 3'600'000;
+    return at > now + thousand_years ? WallMillis{1} : at;
+  };
+  if (wanted.changed_at == 0) wanted.changed_at = std::max(now, order_of(last->changed_at) + 1);
+  if (order_of(wanted.changed_at) <= order_of(last->changed_at)) {
+    wanted = *last;
+    return false;
+  }
   *last = wanted;
   return true;
 }

@@ -61,7 +61,8 @@ class RuleBook {
   using Switches = std::vector<storage::RuleSwitch>;  // Also of rules that are not there now.
   void use(Switches switches);
   Switches switches() const;
-  // changed_at 0: now, and later than the last change in any case. False: that one is newer.
+  // changed_at 0: now, and later than the last change in any case. Returns false if the last
+  // change is newer, and sets the argument to that change.
   bool turn(storage::RuleSwitch& wanted, WallMillis now);
 
  private:
