@@ -52,8 +52,12 @@ Result<Target> parse_target(BytesView target) {
   for (const auto& each : url->encoded_params()) {
     if (each.key.empty() && !each.has_value) continue;
     Bytes name = each.key.decode(form);
-    if (parsed.query.contains(name)) parsed.repeated.insert(name);
-    parsed.query.insert_or_assign(std::move(name), each.value.decode(form));
+    Bytes value = each.value.decode(form);
+    if (const auto earlier = parsed.query.find(name); earlier != parsed.query.end()) {
+      parsed.repeated.insert(name);
+      if (earlier->second != value) parsed.conflicting.insert(name);
+    }
+    parsed.query.insert_or_assign(std::move(name), std::move(value));
   }
   return parsed;
 }

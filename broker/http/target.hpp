@@ -22,7 +22,8 @@ using Query = std::map<Bytes, Bytes, std::less<>>;
 struct Target {
   std::vector<Bytes> path;
   Query query;
-  std::set<Bytes> repeated;  // Names that occur more than once. `query` has the last value.
+  std::set<Bytes> repeated;     // Names that occur more than once. `query` has the last value.
+  std::set<Bytes> conflicting;  // The repeated names whose values differ.
 };
 
 Result<Target> parse_target(BytesView target);

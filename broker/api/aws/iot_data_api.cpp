@@ -5,6 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/http/query_warning.hpp"
 #include "broker/net/http_client/http_transport.hpp"
 #include "storage/base/base64.hpp"
 
@@ -68,6 +69,25 @@ Result<Bytes> publish_body(const HttpRequest& request) {
   return dump(body);
 }
 
+// Gives the call all parameters that are not in its body, so that /v1 obeys or refuses them.
+Result<void> pass_query(const HttpRequest& request, HttpRequest& call) {
+  constexpr BytesView in_publish_body = "qos retain messageExpiry contentType responseTopic";
+  const bool is_publish = call.path[1] == "publish";
+  const auto written = parse_target(request.target);
+  if (request.method != "GET" && written && !written->conflicting.empty()) {
+    return Error{Errc::invalid, "query parameter '" + *written->conflicting.begin() +
+                                    "' has several values; give only one"};
+  }
+  for (const auto& [aws_name, value] : request.query) {
+    if (is_publish && is_known_parameter(in_publish_body, aws_name)) continue;
+    const Bytes name = aws_name == "name" ? "shadow" : aws_name;
+    call.target += call.query.empty() ? '?' : '&';
+    call.target.append(percent_encode(name)).append("=").append(percent_encode(value));
+    call.query[name] = value;
+  }
+  return {};
+}
+
 // Returns the request to /v1 that does the same.
 Result<HttpRequest> translate_iot_data(const HttpRequest& request) {
   const std::vector<Bytes>& path = request.path;
@@ -87,7 +107,6 @@ Result<HttpRequest> translate_iot_data(const HttpRequest& request) {
   } else if (path.size() == 3 && path[0] == "things" && path[2] == "shadow") {
     call.path = {"v1", "devices", path[1], "shadow"};
     call.body = request.body;
-    if (request.query.contains("name")) call.query["shadow"] = request.query.at("name");
   } else if (path.size() == list_path.size() + 1 &&
              std::equal(list_path.begin(), list_path.end(), path.begin())) {
     call.path = {"v1", "devices", path.back(), "shadows"};
@@ -95,7 +114,7 @@ Result<HttpRequest> translate_iot_data(const HttpRequest& request) {
     return Error{Errc::not_found, "only Publish and the operations on shadows are supported"};
   }
   call.target = write_path(call.path);
-  if (!call.query.empty()) call.target += "?shadow=" + percent_encode(call.query.at("shadow"));
+  if (const auto passed = pass_query(request, call); !passed) return passed.error();
   return call;
 }
 

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/access/audit_log.hpp"
+#include "broker/api/v1/change_scope.hpp"
 #include "broker/http/query_warning.hpp"
 
 namespace naru::broker {
@@ -78,18 +79,6 @@ Answer answer_for_lane(Call call, Answer (*route)(Call), Bytes key) {
   co_return response;
 }
 
-// Runs the route on the node that has what it is about.
-Answer run_route(Call call, const RouteRow* route) {
-  const RouteRow& row = *route;
-  const bool is_guest = is_known_parameter(row.parameters, of_guest) &&
-                        call.request.query.contains(of_guest);  // It is known here.
-  Bytes key{is_guest || row.key == nullptr ? BytesView{} : row.key(call.request)};
-  if (key.empty()) return answer_here(std::move(call), row.route, is_guest ? nullptr : row.merge);
-  const std::uint16_t home = call.control->home_elsewhere(key);
-  if (home != 0) return pass_on(std::move(call), home);
-  return answer_for_lane(std::move(call), row.route, std::move(key));
-}
-
 HttpResponse refuse_route(const HttpRequest& request, Bytes allow) {
   const Bytes path = written(request.path);
   if (allow.empty()) {
@@ -108,11 +97,7 @@ Answer dispatch(Call call, AuditLog* audit) {
     co_return refuse_route(call.request, std::move(choice.allow));
   }
   const RouteRow& row = *choice.row;
-  const auto local = flag_parameter(call.request.query, "local");
-  // A change that was meant for one node must not reach all of them.
-  if (is_known_parameter(row.parameters, "local") && !local && call.request.method != "GET") {
-    co_return refuse(local.error());
-  }
+  if (auto refusal = refuse_ignored_scope(row, call.request)) co_return std::move(*refusal);
   // The node that the client asked makes the warning; a forwarded response carries none.
   Bytes warning = query_warning(call.request.target, row.parameters);
   // Parameters that are appended for other nodes must not become part of a fragment.
@@ -141,6 +126,17 @@ Answer dispatch(Call call, AuditLog* audit) {
 }
 
 }  // namespace
+
+Answer run_route(Call call, const RouteRow* route) {
+  const RouteRow& row = *route;
+  const bool is_guest = is_known_parameter(row.parameters, of_guest) &&
+                        call.request.query.contains(of_guest);  // It is known here.
+  Bytes key{is_guest || row.key == nullptr ? BytesView{} : row.key(call.request)};
+  if (key.empty()) return answer_here(std::move(call), row.route, is_guest ? nullptr : row.merge);
+  const std::uint16_t home = call.control->home_elsewhere(key);
+  if (home != 0) return pass_on(std::move(call), home);
+  return answer_for_lane(std::move(call), row.route, std::move(key));
+}
 
 Answer call_api(Call call) { return dispatch(std::move(call), nullptr); }
 

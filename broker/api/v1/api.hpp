@@ -25,5 +25,7 @@ Handler make_api(Control& control, ApiParts parts = {});
 
 // Answers a request that a route makes itself, on whichever node has the answer.
 Answer call_api(Call call);
+// Runs only the route itself, without its LocalSteps, on the node that has its resource.
+Answer run_route(Call call, const RouteRow* route);
 
 }  // namespace naru::broker

@@ -66,7 +66,7 @@ constexpr auto bodies = std::to_array<BodySchema>({
   {"State", "device!str version!int updated_at!int reported!Object desired!Object delta!Object metadata!Object"},
   {"AbortThreshold", "failed_percent!int min_results:int"},
   {"CampaignRequest", "command!CommandRequest id:str devices:[str] match:str where:str start_at:int rate:int abort:AbortThreshold dry_run:bool"},
-  {"Campaign", "id!str state!str command_id!str command!Object match!str? where!str? rate!int? abort!AbortThreshold? created_at!int start_at!int ended_at!int? devices!int totals!Object"},
+  {"Campaign", "id!str state!str command_id!str command!Object match!str? where!str? rate!int? abort!AbortThreshold? created_at!int start_at!int ended_at!int? devices!int totals!Object unknown_devices:[str]?"},
   {"Campaigns", "campaigns![Campaign]"},
   {"CampaignResult", "device!str state!str at!int? result!any"},
   {"CampaignResults", "results![CampaignResult] next!str?"},
@@ -191,6 +191,17 @@ Json body_schemas() {
     schemas[Bytes{body.name}] = std::move(schema);
   }
   return schemas;
+}
+
+Bytes body_field_names(BytesView schema) {
+  const auto* const found = std::ranges::find(bodies, schema, &BodySchema::name);
+  if (found == bodies.end()) return {};
+  Bytes names;
+  std::istringstream fields{Bytes{found->fields}};
+  for (Bytes field; fields >> field;) {
+    names.append(names.empty() ? "" : " ").append(field, 0, field.find_first_of(":!"));
+  }
+  return names;
 }
 
 Json query_parameter(BytesView name) {

@@ -11,6 +11,8 @@ namespace naru::broker {
 
 // Returns an object with each schema under its name.
 Json body_schemas();
+// Returns the fields of a schema, separated by spaces. Empty if there is no such schema.
+Bytes body_field_names(BytesView schema);
 // Returns the parameter's schema and description, or null for one that only nodes send.
 Json query_parameter(BytesView name);
 

@@ -56,6 +56,21 @@ def test_a_backend_updates_a_shadow_by_publishing(backend, thing):
     assert thing.get().state.desired == {"a": 1}
 
 
+@pytest.mark.parametrize("query", ["shadowName=n", "name=", "name=a&name=b", "version=9"])
+def test_a_parameter_that_would_be_ignored_deletes_no_shadow(backend, unique, query):
+    def add_query(request, **_):
+        request.url += f"?{query}"
+
+    name = unique("thing")
+    backend.update_thing_shadow(thingName=name, payload=STATE)
+    backend.meta.events.register("before-sign", add_query)
+    try:
+        assert error_of(backend.delete_thing_shadow, thingName=name) == "InvalidRequestException"
+    finally:
+        backend.meta.events.unregister("before-sign", add_query)
+    assert json.load(backend.get_thing_shadow(thingName=name)["payload"])["version"] == 1
+
+
 def test_bad_calls_raise_the_exceptions_of_aws(backend):
     assert error_of(backend.publish, topic="a/#") == "InvalidRequestException"
     assert error_of(backend.publish, topic="$SYS/a") == "ForbiddenException"
