@@ -1,7 +1,7 @@
 // broker/text/csv_layout.hpp
 //
-// Splits CSV into records (RFC 4180), and finds its separator and its header. CsvTable is the
-// reader that other code uses.
+// Splits CSV into records (RFC 4180), and finds its separator and its header. Other code uses
+// CsvTable or parse_device_ids().
 //
 // No IO. Any thread. find_csv_layout() looks at the first 64 records only.
 #pragma once

@@ -51,13 +51,19 @@ struct CsvTable::Evidence {
   Bytes doubtful;  // Describes the first cell with a comma that is a number in both notations.
 };
 
-Result<CsvTable> CsvTable::parse(BytesView saved) {
+Result<Bytes> decode_csv_text(BytesView saved) {
   if (saved.starts_with("PK\3\4") || saved.starts_with("\xd0\xcf\x11\xe0")) {
     return Error{Errc::invalid, "it is a workbook or an archive; save it as \"CSV UTF-8\""};
   }
   auto text = decode_saved_text(saved);
   if (!text) return text.error();
   if (const auto checked = check_utf8(*text); !checked) return checked.error();
+  return text;
+}
+
+Result<CsvTable> CsvTable::parse(BytesView saved) {
+  auto text = decode_csv_text(saved);
+  if (!text) return text.error();
   CsvTable table;
   table.text_ = std::move(*text);
   table.layout_ = find_csv_layout(table.text_);

@@ -51,6 +51,9 @@ class CsvTable {
   Bytes ambiguity_;
 };
 
+// Returns the file as UTF-8 with LF line endings. Fails for workbooks and legacy code pages.
+Result<Bytes> decode_csv_text(BytesView saved);
+
 // Returns the first cells in quotes, for a message: 'unit', 'limit'.
 Bytes list_cells(const CsvRecord& cells);
 

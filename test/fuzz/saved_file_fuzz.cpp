@@ -12,6 +12,7 @@
 #include "broker/rules/lookup_table.hpp"
 #include "broker/rules/time_text.hpp"
 #include "broker/text/csv_table.hpp"
+#include "broker/text/device_ids.hpp"
 #include "broker/text/saved_text.hpp"
 #include "broker/transport/file_request.hpp"
 #include "storage/base/check.hpp"
@@ -27,6 +28,9 @@ void read_as_table(BytesView bytes) {
                     return Result<void>{};
                   })
                    .has_value());
+  }
+  if (const auto ids = parse_device_ids(bytes)) {
+    for (const Bytes& id : *ids) NARU_CHECK(!id.empty());
   }
   const auto table = LookupTable::parse(bytes);
   NARU_CHECK(table ? !table->keys().empty() : !table.error().text.empty());

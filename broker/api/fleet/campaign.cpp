@@ -52,8 +52,11 @@ void read_campaign_target(JsonFields& fields, CampaignRequest& request) {
   std::set<BytesView> seen;
   for (const Json& each : *list) {
     const BytesView id = each.is_string() ? BytesView{each.get_ref<const Bytes&>()} : BytesView{};
-    fields.require(id.size() <= selected_id_bytes && check_device(id),
-                   "each of devices must be an id of 1 to 256 bytes without '/', '+' and '#'");
+    if (id.size() > selected_id_bytes || !check_device(id)) {
+      return fields.require(
+          false, "each of devices must be an id of 1 to 256 bytes without '/', '+' and '#', not " +
+                     dump(each).substr(0, 80));
+    }
     if (seen.insert(id).second) request.devices.emplace_back(id);
   }
 }

@@ -129,6 +129,13 @@ bool read_commands(const ShardBatch& batch, ShardCore& core, Json& outcomes) {
   return true;
 }
 
+void add_unknown_places(const ShardBatch& batch, ShardCore& core, Json& places) {
+  for (const auto& [place, device] : batch.devices) {
+    LaneState& lane = core.lanes().lane(cluster::lane_of(device));
+    if (!core.lanes().presence().describe(lane, device)) places.push_back(place);
+  }
+}
+
 awaitable<std::optional<Json>> answer_batch(Control* control, Json call) {
   ShardBatch common{static_cast<CommandBatch::Action>(call.at("action").get<unsigned>()), {}, {}};
   if (common.action == CommandBatch::Action::send) {
@@ -141,6 +148,8 @@ awaitable<std::optional<Json>> answer_batch(Control* control, Json call) {
   for (std::size_t i = 0; i < devices.size(); ++i)
     batches[control->shard_of(devices[i])].devices.emplace_back(i, devices[i]);
   const auto outcomes = std::make_shared<Json>(Json::array_t(devices.size()));
+  const auto unknown =
+      call.contains("find_unknown") ? std::make_shared<Json>(Json::array()) : nullptr;
   for (std::uint16_t shard = 0; shard < control->shards(); ++shard) {
     const ShardBatch batch = std::move(batches[shard]);
     if (batch.devices.empty()) continue;
@@ -154,8 +163,10 @@ awaitable<std::optional<Json>> answer_batch(Control* control, Json call) {
       const bool is_committed = co_await std::move(committing);
       if (!is_committed) co_return std::nullopt;
     }
-    Question<bool> read = [batch, outcomes](ShardCore& core) {
-      return read_commands(batch, core, *outcomes);
+    Question<bool> read = [batch, outcomes, unknown](ShardCore& core) {
+      if (!read_commands(batch, core, *outcomes)) return false;
+      if (unknown) add_unknown_places(batch, core, *unknown);
+      return true;
     };
     auto reading = ask<bool>(control, shard, std::move(read));
     const bool is_read = co_await std::move(reading);
@@ -163,6 +174,7 @@ awaitable<std::optional<Json>> answer_batch(Control* control, Json call) {
   }
   std::optional<Json> answer{std::in_place};
   (*answer)["outcomes"] = std::move(*outcomes);
+  if (unknown) (*answer)["unknown"] = std::move(*unknown);
   co_return answer;
 }
 

@@ -8,6 +8,9 @@
 //   batch    action, id, request, devices     outcomes: null or [state, at, result] for each device
 //   denial   client_id, topic                 denial
 //
+// A batch with `find_unknown` also gets `unknown`: the places of the ids that are no known device.
+// Release 2269cbe4 ignores that field.
+//
 // A coroutine on shard 0.
 #pragma once
 

@@ -14,7 +14,7 @@ namespace naru::broker {
 namespace {
 
 // A few lanes at a time keep a shard responsive and an answer small.
-constexpr std::size_t lanes_per_selection = 4, lanes_per_count = 32;
+constexpr std::size_t lanes_per_selection = 4, lanes_per_count = 32, ids_per_lookup = 2'000;
 constexpr std::uint64_t fleet_call_seconds = 10;
 
 awaitable<std::optional<Json>> call_peer(Control* control, std::uint16_t node, Bytes body) {
@@ -129,6 +129,31 @@ awaitable<std::optional<CommandOutcomes>> apply_batch(Control* control, CommandB
     }
   }
   co_return outcomes;
+}
+
+awaitable<std::optional<std::vector<Bytes>>> find_unknown_devices(Control* control,
+                                                                  std::vector<Bytes> ids) {
+  std::map<std::uint16_t, std::vector<Bytes>> by_node;
+  for (const Bytes& id : ids) by_node[control->home_elsewhere(id)].push_back(id);
+  Json call{{"op", "batch"},
+            {"action", static_cast<unsigned>(CommandBatch::Action::read)},
+            {"id", ""},
+            {"find_unknown", true}};
+  ids.clear();
+  for (const auto& part : by_node) {
+    for (std::size_t first = 0; first < part.second.size(); first += ids_per_lookup) {
+      const std::size_t end = std::min(first + ids_per_lookup, part.second.size());
+      Json& devices = call["devices"] = Json::array();
+      for (std::size_t i = first; i < end; ++i) devices.push_back(part.second[i]);
+      auto calling = call_node(control, part.first, call);
+      const std::optional<Json> answer = co_await std::move(calling);
+      if (!answer || !answer->contains("unknown")) co_return std::nullopt;
+      for (const Json& place : answer->at("unknown"))
+        ids.push_back(part.second.at(first + place.get<std::size_t>()));
+    }
+  }
+  std::ranges::sort(ids);
+  co_return ids;
 }
 
 awaitable<std::optional<Bytes>> find_read_denial(Control* control, std::uint16_t node,

@@ -46,6 +46,10 @@ using CommandOutcomes = std::vector<std::optional<CommandOutcome>>;
 // Returns the committed commands after the action.
 awaitable<std::optional<CommandOutcomes>> apply_batch(Control* control, CommandBatch batch);
 
+// Returns those of the ids that are no known device, sorted.
+awaitable<std::optional<std::vector<Bytes>>> find_unknown_devices(Control* control,
+                                                                  std::vector<Bytes> ids);
+
 // Returns why the ACLs keep the topic from a client that is connected to that node, or an empty
 // string. Node 0 is this one.
 awaitable<std::optional<Bytes>> find_read_denial(Control* control, std::uint16_t node,

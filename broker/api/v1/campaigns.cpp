@@ -8,6 +8,7 @@
 #include "broker/api/fleet/campaign_runner.hpp"
 #include "broker/api/query/command_request.hpp"
 #include "broker/api/query/control.hpp"
+#include "broker/api/v1/memory_check.hpp"
 #include "broker/api/v1/routes.hpp"
 
 namespace naru::broker {
@@ -36,8 +37,20 @@ Answer answer_with_totals(Control* control, Campaign campaign, unsigned status) 
   co_return reply(campaign_json(campaign, control->wall()), status);
 }
 
+using UnknownDevices = std::optional<std::vector<Bytes>>;  // Unset if a node could not be asked.
+
+HttpResponse reply_with_new(const Campaign& campaign, const UnknownDevices& unknown,
+                            unsigned status) {
+  Json json = campaign_json(campaign, campaign.created_at);
+  if (!unknown || !unknown->empty()) json["unknown_devices"] = unknown ? Json(*unknown) : Json{};
+  return reply(json, status);
+}
+
 // `campaign` is new, or was left in preparation by an earlier attempt of the same request.
-Answer store_campaign(Call call, Campaign campaign, std::vector<Bytes> devices) {
+Answer store_campaign(Call call, Campaign campaign, std::vector<Bytes> devices,
+                      UnknownDevices unknown) {
+  if (auto refusal = refuse_without_memory(*call.control, "a campaign"))
+    co_return std::move(*refusal);
   auto peeking = peek_campaigns(call.control);
   const std::optional<StoredCampaigns> stored = co_await std::move(peeking);
   if (!stored) co_return not_committed();
@@ -68,7 +81,7 @@ Answer store_campaign(Call call, Campaign campaign, std::vector<Bytes> devices) 
   }
   if (!is_stored) co_return not_committed();
   call.campaigns->wake();
-  co_return reply(campaign_json(campaign, call.control->wall()), 201);
+  co_return reply_with_new(campaign, unknown, 201);
 }
 
 Json result_json(const Bytes& device, const std::optional<CommandOutcome>& outcome) {
@@ -138,6 +151,8 @@ Answer post_campaign(Call call) {
   }
   campaign->digest = digest;
   campaign->plan = request->plan;
+  auto checking = find_unknown_devices(call.control, request->devices);
+  UnknownDevices unknown = co_await std::move(checking);
   std::optional<std::vector<Bytes>> devices = std::move(request->devices);
   if (!request->plan.pattern.empty()) {
     auto selecting = select_devices(call.control, request->plan.pattern, request->plan.where,
@@ -150,11 +165,12 @@ Answer post_campaign(Call call) {
   if (request->is_dry_run) {
     campaign->devices = devices->size();
     campaign->created_at = call.control->wall();
-    co_return reply(campaign_json(*campaign, campaign->created_at));
+    co_return reply_with_new(*campaign, unknown, 200);
   }
   if (devices->empty())
     co_return refuse(409, "the campaign selects no device; see GET /v1/devices");
-  Answer storing = store_campaign(std::move(call), std::move(*campaign), std::move(*devices));
+  Answer storing = store_campaign(std::move(call), std::move(*campaign), std::move(*devices),
+                                  std::move(unknown));
   HttpResponse response = co_await std::move(storing);
   co_return response;
 }

@@ -2,13 +2,13 @@
 #include "tools/naru/manage/campaign_command.hpp"
 
 #include <cstdio>
-#include <sstream>
 #include <thread>
 
 #include <unistd.h>
 #include <CLI/CLI.hpp>
 
-#include "broker/mqtt/topics.hpp"
+#include "broker/text/csv_table.hpp"
+#include "broker/text/device_ids.hpp"
 #include "storage/base/options.hpp"
 #include "tools/naru/cli/absence.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
@@ -87,17 +87,29 @@ Outcome follow_campaign(ControlClient& broker, Json campaign, bool json, Instant
 Result<Json> read_device_list(const std::string& path) {
   const auto text = read_file(path);
   if (!text) return text.error();
-  if (!mqtt::is_utf8(*text))
-    return Error{Errc::invalid, path + " is not UTF-8; save it as that, with one id on each line"};
-  constexpr std::string_view byte_order_mark = "\xEF\xBB\xBF";
-  std::string lines = text->substr(text->starts_with(byte_order_mark) ? byte_order_mark.size() : 0);
-  std::ranges::replace(lines, '\r', '\n');
-  Json devices = Json::array();
-  std::istringstream in{lines};
-  for (std::string line; std::getline(in, line);) {
-    if (!trim(line).empty()) devices.push_back(trim(line));
+  const auto ids = broker::parse_device_ids(*text);
+  if (!ids) return Error{Errc::invalid, path + ": " + ids.error().text};
+  return Json(*ids);
+}
+
+Result<Json> post_campaign(ControlClient& broker, Json& body, bool is_dry_run) {
+  body["dry_run"] = is_dry_run;
+  return broker.call({.method = "POST",
+                      .path = "/v1/campaigns",
+                      .body = json_text(body),
+                      .limit = cluster_change_time});
+}
+
+void warn_of_unknown_devices(const Json& campaign) {
+  const auto unknown = campaign.find("unknown_devices");
+  if (unknown == campaign.end()) return;
+  if (unknown->is_null()) {
+    return print_error("the ids were not checked, because a node is unreachable or not upgraded");
   }
-  return devices;
+  print_error("no known device for " + std::to_string(unknown->size()) + " of " +
+              member_cell(campaign, "devices") +
+              " ids: " + broker::list_cells(unknown->get<std::vector<std::string>>()) +
+              "; --dry-run --json lists all of them");
 }
 
 Result<WallMillis> parse_start(const std::string& text) {
@@ -180,7 +192,7 @@ void add_campaign_options(CLI::App& send, CampaignOptions& options) {
 }
 
 Outcome start_campaign(ControlClient& broker, const CampaignOptions& options, CampaignStart start) {
-  Json body{{"id", find_member(start.command, "id")}, {"dry_run", options.is_dry_run}};
+  Json body{{"id", find_member(start.command, "id")}};
   start.command.erase("id");
   body["command"] = std::move(start.command);
   if (options.is_list) {
@@ -199,10 +211,11 @@ Outcome start_campaign(ControlClient& broker, const CampaignOptions& options, Ca
     if (!time) return time.error();
     body["start_at"] = *time;
   }
-  const auto campaign = broker.call({.method = "POST",
-                                     .path = "/v1/campaigns",
-                                     .body = json_text(body),
-                                     .limit = cluster_change_time});
+  auto campaign = post_campaign(broker, body, options.is_dry_run || options.is_list);
+  if (campaign && options.is_list) {
+    warn_of_unknown_devices(*campaign);
+    if (!options.is_dry_run) campaign = post_campaign(broker, body, false);
+  }
   if (!campaign) return campaign.error();
   const std::string id = member_cell(*campaign, "id"), devices = member_cell(*campaign, "devices");
   if (!options.is_dry_run && (start.waits || output_shape(start.json) == Shape::aligned)) {

@@ -1,0 +1,113 @@
+// broker/text/device_ids.cpp
+#include "broker/text/device_ids.hpp"
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <span>
+
+#include "broker/text/csv_table.hpp"
+#include "broker/text/saved_text.hpp"
+#include "broker/text/take_until.hpp"
+
+namespace naru::broker {
+namespace {
+
+// The most specific first: beside `device`, a column `id` is usually a row number.
+constexpr auto id_column_names =
+    std::to_array<BytesView>({"clientid", "deviceid", "thingname", "device", "devices", "deviceno",
+                              "deveui", "vehicleid", "id"});
+constexpr std::size_t title_rows_max = 16;
+
+struct ListRow {
+  std::size_t line = 0;
+  CsvRecord cells;  // Up to the last that is not empty.
+};
+
+struct IdColumn {
+  std::size_t first_row = 0, column = 0;
+};
+
+Error list_error(const ListRow& row, BytesView fault) {
+  return {Errc::invalid,
+          ("line " + std::to_string(row.line) + " (" + list_cells(row.cells) + ") ").append(fault)};
+}
+
+std::size_t filled_cells(const ListRow& row) {
+  return row.cells.size() - static_cast<std::size_t>(std::ranges::count(row.cells, Bytes{}));
+}
+
+// find_csv_layout() needs two columns to see a separator, and otherwise chooses the comma.
+char list_separator(BytesView text) {
+  const char found = find_csv_layout(text).separator;
+  if (text.find(found) != BytesView::npos) return found;
+  return text.find(';') != BytesView::npos ? ';' : found;
+}
+
+Result<std::vector<ListRow>> read_list_rows(BytesView text) {
+  const char separator = list_separator(text);
+  ListRow row{1, {}};
+  if (text.starts_with("sep=")) {
+    take_until(text, '\n');
+    ++row.line;
+  }
+  std::vector<ListRow> rows;
+  while (!text.empty()) {
+    const BytesView from = text;
+    if (!take_csv_record(text, separator, row.cells))
+      return list_error(row, "has a misplaced quote");
+    row.cells.resize(used_width(row.cells));
+    if (!row.cells.empty()) rows.push_back(row);
+    row.line += static_cast<std::size_t>(
+        std::ranges::count(from.substr(0, from.size() - text.size()), '\n'));
+  }
+  return rows;
+}
+
+// Rows above the header are titles. An empty row or a wider header must show that they are no ids.
+std::optional<IdColumn> find_id_column(std::span<const ListRow> rows) {
+  for (std::size_t i = 0; i < std::min(rows.size(), title_rows_max); ++i) {
+    const bool can_be_header = i == 0 || rows[i].line > rows[i - 1].line + 1 ||
+                               filled_cells(rows[i]) > filled_cells(rows[0]);
+    if (!can_be_header) continue;
+    CsvRecord names;
+    for (const Bytes& cell : rows[i].cells) {
+      names.push_back(fold_case(cell));
+      std::erase_if(names.back(), [](char c) { return c == ' ' || c == '_' || c == '-'; });
+    }
+    for (const BytesView wanted : id_column_names) {
+      const auto found = std::ranges::find(names, wanted);
+      if (found != names.end())
+        return IdColumn{i + 1, static_cast<std::size_t>(found - names.begin())};
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+Result<std::vector<Bytes>> parse_device_ids(BytesView saved) {
+  const auto text = decode_csv_text(saved);
+  if (!text) return text.error();
+  const auto rows = read_list_rows(*text);
+  if (!rows) return rows.error();
+  const std::optional<IdColumn> header = find_id_column(*rows);
+  std::vector<Bytes> ids;
+  for (const ListRow& row : std::span{*rows}.subspan(header ? header->first_row : 0)) {
+    if (!header && filled_cells(row) > 1) {
+      return list_error(row,
+                        "has several columns; give the column of the ids the header 'device', or "
+                        "put an id with a separator in double quotes");
+    }
+    if (header && row.cells.size() > (*rows)[header->first_row - 1].cells.size()) {
+      return list_error(row, "has more columns than the header");
+    }
+    const std::size_t column = header ? header->column : row.cells.size() - 1;
+    if (column >= row.cells.size() || row.cells[column].empty())
+      return list_error(row, "has no device id");
+    ids.push_back(row.cells[column]);
+  }
+  return ids;
+}
+
+}  // namespace naru::broker
