@@ -12,8 +12,6 @@ namespace naru::broker {
 namespace {
 
 constexpr std::size_t unpaged_ended_max = 1'000;
-// A page must fit into a response that one node forwards to another.
-constexpr std::size_t history_page_bytes = std::size_t{1} << 20;
 constexpr auto history_parameters =
     std::to_array<BytesView>({"limit", "after", "state", "name", "group", "since"});
 
@@ -39,10 +37,13 @@ std::optional<std::pair<WallMillis, Bytes>> parse_position(BytesView text) {
 
 }  // namespace
 
-Result<HistoryQuery> parse_history_query(const Query& query) {
+Result<HistoryQuery> parse_history_query(const Query& query, BytesView piece) {
   HistoryQuery history;
   const auto is_given = [&](BytesView name) { return query.contains(name); };
-  if (std::ranges::none_of(history_parameters, is_given)) return history;
+  if (std::ranges::none_of(history_parameters, is_given)) {
+    history.after = parse_position(piece).value_or(history.after);
+    return history;
+  }
   const auto limit = number_parameter(query, "limit", {1, 1'000, 100});
   if (!limit) return limit.error();
   history.limit = static_cast<std::size_t>(*limit);
@@ -68,15 +69,17 @@ Result<HistoryQuery> parse_history_query(const Query& query) {
 
 HistoryPage history_page(const Ledger& ledger, BytesView device, const HistoryQuery& query) {
   HistoryPage page;
-  std::size_t bytes = 0;
+  PageBudget budget = query.budget;
   for (const CommandRow* row :
        ledger.of(device, query.limit ? ~std::size_t{0} : unpaged_ended_max)) {
     if (!is_selected(*row, query)) continue;
-    if (query.limit && (page.commands.size() == *query.limit || bytes >= history_page_bytes)) {
+    if (page.commands.size() == query.limit || budget.is_spent()) {
       page.next = position_of(page.commands.back());
       break;
     }
-    bytes += row->payload.size() + row->result.size();
+    budget.add_entry(row->device.size() + row->id.size() + row->name.size() + row->group.size() +
+                     row->payload.size() + row->result.size() +
+                     row->steps.size() * sizeof(storage::CommandStep));
     page.commands.push_back(*row);
   }
   return page;

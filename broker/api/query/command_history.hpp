@@ -6,6 +6,7 @@
 // for each command of the device.
 #pragma once
 
+#include "broker/api/query/page_budget.hpp"
 #include "broker/command/ledger.hpp"
 #include "broker/http/target.hpp"
 
@@ -13,12 +14,13 @@ namespace naru::broker {
 
 struct HistoryQuery {
   // Unset if the request has none of the parameters. It then gets the open commands and the newest
-  // 1,000 finished ones, in one page.
+  // 1,000 finished ones, in one response.
   std::optional<std::size_t> limit;
   std::pair<WallMillis, Bytes> after;  // Creation time and id of the last command of a page.
   std::optional<CommandState> state;
   Bytes name, group;  // Empty for any.
   WallMillis since = 0;
+  PageBudget budget;
 };
 
 struct HistoryPage {
@@ -26,7 +28,8 @@ struct HistoryPage {
   Bytes next;  // Empty on the last page.
 };
 
-Result<HistoryQuery> parse_history_query(const Query& query);
+// A query without parameters continues at `piece`, which is the `next` of a page or empty.
+Result<HistoryQuery> parse_history_query(const Query& query, BytesView piece);
 HistoryPage history_page(const Ledger& ledger, BytesView device, const HistoryQuery& query);
 
 }  // namespace naru::broker

@@ -5,7 +5,7 @@
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/command_history.hpp"
 #include "broker/api/query/command_request.hpp"
-#include "broker/api/v1/routes.hpp"
+#include "broker/api/v1/list_pieces.hpp"
 #include "broker/rules/exact_json.hpp"
 #include "broker/session/shard_core.hpp"
 #include "cluster/lanes/lane_id.hpp"
@@ -94,6 +94,21 @@ awaitable<MaybeCommand> await_command(Control* control, Bytes device, Bytes id, 
   co_return command;
 }
 
+// Resumes when the command has another number of steps, or is gone. Polling copies no payload.
+awaitable<void> await_step(Control* control, Bytes device, Bytes id, std::size_t steps,
+                           Patience patience) {
+  const Question<bool> question = [device, id, steps](ShardCore& core) {
+    const CommandRow* const row = ledger_of(core, device).find(device, id);
+    return row == nullptr || row->steps.size() != steps;
+  };
+  for (bool has_changed = false; !has_changed && !patience.over();) {
+    auto pausing = Patience::pause();
+    co_await std::move(pausing);
+    auto asking = ask<bool>(control, control->shard_of(device), question);
+    has_changed = co_await std::move(asking);
+  }
+}
+
 }  // namespace
 
 // POST /v1/devices/DEVICE/commands
@@ -132,23 +147,27 @@ Answer get_command(Call call) {
   std::size_t seen = static_cast<std::size_t>(*version);
   for (bool first = true;; first = false) {
     auto asking = ask_command(call.control, device, id);
-    const MaybeCommand row = co_await std::move(asking);
+    MaybeCommand row = co_await std::move(asking);
     if (!row) co_return no_such_command(device, id);
     // Without a version the wait is for whatever comes next.
     if (first && any_change) seen = row->steps.size();
     // Behind an end nothing follows.
     const bool news = row->steps.size() > seen || has_ended(state_of(*row));
     if (news || patience.over()) co_return reply_with(*row);
-    auto pausing = Patience::pause();
-    co_await std::move(pausing);
+    auto waiting = await_step(call.control, device, id, row->steps.size(), patience);
+    row.reset();
+    co_await std::move(waiting);
   }
 }
 
 // GET /v1/devices/DEVICE/commands
 Answer list_commands(Call call) {
   const Bytes device = call.request.path[2];
-  auto query = parse_history_query(call.request.query);
+  const PieceRequest piece = piece_request(call.request);
+  auto query = parse_history_query(call.request.query, piece.after);
   if (!query) co_return refuse(query.error());
+  const bool is_paged = query->limit.has_value();
+  if (!is_paged) query->budget = piece.budget;
   Question<HistoryPage> question = [device, query = std::move(*query)](ShardCore& core) {
     return history_page(ledger_of(core, device), device, query);
   };
@@ -157,6 +176,7 @@ Answer list_commands(Call call) {
   Json body;
   Json& list = body["commands"] = Json::array();
   for (const CommandRow& row : page.commands) list.push_back(command_json(row));
+  if (!is_paged) co_return reply_with_piece(piece, "commands", std::move(list), page.next);
   if (!page.next.empty()) body["next"] = page.next;
   co_return reply(body);
 }

@@ -7,6 +7,7 @@
 
 #include "broker/api/records/record_calls.hpp"
 #include "broker/api/records/record_mirror.hpp"
+#include "broker/api/v1/memory_check.hpp"
 #include "broker/api/v1/routes.hpp"
 #include "broker/mqtt/topics.hpp"
 
@@ -100,6 +101,8 @@ Answer put_record(Call call) {
   if (value.size() > record_value_bytes) {
     co_return refuse(413, "a record's value must be at most 4,096 bytes of JSON");
   }
+  if (auto refusal = refuse_without_memory(*call.control, "a record"))
+    co_return std::move(*refusal);
   Answer changing = change_record(std::move(call), std::move(value));
   HttpResponse response = co_await std::move(changing);
   co_return response;

@@ -7,6 +7,7 @@
 #include "broker/api/fleet/position_list.hpp"
 #include "broker/api/metrics/metric_history.hpp"
 #include "broker/api/query/stream_events.hpp"
+#include "broker/api/v1/list_pieces.hpp"
 
 namespace naru::broker {
 namespace {
@@ -116,7 +117,7 @@ constexpr auto rows = std::to_array<RouteRow>({
    "wait", owner, nullptr, {prepare_command, await_final_state}},
   {"GET", "v1/devices/{device}/commands", list_commands, Role::viewer,
    {"listCommands", "List the commands of a device", "Commands"},
-   "limit after state name group since", owner},
+   "limit after state name group since", owner, nullptr, {ask_for_pieces, stream_pieces}},
   {"GET", "v1/devices/{device}/commands/{id}", get_command, Role::viewer,
    {"getCommand", "Show a command, or wait for it to change", "Command"}, "wait version", owner},
   {"DELETE", "v1/devices/{device}/commands/{id}", cancel_command, Role::commander,
@@ -199,7 +200,8 @@ constexpr auto rows = std::to_array<RouteRow>({
    {"redrive", "Reprocess one batch of dead letters", "Redriven", "RedriveRequest"},
    "local", redriving},
   {"GET", "v1/streams/{stream}/consumers", list_consumers, Role::viewer,
-   {"listConsumers", "List the consumers of a stream", "Consumers"}, "local"},
+   {"listConsumers", "List the consumers of a stream", "Consumers"},
+   "local", nullptr, nullptr, {ask_for_pieces, stream_pieces}},
   {"PUT", "v1/streams/{stream}/consumers/{consumer}", put_consumer, Role::commander,
    {"commitConsumer", "Store the position of a consumer", "Consumer", "ConsumerRequest"},
    "local", consumer},

@@ -5,11 +5,13 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/query/ask.hpp"
+#include "broker/api/query/consumer_list.hpp"
 #include "broker/api/query/lane_tally.hpp"
 #include "broker/api/query/stream_events.hpp"
 #include "broker/api/query/stream_reading.hpp"
 #include "broker/api/query/stream_totals.hpp"
-#include "broker/api/v1/routes.hpp"
+#include "broker/api/v1/list_pieces.hpp"
+#include "broker/api/v1/memory_check.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/shard_core.hpp"
 
@@ -100,26 +102,15 @@ HttpResponse bad_consumer_name() {
       400, "a consumer name must be 1 to " + std::to_string(consumer_name_max) + " bytes of UTF-8");
 }
 
-using Consumers = std::vector<std::pair<Bytes, Bytes>>;  // By name: where it stands.
-
-void add_consumers(BytesView answer, Consumers& consumers) {
+ConsumerList consumers_in(BytesView answer, BytesView after) {
+  ConsumerList list{{}, next_piece(answer).value_or("")};
   const auto body = parse_json(answer);
-  if (!body) return;
+  if (!body) return list;
   for (const Json& each : body->at("consumers")) {
-    consumers.emplace_back(each.at("name").get<Bytes>(), each.at("cursor").get<Bytes>());
+    const auto& consumer = each.at("name").get_ref<const Bytes&>();
+    if (consumer > after) list.cursors.emplace(consumer, each.at("cursor").get<Bytes>());
   }
-}
-
-Consumers consumers_on(ShardCore& core, BytesView stream) {
-  const Bytes prefix = Bytes{stream} + '\0';
-  Consumers consumers;
-  core.lanes().each_lane([&](const LaneState& lane) {
-    for (const auto& [name, token] : lane.consumers()) {
-      if (!name.starts_with(prefix) || name[prefix.size()] == sink_consumer_mark) continue;
-      consumers.emplace_back(name.substr(prefix.size()), token);
-    }
-  });
-  return consumers;
+  return list;
 }
 
 }  // namespace
@@ -277,6 +268,12 @@ Answer put_consumer(Call call) {
   if (!exists(*call.control, wish.name, state)) co_return no_such_stream(wish.name);
   const auto cursor = decode_cursor(wish.name, token);
   if (!cursor) co_return refuse(cursor.error());
+  auto finding = ask_committed(call.control, wish.name, consumer);
+  const Bytes earlier = co_await std::move(finding);
+  if (earlier.empty()) {
+    if (auto refusal = refuse_without_memory(*call.control, "a new consumer"))
+      co_return std::move(*refusal);
+  }
   auto committing = commit_position(call.control, wish.name, consumer, token);
   const bool committed = co_await std::move(committing);
   if (!committed) co_return not_committed();
@@ -295,22 +292,29 @@ Answer list_consumers(Call call) {
   auto asking = ask_state(call.control, wish, 0);
   const StreamState state = co_await std::move(asking);
   if (!exists(*call.control, wish.name, state)) co_return no_such_stream(wish.name);
-  Question<Consumers> question = [stream = wish.name](ShardCore& core) {
-    return consumers_on(core, stream);
+  const PieceRequest piece = piece_request(call.request);
+  Question<ConsumerList> question = [stream = wish.name, piece](ShardCore& core) {
+    return consumers_on(core, stream, piece.after, piece.budget);
   };
-  auto listing = ask_all<Consumers>(call.control, std::move(question));
-  const std::vector<Consumers> parts = co_await std::move(listing);
-  Consumers consumers;
-  for (const Consumers& part : parts) std::ranges::copy(part, std::back_inserter(consumers));
+  auto listing = ask_all<ConsumerList>(call.control, std::move(question));
+  std::vector<ConsumerList> parts = co_await std::move(listing);
+  ConsumerList consumers;
+  for (ConsumerList& part : parts) consumers.merge(std::move(part));
   if (!wish.is_local) {
-    auto asking_others = ask_others(call.control, wish.path + "/consumers");
+    auto asking_others =
+        ask_others(call.control, wish.path + "/consumers?" + piece_parameter(piece.after));
     const OtherNodes others = co_await std::move(asking_others);
-    for (const OtherNodes::Told& each : others.told) add_consumers(each.body, consumers);
+    for (const OtherNodes::Told& each : others.told)
+      consumers.merge(consumers_in(each.body, piece.after));
   }
-  std::ranges::sort(consumers);
-  Json body;
-  Json& list = body["consumers"] = Json::array();
-  for (const auto& [name, token] : consumers) {
+  Json list = Json::array();
+  PageBudget budget = piece.budget;
+  for (const auto& [name, token] : consumers.cursors) {
+    if (budget.is_spent()) {
+      consumers.next = list.back().at("name").get<Bytes>();
+      break;
+    }
+    budget.add_entry(name.size() + token.size());
     const auto cursor = decode_cursor(wish.name, token);
     Json& json = list.emplace_back();
     json["name"] = name;
@@ -320,7 +324,7 @@ Answer list_consumers(Call call) {
     json["lag"] = records_behind(position, state.spans);
     json["lost"] = cursor ? records_lost(position, state.spans) : 0;
   }
-  co_return reply(body);
+  co_return reply_with_piece(piece, "consumers", std::move(list), consumers.next);
 }
 
 }  // namespace naru::broker

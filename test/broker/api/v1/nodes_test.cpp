@@ -105,6 +105,7 @@ TEST_CASE("The members of a cluster are told, and what is wrong with them", "[ht
 TEST_CASE("What another node keeps is asked of it, and its answer is given", "[http][cluster]") {
   struct Row {
     Bytes method, target;
+    Bytes added{};  // To the target that is forwarded.
   };
   const auto row = GENERATE(values<Row>({
       {"GET", "/v1/clients/far"},
@@ -112,7 +113,7 @@ TEST_CASE("What another node keeps is asked of it, and its answer is given", "[h
       {"DELETE", "/v1/clients/far/session"},
       {"GET", "/v1/subscriptions?client=far"},
       {"POST", "/v1/devices/far/commands"},
-      {"GET", "/v1/devices/far/commands"},
+      {"GET", "/v1/devices/far/commands", "?piece="},
       {"GET", "/v1/devices/far/commands/near?wait=60"},
       {"DELETE", "/v1/devices/far/commands/near"},
       {"GET", "/v1/streams/near/records?consumer=far&from=latest"},
@@ -125,7 +126,7 @@ TEST_CASE("What another node keeps is asked of it, and its answer is given", "[h
     CHECK(response.status == 418);
     CHECK(response.body == "tea");
     CHECK(response.type == "text/plain");
-    CHECK(node.passed == std::vector<Bytes>{"3 " + row.method + " " + row.target});
+    CHECK(node.passed == std::vector<Bytes>{"3 " + row.method + " " + row.target + row.added});
   }
   SECTION("it cannot be reached") {
     const HttpResponse response = node.call(row.method, row.target);
