@@ -4,7 +4,7 @@
 #   test/run.sh [--ci | --quick] [--only STAGE,...] [--no-install]
 #   test/run.sh --long [GROUP,...] [--only STAGE,...] [--no-install]
 #   test/run.sh --soak [MINUTES]
-#   test/run.sh --list
+#   test/run.sh --install | --list
 #
 #   (nothing)     the gate; it stops at the first stage that fails
 #   --ci          the gate, and a skipped test fails it
@@ -13,6 +13,7 @@
 #   --only        only these stages, in the gate's size or with --long in their full size
 #   --soak        half load for an hour or for MINUTES: nothing may grow or be lost
 #   --no-install  do not install packages
+#   --install     only install the packages of the gate
 #   --list        list the stages and groups
 #
 # The log of each stage is in build/test-logs. Exits with status 0 only if nothing failed.
@@ -65,6 +66,7 @@ STAGES=(
   "pi-arm64          | the arm64 build, with unit tests and messages under qemu-user"
   "pi-armhf          | the same for armhf"
   "pi                | both of them"
+  "debian13-tools    | test/run.sh --install in a new Debian 13 chroot; the installed tools start"
   "debian13-install  | deploy/run.sh --once and the package in a new Debian 13 chroot"
   "debian13-gate     | the gate in that chroot"
   "debian13-kafka    | Kafka's edge cases with that chroot's librdkafka"
@@ -120,6 +122,7 @@ LONG=(
   "card            | build-release card"
   "pi-arm64        | pi-arm64"
   "pi-armhf        | pi-armhf"
+  "debian13-tools  | debian13-tools"
   "debian13        | debian13-install"
   "debian13-gate   | debian13-gate debian13-kafka"
   "image           | image"
@@ -258,6 +261,7 @@ while [ $# -gt 0 ]; do
       if [[ ${2:-} =~ ^[1-9][0-9]*$ ]]; then NARU_SOAK_MINUTES=$2; shift; fi
       ;;
     --only) only=,${2:?--only needs the names of stages},; shift ;;
+    --install) plan=install ;;
     --no-install) install=0 ;;
     --list) list; exit 0 ;;
     --stage)  # run_stage starts this script again, so that a time limit can end the stage.
@@ -296,6 +300,7 @@ if [ $install -eq 1 ] && ! install_everything; then
   echo "packages could not be installed; see the newest log in $LOGS"
   exit 1
 fi
+[ "$plan" != install ] || exit 0
 SECONDS=0
 for stages in "${lists[@]}"; do run_stages "$stages"; done
 finish

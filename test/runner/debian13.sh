@@ -20,9 +20,6 @@ create_chroot() {
   cp -L /etc/hosts /etc/resolv.conf "$chroot/etc/"
   cp -RL /usr/local/share/ca-certificates "$chroot/usr/local/share/"
   chroot "$chroot" update-ca-certificates > /dev/null
-  if command -v micromamba > /dev/null; then
-    cp "$(command -v micromamba)" "$chroot/usr/local/bin/"
-  fi
 }
 
 # Unchanged files keep their time in the copy, so its build stays incremental.

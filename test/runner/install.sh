@@ -76,9 +76,9 @@ install_conda_packages() {
   local to=$PWD/$1
   shift
   [ "$(cat "$to/.of" 2> /dev/null)" != "$*" ] || return 0
-  command -v micromamba > /dev/null || { echo "install micromamba, to fetch $*"; return 1; }
+  install_python_packages test/runner/requirements.txt build/rattler --no-deps || return 1
   echo "installing: $*"
-  rm -rf "$to" && micromamba create -y -p "$to" --override-channels -c conda-forge "$@" \
+  rm -rf "$to" && PYTHONPATH=build/rattler "$PYTHON" test/runner/conda_install.py "$to" "$@" \
     > "$LOGS/conda.log" 2>&1 && echo "$*" > "$to/.of"
 }
 

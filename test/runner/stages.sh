@@ -323,6 +323,16 @@ stage_pi() { stage_pi_arm64 && stage_pi_armhf; }
 
 in_debian13() { as_root test/runner/debian13.sh "$@"; }
 
+# A second installation must find nothing to do.
+stage_debian13_tools() {
+  local again
+  in_debian13 --fresh test/run.sh --install && again=$(in_debian13 test/run.sh --install) || return 1
+  [ -z "$again" ] || { echo "the second run was not idle: $again"; return 1; }
+  in_debian13 build/conda/bin/helm version && in_debian13 build/conda/bin/docker-compose version &&
+    in_debian13 build/minio/bin/minio --version &&
+    in_debian13 "$PYTHON" -B -m pytest -qq -p no:cacheprovider --collect-only test/system
+}
+
 # Starts from a bare system. The preset `test` is the user's build with -Werror, which the next
 # stages use again.
 stage_debian13_install() {
