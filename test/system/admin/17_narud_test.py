@@ -128,10 +128,7 @@ def test_options_of_mosquitto_are_known(tmp_path):
 
 
 def test_a_data_directory_has_one_narud(own_broker):
-    done = subprocess.run([narud_binary(), "--data", str(own_broker.data), "--listen", "auto"],
-                          stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True, timeout=60, check=False)
-    assert done.returncode == 1, done
+    narud("--data", own_broker.data, "--listen", "auto", code=1)
     Client(own_broker.port, V5).connect("")
 
 
@@ -140,19 +137,11 @@ def test_a_port_in_use_is_said_and_not_shared(tmp_path):
         taken.bind(("127.0.0.1", 0))
         taken.listen()
         port = taken.getsockname()[1]
-        done = subprocess.run([narud_binary(), "--data", str(tmp_path), "--listen", str(port)],
-                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True, timeout=60, check=False)
-    assert done.returncode == 1, done
-    assert str(port) in done.stdout
+        assert str(port) in narud("--data", tmp_path, "--listen", port, code=1)
 
 
 def test_two_naruds_do_not_share_a_port(own_broker, tmp_path):
-    done = subprocess.run([narud_binary(), "--data", str(tmp_path), "--listen",
-                           str(own_broker.port)], stdin=subprocess.DEVNULL,
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                          timeout=60, check=False)
-    assert done.returncode == 1, done
+    narud("--data", tmp_path, "--listen", own_broker.port, code=1)
 
 
 def test_a_configuration_of_mosquitto_works(start_broker, join, version):
