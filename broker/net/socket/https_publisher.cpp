@@ -58,13 +58,13 @@ std::optional<Bytes> percent_decode(BytesView text) {
   return decoded.append(text);
 }
 
+std::unique_ptr<RequestParser> make_https_parser() {
+  return std::make_unique<RequestParser>(https_header_bytes_max, https_body_bytes_max);
+}
+
 }  // namespace
 
-struct HttpsPublisher::Parser : RequestParser {
-  Parser() : RequestParser(https_header_bytes_max, https_body_bytes_max) {}
-};
-
-HttpsPublisher::HttpsPublisher() : parser_(std::make_unique<Parser>()) {}
+HttpsPublisher::HttpsPublisher() : parser_(make_https_parser()) {}
 HttpsPublisher::~HttpsPublisher() = default;
 
 void HttpsPublisher::receive(BytesView input, Bytes& packets, Bytes& responses) {
@@ -80,7 +80,7 @@ void HttpsPublisher::receive(BytesView input, Bytes& packets, Bytes& responses) 
       fail(400, "the request is not valid HTTP/1.1, or its header is larger than 8 KiB");
     } else if (parser_->is_done()) {
       take_request(packets);
-      parser_ = std::make_unique<Parser>();
+      parser_ = make_https_parser();
     }
   }
   input_.erase(0, has_failed_ ? Bytes::npos : input_.size() - rest.size());

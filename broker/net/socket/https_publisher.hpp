@@ -13,6 +13,8 @@
 
 namespace naru::broker {
 
+class RequestParser;
+
 class HttpsPublisher {
  public:
   HttpsPublisher();
@@ -26,15 +28,13 @@ class HttpsPublisher {
   void send(BytesView packets, Bytes& responses);
 
  private:
-  struct Parser;
-
   void take_request(Bytes& packets);
   void take_packet(std::uint8_t first_byte, BytesView body, Bytes& responses);
   // Answers with this error after the earlier requests. All later input is ignored.
   void fail(int status, BytesView message);
   void flush_failure(Bytes& responses);
 
-  std::unique_ptr<Parser> parser_;
+  std::unique_ptr<RequestParser> parser_;
   Bytes input_, output_;         // The incomplete ends of the two directions.
   std::uint16_t packet_id_ = 0;  // 0 until the CONNECT is sent.
   std::size_t pending_ = 0;
