@@ -161,15 +161,15 @@ stage_limit() {
   fi
 }
 
-# Runs one stage and prints a line of its log every half minute. timeout ends the stage's whole
-# process group, so no broker or compiler stays behind.
+# Runs one stage and prints a line of its log every half minute. However the stage or this script
+# ends, supervise.py leaves no broker or compiler behind.
 run_stage() {
   local stage=$1 name=${1//[:\/]/-} limit begin=$SECONDS printed=$SECONDS code
   limit=$(stage_limit "$stage")
   printf '%s  %s: %s\n' "$(clock $SECONDS)" "$stage" "$(look_up "${stage%:*}" "${STAGES[@]}")"
   rm -f "$LOGS/$name.counts"
-  NARU_STAGE=$name timeout --kill-after=15 "$limit" "$SELF" --stage "$stage" \
-    > "$LOGS/$name.log" 2>&1 < /dev/null &
+  NARU_STAGE=$name "$PYTHON" test/runner/supervise.py timeout --kill-after=15 "$limit" \
+    "$SELF" --stage "$stage" > "$LOGS/$name.log" 2>&1 < /dev/null &
   current=$!
   while kill -0 "$current" 2> /dev/null; do
     sleep 0.2
@@ -295,7 +295,7 @@ else
 fi
 
 mkdir -p "$LOGS"
-trap interrupt INT TERM
+trap interrupt HUP INT TERM
 if [ $install -eq 1 ] && ! install_everything; then
   echo "packages could not be installed; see the newest log in $LOGS"
   exit 1
