@@ -21,7 +21,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "test" / "system" / "harness"))
 
 # pylint: disable=wrong-import-position
-from narud_cluster import Cluster  # noqa: E402
+from narud_cluster import UnreplicatedCluster  # noqa: E402
 from narud_network import Lan, log_lines  # noqa: E402
 from narud_server import build_directory, naru_binary, wait_until  # noqa: E402
 from raw_mqtt import V5, Client, keep  # noqa: E402
@@ -112,7 +112,7 @@ def measure_simulated(report, scale):
 def measure_false_deaths(report, scale):
     """A node that runs for a twentieth of the time, and 5 % of all datagrams lost."""
     minutes = 0.2 if scale.small else 10
-    machines = Lan(5)
+    machines = Lan(5, is_replicated=False)
     try:
         machines.start()
         machines.network.lose(5)
@@ -251,7 +251,7 @@ def main():
     for name in wanted:
         measure, sizes = PARTS[name]
         for nodes in sizes:
-            cluster = Cluster(nodes)
+            cluster = UnreplicatedCluster(nodes)
             try:
                 measure(cluster.start(), report, scale)
             finally:

@@ -2,11 +2,13 @@
 
 NARUD        the binary (default build/release/bin/narud); naru is looked for beside it
 NARU_FRONT_HOP=encode, NARU_SHARDS=N    run every test again under these options
+NARU_RAFT=1    each single broker is a replicated cluster of one node
 NARU_MEASURE=1    also assert upper bounds on time and memory (harness/bounds.py)
 NARU_WAIT=SECONDS    for a slow binary: the default wait for a packet
 NARU_MIN_WAIT=SECONDS    for a slow binary: the shortest deadline of wait_until()
 """
 import contextlib
+import functools
 import itertools
 import sys
 
@@ -18,8 +20,9 @@ import raw_mqtt
 import scheduling
 from device_ca import DeviceCa
 from mosquitto_tools import Tools
-from narud_cluster import NODES, Cluster
-from narud_server import ROOT, Server
+from narud_server import ROOT
+from raft_node import single_broker
+from replicated_cluster import await_balance, settled_cluster
 from travellers import Travellers
 
 sys.path.append(str(ROOT / "build" / "python"))  # test/system/requirements.txt
@@ -36,12 +39,21 @@ MARKS = {
     "heavy": "needs both cores under a sanitizer, and then runs alone with the floods",
     "long": "a test of a sink that the gate leaves to `--long sinks`",
     "smoke": "one of the few Kafka and network fault tests that the gate runs",
+    "unreplicated": "its cluster fixtures are unreplicated; overrides both_modes",
+    "both_modes": "runs with replicated cluster fixtures, the default, and with unreplicated ones",
 }
 
 
 def pytest_configure(config):
     for name, meaning in MARKS.items():
         config.addinivalue_line("markers", f"{name}: {meaning}")
+
+
+def pytest_generate_tests(metafunc):
+    marks = {mark.name for mark in metafunc.definition.iter_markers()}
+    has_both = "both_modes" in marks and "unreplicated" not in marks
+    if has_both and "is_replicated" in metafunc.fixturenames:
+        metafunc.parametrize("is_replicated", [True, False], ids=["replicated", "unreplicated"])
 
 
 @pytest.hookimpl(tryfirst=True)  # pytest-xdist reads the groups in its own hook.
@@ -70,8 +82,8 @@ def servers(request):
 @pytest.fixture(scope="module")
 def file_broker(request):
     """One broker for a file. A file may say BROKER_SETTINGS and BROKER_SECTIONS."""
-    server = Server(getattr(request.module, "BROKER_SETTINGS", ""),
-                    getattr(request.module, "BROKER_SECTIONS", None))
+    server = single_broker(getattr(request.module, "BROKER_SETTINGS", ""),
+                           getattr(request.module, "BROKER_SECTIONS", None))
     yield server
     server.close()
 
@@ -86,32 +98,43 @@ def broker(file_broker, servers):
     file_broker.check_alive()
 
 
+@pytest.fixture
+def is_replicated(request):
+    """The mode of the test's cluster fixtures. The marks unreplicated and both_modes change it."""
+    return request.node.get_closest_marker("unreplicated") is None
+
+
 @pytest.fixture(scope="module")
-def file_cluster(request):
-    """One cluster for a file. A file may say CLUSTER_SECTIONS."""
-    cluster = Cluster(NODES, sections=getattr(request.module, "CLUSTER_SECTIONS", ""))
-    with contextlib.closing(cluster):
-        yield cluster.start()
+def file_clusters(request):
+    """A file's cluster of each mode, started at first use. A file may say CLUSTER_SECTIONS."""
+    sections = getattr(request.module, "CLUSTER_SECTIONS", "")
+    with contextlib.ExitStack() as clusters:
+        yield functools.cache(
+            lambda replicated: clusters.enter_context(settled_cluster(replicated, "", sections)))
 
 
 @pytest.fixture
-def cluster(file_cluster, servers):
+def cluster(file_clusters, is_replicated, servers):
     """The file's cluster, whose nodes are alive after each test."""
-    servers.extend(file_cluster.nodes)
-    yield file_cluster
-    for node in file_cluster.nodes:
+    shared = file_clusters(is_replicated)
+    servers.extend(shared.nodes)
+    if is_replicated:
+        await_balance(shared.nodes)  # An earlier test may have restarted a node.
+    yield shared
+    for node in shared.nodes:
         node.check_alive()
 
 
 @pytest.fixture
-def start_cluster(servers):
+def start_cluster(is_replicated, servers):
     """Starts three nodes of this test's own: start_cluster(settings, sections) returns them."""
     with contextlib.ExitStack() as clusters:
         def start(settings="", sections="", prepare=lambda nodes: None):
-            made = clusters.enter_context(contextlib.closing(Cluster(NODES, settings, sections)))
-            servers.extend(made.nodes)
-            prepare(made.nodes)
-            return made.start().nodes
+            def register(nodes):
+                servers.extend(nodes)
+                prepare(nodes)
+            made = settled_cluster(is_replicated, settings, sections, register)
+            return clusters.enter_context(made).nodes
         yield start
 
 
@@ -119,7 +142,7 @@ def start_cluster(servers):
 def start_broker(servers):
     """Starts brokers of this test's own: start_broker(settings, sections)."""
     def start(settings="", sections=None, binary=None):
-        server = Server(settings, sections, binary)
+        server = single_broker(settings, sections, binary)
         servers.append(server)
         return server.start()
 

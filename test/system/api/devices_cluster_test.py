@@ -4,6 +4,8 @@ import itertools
 import json
 import time
 
+import pytest
+
 from cluster_actions import names_on, naru, number_of
 from http_api import with_api
 from narud_server import wait_until
@@ -145,6 +147,7 @@ def test_presence_and_state_survive_a_failover(servers, join, dial):
         assert [each for each in let_quiet(watcher) if "/car" in each.topic] == []
 
 
+@pytest.mark.unreplicated
 def test_an_unreplicated_cluster_has_presence_and_state(start_cluster, join):
     nodes = start_cluster(SETTINGS, STATE_RULE)
     cars = connect_cars(nodes, join)

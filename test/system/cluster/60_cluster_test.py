@@ -5,10 +5,13 @@ import subprocess
 import pytest
 
 import bounds
-from narud_cluster import NODES, Cluster
+from narud_cluster import NODES, UnreplicatedCluster
 from narud_server import naru_binary, wait_until
 from observer import Observer
 from raw_mqtt import V5, V311, Kind, Will, keep, let_quiet
+from replicated_cluster import await_settled
+
+pytestmark = pytest.mark.both_modes
 
 
 @pytest.mark.threads
@@ -67,6 +70,7 @@ def test_a_subscription_counts_everywhere_once_it_is_answered(cluster, join, uni
 @pytest.mark.flood
 @pytest.mark.unsanitized
 @pytest.mark.parametrize("qos", [0, 1])
+@pytest.mark.unreplicated
 def test_a_flood_for_another_node_fills_and_stops_nothing(cluster, qos):
     """B35, B40: each message costs the node of the subscribers a hundred times what it costs the
     publisher's. Of QoS 1 nothing is lost; clients there are served, and memory is bounded."""
@@ -97,7 +101,7 @@ def test_clients_of_other_nodes_stay_when_one_ends(cluster, join, unique, ending
     for client in staying:
         client.ping()
     ends.launch().wait_for_ports()
-    wait_until(cluster.is_whole, 20, "the return")
+    await_settled(cluster.nodes)
     publisher = join(ends, V5)
     for number, client in enumerate(staying):
         publisher.publish(f"{topic}/{number}", str(number), 1)
@@ -163,7 +167,7 @@ def test_a_will_comes_from_whichever_node_its_client_left(cluster, join, unique)
 
 def test_a_node_that_dies_takes_nothing_acknowledged_along(servers, join, dial, unique):
     """Its sessions wait for it; what others publish for them is not acknowledged meanwhile."""
-    cluster = Cluster(NODES)
+    cluster = UnreplicatedCluster(NODES)
     servers.extend(cluster.nodes)
     try:
         cluster.start()
@@ -193,7 +197,8 @@ def test_a_node_that_dies_takes_nothing_acknowledged_along(servers, join, dial, 
 
 def test_publishes_for_a_dead_node_are_acknowledged_and_follow_it(servers, join, dial, unique):
     """In order and once, though the node that keeps them is killed as well."""
-    cluster = Cluster(NODES, sections="stream reports\nrule report\nfrom to/#\nto reports\n")
+    cluster = UnreplicatedCluster(
+        NODES, sections="stream reports\nrule report\nfrom to/#\nto reports\n")
     servers.extend(cluster.nodes)
     try:
         front, other, dead = cluster.start().nodes
@@ -240,7 +245,7 @@ def test_publishes_for_a_dead_node_are_acknowledged_and_follow_it(servers, join,
 
 def test_who_starts_while_a_node_is_dead_hears_what_its_sessions_want(servers, join, unique):
     """From a third; when nobody knows it any more, publishes wait until an operator gives it up."""
-    cluster = Cluster(NODES)
+    cluster = UnreplicatedCluster(NODES)
     servers.extend(cluster.nodes)
     try:
         asked, knows, dead = cluster.start().nodes
@@ -278,7 +283,8 @@ def test_who_starts_while_a_node_is_dead_hears_what_its_sessions_want(servers, j
 
 def test_a_node_that_is_lost_for_good_is_given_up(servers, join, dial, unique):
     """Its clients begin anew on the others, and what was acknowledged for streams is there."""
-    cluster = Cluster(NODES, sections="stream reports\nrule report\nfrom up/#\nto reports\n")
+    cluster = UnreplicatedCluster(
+        NODES, sections="stream reports\nrule report\nfrom up/#\nto reports\n")
     servers.extend(cluster.nodes)
     try:
         asked, other, lost = cluster.start().nodes

@@ -8,6 +8,8 @@ from narud_cluster import NODES
 from narud_server import DEFAULT_SECTIONS, naru_binary, wait_until
 from raw_mqtt import V5, keep
 
+pytestmark = pytest.mark.both_modes
+
 CLUSTER_SECTIONS = DEFAULT_SECTIONS
 DEVICES = 8  # That their lanes have different homes, and hardly ever one alone.
 
@@ -181,6 +183,7 @@ def test_every_node_knows_where_a_client_is_kept(cluster, asked, devices):
         assert told == f"{one['node']}\t1\t{one['lane']}\n"
 
 
+@pytest.mark.unreplicated
 def test_a_node_says_what_the_others_want(cluster, asked, join, unique):
     """Of clean sessions the node they are connected to, of lasting ones the lane that has them."""
     topic, name = unique("wanted"), unique("keeper")
@@ -203,6 +206,7 @@ def test_a_node_says_what_the_others_want(cluster, asked, join, unique):
     assert f"{topic}/+\t{number}\tyes\t[]\n" in told.stdout
 
 
+@pytest.mark.unreplicated
 def test_what_a_dead_node_keeps_is_refused_by_name(cluster, unique):
     alive, dead = cluster.nodes[0], cluster.nodes[2]
     number = cluster.number_of(dead)
@@ -223,6 +227,7 @@ def test_what_a_dead_node_keeps_is_refused_by_name(cluster, unique):
         post(alive, name)
 
 
+@pytest.mark.unreplicated
 def test_a_reader_gets_the_part_of_a_dead_node_later(cluster, join, unique):
     alive, dead = cluster.nodes[0], cluster.nodes[2]
     names = telemetry(alive, join, unique, 20)
@@ -237,6 +242,7 @@ def test_a_reader_gets_the_part_of_a_dead_node_later(cluster, join, unique):
     assert sorted(early + late) == sorted(names)
 
 
+@pytest.mark.unreplicated
 @pytest.mark.heavy  # Under TSan a page costs 30 CPU seconds, and a starved node is declared dead.
 def test_a_long_record_hides_none_behind_it(asked, join, unique):
     start = asked.get("/v1/streams/telemetry/records?from=latest&limit=1")["cursor"]

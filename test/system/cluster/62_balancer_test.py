@@ -6,9 +6,12 @@ import subprocess
 
 import pytest
 
-from narud_cluster import NODES, Cluster, free_ports
+from narud_cluster import NODES, free_ports
 from narud_server import ROOT, wait_until
 from raw_mqtt import V5, Client, Closed, keep
+from replicated_cluster import await_leaders, settled_cluster
+
+pytestmark = pytest.mark.both_modes
 
 EXAMPLES = ROOT / "deploy" / "examples"
 SECTIONS = """
@@ -33,16 +36,13 @@ def configured(example, cluster, listener, port):
 
 
 @pytest.fixture(params=["haproxy", "nginx"])
-def balanced(request, servers, tmp_path):
+def balanced(request, is_replicated, servers, tmp_path):
     """A cluster and the port of a balancer before it."""
-    cluster = Cluster(NODES, sections=SECTIONS)
-    servers.extend(cluster.nodes)
     (port,) = free_ports(1)
     file = tmp_path / "balancer.conf"
     program = shutil.which(request.param, path="/usr/sbin:/usr/bin")
     assert program, f"{request.param} is not installed; see test/packages.txt"
-    try:
-        cluster.start()
+    with settled_cluster(is_replicated, "", SECTIONS, servers.extend) as cluster:
         if request.param == "haproxy":
             file.write_text(configured("haproxy.cfg", cluster, HAPROXY, port))
             command = [program, "-db", "-f", file]
@@ -53,8 +53,6 @@ def balanced(request, servers, tmp_path):
         with subprocess.Popen(command, cwd=tmp_path) as process:
             yield cluster, port
             process.terminate()
-    finally:
-        cluster.close()
 
 
 def come_in(port, name):
@@ -67,7 +65,7 @@ def come_in(port, name):
     return client
 
 
-def test_clients_are_spread_and_find_their_sessions_again(balanced, unique):
+def test_clients_are_spread_and_find_their_sessions_again(balanced, is_replicated, unique):
     cluster, port = balanced
     names = [unique("car") for _ in range(12)]
     clients = {name: wait_until(lambda n=name: come_in(port, n), 20, "a way in") for name in names}
@@ -80,8 +78,10 @@ def test_clients_are_spread_and_find_their_sessions_again(balanced, unique):
     dead = cluster.nodes[2]
     dead.kill9()
     wait_until(lambda: cluster.sees(cluster.nodes[0], NODES - 2), 10, "the loss")
+    if is_replicated:
+        await_leaders(cluster.nodes[:2])
     for name in names:
-        if cluster.nodes[0].api("GET", f"/v1/clients/{name}")[0] == 503:
+        if not is_replicated and cluster.nodes[0].api("GET", f"/v1/clients/{name}")[0] == 503:
             continue  # Its session waits for the node that is away.
         again = wait_until(lambda n=name: come_in(port, n), 20, "another way in")
         assert again.connack.session_present

@@ -12,6 +12,9 @@ from narud_network import Lan, log_lines, some_network
 from narud_server import let_pass, wait_until
 from other_travellers import others
 from raw_mqtt import V5, keep
+from replicated_cluster import replication_of
+
+pytestmark = pytest.mark.both_modes
 
 LONG = os.environ.get("NARU_TEST_MODE") == "long"
 ROUNDS = 10 if LONG else 1
@@ -26,8 +29,8 @@ def network():
 
 
 @pytest.fixture
-def lan(servers, network):
-    machines = Lan(NODES, spare=1, network=network)
+def lan(servers, network, is_replicated):
+    machines = Lan(NODES, spare=1, network=network, is_replicated=is_replicated)
     servers.extend(machines.nodes)
     try:
         yield machines.start()
@@ -43,7 +46,7 @@ def travellers(lan, start_travellers):
     yield group
     lan.network.heal()
     lan.await_whole(60)
-    print(group.finish())
+    print(group.finish(is_replicated=lan.is_replicated))
 
 
 def dead_words(lan):
@@ -83,6 +86,13 @@ SPLITS = {
     "two-do-not-hear-each-other": lambda lan: lan.split([1], [2]),
     "one-way": lambda lan: lan.network.deafen(2, 1),
 }
+# The nodes that a split leaves without a majority. If they are replicated, they accept no clients.
+MINORITIES = {**dict.fromkeys(SPLITS, ()), "few-and-many": ALL[:NODES // 2], "all-alone": ALL}
+
+
+def await_isolation(node):
+    wait_until(lambda: not replication_of(node)["has_majority"], 30, "the loss of the majority")
+    assert node.api("GET", "/v1/health/ready")[0] == 503
 
 
 @pytest.mark.parametrize("split", [
@@ -95,12 +105,16 @@ def test_s6_the_network_is_split(lan, travellers, join, split):
         SPLITS[split](lan)
         wait_until(lambda: lan.nodes[0].links() < NODES - 1, 10, "the split")
         let_pass(30 if LONG else 2)
-        clients = {f"visitor{node.number}": join(node, V5, f"visitor{node.number}")
-                   for node in lan.nodes}
+        if lan.is_replicated:
+            for number in MINORITIES[split]:
+                await_isolation(lan.nodes[number - 1])
+        clients = {node.number: join(node, V5, f"visitor{node.number}")
+                   for node in lan.nodes
+                   if not (lan.is_replicated and node.number in MINORITIES[split])}
         lan.network.heal()
         lan.await_whole(60)
-        for number, (name, client) in enumerate(clients.items()):
-            asked = lan.nodes[(number + 1) % len(lan.nodes)]
+        for number, client in clients.items():
+            asked, name = lan.nodes[number % NODES], client.client_id
             wait_until(lambda asked=asked, name=name: asked.session(name), 10, "word of the client")
             assert asked.api("DELETE", f"/v1/clients/{name}/connection")[0] == 200
             client.expect_refusal(0x98)

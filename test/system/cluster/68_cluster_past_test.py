@@ -10,7 +10,7 @@ import subprocess
 import pytest
 
 import raw_mqtt
-from narud_cluster import NODES, Cluster
+from narud_cluster import NODES, Cluster, UnreplicatedCluster
 from narud_server import naru_binary, wait_until
 from raw_mqtt import V5, keep, let_quiet
 from stopped_thread import Stopped
@@ -19,7 +19,7 @@ from stopped_thread import Stopped
 @pytest.fixture
 def own_cluster(servers):
     """Three nodes that this test may do anything to; the first writes the directory."""
-    cluster = Cluster(NODES)
+    cluster = UnreplicatedCluster(NODES)
     servers.extend(cluster.nodes)
     try:
         cluster.start()
@@ -94,6 +94,7 @@ def test_most_nodes_die_then_all_and_they_come_back_by_themselves(own_cluster, j
     assert again.connack.session_present and again.take().payload == b"1"
 
 
+@pytest.mark.both_modes
 def test_members_of_groups_who_go_at_once_leave_nothing_behind(cluster, join, unique):
     """B29"""
     topic = unique("jobs")

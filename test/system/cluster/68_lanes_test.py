@@ -6,9 +6,11 @@ import paho.mqtt.client as paho
 import pytest
 
 import bounds
-from narud_cluster import NODES, Cluster
+from narud_cluster import NODES, UnreplicatedCluster
 from narud_server import naru_binary, wait_until
 from raw_mqtt import V5, Kind, ack_packet, keep
+
+pytestmark = pytest.mark.unreplicated
 
 CLUSTER_SECTIONS = "stream reports\nrule report\nfrom up/#\nto reports\n"
 
@@ -80,7 +82,7 @@ def test_who_keeps_no_session_misses_nothing_when_lanes_go(cluster, join, unique
 
 
 def test_a_drain_counts_the_clients_while_lanes_go(servers, join):
-    cluster = Cluster(2)
+    cluster = UnreplicatedCluster(2)
     servers.extend(cluster.nodes)
     try:
         node = cluster.start().nodes[0]
@@ -151,7 +153,7 @@ class Sender(threading.Thread):
 @pytest.mark.measures
 def test_a_node_is_taken_out_under_load_though_it_is_killed_meanwhile(servers, unique):
     """Every message comes, in order; of QoS 2 once; and no client loses its session."""
-    cluster = Cluster(NODES)
+    cluster = UnreplicatedCluster(NODES)
     servers.extend(cluster.nodes)
     cars = []
     try:

@@ -2,6 +2,8 @@
 import os
 import subprocess
 
+import pytest
+
 from cluster_actions import await_links, naru, number_of
 from narud_server import DEFAULT_SECTIONS, UnixConnection, naru_binary, wait_until
 from raw_mqtt import V5, Kind
@@ -58,6 +60,7 @@ def test_settings_that_differ_are_named(start_cluster):
     wait_until(lambda: "other settings: acl_file." in problems(first), 30, "the changed file")
 
 
+@pytest.mark.unreplicated
 def test_a_member_with_a_wrong_key_is_not_ready(start_cluster):
     nodes = start_cluster()
     right, wrong = nodes[0], nodes[2]
@@ -76,6 +79,7 @@ def test_a_member_with_a_wrong_key_is_not_ready(start_cluster):
     wait_until(lambda: not not_ready_because(wrong), 30, "its return")
 
 
+@pytest.mark.unreplicated
 def test_readiness_on_the_socket_does_not_wait_for_the_tokens(start_cluster):
     nodes = start_cluster()
     [lane] = nodes[0].get("/v1/lanes?of=$records")["lanes"]
@@ -86,6 +90,7 @@ def test_readiness_on_the_socket_does_not_wait_for_the_tokens(start_cluster):
     wait_until(lambda: not not_ready_because(restarted), 25, "readiness")
 
 
+@pytest.mark.unreplicated
 def test_a_node_whose_publishes_wait_for_a_member_is_not_ready(start_cluster):
     nodes = start_cluster()
     for node in nodes:

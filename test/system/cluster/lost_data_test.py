@@ -10,6 +10,8 @@ from narud_cluster import Cluster
 from narud_server import DEFAULT_SECTIONS, wait_until
 from raw_mqtt import V5, Kind, ack_packet, keep, let_quiet
 
+pytestmark = pytest.mark.unreplicated
+
 
 def publish(client, topic, numbers, qos=1):
     for number in numbers:

@@ -119,9 +119,9 @@ def go_on(travellers, healthy):
 def test_faults_in_a_random_order(servers, kafka, unique, start_travellers, request):
     choices = random.Random(32)
     topic = kafka.create_topic(unique("faults"))
-    with contextlib.closing(Lan(len(NUMBERS), replicas=3)) as lan, kafka_sink(lan, kafka, topic):
+    with contextlib.closing(Lan(len(NUMBERS))) as lan, kafka_sink(lan, kafka, topic):
         servers.extend(lan.nodes)
-        await_green(lan.start().nodes)
+        lan.start()
         travellers = start_travellers(lan.nodes, pairs=6, others=others(lan.nodes))
         travellers.go_on()
         writers = RecordWriters(lan.nodes).start()

@@ -7,7 +7,7 @@ import signal
 import pytest
 
 from cluster_actions import groups_on, lane_of, names_on, naru, number_of, restore
-from narud_cluster import Cluster, free_ports
+from narud_cluster import Cluster, UnreplicatedCluster, free_ports
 from narud_server import DEFAULT_SECTIONS, let_pass, wait_until
 from raw_mqtt import (
     V5,
@@ -561,7 +561,7 @@ def test_two_nodes_and_a_witness_survive_the_loss_of_any_one(found, join):
 
 
 def test_an_upgrade_under_load_turns_replication_on(found, join, start_travellers):
-    cluster = Cluster(3, sections=DEFAULT_SECTIONS)
+    cluster = UnreplicatedCluster(3, sections=DEFAULT_SECTIONS)
     for node, port in zip(cluster.nodes, free_ports(3), strict=True):
         node.settings = f"listener {port} 127.0.0.1"  # Clients find it again after its restart.
     nodes = found(cluster).nodes

@@ -18,9 +18,17 @@ def free_ports(count):
     return [free_port() for _ in range(count)]
 
 
+def cluster_section(node, port, others):
+    """Writes the node's key file. `others` is its cluster_members or cluster_seeds line."""
+    key = node.directory / "cluster.key"
+    key.write_text(KEY + "\n")
+    key.chmod(0o600)
+    return f"\ncluster test\ncluster_address 127.0.0.1:{port}\n{others}\ncluster_key_file {key}\n"
+
+
 class Cluster:
-    """An unreplicated cluster. ReplicatedCluster is the same with the default replication."""
-    replicas_line = "cluster_replicas 1\n"
+    """A cluster with narud's default: replicated if it is founded by three or more nodes."""
+    replicas_line = ""
 
     def __init__(self, count, settings="", sections=""):
         ports = free_ports(count)
@@ -29,15 +37,8 @@ class Cluster:
 
     def _node(self, port, others, settings="", sections=""):
         node = Server(settings, "")
-        key = node.directory / "cluster.key"
-        key.write_text(KEY + "\n")
-        key.chmod(0o600)
-        node.sections = f"""
-cluster test
-cluster_address 127.0.0.1:{port}
-{others} {self.addresses}
-cluster_key_file {key}
-{self.replicas_line}{sections}"""
+        node.sections = (cluster_section(node, port, f"{others} {self.addresses}")
+                         + self.replicas_line + sections)
         return node
 
     def newcomer(self):
@@ -72,3 +73,7 @@ cluster_key_file {key}
         with contextlib.ExitStack() as all_of_them:  # Also where one of them has crashed.
             for node in reversed(self.nodes):
                 all_of_them.callback(node.close)
+
+
+class UnreplicatedCluster(Cluster):
+    replicas_line = "cluster_replicas 1\n"

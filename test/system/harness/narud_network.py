@@ -18,6 +18,7 @@ import subprocess
 from fault_proxy import FaultProxy
 from narud_cluster import KEY
 from narud_server import Server, wait_until
+from replicated_cluster import await_balance
 
 NEEDS = ("these tests make network namespaces, and are not permitted to: run them as root, with "
          "iproute2 and nftables installed")
@@ -169,12 +170,13 @@ class Machine(Server):
 class Lan:
     """A cluster of machines that was founded by a list of all of them."""
 
-    def __init__(self, machines, spare=0, network=some_network, replicas=1):
+    def __init__(self, machines, spare=0, network=some_network, is_replicated=True):
+        self.is_replicated = is_replicated
         self.network = network(machines + spare)
         members = " ".join(self.network.address(number) for number in range(1, machines + 1))
         self.nodes = [Machine(self.network, number,
                               f"{self.network.own_lines(number)}\ncluster_members {members}\n"
-                              f"cluster_replicas {replicas}")
+                              f"cluster_replicas {3 if is_replicated else 1}")
                       for number in range(1, machines + 1)]
 
     def start(self):
@@ -202,6 +204,8 @@ class Lan:
         others = len(self.nodes) - 1
         wait_until(lambda: all(node.links() == others for node in self.nodes), seconds,
                    "everybody linked with everybody")
+        if self.is_replicated:
+            await_balance(self.nodes)
 
     def close(self):
         try:

@@ -1,9 +1,10 @@
 """A replicated cluster on loopback, and the faults that only such a cluster survives."""
+import contextlib
 import itertools
 import shutil
 
-from cluster_actions import number_of
-from narud_cluster import Cluster
+from cluster_actions import await_links, number_of
+from narud_cluster import NODES, Cluster, UnreplicatedCluster
 from narud_server import DEFAULT_SECTIONS, wait_until
 
 SETTLE_SECONDS = 120
@@ -62,10 +63,27 @@ def wipe(node):
     node.data.mkdir()
 
 
+def await_settled(nodes):
+    """Waits until the nodes are linked and, if they are replicated, until no handover is due."""
+    await_links(nodes)
+    if any(map(replication_of, nodes)):
+        await_balance(nodes)
+
+
+@contextlib.contextmanager
+def settled_cluster(is_replicated, settings="", sections="", prepare=lambda nodes: None):
+    """Runs three nodes. prepare(nodes) is called before they start."""
+    kind = Cluster if is_replicated else UnreplicatedCluster
+    with contextlib.closing(kind(NODES, settings, sections)) as cluster:
+        prepare(cluster.nodes)
+        cluster.start()
+        if is_replicated:
+            await_balance(cluster.nodes)
+        yield cluster
+
+
 class ReplicatedCluster(Cluster):
     """own_lines has further lines for the cluster section of each node."""
-
-    replicas_line = ""
 
     def __init__(self, count=3, settings="", sections=DEFAULT_SECTIONS, own_lines=()):
         super().__init__(count, settings)

@@ -9,7 +9,7 @@ import bounds
 import kafka_server
 from kafka_checks import IN_FLIGHT, await_drained, await_state, check, sections, send, sink, \
     unsigned_token
-from narud_cluster import Cluster
+from narud_cluster import UnreplicatedCluster
 from narud_server import ROOT, let_pass, naru_binary, wait_until
 
 
@@ -315,7 +315,7 @@ def test_a_paused_sink_stays_so_over_a_restart_and_goes_on(kafka, start_broker, 
 
 def test_every_node_of_a_cluster_delivers_its_part(kafka, servers, join, unique):
     topic = kafka.create_topic(unique("cluster"))
-    cluster = Cluster(3, sections=sections(kafka, topic))
+    cluster = UnreplicatedCluster(3, sections=sections(kafka, topic))
     servers.extend(cluster.nodes)
     try:
         cluster.start()

@@ -1,12 +1,15 @@
 """A source in a cluster commits no record that the sessions on another node have missed."""
 import contextlib
 
+import pytest
+
 from cluster_actions import names_on
 from narud_server import wait_until
 from raw_mqtt import V5, keep
 from replicated_cluster import ReplicatedCluster, await_balance
 
 
+@pytest.mark.unreplicated
 def test_a_source_waits_for_the_subscriptions_of_all_nodes(kafka, start_cluster, join, unique):
     topic = kafka.create_topic(unique("orders"), 1)
     first, *others = start_cluster()

@@ -4,9 +4,10 @@ import threading
 import pytest
 
 import bounds
+from raft_node import single_broker
 from raw_mqtt import (V5, Kind, keep, let_quiet, publish_packet, subscribe_packet,
                       unsubscribe_packet)
-from narud_server import Server, let_pass, wait_until
+from narud_server import let_pass, wait_until
 
 pytestmark = pytest.mark.core
 
@@ -196,7 +197,7 @@ def test_more_than_a_window_of_retained_messages_arrives(broker, join, unique, v
 
 @pytest.fixture(params=[1, 2], ids=["one_shard", "two_shards"], scope="module")
 def sharded(request):
-    server = Server(f"shards {request.param}\n").start()
+    server = single_broker(f"shards {request.param}\n").start()
     yield server
     server.close()
 

@@ -19,6 +19,7 @@ key ${topic[1]}
 
 rule samples
 from batch/+
+from replicated_cluster import await_leaders, await_settled
 split samples
 pace 200ms
 to samples
@@ -80,7 +81,8 @@ def test_letters_of_a_disabled_rule_stay(rules_broker, join):
     assert [r["note"] for r in rules_broker.records("dead-letter")] == ["not_json"] * 2
 
 
-def test_every_node_of_a_cluster_follows(cluster, join):
+@pytest.mark.both_modes
+def test_every_node_of_a_cluster_follows(cluster, is_replicated, join):
     nodes = cluster.nodes
 
     def report(number):
@@ -88,11 +90,14 @@ def test_every_node_of_a_cluster_follows(cluster, join):
             join(node).publish("report/a", json.dumps({"n": number}), 1)
 
     nodes[2].kill9()
+    if is_replicated:
+        await_leaders(nodes[:2])
     naru(nodes[0], "rule", "disable", "report")
     join(nodes[1]).publish("report/a", json.dumps({"n": 1}), 1)
     nodes[2].start()
     wait_until(lambda: naru(nodes[2], "rule", "list").splitlines()[0].endswith("\tdisabled"), 30,
                "the node that was away")
+    await_settled(nodes)
     report(2)
     naru(nodes[2], "rule", "enable", "report")
     report(3)
