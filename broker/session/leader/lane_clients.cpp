@@ -99,6 +99,9 @@ bool is_in_grace(const SessionRow& row, StoreMillis now) {
   return row.will && !row.connected && row.reason == node_stopped && now < row.will_due_at;
 }
 
+// Set by note_clean_stop(); cleared when the client connects, resumes or is stored as offline.
+bool has_clean_stop(const SessionRow& row) { return row.connected && row.reason == node_stopped; }
+
 // An imported session has no epoch, and no owner until its first connection.
 bool is_owned_session(const ShardSettings& settings, const Client* client) {
   return client != nullptr && client->row.number != 0 && client->row.epoch != 0 &&
@@ -214,7 +217,7 @@ void LaneClients::committed(LaneState& lane, const Bytes& client_id) {
   if (client != nullptr) {
     set_dues(lane, client_id, client->row);
     if (client->session && connected && client->row.connected &&
-        client->row.epoch == (*presence)->epoch) {
+        client->row.epoch == (*presence)->epoch && !has_clean_stop(client->row)) {
       Session& session = *client->session;
       session.connection = (*presence)->connection;
       session.epoch = (*presence)->epoch;
@@ -335,6 +338,21 @@ bool LaneClients::end_session(BytesView client_id, std::uint64_t request) {
   return true;
 }
 
+// The rows stay connected, so that a will's grace and a session's expiry start with the next
+// leader.
+void LaneClients::note_clean_stop(LaneState& lane) {
+  UnitDraft unit{context_.units};
+  for (const auto& [client_id, client] : lane.clients()) {
+    if (!client.session || client.session->connection == 0 || is_busy(client_id)) continue;
+    if (client.session->queue.waiting() == 0) continue;
+    SessionRow row = client.row;
+    row.reason = node_stopped;
+    put_row(lane, client_id, std::move(row), 0, unit);
+    begin(client_id);
+  }
+  if (!unit.empty()) unit.submit(true);
+}
+
 // ---- after a start -----------------------------------------------------------------------------
 
 // Whoever was connected when the last run ended is not any more. Its will has a grace, because
@@ -347,7 +365,9 @@ void LaneClients::restart(LaneState& lane, const Bytes& client_id, Client& clien
   disconnect_row(context_, row, node_stopped, has_others ? grace() : 0);
   if (row.will) row.will_due_at = will_due_at(*row.will, true);
   if (client.session) {
-    if (!sent) client.session->queue.may_have_sent(context_.settings.max_inflight);
+    if (!sent && !has_clean_stop(client.row)) {
+      client.session->queue.may_have_sent(context_.settings.max_inflight);
+    }
     parts_.queues.save_sent(lane, *client.session, unit);
   }
   put_row(lane, client_id, std::move(row), 0, unit);

@@ -69,6 +69,10 @@ class LaneClients {
   // configuration of now lets it. What groups and our own bridges keep has no such limit.
   std::uint32_t expiry_of(BytesView client_id, const storage::SessionRow& row) const;
   void reload();  // That limit is another one.
+  // Records in a replicated lane that its cursors cover all that was sent. The next leader would
+  // otherwise treat a whole window as sent, and the QoS 2 messages in it could not expire.
+  // REQUIRES: the cursors are submitted, and this leader sends nothing more.
+  void note_clean_stop(LaneState& lane);
   // Left by the last run. sent: it says all that it had sent.
   void restart(LaneState& lane, const Bytes& client_id, Client& client, bool sent);
   void forget(LaneId lane);  // Another node leads it.

@@ -43,7 +43,8 @@ class LaneQueues {
   // message that the client may know never expires, and is sent again with DUP.
   void save_sent(LaneState& lane, Session& session, UnitDraft& unit);
   bool save_sent(LaneState& lane);  // Of all its sessions. False: it is on disk already.
-  void save_all_sent();
+  // For a clean stop: saves what was sent to every session, and sends nothing afterwards.
+  void stop_sending();
   void cursor_committed(LaneState& lane, const storage::CursorPut& record);
   // It was not written: tried again by retry().
   void cursor_failed(LaneState& lane, SessionNumber number);
@@ -80,6 +81,7 @@ class LaneQueues {
   // It comes again where that node could not hear that it is on disk, and then only to the lanes
   // that lack it. Of this run Publisher knows.
   RecentMap<std::pair<storage::Origin, std::uint64_t>, bool> arrived_{32'768};
+  bool has_stopped_ = false;  // Set by stop_sending(), and never cleared.
 };
 
 }  // namespace naru::broker

@@ -42,7 +42,7 @@ void LaneQueues::end_turn() {
     session->dirty = false;
     parts_.filters.go_on(lane, *session);
     if (session->group) parts_.groups.dispatch(lane, *session);
-    if (session->connection != 0) pump(lane, *session);
+    if (session->connection != 0 && !has_stopped_) pump(lane, *session);
     if (context_.settings.drop_oldest) drop_oldest(*session);
     if (!session->lent.empty() && session->connection != 0) parts_.groups.settle_lent(*session);
     if (!session->lent.empty() && session->connection == 0)
@@ -80,9 +80,12 @@ bool LaneQueues::save_sent(LaneState& lane) {
   return true;
 }
 
-void LaneQueues::save_all_sent() {
+void LaneQueues::stop_sending() {
+  has_stopped_ = true;
   context_.each_lane([&](LaneState& lane) {
-    if (context_.decides(lane.lane())) save_sent(lane);
+    if (!context_.decides(lane.lane())) return;
+    save_sent(lane);
+    if (context_.units.is_replicated()) parts_.clients.note_clean_stop(lane);
   });
 }
 

@@ -118,7 +118,7 @@ class LaneShard {
   void set_room(DiskRoom room) { context_.room = room; }
   // Marks every stream so that the next start reads little; then nothing more is appended.
   void mark_streams() { parts_.streams.mark_all(); }
-  void save_sent() { parts_.queues.save_all_sent(); }  // So that the next run knows it.
+  void save_sent() { parts_.queues.stop_sending(); }  // So that the next run knows it.
   // request: who is told when it is on disk; 0: nobody.
   void put_meta(BytesView key, BytesView value, std::uint64_t request = 0);
   void load(const Arrived& arrived);
