@@ -7,6 +7,7 @@ import pytest
 
 import bounds
 from narud_server import let_pass, naru_binary, wait_until
+from replicated_cluster import await_leaders, await_settled
 
 RULES = """
 stream reports
@@ -19,7 +20,6 @@ key ${topic[1]}
 
 rule samples
 from batch/+
-from replicated_cluster import await_leaders, await_settled
 split samples
 pace 200ms
 to samples
