@@ -339,9 +339,9 @@ TEST_CASE("A wait for a command ends when nobody waits any more", "[http]") {
   request.path = order_17;
   request.query = {{"wait", "60"}};
   int asked = 0;
-  request.abandoned = [&asked] { return ++asked == 2; };
+  request.abandoned = [&asked] { return ++asked >= 2; };
   CHECK(node.call(std::move(request)).status == 200);
-  CHECK(asked == 2);
+  CHECK(asked == 3);  // Before the wait, during it, and after the last read.
 }
 
 TEST_CASE("Records are read in pages, from anywhere", "[http]") {
