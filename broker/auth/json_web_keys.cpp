@@ -89,28 +89,32 @@ bool is_for_verifying(const WebKey& key, const char* algorithm) {
           std::find(operations->begin(), operations->end(), "verify") != operations->end());
 }
 
-Bytes public_key_of(const WebKey& key) {
+PublishedKey public_key_of(const WebKey& key) {
   const Owned<OSSL_PARAM_BLD> builder{OSSL_PARAM_BLD_new(), OSSL_PARAM_BLD_free};
   if (!builder || !key.is_object()) return {};
   const Bytes type = key_text(key, "kty");
-  if (type == "RSA" && is_for_verifying(key, "RS256")) return rsa_key(key, builder.get());
-  if (type == "EC" && is_for_verifying(key, "ES256")) return p256_key(key, builder.get());
+  const bool is_rs256 = is_for_verifying(key, "RS256"), is_ps256 = is_for_verifying(key, "PS256");
+  if (type == "RSA" && is_rs256 && is_ps256) return {rsa_key(key, builder.get())};
+  if (type == "RSA" && (is_rs256 || is_ps256)) {
+    return {rsa_key(key, builder.get()), is_rs256 ? TokenAlgorithm::rs256 : TokenAlgorithm::ps256};
+  }
+  if (type == "EC" && is_for_verifying(key, "ES256")) return {p256_key(key, builder.get())};
   return {};
 }
 
 }  // namespace
 
-Result<std::vector<Bytes>> public_keys_of_set(BytesView text) {
+Result<std::vector<PublishedKey>> public_keys_of_set(BytesView text) {
   const auto set = parse_exact_json(text, key_set_depth_max);
   if (!set || !set->is_object() || !set->contains("keys") || !set->at("keys").is_array()) {
     return Error{Errc::invalid,
                  R"(the response is not a key set {"keys":[...]}; use the provider's jwks_uri)"};
   }
-  std::vector<Bytes> keys;
+  std::vector<PublishedKey> keys;
   for (const WebKey& each : set->at("keys")) {
-    Bytes key = public_key_of(each);
+    PublishedKey key = public_key_of(each);
     ERR_clear_error();
-    if (!key.empty()) keys.push_back(std::move(key));
+    if (!key.der.empty()) keys.push_back(std::move(key));
     if (keys.size() > limits::token_keys) {
       return Error{Errc::invalid, "the key set has more than 16 signature keys"};
     }

@@ -5,6 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/auth/claim_path.hpp"
 #include "broker/rules/json_scan.hpp"
 #include "broker/rules/number_text.hpp"
 #include "storage/base/base64.hpp"
@@ -25,6 +26,7 @@ constexpr auto algorithms = std::to_array<AlgorithmRow>({
     {"HS256", TokenAlgorithm::hs256},
     {"RS256", TokenAlgorithm::rs256},
     {"ES256", TokenAlgorithm::es256},
+    {"PS256", TokenAlgorithm::ps256},
 });
 
 constexpr double latest_second = 253'402'300'799;  // The end of the year 9999.
@@ -64,7 +66,13 @@ bool names_audience(const Json& value, const std::string& audience) {
   return value.is_array() && std::find(value.begin(), value.end(), Json(audience)) != value.end();
 }
 
-const char* judge_audience(const Json* claim, const std::string& audience) {
+const char* judge_audience(const Json& claims, const std::string& audience) {
+  const Json* claim = find(claims, "aud");
+  // An access token of Amazon Cognito names its app client in place of an audience.
+  const std::string* const use = text_of(find(claims, "token_use"));
+  if (claim == nullptr && !audience.empty() && use != nullptr && *use == "access") {
+    claim = find(claims, "client_id");
+  }
   if (claim == nullptr) return audience.empty() ? nullptr : "JWT has no audience";
   if (audience.empty()) return "JWT has an audience: set jwt_audience to accept it";
   return names_audience(*claim, audience) ? nullptr : "JWT audience does not match jwt_audience";
@@ -147,7 +155,7 @@ const char* decode_token(BytesView token, TokenParts& parts) {
   const auto* const row = name == nullptr
                               ? algorithms.end()
                               : std::ranges::find(algorithms, *name, &AlgorithmRow::name);
-  if (row == algorithms.end()) return "JWT algorithm is not HS256, RS256 or ES256";
+  if (row == algorithms.end()) return "JWT algorithm is not HS256, RS256, PS256 or ES256";
   parts.algorithm = row->algorithm;
   parts.signed_text = token.substr(0, second);
   parts.claims = std::move(*claims);
@@ -164,8 +172,8 @@ const char* judge_claims(BytesView claims, const TokenRule& rule, WallMillis now
     const std::string* const issuer = text_of(find(*object, "iss"));
     if (issuer == nullptr || *issuer != rule.issuer) return "JWT issuer does not match jwt_issuer";
   }
-  if (const char* const why = judge_audience(find(*object, "aud"), rule.audience)) return why;
-  const std::string* const user = text_of(find(*object, rule.username_claim));
+  if (const char* const why = judge_audience(*object, rule.audience)) return why;
+  const std::string* const user = text_of(find_claim(*object, rule.username_claim));
   const bool odd = user == nullptr || user->empty() || user->size() > limits::string_bytes ||
                    user->find('\0') != std::string::npos;
   if (odd) return "JWT has no user name in the claim set by jwt_username_claim";

@@ -12,12 +12,13 @@
 #include <string>
 
 #include "broker/auth/acl.hpp"
+#include "broker/auth/api_claim_options.hpp"
 #include "storage/base/bytes.hpp"
 #include "storage/base/clock.hpp"
 
 namespace naru::broker {
 
-enum class TokenAlgorithm : std::uint8_t { hs256, rs256, es256 };
+enum class TokenAlgorithm : std::uint8_t { hs256, rs256, es256, ps256 };
 
 struct TokenParts {
   TokenAlgorithm algorithm = TokenAlgorithm::hs256;
@@ -31,7 +32,7 @@ struct TokenRule {
   std::string issuer;    // Empty: any.
   std::string audience;  // Empty: only tokens that name no audience.
   std::string username_claim = "sub";
-  std::string role_claim{};  // For the API.
+  ApiClaimOptions api{};
 };
 
 struct TokenClaims {

@@ -9,6 +9,7 @@
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
+#include <openssl/rsa.h>
 #include <openssl/x509.h>
 
 #include "broker/auth/digest.hpp"
@@ -99,11 +100,20 @@ Bytes asn1_of(BytesView signature) {
   return text;
 }
 
-bool has_signed(EVP_PKEY* key, BytesView text, BytesView signature) {
+// The salt is as long as the hash: RFC 7518, 3.5.
+bool use_pss_padding(EVP_PKEY_CTX* context) {
+  return EVP_PKEY_CTX_set_rsa_padding(context, RSA_PKCS1_PSS_PADDING) > 0 &&
+         EVP_PKEY_CTX_set_rsa_pss_saltlen(context, RSA_PSS_SALTLEN_DIGEST) > 0;
+}
+
+bool has_signed(EVP_PKEY* key, const TokenParts& token, BytesView signature) {
+  const BytesView text = token.signed_text;
+  EVP_PKEY_CTX* context = nullptr;  // Owned by the digest.
   const Digest digest{EVP_MD_CTX_new()};
   const bool right =
       digest && !signature.empty() &&
-      EVP_DigestVerifyInit(digest.get(), nullptr, EVP_sha256(), nullptr, key) == 1 &&
+      EVP_DigestVerifyInit(digest.get(), &context, EVP_sha256(), nullptr, key) == 1 &&
+      (token.algorithm != TokenAlgorithm::ps256 || use_pss_padding(context)) &&
       EVP_DigestVerify(digest.get(), raw(signature), signature.size(), raw(text), text.size()) == 1;
   ERR_clear_error();
   return right;
@@ -132,6 +142,7 @@ Result<TokenKeys::Key> TokenKeys::key_of(std::shared_ptr<evp_pkey_st> verifier) 
   const int kind = EVP_PKEY_get_base_id(verifier.get());
   if (kind == EVP_PKEY_RSA) {
     key.algorithm = TokenAlgorithm::rs256;
+    key.also_ps256 = true;
     if (EVP_PKEY_get_bits(verifier.get()) < rsa_bits_least) {
       return fault("is an RSA key of less than 2048 bits");
     }
@@ -182,12 +193,15 @@ Result<TokenKeys> TokenKeys::parse_key_set(std::string_view text) {
   const auto encoded = public_keys_of_set(text);
   if (!encoded) return encoded.error();
   TokenKeys keys;
-  for (const Bytes& each : *encoded) {
+  for (const auto& [each, rsa_algorithm] : *encoded) {
     const unsigned char* data = raw(each);
     Verifier verifier{d2i_PUBKEY(nullptr, &data, static_cast<long>(each.size())), EVP_PKEY_free};
     auto key = verifier ? key_of(std::move(verifier)) : Result<Key>{Error{}};
     ERR_clear_error();
-    if (key) keys.keys_.push_back(std::move(*key));
+    if (!key) continue;
+    key->algorithm = rsa_algorithm.value_or(key->algorithm);
+    if (rsa_algorithm) key->also_ps256 = false;
+    keys.keys_.push_back(std::move(*key));
   }
   return keys;
 }
@@ -209,18 +223,18 @@ Result<TokenKeys> TokenKeys::load_public(const std::string& path) {
 std::uint64_t TokenKeys::signer_of(const TokenParts& token) const {
   const Bytes asn1 = token.algorithm == TokenAlgorithm::es256 ? asn1_of(token.signature) : Bytes{};
   for (const Key& key : keys_) {
-    if (key.algorithm != token.algorithm) continue;
+    const bool takes_pss = key.also_ps256 && token.algorithm == TokenAlgorithm::ps256;
+    if (key.algorithm != token.algorithm && !takes_pss) continue;
     bool right = false;
     switch (key.algorithm) {
       case TokenAlgorithm::hs256:
         right = is_same(hmac_sha256(key.secret, token.signed_text), token.signature);
         break;
       case TokenAlgorithm::rs256:
-        right = has_signed(key.verifier.get(), token.signed_text, token.signature);
+      case TokenAlgorithm::ps256:
+        right = has_signed(key.verifier.get(), token, token.signature);
         break;
-      case TokenAlgorithm::es256:
-        right = has_signed(key.verifier.get(), token.signed_text, asn1);
-        break;
+      case TokenAlgorithm::es256: right = has_signed(key.verifier.get(), token, asn1); break;
     }
     if (right) return key.name;
   }

@@ -1,8 +1,8 @@
 // broker/auth/token_keys.hpp
 //
 // TokenKeys verifies signatures of tokens with the keys of one file: a secret for HS256, or public
-// keys for RS256 and ES256. Each key serves its own algorithm alone, so no token can make a public
-// key pass for a secret.
+// keys for RS256, PS256 and ES256. A key serves only the algorithms of its type, so no token can
+// make a public key pass for a secret.
 //
 // Lives on any thread; nothing changes after it was read, and a reload makes new ones. OpenSSL
 // stays in token_keys.cpp. Owned by the gate.
@@ -29,7 +29,7 @@ class TokenKeys {
   static Result<TokenKeys> load_public(const std::string& path);
   static Result<TokenKeys> parse_secret(std::string_view text);
   static Result<TokenKeys> parse_public(std::string_view text);
-  // Reads a JSON Web Key Set. Keys that cannot verify RS256 or ES256 are left out.
+  // Reads a JSON Web Key Set. Keys that cannot verify RS256, PS256 or ES256 are left out.
   static Result<TokenKeys> parse_key_set(std::string_view text);
 
   // Stands for the key that signed it; 0: none of these.
@@ -44,6 +44,7 @@ class TokenKeys {
     std::uint64_t name = 0;
     Bytes secret;                           // HS256.
     std::shared_ptr<evp_pkey_st> verifier;  // The others.
+    bool also_ps256 = false;                // Set for an RSA key that does not name its algorithm.
   };
   static Result<Key> key_of(std::shared_ptr<evp_pkey_st> verifier);
 

@@ -1,5 +1,7 @@
 #include "broker/config/access_config.hpp"
 
+#include "broker/auth/role.hpp"
+
 namespace naru::broker {
 
 const SourceLine* find_place(const KeyPlaces& places, std::string_view key) {
@@ -36,6 +38,13 @@ std::vector<ConfigFault> faults_of_access(const AccessConfig& access) {
     if (url.empty() || url.starts_with("http://") || url.starts_with("https://")) continue;
     faults.push_back({std::string{key},
                       std::string{key} + " '" + url + "' must begin with http:// or https://"});
+  }
+  for (const std::string& line : access.jwt_role_map) {
+    const auto [role, value] = split_role_mapping(line);
+    if (parse_role(role) && !value.empty()) continue;
+    faults.push_back({"jwt_role_map", "jwt_role_map '" + line +
+                                          "' must be viewer, commander, operator or admin, "
+                                          "followed by the provider's role, group or scope"});
   }
   return faults;
 }

@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/auth/api_claim_options.hpp"
 #include "storage/base/clock.hpp"
 
 namespace naru::broker {
@@ -36,9 +37,9 @@ const SourceLine* find_place(const KeyPlaces& places, std::string_view key);
 // "FILE:LINE: error: " of that place; empty where there is none.
 std::string place_text(const KeyPlaces& places, std::string_view key);
 
-struct AccessConfig {
+struct AccessConfig : ApiClaimOptions {
   std::string jwt_secret_file, jwt_key_file;
-  std::string jwt_issuer, jwt_audience, jwt_username_claim, jwt_role_claim;
+  std::string jwt_issuer, jwt_audience, jwt_username_claim;
   std::string jwt_jwks_url;
   Millis jwt_jwks_refresh{0};
 

@@ -214,7 +214,7 @@ std::vector<ConfigFault> complete(Config& config) {
   };
   set_profile_values(config);
   for (const auto& row : global_options()) {
-    if (!row.spec.repeats || !row.get(config).empty()) continue;
+    if (!row.spec.repeats || row.spec.default_text.empty() || !row.get(config).empty()) continue;
     row.set(config, *parse_option(row.spec, row.spec.default_text));
   }
   fit_packet_size(config);

@@ -13,7 +13,7 @@
 // No IO. Any thread.
 #pragma once
 
-#include "broker/api/access/role.hpp"
+#include "broker/auth/role.hpp"
 #include "broker/http/json_text.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/base/result.hpp"

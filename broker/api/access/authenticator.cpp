@@ -3,8 +3,10 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/auth/claim_path.hpp"
 #include "broker/auth/digest.hpp"
 #include "broker/net/aws/sigv4.hpp"
+#include "broker/text/take_until.hpp"
 
 namespace naru::broker {
 namespace {
@@ -13,34 +15,64 @@ constexpr std::size_t subject_bytes_max = 200;  // With its prefix it is a key o
 
 Error wrong_credential(Bytes text) { return {Errc::refused, std::move(text)}; }
 
-Role role_in(const Json& value) {
-  if (!value.is_string()) return Role::none;
-  return parse_role(value.get_ref<const Bytes&>()).value_or(Role::none);
+Role mapped_role(BytesView value, const std::vector<std::string>& role_map) {
+  if (role_map.empty()) return parse_role(value).value_or(Role::none);
+  Role highest = Role::none;
+  for (const std::string& line : role_map) {
+    const RoleMapping mapping = split_role_mapping(line);
+    if (mapping.value != value) continue;
+    highest = std::max(highest, parse_role(mapping.role).value_or(Role::none));
+  }
+  return highest;
 }
 
-}  // namespace
+// Only scopes are separated by spaces (RFC 6749, 3.3). The group "former admin" is not "admin".
+Role role_in(const Json& value, const ApiClaimOptions& options) {
+  if (!value.is_string()) return Role::none;
+  BytesView text = value.get_ref<const Bytes&>();
+  if (options.jwt_role_claim != "scope" && options.jwt_role_claim != "scp") {
+    return mapped_role(text, options.jwt_role_map);
+  }
+  Role highest = Role::none;
+  while (!text.empty()) {
+    highest = std::max(highest, mapped_role(take_until(text, ' '), options.jwt_role_map));
+  }
+  return highest;
+}
 
-Result<Principal> principal_of_claims(BytesView claims, BytesView user, const Bytes& role_claim) {
+// Reads the role and the device pattern from the verified claims of a JWT.
+Result<Principal> principal_of_claims(BytesView claims, BytesView user,
+                                      const ApiClaimOptions& options) {
   const Json object = parse_json(claims).value_or(Json{});
   if (!object.is_object()) return wrong_credential("JWT claims are not a JSON object");
   if (user.size() > subject_bytes_max) {
     return wrong_credential("the user name in the JWT is longer than 200 bytes");
   }
   Principal principal{"jwt:" + Bytes{user}, Role::none, {}};
-  if (const auto roles = object.find(role_claim); roles != object.end()) {
-    principal.role = role_in(*roles);
+  if (const Json* const roles = find_claim(object, options.jwt_role_claim)) {
+    principal.role = role_in(*roles, options);
     if (roles->is_array()) {
-      for (const Json& each : *roles) principal.role = std::max(principal.role, role_in(each));
+      for (const Json& each : *roles)
+        principal.role = std::max(principal.role, role_in(each, options));
     }
   }
-  if (const auto devices = object.find("naru_devices"); devices != object.end()) {
-    if (devices->is_string()) principal.devices = devices->get<Bytes>();
-    if (!is_device_pattern(principal.devices)) {
-      return wrong_credential("JWT claim 'naru_devices' is not a device pattern, such as 'car-*'");
-    }
+  const bool needs_pattern = !options.jwt_devices_claim.empty();
+  const Bytes name = needs_pattern ? options.jwt_devices_claim : "naru_devices";
+  const Json* const devices = find_claim(object, name);
+  if (devices == nullptr) {
+    principal.has_no_devices = needs_pattern;
+    return principal;
   }
+  if (devices->is_string()) principal.devices = devices->get<Bytes>();
+  if (!is_device_pattern(principal.devices)) {
+    return wrong_credential("JWT claim '" + name + "' is not a device pattern, such as 'car-*'");
+  }
+  // Every token then has a pattern, and some must be able to make calls about the whole fleet.
+  if (needs_pattern && principal.devices == "*") principal.devices.clear();
   return principal;
 }
+
+}  // namespace
 
 Result<Principal> Authenticator::authenticate(BytesView credential, WallMillis now,
                                               bool may_verify) {
@@ -113,10 +145,10 @@ Result<Principal> Authenticator::check_jwt(BytesView token, WallMillis now, bool
     return wrong_credential("this listener accepts no JWTs; set jwt_jwks_url or jwt_key_file");
   }
   const Bytes digest = sha256(token);
-  const Bytes& role_claim = check.rule().role_claim;
+  const ApiClaimOptions& options = check.rule().api;
   const VerifiedJwt* const known = verified_.find(digest);
   if (known != nullptr && now < known->expires_at && check.has(known->proof) &&
-      known->role_claim == role_claim) {
+      known->options == options) {
     return known->principal;
   }
   if (!may_verify) return wrong_credential("JWT was not verified");
@@ -127,8 +159,8 @@ Result<Principal> Authenticator::check_jwt(BytesView token, WallMillis now, bool
   }
   TokenParts parts;
   decode_token(token, parts);
-  auto principal = principal_of_claims(parts.claims, verdict.user, role_claim);
-  if (principal) verified_.put(digest) = {*principal, verdict.ends_at, verdict.proof, role_claim};
+  auto principal = principal_of_claims(parts.claims, verdict.user, options);
+  if (principal) verified_.put(digest) = {*principal, verdict.ends_at, verdict.proof, options};
   return principal;
 }
 

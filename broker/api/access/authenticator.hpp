@@ -17,8 +17,9 @@ namespace naru::broker {
 struct Principal {
   Bytes name;  // "token:NAME" or "jwt:SUBJECT".
   Role role = Role::none;
-  Bytes devices;          // As ApiToken::devices.
-  bool is_stale = false;  // Set if this node may have missed the token's revocation.
+  Bytes devices;                // As ApiToken::devices.
+  bool is_stale = false;        // Set if this node may have missed the token's revocation.
+  bool has_no_devices = false;  // Set if a JWT lacks the claim of jwt_devices_claim.
 };
 
 class Authenticator {
@@ -43,7 +44,7 @@ class Authenticator {
     Principal principal;
     WallMillis expires_at = 0;
     std::uint64_t proof = 0;
-    Bytes role_claim;
+    ApiClaimOptions options;
   };
 
   Result<void> index_tokens();
@@ -57,8 +58,5 @@ class Authenticator {
   std::map<Bytes, ApiToken> tokens_;                      // By digest, and by AWS access key.
   RecentMap<Bytes, VerifiedJwt> verified_{1'024};         // By digest.
 };
-
-// Reads the role and the device pattern from the verified claims of a JWT.
-Result<Principal> principal_of_claims(BytesView claims, BytesView user, const Bytes& role_claim);
 
 }  // namespace naru::broker

@@ -77,7 +77,12 @@ std::optional<HttpResponse> ApiGuard::admit(HttpRequest& request, const RouteRow
   if (principal.role == Role::none) {
     return deny(request, 403,
                 "JWT names no role; the claim set by jwt_role_claim must have viewer, commander, "
-                "operator or admin");
+                "operator or admin, or a value of jwt_role_map if that is set");
+  }
+  if (principal.has_no_devices) {
+    return deny(request, 403,
+                "JWT names no devices; the claim set by jwt_devices_claim must have a pattern, "
+                "such as 'car-*', or '*' for the whole fleet");
   }
   // The handler answers the others with 404 or 405.
   if (row != nullptr && row->role != Role::peer) {

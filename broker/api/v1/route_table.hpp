@@ -8,9 +8,9 @@
 
 #include <span>
 
-#include "broker/api/access/role.hpp"
 #include "broker/api/query/all_nodes.hpp"
 #include "broker/api/v1/routes.hpp"
+#include "broker/auth/role.hpp"
 
 namespace naru::broker {
 

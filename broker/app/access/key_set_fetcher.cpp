@@ -73,7 +73,7 @@ bool KeySetFetcher::use_response(const std::string& url, const HttpAnswer& respo
   }
   if (keys->size() == 0) {
     log(Severity::warning, "jwks_empty",
-        {{"url", without_secrets(url)}, {"reason", "it has no key for RS256 or ES256"}});
+        {{"url", without_secrets(url)}, {"reason", "it has no key for RS256, PS256 or ES256"}});
   }
   if (gate_.use_key_set(url, std::move(*keys))) {
     post_to_all(shards_, [](ShardCore& core) { core.front().reload(); });

@@ -111,7 +111,7 @@ Result<void> NodeGate::load(const Config& config) {
     made.push_back({allows_anonymous(config, listener),
                     passwords.get(users, title("password_file", users)),
                     {{access.jwt_issuer, access.jwt_audience, access.jwt_username_claim,
-                      access.jwt_role_claim},
+                      static_cast<const ApiClaimOptions&>(access)},
                      secrets.get(secret, title("jwt_secret_file", secret)),
                      publics.get(keys, title("jwt_key_file", keys))},
                     {access.auth_http_url, access.acl_http_url, access.auth_http_timeout,

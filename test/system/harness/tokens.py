@@ -28,8 +28,10 @@ def raw_signature(der):
 def sign(algorithm, key, text):
     if algorithm == "HS256":
         return hmac.new(key, text, hashlib.sha256).digest()
-    done = subprocess.run(["openssl", "dgst", "-sha256", "-sign", str(key)], input=text,
-                          stdout=subprocess.PIPE, check=True, timeout=60)
+    pss = ["-sigopt", "rsa_padding_mode:pss", "-sigopt", "rsa_pss_saltlen:32"]
+    padding = pss if algorithm == "PS256" else []
+    done = subprocess.run(["openssl", "dgst", "-sha256", "-sign", str(key), *padding],
+                          input=text, stdout=subprocess.PIPE, check=True, timeout=60)
     return raw_signature(done.stdout) if algorithm == "ES256" else done.stdout
 
 

@@ -1,4 +1,4 @@
-// broker/api/access/role.hpp
+// broker/auth/role.hpp
 //
 // The roles of the API. Each permits what the roles before it permit.
 #pragma once
