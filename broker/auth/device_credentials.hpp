@@ -46,7 +46,11 @@ class DeviceCredentials {
   virtual DeviceCredential find_token(BytesView secret) const = 0;
   // Returns nothing if the certificate is not from the device CA, and its key was not imported.
   virtual std::optional<DeviceCredential> find_certificate(x509_st* certificate) const = 0;
-  // Returns nothing for an unknown device. The result is active if any of its certificates is.
+  // Counts the changes that gave a device its first certificate.
+  virtual std::uint64_t names_version() const = 0;
+  // Also true for a claim, and for a device that has only a one-time token.
+  virtual bool has_name(BytesView name) const = 0;
+  // Returns nothing unless the device has a certificate. The result is active if any of them is.
   virtual std::optional<DeviceCredential> find_device(BytesView name) const = 0;
 };
 

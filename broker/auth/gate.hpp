@@ -100,6 +100,8 @@ class Gate {
   virtual std::optional<ScramAccount> scram_account(ListenerNumber listener,
                                                     BytesView user) const = 0;
   virtual ClientIdRule client_ids(ListenerNumber listener) const = 0;
+  // Returns true if the user has a password on any listener.
+  virtual bool has_user(BytesView /*name*/) const { return false; }
   // Whether who was admitted with this proof would still be; without its password.
   virtual bool still_admits(ListenerNumber listener, BytesView user, std::uint64_t proof) const = 0;
   // The rights of who comes in there; none: everything is allowed.

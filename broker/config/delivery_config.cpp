@@ -30,8 +30,8 @@ DeliverySettings delivery_settings(const Config& config) {
     return proves_users(config, one) || one.use_identity_as_username || one.use_subject_as_username;
   };
   // Another node of a cluster may have other listeners.
-  settings.authenticates_users =
-      !config.cluster.name.empty() || std::ranges::any_of(config.listeners, authenticates);
+  settings.authenticates_users = !config.cluster.name.empty() || !config.clientid_suffix.empty() ||
+                                 std::ranges::any_of(config.listeners, authenticates);
   for (const BridgeConfig& bridge : config.bridges) {
     if (is_lazy(config, bridge)) settings.lazy_bridges.push_back(local_id(bridge));
   }

@@ -22,6 +22,7 @@ struct FleetConfig {
   bool aws_iot = false;
   bool chirpstack = false;
   std::string device_ca;  // A directory; empty if there is no device CA.
+  std::vector<std::string> clientid_suffix;
   bool dashboard = true;
   std::string dashboard_tile_url, dashboard_tile_attribution;
 

@@ -43,8 +43,8 @@ Bytes enrollment_token_id(BytesView secret) { return encode_hex(sha256(secret));
 
 bool DeviceRegistry::update(const storage::Definitions& changes) {
   const std::unique_lock lock{mutex_};
+  bool needs_review = !is_loaded_;
   is_loaded_ = true;
-  bool needs_review = false;
   storage::each_definition(changes, template_kind, [&](const Bytes& name, BytesView json) {
     needs_review = true;
     templates_.erase(name);
@@ -66,7 +66,9 @@ bool DeviceRegistry::put_identity(const Bytes& name, BytesView json) {
   };
   std::optional<DeviceIdentity> next = decode_identity(json);
   bool withdraws = false;
+  bool had_certificate = false;
   if (const auto old = identities_.find(name); old != identities_.end()) {
+    had_certificate = !old->second.certificates.empty();
     withdraws = !next || withdraws_anything(old->second, *next);
     each_id(old->second, [&](const Bytes& id) {
       // An earlier change of this update may have given the id to another name.
@@ -77,6 +79,7 @@ bool DeviceRegistry::put_identity(const Bytes& name, BytesView json) {
     identities_.erase(old);
   }
   if (!next) return withdraws;
+  if (!had_certificate && !next->certificates.empty()) ++names_version_;
   each_id(*next, [&](const Bytes& id) { names_[id] = name; });
   identities_.emplace(name, std::move(*next));
   return withdraws;
@@ -132,10 +135,21 @@ std::optional<DeviceCredential> DeviceRegistry::find_device(BytesView name) cons
   const std::shared_lock lock{mutex_};
   const auto found = identities_.find(name);
   if (found == identities_.end() || found->second.is_claim) return std::nullopt;
+  if (found->second.certificates.empty()) return std::nullopt;
   DeviceCredential device{{}, found->first};
   device.is_active = last_to_expire(found->second) != nullptr;
   device.acl = acl_of(found->second);
   return device;
+}
+
+std::uint64_t DeviceRegistry::names_version() const {
+  const std::shared_lock lock{mutex_};
+  return names_version_;
+}
+
+bool DeviceRegistry::has_name(BytesView name) const {
+  const std::shared_lock lock{mutex_};
+  return identities_.contains(name);
 }
 
 std::size_t DeviceRegistry::size() const {

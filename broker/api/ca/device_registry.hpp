@@ -49,6 +49,8 @@ class DeviceRegistry final : public DeviceCredentials {
   DeviceCredential find(BytesView id) const override;
   DeviceCredential find_token(BytesView secret) const override;
   std::optional<DeviceCredential> find_certificate(x509_st* certificate) const override;
+  std::uint64_t names_version() const override;
+  bool has_name(BytesView name) const override;
   std::optional<DeviceCredential> find_device(BytesView name) const override;
 
   const DeviceAuthority& authority() const { return authority_; }
@@ -69,6 +71,7 @@ class DeviceRegistry final : public DeviceCredentials {
   const DeviceAuthority authority_;
   mutable std::shared_mutex mutex_;
   bool is_loaded_ = false;  // Set by the first update.
+  std::uint64_t names_version_ = 0;
   TextMap<DeviceIdentity> identities_;
   TextMap<Bytes> names_;  // By the id of a certificate, a token, or an imported certificate's key.
   TextMap<DeviceTemplate> templates_;

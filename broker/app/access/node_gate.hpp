@@ -43,7 +43,7 @@ class NodeGate final : public Gate {
   // Adds their users to every password_file and their ACL entries to every acl_file, also after
   // later loads. A user of the file has precedence. On the thread that loads.
   void use_definitions(std::shared_ptr<const storage::Definitions> definitions);
-  bool has_user(BytesView name) const;  // With a password, on any listener. Any thread.
+  bool has_user(BytesView name) const override;
   // Each returns an error if the definition is wrong, or would have no effect.
   Result<void> check_user(const std::string& name, BytesView json) const;
   Result<void> check_acl_entry(const std::string& name, BytesView json) const;

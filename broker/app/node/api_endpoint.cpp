@@ -41,11 +41,15 @@ Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenList
                                 const NodeGate& gate, const Shards& shards, Control& control) {
   first_ = shards.front().get();
   DeviceRegistry* const registry = gate.device_registry().get();
-  mirror_ = std::make_unique<RecordMirror>(
-      control, identity_kind, [registry, &shards](const auto& changes) {
-        if (registry == nullptr || !registry->update(changes)) return;
-        post_to_all(shards, [](ShardCore& core) { core.front().device_access().review(); });
-      });
+  mirror_ = std::make_unique<RecordMirror>(control, identity_kind,
+                                           [registry, &shards](const auto& changes) {
+                                             if (registry == nullptr || !registry->update(changes))
+                                               return;
+                                             post_to_all(shards, [](ShardCore& core) {
+                                               core.front().device_access().review();
+                                               core.front().handshake().on_registry_read();
+                                             });
+                                           });
   audit_ = std::make_unique<AuditLog>(control, defined_builtin_stream(config, audit_events));
   boost::asio::io_context& io = first_->context();
   campaigns_ = std::make_unique<CampaignRunner>(io, control);

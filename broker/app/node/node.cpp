@@ -120,7 +120,8 @@ ShardSettings Node::settings_of(const Config& config, std::uint16_t shard) const
                     config.commands,
                     config_.aws_iot,
                     config_.chirpstack,
-                    gate_.device_registry()};
+                    gate_.device_registry(),
+                    config_.clientid_suffix};
   for (const StreamConfig& stream : config.streams) {
     settings.stream_keys[stream.name] = keys_per_lane(stream.keys_max);
   }

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <memory>
+#include <vector>
 
 #include "broker/auth/device_credentials.hpp"
 #include "broker/command/command_signer.hpp"
@@ -20,10 +21,11 @@ struct FleetSettings {
   WallMillis last_run_until = 0;                // The last time that the previous run has stored.
   std::shared_ptr<const CommandSigner> signer;  // Null if commands are not signed.
   bool commands = true;
-  // These three never change while narud runs.
+  // These never change while narud runs.
   bool aws_iot = false;
   bool chirpstack = false;
   std::shared_ptr<const DeviceCredentials> credentials{};  // Null without a device CA.
+  std::vector<Bytes> client_id_suffixes{};
 };
 
 }  // namespace naru::broker

@@ -6,6 +6,7 @@
 #include "broker/aws_iot/aws_topics.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/front/connection_values.hpp"
+#include "broker/session/front/name_ownership.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/limits.hpp"
 
@@ -32,10 +33,10 @@ Bytes why_denied(const KnownRight* known) {
 }
 
 // Returns true if a new CONNECT of this client would get the client id that it has.
-bool would_keep_client_id(const ClientIdRule& ids, const Connection& c) {
-  if (ids.from == ClientIdRule::From::user && c.client_id != c.identity) return false;
+bool would_keep_client_id(const ClientIdRule& ids, const Connection& c, BytesView device) {
+  if (ids.from == ClientIdRule::From::user && device != c.identity) return false;
   const bool by_certificate = ids.from == ClientIdRule::From::common_name;
-  if (by_certificate && c.client_id != c.peer.common_name()) return false;
+  if (by_certificate && device != c.peer.common_name()) return false;
   return c.client_id.starts_with(ids.prefix);
 }
 
@@ -73,7 +74,8 @@ ReasonCode Authorizer::admit(Connection& c, const mqtt::Connect& connect,
     context_.report_denial(c, Denial::Kind::connect, {}, credential_revoked);
     return ReasonCode::bad_user_name_or_password;
   }
-  const Bytes fault = client_id_fault(client_ids_of(gate_, c), connect.client_id);
+  Bytes fault = client_id_fault(client_ids_of(gate_, c), connect.client_id);
+  if (fault.empty()) fault = name_conflict(c);
   if (!fault.empty()) {
     context_.report_denial(c, Denial::Kind::connect, {}, fault);
     return ReasonCode::not_authorized;
@@ -95,8 +97,13 @@ BytesView Authorizer::reload(Connection& c) {
   c.access.review_due = c.access.asks_service;
   if (c.access.granted) c.access.granted->known.clear();
   if (is_credential_revoked(c)) return credential_revoked;
-  if (would_keep_client_id(client_ids_of(gate_, c), c)) return {};
+  const BytesView device = device_name_of(context_.settings.fleet, c);
+  if (would_keep_client_id(client_ids_of(gate_, c), c, device)) return name_conflict(c);
   return "the client id is no longer valid after the reload";
+}
+
+BytesView Authorizer::name_conflict(const Connection& c) const {
+  return find_name_conflict(context_.settings.fleet, gate_, c);
 }
 
 bool Authorizer::is_credential_revoked(const Connection& c) const {
@@ -135,7 +142,7 @@ bool Authorizer::check_aws_topic(const Connection& c, Action action, BytesView t
     return false;
   }
   if (c.access.has_acl() || c.access.asks_service) return true;
-  if (!reaches_other_thing(topic, c.client_id)) return true;
+  if (!reaches_other_thing(topic, device_name_of(context_.settings.fleet, c))) return true;
   context_.report_denial(c, action, topic,
                          "the topic belongs to another thing; an ACL can grant it");
   return false;

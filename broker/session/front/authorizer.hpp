@@ -27,6 +27,9 @@ class Authorizer {
   // Applies reloaded access files. Returns why the client must be disconnected, or an empty string.
   BytesView reload(Connection& c);
 
+  // Returns why the client id or user name belongs to another device, or an empty string.
+  BytesView name_conflict(const Connection& c) const;
+
   // Gives the connection the ACL of its template or listener.
   void choose_permissions(Connection& c);
 

@@ -90,6 +90,18 @@ bool DeviceAccess::refresh(Connection& c) {
   return true;
 }
 
+void DeviceAccess::check_names() {
+  next_name_check_ = context_.now + Seconds{1};
+  const std::uint64_t version = context_.settings.fleet.credentials->names_version();
+  if (std::exchange(checked_names_version_, version) == version) return;
+  for (const auto& c : context_.connections) {
+    const BytesView conflict = c->is_accepted() ? authorizer_.name_conflict(*c) : BytesView{};
+    if (conflict.empty()) continue;
+    context_.report_revocation(*c, conflict);
+    disconnector_.disconnect(*c, mqtt::ReasonCode::administrative_action);
+  }
+}
+
 void DeviceAccess::review() {
   for (const auto& c : context_.connections) {
     if (!c->is_accepted() || refresh(*c)) continue;

@@ -41,8 +41,14 @@ class DeviceAccess {
   void on_response(ConnectionId id, const ProvisioningResponse& response);
   // Call after a revocation, and after a template has changed.
   void review();
+  // Disconnects the clients whose names the CA has since given to a device. It scans at most once a
+  // second, however many devices are provisioned.
+  void on_time() {
+    if (context_.settings.fleet.credentials && context_.now >= next_name_check_) check_names();
+  }
 
  private:
+  void check_names();
   // Returns false if the connection's credential is revoked.
   bool refresh(Connection& c);
 
@@ -50,6 +56,8 @@ class DeviceAccess {
   Disconnector& disconnector_;
   ReadGate& read_gate_;
   Authorizer& authorizer_;
+  Instant next_name_check_{};
+  std::uint64_t checked_names_version_ = 0;
 };
 
 }  // namespace naru::broker

@@ -7,6 +7,7 @@
 #include "broker/mqtt/bridge_path.hpp"
 #include "broker/mqtt/varint.hpp"
 #include "broker/session/context/bridge_lock_id.hpp"
+#include "broker/session/context/device_names.hpp"
 #include "broker/session/front/answers.hpp"
 #include "broker/session/front/connection_events.hpp"
 #include "broker/session/front/connection_values.hpp"
@@ -150,8 +151,13 @@ bool Handshake::decode(Connection& c, const mqtt::Frame& frame, mqtt::Connect& c
   if (c.access.device() != nullptr) use_device_identity(c, connect);
   using From = ClientIdRule::From;
   const From from = c.peer.own_bridge ? From::client : client_ids_of(gate_, c).from;
+  const BytesView asked = connect.client_id;
   if (from == From::user) connect.client_id = connect.username.value_or(BytesView{});
   if (from == From::common_name) connect.client_id = c.peer.common_name();
+  const bool is_certified = c.peer.user_from_certificate && connect.username == connect.client_id;
+  if (is_certified && is_program_of(context_.settings.fleet, asked, connect.client_id)) {
+    connect.client_id = asked;
+  }
   return true;
 }
 
@@ -186,6 +192,14 @@ void Handshake::on_will_answered(Connection& c) {
   resume(c, std::exchange(c.handshake.pending->admission, {}));
 }
 
+void Handshake::on_registry_read() {
+  for (const auto& c : context_.connections) {
+    if (c->state != Connection::State::judging || c->access.open_questions != 0) continue;
+    Admission& admission = c->handshake.pending->admission;
+    if (admission.is_admitted()) resume(*c, std::exchange(admission, {}));
+  }
+}
+
 void Handshake::resume(Connection& c, Admission admission) {
   const Bytes body = std::exchange(c.handshake.pending->packet, {});
   const mqtt::Frame frame{static_cast<std::uint8_t>(PacketType::connect) << 4, body,
@@ -204,6 +218,13 @@ void Handshake::resume(Connection& c, Admission admission) {
 
 void Handshake::decide(Connection& c, mqtt::Connect& connect, const mqtt::Frame& frame,
                        const Admission& admission) {
+  // Until the registry is read, any name may be that of a device.
+  const auto& registry = context_.settings.fleet.credentials;
+  if (registry && !registry->is_loaded() && admission.is_admitted() && !c.peer.own_bridge) {
+    suspend(c, frame, Connection::State::judging);
+    c.handshake.pending->admission = admission;
+    return;
+  }
   const ReasonCode reason = identify(c, connect, admission);
   if (reason != ReasonCode::success) return reject(c, reason);
   Bytes mounted;

@@ -43,6 +43,8 @@ class Handshake {
   void on_admission(ConnectionId id, const Admission& admission);
   // acl_http_url has answered the question about the will's topic.
   void on_will_answered(Connection& c);
+  // Resumes the CONNECTs that waited for the registry of the device CA.
+  void on_registry_read();
   void on(const hop::Attached& attached);
   void on_connect_timeout(Connection& c);
   // Accepts the client if it needs_no_leader(), and rejects it otherwise. The lane's leader learns

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/session/context/device_names.hpp"
 #include "broker/session/context/planted_fault.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 #include "broker/session/leader/session_owner.hpp"
@@ -108,6 +109,12 @@ bool is_owned_session(const ShardSettings& settings, const Client* client) {
          has_owner(settings, client->row);
 }
 
+// Another user may have taken the client id before its device had a certificate.
+bool reclaims_client_id(const FleetSettings& fleet, const hop::Attach& attach) {
+  return !attach.identity.empty() && (attach.protocol & unverified_user) == 0 &&
+         certified_owner(fleet, attach.client_id) == attach.identity;
+}
+
 }  // namespace
 
 void LaneClients::attach_now(hop::Attach& attach) {
@@ -118,12 +125,14 @@ void LaneClients::attach_now(hop::Attach& attach) {
   const ShardSettings& settings = context_.settings;
   const Presence* const older = find(attach.client_id);
   const bool is_owned = is_owned_session(settings, client);
-  if ((is_owned && client->row.identity != attach.identity) ||
-      (older != nullptr && excludes_user(settings, *older, attach.identity))) {
+  const bool is_anothers = (is_owned && client->row.identity != attach.identity) ||
+                           (older != nullptr && excludes_user(settings, *older, attach.identity));
+  if (is_anothers && !reclaims_client_id(settings.fleet, attach)) {
     ++context_.counters.wrong_identity;
     answer.result = hop::AttachResult::wrong_identity;
     return context_.to_front(attach.connection, answer);
   }
+  if (is_anothers) attach.clean_start = true;
   const bool makes_session = attach.expiry_s != 0 && (!has_session || attach.clean_start);
   if (makes_session && !context_.room.sessions) {
     ++context_.counters.refused_disk_full;

@@ -8,6 +8,7 @@
 #include "broker/device/device_topics.hpp"
 #include "broker/lorawan/chirpstack_topics.hpp"
 #include "broker/mqtt/types.hpp"
+#include "broker/session/context/device_names.hpp"
 #include "broker/session/context/origin_node.hpp"
 #include "broker/session/hop/live_batch.hpp"
 #include "broker/session/hop/subscription_options.hpp"
@@ -33,10 +34,16 @@ BytesView no_more(Late what) {
 // A device's template replaces the listeners' ACLs.
 bool is_still_authorized(const Gate& gate, const FleetSettings& fleet, Late what,
                          const AclSubject& subject, BytesView topic) {
-  const bool may_be_device = fleet.credentials && subject.user == subject.client_id;
+  if (!fleet.credentials) return gate.admits_late(what, subject, topic);
+  const bool has_own_id = subject.user == subject.client_id;
   // The will was authorized at CONNECT. Delayed publishes wait for the registry.
-  if (may_be_device && !fleet.credentials->is_loaded()) return true;
-  const auto device = may_be_device ? fleet.credentials->find_device(subject.user) : std::nullopt;
+  if (!fleet.credentials->is_loaded() &&
+      (has_own_id || is_program_of(fleet, subject.client_id, subject.user))) {
+    return true;
+  }
+  const BytesView owner = certified_owner(fleet, subject.client_id);
+  if (!has_own_id && !owner.empty() && owner != subject.user) return false;
+  const auto device = fleet.credentials->find_device(subject.user);
   if (device && !device->is_active && what == Late::delayed) return false;
   if (device && device->acl) return device->acl->could_grant(subject, Access::write, topic);
   return gate.admits_late(what, subject, topic);
