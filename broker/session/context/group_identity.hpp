@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "broker/session/context/filter_list.hpp"
 #include "broker/session/hop/hops_of_groups.hpp"
@@ -29,5 +30,18 @@ bool shares(const FilterList& filters, BytesView topic);
 // holds the message can find the queue position to acknowledge, also after a restart.
 storage::Origin origin_of(const GroupPlace& place);
 GroupPlace place_of(const storage::Origin& origin);
+
+// A QoS 0 message has no position in a queue. It carries this offer as its origin, so that a member
+// that cannot take it can return it without the group keeping anything. A node of an earlier
+// release ignores the origin.
+struct GroupOffer {
+  LaneId lane = 0;
+  SessionNumber group = 0;
+  std::uint32_t first = 0, last = 0;  // Serials of the first and the latest member that got it.
+  bool is_declined = false;           // Set on the way back to the group.
+};
+storage::MessageRef with_offer(storage::MessageView view, const GroupOffer& offer);
+// Returns nothing for any other origin.
+std::optional<GroupOffer> offer_of(const storage::Origin& origin);
 
 }  // namespace naru::broker

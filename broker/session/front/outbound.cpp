@@ -66,9 +66,9 @@ void Outbound::deliver(ConnectionId connection, const MessageView& view, Message
   Connection* const c = context_.find_live(connection);
   if (c == nullptr) return;
   if ((options & member_flag) != 0 && !shares(c->subscriptions.filters, view.topic)) return;
-  if (!may_receive(*c, view.topic)) return;
-  if (!fits(*c, view, context_.store_now, options, ids)) {
-    ++context_.counters.dropped_too_large;
+  const bool is_allowed = may_receive(*c, view.topic);
+  if (!is_allowed || !fits(*c, view, context_.store_now, options, ids)) {
+    if (!decline(view) && is_allowed) ++context_.counters.dropped_too_large;
     return;
   }
   const unsigned qos = options & 3u;
@@ -222,6 +222,7 @@ void Outbound::on(hop::QueueDeliver& deliver) {
   const bool is_allowed = may_receive(*c, view.topic);
   if (!is_allowed ||
       !fits(*c, view, context_.store_now, deliver.options, deliver.subscription_ids)) {
+    if (decline(view)) return;
     // The client may already have a retransmitted QoS 2 message, so no other member may get it.
     const bool may_have_it = is_queued && deliver.dup && (deliver.options & 3) == 2;
     if (is_allowed && (!is_queued || may_have_it)) ++context_.counters.dropped_too_large;
@@ -314,6 +315,18 @@ void Outbound::release(Connection& c) {
   }
   state.lent.clear();
   while (!state.waiting.empty()) answer_group(c.id, state.waiting.pop().lent, AnswerKind::returned);
+}
+
+bool Outbound::decline(const MessageView& view) {
+  std::optional<GroupOffer> offered = offer_of(view.origin);
+  if (!offered || offered->is_declined) return false;
+  offered->is_declined = true;
+  const std::uint8_t options = view.retain ? retain_flag : 0;
+  const Delivery to_group{Route::Kind::session, offered->lane, offered->group, options, {}};
+  context_.to_leader(offered->lane)
+      .emplace_back(
+          hop::PublishTo{Carried{with_offer(view, *offered)}, {to_group}, Repeat::none, ReplyTo{}});
+  return true;
 }
 
 void Outbound::answer_group(ConnectionId by, const GroupPlace& place, AnswerKind kind) {

@@ -64,6 +64,8 @@ class Outbound {
   // Returns false if the packet id is not that of a group's message.
   bool on_group_ack(Connection& c, mqtt::PacketType type, const mqtt::Ack& ack);
   void ack_to_lane(const Connection& c, mqtt::PacketId id, hop::AckKind kind);
+  // Returns a QoS 0 message to the group that offered it. Returns false if no group did.
+  bool decline(const storage::MessageView& view);
   // Does nothing for a message that is not a group's.
   void answer_group(ConnectionId by, const GroupPlace& place, AnswerKind kind);
 

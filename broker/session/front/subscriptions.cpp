@@ -166,7 +166,7 @@ std::uint8_t Subscriptions::check_filter(const Connection& c, const mqtt::Subscr
     return static_cast<std::uint8_t>(reason_of(kind));
   }
   // As in mosquitto, an MQTT 3 subscription is accepted and delivers only what the ACL allows. A
-  // shared one is checked, because a member without permission would lose its QoS 0 messages.
+  // shared one is checked, because a member without permission would only delay the messages.
   constexpr auto action = Denial::Kind::subscribe;
   const bool checks_acls = c.is_v5() || mqtt::is_shared(entry.filter) || c.access.is_claim();
   if ((checks_acls && !authorizer_.acls_allow(c, action, entry.filter)) ||

@@ -203,6 +203,7 @@ void LaneGroups::settle() {
       if (!is_all && !has_failed_over && is_twice(session, number)) continue;
       on(answer_of({lane.lane(), session.number, number}, AnswerKind::returned));
     }
+    if (is_all && session.group->has_refusals()) parts_.queues.touch(lane, session);
     // A lane without a leader cannot announce its members.
     const bool ends = is_all && session.group->empty() && !cluster.has_leaderless_lane();
     if (ends && !parts_.clients.is_busy(session.client_id)) end(lane, session);

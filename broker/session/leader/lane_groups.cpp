@@ -7,6 +7,7 @@
 #include "broker/session/context/planted_fault.hpp"
 #include "broker/session/hop/subscription_options.hpp"
 #include "broker/session/leader/lane_parts.hpp"
+#include "broker/session/leader/session_owner.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
 namespace naru::broker {
@@ -16,6 +17,7 @@ using namespace storage;  // NOLINT: the records are the vocabulary of this file
 namespace {
 
 constexpr std::uint8_t group_options = 2 | retain_as_published;  // Its members' limit them.
+constexpr StoreMillis member_stall_max = 5'000;
 
 // What a member's subscription makes of a message.
 std::uint8_t options_for(const Group::Member& member, std::uint8_t options) {
@@ -100,6 +102,7 @@ void LaneGroups::retry() {
   for (const auto& [place, question] : std::map{asked_}) {
     if (question == 0) ask(place);
   }
+  recall_from_stalled_members();
   if (context_.store_now >= doubts_until_) settle();
 }
 
@@ -108,7 +111,7 @@ void LaneGroups::retry() {
 void LaneGroups::dispatch(LaneState& lane, Session& session) {
   Group& group = *session.group;
   while (!group.stalled) {
-    const auto [number, to] = group.next_turn(session.queue);
+    const auto [number, to] = group.next_turn(session.queue, doubts_until_ != 0);
     if (number == 0) return;
     if (to == nullptr) {
       ++context_.counters.dropped_unfit;
@@ -136,7 +139,7 @@ void LaneGroups::lend(LaneState& lane, Session& session, std::uint64_t number, G
   const std::uint8_t options = options_for(to, entry.options);
   parts_.queues.remember(entry.journal_number, message);
   if (context_.settings.planted == PlantedFault::lend_twice) {
-    pass_on(*session.group, Carried{message}, entry.options);
+    pass_on(session, Carried{message}, entry.options);
   }
   session.group->lend(number, to, questions_);
   const GroupPlace place{lane.lane(), session.number, number};
@@ -150,11 +153,23 @@ void LaneGroups::lend(LaneState& lane, Session& session, std::uint64_t number, G
   to_member(to, Carried{Message::make(view)}, options | lent_flag);
 }
 
-// QoS 0: who is connected gets it at once, or nobody does.
-void LaneGroups::pass_on(Group& group, const Carried& message, std::uint8_t options) {
-  Group::Member* const member = group.next_connected();
-  if (member == nullptr) return;
-  to_member(*member, message, options_for(*member, options) | member_flag);
+void LaneGroups::pass_on(Session& session, const Carried& message, std::uint8_t options) {
+  Group& group = *session.group;
+  const MessageView& view = message.message->view();
+  const std::optional<GroupOffer> declined = offer_of(view.origin);
+  const Group::Member* const member =
+      declined ? group.next_after(*declined) : group.next_connected();
+  if (member == nullptr) {
+    if (declined) ++context_.counters.dropped_unfit;
+    return;
+  }
+  Carried offered = message;
+  if (group.size() > 1) {
+    const std::uint32_t first = declined ? declined->first : member->serial;
+    offered = with_offer(
+        view, {cluster::lane_of(session.client_id), session.number, first, member->serial});
+  }
+  to_member(*member, std::move(offered), options_for(*member, options) | member_flag);
 }
 
 // As a publish that matched this member alone.
@@ -187,6 +202,8 @@ void LaneGroups::on(const hop::GroupAnswer& answer) {
   if (!is_over && group.is_anothers(place.number, holder_of(answer))) return;
   if (answer.kind == AnswerKind::unfit) group.refuse(place.number);
   if (answer.kind == AnswerKind::absent) group.miss_holder(place.number);
+  // Only a stalled member, which stays connected, names its queue number.
+  if (answer.kind == AnswerKind::returned && answer.number != 0) group.skip_turn(holder_of(answer));
   const bool was_held = group.take_back(place.number);
   const bool goes_on = was_held && queue.is_open(place.number);
   switch (answer.kind) {
@@ -279,6 +296,10 @@ void LaneGroups::tell_all(LaneState& lane, Session& session) {
 void LaneGroups::settle_lent(Session& session) {
   for (auto at = session.lent.begin(); at != session.lent.end();) {
     if (session.queue.is_open(at->first)) {
+      if (!session.queue.sent_before(at->first)) {
+        backlogs_.try_emplace({cluster::lane_of(session.client_id), session.number},
+                              Backlog{session.queue.acked_through(), context_.store_now});
+      }
       ++at;
       continue;
     }
@@ -315,18 +336,50 @@ void LaneGroups::give_back_lent(LaneState& lane, Session& session) {
 bool LaneGroups::refuse_lent(LaneState& lane, Session& session, std::uint64_t number) {
   const auto lent = session.lent.find(number);
   if (lent == session.lent.end()) return false;
+  requeue(lane, session, number,
+          answer_of(lent->second.place, AnswerKind::unfit, lane.lane(), session.number));
+  return true;
+}
+
+void LaneGroups::requeue(LaneState& lane, Session& session, std::uint64_t number,
+                         const hop::GroupAnswer& reply) {
   const bool twice = (session.queue.at(number).options & qos_bits) == 2;
-  const hop::GroupAnswer unfit =
-      answer_of(lent->second.place, AnswerKind::unfit, lane.lane(), session.number);
-  session.lent.erase(lent);
+  session.lent.erase(number);
   session.queue.drop(number);
   parts_.queues.touch(lane, session);
   if (twice) {
-    session.returns.add(unfit);
+    session.returns.add(reply);
   } else {
-    answer(unfit);
+    answer(reply);
   }
-  return true;
+}
+
+// The front authorizes a message only when it is sent. A user that keeps its send window full could
+// otherwise hold messages that it may not read for as long as it stays connected.
+void LaneGroups::recall_from_stalled_members() {
+  for (const auto& [key, backlog] : std::exchange(backlogs_, {})) {
+    if (!context_.decides(key.first)) continue;
+    LaneState& lane = context_.led(key.first);
+    Session* const session = lane.find_session(key.second);
+    if (session == nullptr || session->connection == 0) continue;
+    if (!has_owner(context_.settings, lane.find_client(session->client_id)->row)) continue;
+    const SessionQueue& queue = session->queue;
+    std::map<std::uint64_t, GroupPlace> unsent;
+    for (const auto& [number, lent] : session->lent) {
+      if (queue.is_open(number) && !queue.sent_before(number)) unsent[number] = lent.place;
+    }
+    if (unsent.empty()) continue;
+    if (queue.acked_through() != backlog.acked_through) {
+      backlogs_[key] = {queue.acked_through(), context_.store_now};
+    } else if (context_.store_now < backlog.since + member_stall_max) {
+      backlogs_[key] = backlog;
+    } else {
+      for (const auto& [number, place] : unsent) {
+        requeue(lane, *session, number,
+                {place, AnswerKind::returned, 0, 0, lane.lane(), session->number, number});
+      }
+    }
+  }
 }
 
 // After a start. The group has kept what it had lent; only a QoS 2 message that the client may know

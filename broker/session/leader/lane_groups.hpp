@@ -35,8 +35,8 @@ class LaneGroups {
   void on(const hop::GroupAnswer& answer);
   // Lends what waits to those whose turn it is.
   void dispatch(LaneState& lane, Session& session);
-  // QoS 0: who is connected gets it at once, or nobody does.
-  void pass_on(Group& group, const Carried& message, std::uint8_t options);
+  // Offers a QoS 0 message to the next connected member, also after a member has declined it.
+  void pass_on(Session& session, const Carried& message, std::uint8_t options);
   // A PUBREC that waited until no other member can get its message: its PUBREL may go out.
   void confirm(const hop::GroupAnswer& answer);
   // Its record was not written, and these waited for it: tried again by retry().
@@ -84,6 +84,16 @@ class LaneGroups {
   void restart(LaneState& lane, Session& session);
 
  private:
+  // A connected session with a group's message that has not been sent yet.
+  struct Backlog {
+    std::uint64_t acked_through = 0;  // At the time `since`.
+    StoreMillis since = 0;
+  };
+  void recall_from_stalled_members();
+  // Takes a message out of the session's queue, and answers its group.
+  void requeue(LaneState& lane, Session& session, std::uint64_t number,
+               const hop::GroupAnswer& reply);
+
   using IsHolder = std::function<bool(const Group::Holder&)>;
   void each_group(const std::function<void(LaneState&, Session&)>& visit);
   Place place_of_holder(const Group::Holder& holder) const;
@@ -104,6 +114,7 @@ class LaneGroups {
   LaneParts& parts_;
   TextMap<std::deque<ClientHop>> failed_;
   std::vector<std::pair<LaneId, SessionNumber>> stalled_;
+  std::map<std::pair<LaneId, SessionNumber>, Backlog> backlogs_;
   std::uint64_t questions_ = 0;
   std::map<Place, std::uint64_t> asked_;  // Who is to answer which; 0: to be asked again.
   StoreMillis doubts_until_ = 0;          // Somebody may hold what nobody has spoken of yet; 0: no.

@@ -61,7 +61,7 @@ void LaneQueues::drop_oldest(Session& session) {
 }
 
 void LaneQueues::deliver_now(Session& session, const Carried& message, const Delivery& delivery) {
-  if (session.group) return parts_.groups.pass_on(*session.group, message, delivery.options);
+  if (session.group) return parts_.groups.pass_on(session, message, delivery.options);
   if (session.connection == 0) return;  // QoS 0 is not kept for who is away.
   if ((delivery.options & member_flag) != 0 &&
       !shares(session.filters, message.message->view().topic))

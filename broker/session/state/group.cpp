@@ -23,7 +23,7 @@ void Group::put(hop::GroupMember member) {
   } else {
     const auto holds =
         std::ranges::count_if(held_, [&](const auto& each) { return each.second.by == holder; });
-    members_.push_back({std::move(member), static_cast<std::uint32_t>(holds)});
+    members_.push_back({std::move(member), static_cast<std::uint32_t>(holds), ++joins_});
   }
 }
 
@@ -56,6 +56,22 @@ Group::Member* Group::next_connected() {
   return next;
 }
 
+const Group::Member* Group::next_after(const GroupOffer& offer) const {
+  const auto later = std::ranges::upper_bound(members_, offer.last, {}, &Member::serial);
+  const auto start = static_cast<std::size_t>(later - members_.begin());
+  for (std::size_t i = 0; i < members_.size(); ++i) {
+    const Member& each = members_[(start + i) % members_.size()];
+    // The unsigned distance from the first member grows until the round is complete.
+    if (each.serial - offer.first <= offer.last - offer.first) break;
+    if (each.connected()) return &each;
+  }
+  return nullptr;
+}
+
+void Group::skip_turn(const Holder& holder) {
+  if (const Member* const member = find(holder)) pass_turn(*member);
+}
+
 // ---- messages ----------------------------------------------------------------------------------
 
 namespace {
@@ -69,7 +85,7 @@ bool may_take(const Group::Member& member) {
 
 bool Group::has_taker() const { return std::ranges::any_of(members_, may_take); }
 
-Group::Turn Group::next_turn(const SessionQueue& queue) {
+Group::Turn Group::next_turn(const SessionQueue& queue, bool awaits_members) {
   for (auto at = returned_.begin(); at != returned_.end();) {
     const Holders& refusers = at->first;
     std::set<std::uint64_t>& numbers = at->second;
@@ -84,7 +100,9 @@ Group::Turn Group::next_turn(const SessionQueue& queue) {
     const auto is_fit = [&](const Member& each) {
       return !std::ranges::binary_search(refusers, holder_of(each));
     };
-    if (!empty() && std::ranges::none_of(members_, is_fit)) return {*numbers.begin(), nullptr};
+    if (!awaits_members && !empty() && std::ranges::none_of(members_, is_fit)) {
+      return {*numbers.begin(), nullptr};
+    }
     Member* const to =
         next_member([&](const Member& each) { return may_take(each) && is_fit(each); });
     if (to != nullptr) return {*numbers.begin(), to};

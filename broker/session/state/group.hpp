@@ -37,6 +37,7 @@ class Group {
   struct Member {
     hop::GroupMember says;
     std::uint32_t holds = 0;
+    std::uint32_t serial = 0;  // Rises in the order of joining.
     bool connected() const { return says.state == MemberState::connected; }
   };
 
@@ -54,13 +55,19 @@ class Group {
   bool has_taker() const;  // With room.
   // Of QoS 0: the next in turn among those who are connected. Null: there is none.
   Member* next_connected();
+  // Returns the next connected member that has not had the offer, or null after a whole round.
+  const Member* next_after(const GroupOffer& offer) const;
 
   // A message that nobody holds and who is to have it, the next in turn of those with room for it.
   struct Turn {
     std::uint64_t number = 0;  // 0: nothing can be lent now.
     Member* to = nullptr;      // Null: none of the members can take this message, now or later.
   };
-  Turn next_turn(const SessionQueue& queue);
+  // While `awaits_members` is set, a message that no known member can take keeps waiting.
+  Turn next_turn(const SessionQueue& queue, bool awaits_members = false);
+  bool has_refusals() const { return !unfit_.empty(); }
+  // Makes this member the last to get a message.
+  void skip_turn(const Holder& holder);
   void pass_turn(const Member& had);
   // question: the number of the last one that members were asked before.
   void lend(std::uint64_t number, Member& to, std::uint64_t question);
@@ -110,6 +117,7 @@ class Group {
   void may_fit_again(const Holder& member);
 
   std::vector<Member> members_;
+  std::uint32_t joins_ = 0;
   std::size_t turn_ = 0;
   std::uint64_t next_ = 1;  // All before it was lent, or is done.
   std::uint64_t lent_through_ = 0;

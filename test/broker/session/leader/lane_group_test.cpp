@@ -247,6 +247,18 @@ TEST_CASE("A message no member is fit for is dropped once all were asked", "[gro
   CHECK(bench.core.counters().dropped_unfit == 1);
 }
 
+TEST_CASE("A refused message waits while other members may still be announced", "[group]") {
+  Bench bench;
+  bench.join(clean_one);
+  bench.core.lanes().groups().reopened();
+  bench.publish(1, 1);
+  bench.commit();
+  bench.answer(bench.lent().at(0), AnswerKind::unfit);
+  CHECK(bench.core.counters().dropped_unfit == 0);
+  bench.join(clean_two);
+  CHECK(bench.lent().at(0).connection == clean_two);
+}
+
 TEST_CASE("What one member cannot take waits for another that has no room, and newer passes it",
           "[group]") {
   Bench bench;
