@@ -123,7 +123,12 @@ Result<TopicRule> TopicRule::parse(BytesView text, Bytes* doubt) {
 std::optional<Bytes> map_topic(const std::vector<TopicRule>& rules, Side from, BytesView topic) {
   for (const TopicRule& rule : rules) {
     if (!rule.leads_from(from) || !mqtt::filter_matches(rule.filter(from), topic)) continue;
-    return rule.prefix(other(from)) + Bytes{topic.substr(rule.prefix(from).size())};
+    Bytes mapped = rule.prefix(other(from)) + Bytes{topic.substr(rule.prefix(from).size())};
+    // Removing a prefix must not turn "site/$aws/..." into a reserved topic, which the publisher's
+    // own broker would have refused. A wildcard does not match a leading '$' (MQTT-4.7.2-1).
+    if (!mapped.starts_with('$') || mqtt::filter_matches(rule.filter(other(from)), mapped)) {
+      return mapped;
+    }
   }
   return std::nullopt;
 }

@@ -280,7 +280,7 @@ void LaneClients::fire_will(LaneState& lane, BytesView client_id, SessionRow& ro
   view.stamp.received_at = context_.wall;
   if (will.expiry_s != 0 || view.expires_at != 0)
     view.expires_at = context_.store_now + std::uint64_t{will.expiry_s} * 1000;
-  parts_.outboxes.owe(lane, {OutboxKind::will, Bytes{client_id}, 0, 0, true, 0},
+  parts_.outboxes.owe(lane, {OutboxKind::will, Bytes{client_id}, 0, 0, true, 0, row.identity},
                       Message::make(view), unit);
   ++context_.counters.wills;
 }

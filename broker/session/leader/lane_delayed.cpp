@@ -113,7 +113,9 @@ bool LaneOutboxes::begin_delayed(LaneId lane, std::uint64_t id, Outbox& outbox) 
 
 // Nobody knows a QoS 0 message again: it goes out when it is known not to come once more.
 void LaneOutboxes::erase_first(LaneState& lane, std::uint64_t id, Outbox& outbox) {
-  ending_[{lane.lane(), id}].message = outbox.message;
+  EndingDelayed& ending = ending_[{lane.lane(), id}];
+  ending.message = outbox.message;
+  ending.user = outbox.row.user.value_or(Bytes{});
   erase(lane, id, outbox);
 }
 
@@ -129,7 +131,9 @@ void LaneOutboxes::ended(LaneState& lane, std::uint64_t id, LiveSink& live) {
   if (!last.message) return;
   ++context_.counters.delayed_published;
   const Route from = parts_.clients.route_of(lane, last.client_id);
-  publisher_.publish(last.message->view(), last.message, from, Publisher::Attempt::only, {}, live);
+  MessageView view = last.message->view();
+  view.user = last.user;
+  publisher_.publish(view, last.message, from, Publisher::Attempt::only, {}, live);
 }
 
 void LaneOutboxes::delayed_again(LaneId lane, std::uint64_t id, Outbox& outbox) {

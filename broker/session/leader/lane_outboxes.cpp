@@ -74,7 +74,11 @@ void LaneOutboxes::publish(LaneState& lane, std::uint64_t id, Outbox& outbox, Li
   const Waiter waiter{Waiter::Kind::outbox, id, lane.lane()};
   const auto attempt = std::exchange(outbox.published, true) ? Publisher::Attempt::repeat
                                                              : Publisher::Attempt::first;
-  const std::optional<Bytes> user = judged_as(lane, outbox.row.client_id);
+  // By the time of a will or a delayed publish, another user may have the client id. A will's user
+  // is not stored, so it is unknown if the will is repeated after a crash.
+  const std::optional<Bytes> user = outbox.row.kind == OutboxKind::inbound
+                                        ? judged_as(lane, outbox.row.client_id)
+                                        : outbox.row.user;
   MessageView view = message->view();
   if (user) view.user = *user;
   const auto outcome = publisher_.publish(view, message, from, attempt, waiter, live);

@@ -47,7 +47,7 @@ struct LatestCommand {
 };
 // A delayed publish whose removal is on its way to the disk.
 struct EndingDelayed {
-  Bytes client_id;
+  Bytes client_id, user;
   storage::MessageRef message;  // QoS 0: goes out behind it, at most once.
   // Why it is not published. Counted when the removal commits, because a failed one is repeated.
   enum class Drop : std::uint8_t { none, expired, lost } drop = Drop::none;

@@ -12,6 +12,26 @@ namespace naru::broker {
 using storage::MessageRef;
 using storage::MessageView;
 
+namespace {
+
+// Ends the note of a dead letter whose topic the device has chosen.
+constexpr BytesView ingest_mark = " (Basic Ingest)";
+
+// Returns false if the dead letter's topic may not have passed an ACL.
+bool may_change_state(const DeadLetter& letter) {
+  if (letter.note == StreamNote::too_many_keys) {  // Its text is "RULE: STREAM: KEY".
+    return parse_note_text(parse_note_text(letter.note_text).text).rule == state_stream;
+  }
+  return letter.note != StreamNote::no_topic && !letter.note_text.ends_with(ingest_mark);
+}
+
+std::optional<hop::StreamAppend> mark_ingested(std::optional<hop::StreamAppend> append) {
+  if (append && is_dead(static_cast<StreamNote>(append->note))) append->note_text += ingest_mark;
+  return append;
+}
+
+}  // namespace
+
 // What is on its way to a stream. Its note_text has the rule's name in any case, for the lane that
 // may find too many keys.
 hop::StreamAppend RuleEngine::append_of(const Rule& rule, Rule::Outcome outcome,
@@ -72,9 +92,9 @@ std::optional<hop::StreamAppend> RuleEngine::ingest(const MessageView& sent, Byt
   const auto rule = std::ranges::find(rules_, target.rule, &Rule::name);
   // The device chooses the topic, which no ACL has seen, and with it whose state would change.
   const bool is_known = rule != rules_.end(), is_allowed = is_known && rule->stream != state_stream;
-  if (is_allowed)
-    return ask(static_cast<std::size_t>(rule - rules_.begin()), message, user, repeat);
-  // A redrive gives the dead letter to the rule.
+  const auto place = static_cast<std::size_t>(rule - rules_.begin());
+  if (is_allowed) return mark_ingested(ask(place, message, user, repeat));
+  // A redrive gives the dead letter to the rule, if that writes to a stream.
   const char* const reason =
       is_known ? ": Basic Ingest cannot change device state" : ": there is no rule of this name";
   Rule::Outcome dead{true, Bytes{sent.sender}, StreamNote::no_topic, Bytes{target.rule} + reason,
@@ -104,7 +124,8 @@ std::optional<hop::StreamAppend> RuleEngine::ask_again(const DeadLetter& letter)
   const auto rule = std::ranges::find(rules_, from, &Rule::name);
   const auto place = static_cast<std::size_t>(rule - rules_.begin());
   // Without a rule that takes it, it stays what it is.
-  if (rule == rules_.end() || from.empty() || is_disabled(place)) {
+  if (rule == rules_.end() || from.empty() || is_disabled(place) ||
+      (rule->stream == state_stream && !may_change_state(letter))) {
     Rule::Outcome same;
     same.key = Bytes{letter.message->view().sender};
     same.note = letter.note;
@@ -118,7 +139,9 @@ std::optional<hop::StreamAppend> RuleEngine::ask_again(const DeadLetter& letter)
     return append_of(*rule, rule->put_under(std::move(key), letter.message->view()), letter.message,
                      Repeat::none);
   }
-  return ask(place, letter.message, {}, Repeat::none);
+  auto append = ask(place, letter.message, {}, Repeat::none);
+  if (may_change_state(letter)) return append;
+  return mark_ingested(std::move(append));
 }
 
 }  // namespace naru::broker
