@@ -6,7 +6,6 @@
 #include <arpa/inet.h>
 
 namespace naru::broker {
-namespace {
 
 bool is_local_only(const ListenerConfig& listener) {
   if (!listener.bind_interface.empty()) return listener.bind_interface == "lo";
@@ -16,8 +15,6 @@ bool is_local_only(const ListenerConfig& listener) {
   }
   return listener.is_unix || listener.address == "::1" || listener.address == "localhost";
 }
-
-}  // namespace
 
 std::vector<ConfigFault> faults_of_api_listener(const ListenerConfig& listener) {
   std::vector<ConfigFault> faults;

@@ -89,7 +89,68 @@ bool trusts_only_device_ca(const Config& config, const ListenerConfig& one) {
          std::filesystem::equivalent(one.cafile, config.device_ca + "/ca.crt", ignored);
 }
 
+bool takes_jwts_of_api(const Config& config, const ListenerConfig& one) {
+  const AccessConfig& own = access_of(config, one);
+  const auto is_shared = [](const std::string& a, const std::string& b) {
+    return !a.empty() && a == b;
+  };
+  return std::ranges::any_of(config.listeners, [&](const ListenerConfig& other) {
+    const AccessConfig& api = access_of(config, other);
+    return other.is_api() && api.jwt_audience == own.jwt_audience &&
+           (is_shared(api.jwt_jwks_url, own.jwt_jwks_url) ||
+            is_shared(api.jwt_key_file, own.jwt_key_file) ||
+            is_shared(api.jwt_secret_file, own.jwt_secret_file));
+  });
+}
+
+// Each text continues "listener NAME ".
+std::vector<const char*> impersonation_risks(const Config& config, const ListenerConfig& one) {
+  const bool has_acl =
+      !acl_file_of(config, one).empty() || !access_of(config, one).acl_http_url.empty();
+  if (trusts_only_device_ca(config, one)) {
+    if (has_acl) return {};
+    return {
+        "has no ACL, so a device without a template can publish and read as any other; set "
+        "acl_file"};
+  }
+  if (!proves_names(config, one) && one.clientid_from != ClientIdFrom::cn) {
+    if (!allows_anonymous(config, one) || is_local_only(one)) return {};
+    return {
+        "does not authenticate names, so any client can act as any device; set password_file, "
+        "'clientid_from username' and acl_file, or listen on 127.0.0.1"};
+  }
+  std::vector<const char*> risks;
+  if (one.clientid_from == ClientIdFrom::none) {
+    risks.push_back(
+        "lets a user connect with another device's client id, take its commands and lock it out; "
+        "set 'clientid_from username' on this listener");
+  }
+  if (!has_acl) {
+    risks.push_back(
+        "has no ACL, so a user can publish and read as any device; set acl_file, with a line such "
+        "as 'pattern readwrite vehicles/%u/#'");
+  }
+  if (!risks.empty() && !names_by_certificate(one) && takes_jwts_of_api(config, one)) {
+    risks.push_back(
+        "accepts the JWTs of the HTTP API, even those without a role; set per_listener_settings "
+        "true, and give the jwt options to the API listener only");
+  }
+  return risks;
+}
+
 }  // namespace
+
+std::vector<Problem> notices_of_impersonation(const Config& config) {
+  std::vector<Problem> notices;
+  for (const ListenerConfig& one : config.listeners) {
+    if (one.is_api()) continue;
+    const SourceLine at = place_of(one, "narud");
+    for (const char* const risk : impersonation_risks(config, one)) {
+      notices.push_back({Kind::notice, at.file, at.line, "listener " + name_of(one) + " " + risk});
+    }
+  }
+  return notices;
+}
 
 std::vector<Problem> notices_of_listeners(const Config& whole, const std::string& file) {
   std::vector<Problem> notices = notices_of_api_listeners(whole, file);

@@ -16,6 +16,8 @@ namespace naru::broker {
 
 // file: the place of what no single line says.
 std::vector<Problem> notices_of_listeners(const Config& config, const std::string& file);
+// Names each MQTT listener on which one client can act as another device, with the remedy.
+std::vector<Problem> notices_of_impersonation(const Config& config);
 std::vector<Problem> notices_of_cluster(const ClusterConfig& cluster);
 
 }  // namespace naru::broker

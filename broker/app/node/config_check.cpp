@@ -16,6 +16,7 @@
 #include "broker/app/pipeline/sources.hpp"
 #include "broker/config/cluster_keys.hpp"
 #include "broker/config/config_line.hpp"
+#include "broker/config/config_notices.hpp"
 #include "broker/rules/rule.hpp"
 #include "broker/text/csv_table.hpp"
 #include "storage/base/clock.hpp"
@@ -166,6 +167,7 @@ NamedFiles check_named_files(const Config& config) {
   add_table_faults(config, faults, &found.notices);
   if (!faults.empty()) return found;
   for (Problem& notice : open_secrets(config)) found.notices.push_back(std::move(notice));
+  std::ranges::move(notices_of_impersonation(config), std::back_inserter(found.notices));
   notice_mosquitto_data(config, found.notices);
   return found;
 }

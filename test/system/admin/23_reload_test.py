@@ -233,23 +233,33 @@ def check(config, *arguments):
     return done.stdout
 
 
+def isolation(directory):
+    """The lines without which a listener with users gets notices."""
+    (directory / "empty.acl").touch()
+    return f"clientid_from username\nacl_file {directory}/empty.acl\n"
+
+
 def test_what_listeners_mean_together_is_said_of_those_that_are_opened(tmp_path, passwords):
     nobody, somebody = tmp_path / "nobody.conf", tmp_path / "somebody.conf"
     file = passwords({"alice": "a"})
     file.chmod(0o600)
     nobody.write_text("max_packet_size 2M\nlistener 1883\n")
-    somebody.write_text(f"max_packet_size 2M\nlistener 1883\npassword_file {file}\n")
+    somebody.write_text(f"max_packet_size 2M\nlistener 1883\npassword_file {file}\n"
+                        + isolation(tmp_path))
     good = "the configuration is valid\n"
     assert "no client can connect" in check(nobody)
     assert "no client can connect" in check(nobody, "--listen", "0.0.0.0:1883")
     assert check(nobody, "--listen", "1883") == good
-    assert check(somebody) == check(somebody, "--listen", "0.0.0.0:1883") == good
+    assert check(somebody) == good
+    notice, verdict = check(somebody, "--listen", "0.0.0.0:1883").splitlines(keepends=True)
+    assert notice.startswith("--listen") and "clientid_from" in notice and verdict == good
 
 
-def test_a_secret_that_everybody_may_read_is_noticed(start_broker, passwords):
+def test_a_secret_that_everybody_may_read_is_noticed(start_broker, passwords, tmp_path):
     file = passwords({"alice": "a"})
     file.chmod(0o644)
-    broker = start_broker(f"allow_anonymous false\npassword_file {file}")
+    broker = start_broker(f"allow_anonymous false\npassword_file {file}\n"
+                          f"listener auto 127.0.0.1\n{isolation(tmp_path)}")
     line = broker.config_file.read_text().splitlines().index(f"password_file {file}") + 1
     notice = (f"{broker.config_file}:{line}: notice: password_file {file}: "
               "the file is world-readable; chmod 640 it, ")

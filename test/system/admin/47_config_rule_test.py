@@ -55,8 +55,8 @@ def test_a_notice_is_no_error(config):
 
 
 def test_all_that_is_wrong_is_named_with_its_line(config):
-    file = config("listener 1883\nnonsense 1\nmax_inflight_messages many\nallow_anonymous true\n"
-                  "rule r\nto nowhere\n")
+    file = config("listener 1883 127.0.0.1\nnonsense 1\nmax_inflight_messages many\n"
+                  "allow_anonymous true\nrule r\nto nowhere\n")
     told = [line.split("\t") for line in naru("config", "check", file, code=2).splitlines()]
     assert {"2", "3", "5"} <= {line for _, _, line, _ in told}
     assert {kind for kind, _, _, _ in told} == {"error"}
