@@ -137,7 +137,8 @@ def etc(tmp_path_factory):
     script += block_with("cluster.md", "sh", "openssl rand").splitlines()[0]
     script += "\n" + block_with("provisioning.md", "sh", "ca init").splitlines()[0]
     shell("umask 077\n" + script.replace("/etc/naru", str(directory)), directory)
-    (directory / "acl").write_text(blocks(GUIDE / "authorization.md", "acl")[0])
+    (directory / "acl").write_text(blocks(GUIDE / "security.md", "acl")[0]
+                                   + blocks(GUIDE / "authorization.md", "acl")[0])
     (directory / "vehicles.csv").write_text(blocks(GUIDE / "rules.md", "csv")[0])
     third_party = {"AmazonRootCA1.pem": "ca.crt", "kafka-ca.crt": "ca.crt",
                    "thing.crt": "car1.crt", "thing.key": "car1.key"}

@@ -36,11 +36,11 @@ def frame(opcode, payload=b"", final=True, masked=True):
 
 
 class Websocket:
-    def __init__(self, stream, protocol="mqtt"):
+    def __init__(self, stream, protocol="mqtt", **headers):
         self.stream = stream
         self.buffer = b""
         self.others = []  # (opcode, payload) of frames that hold no data.
-        self.stream.sendall(request(protocol))
+        self.stream.sendall(request(protocol, **headers))
         head = self.read_head()
         assert head.startswith("HTTP/1.1 101 "), head
         assert f"Sec-WebSocket-Accept: {ACCEPT}\r\n" in head
