@@ -185,8 +185,7 @@ def subscribe_packet(packet_id, filters, version=V5, properties=()):
     body = struct.pack(">H", packet_id)
     if version == V5:
         body += encode_properties(properties)
-    for topic_filter, options in filters:
-        body += text(topic_filter) + bytes([options])
+    body += b"".join(text(topic_filter) + bytes([options]) for topic_filter, options in filters)
     return frame(Kind.SUBSCRIBE, body)
 
 
