@@ -14,6 +14,7 @@ DrillResult run_drill(const DrillOptions& options) {
   brokers.seed = options.seed;
   brokers.nodes = options.nodes;
   brokers.time = time;
+  brokers.is_replicated = options.is_replicated;
   DrillResult result;
   result.brokers = ClusterSimulation{brokers}.run();
   for (const std::string& why : members.failures) result.failures.push_back("members: " + why);

@@ -20,6 +20,7 @@ struct DrillOptions {
   std::uint64_t seed = 1;
   std::size_t nodes = 10;
   std::uint32_t minutes = 10;
+  bool is_replicated = false;  // REQUIRES: at least three nodes.
 };
 
 struct DrillResult {

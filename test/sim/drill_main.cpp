@@ -3,7 +3,7 @@
 // naru-drill is what `naru drill sim` starts: one drill (drill.hpp), and what came of it as lines
 // of a name and a value, with a tab between them.
 //
-//   naru-drill SEED NODES MINUTES [--twice]
+//   naru-drill SEED NODES MINUTES [--twice] [--replicated]
 //
 // Edge: arguments and output. Exit 0: nothing was wrong; 1: something was, which the same arguments
 // show again; 2: bad arguments, which naru refuses before.
@@ -40,6 +40,11 @@ int run(const DrillOptions& options, bool twice) {
   print("crashes", brokers.crashes);
   print("power_losses", brokers.power_losses);
   print("links_lost", brokers.hop_resets);
+  if (options.is_replicated) {
+    print("leader_changes", brokers.replication.leader_changes);
+    print("disks_lost", brokers.replication.wipes);
+    print("disks_restored", brokers.replication.restores);
+  }
   print("messages_sent", brokers.summary.sent);
   print("messages_acknowledged", brokers.summary.acked);
   print("messages_received", brokers.summary.received);
@@ -56,10 +61,17 @@ int run(const DrillOptions& options, bool twice) {
 int main(int argc, char** argv) {
   using namespace naru::test;
   DrillOptions options;
-  const bool twice = argc == 5 && std::strcmp(argv[4], "--twice") == 0;
-  if ((argc != 4 && !twice) || !parse(argv[1], options.seed) || !parse(argv[2], options.nodes) ||
+  int next = 4;
+  const auto take_flag = [&](const char* flag) {
+    if (next >= argc || std::strcmp(argv[next], flag) != 0) return false;
+    ++next;
+    return true;
+  };
+  const bool twice = take_flag("--twice");
+  options.is_replicated = take_flag("--replicated");
+  if (argc != next || !parse(argv[1], options.seed) || !parse(argv[2], options.nodes) ||
       !parse(argv[3], options.minutes)) {
-    std::fprintf(stderr, "usage: %s SEED NODES MINUTES [--twice]\n", argv[0]);
+    std::fprintf(stderr, "usage: %s SEED NODES MINUTES [--twice] [--replicated]\n", argv[0]);
     return 2;
   }
   return run(options, twice);

@@ -19,6 +19,7 @@ namespace naru::tools {
 namespace {
 
 constexpr std::size_t nodes_most = 300;
+constexpr std::size_t replicated_nodes_min = 3;
 constexpr std::uint32_t minutes_most = 24 * 60;
 
 constexpr const char* explanation =
@@ -27,7 +28,8 @@ constexpr const char* explanation =
     "faults stop, and every acknowledged message must have arrived once and in order.\n\n"
     "The simulation does not touch a running broker, its data or the network. The same seed, nodes "
     "and minutes produce the same events, so to report a failure, include the last line of output. "
-    "Ten nodes for ten minutes take seconds; a hundred nodes take minutes.\n\n"
+    "Ten nodes for ten minutes take seconds; a hundred nodes take minutes. A replicated drill "
+    "takes longer.\n\n"
     "Example: naru drill sim --seed 7 --nodes 100 --minutes 10";
 
 struct Drill {
@@ -35,6 +37,7 @@ struct Drill {
   std::size_t nodes = 10;
   std::uint32_t minutes = 10;
   bool twice = false;
+  bool is_replicated = false;
 };
 
 // Beside naru in a build, in a directory of its own where it is installed.
@@ -114,6 +117,9 @@ void print_result(const std::string& text, Shape shape) {
 }
 
 Outcome run_sim(const Invocation& invocation, const Drill& drill) {
+  if (drill.is_replicated && drill.nodes < replicated_nodes_min) {
+    return Error{Errc::invalid, "--replicated needs --nodes 3 or more"};
+  }
   const auto program = find_simulator();
   if (!program) return program.error();
   std::random_device device;
@@ -121,12 +127,14 @@ Outcome run_sim(const Invocation& invocation, const Drill& drill) {
   const std::string nodes = std::to_string(drill.nodes), minutes = std::to_string(drill.minutes);
   std::vector<std::string> words{*program, seed, nodes, minutes};
   if (drill.twice) words.emplace_back("--twice");
+  if (drill.is_replicated) words.emplace_back("--replicated");
   const auto said = run_program(words);
   if (!said) return said.error();
   print_result(said->text, output_shape(invocation.json));
   if (said->passed) return ExitCode::done;
   return Error{Errc::refused, "the drill failed; to reproduce it: naru drill sim --seed " + seed +
-                                  " --nodes " + nodes + " --minutes " + minutes};
+                                  " --nodes " + nodes + " --minutes " + minutes +
+                                  (drill.is_replicated ? " --replicated" : "")};
 }
 
 }  // namespace
@@ -149,6 +157,8 @@ void add_drill_command(CLI::App& app, Invocation& invocation) {
       ->type_name("N")
       ->check(CLI::Range(std::uint32_t{1}, minutes_most))
       ->capture_default_str();
+  sim->add_flag("--replicated", wanted->is_replicated,
+                "Keep three replicas of each lane with Raft (default: one copy)");
   sim->add_flag("--twice", wanted->twice, "Run it twice, and fail unless the events are the same");
   sim->footer(explanation);
   sim->callback([&invocation, wanted] {
