@@ -12,9 +12,11 @@ UPGRADE=test/system/compatibility/rolling_upgrade_test.py
 BROWSER=test/system/dashboard
 DEPLOYMENT=test/system/containers
 SINKS=test/system/sinks
+WHOLE_FLEET=test/system/whole_fleet
 # The system tests that have no stage of their own.
 FUNCTIONAL=(test/system --ignore "$KAFKA" --ignore "$FAULTS" --ignore "$REPLICATED_FAULTS"
-  --ignore "$UPGRADE" --ignore "$BROWSER" --ignore "$DEPLOYMENT" --ignore "$SINKS")
+  --ignore "$UPGRADE" --ignore "$BROWSER" --ignore "$DEPLOYMENT" --ignore "$SINKS"
+  --ignore "$WHOLE_FLEET")
 # Most system tests wait for timers and sockets, so they get more workers than there are cores.
 WORKERS=${WORKERS:-$((4 * JOBS))}
 # The faults that a power loss reveals. naru_sim --plants lists those of the simulators.
@@ -145,6 +147,15 @@ stage_system() {
   needs $RELEASE/narud $RELEASE/naru && run_pytest "$WORKERS" "${FUNCTIONAL[@]}" -m 'not flood'
 }
 
+stage_raft_node() {
+  needs $RELEASE/narud $RELEASE/naru &&
+    NARU_RAFT=1 run_pytest "$WORKERS" test/system/mqtt test/system/command -m 'not flood'
+}
+
+stage_whole_fleet() {
+  needs $RELEASE/narud $RELEASE/naru && run_pytest "$JOBS" $WHOLE_FLEET --timeout 1800
+}
+
 stage_browser() { needs $RELEASE/narud $RELEASE/naru && run_pytest $((JOBS + 1)) $BROWSER; }
 
 stage_deployment() { needs $RELEASE/narud $RELEASE/naru && run_pytest $((2 * JOBS)) $DEPLOYMENT; }
@@ -175,29 +186,38 @@ stage_kafka4() {
     NARU_KAFKA=$PWD/build/kafka4 stage_kafka
 }
 
-# network_faults WORKERS: the number of workers applies to --long.
+# network_faults WORKERS [PART]: both apply to --long. Part 1 has the replicated clusters.
 network_faults() {
+  local parts=('' 'not unreplicated' unreplicated)
   needs $RELEASE/narud || return 1
-  is_long || { run_pytest 3 $FAULTS $REPLICATED_FAULTS -m smoke; return; }
-  run_pytest "$1" $FAULTS --timeout 3600
+  if is_long; then
+    run_pytest "$1" $FAULTS --timeout 3600 -k "${parts[${2:-0}]}"
+  else  # At most two replicated clusters are under load at once.
+    run_pytest 3 $FAULTS $REPLICATED_FAULTS -m smoke -k 'unreplicated or not links_are_reset'
+  fi
 }
 
-stage_faults() { network_faults 4; }
+stage_faults() { network_faults 4 "$@"; }
 
 stage_replica_faults() { needs $RELEASE/narud && run_pytest 0 $REPLICATED_FAULTS -s --timeout 3600; }
 
-# Builds the released narud without optimization, to save time.
-stage_upgrade() {
-  local build=build/2e6de90
-  needs $RELEASE/narud && mkdir -p $build/source && git archive 2e6de90 | tar -x -C $build/source &&
-    cmake -S $build/source -B $build -G Ninja -Wno-dev -DCMAKE_BUILD_TYPE=None \
+# build_released COMMIT: builds that release's narud into build/COMMIT, unoptimized to save time.
+build_released() {
+  local to=build/$1
+  mkdir -p "$to/source" && git archive "$1" | tar -x -C "$to/source" &&
+    cmake -S "$to/source" -B "$to" -G Ninja -Wno-dev -DCMAKE_BUILD_TYPE=None \
       -DCMAKE_CXX_FLAGS=-DNDEBUG &&
-    cmake --build $build --parallel "$JOBS" --target narud && run_pytest 0 $UPGRADE --timeout 600
+    cmake --build "$to" --parallel "$JOBS" --target narud
+}
+
+stage_upgrade() {
+  needs $RELEASE/narud && build_released 2e6de90 && build_released 2269cbe4 &&
+    run_pytest 0 $UPGRADE --timeout 600
 }
 
 # The same faults as on a machine that permits no network namespaces. The proxy runs in the test's
 # process, and the nodes lose their links if it waits for a core.
-stage_proxy_faults() { NARU_NETWORK=proxy network_faults "$JOBS"; }
+stage_proxy_faults() { NARU_NETWORK=proxy network_faults "$JOBS" "$@"; }
 
 stage_demo() {
   rm -rf "$LOGS/demo-var" "$LOGS/demo-cluster"
@@ -223,7 +243,7 @@ stage_unit_asan() { build asan naru_unit && with_asan run_catch2 "$JOBS" build/a
 pytest_against() {
   local -x NARUD=$PWD/build/$1/bin/narud NARU=$PWD/$RELEASE/naru
   if is_long; then local -x NARU_WAIT=30 NARU_MIN_WAIT=30; fi
-  needs "$NARUD" "$NARU" && run_pytest "${@:2}" --timeout "$(by_mode 180 600)"
+  needs "$NARUD" "$NARU" && run_pytest "$2" --timeout "$(by_mode 180 600)" "${@:3}"
 }
 
 # sanitized PRESET MARKS [ARGUMENT...]: with --long, every test that can run under a sanitizer,
@@ -243,6 +263,11 @@ with_asan_on_one_shard() { NARU_FRONT_HOP=encode NARU_SHARDS=1 with_asan "$@"; }
 # The gate runs the tests of publishing, QoS 2, takeover, shared subscriptions and streams.
 stage_system_asan() { with_asan_on_one_shard sanitized asan 'core and threads'; }
 stage_floods_asan() { with_asan_on_one_shard sanitized_floods asan; }
+
+# The test chooses its own number of shards.
+stage_whole_fleet_asan() {
+  NARU_WAIT=30 NARU_MIN_WAIT=30 with_asan pytest_against asan 0 $WHOLE_FLEET --timeout 600
+}
 
 sanitized_sinks() { pytest_against "$1" $((2 * JOBS)) $SINKS -m 'not long'; }
 
