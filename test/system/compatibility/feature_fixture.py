@@ -7,6 +7,7 @@ import contextlib
 import socket
 import tempfile
 
+from certificates import openssl
 from cluster_actions import naru
 from device_ca import DeviceCa
 from feature_items import feature_settings
@@ -59,6 +60,10 @@ def opened_archive(stem, kind, servers):
     with stopped_nodes(kind, "127.0.0.1") as (nodes, ca):
         servers.extend(nodes)
         extract(f"{stem}_{kind}.tar.xz", ca.directory)
+        # The same CA with current dates. A node with an expired one is not healthy.
+        stored = (ca.home / "ca.crt").rename(ca.home / "stored.crt")
+        openssl("x509", "-in", stored, "-signkey", ca.home / "ca.key", "-days", 3650,
+                "-out", ca.home / "ca.crt")
         for index, node in enumerate(nodes):
             (ca.directory / str(index)).replace(node.data)
             naru(node, "store", "check", "--data", node.data)

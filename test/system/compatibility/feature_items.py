@@ -11,7 +11,7 @@ import json
 from cluster_actions import naru
 from command_devices import await_command, reply, report, send_command
 from device_ca import set_template
-from http_api import ApiClient, create_token
+from http_api import ApiClient, await_record_set, create_token
 from narud_server import wait_until
 from raw_mqtt import V5, keep
 from store_fixture import DAY, NEVER, PATIENCE_SECONDS, SETTINGS, call, subscribe_offline
@@ -89,8 +89,7 @@ def without_new_fields(now, then):
 
 def check_answers(node, ca):
     """The node answers as the writer did. This changes nothing."""
-    api = ApiClient(node)  # Its listener is ready once the node has read the record set.
-    wait_until(lambda: api.get("/v1/health/ready").status == 200, PATIENCE_SECONDS, "readiness")
+    await_record_set(node)
     answers = read_answers(node)
     for path, then in read_notes(ca)["answers"].items():
         assert without_new_fields(answers[path], then) == then, f"{answers[path]} was {then}"

@@ -16,7 +16,7 @@ import subprocess
 import time
 
 from bounds import HANG_SECONDS
-from narud_server import naru_binary
+from narud_server import naru_binary, wait_until
 
 TIMEOUT_SECONDS = 70  # Longer than the longest `wait`.
 ROLES = ("viewer", "commander", "operator", "admin")  # Each includes the roles before it.
@@ -42,6 +42,12 @@ def create_token(broker, role="admin", name=None, **fields):
 def client_of(broker, role="admin", name=None, **fields):
     """Returns a client with a new token."""
     return ApiClient(broker, create_token(broker, role, name, **fields))
+
+
+def await_record_set(broker):
+    """The API listener is ready once its node has read the tokens and definitions."""
+    api = ApiClient(broker)
+    wait_until(lambda: api.get("/v1/health/ready").status == 200, TIMEOUT_SECONDS, "readiness")
 
 
 def new_address():

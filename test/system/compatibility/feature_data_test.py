@@ -1,0 +1,15 @@
+"""The device data, credentials and definitions of each release that had them open and work."""
+
+import pytest
+from feature_fixture import KINDS, opened_archive
+from feature_items import check_answers, use_credentials_and_definitions, use_devices
+from release_files import RELEASES, RELEASES_DIRECTORY
+
+
+@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("release", [name for name in RELEASES if name != "2e6de90"])
+def test_stored_features_work(release, kind, servers, join):
+    with opened_archive(RELEASES_DIRECTORY / release / "features", kind, servers) as (node, ca):
+        check_answers(node, ca)
+        use_credentials_and_definitions(node, ca)
+        use_devices(node, join)
