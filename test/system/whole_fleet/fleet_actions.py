@@ -1,0 +1,258 @@
+"""What devices, backends and operators do. A new feature adds its actions here.
+
+An action changes the broker and the model alike, and takes its random choices from
+`fleet.choices`. It must work in any state that the other actions leave.
+"""
+
+from fleet_clients import PASSWORD
+from fleet_driver import GUARD_AGE_SECONDS
+from fleet_model import Command, merge
+from fleet_site import PATIENCE_SECONDS
+from http_api import ROLES
+from narud_server import wait_until
+
+ACTIONS = []  # One round, before it is shuffled.
+KINDS = ("car", "thing", "meter")
+
+
+def action(times=1):
+    """Runs the function this many times in each round."""
+
+    def register(function):
+        ACTIONS.extend([function] * times)
+        return function
+
+    return register
+
+
+def set_up(fleet):
+    fleet.define("acl", "own-topics", access="readwrite", topic="vehicles/%u/#")
+    for user, topic in (("chirpstack", "application/#"), ("backend", "notices/#")):
+        fleet.define("users", user, password=PASSWORD)
+        fleet.define("acl", user, user=user, access="readwrite", topic=topic)
+    acl = ["readwrite vehicles/%u/#", "readwrite $aws/things/%u/#"]
+    fleet.define("ca/templates", "device", acl=acl)
+    fleet.create_token("reader", "admin")
+    for kind in ("car", *KINDS) * 2:
+        fleet.add_device(kind)
+
+
+# Devices and their state
+
+
+@action()
+def add_device(fleet):
+    fleet.add_device(fleet.choices.choice(KINDS))
+
+
+@action(3)
+def go_offline(fleet):
+    fleet.disconnect(fleet.clients[fleet.pick("car", "thing").name].link)
+
+
+@action(8)
+def report(fleet):
+    values = {"speed": fleet.choices.choice((0, 0, 90)), "lat": fleet.choices.randrange(30, 40)}
+    fleet.report(fleet.pick(), values)
+
+
+@action(3)
+def desire(fleet):
+    device = fleet.pick()
+    update = {"climate": {fleet.choices.choice("ab"): fleet.choices.choice((None, 18, 21))}}
+    fleet.site.call("PATCH", f"/v1/devices/{device.name}/state", {"desired": update})
+    merge(device.desired, update)
+
+
+@action()
+def delete_state(fleet):
+    car = fleet.pick("car")
+    fleet.site.call("DELETE", f"/v1/devices/{car.name}/state")
+    car.reported, car.desired = {}, {}
+    fleet.send_command(car, fleet.new_guard())
+    fleet.report(car, {"speed": 90, "lat": 35, "lon": 129})
+
+
+@action(5)
+def update_named_shadow(fleet):
+    device, name = fleet.pick("car", "thing"), fleet.choices.choice(("doors", "engine", "seats"))
+    state = {"desired": {fleet.choices.choice("ab"): next(fleet.numbers)}}
+    if device.kind == "thing":
+        thing = fleet.clients[device.name]
+        thing.link.run(lambda: thing.update_shadow(state, name))
+    else:
+        fleet.site.call("POST", f"/v1/devices/{device.name}/shadow?shadow={name}", {"state": state})
+    merge(device.shadows, {name: state["desired"]})
+
+
+@action()
+def delete_named_shadow(fleet):
+    if devices := [device for device in fleet.model.devices.values() if device.shadows]:
+        device = fleet.choices.choice(devices)
+        name, _ = device.shadows.popitem()
+        fleet.site.call("DELETE", f"/v1/devices/{device.name}/shadow?shadow={name}")
+
+
+# Commands and guards
+
+
+@action(2)
+def send_commands(fleet):
+    for kind in KINDS:
+        fleet.send_command(fleet.pick(kind))
+        fleet.send_command(fleet.pick(kind), fleet.new_guard())
+
+
+@action(3)
+def send_waiting_command(fleet):
+    fleet.send_command(fleet.pick("car", "thing"), fleet.new_guard(wait=True))
+
+
+@action()
+def cancel_command(fleet):
+    device = fleet.pick("car", "thing")
+    fleet.disconnect(fleet.clients[device.name].link)
+    command_id = fleet.send_command(device)
+    fleet.site.call("DELETE", f"/v1/devices/{device.name}/commands/{command_id}")
+    device.commands[command_id].state = "cancelled"
+
+
+def park_a_car(fleet):
+    car = fleet.pick("car")
+    fleet.report(car, {"speed": 0})
+    return car
+
+
+@action()
+def send_waiting_command_to_parked_car(fleet):
+    """The speed of the earlier connection must not release the command."""
+    car = park_a_car(fleet)
+    fleet.disconnect(fleet.clients[car.name].link)
+    fleet.send_command(car, fleet.new_guard(wait=True))
+    fleet.report(car, {"speed": 90})
+    fleet.report(car, {"speed": 0})
+
+
+@action()
+def drive_with_silent_sensor(fleet):
+    car = park_a_car(fleet)
+    fleet.report(car, {"speed": 90, "tyres": [2.5, None, 2.5, 2.25]})
+    fleet.send_command(car, fleet.new_guard())
+
+
+@action()
+def drive_with_unmergeable_report(fleet):
+    car, too_deep = park_a_car(fleet), 1
+    for _ in range(12):
+        too_deep = {"part": too_deep}
+    fleet.publish_report(car, {"speed": 90, "faults": too_deep})
+    car.speed_is_fit = False
+    fleet.send_command(car, fleet.new_guard())
+
+
+@action()
+def drive_with_speed_as_text(fleet):
+    car = park_a_car(fleet)
+    fleet.report(car, {"speed": "unknown"})
+    fleet.send_command(car, fleet.new_guard())
+
+
+@action()
+def drive_with_clock_ahead(fleet):
+    """An old sample whose time lacks its zone seems to come from the future."""
+    car = fleet.pick("car")
+    fleet.report(car, {"speed": 90})
+    fleet.publish_report(car, {"speed": 0}, age_s=-8 * 3600)
+    car.reported["speed"], car.speed_is_fit = 0, False
+    fleet.send_command(car, fleet.new_guard())
+
+
+@action()
+def drive_and_upload_backlog(fleet):
+    car = fleet.pick("car")
+    fleet.report(car, {"speed": 90}, ticks_per_second=1000 ** fleet.choices.randint(1, 3))
+    for ticks in (1, 10**3, 10**6, 10**9):
+        fleet.publish_report(car, {"speed": 0}, age_s=2 * GUARD_AGE_SECONDS, ticks_per_second=ticks)
+    fleet.send_command(car, fleet.new_guard())
+
+
+@action(2)
+def start_campaign(fleet):
+    everything = list(fleet.model.devices.values())
+    listed, lat = fleet.choices.sample(everything, 4), fleet.pick().reported["lat"]
+    selections = [
+        ({"devices": [device.name for device in listed]}, listed),
+        ({"match": "car-*"}, fleet.model.of_kind("car")),
+        ({"where": f"lat = {lat}"}, [each for each in everything if each.reported["lat"] == lat]),
+    ]
+    selection, devices = fleet.choices.choice(selections)
+    name, guard = fleet.new_name("recall"), fleet.choices.choice((None, fleet.new_guard()))
+    command_id = f"campaign-{name}"
+    body = {"id": name, "command": fleet.command_body(command_id, guard), **selection}
+    assert fleet.site.call("POST", "/v1/campaigns", body)["devices"] == len(devices), body
+    fleet.model.campaigns[name] = [device.name for device in devices]
+    for device in devices:
+        device.commands[command_id] = Command(guard)
+
+    def has_reached_all():
+        return all(fleet.stored_state(device, command_id) for device in devices)
+
+    wait_until(has_reached_all, PATIENCE_SECONDS, f"the commands of {name}")
+    fleet.settle_all()
+
+
+# Credentials, definitions and other stored items
+
+
+@action()
+def replace_certificate(fleet):
+    link = fleet.choices.choice([link for link in fleet.links() if link.certificate])
+    known = fleet.model.certificates[link.client_id]
+    fleet.disconnect(link)
+    if len(known) > 1:
+        fleet.remove_identity(link)
+    else:
+        fleet.change_record_set("DELETE", f"/v1/ca/identities/{link.client_id}/certificates")
+        known.update(dict.fromkeys(known, "revoked"))
+    fleet.site.ca.expect_rejected(fleet.site.any_node(), link.certificate)
+    fleet.issue_certificate(link)
+
+
+@action(2)
+def rotate_token(fleet):
+    for name in fleet.model.tokens.keys() - {"reader"}:
+        fleet.site.call("DELETE", f"/v1/tokens/{name}")
+        del fleet.model.tokens[name]
+    fleet.create_token(fleet.new_name("token"), fleet.choices.choice(ROLES))
+
+
+@action(2)
+def define_stream_and_rule(fleet):
+    if len(rules := fleet.model.definitions["rules"]) > 1:
+        old = fleet.choices.choice(list(rules))
+        fleet.undefine("rules", old)
+        fleet.undefine("streams", old)
+        fleet.model.streams.pop(old, None)
+    name = fleet.new_name("copy")
+    fleet.define("streams", name, retention="7d")
+    fleet.define("rules", name, to=name, **{"from": "vehicles/+/telemetry"})
+
+
+@action(2)
+def write_record(fleet):
+    fleet.define("records/depots", fleet.choices.choice("abc"), value=next(fleet.numbers))
+
+
+@action(2)
+def retain(fleet):
+    topic, payload = f"notices/{fleet.choices.randrange(4)}", fleet.new_name("notice")
+    fleet.site.call("POST", "/v1/publish", {"topic": topic, "payload": payload, "retain": True})
+    fleet.model.retained[topic] = payload
+
+
+@action()
+def commit_consumer(fleet):
+    name, path = fleet.choices.choice(("billing", "maps")), "/v1/streams/telemetry"
+    cursor = fleet.site.call("GET", f"{path}/records?from=latest")["cursor"]
+    fleet.site.call("PUT", f"{path}/consumers/{name}", {"cursor": cursor})
+    fleet.model.consumers[name] = len(fleet.model.streams["telemetry"])

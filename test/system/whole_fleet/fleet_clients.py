@@ -1,0 +1,180 @@
+"""The MQTT side of cars, AWS IoT things and LoRaWAN meters.
+
+Each kind has report(), receive() and finish(). receive() returns once the expected commands have
+arrived, and gives the ids of all that have.
+"""
+
+import json
+import time
+
+from chirpstack import COMMANDS, event, integration, json_format
+from fleet_site import PATIENCE_SECONDS
+from narud_server import let_pass, wait_until
+from raw_mqtt import V5, Closed, Kind, Missing, connect_packet, frame, keep
+
+PASSWORD = "secret"
+UNAVAILABLE = (0x03, 0x88, 0x89)  # CONNACK codes of MQTT 3.1.1 and 5 that ask for a new attempt.
+
+
+class Link:
+    """One MQTT client, which carries the traffic of these devices of the model."""
+
+    def __init__(self, site, client_id, topic_filter, version=V5):
+        self.site, self.client_id, self.filter = site, client_id, topic_filter
+        self.version = version
+        self.devices = []
+        self.certificate = None  # Without one, the client uses its password.
+        self.client = self.node = None
+        self.has_session = False
+
+    def connect(self):
+        self.node = self.site.any_node()
+        self.client = self.site.ca.dial(self.node, self.certificate, self.version)
+        options = keep(self.version, 86400)
+        if not self.certificate:
+            options.update(username=self.client_id, password=PASSWORD)
+        self.client.send(connect_packet(self.client_id, self.version, keep_alive=0, **options))
+        connack = self.client.expect(Kind.CONNACK, PATIENCE_SECONDS)
+        if connack.code in UNAVAILABLE:
+            raise Closed("the node is unavailable")
+        assert connack.code == 0, f"{self.client_id}: {connack}"
+        for device in self.devices:
+            device.connect()
+        if self.has_session:
+            assert connack.session_present, f"the session of {self.client_id} is lost"
+        else:
+            assert self.client.subscribe(self.filter, 1) == 1
+            self.has_session = True
+
+    def drop(self):
+        if self.client:
+            self.client.close()
+        self.client = self.node = None
+        for device in self.devices:
+            device.online = False
+
+    def run(self, step):
+        """Calls step() with the client connected, and again after each loss of the connection.
+
+        A slow failover closes connections, and a node that has just started rejects certificates.
+        A single node must keep a connection that it has accepted.
+        """
+
+        def attempt():
+            may_fail = True
+            try:
+                if not self.client:
+                    self.connect()
+                may_fail = self.site.is_cluster
+                step()
+            except (Closed, Missing, OSError) as error:
+                if not may_fail:
+                    raise
+                print(f"  {self.client_id} connects again: {error}")
+                self.drop()
+                let_pass(0.2)
+            return self.client
+
+        wait_until(attempt, PATIENCE_SECONDS, f"a connection of {self.client_id}")
+
+    def publish(self, topic, payload):
+        packet_id = self.client.publish_unanswered(topic, payload)
+        puback = self.client.await_kind(Kind.PUBACK, PATIENCE_SECONDS)
+        assert puback.packet_id == packet_id and puback.code < 0x80, f"{topic}: {puback}"
+
+    def take_messages(self, is_complete):
+        """Yields messages until is_complete(), and then those that have already arrived."""
+        self.client.send(frame(Kind.PINGREQ))
+        self.client.await_kind(Kind.PINGRESP, PATIENCE_SECONDS)
+        while not is_complete() or any(p.kind == Kind.PUBLISH for p in self.client.set_aside):
+            yield self.client.take(PATIENCE_SECONDS)
+
+
+def next_millisecond():
+    """Returns a time in Unix milliseconds that is later than all that the broker has seen."""
+    let_pass(0.005)
+    return time.time_ns() // 1_000_000
+
+
+class Car:
+    def __init__(self, site, name, version):
+        self.prefix = f"vehicles/{name}"
+        self.link = Link(site, name, f"{self.prefix}/commands/+", version)
+        self.received = set()
+
+    def report(self, values, serial, age_s=0, ticks_per_second=1000):
+        measured_at = (next_millisecond() - 1000 * age_s) * ticks_per_second // 1000
+        payload = {**values, "serial": serial, "measured_at": measured_at}
+        self.link.publish(f"{self.prefix}/telemetry", json.dumps(payload))
+
+    def receive(self, expected):
+        for message in self.link.take_messages(lambda: expected <= self.received):
+            command = json.loads(message.payload)
+            assert command["device"] == self.link.client_id and command["signature"]
+            self.received.add(command["id"])
+        return self.received
+
+    def finish(self, command_id, state):
+        self.link.publish(f"{self.prefix}/commands/{command_id}/reply", f'{{"state":"{state}"}}')
+
+
+class Thing:
+    """Reports to its classic shadow, and fetches its commands as jobs."""
+
+    def __init__(self, site, name):
+        self.prefix = f"$aws/things/{name}"
+        self.link = Link(site, name, f"{self.prefix}/jobs/start-next/+")
+        self.requests = 0
+
+    def update_shadow(self, state, name=None):
+        shadow = f"shadow/name/{name}" if name else "shadow"
+        self.link.publish(f"{self.prefix}/{shadow}/update", json.dumps({"state": state}))
+
+    def report(self, values, serial):
+        next_millisecond()
+        self.update_shadow({"reported": {**values, "serial": serial}})
+
+    def receive(self, _expected):
+        """A thing gets one job at a time."""
+        self.requests += 1
+        token = str(self.requests)
+        self.link.publish(f"{self.prefix}/jobs/start-next", json.dumps({"clientToken": token}))
+        while True:
+            # A change of leader can lose the response, so there must be time for another request.
+            message = self.link.client.take(PATIENCE_SECONDS / 3)
+            response = json.loads(message.payload)
+            if response.get("clientToken") == token:
+                assert message.topic.endswith("/accepted"), response
+                return {response["execution"]["jobId"]} if "execution" in response else set()
+
+    def finish(self, command_id, state):
+        status = json.dumps({"status": state.upper()})
+        self.link.publish(f"{self.prefix}/jobs/{command_id}/update", status)
+
+
+class NetworkServer(Link):
+    def __init__(self, site):
+        super().__init__(site, "chirpstack", COMMANDS)
+        self.downlinks = {}  # The ids of the queue items, by EUI and command id.
+
+
+class Meter:
+    """The data of each downlink is the id of its command."""
+
+    def __init__(self, network_server, eui):
+        self.link, self.eui = network_server, eui
+        self.downlinks = network_server.downlinks.setdefault(eui, {})
+
+    def report(self, values, serial):
+        next_millisecond()
+        self.link.publish(*event("up", self.eui, object=values, f_cnt=serial))
+
+    def receive(self, expected):
+        for message in self.link.take_messages(lambda: expected <= set(self.downlinks)):
+            downlink = json_format.Parse(message.payload, integration.DownlinkCommand())
+            self.link.downlinks[downlink.dev_eui][downlink.data.decode()] = downlink.id
+        return set(self.downlinks)
+
+    def finish(self, command_id, state):
+        fields = {"queue_item_id": self.downlinks[command_id], "acknowledged": state == "succeeded"}
+        self.link.publish(*event("ack", self.eui, **fields))

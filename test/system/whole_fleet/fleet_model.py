@@ -1,0 +1,104 @@
+"""What the broker must contain after the actions so far. The model does no IO."""
+
+import collections
+import dataclasses
+import functools
+
+# Each holds for the speed 0, and for no other speed that a device of this test reports.
+STOPPED = ("speed = 0", "speed < 5", "speed != 90", "not (speed > 0)")
+
+
+def merge(document, update):
+    """Merges in place, by the rules of AWS IoT shadows."""
+    for name, value in update.items():
+        if isinstance(value, dict):
+            value = merge(document.get(name, {}), value) or None
+        if value is None:
+            document.pop(name, None)
+        else:
+            document[name] = value
+    return document
+
+
+def empty(kind):
+    return dataclasses.field(default_factory=kind)
+
+
+@dataclasses.dataclass
+class Command:
+    guard: dict | None
+    state: str = "queued"
+
+
+@dataclasses.dataclass
+class Device:
+    name: str
+    kind: str  # "car", "thing" (AWS IoT) or "meter" (LoRaWAN).
+    online: bool = False  # For a meter: whether its network server is connected.
+    reported: dict = empty(dict)
+    desired: dict = empty(dict)
+    shadows: dict = empty(dict)  # The desired values of each named shadow.
+    commands: dict = empty(dict)  # By id, oldest first.
+    # A merged speed sets both flags. A report that is not merged or comes from the future clears
+    # the first, and a new connection the second.
+    speed_is_fit: bool = False
+    speed_is_of_this_connection: bool = False
+
+    def connect(self):
+        self.online, self.speed_is_of_this_connection = True, False
+
+    def report(self, values):
+        merge(self.reported, values)
+        if "speed" in values:
+            self.speed_is_fit = self.speed_is_of_this_connection = True
+
+    def queued(self):
+        return [name for name, command in self.commands.items() if command.state == "queued"]
+
+    def verdict(self, command_id):
+        """Returns what becomes of a queued command now: "delivered", "rejected" or "queued"."""
+        guard = self.commands[command_id].guard
+        if not self.online:
+            return "queued"
+        if guard is None:
+            return "delivered"
+        holds = self.speed_is_fit and self.reported.get("speed") == 0
+        if guard.get("wait"):
+            return "delivered" if holds and self.speed_is_of_this_connection else "queued"
+        return "delivered" if holds else "rejected"
+
+    def command_states(self):
+        return {name: command.state for name, command in self.commands.items()}
+
+
+def mapping_to(kind):
+    return empty(functools.partial(collections.defaultdict, kind))
+
+
+@dataclasses.dataclass
+class Model:
+    devices: dict = empty(dict)
+    campaigns: dict = empty(dict)  # The names of each campaign's devices.
+    # The bodies of the PUT requests, by collection (such as "users") and name.
+    definitions: dict = mapping_to(dict)
+    tokens: dict = empty(dict)  # The role, by name.
+    certificates: dict = mapping_to(dict)  # The state, by device and fingerprint.
+    retained: dict = empty(dict)
+    # The key and serial number of each record, by stream.
+    streams: dict = mapping_to(list)
+    resent: set = empty(set)  # Serial numbers that a client sent again, which may be stored twice.
+    consumers: dict = empty(dict)  # How many records of the stream `telemetry` each has read.
+
+    def of_kind(self, *kinds):
+        return [device for device in self.devices.values() if device.kind in kinds]
+
+    def append_telemetry(self, car, serial):
+        """Every rule of the API copies the telemetry to a stream of its own."""
+        for stream in ("telemetry", *(rule["to"] for rule in self.definitions["rules"].values())):
+            self.streams[stream].append((car.name, serial))
+
+    def campaign_results(self, campaign):
+        return {
+            name: self.devices[name].commands[f"campaign-{campaign}"].state
+            for name in self.campaigns[campaign]
+        }

@@ -1,0 +1,123 @@
+"""The processes of the whole-fleet test: their configuration, their faults and their API."""
+
+import contextlib
+
+from certificates import openssl
+from device_ca import DeviceCa
+from http_api import await_record_set
+from narud_server import Server, wait_until
+from replicated_cluster import ReplicatedCluster, await_balance, await_leaders
+
+PATIENCE_SECONDS = 60  # Only a failing test waits this long.
+SHARDS = 3
+SETTINGS = """
+shards {shards}
+aws_iot true
+chirpstack true
+allow_anonymous false
+password_file {directory}/empty
+acl_file {directory}/empty
+command_signing_key {directory}/commands.key
+"""
+FILE_RULES = {"telemetry", "last-state", "uplinks"}
+FILE_STREAMS = {"telemetry", "uplinks", "dead-letter", "presence", "commands", "audit"}
+SECTIONS = """
+stream telemetry
+stream uplinks
+
+rule telemetry
+from vehicles/+/telemetry
+to telemetry
+key ${topic[1]}
+
+rule last-state
+from vehicles/+/telemetry
+to $state
+key ${topic[1]}
+time measured_at
+
+rule uplinks
+from application/+/device/+/event/up
+select fCnt as serial
+to uplinks
+
+sink file archive
+from telemetry
+directory archive
+rotate_after 1s
+"""
+
+
+class Site:
+    """One node, or a replicated cluster. Each request goes to a random running node."""
+
+    def __init__(self, count, directory, choices):
+        self.choices = choices
+        self.ca = DeviceCa(directory)
+        for name in ("empty", "commands.key"):
+            (directory / name).touch(0o600)
+        openssl("genpkey", "-algorithm", "ed25519", "-out", directory / "commands.key")
+        settings = self.ca.settings(SETTINGS.format(shards=SHARDS, directory=directory))
+        self.is_cluster = count > 1
+        if self.is_cluster:
+            self.nodes = ReplicatedCluster(count, settings, SECTIONS).nodes
+        else:
+            self.nodes = [Server(settings, SECTIONS)]
+
+    def running(self):
+        """Returns the running nodes. Fails if a node has ended by itself."""
+        for node in self.nodes:
+            node.check_alive()
+        return [node for node in self.nodes if node.expected_to_run]
+
+    def any_node(self):
+        return self.choices.choice(self.running())
+
+    def start(self):
+        """Starts the nodes that are down."""
+        for node in [node.launch() for node in self.nodes if node not in self.running()]:
+            node.wait_for_ports()
+        if self.is_cluster:
+            await_balance(self.nodes)
+        for node in self.nodes:
+            await_record_set(node)
+
+    def kill(self, nodes):
+        """The nodes stay down until start(), unless none would be left."""
+        for node in nodes:
+            node.check_alive()
+            node.kill9()
+        if self.running():
+            await_leaders(self.running())
+        else:
+            self.start()
+
+    def stop(self):
+        for node in self.running():
+            assert node.terminate() == 0, node.log()
+
+    def request(self, method, path, body=None):
+        """Returns the status, the JSON, and whether the request had to be repeated.
+
+        The API asks for a repeat with 503 when a leader changes, as it can on a busy machine.
+        """
+        responses = []
+
+        def is_answered():
+            responses.append(self.any_node().api(method, path, body))
+            return not (self.is_cluster and responses[-1][0] in (429, 503))
+
+        wait_until(is_answered, PATIENCE_SECONDS, f"an answer to {method} {path}")
+        return *responses[-1], len(responses) > 1
+
+    def call(self, method, path, body=None):
+        """Returns the JSON of an idempotent request that must succeed."""
+        status, answer, is_repeat = self.request(method, path, body)
+        was_deleted = is_repeat and method == "DELETE" and status in (404, 409)
+        assert status < 300 or was_deleted, f"{method} {path}: {status} {answer}"
+        return answer
+
+    def close(self):
+        with contextlib.ExitStack() as stack:
+            for each in (self.ca, *self.nodes):
+                stack.callback(each.close)
