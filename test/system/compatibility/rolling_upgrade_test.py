@@ -1,29 +1,41 @@
-"""A cluster of release 2e6de90 is upgraded node by node under load, and then turns on replication.
+"""A cluster of each release is upgraded node by node under load.
 
-The stage `upgrade` builds that release's narud from the repository's history.
+The stage `upgrade` builds the narud of these releases from the repository's history.
 """
 import contextlib
 
-from cluster_actions import naru
+import pytest
+from cluster_actions import names_on, naru
+from command_devices import send_command
+from feature_fixture import start, stopped_nodes
+from feature_items import (
+    GUARD,
+    check_answers,
+    use_credentials_and_definitions,
+    use_devices,
+    write_features,
+)
+from format_3_fixture import UNMERGEABLE, WAITING_GUARD, publish_report, use_guards, write_guards
 from narud_cluster import Cluster, free_ports
-from narud_server import DEFAULT_SECTIONS, ROOT, wait_until
+from narud_server import DEFAULT_SECTIONS, ROOT, narud_binary, wait_until
 from raw_mqtt import V5, keep
 from replicated_cluster import await_balance, await_leaders, await_upgradable, wipe
+from store_fixture import DAY, connect
 
-RELEASED_NARUD = ROOT / "build" / "2e6de90" / "bin" / "narud"
+HOLD_BACK = "max_format_version 2\n"
 
 
-class ReleasedCluster(Cluster):
-    replicas_line = ""  # That release does not know the option.
+def released_narud(release):
+    return str(ROOT / "build" / release / "bin" / "narud")
 
 
 def test_nothing_is_lost_from_the_release_to_a_replicated_cluster(servers, join, start_travellers):
-    with contextlib.closing(ReleasedCluster(3, sections=DEFAULT_SECTIONS)) as cluster:
+    with contextlib.closing(Cluster(3, sections=DEFAULT_SECTIONS)) as cluster:
         nodes = cluster.nodes
         servers.extend(nodes)
         current = nodes[0].binary
         for node, port in zip(nodes, free_ports(3), strict=True):
-            node.binary = str(RELEASED_NARUD)
+            node.binary = released_narud("2e6de90")
             node.settings = f"listener {port} 127.0.0.1"  # Clients find it again after a restart.
         cluster.start()
         cars = [f"car{number}" for number in range(12)]
@@ -52,3 +64,88 @@ def test_nothing_is_lost_from_the_release_to_a_replicated_cluster(servers, join,
         await_leaders(nodes[1:])
         for car in cars:
             assert join(nodes[2], V5, car, **keep(V5)).take(30).payload == b"from the release"
+
+
+class RollingCluster:
+    """Three replicated nodes of release 2269cbe4, which hold the items of feature_items.py."""
+
+    def __init__(self, nodes, ca, start_travellers):
+        self.nodes, self.ca = nodes, ca
+        for node, port in zip(nodes, free_ports(3), strict=True):
+            node.binary = released_narud("2269cbe4")
+            # Clients find the first listener again after a restart.
+            node.settings = node.settings.replace("listener auto", f"listener {port}", 1)
+        start(nodes)
+        write_features(nodes[0], ca)
+        self.travellers = start_travellers(nodes)
+        self.travellers.go_on()
+        self.vans = []
+
+    def replace(self, node, binary, option=""):
+        assert node.terminate() == 0
+        self.travellers.go_on()
+        node.binary, node.settings = binary, option + node.settings.removeprefix(HOLD_BACK)
+        node.start()
+        await_balance(self.nodes)
+        self.travellers.go_on()
+        check_answers(node, self.ca)
+        self.write_van(node)
+        for van in self.vans:
+            assert node.get(f"/v1/devices/{van}/state")["reported"]["load"] == van
+            assert node.get(f"/v1/devices/{van}/commands/stop")["guard"].items() >= GUARD.items()
+
+    def write_van(self, node):
+        """The node leads the van, and gets the reports that the two builds store differently."""
+        [van] = names_on(node, f"van{len(self.vans)}-")
+        self.vans.append(van)
+        with contextlib.closing(connect(node, van)) as client:
+            for report in ({"speed": 0, "load": van}, {"tyres": [2, None]}, UNMERGEABLE):
+                publish_report(client, report)
+        send_command(node, van, "stop", guard=GUARD, expires_s=DAY)
+
+    def check_format_is_old(self):
+        for node in self.nodes:
+            if node.binary == narud_binary():
+                assert node.status()["format_version"] == 2
+                path = f"/v1/devices/{names_on(node, 'bus')[0]}/commands"
+                status, answer = node.api("POST", path, {"name": "stop", "guard": WAITING_GUARD})
+                assert status == 409 and "format version" in answer["error"], answer
+
+
+@pytest.fixture
+def rolling(servers, start_travellers):
+    with stopped_nodes("cluster", "127.0.0.1") as (nodes, ca):
+        servers.extend(nodes)
+        yield RollingCluster(nodes, ca, start_travellers)
+
+
+def test_an_upgrade_is_held_back_undone_and_then_completed(rolling, join):
+    first, *others = nodes = rolling.nodes
+    for binary, option in ((narud_binary(), HOLD_BACK), (released_narud("2269cbe4"), "")):
+        for node in nodes:
+            rolling.replace(node, binary, option)
+            rolling.check_format_is_old()
+    for node in nodes:
+        rolling.check_format_is_old()  # One released member is enough to hold the version.
+        rolling.replace(node, narud_binary())
+    wait_until(lambda: all(node.status()["format_version"] == 3 for node in nodes), 60, "version 3")
+    write_guards(first)
+    rolling.travellers.go_on()
+
+    assert first.terminate() == 0
+    first.binary = released_narud("2269cbe4")
+    first.log_file.unlink()
+    first.launch().expected_to_run = False
+    assert first.process.wait(60) == 1 and "later release" in first.log()
+    first.binary = narud_binary()
+    first.start()
+    await_balance(nodes)
+
+    wipe(others.pop())
+    rolling.travellers.go_on()
+    rolling.travellers.finish(is_replicated=True)
+    await_leaders([first, *others])
+    check_answers(first, rolling.ca)
+    use_credentials_and_definitions(first, rolling.ca)
+    use_devices(first, join)
+    use_guards(first, join)
