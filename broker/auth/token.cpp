@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 
 #include <nlohmann/json.hpp>
 
@@ -32,15 +33,17 @@ constexpr auto algorithms = std::to_array<AlgorithmRow>({
 constexpr double latest_second = 253'402'300'799;  // The end of the year 9999.
 constexpr std::size_t levels_most = 16;
 
-// Counts levels while it reads: a text of brackets must not become a tower of values.
+bool nests_deeper_than(const Json& value, std::size_t levels) {
+  return value.is_structured() &&
+         std::any_of(value.begin(), value.end(), [levels](const Json& each) {
+           return levels == 0 || nests_deeper_than(each, levels - 1);
+         });
+}
+
+// The parser does not recurse. With a callback that counts levels, it would take quadratic time.
 std::optional<Json> parse_object(BytesView text) {
-  bool too_deep = false;
-  const auto watch = [&](int depth, Json::parse_event_t, Json&) {
-    too_deep |= depth > static_cast<int>(levels_most);
-    return !too_deep;
-  };
-  Json value = Json::parse(text, watch, false);
-  if (too_deep || !value.is_object()) return std::nullopt;
+  Json value = Json::parse(text, nullptr, false);
+  if (!value.is_object() || nests_deeper_than(value, levels_most)) return std::nullopt;
   return value;
 }
 
@@ -115,21 +118,30 @@ bool read_acl(const Json* claim, std::shared_ptr<const Acl>& acl) {
   return true;
 }
 
-// Returns the digits of an integer claim that the parser has rounded, or else an empty string.
-BytesView long_integer_claim(BytesView claims, const std::string& name) {
-  const JsonPath path{name};
-  JsonSpan found;
-  const bool is_number =
-      scan_json(claims, {&path, 1}, {&found, 1}) && found.kind == JsonSpan::Kind::number;
-  return is_number && is_integer_text(found.raw) ? found.raw : BytesView{};
+// Returns the digits of each claim that is an integer, because the parser rounds long ones.
+std::map<Bytes, BytesView> integer_claims(BytesView claims) {
+  std::map<Bytes, BytesView> digits;
+  const JsonPath root;
+  JsonSpan whole;
+  if (!scan_json(claims, {&root, 1}, {&whole, 1})) return digits;
+  Bytes scratch;
+  JsonWalk::Entry each;
+  for (JsonWalk walk{whole.raw}; walk.next(each);) {
+    const bool is_integer =
+        each.value.kind == JsonSpan::Kind::number && is_integer_text(each.value.raw);
+    digits[Bytes{said({JsonSpan::Kind::text, each.name}, scratch)}] =
+        is_integer ? each.value.raw : BytesView{};
+  }
+  return digits;
 }
 
 NamedValues values_of(const Json& claims, BytesView claims_text) {
   NamedValues values;
+  std::map<Bytes, BytesView> digits = integer_claims(claims_text);
   for (const auto& [name, value] : claims.items()) {
     if (const std::string* const text = text_of(&value)) values.add(name, *text);
     if (value.is_number_integer()) values.add(name, value.dump());
-    if (value.is_number_float()) values.add(name, long_integer_claim(claims_text, name));
+    if (value.is_number_float()) values.add(name, digits[name]);
   }
   return values;
 }
