@@ -1,6 +1,7 @@
 // broker/net/socket/https_publisher.cpp
 #include "broker/net/socket/https_publisher.hpp"
 
+#include <charconv>
 #include <optional>
 #include <utility>
 
@@ -8,6 +9,7 @@
 #include "broker/mqtt/topics.hpp"
 #include "broker/net/socket/request_parser.hpp"
 #include "broker/text/hex.hpp"
+#include "broker/text/take_prefix.hpp"
 #include "broker/text/take_until.hpp"
 
 namespace naru::broker {
@@ -103,6 +105,13 @@ void HttpsPublisher::take_request(Bytes& packets) {
     head.retain = head.retain || parameter == "retain=true";
     if (parameter.starts_with("qos=") && parameter != "qos=0" && parameter != "qos=1") {
       return fail(400, "qos must be 0 or 1");
+    }
+    if (BytesView value = parameter; take_prefix(value, "messageExpiry=")) {
+      std::uint32_t seconds = 0;
+      const auto [end, failure] = std::from_chars(value.begin(), value.end(), seconds);
+      if (failure != std::errc{} || end != value.end())
+        return fail(400, "messageExpiry must be a whole number of seconds");
+      if (seconds != 0) head.expiry = seconds;
     }
   }
   if (packet_id_ == 0) packets += https_connect;

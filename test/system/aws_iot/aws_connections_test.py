@@ -55,6 +55,15 @@ def test_the_sdk_statistics_are_no_part_of_the_user_name(start_broker, fleet, jo
         car.disconnect()
 
 
+def test_https_obeys_the_message_expiry(broker, fleet, join, thing):
+    reader = join(broker)
+    reader.subscribe(f"https/{thing.name}/a", 1)
+    with https(fleet, broker, thing.name) as post:
+        assert post(f"/topics/https/{thing.name}/a?messageExpiry=600") == 200
+        assert 0 < reader.take().property("message_expiry_interval", 0) <= 600
+        assert post(f"/topics/https/{thing.name}/a?messageExpiry=10m") == 400
+
+
 def test_https_publishes_beside_the_mqtt_connection(broker, fleet, join, thing):
     reader = join(broker)
     reader.subscribe(f"https/{thing.name}/#", 1)
