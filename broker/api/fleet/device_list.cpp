@@ -143,7 +143,7 @@ Result<DeviceQuery> parse_device_query(const Query& query) {
 
 void each_device_id(LaneState& lane, const std::function<void(BytesView)>& visit) {
   DeviceRows::each(lane, [&](DeviceRows::Name name, const Bytes& /*value*/) {
-    if (name.kind != DeviceRows::Kind::guard) visit(name.id);
+    if (name.kind != DeviceRows::Kind::guard) visit(name.device());
   });
   for (const auto& [id, client] : lane.clients()) visit(id);
 }

@@ -32,6 +32,7 @@ class DeviceRows {
   struct Name {
     Kind kind = Kind::presence;
     BytesView id;
+    BytesView device() const { return id.substr(0, id.find('\0')); }
   };
 
   // Each returns null if there is no such row. A later write invalidates the pointer.

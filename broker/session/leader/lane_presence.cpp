@@ -246,7 +246,8 @@ std::optional<PresenceRow> LanePresence::describe(LaneState& lane, BytesView dev
     row->protocol = storage::protocol_level(session.protocol);
     row->identity = session.identity;
     end_connection(*row, session.reason, session.changed_wall);
-  } else if (DeviceRows::committed(lane, {DeviceRows::Kind::state, device}) != nullptr) {
+  } else if (DeviceRows::committed(lane, {DeviceRows::Kind::state, device}) != nullptr ||
+             !LaneShadows::names(lane, device).empty()) {
     row.emplace();
   }
   return row;

@@ -157,7 +157,7 @@ void LaneShard::fail(const PendingRecord& each) {
 void LaneShard::settle_row(LaneState& lane, const ConsumerPut& record, bool has_failed) {
   const auto name = parts_.rows.settle(lane.lane(), record, has_failed);
   if (name && (name->kind == DeviceRows::Kind::state || name->kind == DeviceRows::Kind::shadow)) {
-    parts_.states.replies().settle(name->id.substr(0, name->id.find('\0')), has_failed);
+    parts_.states.replies().settle(name->device(), has_failed);
   }
 }
 
