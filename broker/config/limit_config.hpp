@@ -33,6 +33,7 @@ struct LimitConfig {
   std::uint64_t memory_limit = 0;  // In bytes; 0: nine tenths of what there is.
   Millis command_retention{0};
   std::uint32_t api_request_rate = 0;  // A second, for each caller; 0 for no limit.
+  std::uint16_t max_format_version = 0;
 
   bool operator==(const LimitConfig&) const = default;
 };

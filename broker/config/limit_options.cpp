@@ -2,6 +2,7 @@
 
 #include "broker/config/access_options.hpp"
 #include "broker/config/config.hpp"
+#include "storage/base/format_version.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {
@@ -36,6 +37,7 @@ std::vector<OptionRow<Config>> with_limit_options(std::vector<OptionRow<Config>>
     access_option<&L::client_byte_rate, Config>({.key = "max_client_byte_rate", .type = bytes, .default_text = "0", .max = 4'000'000'000, .unit = "a second", .reloadable = true, .help = "Maximum MQTT bytes per second from one client, with a burst of one second's worth; 0 for no limit."}),
     access_option<&L::on_client_rate, Config>({.key = "on_client_rate", .type = word, .default_text = "wait", .words = "wait disconnect", .reloadable = true, .help = "Action when a client exceeds a rate limit. wait pauses reading and loses nothing. disconnect closes the connection, in MQTT 5 with 0x96 (Message rate too high)."}),
     access_option<&L::api_request_rate, Config>({.key = "max_api_request_rate", .type = integer, .default_text = "1000", .max = 1'000'000, .unit = "requests a second", .help = "Maximum request rate of one token on an http_api listener, with a burst of one second's worth; 0 for no limit. Requests without a credential count by address."}),
+    access_option<&L::max_format_version, Config>({.key = "max_format_version", .type = integer, .default_text = "3", .min = base_format_version, .max = format_version_max, .help = "Highest format version to which this node, and with it its cluster, rises. Set 2 before an upgrade to be able to undo it. The version never falls."}),
     access_option<&L::command_retention, Config>({.key = "command_retention", .type = duration, .default_text = "7d", .max = 3650LL * 24 * 3600 * 1000, .help = "How long a command is kept after its final state; at least until its expiry. Until then, a request with the same id returns that command instead of running it again."}),
     access_option<&L::memory_limit, Config>({.key = "memory_limit", .type = bytes, .default_text = "0", .max = 1LL << 50, .help = "Process memory above which new work is rejected: clients without a session with 0x89 (Server busy), persisted messages and new sessions with 0x97 (Quota exceeded). Heavy publishers are throttled. 0 uses 90 % of the cgroup's or the machine's memory."}),
   };

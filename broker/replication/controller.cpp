@@ -147,6 +147,13 @@ void Controller::on(MemberNumber, const peer::PreferLeader& prefer) {
   });
 }
 
+void Controller::raise_format(FormatVersion version, const std::vector<MemberNumber>& supporters) {
+  change([&](cluster::Directory& next) {
+    cluster::raise_format(next, version, supporters);
+    return false;
+  });
+}
+
 // The predecessor of a node that came back quickly may still have counted as reachable then.
 bool Controller::has_successor(const cluster::DirectoryMember& member) const {
   return std::ranges::any_of(directory_.members, [&](const cluster::DirectoryMember& each) {

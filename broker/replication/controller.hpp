@@ -38,6 +38,7 @@ class Controller {
   void on(MemberNumber from, const peer::Describe& describe);
   void on(MemberNumber from, const peer::Remove& remove);
   void on(MemberNumber from, const peer::PreferLeader& prefer);
+  void raise_format(FormatVersion version, const std::vector<MemberNumber>& supporters);
 
  private:
   struct Proposed {

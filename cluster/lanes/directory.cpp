@@ -15,6 +15,10 @@ constexpr std::uint32_t term_most = (1u << 24) - 1;  // What a LanePosition has 
 // An heir skips this many terms, so that session numbers and connection epochs are not used twice.
 constexpr std::uint32_t lost_terms = 1u << 16;
 
+// Precedes a format version above the base. An earlier release takes it for a feature level, and
+// refuses the directory as too new.
+constexpr std::uint8_t format_version_mark = 127;
+
 // How much a lane wants to be on a node (highest random weight). Mixed as in SplitMix64: of
 // checksums, two nodes' would differ by the same bits for every lane.
 std::uint64_t weight(const NodeId& node, LaneId lane) {
@@ -77,6 +81,7 @@ bool succeeds(const Directory& before, const Directory& after) {
     if (now.at.node != then.at.node || (then.removed && !now.removed)) return false;
   }
   if (after.feature_level < before.feature_level) return false;
+  if (after.format_version < before.format_version) return false;
   for (std::size_t lane = 0; lane < lane_count && !after.is_replicated(); ++lane) {
     const LanePlace& then = before.lanes[lane];
     const LanePlace& now = after.lanes[lane];
@@ -86,6 +91,19 @@ bool succeeds(const Directory& before, const Directory& after) {
 }
 
 }  // namespace
+
+void Directory::versions(Encoder& out) const {
+  if (format_version != base_format_version) out(format_version_mark, format_version);
+  out(feature_level);
+}
+
+void Directory::versions(Decoder& in) {
+  format_version = base_format_version;
+  in(feature_level);
+  if (feature_level != format_version_mark) return;
+  in(format_version);
+  if (format_version > base_format_version) in(feature_level);  // Otherwise the level is invalid.
+}
 
 const DirectoryMember* Directory::find(const NodeId& node) const {
   const auto found =
@@ -125,6 +143,18 @@ bool admit(Directory& directory, const NodeAt& node) {
     if (known->at == node) return true;
     directory.members[known->number - 1u].at = node;
   }
+  ++directory.number;
+  return true;
+}
+
+bool raise_format(Directory& directory, FormatVersion version,
+                  const std::vector<MemberNumber>& supporters) {
+  const auto agrees = [&](const DirectoryMember& each) {
+    return each.removed || std::ranges::count(supporters, each.number) != 0;
+  };
+  if (version <= directory.format_version || !std::ranges::all_of(directory.members, agrees))
+    return false;
+  directory.format_version = version;
   ++directory.number;
   return true;
 }
@@ -195,6 +225,7 @@ ClaimStanding judge(const Directory& directory, const LaneClaim& claim) {
 bool is_valid(const Directory& directory) {
   const std::size_t members = directory.members.size();
   if (directory.feature_level == 0 || directory.feature_level > feature_level_max) return false;
+  if (directory.format_version > format_version_max) return false;
   if (directory.cluster.is_nobody() || directory.number == 0) return false;
   if (directory.name.size() > cluster_name_bytes || members == 0 || members > members_most ||
       directory.lanes.size() != lane_count) {

@@ -21,6 +21,7 @@
 #include "cluster/lanes/lane_id.hpp"
 #include "cluster/wire/gossip.hpp"
 #include "storage/base/archive.hpp"
+#include "storage/base/format_version.hpp"
 
 namespace naru::cluster {
 
@@ -28,7 +29,7 @@ namespace naru::cluster {
 using MemberNumber = std::uint16_t;
 inline constexpr std::size_t members_most = 500;
 inline constexpr std::size_t cluster_name_bytes = 64;
-// The feature level of a cluster says which records and hops its nodes may write; it never falls.
+// The feature level of a cluster says whether its lanes are replicated; it never falls.
 // This is the highest that this release can read, which each node gossips with its health. A
 // directory of a higher one is refused, so no node leads a lane whose records it would not know.
 inline constexpr std::uint8_t feature_level_max = 2;
@@ -122,6 +123,7 @@ struct Directory {
   // Only from replicated_level on. A lane's `home` is then its preferred leader.
   std::vector<MemberRole> roles;  // Parallel to `members`.
   std::vector<GroupPlan> groups;  // By GroupId.
+  FormatVersion format_version = base_format_version;
 
   bool operator==(const Directory&) const = default;
   bool is_replicated() const { return feature_level >= replicated_level; }
@@ -132,9 +134,13 @@ struct Directory {
   const NodeId& writer() const { return find(lanes[0].home)->at.node; }
   template <class Archive>
   void fields(Archive& a) {
-    a(feature_level, cluster, name, number, members, lanes);
+    versions(a);
+    a(cluster, name, number, members, lanes);
     if (is_replicated()) a(roles, groups);
   }
+  // Write and read the format version and the feature level.
+  void versions(Encoder& out) const;
+  void versions(Decoder& in);
 };
 
 // The first one. Members are numbered by their addresses; each lane lies where rendezvous hashing
@@ -145,6 +151,9 @@ Directory create_directory(const ClusterId& cluster, BytesView name, std::vector
 // What its writer changes. False, and no change: there is no number left, or it was removed.
 // A new member gets the next number and no lanes; one who is there already may have moved.
 bool admit(Directory& directory, const NodeAt& node);
+// False, and no change: the version is not higher, or a member is not among the `supporters`.
+bool raise_format(Directory& directory, FormatVersion version,
+                  const std::vector<MemberNumber>& supporters);
 // False: it is home to a lane, or no member.
 bool remove_member(Directory& directory, MemberNumber member);
 // `closed`: the last term of the log where it was, which is written there no more.

@@ -111,6 +111,7 @@ std::vector<Founding::Output> Founding::take_outputs() {
 
 Directory Founding::first_directory(std::vector<NodeAt> members) {
   Directory directory = create_directory(fresh_id(rng_), settings_.name, std::move(members));
+  directory.format_version = settings_.format_version;
   if (settings_.replicates) begin_replication(directory, true);
   return directory;
 }

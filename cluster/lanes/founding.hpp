@@ -34,6 +34,7 @@ class Founding {
     std::uint64_t list = 0;  // A digest of name and configured list: the same on each of its nodes.
     std::uint16_t places = 0;  // Nodes in that list, this one among them; 0: it only joins.
     bool replicates = false;   // A cluster that this node creates starts at replicated_level.
+    FormatVersion format_version = base_format_version;  // Of a cluster that this node creates.
   };
   // A node to which there is an authenticated link.
   struct Peer {

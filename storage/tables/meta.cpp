@@ -4,6 +4,17 @@
 
 namespace naru::storage {
 
+void NodeRow::note_raft_logs() {
+  is_replica = true;
+  if (format < replicated_store_format) format = replicated_store_format;
+}
+
+void NodeRow::raise_format(FormatVersion version) {
+  if (version <= format_version()) return;
+  is_replica = has_raft_logs();
+  format = version;
+}
+
 Result<NodeRow> next_incarnation(const KvStore& store, std::uint64_t fresh_node) {
   const auto kept = store.get(Family::meta, node_key);
   if (!kept) return kept.error();
@@ -14,11 +25,10 @@ Result<NodeRow> next_incarnation(const KvStore& store, std::uint64_t fresh_node)
       return Error{Errc::newer,
                    "the store's node row was written by a later release; use that release"};
     }
-    if (row.format > replicated_store_format) {
+    if (row.format > format_version_max) {
       return Error{Errc::newer, "the store has format " + std::to_string(row.format) +
                                     ", this release supports up to " +
-                                    std::to_string(replicated_store_format) +
-                                    "; use the later release"};
+                                    std::to_string(format_version_max) + "; use the later release"};
     }
   }
   ++row.incarnation;
@@ -98,7 +108,7 @@ bool is_readable_meta(BytesView key, BytesView value) {
   PausedSinksRow paused;
   RuleSwitchesRow switches;
   DefinitionsRow definitions;
-  if (key == node_key) return decode_row(value, node) && node.format <= replicated_store_format;
+  if (key == node_key) return decode_row(value, node) && node.format <= format_version_max;
   if (key == time_key) return decode_row(value, time);
   if (key == stop_key) return decode_row(value, stop);
   if (key == clock_key) return decode_row(value, clock);

@@ -15,6 +15,7 @@
 
 #include "storage/base/archive.hpp"
 #include "storage/base/clock.hpp"
+#include "storage/base/format_version.hpp"
 #include "storage/base/result.hpp"
 #include "storage/kv/kv_store.hpp"
 #include "storage/tables/clock_row.hpp"
@@ -28,13 +29,25 @@ inline constexpr std::uint32_t store_format = 1;  // Of a new store.
 // must not open it.
 inline constexpr std::uint32_t replicated_store_format = 2;
 
+// Formats 1 and 2 both have the base format version. A higher format is the format version itself.
 struct NodeRow {
   std::uint64_t node = 0;
   std::uint32_t format = store_format;
   std::uint32_t incarnation = 0;
+  bool is_replica = false;  // Stored from format 3 on; read it through has_raft_logs().
+
+  bool has_raft_logs() const { return is_replica || format == replicated_store_format; }
+  FormatVersion format_version() const {
+    return format > base_format_version ? static_cast<FormatVersion>(format) : base_format_version;
+  }
+  void note_raft_logs();
+  // Does nothing unless `version` is higher.
+  void raise_format(FormatVersion version);
+
   template <class Archive>
   void fields(Archive& a) {
     a(node, format, incarnation);
+    if (format > base_format_version) a(is_replica);
   }
 };
 

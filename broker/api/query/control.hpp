@@ -15,6 +15,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/api/query/format_facts.hpp"
 #include "broker/api/query/lane_control.hpp"
 #include "broker/api/query/member_facts.hpp"
 #include "broker/api/query/node_facts.hpp"
@@ -81,6 +82,7 @@ class Control {
   // Returns true if a password file or a definition has this MQTT user.
   virtual bool has_user(BytesView /*name*/) const { return false; }
   virtual NodeFacts facts() const = 0;
+  virtual FormatFacts format() const { return {}; }
   virtual std::uint32_t store_id() const { return 0; }  // For StreamCursor::store.
   virtual awaitable<StoreFacts> store_facts() = 0;
   // On a thread of its own; resumes on shard 0 when the copy is on disk.

@@ -20,7 +20,7 @@ struct BodySchema {
 constexpr auto bodies = std::to_array<BodySchema>({
   {"Object", ""},
   {"Error", "error!str"},
-  {"Status", "node!Object health!str problems![str] connections!int sessions!int sessions_connected!int subscriptions!int retained!int queued_messages!int delayed_messages!int spooled_messages!int counters!Object commits!Object streams![Stream] commands!Object listeners![Object] bridges:[Object] sinks:[Object]"},
+  {"Status", "node!Object health!str problems![str] connections!int sessions!int sessions_connected!int subscriptions!int retained!int queued_messages!int delayed_messages!int spooled_messages!int counters!Object commits!Object streams![Stream] commands!Object listeners![Object] format_version:int bridges:[Object] sinks:[Object]"},
   {"Sample", "at!int connections!int received!int sent!int dropped!int sink_lag!int commit_p99_us!int"},
   {"History", "interval_s!int until!int samples![Sample] missing:[int]"},
   {"Identity", "caller!str role!Role devices!str?"},
@@ -28,7 +28,7 @@ constexpr auto bodies = std::to_array<BodySchema>({
   {"Readiness", "ready!bool reasons![str]"},
   {"Reloaded", "problems![str]"},
   {"Node", "number!int node!str address!str state!str linked!bool lanes!int serving:bool disk_ok:bool feature_level_max:int replicas:int zone:str? witness:bool draining:bool differences:[str]"},
-  {"Nodes", "nodes![Node] feature_level:int settings:Object problems![str] replication:Object"},
+  {"Nodes", "nodes![Node] feature_level:int format_version:int max_format_version:int format_held_by:[int] settings:Object problems![str] replication:Object"},
   {"ForgottenNode", "forgotten!int lanes!int replicas:int forced:bool"},
   {"Lane", "lane!int node!int replicas:[int] in_sync:[int]"},
   {"Lanes", "lanes![Lane]"},

@@ -176,6 +176,12 @@ Answer list_lanes(Call call) {
 
 Answer list_nodes(Call call) {
   Json json = nodes_json(call.control->members());
+  if (!json["nodes"].empty()) {
+    const FormatFacts format = call.control->format();
+    json["format_version"] = format.version;
+    json["max_format_version"] = format.highest;
+    json["format_held_by"] = format.held_by;
+  }
   const std::optional<ReplicationStatus> status = call.control->replication();
   if (!status) co_return reply(json);
   for (Json& node : json["nodes"]) add_replica_facts(node, *status);

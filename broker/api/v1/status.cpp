@@ -138,6 +138,7 @@ Answer get_status(Call call) {
   Json status = status_json(facts, call.control->shards(), sum(parts), lanes);
   auto bridging = bridges_json(call.control, facts.bridges);
   Json bridges = co_await std::move(bridging);
+  status["format_version"] = call.control->format().version;
   status["bridges"] = std::move(bridges);
   auto sinking = ask_sinks(call.control, facts.sinks);
   const std::vector<SinkFacts> sinks = co_await std::move(sinking);

@@ -97,6 +97,12 @@ std::string awaited_by(const ClusterConfig& config, bool has_data) {
 
 // kept: as far as it could be read.
 Error unreadable(const std::string& path, const cluster::founding::Kept& kept) {
+  if (kept.joined && kept.joined->format_version > format_version_max) {
+    return {Errc::newer, path + ": the cluster has format version " +
+                             std::to_string(kept.joined->format_version) +
+                             ", and this release supports up to " +
+                             std::to_string(format_version_max) + "; upgrade this node"};
+  }
   if (!kept.joined || kept.joined->feature_level <= cluster::feature_level_max) {
     return {Errc::corrupt, path +
                                " is damaged; restore a backup, or, in a replicated cluster, start "
@@ -140,7 +146,8 @@ NodeCluster::~NodeCluster() { stop(); }
 
 // ---- start -------------------------------------------------------------------------------------
 
-Result<void> NodeCluster::start(std::uint64_t node, bool has_data, bool is_rolled_back) {
+Result<void> NodeCluster::start(std::uint64_t node, std::optional<FormatVersion> data,
+                                bool is_rolled_back) {
   auto keys = read_cluster_keys(config_.key_file);
   if (!keys) return keys.error();
   keys_ = std::move(*keys);
@@ -171,10 +178,10 @@ Result<void> NodeCluster::start(std::uint64_t node, bool has_data, bool is_rolle
                                       "give this node an empty persistence_location"};
     }
   }
-  has_data_ = has_data && !kept_.joined;
-  awaited_ = may_found_ ? awaited_by(config_, has_data_) : Bytes{awaits_former_cluster};
+  if (!kept_.joined) own_data_ = data;
+  awaited_ = may_found_ ? awaited_by(config_, own_data_.has_value()) : Bytes{awaits_former_cluster};
   const bool is_to_join = config_.members.size() > 1 || !config_.seeds.empty();
-  if (has_data_ && is_to_join && config_.members.size() != 1) return has_data_of_its_own();
+  if (own_data_ && is_to_join && config_.members.size() != 1) return has_data_of_its_own();
   const Incarnation next = choose_incarnation(row_.incarnation, is_rolled_back, clock_.wall());
   std::this_thread::sleep_for(next.wait);
   row_.incarnation = next.number;
@@ -233,7 +240,8 @@ void NodeCluster::begin() {
                                              config_.name,
                                              digest_of(config_),
                                              static_cast<std::uint16_t>(places),
-                                             config_.founds_replicated()};
+                                             config_.founds_replicated(),
+                                             own_data_.value_or(base_format_version)};
   founding_ =
       std::make_unique<cluster::Founding>(settings, std::move(kept_), rng_.fork(), clock_.now());
   if (places == 1) founding_->found_alone();
@@ -277,7 +285,7 @@ Result<std::string> NodeCluster::found_alone() {
   const bool is_joining = gossip_->membership().cluster_heard() || !cluster_.is_nobody();
   if (is_joining || !founding_->found_alone()) {
     const std::string way =
-        has_data_ ? "; a node that has data cannot join it. To keep this node's data, stop the "
+        own_data_ ? "; a node that has data cannot join it. To keep this node's data, stop the "
                     "nodes that created the other cluster, empty their persistence_location, and "
                     "restart this node; to join, empty this node's persistence_location"
                   : ", which this node is joining";
@@ -311,7 +319,7 @@ void NodeCluster::set_keys(std::vector<Bytes> keys) {
 void NodeCluster::on_gossip() {
   if (!peers_ || !founding_) return;
   const auto& heard = gossip_->membership().cluster_heard();
-  if (!founding_->directory() && !has_data_ && heard && *heard != cluster_) {
+  if (!founding_->directory() && !own_data_ && heard && *heard != cluster_) {
     asio::post(context_, [this, id = *heard] { join(id); });  // To ask whether it may.
     return;
   }

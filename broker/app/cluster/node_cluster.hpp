@@ -55,8 +55,9 @@ class NodeCluster final : public cluster::PeersHost, private LivenessHost {
   NodeCluster(const ClusterConfig& config, Places places, SharedRoutes& routes);
   ~NodeCluster() override;
 
-  // A node that `has_data` and is not a member yet joins no cluster.
-  Result<void> start(std::uint64_t node, bool has_data, bool is_rolled_back);
+  // `data` is the format version of the store's sessions and streams, if it has any. Such a node
+  // joins no cluster unless it is a member already.
+  Result<void> start(std::uint64_t node, std::optional<FormatVersion> data, bool is_rolled_back);
   // Empty: gives_up() said so, which is asked a few times a second.
   std::optional<cluster::Directory> wait_until_member(const std::function<bool()>& gives_up);
   const cluster::NodeId& self() const { return self_; }
@@ -67,6 +68,9 @@ class NodeCluster final : public cluster::PeersHost, private LivenessHost {
   boost::asio::io_context& context() { return context_; }
   // Raises the directory to the replicated level. Every node then restarts; see restart_signal().
   void begin_replication();
+  // Has an effect only on the node that writes the directory. Both may be called on any thread.
+  void raise_format(FormatVersion version, std::vector<MemberNumber> supporters);
+  FormatVersion format_version() const;
   void stop();
 
   void send(Place place, std::uint32_t losses, std::vector<Hop>& hops, StoreMillis now);
@@ -160,7 +164,8 @@ class NodeCluster final : public cluster::PeersHost, private LivenessHost {
   cluster::ClusterId cluster_;
   cluster::Address listens_at_, here_;  // The latter is where the others reach it.
   std::unique_ptr<HttpServer> door_;    // While it belongs to no cluster.
-  bool has_data_ = false;               // Then it joins nobody: most of it would be out of reach.
+  // Set if it has data from before the cluster. Then it joins nobody: most would be out of reach.
+  std::optional<FormatVersion> own_data_;
   bool may_found_ = true;  // False if its cluster has the data of a store that it has lost.
   std::string awaited_;
   std::optional<cluster::GossipSocket> gossip_;

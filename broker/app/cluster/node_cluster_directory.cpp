@@ -258,6 +258,21 @@ void NodeCluster::begin_replication() {
   });
 }
 
+void NodeCluster::raise_format(FormatVersion version, std::vector<MemberNumber> supporters) {
+  asio::post(context_, [this, version, agreed = std::move(supporters)] {
+    if (replication_ != nullptr)
+      return replication_->core().controller().raise_format(version, agreed);
+    cluster::Directory next = *founding_->directory();
+    if (next.is_replicated()) return;  // This node is about to restart.
+    if (cluster::raise_format(next, version, agreed) && founding_->change(next)) carry_out();
+  });
+}
+
+FormatVersion NodeCluster::format_version() const {
+  const std::lock_guard lock{mutex_};
+  return joined_->format_version;
+}
+
 // By lanes that have come, too: nobody publishes before it knows that. Who is still being told of
 // everything hears it in the end.
 void NodeCluster::tell_what_is_wanted() {

@@ -109,7 +109,7 @@ void NodeCluster::peer_message(const NodeId& node, LinkClass kind, BytesView mes
   if (kind == LinkClass::control) {
     cluster::founding::Message heard;
     if (!cluster::founding::decode_message(message, heard)) return peers_->refuse(node);
-    if (has_data_ && !founding_->directory()) return;
+    if (own_data_ && !founding_->directory()) return;
     founding_->on_message(node, heard, clock_.now());
     return carry_out();
   }

@@ -6,7 +6,6 @@
 
 #include "broker/config/shared_settings.hpp"
 #include "storage/base/log.hpp"
-#include "storage/tables/schema.hpp"
 
 namespace naru::broker {
 
@@ -40,8 +39,10 @@ Result<void> ClusterMembership::join(const Config& config, const NodeStore& stor
   settings = std::make_unique<SettingsWatch>();
   cluster = std::make_unique<NodeCluster>(
       config.cluster, NodeCluster::Places{config.persistence_location, config.api_socket}, routes);
-  auto started = cluster->start(store.node.node, has_lane_rows(*store.look),
-                                store.last_run.rollback == Rollback::anything);
+  const auto data =
+      has_lane_rows(*store.look) ? std::optional{store.node.format_version()} : std::nullopt;
+  auto started =
+      cluster->start(store.node.node, data, store.last_run.rollback == Rollback::anything);
   if (!started) return started;
   directory = cluster->wait_until_member(is_stop_signal_pending);
   if (!directory) return Error{Errc::unavailable, "stopped before joining a cluster"};
@@ -52,9 +53,8 @@ Result<void> ClusterMembership::join(const Config& config, const NodeStore& stor
 
 Result<void> ClusterMembership::open_replicas(const Config& config, NodeStore& store,
                                               SharedRoutes& routes, const Shards& shards) {
-  const bool has_logs = store.node.format == storage::replicated_store_format;
   if (!directory || !directory->is_replicated()) {
-    if (!has_logs) return {};
+    if (!store.node.has_raft_logs()) return {};
     return Error{Errc::invalid,
                  "this store belongs to a replicated cluster, and may lack that cluster's newest "
                  "data; start it with its cluster section and its file 'cluster'"};
@@ -70,8 +70,7 @@ Result<void> ClusterMembership::open_replicas(const Config& config, NodeStore& s
         static_cast<std::size_t>(std::min<std::uint64_t>(own.log_bytes, config.memory_limit / 8));
   }
   replication = std::make_unique<NodeReplication>(cluster->context(), own, store, routes, shards);
-  store.node.format = storage::replicated_store_format;
-  store.first_rows.put(storage::Family::meta, storage::node_key, storage::encode_row(store.node));
+  store.node.note_raft_logs();  // FormatKeeper::start() stores the row.
   return replication->recovery().read(*store.look, *directory, store.node.incarnation);
 }
 

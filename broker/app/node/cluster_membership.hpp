@@ -1,6 +1,6 @@
 // broker/app/node/cluster_membership.hpp
 //
-// ClusterMembership is a node's place in its cluster. For a single node it stays empty.
+// ClusterMembership is a node's place in its cluster. For a single node only `format` is set.
 //
 // Filled in by Node::start() before any shard runs, and then read on any thread.
 #pragma once
@@ -11,6 +11,7 @@
 
 #include "broker/app/cluster/node_cluster.hpp"
 #include "broker/app/cluster/node_replication.hpp"
+#include "broker/app/node/format_keeper.hpp"
 #include "broker/app/node/settings_watch.hpp"
 #include "broker/app/store/node_store.hpp"
 
@@ -34,6 +35,7 @@ struct ClusterMembership {
   // Call when the configuration and its access files have been loaded.
   void use_settings(const Config& config) const;
 
+  std::unique_ptr<FormatKeeper> format = std::make_unique<FormatKeeper>();
   std::unique_ptr<NodeCluster> cluster;
   std::unique_ptr<SettingsWatch> settings;
   std::unique_ptr<LaneCarrier> carrier;

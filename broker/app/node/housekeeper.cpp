@@ -83,6 +83,10 @@ void Housekeeper::do_round(std::uint64_t round) {
     boost::asio::co_spawn(shards_[0]->context(), membership_.settings->compare(&control_),
                           boost::asio::detached);
   }
+  if (membership_.cluster) {
+    boost::asio::co_spawn(shards_[0]->context(), membership_.format->advance(&control_),
+                          boost::asio::detached);
+  }
   journal_.sweep();
   const bool is_disk_full = !resources_.disk().room().sessions;
   if (round % (is_disk_full ? full_disk_trim_rounds : journal_trim_rounds) != 0) return;

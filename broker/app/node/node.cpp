@@ -82,6 +82,7 @@ ShardSettings Node::settings_of(const Config& config, std::uint16_t shard) const
   settings.planted = variation_.planted;
   settings.shard = shard;
   settings.shards = static_cast<std::uint16_t>(config_.shards);
+  settings.cluster.format_version = store_.node.format_version();
   if (membership_.directory)
     settings.cluster =
         first_view(*membership_.directory, membership_.cluster->self(), settings.shards);
@@ -136,6 +137,7 @@ Result<void> Node::start() {
   if (step) step = membership_.open_replicas(config_, store_, routes_, shards_);
   if (step) step = load_rules_and_access();
   if (!step) return step;
+  membership_.format->start(config_, store_, membership_.cluster.get());
   // Raft counts on what a replica has acknowledged.
   if (membership_.replication) config_.durability = storage::Durability::synced;
   membership_.use_settings(config_);

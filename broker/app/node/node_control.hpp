@@ -42,6 +42,7 @@ class NodeControl final : public Control {
   bool takes_commands() const override { return node_.config.commands; }
   bool has_user(BytesView name) const override { return reloader_.has_user(name); }
   NodeFacts facts() const override { return node_.gather(); }
+  FormatFacts format() const override { return node_.membership.format->facts(); }
   std::uint32_t store_id() const override;
   awaitable<StoreFacts> store_facts() override;
   awaitable<Result<BackupTold>> backup(std::string directory) override;

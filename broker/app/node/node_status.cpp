@@ -101,7 +101,9 @@ NodeFacts NodeStatus::gather() const {
 StoreFacts NodeStatus::gather_store() const {
   StoreFacts facts;
   facts.directory = config.persistence_location;
-  facts.format = store.node.format;
+  // The format can have risen since the start.
+  const auto row = storage::next_incarnation(*store.kv, 0);
+  facts.format = row ? row->format : store.node.format;
   facts.incarnation = store.node.incarnation;
   for (auto& each : store.kv->family_stats()) {
     facts.families.push_back({std::move(each.name), each.rows, each.bytes});

@@ -259,7 +259,7 @@ Result<BackupFacts> restore_backup(const std::string& backup, const std::string&
   }
   const auto files = read_manifest(from / manifest_name, facts);
   if (!files) return Error{Errc::io, backup + "/backup.json cannot be read"};
-  if (facts.format > storage::replicated_store_format) {
+  if (facts.format > format_version_max) {
     return Error{Errc::newer, backup + " has format " + std::to_string(facts.format) +
                                   ", written by release " + facts.version +
                                   "; restore it with that release"};

@@ -15,6 +15,7 @@
 
 #include "broker/routing/place.hpp"
 #include "cluster/lanes/lane_id.hpp"
+#include "storage/base/format_version.hpp"
 
 namespace naru::broker {
 
@@ -44,6 +45,7 @@ struct ClusterView {
   // may still take this node for dead, and would not wait for a new subscription.
   bool is_starting = false;
   bool needs_second_copy = false;  // It is replicated, and has at least three members.
+  FormatVersion format_version = format_version_max;  // Of the cluster, or of a single node.
 
   bool has_leaderless_lane() const { return std::ranges::find(homes, 0) != homes.end(); }
   bool can_publish() const { return knows_all && !is_late; }

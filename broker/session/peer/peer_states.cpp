@@ -30,6 +30,7 @@ void PeerStates::place(const cluster::Directory& directory) {
     if (!each.removed) members.push_back(each.number);
   }
   is_replicated_ = directory.is_replicated();
+  format_version_ = directory.format_version;
   if (is_replicated_) {
     homes_.resize(cluster::lane_count);
     return place(homes_, members);
@@ -83,6 +84,7 @@ ClusterView PeerStates::view() const {
   view.homes = homes_;
   view.inherited = inherited_;
   view.is_replicated = is_replicated_;
+  view.format_version = format_version_;
   view.is_starting = !unmet_.empty();
   view.needs_second_copy = is_replicated_ && peers_.size() >= 2;
   if (rebuilds_ != 0) view.unknown.push_back(self_);

@@ -95,6 +95,7 @@ class PeerStates {
   unsigned rebuilds_ = 0;
   bool held_ = false;
   bool is_replicated_ = false;
+  FormatVersion format_version_ = base_format_version;
 };
 
 }  // namespace naru::broker

@@ -249,6 +249,7 @@ TEST_CASE("A directory that contradicts itself is refused", "[directory]") {
   };
   const Fault faults[] = {
       {"no feature level", [](Directory& d) { d.feature_level = 0; }},
+      {"a later format version", [](Directory& d) { d.format_version = format_version_max + 1; }},
       {"a later feature level", [](Directory& d) { d.feature_level = feature_level_max + 1; }},
       {"no cluster", [](Directory& d) { d.cluster = {}; }},
       {"a long name", [](Directory& d) { d.name.assign(cluster_name_bytes + 1, 'x'); }},

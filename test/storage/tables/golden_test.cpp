@@ -189,6 +189,7 @@ void check_rows() {
   compare_row("value stream mark", std::get<StreamMarked>(records[14].record.body));
   compare_row("value pace", std::get<PacePut>(records[19].record.body).row);
   compare_row("value node", NodeRow{0x0102030405060708, 1, 4});
+  compare_row("value node format 3", NodeRow{0x0102030405060708, 3, 4, true});
   compare_row("value time", TimeRow{5'000, 1'700'000'000'000});
   compare_row("value stop", StopRow{7});
   compare_row("value clock", ClockRow{{{0, 1'700'000'000'000}, {5'000, 1'700'003'605'000}}});

@@ -146,7 +146,7 @@ def test_restore_refuses_what_it_must(own_broker, backup, tmp_path):
     assert "is not a backup" in naru("store", "restore", tmp_path / "nowhere", "--data", target,
                                      code=2)
     manifest = json.loads((backup / "backup.json").read_text())
-    newer = dict(manifest, format=3)
+    newer = dict(manifest, format=manifest["format"] + 1)
     (backup / "backup.json").write_text(json.dumps(newer))
     assert "that release" in naru("store", "restore", backup, "--data", target, code=1)
     (backup / "backup.json").write_text(json.dumps(manifest))
@@ -199,7 +199,7 @@ def test_stat_tells_what_is_there(own_broker, join):
     assert families["session"]["rows"] >= 2
     assert families["journal"]["bytes"] > 0
     assert 1 <= told["journal"]["first"] <= told["journal"]["last"]
-    assert told["format"] == 1
+    assert told["format"] == 3
     assert told["starts"] == 1
 
 

@@ -49,3 +49,10 @@ def restore(node, backup):
     shutil.rmtree(node.data)
     naru(node, "store", "restore", backup, "--data", node.data)
     return node.start()
+
+
+def await_format(nodes, version=3):
+    """Waits until the format version has risen on these nodes, and returns them."""
+    wait_until(lambda: all(node.status()["format_version"] == version for node in nodes), 60,
+               "the format version")
+    return nodes

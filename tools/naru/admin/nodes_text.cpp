@@ -41,7 +41,11 @@ std::string nodes_text(const Json& answer, Shape shape) {
     if (is_replicated) cells.push_back(member_cell(node, "replicas"));
     table.add(cells);
   }
-  return table.text(shape) + laneless_text(answer) + problems;
+  const Json holders = find_member(answer, "format_held_by");
+  if (shape != Shape::tabs && !holders.empty()) {
+    problems += "format version " + member_cell(answer, "format_version") + " is held back by the nodes " + cell(holders) + ": they are unreachable, run an earlier release or have max_format_version\n";
+  }
+return table.text(shape) + laneless_text(answer) + problems;
 }
 
 }  // namespace naru::tools

@@ -109,7 +109,7 @@ TEST_CASE("A check reads the node's own rows", "[store_check]") {
   const Bytes node = encode_row(NodeRow{7, store_format, 3});
   const auto [key, value] = GENERATE_COPY(values<std::pair<Bytes, Bytes>>({
       {Bytes{node_key}, node.substr(0, node.size() - 1)},
-      {Bytes{node_key}, encode_row(NodeRow{7, replicated_store_format + 1, 3})},
+      {Bytes{node_key}, encode_row(NodeRow{7, format_version_max + 1, 3})},
       {Bytes{time_key}, "\2"},
       {"unknown", node},
   }));
