@@ -19,6 +19,9 @@ std::optional<Body> session_body(ByteReader key, BytesView value) {
     SessionPut body;
     body.client_id = Bytes{key.rest()};
     if (decode_row(value, body.row)) return body;
+  } else if (tag == 'd') {
+    DevicePut body{key.u8(), Bytes{key.rest()}, Bytes{value}};
+    if (key.ok()) return body;
   } else if (tag == 'f') {
     FiltersPut body{key.u64(), {{}}};
     body.filters.front().filter = Bytes{key.rest()};

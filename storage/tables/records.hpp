@@ -11,6 +11,7 @@
 #include <variant>
 
 #include "storage/tables/command_records.hpp"
+#include "storage/tables/device_records.hpp"
 #include "storage/tables/outbox_records.hpp"
 #include "storage/tables/session_records.hpp"
 #include "storage/tables/stream_records.hpp"
@@ -31,7 +32,7 @@ struct RecordHead {
 using Body = std::variant<SessionPut, SessionErased, FiltersPut, FiltersErased, Enqueued, CursorPut,
                           OutboxPut, OutboxReleased, OutboxErased, OriginForgotten, CommandPut,
                           CommandErased, StreamAppended, StreamTrimmed, StreamMarked, ConsumerPut,
-                          DelayedPut, DelayedPutAs, CommandPutIn, PacePut, PacePassed>;
+                          DelayedPut, DelayedPutAs, CommandPutIn, PacePut, PacePassed, DevicePut>;
 
 // Origin and stamp of a record are those of the message it carries, encoded inside it.
 struct Record {

@@ -105,6 +105,11 @@ struct RowWriter {
     if (!body.cursor.empty()) return unit.rows.put(Family::stream, key, body.cursor);
     unit.rows.erase(Family::stream, key);
   }
+  void operator()(const DevicePut& body) const {
+    const Bytes key = device_key(head.lane, body.kind, body.id);
+    if (!body.value.empty()) return unit.rows.put(Family::session, key, body.value);
+    unit.rows.erase(Family::session, key);
+  }
   // Two rows, so that each step writes a few bytes and not the envelope.
   void operator()(const PacePut& body) const {
     unit.rows.put(Family::stream, pace_key(head.lane, body.stream, body.key), encode_row(body.row));
@@ -185,6 +190,10 @@ bool decode_command(BytesView value, CommandRow& row) {
 
 Bytes filter_key(std::uint16_t lane, SessionNumber session, BytesView filter) {
   return filter_prefix(lane, session).append(filter);
+}
+
+Bytes device_key(std::uint16_t lane, std::uint8_t kind, BytesView id) {
+  return (lane_prefix(lane) + 'd' + static_cast<char>(kind)).append(id);
 }
 
 Bytes cursor_key(std::uint16_t lane, SessionNumber session) { return keyed(lane, 0, session); }

@@ -1,9 +1,8 @@
 // broker/session/leader/device_rows.hpp
 //
 // DeviceRows stores small values about devices in their lanes: presence, state, shadows, the
-// guards of commands and what LoRaWAN needs. Like the record set's, they are consumer rows of a
-// stream that no configuration can define, so they are replicated, moved and backed up with their
-// lane.
+// guards of commands and what LoRaWAN needs. The kinds of the base format version are consumer rows
+// of a stream that no configuration can define. Later kinds are DevicePut records.
 //
 // A leader decides on latest(), which includes the writes that are not committed yet.
 //
@@ -27,7 +26,10 @@ class DeviceRows {
     guard = 'g',
     shadow = 'n',
     shadows = 'i',
-    lorawan = 'l'
+    lorawan = 'l',
+    // These need device_records_version.
+    unfit_values = 'u',
+    waiting_guard = 'w'
   };
   struct Name {
     Kind kind = Kind::presence;
@@ -49,10 +51,14 @@ class DeviceRows {
     for (const auto& [key, value] : lane.consumers()) {
       if (const auto name = name_of_key(key)) visit(*name, value);
     }
+    for (const auto& [key, value] : lane.device_table()) {
+      visit(Name{static_cast<Kind>(key.front()), BytesView{key}.substr(1)}, value);
+    }
   }
 
   // Call when a record was applied, or has failed. Returns its name if it is one of these rows.
   std::optional<Name> settle(LaneId lane, const storage::ConsumerPut& record, bool has_failed);
+  void settle(const storage::DevicePut& record);
   void forget(LaneId lane);
 
  private:
@@ -68,6 +74,7 @@ class DeviceRows {
     }
   };
   static std::optional<Name> name_of_key(BytesView key);
+  void end_write(const Bytes& consumer);
   static void add(Counts& counts, Kind kind, bool is_added);
 
   TextMap<Pending> pending_;                                       // By consumer name.

@@ -110,6 +110,8 @@ void LaneShard::follow(LaneState& lane, const Record& record, LiveSink& live) {
     parts_.streams.appended(lane, *appended);
   } else if (const auto* row = std::get_if<ConsumerPut>(&record.body)) {
     settle_row(lane, *row, false);
+  } else if (const auto* device = std::get_if<DevicePut>(&record.body)) {
+    parts_.rows.settle(*device);
   }
   parts_.outboxes.committed(lane, record, live);
 }
@@ -150,6 +152,8 @@ void LaneShard::fail(const PendingRecord& each) {
     parts_.filters.settled(lane, fewer->session);
   } else if (const auto* row = std::get_if<ConsumerPut>(&body)) {
     settle_row(lane, *row, true);
+  } else if (const auto* device = std::get_if<DevicePut>(&body)) {
+    parts_.rows.settle(*device);
   }
   parts_.outboxes.failed(lane, each);
 }

@@ -151,6 +151,7 @@ struct LaneState::Applier {
       return void(lane.consumers_.erase(name_in(body.stream, body.consumer)));
     lane.load_consumer(body.stream, body.consumer, body.cursor);
   }
+  void operator()(const DevicePut& body) const { lane.load_device_row(body); }
   void operator()(const PacePut& body) const {
     lane.paces_[name_in(body.stream, body.key)].applied = body.row;
   }
@@ -275,6 +276,7 @@ std::unique_ptr<LaneState> LaneState::copy() const {
   lane->ledger_ = ledger_;
   lane->streams_ = streams_;
   lane->consumers_ = consumers_;
+  lane->device_table_ = device_table_;
   lane->paces_ = paces_;
   lane->offset_floor_ = offset_floor_;
   lane->rewind();  // Nothing is reserved beyond what is applied.
@@ -326,6 +328,15 @@ void LaneState::load_consumer(BytesView stream, BytesView consumer, BytesView cu
   this->stream(stream).apply(std::move(*gaps));
 }
 
+void LaneState::load_device_row(const DevicePut& row) {
+  const Bytes key = static_cast<char>(row.kind) + row.id;
+  if (row.value.empty()) {
+    device_table_.erase(key);
+  } else {
+    device_table_[key] = row.value;
+  }
+}
+
 void LaneState::load_pace(BytesView stream, BytesView key, PaceRow row) {
   paces_[name_in(stream, key)] = {row, row};
 }
@@ -361,6 +372,8 @@ Bytes LaneState::digest() const {
   std::map<BytesView, BytesView> consumers;
   for (const auto& [name, cursor] : consumers_) consumers[name] = cursor;
   for (const auto& [name, cursor] : consumers) encode(Bytes{name}, Bytes{cursor});
+  const std::map<Bytes, Bytes> device_rows{device_table_.begin(), device_table_.end()};
+  for (const auto& [key, value] : device_rows) encode(key, value);
   std::map<BytesView, PaceRow> paces;
   for (const auto& [name, pace] : paces_) {
     if (pace.applied) paces[name] = *pace.applied;

@@ -117,6 +117,8 @@ class LaneState {
   const TextMap<StreamLane>& streams() const { return streams_; }
   TextMap<StreamLane>& streams() { return streams_; }
   const TextMap<Bytes>& consumers() const { return consumers_; }
+  // The values of DevicePut records, by kind and id.
+  const TextMap<Bytes>& device_table() const { return device_table_; }
   TextMap<Pace>& paces() { return paces_; }  // By name_in().
 
   // Returns the oldest journal entry that a queue or an outbox needs, or 0.
@@ -136,6 +138,7 @@ class LaneState {
   void release_outbox(std::uint64_t id);
   void load_seen(Seen step) { seen_.insert(std::move(step)); }
   void load_consumer(BytesView stream, BytesView consumer, BytesView cursor);
+  void load_device_row(const storage::DevicePut& row);
   void load_pace(BytesView stream, BytesView key, storage::PaceRow row);
 
  private:
@@ -153,6 +156,7 @@ class LaneState {
   Ledger ledger_;
   TextMap<StreamLane> streams_;
   TextMap<Bytes> consumers_;  // stream, zero, consumer -> cursor
+  TextMap<Bytes> device_table_;
   TextMap<Pace> paces_;
   std::uint64_t offset_floor_ = 0;
 };

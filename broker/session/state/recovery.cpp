@@ -87,6 +87,11 @@ class Loader {
         target_.lane(lane).load_client(Bytes{in.rest()}, std::move(row));
         return true;
       }
+      if (tag == 'd') {
+        const DevicePut row{in.u8(), Bytes{in.rest()}, Bytes{value}};
+        if (in.ok()) target_.lane(lane).load_device_row(row);
+        return in.ok();
+      }
       Pending pending{lane, in.u64(), {Bytes{in.rest()}, 0, 0}};
       if (tag != 'f' || !in.ok() || !decode_filter(value, pending.row)) return false;
       filters.push_back(std::move(pending));

@@ -148,6 +148,7 @@ void check_keys() {
       {"session_key", "key session", session_key(0x1f, "car")},
       {"filter_prefix", "key filters", filter_prefix(0x1f, number)},
       {"filter_key", "key filter", filter_key(0x1f, number, "a/#")},
+      {"device_key", "key device", device_key(0x1f, 'u', "car")},
       {"cursor_key", "key cursor", cursor_key(0x1f, number)},
       {"outbox_key", "key outbox", outbox_key(0x1f, number)},
       {"ledger_key", "key command", ledger_key(0x1f, "car", "c1")},

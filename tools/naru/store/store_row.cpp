@@ -98,6 +98,15 @@ bool read_session(const RowView& row, Json& out, About& about) {
     out["qos"] = filter.options & 3;
     return true;
   }
+  if (tag == 'd') {
+    out["kind"] = "device";
+    out["row"] = text_or_base64(key.bytes(1));
+    out["client_id"] = text_or_base64(key.rest().substr(0, key.rest().find('\0')));
+    about.add(out["client_id"]);
+    out["id"] = text_or_base64(key.rest());
+    out["value"] = text_or_base64(row.value);
+    return key.ok();
+  }
   storage::SessionRow session;
   if (!key.ok() || tag != 's' || !storage::decode_row(row.value, session)) return false;
   out["kind"] = "session";
