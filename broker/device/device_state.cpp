@@ -112,9 +112,11 @@ Bytes DeviceState::json(BytesView device, BytesView client_token) const {
   return document.finish();
 }
 
-DeviceState decode_state(const Bytes* row) {
+Result<DeviceState> decode_state(const Bytes* row) {
   DeviceState state;
-  return row != nullptr && storage::decode_row(*row, state) ? state : DeviceState{};
+  if (row != nullptr && !storage::decode_row(*row, state))
+    return Error{Errc::corrupt, unreadable_state};
+  return state;
 }
 
 }  // namespace naru::broker

@@ -54,7 +54,10 @@ struct DeviceState {
   Bytes json(BytesView device, BytesView client_token = {}) const;
 };
 
-// Returns an empty document for null.
-DeviceState decode_state(const Bytes* row);
+inline constexpr const char* unreadable_state =
+    "the stored state of this device cannot be decoded; restore a backup, or delete the state";
+
+// Returns an empty document for null, and Errc::corrupt for a row that cannot be decoded.
+Result<DeviceState> decode_state(const Bytes* row);
 
 }  // namespace naru::broker

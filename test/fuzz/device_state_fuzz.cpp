@@ -31,6 +31,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     NARU_CHECK(std::abs(position->latitude) <= 90 && std::abs(position->longitude) <= 180);
   }
   const naru::Bytes row = naru::storage::encode_row(state);
-  NARU_CHECK(decode_state(&row).json("car") == state.json("car"));
+  NARU_CHECK(decode_state(&row).value().json("car") == state.json("car"));
   return 0;
 }

@@ -57,7 +57,7 @@ std::vector<std::string> check_devices(const std::vector<const storage::KvStore*
       const BytesView key = rows->key().substr(lane_bytes);
       const Bytes value{rows->value()};
       if (has_all_events && key.starts_with(events)) found.read_event(value);
-      if (key.starts_with(states) && broker::decode_state(&value).version != 0)
+      if (key.starts_with(states) && broker::decode_state(&value).value().version != 0)
         found.states.emplace(key.substr(states.size()));
     }
   }

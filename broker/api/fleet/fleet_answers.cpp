@@ -76,7 +76,8 @@ LaneVisitor selector(Bytes pattern, const Bytes& condition_text) {
       if (!check_device(id) || !core.lanes().presence().describe(lane, id)) continue;
       const Bytes* const row =
           condition ? DeviceRows::committed(lane, {DeviceRows::Kind::state, id}) : nullptr;
-      if (!condition || condition->check(id, decode_state(row).reported).empty())
+      const Result<DeviceState> state = decode_state(row);
+      if (!condition || (state && condition->check(id, state->reported).empty()))
         answer["ids"].push_back(id);
     }
   };

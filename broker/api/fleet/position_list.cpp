@@ -18,7 +18,8 @@ Json positions_json(Json positions, std::size_t next_lane) {
 }  // namespace
 
 Json position_json(const Bytes* state_row) {
-  const auto position = find_position(decode_state(state_row).reported.leaves());
+  const Result<DeviceState> state = decode_state(state_row);
+  const auto position = state ? find_position(state->reported.leaves()) : std::nullopt;
   if (!position) return {};
   return {{"lat", position->latitude}, {"lon", position->longitude}, {"at", position->at}};
 }

@@ -75,16 +75,18 @@ Answer get_device(Call call) {
 // GET /v1/devices/DEVICE/state
 Answer get_state(Call call) {
   const Bytes device = call.request.path[2];
-  Question<Bytes> question = [device](ShardCore& core) {
+  Question<HttpResponse> question = [device](ShardCore& core) {
     LaneState& lane = core.lanes().lane(cluster::lane_of(device));
     const Bytes* const row = DeviceRows::committed(lane, {DeviceRows::Kind::state, device});
     const bool is_known = row != nullptr || core.lanes().presence().describe(lane, device);
-    return is_known ? decode_state(row).json(device) : Bytes{};
+    if (!is_known) return no_such_device(device);
+    const Result<DeviceState> state = decode_state(row);
+    return state ? HttpResponse{200, state->json(device), {}} : refuse(500, state.error().text);
   };
-  auto asking = ask<Bytes>(call.control, call.control->shard_of(device), std::move(question));
-  Bytes document = co_await std::move(asking);
-  if (document.empty()) co_return no_such_device(device);
-  co_return HttpResponse{200, std::move(document), {}};
+  auto asking =
+      ask<HttpResponse>(call.control, call.control->shard_of(device), std::move(question));
+  HttpResponse response = co_await std::move(asking);
+  co_return response;
 }
 
 // PATCH /v1/devices/DEVICE/state

@@ -14,6 +14,7 @@
 #include "broker/app/store/stream_keeper.hpp"
 #include "broker/config/builtin_streams.hpp"
 #include "broker/session/context/bridge_lock_id.hpp"
+#include "broker/session/leader/device_row_check.hpp"
 #include "broker/session/state/recovery.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "cluster/lanes/lane_places.hpp"
@@ -38,6 +39,19 @@ std::unique_ptr<asio::thread_pool> start_thread(const char* name) {
   auto pool = std::make_unique<asio::thread_pool>(1);
   asio::post(*pool, [name] { pthread_setname_np(pthread_self(), name); });
   return pool;
+}
+
+// Logs the rows that cannot be decoded, and returns their number.
+std::size_t check_device_rows(const RecoveryTarget& target) {
+  std::size_t unreadable = 0;
+  for (LaneId lane = 0; lane < cluster::lane_count; ++lane) {
+    if (!target.leads(lane)) continue;
+    for (const Bytes& device : devices_with_unreadable_rows(target.lane(lane))) {
+      log(Severity::error, "device_row_unreadable", {{"device", device}});
+      ++unreadable;
+    }
+  }
+  return unreadable;
 }
 
 // A lane's share of a stream's keys, and some more, since keys do not spread evenly.
@@ -207,8 +221,9 @@ Result<Recovered> Node::recover_lanes() {
         return hop.has_value();
       }};
   if (membership_.replication) membership_.replication->recovery().adapt(target);
-  const auto recovered = recover(*store_.look, target);
+  auto recovered = recover(*store_.look, target);
   if (!recovered) return recovered.error();
+  recovered->unreadable += check_device_rows(target);
   const bool is_rolled_back = store_.last_run.rollback != Rollback::none;
   if (membership_.replication) {
     membership_.replication->recovery().finish(*recovered, is_rolled_back, store_.first_rows);

@@ -54,12 +54,19 @@ bool merge_message(DeviceState& state, const StateUpdate& update, const hop::Str
 
 LaneDeviceStates::Draft LaneDeviceStates::open(BytesView device) const {
   LaneState& lane = context_.led(cluster::lane_of(device));
-  DeviceState state = decode_state(parts_.rows.latest(lane, {DeviceRows::Kind::state, device}));
-  Bytes delta = state.delta_json();
-  return {lane, device, std::move(state), std::move(delta)};
+  return decode(lane, device, parts_.rows.latest(lane, {DeviceRows::Kind::state, device}));
+}
+
+LaneDeviceStates::Draft LaneDeviceStates::decode(LaneState& lane, BytesView device,
+                                                 const Bytes* row) {
+  auto state = decode_state(row);
+  if (!state) return {lane, device, {}, "{}", true};
+  Bytes delta = state->delta_json();
+  return {lane, device, std::move(*state), std::move(delta)};
 }
 
 StateVerdict LaneDeviceStates::check(const Draft& draft, std::optional<std::uint64_t> version) {
+  if (draft.is_unreadable) return {500, unreadable_state};
   const std::uint64_t stored = draft.state.version;
   if (version.value_or(stored) != stored) {
     return {409, "the state has version " + std::to_string(stored) + "; read it and try again"};
@@ -106,8 +113,7 @@ void LaneDeviceStates::send_delta(LaneState& lane, BytesView device) {
   if (context_.settings.fleet.devices_per_lane == 0) return;
   const Bytes* const row = parts_.rows.latest(lane, {DeviceRows::Kind::state, device});
   if (row == nullptr) return;
-  const DeviceState state = decode_state(row);
-  publish_delta(device, state, state.delta_json());
+  if (const auto state = decode_state(row)) publish_delta(device, *state, state->delta_json());
 }
 
 // ---- the API -----------------------------------------------------------------------------------
@@ -130,7 +136,7 @@ StateVerdict LaneDeviceStates::update(BytesView device, const StateUpdate& updat
 
 StateVerdict LaneDeviceStates::erase(BytesView device, std::uint64_t request) {
   const Draft draft = open(device);
-  if (draft.state.version == 0) {
+  if (draft.state.version == 0 && !draft.is_unreadable) {
     context_.output.answered.push_back({request, false});
     return no_state(device);
   }
@@ -217,6 +223,7 @@ void LaneDeviceStates::on_update(const hop::StreamAppend& append) {
 
 void LaneDeviceStates::on_get(const hop::StreamAppend& append) {
   const Draft draft = open(append.key);
+  if (draft.is_unreadable) return reject(append, {500, unreadable_state});
   if (draft.state.version == 0) return reject(append, no_state(append.key));
   const Bytes token = client_token_of(append.message.message->view().payload);
   replies_.add(append.key,

@@ -47,8 +47,10 @@ class LaneDeviceStates {
     BytesView device;
     DeviceState state;
     Bytes old_delta;
+    bool is_unreadable = false;  // Set if the stored row cannot be decoded; check() then fails.
   };
 
+  static Draft decode(LaneState& lane, BytesView device, const Bytes* row);
   Draft open(BytesView device) const;
   // Returns a status of 200 if the changed document may be stored.
   Verdict check(const Draft& draft, std::optional<std::uint64_t> version);

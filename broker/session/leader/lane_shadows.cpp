@@ -57,8 +57,11 @@ ShadowIndex decode_shadow_index(const Bytes* row) {
 
 // ---- rows --------------------------------------------------------------------------------------
 
-DeviceState LaneShadows::load(ShadowName shadow) const {
-  return decode_state(parts_.rows.latest(lane_of_thing(shadow.thing), ShadowRow{shadow}.name()));
+LaneDeviceStates::Draft LaneShadows::open(ShadowName shadow) const {
+  if (shadow.name.empty()) return parts_.states.open(shadow.thing);
+  LaneState& lane = lane_of_thing(shadow.thing);
+  return LaneDeviceStates::decode(lane, shadow.thing,
+                                  parts_.rows.latest(lane, ShadowRow{shadow}.name()));
 }
 
 ShadowIndex LaneShadows::load_index(BytesView thing) const {
@@ -85,9 +88,10 @@ bool LaneShadows::has_room_for_index(BytesView thing, bool is_for_deletion) cons
 }
 
 ShadowVerdict LaneShadows::get(const LaneState& lane, ShadowName shadow, WallMillis now) {
-  const DeviceState state = decode_state(DeviceRows::committed(lane, ShadowRow{shadow}.name()));
-  if (state.version == 0) return no_shadow(shadow);
-  return {shadow_ok, shadow_json(state, AwsMessage{{}}, now)};
+  const auto state = decode_state(DeviceRows::committed(lane, ShadowRow{shadow}.name()));
+  if (!state) return {500, unreadable_state};
+  if (state->version == 0) return no_shadow(shadow);
+  return {shadow_ok, shadow_json(*state, AwsMessage{{}}, now)};
 }
 
 std::vector<Bytes> LaneShadows::names(const LaneState& lane, BytesView thing) {
@@ -142,9 +146,10 @@ ShadowVerdict LaneShadows::serve(const AwsRequest& request, BytesView body,
   }
   if (request.kind == AwsRequest::Kind::shadow_update) return update(shadow, message, own, unit);
   if (request.kind == AwsRequest::Kind::shadow_delete) return erase(shadow, message, own, unit);
-  const DeviceState state = load(shadow);
-  if (state.version == 0) return no_shadow(shadow);
-  return accept(shadow, "get", shadow_json(state, message, context_.wall));
+  const LaneDeviceStates::Draft draft = open(shadow);
+  if (draft.is_unreadable) return {500, unreadable_state};
+  if (draft.state.version == 0) return no_shadow(shadow);
+  return accept(shadow, "get", shadow_json(draft.state, message, context_.wall));
 }
 
 ShadowVerdict LaneShadows::accept(ShadowName shadow, BytesView operation, Bytes document) {
@@ -160,9 +165,9 @@ ShadowVerdict LaneShadows::update(ShadowName shadow, const AwsMessage& message,
   if (auto error = read_shadow_update(message, patch))
     return {error->code, std::move(error->message)};
   const WallMillis now = context_.wall;
-  const DeviceState previous = load(shadow);
-  LaneDeviceStates::Draft draft{lane_of_thing(shadow.thing), shadow.thing, previous,
-                                previous.delta_json()};
+  LaneDeviceStates::Draft draft = open(shadow);
+  if (draft.is_unreadable) return {500, unreadable_state};
+  const DeviceState previous = draft.state;
   DeviceState& state = draft.state;
   if (was_applied(own, previous)) {
     unit.follow_earlier(draft.lane);  // A failover has repeated the request.
@@ -209,7 +214,8 @@ ShadowVerdict LaneShadows::update(ShadowName shadow, const AwsMessage& message,
 
 ShadowVerdict LaneShadows::erase(ShadowName shadow, const AwsMessage& message,
                                  const hop::StreamAppend* own, UnitDraft& unit) {
-  const DeviceState state = load(shadow);
+  const LaneDeviceStates::Draft draft = open(shadow);
+  const DeviceState& state = draft.state;
   const std::uint64_t version = state.version;
   const bool is_repeat = own != nullptr && own->repeat != Repeat::none;
   const std::uint64_t deleted =
@@ -219,7 +225,7 @@ ShadowVerdict LaneShadows::erase(ShadowName shadow, const AwsMessage& message,
     return accept(shadow, "delete",
                   shadow_deleted_json(std::max(version, deleted), message, context_.wall));
   }
-  if (version == 0) return no_shadow(shadow);
+  if (version == 0 && !draft.is_unreadable) return no_shadow(shadow);
   const WallMillis asked_at = is_repeat ? own->message.message->view().stamp.received_at : 0;
   if (is_repeat && state.updated_at > asked_at) {  // It may have been created again since.
     put(shadow, storage::encode_row(written_after(state, asked_at)), unit);
@@ -241,7 +247,7 @@ void LaneShadows::repeat_deltas(BytesView thing) {
   for (const Bytes& name : shadows) {
     Bytes topic = shadow_topic(thing, name) + "/update/delta";
     if (!replies.is_wanted(topic)) continue;
-    Bytes delta = shadow_delta_json(load({thing, name}), AwsMessage{{}}, context_.wall);
+    Bytes delta = shadow_delta_json(open({thing, name}).state, AwsMessage{{}}, context_.wall);
     if (!delta.empty()) replies.add(thing, {std::move(topic), std::move(delta)});
   }
 }

@@ -46,7 +46,7 @@ class LaneShadows {
                 UnitDraft& unit);
   Verdict accept(ShadowName shadow, BytesView operation, Bytes document);
 
-  DeviceState load(ShadowName shadow) const;
+  LaneDeviceStates::Draft open(ShadowName shadow) const;
   ShadowIndex load_index(BytesView thing) const;
   // An empty row deletes the shadow.
   void put(ShadowName shadow, Bytes row, UnitDraft& unit);

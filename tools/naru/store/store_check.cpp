@@ -5,6 +5,7 @@
 #include <map>
 
 #include "broker/replication/log_rows.hpp"
+#include "broker/session/leader/device_row_check.hpp"
 #include "broker/session/state/recovery.hpp"
 #include "storage/kv/rocks_look.hpp"
 #include "storage/tables/meta.hpp"
@@ -72,6 +73,8 @@ Result<StoreFindings> check_rows(const storage::KvStore& store) {
   found.journal_entries = read->entries;
   found.missing = read->gaps;
   found.unreadable = read->unreadable;
+  for (const auto& [id, lane] : lanes)
+    found.unreadable += broker::devices_with_unreadable_rows(lane).size();
   const auto streams = check_streams(store, found);
   if (!streams) return streams.error();
   const auto meta = check_meta(store, found);
