@@ -27,7 +27,7 @@ Result<void> read_update_member(BytesView name, const JsonSpan& value, StateUpda
     if (value.kind != JsonSpan::Kind::object && value.kind != JsonSpan::Kind::null) {
       return invalid_update(Bytes{name} + " must be an object, or null to remove all of it");
     }
-    auto leaves = flatten_patch(value);
+    auto leaves = flatten_patch(value, name == "desired");
     if (!leaves) return leaves.error();
     (name == "reported" ? update.reported : update.desired) = std::move(*leaves);
   } else if (name == "version") {

@@ -51,7 +51,7 @@ Result<StateCondition> StateCondition::parse(BytesView text) {
   return condition;
 }
 
-Bytes StateCondition::check(BytesView device, const StateSection& reported) const {
+Bytes StateCondition::check(BytesView device, const StateSection& reported, bool is_strict) const {
   const Bytes json = values_json(reported.leaves());
   std::array<JsonSpan, scan_paths_max> found;
   const std::span<JsonSpan> values{found.data(), fields_.paths().size()};
@@ -61,6 +61,7 @@ Bytes StateCondition::check(BytesView device, const StateSection& reported) cons
   message.payload = json;
   Texts texts;
   Scope scope{message, values, texts};
+  scope.is_strict = is_strict;
   const Value value = expression_.evaluate(scope);
   if (scope.fault) return *scope.fault;
   if (value.kind == Value::Kind::boolean && value.truth) return {};
@@ -92,7 +93,7 @@ Bytes check_guard(const CommandGuard& guard, BytesView device, const StateSectio
   if (!condition) return condition.error().text;
   // Without this, `speed != 5` would hold for a device that has never reported its speed.
   const Bytes reason = condition->check_values(reported, now, guard.max_age_s);
-  return reason.empty() ? condition->check(device, reported) : reason;
+  return reason.empty() ? condition->check(device, reported, true) : reason;
 }
 
 }  // namespace naru::broker

@@ -27,8 +27,8 @@ class StateCondition {
  public:
   static Result<StateCondition> parse(BytesView text);
 
-  // Returns why the condition does not hold, or an empty string if it does.
-  Bytes check(BytesView device, const StateSection& reported) const;
+  // Returns why the condition does not hold, or an empty string if it does. See Scope::is_strict.
+  Bytes check(BytesView device, const StateSection& reported, bool is_strict = false) const;
   // Returns why a value that it reads is missing or older than `max_age_s`, or an empty string.
   // A `max_age_s` of 0 accepts any age.
   Bytes check_values(const StateSection& reported, WallMillis now, std::uint64_t max_age_s) const;

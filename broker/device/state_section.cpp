@@ -20,6 +20,7 @@ struct Flattener {
   StateLeaves leaves;
   std::size_t bytes = 0;
   std::optional<Error> error;
+  bool is_desired = false;
 
   void fail(const char* text) { error = error.value_or(Error{Errc::invalid, text}); }
 
@@ -33,8 +34,8 @@ struct Flattener {
     if ((value.kind != Kind::array && value.kind != Kind::object) || !can_nest(depth)) return;
     JsonWalk walk{value.raw};
     for (JsonWalk::Entry each; walk.next(each);) {
-      if (value.kind == Kind::array && each.value.kind == Kind::null) {
-        fail("an array in a device's state must not contain null");
+      if (is_desired && value.kind == Kind::array && each.value.kind == Kind::null) {
+        fail("a desired array must not contain null");
       }
       check_inside_array(each.value, depth + 1);
     }
@@ -93,8 +94,9 @@ bool is_same_value(BytesView a, BytesView b) {
 
 }  // namespace
 
-Result<StateLeaves> flatten_patch(const JsonSpan& patch) {
+Result<StateLeaves> flatten_patch(const JsonSpan& patch, bool is_desired) {
   Flattener flattener;
+  flattener.is_desired = is_desired;
   flattener.add(patch, {}, 1);
   if (flattener.error) return *flattener.error;
   return std::move(flattener.leaves);

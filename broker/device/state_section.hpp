@@ -34,8 +34,8 @@ struct StateLeaf {
 using StateLeaves = std::vector<StateLeaf>;
 
 // Returns the leaves of a patch, which is an object or null. Errc::no_space means too large.
-// REQUIRES: the patch was scanned.
-Result<StateLeaves> flatten_patch(const JsonSpan& patch);
+// As in AWS IoT, a desired array must not contain null. REQUIRES: the patch was scanned.
+Result<StateLeaves> flatten_patch(const JsonSpan& patch, bool is_desired = false);
 
 // Each writes the leaves as nested objects: with their values, and with their times.
 Bytes values_json(const StateLeaves& leaves);

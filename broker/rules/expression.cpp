@@ -97,6 +97,12 @@ bool is_same_value(const Value& a, const Value& b) {
   return is_equal(comparable(a, b), comparable(b, a));
 }
 
+bool is_same_type(const Value& a, const Value& b) {
+  if (a.is_number()) return b.is_number();
+  return a.kind == b.kind && !a.is_null() &&
+         (a.kind != Kind::json || a.text.front() == b.text.front());
+}
+
 class Evaluation {
  public:
   Evaluation(BytesView text, Scope& scope) : text_(text), scope_(scope) {}
@@ -183,8 +189,28 @@ class Evaluation {
     return a.is_number() && b.is_number() && !scope_.fault ? calculate(node.op, a, b) : Value{};
   }
 
+  // For =, != and in. Returns null unless an operand has the type of `a`, or is a test for null.
+  Value strict_equality(const Node& node, const Value& a) {
+    const auto is_literal_null = [](const Node& each) {
+      return each.op == Op::constant && each.value.is_null();
+    };
+    bool is_known = node.op != Op::in && std::ranges::any_of(node.operands, is_literal_null);
+    bool is_found = false, has_odd_field = false;
+    for (const Node& each : std::span{node.operands}.subspan(1)) {
+      const Value b = value(each);
+      const bool fits = is_same_type(a, b) || (a.is_null() && is_literal_null(each));
+      is_known = is_known || fits;
+      is_found = is_found || ((fits || node.op != Op::in) && is_equal(a, b));
+      has_odd_field = has_odd_field || (!fits && node.op == Op::in && each.op != Op::constant);
+    }
+    if (!is_known || (has_odd_field && !is_found)) return {};
+    return Value::of(is_found != (node.op == Op::unequal));
+  }
+
   Value comparison(const Node& node) {
     const Value a = value(node.operands[0]);
+    if (scope_.is_strict && (node.op == Op::in || node.op == Op::equal || node.op == Op::unequal))
+      return strict_equality(node, a);
     if (node.op == Op::in) {
       const auto is_it = [&](const Node& each) { return is_same_value(a, value(each)); };
       return Value::of(std::any_of(node.operands.begin() + 1, node.operands.end(), is_it));
@@ -212,14 +238,15 @@ class Evaluation {
   }
 
   Value choose(const Node& node) {
-    const bool chosen = truth(node.operands[0]).value_or(false);
-    return value(node.operands[chosen ? 1 : 2]);
+    const std::optional<bool> chosen = truth(node.operands[0]);
+    if (!chosen && scope_.is_strict) return {};
+    return value(node.operands[chosen.value_or(false) ? 1 : 2]);
   }
 
   Value first(const Node& node) {
     for (const Node& each : node.operands) {
       const Value found = value(each);
-      if (!found.is_null()) return found;
+      if (!found.is_null() || (scope_.is_strict && each.op != Op::field)) return found;
     }
     return {};
   }
@@ -231,6 +258,8 @@ class Evaluation {
       Value& argument = arguments.emplace_back(value(node.operands[i]));
       const char wanted = node.function->kind_of(i);
       if (wanted == 'n') argument = number_in_cell(argument);
+      if (scope_.is_strict && argument.kind == Kind::json && node.function->name == "concat")
+        return {};
       if (wanted == 'a') continue;
       has_null = has_null || argument.is_null();
       const bool fits = wanted == 'n' ? argument.is_number() : argument.kind == Kind::text;

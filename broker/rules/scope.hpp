@@ -22,6 +22,9 @@ struct Scope {
   const LookupTable* table = nullptr;
   const LookupTable::Row* row = nullptr;  // The message's row of it, if there is one.
   std::optional<Bytes> fault{};           // Once there is one, results mean nothing.
+  // Set for guards. A value of an unexpected type then makes a comparison null, and neither if()
+  // nor coalesce() turns that null into a value.
+  bool is_strict = false;
 
   void fail(Bytes text) {
     if (!fault) fault = std::move(text);

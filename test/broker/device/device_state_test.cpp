@@ -129,4 +129,29 @@ TEST_CASE("A guard names the value that fails it", "[device]") {
   CHECK(!check("", 0).empty());
 }
 
+TEST_CASE("A value of an unexpected type makes no guard hold", "[device]") {
+  const auto holds = [](const Bytes& condition, const Bytes& value) {
+    DeviceState state;
+    report(state, R"({"one":1,"v":[)" + value + "]}", 1);
+    return check_guard({condition, 0}, "car", state.reported, 1).empty();
+  };
+  for (const char* condition :
+       {"v[0] = 0", "v[0] != 90", "90 != v[0]", "not (v[0] = 90)", "v[0] not in (80, 90)",
+        "v[0] not in (null, 90)", "one not in (2, v[0])", "not (v[0] > 5)", "v[0] != one",
+        "v[0] + 1 != 91", "if(v[0] = 90, false, true)", "coalesce(number(v[0]), 0) = 0",
+        "number(v[0]) != 90", "(v[0] = 90) != true"}) {
+    INFO(condition);
+    CHECK(holds(condition, "0"));
+    for (const char* odd : {R"("fast")", "true", "null", "[90]", R"({"kmh":90})"}) {
+      INFO(odd);
+      CHECK(!holds(condition, odd));
+    }
+  }
+  CHECK(holds("v[0] = 0 or v[0] = '0'", R"("0")"));
+  CHECK(holds("v[0] in (0, 'P')", R"("P")"));
+  CHECK(holds("v[0] is null", "null"));
+  CHECK(holds("v[0] is not null", "3"));
+  CHECK(holds("coalesce(v[0], 0) = 0", "null"));
+}
+
 }  // namespace naru::broker::device_state_test

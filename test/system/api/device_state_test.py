@@ -283,7 +283,6 @@ def test_rules_convert_payloads_and_make_dead_letters(api, broker, join):
     for skipped in b"", b"text", b"\x00\xff", b"[1]", b"7", b"{}":
         assert car.publish(f"timed/{device}", skipped, 1).code == 0
     dead = [("timed", b'{"a": 2', "not_json"), ("timed", b'{"a": 2, "ts": "noon"}', "wrong_type"),
-            ("timed", b'{"a": [null]}', "wrong_type"),
             ("timed", json.dumps(nested(9)), "wrong_type"),
             ("timed", json.dumps({"a": "x" * 33_000}), "wrong_type"),
             ("packed", b"\xa2\x61", "not_json"), ("packed", b"\x01", "wrong_type")]
