@@ -42,7 +42,7 @@ const std::vector<OptionRow<RuleConfig>>& rule_options() {
     option<&RuleConfig::lookup>({.key = "lookup", .help = "CSV or JSON lookup table; lookup('COLUMN') returns a value from the message's row. The file is reloaded when it changes."}),
     option<&RuleConfig::lookup_key>({.key = "lookup_key", .help = "Column of the lookup table by which a message's row is found. Its name is a payload field, client_id, topic[1] or similar. Defaults to the first column of a CSV file, and to the member of a JSON table that the message has."}),
     option<&RuleConfig::to>({.key = "to", .help = "Stream to which the records are appended. With $state, each JSON object is merged into the reported state of the device that the key names."}),
-    option<&RuleConfig::time>({.key = "time", .help = "With 'to $state': expression for the time of measurement, in ISO 8601 or as a Unix time in seconds or milliseconds. If not set or null, the time of arrival counts."}),
+    option<&RuleConfig::time>({.key = "time", .help = "With 'to $state': expression for the time of measurement, in ISO 8601 or as a Unix time in seconds, milliseconds, microseconds or nanoseconds. If not set or null, the time of arrival counts."}),
     option<&RuleConfig::key>({.key = "key", .default_text = "${client_id}", .help = "Record key; records with the same key stay in order. A template with ${client_id}, ${topic[N]} (level N, from 0), ${field} or ${field.sub} of the payload, or another expression in ${}. For messages from a source or the broker itself, ${client_id} is the topic."}),
   };
   return rows;

@@ -79,6 +79,10 @@ Bytes StateCondition::check_values(const StateSection& reported, WallMillis now,
     const std::optional<WallMillis> at = reported.time_of(path);
     if (!at || values[i].kind == JsonSpan::Kind::missing)
       return path_text(path) + " is not reported";
+    if (reported.is_unfit(path)) {
+      return path_text(path) +
+             " is not known: a later report was not merged, or the device's clock is wrong";
+    }
     const WallMillis age = now - std::min(now, *at);
     if (max_age_s == 0 || age <= max_age_s * 1000) continue;
     return path_text(path) + " was reported " + std::to_string(age / 1000) +

@@ -157,10 +157,12 @@ bool StateSection::apply(const StateLeaf& change, WallMillis at, Order order) {
       std::ranges::any_of(removals_, blocks))
     return false;
   for (auto each = first; each != last; ++each) at = std::max(at, each->at);
+  const bool is_late = order != Order::always_wins && at < unfit_before_;
+  StateLeaf merged{change.path, change.value, at, change.is_unfit || is_late};
   if (last - first == 1) {
-    *first = {change.path, change.value, at};
+    *first = std::move(merged);
   } else {
-    leaves_.insert(leaves_.erase(first, last), {change.path, change.value, at});
+    leaves_.insert(leaves_.erase(first, last), std::move(merged));
   }
   return true;
 }
@@ -190,18 +192,44 @@ StateLeaves StateSection::missing_from(const StateSection& other) const {
   return missing;
 }
 
-std::optional<WallMillis> StateSection::time_of(const JsonPath& path) const {
+std::span<const StateLeaf> StateSection::leaves_of(const JsonPath& path) const {
   Bytes names;
   for (const JsonStep& step : path) {
     const Bytes* const name = std::get_if<Bytes>(&step);
     if (name == nullptr) break;
     names.append(*name).push_back('\0');
   }
-  std::optional<WallMillis> oldest;
-  for (Range range = overlapping(names); range.first < range.last; ++range.first) {
-    oldest = std::min(oldest.value_or(leaves_[range.first].at), leaves_[range.first].at);
+  const Range range = overlapping(names);
+  return std::span{leaves_}.subspan(range.first, range.last - range.first);
+}
+
+std::optional<WallMillis> StateSection::time_of(const JsonPath& path) const {
+  const std::span<const StateLeaf> found = leaves_of(path);
+  if (found.empty()) return std::nullopt;
+  return std::ranges::min_element(found, {}, &StateLeaf::at)->at;
+}
+
+bool StateSection::is_unfit(const JsonPath& path) const {
+  return std::ranges::any_of(leaves_of(path), &StateLeaf::is_unfit);
+}
+
+void StateSection::note_unmerged(WallMillis at, bool is_own_time) {
+  unfit_before_ = std::max(unfit_before_, at);
+  for (StateLeaf& leaf : leaves_) leaf.is_unfit = leaf.is_unfit || !is_own_time || leaf.at <= at;
+}
+
+UnfitValues StateSection::unfit() const {
+  UnfitValues values{{}, unfit_before_};
+  for (const StateLeaf& leaf : leaves_) {
+    if (leaf.is_unfit) values.paths.push_back(leaf.path);
   }
-  return oldest;
+  return values;
+}
+
+void StateSection::set_unfit(const UnfitValues& values) {
+  unfit_before_ = values.before;
+  for (StateLeaf& leaf : leaves_)
+    leaf.is_unfit = std::ranges::binary_search(values.paths, leaf.path);
 }
 
 }  // namespace naru::broker

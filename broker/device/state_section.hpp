@@ -10,6 +10,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "broker/rules/json_scan.hpp"
@@ -25,6 +26,7 @@ struct StateLeaf {
   Bytes path;   // The names from the top, each followed by a zero byte.
   Bytes value;  // JSON. In a patch, an empty string removes the path and all below it.
   WallMillis at = 0;
+  bool is_unfit = false;  // Set if no guard may rely on the value. Stored in UnfitValues.
 
   template <class Archive>
   void fields(Archive& a) {
@@ -32,6 +34,17 @@ struct StateLeaf {
   }
 };
 using StateLeaves = std::vector<StateLeaf>;
+
+// The reported values of a device on which no guard may rely. Its fields are a stored format.
+struct UnfitValues {
+  std::vector<Bytes> paths;  // Sorted.
+  WallMillis before = 0;     // A value that arrives late and was measured before this is unfit too.
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(paths, before);
+  }
+};
 
 // Returns the leaves of a patch, which is an object or null. Errc::no_space means too large.
 // As in AWS IoT, a desired array must not contain null. REQUIRES: the patch was scanned.
@@ -58,6 +71,14 @@ class StateSection {
   StateLeaves missing_from(const StateSection& other) const;
   // Returns the oldest time of the values at, below or around this path. Nothing if there are none.
   std::optional<WallMillis> time_of(const JsonPath& path) const;
+  // Returns true if one of the same values is unfit.
+  bool is_unfit(const JsonPath& path) const;
+
+  // Call for a report that could not be merged. Makes the values unfit until they are replaced:
+  // those up to `at` if that is the report's own time, and otherwise all.
+  void note_unmerged(WallMillis at, bool is_own_time);
+  UnfitValues unfit() const;
+  void set_unfit(const UnfitValues& values);
 
   template <class Archive>
   void fields(Archive& a) {
@@ -71,6 +92,7 @@ class StateSection {
   // Returns the leaves at and below the path, or else the one above it, or else an empty range
   // where the path belongs.
   Range overlapping(BytesView path) const;
+  std::span<const StateLeaf> leaves_of(const JsonPath& path) const;
   bool apply(const StateLeaf& change, WallMillis at, Order order);
   // Returns false if this removal, or a newer one, is known.
   bool note_removal(const Bytes& path, WallMillis at);
@@ -80,6 +102,7 @@ class StateSection {
   StateLeaves removals_;
   // The time of the newest removal that is not in that list. An older patch cannot add any path.
   WallMillis forgotten_at_ = 0;
+  WallMillis unfit_before_ = 0;  // As in UnfitValues, where it is stored.
 };
 
 }  // namespace naru::broker

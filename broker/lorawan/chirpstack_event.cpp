@@ -6,6 +6,7 @@
 
 #include "broker/auth/digest.hpp"
 #include "broker/rules/json_object_writer.hpp"
+#include "broker/rules/report_note.hpp"
 #include "broker/rules/time_text.hpp"
 #include "storage/base/byte_reader.hpp"
 
@@ -152,13 +153,18 @@ ChirpstackEvent parse_chirpstack_event(const ChirpstackTopic& topic, BytesView p
   event.key = ByteReader{digest}.u64();
   event.is_from_device = topic.event == "up" || topic.event == "join" || topic.event == "status" ||
                          (topic.event == "ack" && fields.is_true(acknowledged));
-  // A time in the future would keep newer values out of the state.
   const std::int64_t stated = parse_time_text(fields.text(event_time)).value_or(0);
-  event.at = stated > 0 ? std::min(static_cast<WallMillis>(stated), received_at) : received_at;
+  const ReportNote note = stated > 0 ? ReportNote::of_time(static_cast<double>(stated), received_at)
+                                     : ReportNote{received_at};
+  event.at = note.time;
+  event.is_ahead = note.is_ahead;
   if (!fields.is_json()) return event;
   if (topic.event == "up" && fields[object].kind == JsonSpan::Kind::object) {
     event.decoded = as_reported(fields[object].raw);
   }
+  // An empty string and an empty object have two bytes.
+  const bool has_content = fields[data].raw.size() > 2 || fields[object].raw.size() > 2;
+  event.is_undecoded = topic.event == "up" && has_content && event.decoded.reported.empty();
   event.link = link_values(topic, fields);
   event.report = report_of(topic.event, fields);
   return event;

@@ -6,6 +6,7 @@
 #include "broker/rules/device_json.hpp"
 #include "broker/rules/expansion.hpp"
 #include "broker/rules/expression_parser.hpp"
+#include "broker/rules/report_note.hpp"
 #include "broker/rules/unix_time.hpp"
 #include "broker/text/csv_table.hpp"
 
@@ -79,16 +80,14 @@ bool starts_like_object(BytesView payload) {
 
 }  // namespace
 
-// The note carries the time. One in the future would keep newer values out, so it is capped.
+// The note carries the time.
 Rule::Outcome Rule::make_state(const MessageView& message, Scope& scope, Outcome outcome) const {
   const Value value = time ? time->evaluate(scope) : Value{};
   if (scope.fault) return dead(message, StreamNote::wrong_type, *scope.fault);
   if (value.is_null()) return outcome;
   const std::optional<double> millis = unix_millis_of(value);
   if (!millis) return dead(message, StreamNote::wrong_type, "time is not a Unix or ISO 8601 time");
-  const double at =
-      std::max(1.0, std::min(*millis, static_cast<double>(message.stamp.received_at)));
-  outcome.note_text += ": " + std::to_string(static_cast<std::uint64_t>(at));
+  outcome.note_text = ReportNote::of_time(*millis, message.stamp.received_at).text(name);
   return outcome;
 }
 
@@ -112,7 +111,7 @@ Rule::Outcome Rule::judge(const MessageView& message, const LookupTable* table) 
   const bool is_state = stream == state_stream;
   if (is_state && payload == PayloadKind::json && select.empty() &&
       !starts_like_object(message.payload)) {
-    return {false, {}, StreamNote::none, {}, std::nullopt};
+    return {false, {}, StreamNote::none, {}, std::nullopt, !message.payload.empty()};
   }
   const bool reads = !paths.empty() || !split.empty() || is_state;
   Bytes json;  // Of a payload that is none.
@@ -146,6 +145,26 @@ Rule::Outcome Rule::judge(const MessageView& message, const LookupTable* table) 
     if (!value.truth) return {false, {}, StreamNote::none, {}, std::nullopt};
   }
   return make(message, scope, repaired->empty() ? json : *repaired);
+}
+
+Bytes Rule::device_of(const MessageView& message, const LookupTable* table) const {
+  const auto converted =
+      payload != PayloadKind::json ? json_of(payload, message.payload) : std::nullopt;
+  BytesView json = converted ? BytesView{*converted} : message.payload;
+  const std::vector<JsonPath>& paths = (fields.paths().empty() ? key.fields() : fields).paths();
+  std::vector<JsonSpan> found(paths.size());
+  Result<Bytes> repaired;
+  if (paths.empty() || !scan_device_json(json, paths, found, repaired)) {
+    std::ranges::fill(found, JsonSpan{});
+    json = {};
+  } else if (!repaired->empty()) {
+    json = *repaired;
+  }
+  Texts texts;
+  Scope scope{message, found, texts, table};
+  if (table != nullptr) join.find_row(scope, json);
+  KeyTemplate::Made made = key.make(scope);
+  return made.note == StreamNote::none ? std::move(made.key) : Bytes{message.sender};
 }
 
 Rule::Outcome Rule::make(const MessageView& message, Scope& scope, BytesView json) const {

@@ -39,8 +39,11 @@ struct Rule {
     StreamNote note = StreamNote::none;
     Bytes note_text;               // "RULE", or "RULE: TEXT" where there is a note.
     std::optional<Bytes> payload;  // Where it is another than the message's.
+    bool is_skipped = false;  // Set if a state rule does not take it because it is not an object.
   };
   Outcome judge(const storage::MessageView& message, const LookupTable* table) const;
+  // Returns the key of a message that judge() did not take, or its sender if the key is unknown.
+  Bytes device_of(const storage::MessageView& message, const LookupTable* table) const;
   // A column that it looks up and these leave out; null: none.
   const Bytes* missing_column(const std::vector<Bytes>& columns) const;
   // For a message that was judged already and has found no room under its key.

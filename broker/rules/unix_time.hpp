@@ -10,10 +10,15 @@
 
 namespace naru::broker {
 
-// Accepts Unix seconds, Unix milliseconds and the texts of parse_time_text().
+// Accepts the texts of parse_time_text(), and Unix times in seconds, milliseconds, microseconds or
+// nanoseconds. Each limit is the year 5138 in its unit, and 1973 in the next.
 inline std::optional<double> unix_millis_of(const Value& value) {
-  constexpr double seconds_below = 1e11;  // The year 5138 in seconds, and 1973 in milliseconds.
-  if (value.is_number()) return value.number() * (value.number() < seconds_below ? 1000 : 1);
+  if (value.is_number()) {
+    const double number = value.number();
+    if (number < 1e11) return number * 1e3;
+    if (number < 1e14) return number;
+    return number / (number < 1e17 ? 1e3 : 1e6);
+  }
   const auto millis = value.kind == Value::Kind::text ? parse_time_text(value.text) : std::nullopt;
   return millis ? std::optional{static_cast<double>(*millis)} : std::nullopt;
 }

@@ -9,6 +9,7 @@
 
 #include "broker/device/geo_position.hpp"
 #include "broker/device/state_condition.hpp"
+#include "broker/rules/report_note.hpp"
 #include "storage/base/check.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -24,6 +25,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     if (const auto update = parse_state_update(line)) {
       state.merge(*update, 1 + line.size() % 7, StateSection::Order::wins_ties);
     }
+    const ReportNote note = ReportNote::parse(line);
+    NARU_CHECK(ReportNote::parse(note.text("rule")).time == note.time);
+    if (note.is_unmerged) state.reported.note_unmerged(note.time, true);
+    if (UnfitValues unfit; naru::storage::decode_row(line, unfit)) state.reported.set_unfit(unfit);
     check_guard({naru::Bytes{line}, 1}, "car", state.reported, 1);
     NARU_CHECK(is_json(state.json("car", client_token_of(line))));
   }

@@ -27,7 +27,7 @@ bool is_readable_row(DeviceRows::Kind kind, BytesView value) {
     case waiting_guard: return decodes_as<CommandGuard>(value);
     case shadows: return decodes_as<ShadowIndex>(value);
     case lorawan: return decodes_as<LorawanRow>(value);
-    case unfit_values: break;
+    case unfit_values: return decodes_as<UnfitValues>(value);
   }
   return false;
 }

@@ -176,9 +176,10 @@ std::optional<CommandGuard> LaneCommands::guard_of(const LaneState& lane, const 
 bool LaneCommands::pass_guard(LaneState& lane, const CommandRow& row) {
   const std::optional<CommandGuard> guard = guard_of(lane, row);
   if (!guard) return true;
-  const auto state = decode_state(parts_.rows.latest(lane, {DeviceRows::Kind::state, row.device}));
-  const Bytes reason =
-      state ? check_guard(*guard, row.device, state->reported, context_.wall) : state.error().text;
+  const LaneDeviceStates::Draft draft = parts_.states.open(row.device);
+  const Bytes reason = draft.is_unreadable
+                           ? unreadable_state
+                           : check_guard(*guard, row.device, draft.state.reported, context_.wall);
   if (!reason.empty()) stop(lane, row, CommandState::rejected, "guard: " + reason);
   return reason.empty();
 }

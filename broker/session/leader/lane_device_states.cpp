@@ -1,13 +1,14 @@
 // broker/session/leader/lane_device_states.cpp
 #include "broker/session/leader/lane_device_states.hpp"
 
+#include <algorithm>
 #include <array>
-#include <charconv>
 #include <utility>
 
 #include "broker/device/device_topics.hpp"
 #include "broker/rules/device_json.hpp"
 #include "broker/rules/json_object_writer.hpp"
+#include "broker/rules/report_note.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -39,6 +40,15 @@ Result<StateUpdate> parse_telemetry(BytesView payload) {
   return StateUpdate{std::move(*leaves), {}, {}};
 }
 
+// Returns true if the time is that of a clock that was reset, to 1970, 1980 or 2000. The report
+// would count as late, however new it is.
+bool is_clock_reset(WallMillis time, const StateSection& reported) {
+  constexpr WallMillis year_2010 = 1'262'304'000'000;
+  return time != 0 && time < year_2010 &&
+         std::ranges::any_of(
+             reported.leaves(), [](const StateLeaf& leaf) { return leaf.at >= year_2010; });
+}
+
 // `time` is that of the data, or 0 if the message does not say.
 bool merge_message(DeviceState& state, const StateUpdate& update, const hop::StreamAppend& append,
                    WallMillis time) {
@@ -54,7 +64,9 @@ bool merge_message(DeviceState& state, const StateUpdate& update, const hop::Str
 
 LaneDeviceStates::Draft LaneDeviceStates::open(BytesView device) const {
   LaneState& lane = context_.led(cluster::lane_of(device));
-  return decode(lane, device, parts_.rows.latest(lane, {DeviceRows::Kind::state, device}));
+  Draft draft = decode(lane, device, parts_.rows.latest(lane, {DeviceRows::Kind::state, device}));
+  fitness_.load(lane, device, draft.state.reported);
+  return draft;
 }
 
 LaneDeviceStates::Draft LaneDeviceStates::decode(LaneState& lane, BytesView device,
@@ -84,6 +96,7 @@ StateVerdict LaneDeviceStates::check(const Draft& draft, std::optional<std::uint
 void LaneDeviceStates::write(Draft& draft, UnitDraft& unit) {
   ++draft.state.version;
   draft.state.updated_at = context_.wall;
+  fitness_.store(draft.lane, draft.device, draft.state.reported, unit);
   parts_.rows.put(draft.lane, {DeviceRows::Kind::state, draft.device},
                   storage::encode_row(draft.state), unit);
   replies_.begin_write(draft.device);
@@ -141,6 +154,7 @@ StateVerdict LaneDeviceStates::erase(BytesView device, std::uint64_t request) {
     return no_state(device);
   }
   UnitDraft unit{context_.units};
+  fitness_.store(draft.lane, device, {}, unit);
   parts_.rows.put(draft.lane, {DeviceRows::Kind::state, device}, {}, unit);
   replies_.begin_write(device);
   unit.request(request);
@@ -169,24 +183,52 @@ void LaneDeviceStates::on(hop::StreamAppend& append) {
 
 void LaneDeviceStates::on_telemetry(hop::StreamAppend& append) {
   if (context_.settings.fleet.devices_per_lane == 0) return context_.units.accept(append.reply);
-  const auto update = parse_telemetry(append.message.message->view().payload);
-  if (!update) {
-    return parts_.streams.to_dead_letters(std::move(append), StreamNote::wrong_type,
-                                          update.error().text);
-  }
-  const BytesView time_text = parse_note_text(append.note_text).text;
-  WallMillis time = 0;
-  std::from_chars(time_text.data(), time_text.data() + time_text.size(), time);
-  Draft draft = open(append.key);
-  if (!merge_message(draft.state, *update, append, time))
-    return context_.units.accept(append.reply);
-  const StateVerdict verdict = check(draft, std::nullopt);
-  if (verdict.status == state_is_full) return parts_.streams.reject_key(std::move(append));
-  if (verdict.status != state_ok) {
-    return parts_.streams.to_dead_letters(std::move(append), StreamNote::wrong_type, verdict.text);
-  }
+  const ReportNote note = ReportNote::parse(append.note_text);
   UnitDraft unit{context_.units};
-  write_and_announce(draft, unit);
+  const StateVerdict verdict = note.is_unmerged ? StateVerdict{} : merge_report(append, note, unit);
+  if (note.is_unmerged || verdict.status != state_ok)
+    note_unmerged(append, note.is_ahead ? 0 : note.time, unit);
+  if (verdict.status == state_ok) return acknowledge(append, unit);
+  unit.submit(true);  // Before the dead letter, whose commit acknowledges the report.
+  if (verdict.status == state_is_full) return parts_.streams.reject_key(std::move(append));
+  parts_.streams.to_dead_letters(std::move(append), StreamNote::wrong_type, verdict.text);
+}
+
+StateVerdict LaneDeviceStates::merge_report(const hop::StreamAppend& append, const ReportNote& note,
+                                            UnitDraft& unit) {
+  auto update = parse_telemetry(append.message.message->view().payload);
+  if (!update) return verdict_of(update.error());
+  if (note.is_ahead) fitness_.note_clock_ahead(append.key, update->reported);
+  Draft draft = open(append.key);
+  if (merge_message(draft.state, *update, append, note.time)) {
+    StateVerdict verdict = check(draft, std::nullopt);
+    if (verdict.status != state_ok) return verdict;
+    write_and_announce(draft, unit);
+  }
+  if (is_clock_reset(note.time, draft.state.reported)) note_unmerged(append, 0, unit);
+  return {};
+}
+
+void LaneDeviceStates::note_unmerged(const hop::StreamAppend& report, WallMillis time,
+                                     UnitDraft& unit) {
+  Draft draft = open(report.key);
+  if (draft.state.version == 0) return;
+  ++context_.counters.unmerged_reports;
+  StateSection& reported = draft.state.reported;
+  const bool is_own_time = time != 0 && !is_clock_reset(time, reported);
+  reported.note_unmerged(is_own_time ? time : report.message.message->view().stamp.received_at,
+                         is_own_time);
+  fitness_.store(draft.lane, draft.device, reported, unit);
+}
+
+// The payload is searched and not parsed, since it may have been rejected as malformed.
+void LaneDeviceStates::note_rejected(const hop::StreamAppend& request, UnitDraft& unit) {
+  if (request.message.message->view().payload.find("reported") != BytesView::npos)
+    note_unmerged(request, 0, unit);
+}
+
+void LaneDeviceStates::acknowledge(const hop::StreamAppend& append, UnitDraft& unit) {
+  if (unit.empty()) return context_.units.accept(append.reply);
   unit.reply(append.reply);
   unit.submit(append.reply.number != 0);
 }
@@ -240,7 +282,9 @@ void LaneDeviceStates::reject(const hop::StreamAppend& append, const StateVerdic
     error.raw("client_token", token);
   }
   replies_.add(append.key, {Bytes{request.topic} + "/rejected", error.finish()});
-  context_.units.accept(append.reply);
+  UnitDraft unit{context_.units};
+  note_rejected(append, unit);
+  acknowledge(append, unit);
 }
 
 }  // namespace naru::broker

@@ -15,10 +15,12 @@
 #include "broker/device/device_state.hpp"
 #include "broker/session/leader/device_replies.hpp"
 #include "broker/session/leader/device_rows.hpp"
+#include "broker/session/leader/state_fitness.hpp"
 
 namespace naru::broker {
 
 struct LaneParts;
+struct ReportNote;
 
 class LaneDeviceStates {
  public:
@@ -27,8 +29,8 @@ class LaneDeviceStates {
     Bytes text;             // The document, or the error message.
   };
 
-  LaneDeviceStates(LaneContext& context, LaneParts& parts, Publisher& publisher)
-      : context_(context), parts_(parts), replies_(context, publisher) {}
+  LaneDeviceStates(LaneContext& context, LaneParts& parts, DeviceRows& rows, Publisher& publisher)
+      : context_(context), parts_(parts), replies_(context, publisher), fitness_(context, rows) {}
 
   // Each completes `request`: at once if the status is an error, or else after the commit.
   // REQUIRES: this shard leads the device's lane.
@@ -39,6 +41,11 @@ class LaneDeviceStates {
   // Publishes the device's delta if it has one.
   void send_delta(LaneState& lane, BytesView device);
   DeviceReplies& replies() { return replies_; }
+  StateFitness& fitness() { return fitness_; }
+  // Call for a report that is acknowledged without being merged. `time` is its own, or 0.
+  void note_unmerged(const hop::StreamAppend& report, WallMillis time, UnitDraft& unit);
+  // The same for a rejected update, if it may have had reported values.
+  void note_rejected(const hop::StreamAppend& request, UnitDraft& unit);
 
   // For the classic shadow, which is the same document, and for LoRaWAN events.
   // A document between the start of a change and its write.
@@ -61,6 +68,10 @@ class LaneDeviceStates {
  private:
   void publish_delta(BytesView device, const DeviceState& state, BytesView delta);
   void on_telemetry(hop::StreamAppend& append);
+  // Returns a status of 200 unless the report is to become a dead letter.
+  Verdict merge_report(const hop::StreamAppend& append, const ReportNote& note, UnitDraft& unit);
+  // Answers the append when the unit is committed, or at once if the unit is empty.
+  void acknowledge(const hop::StreamAppend& append, UnitDraft& unit);
   void on_update(const hop::StreamAppend& append);
   void on_get(const hop::StreamAppend& append);
   void reject(const hop::StreamAppend& append, const Verdict& verdict);
@@ -68,6 +79,7 @@ class LaneDeviceStates {
   LaneContext& context_;
   LaneParts& parts_;
   DeviceReplies replies_;
+  StateFitness fitness_;
 };
 
 }  // namespace naru::broker

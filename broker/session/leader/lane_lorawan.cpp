@@ -17,6 +17,13 @@ LorawanRow decode_lorawan_row(const Bytes* stored) {
   return stored != nullptr && storage::decode_row(*stored, row) ? row : LorawanRow{};
 }
 
+// Returns false for a device without a codec.
+bool has_decoded_values(const DeviceState& state) {
+  return std::ranges::any_of(state.reported.leaves(), [](const StateLeaf& leaf) {
+    return BytesView{leaf.path}.substr(0, leaf.path.find('\0')) != "lorawan";
+  });
+}
+
 bool has_downlink(const LorawanRow& row, const CommandRow& command) {
   return std::ranges::count(row.downlinks, LorawanRow::Downlink{command.id, command.created_at}) !=
          0;
@@ -59,7 +66,7 @@ void LaneLorawan::on(const hop::StreamAppend& append, const ChirpstackTopic& top
   }
   LaneState& lane = context_.led(append.lane);
   const storage::MessageView& view = append.message.message->view();
-  const ChirpstackEvent event = parse_chirpstack_event(topic, view.payload, view.stamp.received_at);
+  ChirpstackEvent event = parse_chirpstack_event(topic, view.payload, view.stamp.received_at);
   LorawanRow row = load(lane, topic.device);
   UnitDraft unit{context_.units};
   unit.reply(append.reply);
@@ -78,7 +85,7 @@ void LaneLorawan::on(const hop::StreamAppend& append, const ChirpstackTopic& top
     row.add_event(event.key, context_.wall);
     prune(lane, topic.device, row);
     parts_.rows.put(lane, lorawan_row_name(topic.device), storage::encode_row(row), unit);
-    merge_state(topic.device, event, unit);
+    merge_state(append, event, unit);
   }
   publish(lane, topic.device, view, unit);
   unit.submit(true);
@@ -103,10 +110,16 @@ void LaneLorawan::follow_report(LaneState& lane, BytesView device, const Lorawan
 }
 
 // The decoded values are left out if the state has no room for them.
-void LaneLorawan::merge_state(BytesView device, const ChirpstackEvent& event, UnitDraft& unit) {
+void LaneLorawan::merge_state(const hop::StreamAppend& append, ChirpstackEvent& event,
+                              UnitDraft& unit) {
   constexpr auto order = StateSection::Order::wins_ties;
   if (event.link.reported.empty()) return;
+  const BytesView device = append.key;
+  if (event.is_ahead) parts_.states.fitness().note_clock_ahead(device, event.decoded.reported);
+  if (event.is_undecoded && has_decoded_values(parts_.states.open(device).state))
+    parts_.states.note_unmerged(append, event.at, unit);
   for (const bool with_decoded : {true, false}) {
+    if (!with_decoded) parts_.states.note_unmerged(append, event.at, unit);
     LaneDeviceStates::Draft draft = parts_.states.open(device);
     const bool has_new_values = with_decoded && draft.state.merge(event.decoded, event.at, order);
     if (!draft.state.merge(event.link, event.at, order) && !has_new_values) return;

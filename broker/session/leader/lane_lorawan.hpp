@@ -37,7 +37,7 @@ class LaneLorawan {
   void prune(LaneState& lane, BytesView device, LorawanRow& row);
   void follow_report(LaneState& lane, BytesView device, const LorawanRow& row,
                      const DownlinkReport& report);
-  void merge_state(BytesView device, const ChirpstackEvent& event, UnitDraft& unit);
+  void merge_state(const hop::StreamAppend& append, ChirpstackEvent& event, UnitDraft& unit);
   void send_downlink(LaneState& lane, const storage::CommandRow& command, LorawanRow& row);
   void publish(LaneState& lane, BytesView device, storage::MessageView view, UnitDraft& unit);
 

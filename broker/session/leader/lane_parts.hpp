@@ -36,7 +36,7 @@ struct LaneParts {
         clients(context, *this, publisher),
         spool(context, publisher),
         presence(context, *this, publisher),
-        states(context, *this, publisher),
+        states(context, *this, rows, publisher),
         aws(context, *this),
         lorawan(context, *this, publisher) {
     publisher.use_lanes(spool, context.units.failures());

@@ -112,6 +112,7 @@ void LaneShadows::on(const hop::StreamAppend& append, const AwsRequest& request)
   UnitDraft unit{context_.units};
   const Verdict verdict = serve(request, view.payload, message, is_own ? &append : nullptr, unit);
   if (verdict.status != shadow_ok) {
+    if (request.name.empty()) parts_.states.note_rejected(append, unit);
     parts_.states.replies().add(
         request.thing, {Bytes{view.topic} + "/rejected",
                         shadow_error_json({verdict.status, verdict.text}, message, context_.wall)});
@@ -236,6 +237,7 @@ ShadowVerdict LaneShadows::erase(ShadowName shadow, const AwsMessage& message,
     index.note_deleted(shadow.name, version, context_.wall);
     put_index(shadow.thing, index, unit);
   }
+  if (shadow.name.empty()) parts_.states.fitness().store(draft.lane, shadow.thing, {}, unit);
   put(shadow, {}, unit);
   return accept(shadow, "delete", shadow_deleted_json(version, message, context_.wall));
 }

@@ -242,9 +242,9 @@ void Publisher::send(const MessageView& view, const MessageRef& kept, Repeat rep
     targets_[shard].clear();
     durable_[shard] = false;
   }
-  for (const std::size_t hit : rule_hits_) {
-    auto append = rules_.ask(hit, kept, view.user, repeat);
-    if (append) put_in_lane(append->lane, std::move(*append));
+  if (!rule_hits_.empty()) {
+    for (hop::StreamAppend& append : rules_.ask_all(rule_hits_, kept, view.user, repeat))
+      put_in_lane(append.lane, std::move(append));
   }
   rule_hits_.clear();
   if (command_reply_) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/rules/report_note.hpp"
 #include "broker/session/context/message_expiry.hpp"
 #include "broker/session/hop/state_request.hpp"
 #include "cluster/lanes/lane_id.hpp"
@@ -63,24 +64,52 @@ void RuleEngine::replace(const RuleSet& rules) {
 }
 
 std::optional<hop::StreamAppend> RuleEngine::ask(std::size_t place, const MessageRef& kept,
-                                                 BytesView user, Repeat repeat) {
+                                                 BytesView user, Repeat repeat,
+                                                 std::optional<hop::StreamAppend>* unmerged) {
   if (place == state_request || place == chirpstack_event) return append_to_state(kept, repeat);
   if (place == basic_ingest) return ingest(kept->view(), user, repeat);
   if (rules_[place].name.empty()) return std::nullopt;
   RuleCounts& counts = counts_[place];
-  if (is_disabled(place)) return ++counts.passed_over, std::nullopt;
   const Rule& rule = rules_[place];
   const LookupTable* const table =
       place < settings_.rules.tables.size() ? settings_.rules.tables[place].get() : nullptr;
   MessageView view = kept->view();
   view.user = user;
   view.expires_in = seconds_left(view, store_now_);
+  const auto report_unmerged = [&] {
+    if (unmerged == nullptr || rule.stream != state_stream || settings_.fleet.devices_per_lane == 0)
+      return;
+    const Bytes note = ReportNote{.is_unmerged = true}.text(rule.name);
+    *unmerged = append_of(rule, {true, rule.device_of(view, table), StreamNote::none, note, "{}"},
+                          kept, repeat);
+  };
+  if (is_disabled(place)) {
+    ++counts.passed_over;
+    report_unmerged();
+    return std::nullopt;
+  }
   Rule::Outcome outcome = rule.judge(view, table);
+  if (outcome.is_skipped || is_dead(outcome.note)) report_unmerged();
   ++counts.matched;
   if (!outcome.is_taken) return std::nullopt;
   ++(is_dead(outcome.note) ? counts.dead_letters : counts.taken);
   if (is_dead(outcome.note)) ++counters_.dead_letters;
   return append_of(rule, std::move(outcome), kept, repeat);
+}
+
+// A report of an unmerged message goes first, so that the values which another rule takes from the
+// same message stay fit for guards.
+std::span<hop::StreamAppend> RuleEngine::ask_all(std::span<const std::size_t> places,
+                                                 const MessageRef& kept, BytesView user,
+                                                 Repeat repeat) {
+  appends_.clear();
+  for (const std::size_t place : places) {
+    std::optional<hop::StreamAppend> unmerged;
+    if (auto append = ask(place, kept, user, repeat, &unmerged))
+      appends_.push_back(std::move(*append));
+    if (unmerged) appends_.insert(appends_.begin(), std::move(*unmerged));
+  }
+  return appends_;
 }
 
 std::optional<hop::StreamAppend> RuleEngine::ingest(const MessageView& sent, BytesView user,

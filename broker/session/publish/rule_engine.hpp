@@ -7,6 +7,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "broker/rules/rule.hpp"
@@ -36,8 +37,15 @@ class RuleEngine {
   void replace(const RuleSet& rules);
   void on_time(StoreMillis now) { store_now_ = now; }
   // place: of the rule; user: of the message's sender. Nothing: it does not want the message.
+  // If a state rule cannot take it, `unmerged` gets the append that reports this to the device's
+  // lane.
   std::optional<hop::StreamAppend> ask(std::size_t place, const storage::MessageRef& kept,
-                                       BytesView user, Repeat repeat);
+                                       BytesView user, Repeat repeat,
+                                       std::optional<hop::StreamAppend>* unmerged = nullptr);
+  // Asks the rules at these places. The appends are valid until the next call.
+  std::span<hop::StreamAppend> ask_all(std::span<const std::size_t> places,
+                                       const storage::MessageRef& kept, BytesView user,
+                                       Repeat repeat);
   std::optional<hop::StreamAppend> ask_again(const DeadLetter& letter);
 
   const RuleSet& rules() const { return rules_; }
@@ -57,6 +65,7 @@ class RuleEngine {
   RuleSet rules_;
   ShardCounters& counters_;
   std::vector<RuleCounts> counts_;
+  std::vector<hop::StreamAppend> appends_;  // The result of ask_all().
   StoreMillis store_now_ = 0;
 };
 

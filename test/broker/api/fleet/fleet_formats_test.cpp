@@ -28,6 +28,7 @@ TEST_CASE("The stored formats of the fleet's API are frozen", "[api]") {
   test::Golden golden{"test/broker/api/fleet/fleet_golden.txt"};
   freeze(golden, "presence", PresenceRow{false, 1, 2, 3, 4, 0x8d, 5, 60, "10.0.0.1:9", "car"});
   freeze(golden, "guard", CommandGuard{"speed = 0", 10});
+  freeze(golden, "unfit values", UnfitValues{{"a"}, 9});
 
   DeviceState state{7, 8, {1, 2, 3}, {4, 5, 6}, {}, {}};
   state.merge(

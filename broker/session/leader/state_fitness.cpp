@@ -1,0 +1,57 @@
+// broker/session/leader/state_fitness.cpp
+#include "broker/session/leader/state_fitness.hpp"
+
+#include "storage/tables/schema.hpp"
+
+namespace naru::broker {
+namespace {
+
+constexpr StoreMillis clock_log_interval = 600'000;
+constexpr std::size_t clocks_logged_max = 100;
+
+}  // namespace
+
+void StateFitness::load(const LaneState& lane, BytesView device, StateSection& reported) const {
+  const Bytes* row = rows_.latest(lane, {DeviceRows::Kind::unfit_values, device});
+  if (row == nullptr) {
+    const auto found = unstored_.find(device);
+    if (found == unstored_.end()) return;
+    row = &found->second;
+  }
+  UnfitValues values;
+  if (storage::decode_row(*row, values)) {
+    reported.set_unfit(values);
+  } else {
+    reported.note_unmerged(0, false);
+  }
+}
+
+void StateFitness::store(LaneState& lane, BytesView device, const StateSection& reported,
+                         UnitDraft& unit) {
+  const UnfitValues values = reported.unfit();
+  Bytes row = values.paths.empty() ? Bytes{} : storage::encode_row(values);
+  const DeviceRows::Name name{DeviceRows::Kind::unfit_values, device};
+  const Bytes* const stored = rows_.latest(lane, name);
+  if (!unstored_.empty()) unstored_.erase(Bytes{device});
+  if (stored == nullptr ? row.empty() : row == *stored) return;
+  // A stored row shows that the version has risen, even if this node has not learned that yet.
+  if (stored != nullptr || context_.settings.cluster.format_version >= device_records_version) {
+    rows_.put(lane, name, std::move(row), unit);
+  } else {
+    unstored_[Bytes{device}] = std::move(row);
+  }
+}
+
+void StateFitness::note_clock_ahead(BytesView device, StateLeaves& report) {
+  for (StateLeaf& leaf : report) leaf.is_unfit = true;
+  ++context_.counters.future_reports;
+  if (context_.store_now >= noted_until_) {
+    noted_until_ = context_.store_now + clock_log_interval;
+    noted_.clear();
+    unlogged_.clear();
+  }
+  if (noted_.size() < clocks_logged_max && noted_.emplace(device).second)
+    unlogged_.emplace_back(device);
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,41 @@
+// broker/session/leader/state_fitness.hpp
+//
+// StateFitness stores which reported values of each device are unfit for guards, in a row beside
+// the state. Below device_records_version that row cannot be written, so it stays in this leader's
+// memory. It also notes the devices whose clock is ahead, for the log.
+//
+// No IO. Used on one shard. Owned by LaneDeviceStates. Bounded by the state documents.
+#pragma once
+
+#include <set>
+#include <utility>
+
+#include "broker/device/state_section.hpp"
+#include "broker/session/leader/device_rows.hpp"
+
+namespace naru::broker {
+
+class StateFitness {
+ public:
+  StateFitness(LaneContext& context, DeviceRows& rows) : context_(context), rows_(rows) {}
+
+  // Marks the unfit values of a section that was just decoded.
+  void load(const LaneState& lane, BytesView device, StateSection& reported) const;
+  // Adds a record to the unit if the marks have changed.
+  void store(LaneState& lane, BytesView device, const StateSection& reported, UnitDraft& unit);
+
+  // For a report whose time is far in the future: counts it, and makes its values unfit.
+  void note_clock_ahead(BytesView device, StateLeaves& report);
+  // Returns the devices to log: each once in ten minutes, and at most 100 in that time.
+  std::vector<Bytes> take_clocks_ahead() { return std::exchange(unlogged_, {}); }
+
+ private:
+  LaneContext& context_;
+  DeviceRows& rows_;
+  TextMap<Bytes> unstored_;  // Encoded UnfitValues, by device.
+  std::set<Bytes> noted_;    // The devices whose clock was ahead, until noted_until_.
+  StoreMillis noted_until_ = 0;
+  std::vector<Bytes> unlogged_;  // A subset of noted_.
+};
+
+}  // namespace naru::broker

@@ -1,0 +1,163 @@
+"""A guard that cannot know the device's present values says no."""
+import datetime
+import itertools
+import json
+import time
+
+import pytest
+
+from cluster_actions import await_format, names_on
+from command_devices import send_command, take_commands
+from narud_server import STATE_RULE, wait_until
+from raw_mqtt import V5
+from replicated_cluster import await_leaders
+
+BROKER_SETTINGS = "aws_iot true\nshards 3\n"
+BROKER_SECTIONS = f"""{STATE_RULE}
+rule timed
+from timed/+
+where kind != 'log'
+to $state
+key ${{topic[1]}}
+time ts
+
+rule by-vin
+from gateway
+to $state
+key ${{vin}}
+time ts
+"""
+TELEMETRY = "vehicles/CAR/telemetry"
+numbers = itertools.count()
+
+
+def publish(car, topic, payload, sender=None):
+    text = payload if isinstance(payload, str) else json.dumps(payload)
+    name = car.client_id
+    ack = (sender or car).publish(topic.replace("CAR", name), text.replace("CAR", name), 1)
+    assert ack.code == 0
+
+
+def verdict(broker, car, condition="speed = 0"):
+    """Sends a guarded command. Returns "sent", or why it was rejected."""
+    name = f"c{next(numbers)}"
+    send_command(broker, car.client_id, name, guard={"condition": condition, "max_age_s": 600})
+
+    def decided():
+        command = broker.get(f"/v1/devices/{car.client_id}/commands/{name}")
+        return command["state"] != "queued" and command
+    command = wait_until(decided, 30, "the guard's decision")
+    return command["result"]["reason"] if command["state"] == "rejected" else command["state"]
+
+
+@pytest.fixture
+def car(broker, join):
+    """A car that has reported that it stands."""
+    client = take_commands(join(broker))
+    publish(client, TELEMETRY, {"speed": 0, "gear": "P", "notes": "x" * 20_000})
+    assert verdict(broker, client) == "sent"
+    return client
+
+
+@pytest.mark.parametrize(("topic", "payload"), [
+    pytest.param(TELEMETRY, '{"speed": 90', id="cut off"),
+    pytest.param(TELEMETRY, [{"speed": 90}], id="an array"),
+    pytest.param(TELEMETRY, '{"speed": 90, "a": [[[[[[[[[1]]]]]]]]]}', id="deep"),
+    pytest.param(TELEMETRY, {"speed": 90, "more": "x" * 20_000}, id="state too large"),
+    pytest.param("timed/CAR", '{"speed": 90', id="cut off in the rule"),
+    pytest.param("timed/CAR", {"speed": 90, "ts": "noon"}, id="bad time"),
+    pytest.param("timed/CAR", {"speed": 90, "ts": 0}, id="clock reset"),
+    pytest.param("gateway", {"speed": 90}, id="no key"),
+    pytest.param("$state/CAR/update", {"reported": {"speed": 90}, "version": 9}, id="conflict"),
+    pytest.param("$aws/things/CAR/shadow/update", {"reported": {"speed": 90}}, id="shadow"),
+])
+def test_an_unmerged_report_spoils_each_value_until_it_is_replaced(broker, car, topic, payload):
+    before = broker.get(f"/v1/devices/{car.client_id}/state")
+    counted = broker.counter("unmerged_reports")
+    publish(car, topic, payload)
+    assert "speed is not known" in verdict(broker, car)
+    assert broker.counter("unmerged_reports") == counted + 1
+    state = broker.get(f"/v1/devices/{car.client_id}/state")
+    assert before["reported"].items() <= state["reported"].items()
+    publish(car, TELEMETRY, {"speed": 0})
+    assert verdict(broker, car) == "sent"
+    assert "gear is not known" in verdict(broker, car, "gear = 'P'")
+    publish(car, "$aws/things/CAR/shadow/update", {"state": {"reported": {"gear": "P"}}})
+    assert verdict(broker, car, "gear = 'P'") == "sent"
+
+
+def test_a_gateways_report_and_a_disabled_rule_spoil_the_values(broker, car, join):
+    publish(car, "gateway", {"vin": "CAR", "speed": 90, "ts": "noon"}, join(broker))
+    assert "speed is not known" in verdict(broker, car)
+    publish(car, TELEMETRY, {"speed": 0})
+    assert broker.api("POST", "/v1/rules/by-vin/disable")[0] == 200
+    publish(car, "gateway", {"vin": "CAR", "speed": 90})
+    assert broker.api("POST", "/v1/rules/by-vin/enable")[0] == 200
+    assert "speed is not known" in verdict(broker, car)
+
+
+def test_a_sample_from_before_the_unmerged_report_does_not_help(broker, join):
+    late, now = take_commands(join(broker)), time.time()
+    publish(late, "timed/CAR", {"speed": 0, "ts": now - 20})
+    publish(late, "timed/CAR", '{"speed": 90')
+    publish(late, "timed/CAR", {"speed": 0, "ts": now - 10})
+    assert "speed is not known" in verdict(broker, late)
+
+
+def test_ordinary_reports_spoil_nothing(broker, car):
+    publish(car, "timed/CAR", {"kind": "log", "speed": 90})
+    publish(car, "timed/CAR", {"speed": 90, "ts": time.time() - 3600})
+    publish(car, "$state/CAR/update", {"desired": {"a": 1}, "version": 9})
+    publish(car, TELEMETRY, {"tyres": [2.3, None]})
+    assert verdict(broker, car, "speed = 0 and tyres[0] > 2") == "sent"
+    assert "tyres[1] is null" in verdict(broker, car, "tyres[1] != 0")
+
+
+@pytest.mark.parametrize("per_second", [1, 10**3, 10**6, 10**9])
+def test_a_backlog_is_old_in_each_unit_of_time(broker, join, per_second):
+    moving, now = take_commands(join(broker)), int(time.time())
+    for age, speed in (0, 90), (300, 0):
+        publish(moving, "timed/CAR", {"ts": (now - age) * per_second, "speed": speed})
+    assert "speed is 90" in verdict(broker, moving)
+    assert verdict(broker, moving, "speed = 90") == "sent"
+
+
+def test_a_time_in_the_future_is_unfit_counted_and_logged_once(broker, car):
+    counted = broker.counter("future_reports")
+    seoul = datetime.datetime.now(datetime.timezone(datetime.timedelta(hours=9)))
+    for _ in range(2):
+        publish(car, "timed/CAR", {"speed": 0, "ts": seoul.strftime("%Y-%m-%dT%H:%M:%S")})
+    assert "clock is wrong" in verdict(broker, car)
+    assert broker.counter("future_reports") == counted + 2
+    wait_until(lambda: "report_from_future" in broker.log(), what="the log line")
+    assert broker.log().count("report_from_future") == 1
+    publish(car, "timed/CAR", {"speed": 0, "ts": time.time() + 5})
+    assert verdict(broker, car) == "sent"
+
+
+def spoil(client):
+    publish(client, TELEMETRY, {"speed": 0})
+    publish(client, TELEMETRY, '{"speed": 90')
+    return client
+
+
+def test_values_stay_unfit_after_a_crash(own_broker, join):
+    spoil(join(own_broker, V5, "car"))
+    own_broker.crash_and_restart()
+    assert "not known" in verdict(own_broker, take_commands(join(own_broker, V5, "car")))
+
+
+def test_values_are_unfit_while_the_format_is_held_back(start_broker, join):
+    held = start_broker("max_format_version 2", STATE_RULE)
+    client = spoil(take_commands(join(held)))
+    assert "not known" in verdict(held, client)
+    publish(client, TELEMETRY, {"speed": 0})
+    assert verdict(held, client) == "sent"
+
+
+def test_values_stay_unfit_after_a_failover(start_cluster, join):
+    leader, *others = await_format(start_cluster("", STATE_RULE))
+    client = spoil(take_commands(join(others[0], V5, *names_on(leader, "car"))))
+    leader.kill9()
+    await_leaders(others)
+    assert "not known" in verdict(others[1], client)
