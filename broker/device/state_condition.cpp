@@ -69,7 +69,7 @@ Bytes StateCondition::check(BytesView device, const StateSection& reported, bool
 }
 
 Bytes StateCondition::check_values(const StateSection& reported, WallMillis now,
-                                   std::uint64_t max_age_s) const {
+                                   std::uint64_t max_age_s, WallMillis connected_at) const {
   const Bytes json = values_json(reported.leaves());
   std::array<JsonSpan, scan_paths_max> found;
   const std::span<JsonSpan> values{found.data(), fields_.paths().size()};
@@ -83,6 +83,8 @@ Bytes StateCondition::check_values(const StateSection& reported, WallMillis now,
       return path_text(path) +
              " is not known: a later report was not merged, or the device's clock is wrong";
     }
+    if (*at < connected_at)
+      return path_text(path) + " was measured before the device last connected";
     const WallMillis age = now - std::min(now, *at);
     if (max_age_s == 0 || age <= max_age_s * 1000) continue;
     return path_text(path) + " was reported " + std::to_string(age / 1000) +
@@ -92,11 +94,11 @@ Bytes StateCondition::check_values(const StateSection& reported, WallMillis now,
 }
 
 Bytes check_guard(const CommandGuard& guard, BytesView device, const StateSection& reported,
-                  WallMillis now) {
+                  WallMillis now, WallMillis connected_at) {
   const auto condition = StateCondition::parse(guard.condition);
   if (!condition) return condition.error().text;
   // Without this, `speed != 5` would hold for a device that has never reported its speed.
-  const Bytes reason = condition->check_values(reported, now, guard.max_age_s);
+  const Bytes reason = condition->check_values(reported, now, guard.max_age_s, connected_at);
   return reason.empty() ? condition->check(device, reported, true) : reason;
 }
 

@@ -15,6 +15,8 @@ namespace naru::broker {
 struct CommandGuard {
   Bytes condition;
   std::uint64_t max_age_s = 0;  // Of the values that the condition reads; 0 for no limit.
+  // Set if the command stays queued until the guard holds. Stored as the kind of the row.
+  bool waits = false;
 
   bool operator==(const CommandGuard&) const = default;
   template <class Archive>
@@ -29,17 +31,18 @@ class StateCondition {
 
   // Returns why the condition does not hold, or an empty string if it does. See Scope::is_strict.
   Bytes check(BytesView device, const StateSection& reported, bool is_strict = false) const;
-  // Returns why a value that it reads is missing or older than `max_age_s`, or an empty string.
-  // A `max_age_s` of 0 accepts any age.
-  Bytes check_values(const StateSection& reported, WallMillis now, std::uint64_t max_age_s) const;
+  // Returns why a value that it reads is missing, unfit, older than `max_age_s` or from before
+  // `connected_at`, or an empty string. A `max_age_s` of 0 accepts any age.
+  Bytes check_values(const StateSection& reported, WallMillis now, std::uint64_t max_age_s,
+                     WallMillis connected_at) const;
 
  private:
   Expression expression_;
   FieldList fields_;
 };
 
-// Returns why the command must be rejected, or an empty string if it may be delivered.
+// Returns why the command must not be delivered now, or an empty string.
 Bytes check_guard(const CommandGuard& guard, BytesView device, const StateSection& reported,
-                  WallMillis now);
+                  WallMillis now, WallMillis connected_at = 0);
 
 }  // namespace naru::broker

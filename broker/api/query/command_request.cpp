@@ -26,10 +26,12 @@ constexpr std::array<std::string_view, 6> command_members = {"name", "payload", 
 Error invalid(Bytes text) { return {Errc::invalid, std::move(text)}; }
 
 Result<CommandGuard> parse_guard(const Json& guard) {
-  JsonFields fields{dump(guard), "condition max_age_s",
+  JsonFields fields{dump(guard), "condition max_age_s wait",
                     R"({"condition":"speed = 0","max_age_s":10})"};
   const CommandGuard parsed{fields.text("condition").value_or(""),
-                            fields.number("max_age_s", 1, command_expiry_s_max).value_or(0)};
+                            fields.number("max_age_s", 1, command_expiry_s_max).value_or(0),
+                            fields.flag("wait").value_or(false)};
+  fields.require(!parsed.waits || parsed.max_age_s != 0, "wait needs max_age_s");
   const auto condition = StateCondition::parse(parsed.condition);
   fields.require(condition.has_value(), condition ? "" : "condition: " + condition.error().text);
   if (const auto& error = fields.error()) return invalid("guard: " + error->text);
@@ -59,6 +61,13 @@ NewCommand new_command(const CommandRequest& request, WallMillis wall, StoreMill
           wall + lifetime,
           now + lifetime,
           request.guard};
+}
+
+Result<void> check_format(const CommandRequest& request, FormatVersion version) {
+  if (!request.guard || !request.guard->waits || version >= device_records_version) return {};
+  return Error{Errc::refused, "a guard that waits needs format version 3, and the version is " +
+                                  std::to_string(version) +
+                                  "; upgrade and start every node, and remove max_format_version"};
 }
 
 Result<void> check_device(BytesView device) {

@@ -7,6 +7,7 @@
 
 #include "broker/http/json_text.hpp"
 #include "broker/session/leader/presence.hpp"
+#include "storage/base/format_version.hpp"
 #include "storage/base/result.hpp"
 #include "storage/tables/records.hpp"
 
@@ -34,6 +35,9 @@ inline constexpr const char* commands_are_off =
 Bytes new_command_id();
 // The caller sets the device, and the id if the request has none.
 NewCommand new_command(const CommandRequest& request, WallMillis wall, StoreMillis now);
+
+// Fails if the command cannot be stored at this format version.
+Result<void> check_format(const CommandRequest& request, FormatVersion version);
 
 // Both become levels of topics, so neither may hold what has a meaning there.
 Result<void> check_device(BytesView device);

@@ -54,7 +54,7 @@ constexpr auto bodies = std::to_array<BodySchema>({
   {"BackupRequest", "directory!str"},
   {"Backup", "directory!str taken_at!int files!int bytes!int"},
   {"CommandRequest", "name!str payload:any expires_s:int id:str group:str guard:Guard"},
-  {"Guard", "condition!str max_age_s:int"},
+  {"Guard", "condition!str max_age_s:int wait:bool"},
   {"Device", "id!str connected!bool last_seen!int? connected_at!int? address!str? node!int? protocol!str? identity!str? disconnect_reason!str? queued!int position:Position?"},
   {"Position", "lat!num lon!num at!int id:str connected:bool"},
   {"Positions", "positions![Position] next!str? missing:[int]"},

@@ -24,6 +24,7 @@ HttpResponse reply_with(const GuardedCommand& command, unsigned status = 200) {
   if (command.guard) json["guard"]["condition"] = command.guard->condition;
   if (command.guard && command.guard->max_age_s != 0)
     json["guard"]["max_age_s"] = command.guard->max_age_s;
+  if (command.guard && command.guard->waits) json["guard"]["wait"] = true;
   return reply(json, status);
 }
 
@@ -35,8 +36,7 @@ Ledger& ledger_of(ShardCore& core, BytesView device) {
 MaybeCommand copy_command(ShardCore& core, BytesView device, BytesView id) {
   const CommandRow* const row = ledger_of(core, device).find(device, id);
   if (row == nullptr) return std::nullopt;
-  return GuardedCommand{*row,
-                        LaneCommands::guard_of(core.lanes().lane(cluster::lane_of(device)), *row)};
+  return GuardedCommand{*row, LaneGuards::find(core.lanes().lane(cluster::lane_of(device)), *row)};
 }
 
 awaitable<MaybeCommand> ask_command(Control* control, Bytes device, Bytes id) {
@@ -118,6 +118,8 @@ Answer post_command(Call call) {
   if (const auto checked = check_device(device); !checked) co_return refuse(checked.error());
   const auto wanted = parse_command(call.request.body);
   if (!wanted) co_return refuse(wanted.error());
+  if (const auto fits = check_format(*wanted, call.control->format().version); !fits)
+    co_return refuse(409, fits.error().text);
   NewCommand command = new_command(*wanted, call.control->wall(), call.control->store_now());
   command.device = device;
   if (command.id.empty()) command.id = new_command_id();

@@ -13,7 +13,6 @@
 #include "broker/session/leader/lane_parts.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/byte_writer.hpp"
-#include "storage/tables/schema.hpp"
 
 namespace naru::broker {
 
@@ -135,13 +134,13 @@ bool LaneCommands::submit(const NewCommand& command, std::uint64_t request) {
   row.created_at = context_.wall;
   row.expires_wall = command.expires_wall;
   row.expires_at = command.expires_at;
-  MessageRef message = reserve_in_session(lane, row);
+  const bool waits = command.guard && command.guard->waits;
+  MessageRef message = waits ? nullptr : reserve_in_session(lane, row);
   UnitDraft unit{context_.units};
   supersede(lane, row, unit);
   add_step(lane, row, CommandState::queued, unit);
   if (command.guard) {  // Before the command, which can be delivered as soon as it is applied.
-    parts_.rows.put(lane, {DeviceRows::Kind::guard, ledger_name(row.device, row.id)},
-                    encode_row(*command.guard), unit);
+    parts_.guards.put(lane, row, *command.guard, unit);
   }
   put(lane, std::move(row), unit, std::move(message));
   unit.request(request);
@@ -165,23 +164,36 @@ void LaneCommands::add_step(LaneState& lane, CommandRow& row, CommandState state
   parts_.streams.append_event(lane, stream, Message::make(view), unit);
 }
 
-std::optional<CommandGuard> LaneCommands::guard_of(const LaneState& lane, const CommandRow& row) {
-  const Bytes* const stored =
-      DeviceRows::committed(lane, {DeviceRows::Kind::guard, ledger_name(row.device, row.id)});
-  if (stored == nullptr) return std::nullopt;
-  CommandGuard guard;
-  return decode_row(*stored, guard) ? guard : CommandGuard{};  // An empty condition fails.
-}
-
 bool LaneCommands::pass_guard(LaneState& lane, const CommandRow& row) {
-  const std::optional<CommandGuard> guard = guard_of(lane, row);
+  const std::optional<CommandGuard> guard = LaneGuards::find(lane, row);
   if (!guard) return true;
-  const LaneDeviceStates::Draft draft = parts_.states.open(row.device);
-  const Bytes reason = draft.is_unreadable
-                           ? unreadable_state
-                           : check_guard(*guard, row.device, draft.state.reported, context_.wall);
+  if (guard->waits) return !parts_.guards.hold(lane, row);
+  const Bytes reason = parts_.guards.check(lane, row.device, *guard);
   if (!reason.empty()) stop(lane, row, CommandState::rejected, "guard: " + reason);
   return reason.empty();
+}
+
+// A LoRaWAN device's commands are offered every second anyway.
+void LaneCommands::on_state(LaneState& lane, BytesView device) {
+  if (!context_.decides(lane.lane())) return;
+  for (const Bytes& id : parts_.guards.take_held(device)) {
+    const CommandRow* const row = lane.ledger().find(device, id);
+    if (row == nullptr || is_ending(lane, *row) || parts_.guards.hold(lane, *row)) continue;
+    queue(lane, *row);
+    const Presence* const presence = parts_.clients.find(device);
+    if (presence == nullptr) continue;
+    if (presence->takes_commands) offer(lane, *row, presence->connection);
+    if (context_.settings.fleet.aws_iot) parts_.aws.jobs().repeat_notices(lane, device);
+  }
+}
+
+// A waiting guard that no longer holds takes its command out of the queue without a record.
+Session* LaneCommands::session_of(LaneState& lane, const CommandRow& row) {
+  Session* const session = lane.find_session(row.session);
+  const bool has_left = session != nullptr && row.queue_number <= session->queue.last() &&
+                        !session->queue.is_open(row.queue_number) &&
+                        LaneGuards::has_waiting_guard(lane, row);
+  return has_left ? nullptr : session;
 }
 
 void LaneCommands::stop(LaneState& lane, const CommandRow& row, CommandState state,
@@ -218,11 +230,14 @@ void LaneCommands::supersede(LaneState& lane, const CommandRow& by, UnitDraft& u
 void LaneCommands::queue(LaneState& lane, const CommandRow& row) {
   const CommandRow* const now = latest(lane, row.device, row.id);
   if (now == nullptr || state_of(*now) > CommandState::sent) return;
-  if (now->session != 0 && lane.find_session(now->session) != nullptr) return;
+  if (session_of(lane, *now) != nullptr || parts_.guards.hold(lane, row)) return;
   CommandRow changed = *now;
   MessageRef message = reserve_in_session(lane, changed);
   if (!message) return;
   UnitDraft unit{context_.units};
+  // Its earlier place must be gone on disk too, or a restart would send that copy without a guard.
+  if (Session* const left = lane.find_session(now->session))
+    parts_.queues.save_cursor(lane, *left, unit);
   put(lane, std::move(changed), unit, std::move(message));
   unit.submit(true);
 }
@@ -248,8 +263,9 @@ void LaneCommands::withdraw(LaneState& lane, Session& session, const CommandRow&
 
 void LaneCommands::follow(LaneState& lane, const CommandRow& row) {
   const Bytes name = ledger_name(row.device, row.id);
-  Session* const session = lane.find_session(row.session);
+  Session* const session = session_of(lane, row);
   if (has_ended(state_of(row))) {
+    parts_.guards.release(row);
     context_.dues.set(DueKind::command, lane.lane(), name,
                       erase_at(row, context_.settings.limits.command_retention));
     if (session != nullptr) withdraw(lane, *session, row);
@@ -260,6 +276,8 @@ void LaneCommands::follow(LaneState& lane, const CommandRow& row) {
     if (state_of(row) <= CommandState::sent) {
       session->commands[row.queue_number] = row.id;
       parts_.queues.touch(lane, *session);
+    } else if (session->queue.is_open(row.queue_number) && LaneGuards::find(lane, row)) {
+      withdraw(lane, *session, row);  // The device has it, and a repeat would pass no guard.
     }
     return;
   }
@@ -271,7 +289,7 @@ void LaneCommands::follow(LaneState& lane, const CommandRow& row) {
   }
   const Presence* const presence = parts_.clients.find(row.device);
   // An offer checks the guard, which must wait until the device can get the command.
-  if (presence == nullptr || (!presence->takes_commands && guard_of(lane, row))) return;
+  if (presence == nullptr || (!presence->takes_commands && LaneGuards::find(lane, row))) return;
   offer(lane, row, presence->connection);
 }
 
@@ -350,7 +368,7 @@ void LaneCommands::due(LaneState& lane, BytesView name) {
   if (latest_.contains(name)) return;  // A late result is being committed.
   UnitDraft unit{context_.units};
   unit.add(lane, CommandErased{row->device, row->id});
-  if (guard_of(lane, *row)) parts_.rows.put(lane, {DeviceRows::Kind::guard, name}, {}, unit);
+  parts_.guards.erase(lane, *row, unit);
   unit.submit(false);
 }
 
@@ -369,6 +387,7 @@ void LaneCommands::failed(LaneState& lane, const CommandRow& row) {
 }
 
 void LaneCommands::forget(LaneId lane) {
+  parts_.guards.forget(lane);
   std::erase_if(latest_, [lane](const auto& each) {
     return cluster::lane_of(each.second.row.device) == lane;
   });

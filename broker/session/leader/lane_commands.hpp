@@ -49,15 +49,16 @@ class LaneCommands {
   void queue_all(LaneState& lane, BytesView device);
   bool is_ending(LaneState& lane, const storage::CommandRow& row);  // Or has ended.
   void restart(LaneState& lane, const storage::CommandRow& row);    // Left by the last run.
-  // Call at the moment of delivery. Returns false, and rejects the command, if its guard fails.
+  // Call at the moment of delivery. Returns false if its guard fails. The command is then rejected,
+  // or held if the guard waits.
   bool pass_guard(LaneState& lane, const storage::CommandRow& row);
   // Ends an open command without the step `delivered`, in a unit of its own.
   void stop(LaneState& lane, const storage::CommandRow& row, storage::CommandState state,
             BytesView reason);
   // Call when there is a new way to the device.
   void follow_open(LaneState& lane, BytesView device);
-  static std::optional<CommandGuard> guard_of(const LaneState& lane,
-                                              const storage::CommandRow& row);
+  // Call when a change of the state is committed. Delivers the held commands whose guards hold.
+  void on_state(LaneState& lane, BytesView device);
   // Returns the command with the changes that are not committed yet, or null.
   const storage::CommandRow* latest(LaneState& lane, BytesView device, BytesView id);
   // Returns false if the command cannot take this state. With `counts_repeats`, running again is a
@@ -80,6 +81,8 @@ class LaneCommands {
   storage::MessageRef message_of(const storage::CommandRow& row);
   void offer(LaneState& lane, const storage::CommandRow& row, ConnectionId connection);
   void retry_one(const FailedCommand& failed);
+  // Returns the session whose queue has the command, or null.
+  static Session* session_of(LaneState& lane, const storage::CommandRow& row);
   void withdraw(LaneState& lane, Session& session, const storage::CommandRow& row);
   PendingUnit* pending_step(BytesView device, BytesView id);
 

@@ -52,12 +52,16 @@ bool LaneJobs::is_job(const CommandRow& row) const {
   return presence == nullptr || !presence->takes_commands;
 }
 
+bool LaneJobs::is_held(LaneState& lane, const CommandRow& row) {
+  return state_of(row) <= CommandState::delivered && parts_.guards.hold(lane, row);
+}
+
 LaneJobs::Rows LaneJobs::pending(LaneState& lane, BytesView device) {
   Rows rows;
   for (const CommandRow* stored : lane.ledger().open_of(device)) {
     const CommandRow* const row = parts_.commands.latest(lane, device, stored->id);
     const bool is_open = !has_ended(state_of(*row)) && due_at(*row) > context_.store_now;
-    if (is_open && is_job(*row)) rows.push_back(row);
+    if (is_open && is_job(*row) && !is_held(lane, *row)) rows.push_back(row);
   }
   std::ranges::sort(rows, {},
                     [](const CommandRow* row) { return job_order(*row, state_of(*row)); });
@@ -78,7 +82,7 @@ const CommandRow* LaneJobs::find_job(const Exchange& exchange) {
     return nullptr;
   }
   const CommandRow* const row = parts_.commands.latest(exchange.lane, request.thing, request.name);
-  if (row == nullptr || !is_job(*row)) return nullptr;
+  if (row == nullptr || !is_job(*row) || is_held(exchange.lane, *row)) return nullptr;
   if (state_of(*row) == CommandState::queued) parts_.commands.pass_guard(exchange.lane, *row);
   return parts_.commands.latest(exchange.lane, request.thing, request.name);
 }

@@ -50,6 +50,8 @@ class LaneJobs {
   void notify_next(LaneState& lane, BytesView device);
 
   bool is_job(const CommandRow& row) const;
+  // Returns true while a waiting guard hides the job from its device.
+  bool is_held(LaneState& lane, const CommandRow& row);
   // Returns the jobs in progress and then the queued ones, each oldest first.
   Rows pending(LaneState& lane, BytesView device);
   // These return null if there is no such job. They reject a job whose guard fails.

@@ -45,6 +45,8 @@ class LaneQueues {
   bool save_sent(LaneState& lane);  // Of all its sessions. False: it is on disk already.
   // For a clean stop: saves what was sent to every session, and sends nothing afterwards.
   void stop_sending();
+  // Adds the present cursor to the unit, even if another one is being committed.
+  void save_cursor(LaneState& lane, Session& session, UnitDraft& unit);
   void cursor_committed(LaneState& lane, const storage::CursorPut& record);
   // It was not written: tried again by retry().
   void cursor_failed(LaneState& lane, SessionNumber number);

@@ -65,7 +65,10 @@ void LaneQueues::commit_cursor(LaneState& lane, Session& session) {
 
 // Others wait for a cursor of commit_cursor(), and nobody for this one.
 void LaneQueues::save_sent(LaneState& lane, Session& session, UnitDraft& unit) {
-  if (!session.queue.sent_dirty()) return;
+  if (session.queue.sent_dirty()) save_cursor(lane, session, unit);
+}
+
+void LaneQueues::save_cursor(LaneState& lane, Session& session, UnitDraft& unit) {
   ++session.cursors_in_flight;
   unit.add(lane, CursorPut{session.number, session.queue.take_sent()});
 }
@@ -134,7 +137,7 @@ bool LaneQueues::send_waiting(LaneState& lane, Session& session, std::uint64_t n
   }
   if (is_command) {
     const CommandRow* const row = lane.ledger().find(session.client_id, command->second);
-    if (row == nullptr || has_ended(state_of(*row))) {
+    if (row == nullptr || has_ended(state_of(*row)) || parts_.guards.hold(lane, *row)) {
       session.queue.drop(number);
       session.commands.erase(command);
       return true;

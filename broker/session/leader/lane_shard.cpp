@@ -162,6 +162,7 @@ void LaneShard::settle_row(LaneState& lane, const ConsumerPut& record, bool has_
   const auto name = parts_.rows.settle(lane.lane(), record, has_failed);
   if (name && (name->kind == DeviceRows::Kind::state || name->kind == DeviceRows::Kind::shadow)) {
     parts_.states.replies().settle(name->device(), has_failed);
+    if (!has_failed) parts_.commands.on_state(lane, name->device());
   }
 }
 

@@ -232,3 +232,14 @@ def test_the_topics_are_ordinary_without_the_option(own_broker, join):
     client.publish(*emit(client, "up", eui), 1)
     assert client.take().payload == client.take().payload
     assert own_broker.api("GET", f"/v1/devices/{eui}")[0] == 404
+
+
+def test_a_guard_waits_for_an_uplink_that_was_decoded(broker, server, eui):
+    emit(server, "up", eui, data=b"a", object={"level": 0})
+    emit(server, "up", eui, data=b"b")  # The codec has failed.
+    guard = {"condition": "level = 0", "max_age_s": 600, "wait": True}
+    command = send_command(broker, eui, "a", payload=VALVE, guard=guard)
+    assert "level is not known" in command["queued_reason"]
+    assert let_quiet(server) == []
+    emit(server, "up", eui, data=b"a", object={"level": 0})
+    assert take_downlink(server, eui).f_port == VALVE["fPort"]

@@ -32,6 +32,7 @@ struct SendOptions {
   std::string timeout;
   std::string guard;
   std::uint64_t guard_age_s = 0;
+  bool guard_waits = false;
   bool wait = false;
   CampaignOptions campaign;
 };
@@ -124,6 +125,7 @@ Result<Json> command_body(const SendOptions& options, Millis expires) {
   if (!options.group.empty()) body["group"] = options.group;
   if (!options.guard.empty()) body["guard"]["condition"] = options.guard;
   if (options.guard_age_s != 0) body["guard"]["max_age_s"] = options.guard_age_s;
+  if (options.guard_waits) body["guard"]["wait"] = true;
   for (const std::string* text : {&options.name, &options.id, &options.group, &options.guard}) {
     if (!mqtt::is_utf8(*text)) return Error{Errc::invalid, in_quotes(*text) + " is not UTF-8"};
   }
@@ -246,11 +248,15 @@ void add_send(CLI::App& parent, Invocation& invocation) {
               "Reject the command unless the device's reported state satisfies this at delivery")
           ->type_name("CONDITION")
           ->check(refuse_empty);
-  send->add_option("--guard-age", options->guard_age_s,
-                   "Also reject it if the values that the guard reads are older than this")
-      ->type_name("DURATION")
-      ->transform(seconds_between(1, most_seconds))
-      ->needs(guard);
+  CLI::Option* const age =
+      send->add_option("--guard-age", options->guard_age_s,
+                       "Also reject it if the values that the guard reads are older than this")
+          ->type_name("DURATION")
+          ->transform(seconds_between(1, most_seconds))
+          ->needs(guard);
+  send->add_flag("--guard-wait", options->guard_waits,
+                 "Keep the command queued until the guard holds, instead of rejecting it")
+      ->needs(age);
   add_campaign_options(*send, options->campaign);
   send->callback([&invocation, options] {
     invocation.run = [&invocation, options] { return run_send(invocation, *options); };

@@ -1,0 +1,86 @@
+// broker/session/leader/lane_guards.cpp
+#include "broker/session/leader/lane_guards.hpp"
+
+#include "storage/tables/schema.hpp"
+
+namespace naru::broker {
+namespace {
+
+DeviceRows::Kind kind_of_guard(bool waits) {
+  return waits ? DeviceRows::Kind::waiting_guard : DeviceRows::Kind::guard;
+}
+
+const Bytes* find_guard_row(const LaneState& lane, const CommandRow& command, bool waits) {
+  return DeviceRows::committed(lane, {kind_of_guard(waits), name_in(command.device, command.id)});
+}
+
+}  // namespace
+
+bool LaneGuards::has_waiting_guard(const LaneState& lane, const CommandRow& command) {
+  return !lane.device_table().empty() && find_guard_row(lane, command, true) != nullptr;
+}
+
+std::optional<CommandGuard> LaneGuards::find(const LaneState& lane, const CommandRow& command) {
+  const bool waits = has_waiting_guard(lane, command);
+  const Bytes* const stored = find_guard_row(lane, command, waits);
+  if (stored == nullptr) return std::nullopt;
+  CommandGuard guard;
+  if (!storage::decode_row(*stored, guard)) guard = {};  // An empty condition fails.
+  guard.waits = waits;
+  return guard;
+}
+
+void LaneGuards::put(LaneState& lane, const CommandRow& command, const CommandGuard& guard,
+                     UnitDraft& unit) {
+  rows_.put(lane, {kind_of_guard(guard.waits), name_in(command.device, command.id)},
+            storage::encode_row(guard), unit);
+}
+
+void LaneGuards::erase(LaneState& lane, const CommandRow& command, UnitDraft& unit) {
+  if (const auto guard = find(lane, command)) {
+    rows_.put(lane, {kind_of_guard(guard->waits), name_in(command.device, command.id)}, {}, unit);
+  }
+}
+
+Bytes LaneGuards::check(LaneState& lane, BytesView device, const CommandGuard& guard) const {
+  const LaneDeviceStates::Draft draft = states_.open(device);
+  if (draft.is_unreadable) return unreadable_state;
+  const auto connection = guard.waits ? presence_.describe(lane, device) : std::nullopt;
+  return check_guard(guard, device, draft.state.reported, context_.wall,
+                     connection ? connection->connected_at : 0);
+}
+
+bool LaneGuards::hold(LaneState& lane, const CommandRow& command) {
+  const auto guard = has_waiting_guard(lane, command) ? find(lane, command) : std::nullopt;
+  if (!guard || check(lane, command.device, *guard).empty()) return false;
+  held_[command.device].emplace(command.created_at, command.id);
+  return true;
+}
+
+std::vector<Bytes> LaneGuards::take_held(BytesView device) {
+  std::vector<Bytes> ids;
+  const auto found = held_.empty() ? held_.end() : held_.find(device);
+  if (found == held_.end()) return ids;
+  ids.reserve(found->second.size());
+  for (const auto& [created_at, id] : found->second) ids.push_back(id);
+  held_.erase(found);
+  return ids;
+}
+
+std::size_t LaneGuards::count_held(BytesView device) const {
+  const auto found = held_.find(device);
+  return found == held_.end() ? 0 : found->second.size();
+}
+
+void LaneGuards::release(const CommandRow& command) {
+  const auto found = held_.find(command.device);
+  if (found == held_.end()) return;
+  found->second.erase({command.created_at, command.id});
+  if (found->second.empty()) held_.erase(found);
+}
+
+void LaneGuards::forget(LaneId lane) {
+  erase_if(held_, [lane](const auto& each) { return cluster::lane_of(each.first) == lane; });
+}
+
+}  // namespace naru::broker

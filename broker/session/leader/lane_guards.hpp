@@ -1,0 +1,49 @@
+// broker/session/leader/lane_guards.hpp
+//
+// LaneGuards stores the guards of commands, checks them, and knows which commands a waiting guard
+// holds back. Such a command is in no queue, so it delays no other message.
+//
+// No IO. Used on one shard. Owned by LaneParts. Bounded by the ledger.
+#pragma once
+
+#include <set>
+
+#include "broker/device/state_condition.hpp"
+#include "broker/session/leader/lane_device_states.hpp"
+#include "broker/session/leader/lane_presence.hpp"
+
+namespace naru::broker {
+
+class LaneGuards {
+ public:
+  LaneGuards(LaneContext& context, DeviceRows& rows, const LaneDeviceStates& states,
+             const LanePresence& presence)
+      : context_(context), rows_(rows), states_(states), presence_(presence) {}
+
+  // These two read what is committed. A guard that cannot be decoded never holds.
+  static std::optional<CommandGuard> find(const LaneState& lane, const CommandRow& command);
+  static bool has_waiting_guard(const LaneState& lane, const CommandRow& command);
+  void put(LaneState& lane, const CommandRow& command, const CommandGuard& guard, UnitDraft& unit);
+  void erase(LaneState& lane, const CommandRow& command, UnitDraft& unit);
+
+  // Returns why the guard does not hold now, or an empty string.
+  Bytes check(LaneState& lane, BytesView device, const CommandGuard& guard) const;
+  // Returns true if the command has a waiting guard that does not hold. The command is then held.
+  bool hold(LaneState& lane, const CommandRow& command);
+  // Returns the ids of the device's held commands, oldest first, and holds them no longer.
+  std::vector<Bytes> take_held(BytesView device);
+  std::size_t count_held(BytesView device) const;
+  // Call when the command has ended.
+  void release(const CommandRow& command);
+  void forget(LaneId lane);
+
+ private:
+  LaneContext& context_;
+  DeviceRows& rows_;
+  const LaneDeviceStates& states_;
+  const LanePresence& presence_;
+  // By device: the time of creation and id of each held command. No set is empty.
+  TextMap<std::set<std::pair<WallMillis, Bytes>>> held_;
+};
+
+}  // namespace naru::broker

@@ -1,0 +1,118 @@
+"""A guard with `wait` keeps its command queued until the condition holds."""
+import json
+
+import pytest
+
+from cluster_actions import await_format, names_on, naru
+from command_devices import UNLOCK, await_command, send_command, take_commands
+from narud_server import STATE_RULE, let_pass, wait_until
+from raw_mqtt import V5, Kind, keep, let_quiet
+from replicated_cluster import await_leaders
+
+BROKER_SETTINGS, BROKER_SECTIONS = "shards 3", STATE_RULE
+PARKED = {"condition": "speed = 0", "max_age_s": 600, "wait": True}
+SESSIONS = pytest.mark.parametrize("options", [keep(V5), {}], ids=["persistent", "clean"])
+
+
+def drive(car, **values):
+    assert car.publish(f"vehicles/{car.client_id}/telemetry", json.dumps(values), 1).code == 0
+
+
+def next_id(car):
+    return json.loads(car.take().payload)["id"]
+
+
+def expect_held(broker, car, marker):
+    """A later command overtakes the held one, which would otherwise arrive first."""
+    send_command(broker, car.client_id, marker)
+    assert next_id(car) == marker
+    await_command(broker, car.client_id, marker, "delivered")
+    assert let_quiet(car) == []
+
+
+def leave(broker, car):
+    car.close()
+    wait_until(lambda: broker.is_disconnected(car.client_id))
+    let_pass(0.002)  # The next connection begins in a later millisecond than the last report.
+
+
+@pytest.mark.core
+@SESSIONS
+def test_an_offline_car_is_immobilised_when_it_has_parked(broker, join, options):
+    car = take_commands(join(broker, **options))
+    name, path = car.client_id, f"/v1/devices/{car.client_id}/commands/stop"
+    drive(car, speed=0)
+    leave(broker, car)
+    naru(broker, "cmd", "send", name, "immobilise", "--id", "stop", "--expires", "1h",
+         "--guard", "speed = 0", "--guard-age", "10m", "--guard-wait")
+    assert broker.get(path)["guard"] == PARKED
+    car = take_commands(join(broker, V5, name, **options))
+    drive(car, fuel=50)
+    expect_held(broker, car, "a")
+    assert "before the device last connected" in broker.get(path)["queued_reason"]
+    drive(car, speed=90)
+    expect_held(broker, car, "b")
+    assert "speed is 90" in broker.get(path)["queued_reason"]
+    for _ in range(3):
+        drive(car, speed=0)
+    assert next_id(car) == "stop"
+    states = await_command(broker, name, "stop", "delivered")["states"]
+    assert [each["state"] for each in states] == ["queued", "sent", "delivered"]
+    expect_held(broker, car, "c")
+
+
+@SESSIONS
+def test_a_redelivery_waits_again_also_after_crashes(own_broker, join, options):
+    send_command(own_broker, "car", "stop", guard=PARKED)
+    for marker in "abc":
+        car = take_commands(join(own_broker, V5, "car", **options))
+        drive(car, speed=90)
+        assert "stop" not in [json.loads(each.payload)["id"] for each in let_quiet(car)]
+        expect_held(own_broker, car, marker)
+        drive(car, speed=0)
+        assert json.loads(car.expect(Kind.PUBLISH).payload)["id"] == "stop"  # Without a PUBACK.
+        own_broker.crash_and_restart()
+
+
+def test_a_held_command_expires_is_cancelled_or_is_superseded(broker, join):
+    car = take_commands(join(broker, **keep(V5)))
+    name = car.client_id
+    send_command(broker, name, "expired", guard=PARKED, expires_s=1)
+    send_command(broker, name, "cancelled", guard=PARKED)
+    for command in "superseded", "z":
+        send_command(broker, name, command, guard=PARKED, group="engine")
+    let_pass(0.002)  # Commands of one millisecond are ordered by id.
+    send_command(broker, name, "y", guard=PARKED)
+    naru(broker, "cmd", "cancel", name, "cancelled")
+    for state in "expired", "cancelled", "superseded":
+        await_command(broker, name, state, state)
+    drive(car, speed=0)
+    assert [next_id(car), next_id(car)] == ["z", "y"]
+    expect_held(broker, car, "a")
+
+
+def test_the_limits_of_waiting(broker):
+    def post(guard):
+        status, answer = broker.api("POST", "/v1/devices/full/commands", {**UNLOCK, "guard": guard})
+        return status, answer.get("error")
+    assert post({"condition": "speed = 0", "wait": True}) == (400, "guard: wait needs max_age_s")
+    assert post({**PARKED, "wait": "yes"})[0] == 400
+    assert [post(PARKED)[0] for _ in range(33)] == [201] * 32 + [409]
+    assert post(None)[0] == 201
+
+
+def test_a_campaign_waits_across_a_failover(start_cluster, join):
+    leader, *others = await_format(start_cluster("", STATE_RULE))
+    names = names_on(leader, "car", 2)
+    cars = [take_commands(join(others[0], V5, name, **options))
+            for name, options in zip(names, [keep(V5), {}], strict=True)]
+    campaign = {"id": "g", "devices": names, "command": {**UNLOCK, "guard": PARKED}}
+    assert leader.api("POST", "/v1/campaigns", campaign)[0] == 201
+    wait_until(lambda: leader.get("/v1/campaigns/g")["totals"]["queued"] == 2, 30)
+    leader.kill9()
+    await_leaders(others)
+    for car in cars:
+        drive(car, speed=30)
+        expect_held(others[1], car, "a")
+        drive(car, speed=0)
+        assert next_id(car) == "campaign-g"
