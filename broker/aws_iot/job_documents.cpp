@@ -16,6 +16,15 @@ BytesView job_status(CommandState state) {
   return names.at(static_cast<std::size_t>(state));
 }
 
+BytesView job_operation(CommandState state) {
+  switch (state) {
+    case CommandState::expired: return "timed_out";
+    case CommandState::cancelled: return "canceled";
+    case CommandState::superseded: return "removed";
+    default: return name(state);
+  }
+}
+
 JsonSpan whole_json(BytesView text) {
   const JsonPath whole;
   JsonSpan found;
@@ -83,6 +92,24 @@ Bytes job_state_json(const CommandRow& row) {
   JsonObjectWriter out;
   add_job_state(out, row);
   out.number("versionNumber", job_version(row));
+  return out.finish();
+}
+
+Bytes job_event_topic(const CommandRow& row) {
+  return ("$aws/events/jobExecution/" + row.id + "/").append(job_operation(state_of(row)));
+}
+
+// Backends take the thing's name from the end of the ARN. Naru has no region or account.
+Bytes job_event_json(const CommandRow& row) {
+  JsonObjectWriter out;
+  out.text("eventType", "JOB_EXECUTION");
+  out.text("eventId", row.device + "/" + row.id + "/" + std::to_string(row.created_at) + "/" +
+                          std::to_string(row.steps.size()));
+  out.number("timestamp", aws_seconds(row.steps.back().at));
+  out.text("operation", job_operation(state_of(row)));
+  out.text("jobId", row.id);
+  out.text("thingArn", "arn:aws:iot:naru:000000000000:thing/" + row.device);
+  add_job_state(out, row);
   return out.finish();
 }
 

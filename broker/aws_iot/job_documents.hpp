@@ -31,6 +31,9 @@ bool is_job_in_progress(CommandState state);
 std::uint64_t job_version(const CommandRow& row);
 Bytes job_execution_json(const CommandRow& row, bool with_document);
 Bytes job_state_json(const CommandRow& row);
+// The job execution event of a job that has ended.
+Bytes job_event_topic(const CommandRow& row);
+Bytes job_event_json(const CommandRow& row);
 // Returns an array of the summaries of those jobs that are in progress, or of those that are not.
 Bytes job_summaries_json(std::span<const CommandRow* const> rows, bool in_progress);
 

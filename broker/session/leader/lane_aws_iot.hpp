@@ -13,8 +13,11 @@ namespace naru::broker {
 
 class LaneAwsIot {
  public:
-  LaneAwsIot(LaneContext& context, LaneParts& parts)
-      : context_(context), parts_(parts), shadows_(context, parts), jobs_(context, parts) {}
+  LaneAwsIot(LaneContext& context, LaneParts& parts, Publisher& publisher)
+      : context_(context),
+        parts_(parts),
+        shadows_(context, parts),
+        jobs_(context, parts, publisher) {}
 
   void on(const hop::StreamAppend& append);
   // Call when a new leader learns of a connection. Its device may have missed notifications, and

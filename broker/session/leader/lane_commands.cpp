@@ -10,6 +10,7 @@
 #include "broker/rules/exact_json.hpp"
 #include "broker/rules/json_object_writer.hpp"
 #include "broker/session/context/command_route.hpp"
+#include "broker/session/leader/device_event.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/byte_writer.hpp"
@@ -30,10 +31,12 @@ Bytes ledger_name(BytesView device, BytesView id) {
 }
 
 // An earlier delivery may have reached the device, whose result then has the last word. A device's
-// own rejection always follows `delivered`.
+// own rejection always follows `delivered`, and so does the guard's rejection of a fetched job.
 bool was_stopped_by_guard(const CommandRow& row) {
   return state_of(row) == CommandState::rejected &&
-         row.steps[row.steps.size() - 2].state <= CommandState::sent;
+         (row.steps[row.steps.size() - 2].state <= CommandState::sent ||
+          (row.steps[row.steps.size() - 2].state == CommandState::delivered &&
+           row.result.starts_with(R"({"reason":"guard: )")));
 }
 
 bool is_only_job(const ShardSettings& settings, const CommandRow& row) {
@@ -151,17 +154,15 @@ bool LaneCommands::submit(const NewCommand& command, std::uint64_t request) {
 void LaneCommands::add_step(LaneState& lane, CommandRow& row, CommandState state, UnitDraft& unit) {
   if (row.steps.size() >= progress_steps_max && state == state_of(row)) row.steps.pop_back();
   row.steps.push_back({state, context_.wall});
+  if (context_.settings.fleet.aws_iot && has_ended(state) && state != CommandState::superseded) {
+    parts_.aws.jobs().add_event(lane, row, unit);
+  }
   const Bytes& stream = context_.settings.fleet.command_stream;
   if (stream.empty()) return;
-  const Bytes topic = event_topic("commands", row.device), payload = command_event(row);
-  MessageView view;
-  view.origin = publisher_.next_origin();
-  view.stamp.received_at = context_.wall;
-  view.qos = 1;
-  view.sender = row.device;
-  view.topic = topic;
-  view.payload = payload;
-  parts_.streams.append_event(lane, stream, Message::make(view), unit);
+  const MessageRef event =
+      make_device_event(publisher_, row.device, event_topic("commands", row.device),
+                        command_event(row), {0, 0, context_.wall});
+  parts_.streams.append_event(lane, stream, event, unit);
 }
 
 bool LaneCommands::pass_guard(LaneState& lane, const CommandRow& row) {
@@ -340,7 +341,7 @@ bool LaneCommands::append_step(LaneState& lane, BytesView device, BytesView id, 
   if (device_may_report(state) && state_of(row) < CommandState::delivered) {
     add_step(lane, row, CommandState::delivered, unit);
   }
-  if (!result.empty()) row.result = Bytes{result};
+  if (!result.empty() || was_stopped_by_guard(*now)) row.result = Bytes{result};
   add_step(lane, row, state, unit);
   put(lane, std::move(row), unit, nullptr);
   return true;

@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "broker/device/device_topics.hpp"
+#include "broker/session/leader/device_event.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 
 namespace naru::broker {
@@ -68,9 +69,16 @@ LaneJobs::Rows LaneJobs::pending(LaneState& lane, BytesView device) {
   return rows;
 }
 
+bool LaneJobs::hand_out(LaneState& lane, const CommandRow& row) {
+  if (state_of(row) > CommandState::delivered || !LaneGuards::find(lane, row)) return true;
+  if (!parts_.commands.pass_guard(lane, row)) return false;
+  parts_.commands.step(lane, Bytes{row.device}, Bytes{row.id}, CommandState::delivered, true);
+  return true;
+}
+
 const CommandRow* LaneJobs::next_job(LaneState& lane, BytesView device) {
   for (const CommandRow* row : pending(lane, device)) {
-    if (is_job_in_progress(state_of(*row)) || parts_.commands.pass_guard(lane, *row)) return row;
+    if (hand_out(lane, *row)) return row;
   }
   return nullptr;
 }
@@ -82,8 +90,11 @@ const CommandRow* LaneJobs::find_job(const Exchange& exchange) {
     return nullptr;
   }
   const CommandRow* const row = parts_.commands.latest(exchange.lane, request.thing, request.name);
-  if (row == nullptr || !is_job(*row) || is_held(exchange.lane, *row)) return nullptr;
-  if (state_of(*row) == CommandState::queued) parts_.commands.pass_guard(exchange.lane, *row);
+  if (row == nullptr || !is_job(*row)) return nullptr;
+  if (request.kind == AwsRequest::Kind::job_update && state_of(*row) != CommandState::queued)
+    return row;
+  if (is_held(exchange.lane, *row)) return nullptr;
+  hand_out(exchange.lane, *row);
   return parts_.commands.latest(exchange.lane, request.thing, request.name);
 }
 
@@ -154,7 +165,8 @@ LaneJobs::Outcome LaneJobs::describe(Exchange& exchange) {
   const CommandRow* const row =
       is_next ? next_job(exchange.lane, exchange.request.thing) : find_job(exchange);
   if (row == nullptr) return is_next ? Outcome{} : no_execution(exchange.request.name);
-  const bool with_document = exchange.message.member("includeJobDocument").raw != "false";
+  const bool is_stopped = state_of(*row) == CommandState::rejected && LaneGuards::find(exchange.lane, *row);
+const bool with_document = !is_stopped && exchange.message.member("includeJobDocument").raw != "false";
   exchange.response.raw("execution", job_execution_json(*row, with_document));
   return std::nullopt;
 }
@@ -217,12 +229,29 @@ LaneJobs::Outcome LaneJobs::report(Exchange& exchange, CommandState state, Bytes
                                   state, result, exchange.unit, true)) {
     return std::nullopt;
   }
-  return ExecutionError{"TerminalStateReached", "The execution has already ended"};
+  const bool is_command = exchange.request.kind == AwsRequest::Kind::command_response;
+  return ExecutionError{is_command ? "TerminalStateReached" : "InvalidStateTransition",
+                        "The execution has already ended"};
 }
 
 // ---- notifications -----------------------------------------------------------------------------
 
+void LaneJobs::add_event(LaneState& lane, const CommandRow& row, UnitDraft& unit) {
+  const Bytes topic = job_event_topic(row);
+  if (!is_job(row) || !publisher_.is_wanted(topic)) return;
+  const Bytes payload = job_event_json(row);
+  parts_.outboxes.owe(
+      lane, {storage::OutboxKind::will, row.device, 0, 0, true, 0},
+      make_device_event(publisher_, row.device, topic, payload, {0, 0, context_.wall}), unit);
+}
+
 void LaneJobs::on_committed(LaneState& lane, const CommandRow& row) {
+  // The unit that superseded it may have carried the message of the newer command.
+  if (state_of(row) == CommandState::superseded && context_.decides(lane.lane())) {
+    UnitDraft unit{context_.units};
+    add_event(lane, row, unit);
+    unit.submit(true);
+  }
   const std::optional<CommandState> before = state_before_last_record(row);
   const bool was_pending = before && !has_ended(*before), is_pending = !has_ended(state_of(row));
   // An offline device asks when it connects. A guard must not be checked before then.

@@ -13,15 +13,20 @@
 
 namespace naru::broker {
 
+class Publisher;
 struct LaneParts;
 
 class LaneJobs {
  public:
-  LaneJobs(LaneContext& context, LaneParts& parts) : context_(context), parts_(parts) {}
+  LaneJobs(LaneContext& context, LaneParts& parts, Publisher& publisher)
+      : context_(context), parts_(parts), publisher_(publisher) {}
 
   void on(const hop::StreamAppend& append, const AwsRequest& request);
   // Call after a command's record was applied. Publishes notify and notify-next.
   void on_committed(LaneState& lane, const CommandRow& row);
+  // Adds the event of a job that has just ended. REQUIRES: no record of the unit has a message
+  // for the journal.
+  void add_event(LaneState& lane, const CommandRow& row, UnitDraft& unit);
   // Publishes both again if the device has a pending job.
   void repeat_notices(LaneState& lane, BytesView device);
 
@@ -56,10 +61,14 @@ class LaneJobs {
   Rows pending(LaneState& lane, BytesView device);
   // These return null if there is no such job. They reject a job whose guard fails.
   const CommandRow* find_job(const Exchange& exchange);
+  // Call before the device gets the document. Returns false if the guard fails. A guarded job
+  // becomes `delivered`, so that the reports on it are not checked again.
+  bool hand_out(LaneState& lane, const CommandRow& row);
   const CommandRow* next_job(LaneState& lane, BytesView device);
 
   LaneContext& context_;
   LaneParts& parts_;
+  Publisher& publisher_;
 };
 
 }  // namespace naru::broker

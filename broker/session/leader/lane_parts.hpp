@@ -39,7 +39,7 @@ struct LaneParts {
         presence(context, *this, publisher),
         states(context, *this, rows, publisher),
         guards(context, rows, states, presence),
-        aws(context, *this),
+        aws(context, *this, publisher),
         lorawan(context, *this, publisher) {
     publisher.use_lanes(spool, context.units.failures());
   }

@@ -6,6 +6,7 @@
 
 #include "broker/aws_iot/lifecycle_events.hpp"
 #include "broker/device/device_topics.hpp"
+#include "broker/session/leader/device_event.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -84,35 +85,28 @@ void LanePresence::record(LaneState& lane, BytesView device, const PresenceRow& 
   const Bytes& stream = context_.settings.fleet.presence_stream;
   const Bytes topic = event_topic("presence", device);
   const auto message_of = [&](BytesView event_name, BytesView payload) {
-    storage::MessageView view;
-    view.origin = publisher_.next_origin();
-    view.stamp = {row.epoch, 0, context_.wall};
-    view.qos = 1;
-    view.sender = device;
-    view.topic = event_name;
-    view.payload = payload;
-    return storage::Message::make(view);
+    return make_device_event(publisher_, device, event_name, payload,
+                             {row.epoch, 0, context_.wall});
   };
-  const auto publish = [&](const storage::MessageRef& message) {
+  const auto publish = [&](const storage::MessageRef& message, UnitDraft& into) {
     parts_.outboxes.owe(lane, {storage::OutboxKind::will, Bytes{device}, 0, 0, true, 0}, message,
-                        unit);
+                        into);
   };
   const bool is_streamed = !stream.empty() && context_.room.streams;
-  bool is_published = context_.room.sessions && publisher_.is_wanted(topic);
+  const bool is_published = context_.room.sessions && publisher_.is_wanted(topic);
   if (is_streamed || is_published) {
     const storage::MessageRef message =
         message_of(topic, presence_event(device, row, context_.wall));
     if (is_streamed) parts_.streams.append_event(lane, stream, message, unit);
-    if (is_published) publish(message);
-  }
-  if (context_.settings.fleet.aws_iot && context_.room.sessions) {
-    const LifecycleEvent event = aws_presence_event(device, row, context_.wall);
-    if (publisher_.is_wanted(event.topic)) {
-      publish(message_of(event.topic, event.payload));
-      is_published = true;
-    }
+    if (is_published) publish(message, unit);
   }
   unit.submit(is_published);
+  if (!context_.settings.fleet.aws_iot || !context_.room.sessions) return;
+  const LifecycleEvent event = aws_presence_event(device, row, context_.wall);
+  if (!publisher_.is_wanted(event.topic)) return;
+  UnitDraft second{context_.units};  // A unit's journal entry holds only one message.
+  publish(message_of(event.topic, event.payload), second);
+  second.submit(true);
 }
 
 void LanePresence::on_connected(const Presence& presence) {

@@ -88,7 +88,7 @@ def test_cancelled_and_expired_jobs_leave_the_list(broker, thing):
     await_command(broker, thing.name, "b", "expired")
     assert pending(thing) == [[], []]
     assert [describe(thing, job).status for job in "ab"] == ["CANCELED", "TIMED_OUT"]
-    assert rejection(thing.update_job, "a", "IN_PROGRESS").code == "TerminalStateReached"
+    assert rejection(thing.update_job, "a", "IN_PROGRESS").code == "InvalidStateTransition"
 
 
 def test_a_job_whose_guard_fails_is_not_given_out(broker, thing):
@@ -148,7 +148,7 @@ def test_the_sdk_reads_each_rejection(broker, thing):
     mismatch = rejection(thing.update_job, "a", "FAILED", expected_version=5)
     assert (mismatch.code, mismatch.execution_state.version_number) == ("VersionMismatch", 1)
     thing.update_job("a", "SUCCEEDED")
-    assert rejection(thing.update_job, "a", "FAILED").code == "TerminalStateReached"
+    assert rejection(thing.update_job, "a", "FAILED").code == "InvalidStateTransition"
     await_command(broker, thing.name, "a", "succeeded")
 
 

@@ -1,0 +1,23 @@
+// broker/session/leader/device_event.hpp
+//
+// Makes the message of an event that the broker publishes about a device. No IO. Used on one shard.
+#pragma once
+
+#include "broker/session/publish/publisher.hpp"
+
+namespace naru::broker {
+
+inline storage::MessageRef make_device_event(Publisher& publisher, BytesView device,
+                                             BytesView topic, BytesView payload,
+                                             const storage::Stamp& stamp) {
+  storage::MessageView view;
+  view.origin = publisher.next_origin();
+  view.stamp = stamp;
+  view.qos = 1;
+  view.sender = device;
+  view.topic = topic;
+  view.payload = payload;
+  return storage::Message::make(view);
+}
+
+}  // namespace naru::broker
