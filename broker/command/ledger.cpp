@@ -45,9 +45,24 @@ StoreMillis erase_at(const CommandRow& row, StoreMillis retention) {
   return row.expires_at + static_cast<StoreMillis>(std::max<std::int64_t>(kept_after_expiry, 0));
 }
 
+std::size_t memory_of(const CommandRow& row) {
+  constexpr std::size_t overhead = 512;  // The row itself, its place in the map, and its deadline.
+  return overhead + 2 * row.device.size() + 3 * row.id.size() + row.name.size() + row.group.size() +
+         row.payload.size() + row.result.size() + row.steps.size() * sizeof(storage::CommandStep);
+}
+
+Ledger::Usage Ledger::usage_of(BytesView device) const {
+  const auto found = devices_.find(device);
+  return found == devices_.end() ? Usage{} : Usage{found->second.open.size(), found->second.bytes};
+}
+
 void Ledger::put(const CommandRow& row) {
   if (row.steps.empty()) return;
+  const CommandRow* const old = find(row.device, row.id);
+  const std::size_t freed = old != nullptr ? memory_of(*old) : 0, taken = memory_of(row);
   Device& device = devices_[row.device];
+  device.bytes = device.bytes - freed + taken;
+  bytes_ = bytes_ - freed + taken;
   if (has_ended(state_of(row))) {
     ended_ += device.ended.insert_or_assign(row.id, row).second ? 1u : 0u;
     open_ -= device.open.erase(row.id);
@@ -62,6 +77,10 @@ void Ledger::erase(BytesView device, BytesView id) {
   if (found == devices_.end()) return;
   const Bytes key{id};
   Device& commands = found->second;
+  if (const CommandRow* const row = find(device, id)) {
+    commands.bytes -= memory_of(*row);
+    bytes_ -= memory_of(*row);
+  }
   open_ -= commands.open.erase(key);
   ended_ -= commands.ended.erase(key);
   if (commands.open.empty() && commands.ended.empty()) devices_.erase(found);

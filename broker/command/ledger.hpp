@@ -42,6 +42,9 @@ StoreMillis due_at(const CommandRow& row);
 // Until then its id cannot start another command.
 StoreMillis erase_at(const CommandRow& row, StoreMillis retention);
 
+// Returns about how much memory the row takes in a ledger.
+std::size_t memory_of(const CommandRow& row);
+
 class Ledger {
  public:
   using Commands = std::map<Bytes, CommandRow, std::less<>>;  // By id.
@@ -54,6 +57,11 @@ class Ledger {
   std::vector<const CommandRow*> open_of(BytesView device) const;
   std::vector<const CommandRow*> of(BytesView device, std::size_t ended_max) const;
 
+  struct Usage {
+    std::size_t open = 0, bytes = 0;
+  };
+  Usage usage_of(BytesView device) const;
+  std::size_t bytes() const { return bytes_; }
   std::size_t devices() const { return devices_.size(); }
   std::size_t open() const { return open_; }
   std::size_t ended() const { return ended_; }
@@ -79,11 +87,13 @@ class Ledger {
   struct Device {
     Commands open;
     Commands ended;
+    std::size_t bytes = 0;  // The sum of memory_of() over both.
   };
 
   std::map<Bytes, Device, std::less<>> devices_;
   std::size_t open_ = 0;
   std::size_t ended_ = 0;
+  std::size_t bytes_ = 0;  // The sum over all devices.
 };
 
 }  // namespace naru::broker

@@ -47,6 +47,7 @@ constexpr auto counter_table = std::to_array<MetricRow<ShardCounters>>({
   {&C::socket_bytes_out,   "naru_socket_bytes_out_total",   counter, "Bytes of all MQTT packets sent, without TLS and WebSocket framing."},
   {&C::expired_sessions,   "naru_expired_sessions_total",   counter, "Persistent sessions removed because they expired."},
   {&C::unreadable_replies, "naru_unreadable_replies_total", counter, "Replies to commands that were not JSON or had no valid state."},
+  {&C::refused_results,    "naru_refused_results_total",    counter, "Replies to commands that were refused because the result exceeded a share of memory_limit."},
   {&C::unmerged_reports,   "naru_unmerged_reports_total",   counter, "Reports that were not merged into an existing device state. Its values are then unfit for guards."},
   {&C::future_reports,     "naru_future_reports_total",     counter, "Reports whose time was more than 10 seconds in the future. Their values are unfit for guards."},
   {&C::connects,           "naru_connects_total",           counter, "Connections that were accepted with CONNACK."},

@@ -70,13 +70,20 @@ HttpResponse answer_again(const GuardedCommand& row, const CommandRequest& wante
                          "; use a different id for a new command");
 }
 
+struct Submission {
+  bool is_created = false;
+  Bytes refusal;  // Why the ledger has no room for it.
+};
+
 // Resumes when the command is on disk, or at once if its id is taken. Returns false if the store
 // did not take it.
-awaitable<bool> submit(Control* control, NewCommand command, std::shared_ptr<bool> is_created) {
+awaitable<bool> submit(Control* control, NewCommand command, std::shared_ptr<Submission> outcome) {
   const std::uint16_t shard = control->shard_of(command.device);
-  std::function<bool(ShardCore&, std::uint64_t)> run = [command, is_created](
-                                                           ShardCore& core, std::uint64_t request) {
-    *is_created = core.lanes().submit(command, request);
+  std::function<bool(ShardCore&, std::uint64_t)> run = [command, outcome](ShardCore& core,
+                                                                          std::uint64_t request) {
+    outcome->refusal = core.lanes().check_room(command);
+    if (!outcome->refusal.empty()) return false;
+    outcome->is_created = core.lanes().submit(command, request);
     return true;
   };
   return control->commit(shard, std::move(run));
@@ -123,13 +130,14 @@ Answer post_command(Call call) {
   NewCommand command = new_command(*wanted, call.control->wall(), call.control->store_now());
   command.device = device;
   if (command.id.empty()) command.id = new_command_id();
-  const auto is_created = std::make_shared<bool>(false);
-  auto submitting = submit(call.control, command, is_created);
+  const auto outcome = std::make_shared<Submission>();
+  auto submitting = submit(call.control, command, outcome);
   const bool committed = co_await std::move(submitting);
+  if (!outcome->refusal.empty()) co_return refuse(409, outcome->refusal);
   if (!committed) co_return not_committed();
   auto asking = ask_command(call.control, device, command.id);
   MaybeCommand row = co_await std::move(asking);
-  if (row) co_return *is_created ? reply_with(*row, 201) : answer_again(*row, *wanted);
+  if (row) co_return outcome->is_created ? reply_with(*row, 201) : answer_again(*row, *wanted);
   Patience patience{call.request, wait_seconds_max};
   auto waiting = await_command(call.control, device, command.id, patience);
   row = co_await std::move(waiting);

@@ -117,6 +117,7 @@ ShardSettings Node::settings_of(const Config& config, std::uint16_t shard) const
   }
   settings.max_keep_alive_s = config.max_keepalive;
   settings.limits = client_limits(config);
+  settings.limits.node_memory = resources_.memory().limit();
   settings.retain_available = config.retain_available;
   settings.connection_messages = config.connection_messages;
   settings.command_prefix = config.command_prefix;

@@ -20,6 +20,8 @@ struct ClientLimits {
   TokenBucket::Rate byte_rate = 0;
   bool ends_fast_clients = false;  // Instead of making them wait.
   StoreMillis command_retention = StoreMillis{7} * 24 * 3600 * 1000;  // Of ended commands.
+  std::uint64_t node_memory = std::uint64_t{1}
+                              << 40;  // memory_limit, of which commands get shares.
 
   bool has_rate() const { return publish_rate != 0 || byte_rate != 0; }
 };

@@ -27,7 +27,7 @@ struct TrafficCounters {
 
 struct SessionCounters {
   std::uint64_t expired_sessions = 0, unreadable_replies = 0;
-  std::uint64_t unmerged_reports = 0, future_reports = 0;
+  std::uint64_t unmerged_reports = 0, future_reports = 0, refused_results = 0;
 };
 
 // Plain counters; summed over shards when somebody asks (storage/base/metrics.hpp).

@@ -10,6 +10,7 @@
 #include "broker/rules/exact_json.hpp"
 #include "broker/rules/json_object_writer.hpp"
 #include "broker/session/context/command_route.hpp"
+#include "broker/session/leader/command_quota.hpp"
 #include "broker/session/leader/device_event.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 #include "cluster/lanes/lane_id.hpp"
@@ -114,6 +115,36 @@ MessageRef LaneCommands::reserve_in_session(LaneState& lane, CommandRow& row) {
   row.session = session.number;
   row.queue_number = session.queue.reserve();
   return message;
+}
+
+Ledger::Usage LaneCommands::usage_of(const LaneState& lane, BytesView device) const {
+  Ledger::Usage usage = lane.ledger().usage_of(device);
+  const Bytes first = ledger_name(device, {});
+  for (auto at = latest_.lower_bound(first); at != latest_.end() && at->first.starts_with(first);
+       ++at) {
+    const CommandRow* const stored = lane.ledger().find(device, at->second.row.id);
+    usage.bytes += memory_of(at->second.row);
+    if (stored != nullptr) usage.bytes -= memory_of(*stored);
+  }
+  return usage;
+}
+
+Bytes LaneCommands::check_room(const NewCommand& command) {
+  const LaneId id = cluster::lane_of(command.device);
+  if (!context_.decides(id) || latest(context_.led(id), command.device, command.id) != nullptr)
+    return {};
+  if (command.guard && command.guard->waits &&
+      parts_.guards.count_held(command.device) >= held_commands_max) {
+    return "32 commands of this device are waiting for their guards; cancel some";
+  }
+  return check_command_quota(context_, usage_of(context_.led(id), command.device),
+                             command.payload.size());
+}
+
+Bytes LaneCommands::check_room(LaneState& lane, BytesView device, BytesView id, BytesView result) {
+  const CommandRow* const row = latest(lane, device, id);
+  if (row == nullptr || result.size() <= row->result.size()) return {};
+  return check_result_quota(context_, usage_of(lane, device), result.size());
 }
 
 bool LaneCommands::submit(const NewCommand& command, std::uint64_t request) {
@@ -427,6 +458,10 @@ PendingUnit* LaneCommands::pending_step(BytesView device, BytesView id) {
 
 void LaneCommands::on(hop::CommandReply& reply) {
   LaneState& lane = context_.led(cluster::lane_of(reply.device));
+  if (!check_room(lane, reply.device, reply.id, reply.result).empty()) {
+    ++context_.counters.refused_results;
+    return context_.units.refuse(reply.reply);
+  }
   UnitDraft unit{context_.units};
   append_step(lane, reply.device, reply.id, reply.state, reply.result, unit);
   unit.reply(reply.reply);

@@ -32,6 +32,10 @@ class LaneCommands {
   bool submit(const NewCommand& command, std::uint64_t request);  // False if it was not created.
   bool cancel(BytesView device, BytesView id, std::uint64_t request);  // False: it is too late.
 
+  // Each returns why the ledger has no room for it, or an empty string. A repeat always has room.
+  Bytes check_room(const NewCommand& command);
+  Bytes check_room(LaneState& lane, BytesView device, BytesView id, BytesView result);
+
   void on(const hop::CommandOffer& offer);
   void on(const hop::CommandAcked& acked);
   void on(hop::CommandReply& reply);
@@ -74,6 +78,7 @@ class LaneCommands {
                 UnitDraft& unit);
   void put(LaneState& lane, storage::CommandRow row, UnitDraft& unit, storage::MessageRef message);
   void supersede(LaneState& lane, const storage::CommandRow& by, UnitDraft& unit);
+  Ledger::Usage usage_of(const LaneState& lane, BytesView device) const;
   void forget_latest(const storage::CommandRow& row);
   // Gives the row a place in its device's session and returns its message, if that has subscribed.
   storage::MessageRef reserve_in_session(LaneState& lane, storage::CommandRow& row);

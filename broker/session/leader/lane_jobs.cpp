@@ -225,6 +225,12 @@ LaneJobs::Outcome LaneJobs::take_command_response(Exchange& exchange) {
 }
 
 LaneJobs::Outcome LaneJobs::report(Exchange& exchange, CommandState state, BytesView result) {
+  const Bytes refusal = parts_.commands.check_room(exchange.lane, exchange.request.thing,
+                                                   exchange.request.name, result);
+  if (!refusal.empty()) {
+    ++context_.counters.refused_results;
+    return ExecutionError{"RequestThrottled", refusal};
+  }
   if (parts_.commands.append_step(exchange.lane, exchange.request.thing, exchange.request.name,
                                   state, result, exchange.unit, true)) {
     return std::nullopt;

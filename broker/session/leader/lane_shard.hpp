@@ -65,6 +65,7 @@ class LaneShard {
   bool submit(const NewCommand& command, std::uint64_t request) {
     return decides(command.device, request) && parts_.commands.submit(command, request);
   }
+  Bytes check_room(const NewCommand& command) { return parts_.commands.check_room(command); }
   bool cancel(BytesView device, BytesView id, std::uint64_t request) {  // False: it has ended.
     return !decides(device, request) || parts_.commands.cancel(device, id, request);
   }

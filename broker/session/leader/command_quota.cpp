@@ -1,0 +1,53 @@
+// broker/session/leader/command_quota.cpp
+#include "broker/session/leader/command_quota.hpp"
+
+namespace naru::broker {
+namespace {
+
+constexpr std::size_t small_payload_bytes = 1'024;
+// Fractions of memory_limit. Small commands get more, so that a device which has used up its share
+// can still be locked.
+constexpr std::uint64_t device_share = 32, small_device_share = 12, node_share = 4;
+// Beside the lanes that it leads, a node holds three times as many replicas.
+constexpr std::uint64_t replicated_copies = 4;
+
+Bytes beyond_share(const char* subject, std::uint64_t bytes) {
+  return Bytes{subject} + " would exceed their share of memory_limit, " +
+         std::to_string(bytes / 1024) +
+         " KiB; use smaller payloads, lower command_retention or raise memory_limit";
+}
+
+Bytes check_node_share(const LaneContext& context, std::uint64_t memory) {
+  std::uint64_t of_shard = 0;
+  context.each_lane([&](const LaneState& lane) { of_shard += lane.ledger().bytes(); });
+  const std::uint64_t of_node =
+      of_shard * context.settings.shards * (context.units.is_replicated() ? replicated_copies : 1);
+  return of_node > memory / node_share
+             ? beyond_share("the commands of all devices", memory / node_share)
+             : Bytes{};
+}
+
+Bytes check_large(const LaneContext& context, std::uint64_t memory, std::uint64_t of_device,
+                  std::size_t size) {
+  if (of_device + size <= memory / device_share) return check_node_share(context, memory);
+  return beyond_share("the commands of this device", memory / device_share);
+}
+
+}  // namespace
+
+Bytes check_command_quota(const LaneContext& context, Ledger::Usage device, std::size_t payload) {
+  const std::uint64_t memory = context.settings.limits.node_memory;
+  if (device.open >= open_commands_max)
+    return "the device has 10,000 open commands; cancel some, or wait until they end";
+  if (payload > small_payload_bytes) return check_large(context, memory, device.bytes, payload);
+  if (device.bytes > memory / small_device_share)
+    return beyond_share("the commands of this device", memory / small_device_share);
+  return context.settings.low_memory ? check_node_share(context, memory) : Bytes{};
+}
+
+Bytes check_result_quota(const LaneContext& context, Ledger::Usage device, std::size_t result) {
+  if (result <= small_payload_bytes) return {};
+  return check_large(context, 2 * context.settings.limits.node_memory, device.bytes, result);
+}
+
+}  // namespace naru::broker

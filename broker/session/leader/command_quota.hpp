@@ -1,0 +1,21 @@
+// broker/session/leader/command_quota.hpp
+//
+// The ledger is in memory until command_retention has passed. These limits keep one device, and
+// large payloads as a whole, from taking the memory that the rest of the fleet needs.
+//
+// No IO. Used on one shard.
+#pragma once
+
+#include "broker/session/leader/lane_context.hpp"
+
+namespace naru::broker {
+
+inline constexpr std::size_t open_commands_max = 10'000, held_commands_max = 32;  // Of one device.
+
+// `device` is what the device's commands take, with those that are being committed.
+// Returns why a new command with a payload of this size is refused, or an empty string.
+Bytes check_command_quota(const LaneContext& context, Ledger::Usage device, std::size_t payload);
+// The same for a device's result, which gets twice the room.
+Bytes check_result_quota(const LaneContext& context, Ledger::Usage device, std::size_t result);
+
+}  // namespace naru::broker
