@@ -6,6 +6,7 @@
 #include "broker/api/fleet/fleet_calls.hpp"
 #include "broker/api/query/ask.hpp"
 #include "broker/mqtt/topics.hpp"
+#include "broker/session/context/command_obstacle.hpp"
 #include "broker/session/hop/subscription_options.hpp"
 #include "broker/session/shard_core.hpp"
 
@@ -77,6 +78,14 @@ awaitable<Json> explain_delivery(Control* control, ClientFacts client, Bytes top
   };
   auto asking = ask<QueueLimits>(control, 0, std::move(question));
   const QueueLimits limits = co_await std::move(asking);
+  Question<Bytes> about_commands = [client, topic](ShardCore& core) {
+    const auto command = parse_command_address(core.settings(), topic);
+    return command
+               ? find_command_obstacle(core.settings(), client.filters, client.client_id, *command)
+               : Bytes{};
+  };
+  auto checking = ask<Bytes>(control, 0, std::move(about_commands));
+  const Bytes obstacle = co_await std::move(checking);
   std::optional<Bytes> denial;
   if (client.connected) {
     auto finding = find_read_denial(control, client.node, client.client_id, topic);
@@ -84,7 +93,8 @@ awaitable<Json> explain_delivery(Control* control, ClientFacts client, Bytes top
   }
   std::vector<Bytes> reasons;
   const std::optional<int> qos = explain_filters(client, topic, reasons);
-  bool receives = qos && explain_queue(client, *qos, limits, reasons);
+  if (!obstacle.empty()) reasons.push_back(obstacle);
+  bool receives = qos && obstacle.empty() && explain_queue(client, *qos, limits, reasons);
   if (denial && !denial->empty()) {
     receives = false;
     reasons.push_back("The ACL does not let it read the topic: " + *denial + ".");

@@ -6,7 +6,7 @@
 
 #include "broker/device/presence_row.hpp"
 #include "broker/mqtt/topics.hpp"
-#include "broker/session/context/command_topic.hpp"
+#include "broker/session/context/command_obstacle.hpp"
 #include "broker/session/front/connection_values.hpp"
 #include "broker/session/shard_core.hpp"
 #include "cluster/lanes/lane_id.hpp"
@@ -86,15 +86,16 @@ void add_presence(ClientFacts& facts, const Presence& presence, const Front& fro
   }
 }
 
-// The filter it lacks for a command that waits for it; empty: it lacks none.
 Bytes missed_commands(ShardCore& core, const LaneState& lane, const ClientFacts& facts) {
+  const ShardSettings& settings = core.settings();
+  if (facts.is_known_there) return {};
   for (const storage::CommandRow* const row : lane.ledger().open_of(facts.client_id)) {
-    if (state_of(*row) != storage::CommandState::queued) continue;
-    const Bytes topic = command_topic(core.settings().command_prefix, facts.client_id, row->id);
-    if (!any_brings_command(facts.filters, topic))
-      return command_topic(core.settings().command_prefix, facts.client_id, "+");
+    if (state_of(*row) != storage::CommandState::queued || settings.fleet.aws_iot) continue;
+    const Bytes obstacle =
+        find_command_obstacle(settings, facts.filters, facts.client_id, {row->device, row->id});
+    if (!obstacle.empty()) return "A command is pending. " + obstacle;
   }
-  return {};
+  return find_mistaken_filter(settings, facts.filters, facts.client_id);
 }
 
 }  // namespace
@@ -182,10 +183,7 @@ std::vector<Bytes> explain(const ClientFacts& client) {
   } else if (client.filters.empty()) {
     told.push_back("It has no subscriptions, so it receives no messages.");
   }
-  if (!client.missed_commands.empty()) {
-    told.push_back("A command is pending and will be delivered when the client subscribes to " +
-                   client.missed_commands + " with QoS 1.");
-  }
+  if (!client.missed_commands.empty()) told.push_back(client.missed_commands);
   if (client.throttled != 0) {
     told.push_back("It exceeded its rate limit " + number(client.throttled) +
                    " times and was throttled" + (client.is_throttled ? ", as it is now." : "."));
@@ -244,6 +242,7 @@ ClientFacts facts_of_guest(const ShardCore& core, const Connection& connection) 
   facts.epoch = connection.epoch;
   facts.window = std::min(connection.handshake.receive_maximum, core.settings().max_inflight);
   add_connection(facts, connection);
+  facts.missed_commands = find_mistaken_filter(core.settings(), facts.filters, facts.client_id);
   return facts;
 }
 

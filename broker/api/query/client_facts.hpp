@@ -55,7 +55,7 @@ struct ClientFacts {
   std::optional<Will> will;  // Not published yet.
   // Variables of its acl_file, and what they are for it; empty: it has no value.
   std::vector<std::pair<Bytes, Bytes>> variables;
-  // A command waits for it that none of its filters has it get, for want of this one.
+  // Why its filters bring it no commands, if one is pending or a filter seems meant for them.
   Bytes missed_commands;
 };
 

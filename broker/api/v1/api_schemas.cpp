@@ -84,7 +84,7 @@ constexpr auto bodies = std::to_array<BodySchema>({
   {"StreamDefinition", "name!str missing:[int]"},
   {"Deleted", "name!str deleted!bool missing:[int]"},
   {"CommandStep", "state!str at!int"},
-  {"Command", "id!str device!str name!str payload!any group!str? state!str version!int created_at!int expires_at!int states![CommandStep] result!any guard:Guard"},
+  {"Command", "id!str device!str name!str payload!any group!str? state!str version!int created_at!int expires_at!int states![CommandStep] result!any guard:Guard queued_reason:str"},
   {"Commands", "commands![Command] next:str"},
   {"Rule", "name!str from!any to!str enabled!bool changed_at!int? matched!int taken!int dead_letters!int passed_over!int"},
   {"Rules", "rules![Rule] missing:[int]"},

@@ -6,6 +6,7 @@
 #include "broker/api/query/command_history.hpp"
 #include "broker/api/query/command_request.hpp"
 #include "broker/api/v1/list_pieces.hpp"
+#include "broker/api/v1/queued_reason.hpp"
 #include "broker/rules/exact_json.hpp"
 #include "broker/session/shard_core.hpp"
 #include "cluster/lanes/lane_id.hpp"
@@ -16,6 +17,7 @@ namespace {
 
 struct GuardedCommand : CommandRow {
   std::optional<CommandGuard> guard;
+  QueuedReason reason;
 };
 using MaybeCommand = std::optional<GuardedCommand>;
 
@@ -25,6 +27,7 @@ HttpResponse reply_with(const GuardedCommand& command, unsigned status = 200) {
   if (command.guard && command.guard->max_age_s != 0)
     json["guard"]["max_age_s"] = command.guard->max_age_s;
   if (command.guard && command.guard->waits) json["guard"]["wait"] = true;
+  if (!command.reason.text.empty()) json["queued_reason"] = command.reason.text;
   return reply(json, status);
 }
 
@@ -36,7 +39,8 @@ Ledger& ledger_of(ShardCore& core, BytesView device) {
 MaybeCommand copy_command(ShardCore& core, BytesView device, BytesView id) {
   const CommandRow* const row = ledger_of(core, device).find(device, id);
   if (row == nullptr) return std::nullopt;
-  return GuardedCommand{*row, LaneGuards::find(core.lanes().lane(cluster::lane_of(device)), *row)};
+  return GuardedCommand{*row, LaneGuards::find(core.lanes().lane(cluster::lane_of(device)), *row),
+                        find_queued_reason(core, *row)};
 }
 
 awaitable<MaybeCommand> ask_command(Control* control, Bytes device, Bytes id) {
@@ -163,7 +167,12 @@ Answer get_command(Call call) {
     if (first && any_change) seen = row->steps.size();
     // Behind an end nothing follows.
     const bool news = row->steps.size() > seen || has_ended(state_of(*row));
-    if (news || patience.over()) co_return reply_with(*row);
+    if (news || patience.over()) {
+      auto explaining = complete_queued_reason(call.control, device, row->reason);
+      Bytes reason = co_await std::move(explaining);
+      row->reason.text = std::move(reason);
+      co_return reply_with(*row);
+    }
     auto waiting = await_step(call.control, device, id, row->steps.size(), patience);
     row.reset();
     co_await std::move(waiting);

@@ -165,8 +165,10 @@ LaneJobs::Outcome LaneJobs::describe(Exchange& exchange) {
   const CommandRow* const row =
       is_next ? next_job(exchange.lane, exchange.request.thing) : find_job(exchange);
   if (row == nullptr) return is_next ? Outcome{} : no_execution(exchange.request.name);
-  const bool is_stopped = state_of(*row) == CommandState::rejected && LaneGuards::find(exchange.lane, *row);
-const bool with_document = !is_stopped && exchange.message.member("includeJobDocument").raw != "false";
+  const bool is_stopped =
+      state_of(*row) == CommandState::rejected && LaneGuards::find(exchange.lane, *row);
+  const bool with_document =
+      !is_stopped && exchange.message.member("includeJobDocument").raw != "false";
   exchange.response.raw("execution", job_execution_json(*row, with_document));
   return std::nullopt;
 }

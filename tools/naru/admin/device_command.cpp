@@ -208,6 +208,8 @@ Outcome run_one(const Invocation& invocation, const CommandOptions& options, con
   for (const char* path : {"id", "device", "name", "payload", "group", "state"}) {
     table.add({path, member_cell(*command, path)});
   }
+  if (command->contains("queued_reason"))
+    table.add({"reason", member_cell(*command, "queued_reason")});
   table.add({"expires", time_cell(*command, "expires_at")});
   for (const Json& state : find_member(*command, "states")) {
     table.add({time_cell(state, "at"), text_of(state, "state")});

@@ -43,9 +43,11 @@ std::string nodes_text(const Json& answer, Shape shape) {
   }
   const Json holders = find_member(answer, "format_held_by");
   if (shape != Shape::tabs && !holders.empty()) {
-    problems += "format version " + member_cell(answer, "format_version") + " is held back by the nodes " + cell(holders) + ": they are unreachable, run an earlier release or have max_format_version\n";
+    problems += "format version " + member_cell(answer, "format_version") +
+                " is held back by the nodes " + cell(holders) +
+                ": they are unreachable, run an earlier release or have max_format_version\n";
   }
-return table.text(shape) + laneless_text(answer) + problems;
+  return table.text(shape) + laneless_text(answer) + problems;
 }
 
 }  // namespace naru::tools

@@ -18,7 +18,8 @@ void load_damaged(LaneState& lane, char kind) {
 TEST_CASE("each kind of damaged device row is found", "[session]") {
   LaneState lane;
   for (const char kind : BytesView{"psgnil"}) load_damaged(lane, kind);
-  for (const char kind : BytesView{"uw?"}) lane.load_device_row({static_cast<std::uint8_t>(kind), Bytes{device}, "\x01\xff"});
+  for (const char kind : BytesView{"uw?"})
+    lane.load_device_row({static_cast<std::uint8_t>(kind), Bytes{device}, "\x01\xff"});
   CHECK(devices_with_unreadable_rows(lane) == std::vector<Bytes>(9, Bytes{device}));
 }
 
