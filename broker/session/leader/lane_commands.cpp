@@ -46,6 +46,12 @@ bool is_only_job(const ShardSettings& settings, const CommandRow& row) {
 
 }  // namespace
 
+LaneCommands::LaneCommands(LaneContext& context, LaneParts& parts, Publisher& publisher)
+    : context_(context),
+      parts_(parts),
+      publisher_(publisher),
+      guards_(context, parts.rows, parts.states, parts.presence) {}
+
 // A command as its device gets it.
 MessageRef LaneCommands::message_of(const CommandRow& row) {
   const Bytes topic = command_topic(context_.settings.command_prefix, row.device, row.id);
@@ -134,7 +140,7 @@ Bytes LaneCommands::check_room(const NewCommand& command) {
   if (!context_.decides(id) || latest(context_.led(id), command.device, command.id) != nullptr)
     return {};
   if (command.guard && command.guard->waits &&
-      parts_.guards.count_held(command.device) >= held_commands_max) {
+      guards_.count_held(command.device) >= held_commands_max) {
     return "32 commands of this device are waiting for their guards; cancel some";
   }
   return check_command_quota(context_, usage_of(context_.led(id), command.device),
@@ -174,7 +180,7 @@ bool LaneCommands::submit(const NewCommand& command, std::uint64_t request) {
   supersede(lane, row, unit);
   add_step(lane, row, CommandState::queued, unit);
   if (command.guard) {  // Before the command, which can be delivered as soon as it is applied.
-    parts_.guards.put(lane, row, *command.guard, unit);
+    guards_.put(lane, row, *command.guard, unit);
   }
   put(lane, std::move(row), unit, std::move(message));
   unit.request(request);
@@ -199,8 +205,8 @@ void LaneCommands::add_step(LaneState& lane, CommandRow& row, CommandState state
 bool LaneCommands::pass_guard(LaneState& lane, const CommandRow& row) {
   const std::optional<CommandGuard> guard = LaneGuards::find(lane, row);
   if (!guard) return true;
-  if (guard->waits) return !parts_.guards.hold(lane, row);
-  const Bytes reason = parts_.guards.check(lane, row.device, *guard);
+  if (guard->waits) return !guards_.hold(lane, row);
+  const Bytes reason = guards_.check(lane, row.device, *guard);
   if (!reason.empty()) stop(lane, row, CommandState::rejected, "guard: " + reason);
   return reason.empty();
 }
@@ -208,9 +214,9 @@ bool LaneCommands::pass_guard(LaneState& lane, const CommandRow& row) {
 // A LoRaWAN device's commands are offered every second anyway.
 void LaneCommands::on_state(LaneState& lane, BytesView device) {
   if (!context_.decides(lane.lane())) return;
-  for (const Bytes& id : parts_.guards.take_held(device)) {
+  for (const Bytes& id : guards_.take_held(device)) {
     const CommandRow* const row = lane.ledger().find(device, id);
-    if (row == nullptr || is_ending(lane, *row) || parts_.guards.hold(lane, *row)) continue;
+    if (row == nullptr || is_ending(lane, *row) || guards_.hold(lane, *row)) continue;
     queue(lane, *row);
     const Presence* const presence = parts_.clients.find(device);
     if (presence == nullptr) continue;
@@ -262,7 +268,7 @@ void LaneCommands::supersede(LaneState& lane, const CommandRow& by, UnitDraft& u
 void LaneCommands::queue(LaneState& lane, const CommandRow& row) {
   const CommandRow* const now = latest(lane, row.device, row.id);
   if (now == nullptr || state_of(*now) > CommandState::sent) return;
-  if (session_of(lane, *now) != nullptr || parts_.guards.hold(lane, row)) return;
+  if (session_of(lane, *now) != nullptr || guards_.hold(lane, row)) return;
   CommandRow changed = *now;
   MessageRef message = reserve_in_session(lane, changed);
   if (!message) return;
@@ -297,7 +303,7 @@ void LaneCommands::follow(LaneState& lane, const CommandRow& row) {
   const Bytes name = ledger_name(row.device, row.id);
   Session* const session = session_of(lane, row);
   if (has_ended(state_of(row))) {
-    parts_.guards.release(row);
+    guards_.release(row);
     context_.dues.set(DueKind::command, lane.lane(), name,
                       erase_at(row, context_.settings.limits.command_retention));
     if (session != nullptr) withdraw(lane, *session, row);
@@ -400,7 +406,7 @@ void LaneCommands::due(LaneState& lane, BytesView name) {
   if (latest_.contains(name)) return;  // A late result is being committed.
   UnitDraft unit{context_.units};
   unit.add(lane, CommandErased{row->device, row->id});
-  parts_.guards.erase(lane, *row, unit);
+  guards_.erase(lane, *row, unit);
   unit.submit(false);
 }
 
@@ -419,7 +425,7 @@ void LaneCommands::failed(LaneState& lane, const CommandRow& row) {
 }
 
 void LaneCommands::forget(LaneId lane) {
-  parts_.guards.forget(lane);
+  guards_.forget(lane);
   std::erase_if(latest_, [lane](const auto& each) {
     return cluster::lane_of(each.second.row.device) == lane;
   });

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "broker/session/leader/lane_context.hpp"
+#include "broker/session/leader/lane_guards.hpp"
 #include "broker/session/leader/presence.hpp"
 #include "broker/session/publish/publisher.hpp"
 
@@ -25,8 +26,9 @@ class LaneCommands {
   // Each report of progress is a step, which wakes long polls. Further ones replace the last.
   static constexpr std::size_t progress_steps_max = 1'000;
 
-  LaneCommands(LaneContext& context, LaneParts& parts, Publisher& publisher)
-      : context_(context), parts_(parts), publisher_(publisher) {}
+  LaneCommands(LaneContext& context, LaneParts& parts, Publisher& publisher);
+
+  LaneGuards& guards() { return guards_; }
 
   // For the API; `request` is answered when it is on disk.
   bool submit(const NewCommand& command, std::uint64_t request);  // False if it was not created.
@@ -94,6 +96,7 @@ class LaneCommands {
   LaneContext& context_;
   LaneParts& parts_;
   Publisher& publisher_;
+  LaneGuards guards_;
   // With a record on its way, as they will be: by device, zero, id.
   std::map<Bytes, LatestCommand, std::less<>> latest_;
   std::vector<FailedCommand> failed_;

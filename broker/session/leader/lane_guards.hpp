@@ -3,7 +3,7 @@
 // LaneGuards stores the guards of commands, checks them, and knows which commands a waiting guard
 // holds back. Such a command is in no queue, so it delays no other message.
 //
-// No IO. Used on one shard. Owned by LaneParts. Bounded by the ledger.
+// No IO. Used on one shard. Owned by LaneCommands. Bounded by the ledger.
 #pragma once
 
 #include <set>

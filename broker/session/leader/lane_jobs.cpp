@@ -54,7 +54,7 @@ bool LaneJobs::is_job(const CommandRow& row) const {
 }
 
 bool LaneJobs::is_held(LaneState& lane, const CommandRow& row) {
-  return state_of(row) <= CommandState::delivered && parts_.guards.hold(lane, row);
+  return state_of(row) <= CommandState::delivered && parts_.commands.guards().hold(lane, row);
 }
 
 LaneJobs::Rows LaneJobs::pending(LaneState& lane, BytesView device) {

@@ -12,7 +12,6 @@
 #include "broker/session/leader/lane_device_states.hpp"
 #include "broker/session/leader/lane_filters.hpp"
 #include "broker/session/leader/lane_groups.hpp"
-#include "broker/session/leader/lane_guards.hpp"
 #include "broker/session/leader/lane_lorawan.hpp"
 #include "broker/session/leader/lane_origins.hpp"
 #include "broker/session/leader/lane_outboxes.hpp"
@@ -38,7 +37,6 @@ struct LaneParts {
         spool(context, publisher),
         presence(context, *this, publisher),
         states(context, *this, rows, publisher),
-        guards(context, rows, states, presence),
         aws(context, *this, publisher),
         lorawan(context, *this, publisher) {
     publisher.use_lanes(spool, context.units.failures());
@@ -57,7 +55,6 @@ struct LaneParts {
   DeviceRows rows;
   LanePresence presence;
   LaneDeviceStates states;
-  LaneGuards guards;
   LaneAwsIot aws;
   LaneLorawan lorawan;
 };

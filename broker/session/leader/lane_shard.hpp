@@ -75,7 +75,7 @@ class LaneShard {
   LaneStreams& streams() { return parts_.streams; }  // For consumers and sinks.
   RecordSet& records() { return records_; }
   LaneDeviceStates& states() { return parts_.states; }
-  const LaneGuards& guards() const { return parts_.guards; }
+  const LaneGuards& guards() { return parts_.commands.guards(); }
   LaneShadows& shadows() { return parts_.aws.shadows(); }
   const LanePresence& presence() const { return parts_.presence; }
   // Returns false, and fails the request, if this shard cannot change the key's lane now.
