@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/aws_iot/aws_topics.hpp"
+#include "broker/device/device_topics.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/front/connection_values.hpp"
 #include "broker/session/front/name_ownership.hpp"
@@ -136,13 +137,18 @@ bool Authorizer::check_aws_topic(const Connection& c, Action action, BytesView t
   if (action == Action::subscribe && mqtt::is_shared(topic)) {
     for (int level = 0; level < 2; ++level) take_until(topic, '/');
   }
-  if (!is_aws_topic(topic) || c.peer.own_bridge) return true;
+  // The classic shadow is the state, so its messages under $state are as private.
+  const auto state = action == Action::deliver ? parse_state_topic(topic) : std::nullopt;
+  if ((!state && !is_aws_topic(topic)) || c.peer.own_bridge) return true;
   if (action != Action::publish && topic.starts_with("$aws/rules/")) {
     context_.report_denial(c, action, topic, "only rules receive the topics under $aws/rules");
     return false;
   }
   if (c.access.has_acl() || c.access.asks_service) return true;
-  if (!reaches_other_thing(topic, device_name_of(context_.settings.fleet, c))) return true;
+  const BytesView own = device_name_of(context_.settings.fleet, c);
+  if (state ? state->device == own || state->device == c.client_id
+            : !reaches_other_thing(topic, own))
+    return true;
   context_.report_denial(c, action, topic,
                          "the topic belongs to another thing; an ACL can grant it");
   return false;
