@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/fleet/position_list.hpp"
+#include "broker/api/query/page_budget.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -43,6 +44,15 @@ bool contains_in_any_case(BytesView id, BytesView part) {
 
 Json page_json(Json devices, const Bytes* next) {
   return {{"devices", std::move(devices)}, {"next", next != nullptr ? Json(*next) : Json{}}};
+}
+
+// The state counts in part: it is searched for a position, but is not sent.
+std::size_t listing_bytes(ShardCore& core, BytesView id, const Json& device) {
+  const Bytes* const state =
+      DeviceRows::committed(core.lanes().lane(cluster::lane_of(id)), {DeviceRows::Kind::state, id});
+  const auto* const identity = device.at("identity").get_ptr<const Bytes*>();
+  return id.size() + (identity != nullptr ? identity->size() : 0) +
+         (state != nullptr ? state->size() / 2 : 0);
 }
 
 // Keeps the first devices in the order of a query, and one more if there is one.
@@ -82,11 +92,18 @@ class PageCollector {
   }
 
   Json finish() {
-    const bool has_more = ids_.size() > query_.limit;
-    if (has_more) ids_.erase(std::prev(ids_.end()));
     Json devices = Json::array();
-    for (const auto& [position, each] : ids_) devices.push_back(device_json(core_, each.id));
-    return page_json(std::move(devices), has_more ? &ids_.rbegin()->first : nullptr);
+    PageBudget budget;
+    const Bytes* last = nullptr;
+    for (const auto& [position, each] : ids_) {
+      if (devices.size() == query_.limit || (query_.may_end_early && budget.is_spent())) {
+        return page_json(std::move(devices), last);
+      }
+      devices.push_back(device_json(core_, each.id));
+      budget.add_entry(listing_bytes(core_, each.id, devices.back()));
+      last = &position;
+    }
+    return page_json(std::move(devices), nullptr);
   }
 
  private:
@@ -182,9 +199,10 @@ Json device_page(ShardCore& core, const DeviceQuery& query) {
 Json merge_devices(const std::vector<Json>& parts, const Query& query) {
   const DeviceQuery wanted = *parse_device_query(query);
   std::map<Bytes, const Json*> found;
-  bool has_more = false;
+  const Bytes* end = nullptr;  // The earliest position after which a part has more devices.
   for (const Json& part : parts) {
-    has_more = has_more || !part.at("next").is_null();
+    const auto* const next = part.at("next").get_ptr<const Bytes*>();
+    if (next != nullptr && (end == nullptr || *next < *end)) end = next;
     for (const Json& each : part.at("devices")) {
       const Json& seen = each.at("last_seen");
       found.emplace(
@@ -194,11 +212,12 @@ Json merge_devices(const std::vector<Json>& parts, const Query& query) {
           &each);
     }
   }
-  has_more = has_more || found.size() > wanted.limit;
+  if (end != nullptr) found.erase(found.upper_bound(*end), found.end());
+  const bool has_more = found.size() > wanted.limit;
   while (found.size() > wanted.limit) found.erase(std::prev(found.end()));
   Json devices = Json::array();
   for (const auto& [position, device] : found) devices.push_back(*device);
-  return page_json(std::move(devices), has_more ? &found.rbegin()->first : nullptr);
+  return page_json(std::move(devices), has_more ? &found.rbegin()->first : end);
 }
 
 }  // namespace naru::broker

@@ -21,6 +21,8 @@ struct DeviceQuery {
   std::optional<bool> connected;
   Bytes prefix, search, after;
   std::size_t limit = 0;
+  // Cleared for a node of release 2269cbe4, which would skip devices after a short page.
+  bool may_end_early = true;
 };
 Result<DeviceQuery> parse_device_query(const Query& query);
 

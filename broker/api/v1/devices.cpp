@@ -8,7 +8,7 @@
 #include "broker/api/fleet/position_list.hpp"
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/command_request.hpp"
-#include "broker/api/v1/routes.hpp"
+#include "broker/api/v1/list_pieces.hpp"
 
 namespace naru::broker {
 namespace {
@@ -41,6 +41,7 @@ HttpResponse no_such_device(BytesView device) {
 Answer list_devices(Call call) {
   auto query = parse_device_query(call.request.query);
   if (!query) co_return refuse(query.error());
+  query->may_end_early = !piece_request(call.request).is_whole;
   Question<Json> question = [wanted = std::move(*query)](ShardCore& core) {
     return device_page(core, wanted);
   };

@@ -92,7 +92,7 @@ constexpr auto rows = std::to_array<RouteRow>({
    {"createBackup", "Write a backup to a directory of the server", "Backup", "BackupRequest", "201"}},
   {"GET", "v1/devices", list_devices, Role::viewer,
    {"listDevices", "List devices, online or not", "Devices"},
-   "connected prefix search sort limit after local", nullptr, merge_devices},
+   "connected prefix search sort limit after local", nullptr, merge_devices, {ask_for_pieces}},
   {"GET", "v1/positions", list_positions, Role::viewer,
    {"listPositions", "List the last positions of all devices", "Positions"},
    "after local", nullptr, merge_positions},

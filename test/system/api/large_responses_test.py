@@ -7,7 +7,7 @@ import urllib.parse
 import pytest
 
 from cluster_actions import names_on
-from command_devices import UNLOCK, send_command
+from command_devices import UNLOCK, report, send_command
 from http_api import ApiClient, create_token, run_naru, with_api
 from narud_server import wait_until
 from raw_mqtt import V5, keep
@@ -81,6 +81,15 @@ def test_pages_of_clients_subscriptions_and_routes_end_early(nodes, join):
     assert sorted(each["filter"] for each in subscriptions) == sorted(filters)
     routes = read_pages(nodes[0], "/v1/routes?topic=", "routes")
     assert {each["filter"] for each in routes} == set(filters)
+
+
+def test_a_page_of_devices_with_large_states_ends_early(nodes):
+    ids = sorted(names_on(nodes[1], "truck", 150) + names_on(nodes[2], "truck", 10))
+    for name in ids:
+        report(nodes[1], name, log="x" * 32_000)
+    for order in ("id", "last_seen"):
+        devices = read_pages(nodes[0], f"/v1/devices?prefix=truck&sort={order}", "devices")
+        assert [each["id"] for each in devices] == ids
 
 
 def test_a_page_of_records_from_all_nodes_can_be_forwarded(nodes, join):
