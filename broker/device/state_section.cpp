@@ -2,6 +2,7 @@
 #include "broker/device/state_section.hpp"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include <nlohmann/json.hpp>
@@ -167,7 +168,37 @@ bool StateSection::apply(const StateLeaf& change, WallMillis at, Order order) {
   return true;
 }
 
+// Each insertion into leaves_ moves the leaves after it. So the leaves wait in a tree, and leaves_
+// holds only those that the current change overlaps.
+bool StateSection::merge_wide(const StateLeaves& patch, WallMillis at, Order order) {
+  std::map<BytesView, const StateLeaf*> last_change;  // Of a repeated name, the last counts.
+  for (const StateLeaf& change : patch) last_change[change.path] = &change;
+  std::map<Bytes, StateLeaf> waiting;
+  const auto put_back = [&] {
+    for (StateLeaf& leaf : leaves_) std::swap(waiting[leaf.path], leaf);
+    leaves_.clear();
+  };
+  put_back();
+  bool is_changed = false;
+  for (const StateLeaf& change : patch) {
+    if (last_change[change.path] != &change) continue;
+    auto each = waiting.lower_bound(change.path);
+    if (each != waiting.begin() && change.path.starts_with(std::prev(each)->first)) --each;
+    while (each != waiting.end() &&
+           (each->first.starts_with(change.path) || change.path.starts_with(each->first))) {
+      leaves_.push_back(std::move(each->second));
+      each = waiting.erase(each);
+    }
+    is_changed = apply(change, at, order) || is_changed;
+    put_back();
+  }
+  for (auto& [path, leaf] : waiting) leaves_.push_back(std::move(leaf));
+  return is_changed;
+}
+
 bool StateSection::merge(const StateLeaves& patch, WallMillis at, Order order) {
+  constexpr std::size_t narrow_leaves_max = 256;
+  if (patch.size() > narrow_leaves_max) return merge_wide(patch, at, order);
   bool is_changed = false;
   for (const StateLeaf& change : patch) is_changed = apply(change, at, order) || is_changed;
   return is_changed;

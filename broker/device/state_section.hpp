@@ -93,6 +93,7 @@ class StateSection {
   // where the path belongs.
   Range overlapping(BytesView path) const;
   std::span<const StateLeaf> leaves_of(const JsonPath& path) const;
+  bool merge_wide(const StateLeaves& patch, WallMillis at, Order order);
   bool apply(const StateLeaf& change, WallMillis at, Order order);
   // Returns false if this removal, or a newer one, is known.
   bool note_removal(const Bytes& path, WallMillis at);

@@ -6,7 +6,7 @@ import os
 import pytest
 
 import bounds
-from command_devices import reply, send_command, take_commands
+from command_devices import reply, report, send_command, take_commands
 from http_api import run_naru
 from narud_server import DEFAULT_SECTIONS
 from raw_mqtt import V5
@@ -61,6 +61,23 @@ def test_published_records(broker, unique, shape):
         (record,) = broker.get(f"/v1/streams/telemetry/records?key={car}")["records"]
         assert json.loads(record["payload"]) == value
     check_linear(broker, work, 3000)
+
+
+def test_device_state(broker, unique):
+    def work(size):
+        value = SHAPES["wide"](size)
+        for car in [unique("car") for _ in range(5)]:
+            report(broker, car, **value)
+            assert broker.get(f"/v1/devices/{car}/state")["reported"] == value
+    check_linear(broker, work, 450)
+
+
+def test_a_wide_update_is_merged_like_a_narrow_one(broker, unique):
+    car, padding = unique("car"), SHAPES["wide"](300)
+    report(broker, car, a=1, b={"x": 1, "y": 2}, c={"x": 1, "y": 2}, d={"x": 1}, e=1)
+    report(broker, car, d=None, c={"x": None, "z": 3}, b=2, a={"x": 1}, **padding)
+    assert broker.get(f"/v1/devices/{car}/state")["reported"] == {
+        "a": {"x": 1}, "b": 2, "c": {"y": 2, "z": 3}, "e": 1, **padding}
 
 
 def test_a_search_of_one_field_in_another(broker, join):
