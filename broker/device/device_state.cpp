@@ -91,7 +91,8 @@ bool DeviceState::merge_own(const StateUpdate& update, Position message, bool ha
   }
   const bool follows =
       std::tie(message.epoch, message.publish) >= std::tie(newest.epoch, newest.publish);
-  if (follows && !has_own_time) message.at = std::max(message.at, newest.at);
+  if (follows && !has_own_time && !reported.is_in_future(newest.at))
+    message.at = std::max(message.at, newest.at);
   if (follows || message.at > newest.at) newest = message;
   return merge(update, message.at, StateSection::Order::wins_ties);
 }

@@ -5,6 +5,7 @@
 #include <array>
 
 #include "broker/rules/expression_parser.hpp"
+#include "broker/rules/report_note.hpp"
 
 namespace naru::broker {
 namespace {
@@ -83,6 +84,8 @@ Bytes StateCondition::check_values(const StateSection& reported, WallMillis now,
       return path_text(path) +
              " is not known: a later report was not merged, or the device's clock is wrong";
     }
+    if (*at > now + ReportNote::clock_tolerance)
+      return path_text(path) + " is not known: its time is ahead of this node's clock";
     if (*at < connected_at)
       return path_text(path) + " was measured before the device last connected";
     const WallMillis age = now - std::min(now, *at);

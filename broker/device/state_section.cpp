@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/rules/exact_json.hpp"
+#include "broker/rules/report_note.hpp"
 
 namespace naru::broker {
 namespace {
@@ -134,13 +135,17 @@ bool StateSection::note_removal(const Bytes& path, WallMillis at) {
   return true;
 }
 
+bool StateSection::is_in_future(WallMillis at) const {
+  return now_ != 0 && at > now_ + ReportNote::clock_tolerance;
+}
+
 bool StateSection::apply(const StateLeaf& change, WallMillis at, Order order) {
   const Range range = overlapping(change.path);
   const auto first = leaves_.begin() + static_cast<std::ptrdiff_t>(range.first);
   const auto last = leaves_.begin() + static_cast<std::ptrdiff_t>(range.last);
   const auto prevails = [&](WallMillis other) {
-    return order != Order::always_wins &&
-           (other > at || (other == at && order == Order::loses_ties));
+    if (order == Order::loses_ties) return other >= at;
+    return order == Order::wins_ties && other > at && !is_in_future(other);
   };
   const auto is_newer = [&](const StateLeaf& leaf) { return prevails(leaf.at); };
   if (change.value.empty()) {
@@ -157,8 +162,11 @@ bool StateSection::apply(const StateLeaf& change, WallMillis at, Order order) {
   if (may_be_removed || std::any_of(first, last, is_newer) ||
       std::ranges::any_of(removals_, blocks))
     return false;
-  for (auto each = first; each != last; ++each) at = std::max(at, each->at);
-  const bool is_late = order != Order::always_wins && at < unfit_before_;
+  for (auto each = first; each != last; ++each) {
+    if (!is_in_future(each->at)) at = std::max(at, each->at);
+  }
+  const bool is_late =
+      order != Order::always_wins && at < unfit_before_ && !is_in_future(unfit_before_);
   StateLeaf merged{change.path, change.value, at, change.is_unfit || is_late};
   if (last - first == 1) {
     *first = std::move(merged);
@@ -245,7 +253,7 @@ bool StateSection::is_unfit(const JsonPath& path) const {
 }
 
 void StateSection::note_unmerged(WallMillis at, bool is_own_time) {
-  unfit_before_ = std::max(unfit_before_, at);
+  unfit_before_ = is_in_future(unfit_before_) ? at : std::max(unfit_before_, at);
   for (StateLeaf& leaf : leaves_) leaf.is_unfit = leaf.is_unfit || !is_own_time || leaf.at <= at;
 }
 

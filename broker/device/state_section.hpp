@@ -9,6 +9,7 @@
 // No IO. A value. Its fields are a stored format.
 #pragma once
 
+#include <algorithm>
 #include <optional>
 #include <span>
 #include <vector>
@@ -65,6 +66,11 @@ class StateSection {
   // Returns false if the patch has changed nothing, not even a time.
   bool merge(const StateLeaves& patch, WallMillis at, Order order);
 
+  // States the present time, unless a later one was stated. A stored time far beyond it comes from
+  // a clock that was wrong or has been set back, and then keeps no newer value out.
+  void note_clock(WallMillis now) { now_ = std::max(now_, now); }
+  bool is_in_future(WallMillis at) const;
+
   const StateLeaves& leaves() const { return leaves_; }
   std::size_t bytes() const;
   // Returns the leaves for which `other` has no equal value.
@@ -104,6 +110,7 @@ class StateSection {
   // The time of the newest removal that is not in that list. An older patch cannot add any path.
   WallMillis forgotten_at_ = 0;
   WallMillis unfit_before_ = 0;  // As in UnfitValues, where it is stored.
+  WallMillis now_ = 0;           // 0 until note_clock(). Not stored.
 };
 
 }  // namespace naru::broker

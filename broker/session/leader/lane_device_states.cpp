@@ -54,6 +54,7 @@ bool merge_message(DeviceState& state, const StateUpdate& update, const hop::Str
                    WallMillis time) {
   const storage::MessageView& view = append.message.message->view();
   const WallMillis at = time != 0 ? time : view.stamp.received_at;
+  state.reported.note_clock(view.stamp.received_at);
   if (view.sender != append.key || view.stamp.publish == 0) {
     return state.merge(update, at, StateSection::Order::wins_ties);
   }
@@ -66,6 +67,7 @@ LaneDeviceStates::Draft LaneDeviceStates::open(BytesView device) const {
   LaneState& lane = context_.led(cluster::lane_of(device));
   Draft draft = decode(lane, device, parts_.rows.latest(lane, {DeviceRows::Kind::state, device}));
   fitness_.load(lane, device, draft.state.reported);
+  draft.state.reported.note_clock(context_.wall);
   return draft;
 }
 

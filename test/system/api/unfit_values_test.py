@@ -1,4 +1,5 @@
 """A guard that cannot know the device's present values says no."""
+import contextlib
 import datetime
 import itertools
 import json
@@ -11,6 +12,7 @@ from command_devices import send_command, take_commands
 from narud_server import STATE_RULE, wait_until
 from raw_mqtt import V5
 from replicated_cluster import await_leaders
+from stepped_clock import SteppedClockServer
 
 BROKER_SETTINGS = "aws_iot true\nshards 3\n"
 BROKER_SECTIONS = f"""{STATE_RULE}
@@ -161,3 +163,16 @@ def test_values_stay_unfit_after_a_failover(start_cluster, join):
     leader.kill9()
     await_leaders(others)
     assert "not known" in verdict(others[1], client)
+
+
+@pytest.mark.parametrize("topic", [TELEMETRY, "timed/CAR", "$state/CAR/update"])
+def test_a_value_from_before_the_clock_was_set_back_is_unfit_and_replaced(join, topic):
+    with contextlib.closing(SteppedClockServer("", BROKER_SECTIONS)) as server:
+        server.set_clock(3600)
+        client = take_commands(join(server.start()))
+        publish(client, TELEMETRY, {"speed": 0})
+        server.set_clock(0)
+        assert "ahead of this node's clock" in verdict(server, client)
+        report = {"speed": 90, "ts": time.time()}
+        publish(client, topic, {"reported": report} if topic.startswith("$") else report)
+        assert "speed is 90" in verdict(server, client)
