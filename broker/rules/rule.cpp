@@ -207,7 +207,16 @@ Rule::Outcome Rule::put_under(Bytes own_key, const MessageView& message) const {
   if (!split.empty() && judge_envelope(message.payload, split, beside(message)) == Envelope::good) {
     note_envelope(outcome);
   }
-  return outcome;
+  if (!time) return outcome;
+  // The payload is the rule's output. If that no longer shows when it was measured, the report
+  // counts as older than any other; its arrival would make a backlog fresh.
+  outcome.note_text = ReportNote::of_time(0, 0).text(name);
+  std::vector<JsonSpan> found(fields.paths().size());
+  if (!select.empty() || !scan_json(message.payload, fields.paths(), found)) return outcome;
+  Texts texts;
+  Scope scope{message, found, texts};
+  outcome.note_text = name;
+  return make_state(message, scope, std::move(outcome));
 }
 
 void Rule::note_envelope(Outcome& outcome) const {

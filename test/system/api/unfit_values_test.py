@@ -176,3 +176,20 @@ def test_a_value_from_before_the_clock_was_set_back_is_unfit_and_replaced(join, 
         report = {"speed": 90, "ts": time.time()}
         publish(client, topic, {"reported": report} if topic.startswith("$") else report)
         assert "speed is 90" in verdict(server, client)
+
+
+@pytest.mark.parametrize("select", ["", "select speed"])
+def test_a_redrive_does_not_make_a_backlog_fresh(start_broker, join, select):
+    rule = f"rule timed\nfrom timed/+\nto $state\nkey ${{topic[1]}}\ntime ts\n{select}\n"
+    full = start_broker("max_devices 1", rule)
+    gateway, sample = join(full), json.dumps({"speed": 0, "ts": time.time() - 3600})
+    for name in (f"car-{number}" for number in range(10_000)):
+        gateway.publish(f"timed/{name}", sample, 1)
+        if full.api("GET", f"/v1/devices/{name}/state")[0] == 404:
+            break
+    else:
+        pytest.fail("max_devices refused no device")
+    full.settings = ""
+    full.crash_and_restart()
+    assert full.api("POST", "/v1/streams/dead-letter/redrive")[0] == 200
+    assert "max_age_s is 600" in verdict(full, take_commands(join(full, V5, name)))
