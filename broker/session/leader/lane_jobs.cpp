@@ -262,8 +262,11 @@ void LaneJobs::on_committed(LaneState& lane, const CommandRow& row) {
   }
   const std::optional<CommandState> before = state_before_last_record(row);
   const bool was_pending = before && !has_ended(*before), is_pending = !has_ended(state_of(row));
-  // An offline device asks when it connects. A guard must not be checked before then.
-  if (parts_.clients.find(row.device) == nullptr || !has_state_topics(row.device) || !is_job(row)) {
+  // An offline device asks when it connects. A guard must not be checked before then. The
+  // connections of the device's other programs are not known in this lane.
+  const bool is_connected = parts_.clients.find(row.device) != nullptr;
+  const bool may_listen = is_connected || !context_.settings.fleet.client_id_suffixes.empty();
+  if (!may_listen || !has_state_topics(row.device) || !is_job(row)) {
     return;
   }
   DeviceReplies& replies = parts_.states.replies();
@@ -279,8 +282,9 @@ void LaneJobs::on_committed(LaneState& lane, const CommandRow& row) {
   };
   const bool next_changed =
       (was_pending && is_first(*before)) != (is_pending && is_first(state_of(row)));
+  const bool may_hand_out = is_connected || rows.empty() || !LaneGuards::find(lane, *rows.front());
   if (wants_list) notify_list(row.device, std::move(rows));
-  if (next_changed) notify_next(lane, row.device);
+  if (next_changed && may_hand_out) notify_next(lane, row.device);
 }
 
 void LaneJobs::repeat_notices(LaneState& lane, BytesView device) {

@@ -5,6 +5,7 @@ import contextlib
 import pytest
 
 from cluster_actions import naru
+from command_devices import send_command
 from narud_server import Server
 from raw_mqtt import V5, Kind, Will, connect_packet, keep, let_quiet
 from replicated_cluster import ReplicatedCluster, await_balance
@@ -103,6 +104,14 @@ def test_programs_share_a_certificate_and_its_thing(broker, ca, unique):
     naru(broker, "ca", "revoke", name)
     for each in programs:
         each.expect_refusal(ADMINISTRATIVE_ACTION)
+
+
+def test_a_program_is_notified_of_a_job_while_the_main_client_is_offline(broker, ca, unique):
+    name = unique("car")
+    updater = ca.join(broker, ca.issue(broker, name), client_id=f"{name}-ota")
+    assert updater.subscribe(f"$aws/things/{name}/jobs/notify-next", 1) == 1
+    send_command(broker, name, "firmware-2")
+    assert b'"jobId":"firmware-2"' in updater.take().payload
 
 
 def test_a_program_never_gets_the_name_of_another_device(broker, ca, unique):
