@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(naru VERSION 0.1.0 LANGUAGES C CXX)
+project(naru VERSION 0.3.0 LANGUAGES C CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -69,6 +69,12 @@ if(NARU_FUZZ)
 endif()
 
 include(tools/libraries.cmake)
+
+# The commit is compiled into a library of its own, so a new commit recompiles one line.
+add_custom_target(read_commit BYPRODUCTS ${CMAKE_BINARY_DIR}/build_name.cpp
+                  COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR} -DVERSION=${PROJECT_VERSION}
+                          -P ${PROJECT_SOURCE_DIR}/tools/build_name.cmake)
+add_library(build_name STATIC ${CMAKE_BINARY_DIR}/build_name.cpp)
 
 enable_testing()
 add_subdirectory(storage)

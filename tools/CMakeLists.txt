@@ -16,7 +16,6 @@ naru_library(naru/bench PCH cli)
 naru_library(naru/fleet COLD PCH cli)
 
 add_executable(naru naru/main.cpp)
-target_compile_definitions(naru PRIVATE NARU_VERSION="${PROJECT_VERSION}")
 target_link_libraries(naru PRIVATE tools_naru_admin tools_naru_bench tools_naru_config
-                                   tools_naru_fleet tools_naru_import)
+                                   tools_naru_fleet tools_naru_import build_name)
 compile_cold(naru cli)

@@ -16,6 +16,7 @@
 #include "broker/config/builtin_streams.hpp"
 #include "broker/config/config_notices.hpp"
 #include "broker/config/path_notice.hpp"
+#include "storage/base/build_name.hpp"
 #include "storage/base/limits.hpp"
 #include "storage/base/log.hpp"
 
@@ -62,7 +63,7 @@ void describe(CLI::App& app, Arguments& arguments) {
   app.description(
       "narud: an MQTT broker for vehicles and devices. Acknowledged messages are on disk.\n"
       "Example: narud -c /etc/naru/naru.conf --data /var/lib/naru");
-  app.set_version_flag("--version", std::string{"narud "} + NARU_VERSION);
+  app.set_version_flag("--version", std::string{"narud "} + build_name());
   const auto add = [&app](const char* name, std::string& value, const char* help) {
     app.add_option(name, value, help)->check(refuse_empty);
   };

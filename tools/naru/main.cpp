@@ -8,6 +8,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "storage/base/build_name.hpp"
 #include "storage/base/options.hpp"
 #include "tools/naru/admin/drill_command.hpp"
 #include "tools/naru/admin/lane_commands.hpp"
@@ -126,7 +127,7 @@ int run(int argc, char** argv) {
   CLI::App app{intro, "naru"};
   Invocation invocation;
   app.set_help_flag("-h,--help", "Show this help and exit");
-  app.set_version_flag("--version", std::string{"naru " NARU_VERSION});
+  app.set_version_flag("--version", std::string{"naru "} + naru::build_name());
   app.footer(closing_words);
   CLI::Option* const socket =
       app.add_option("--socket", invocation.api.socket,

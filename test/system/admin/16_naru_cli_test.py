@@ -1,6 +1,7 @@
 """naru, the command line, as a person and a script use it."""
 import json
 import os
+import re
 import subprocess
 import time
 
@@ -217,7 +218,7 @@ def test_errors_say_what_to_do(naru, own_broker):
 
 def test_help_and_version(naru):
     assert "naru pub" in naru.run("--help")
-    assert naru.run("--version").startswith("naru ")
+    assert re.fullmatch(r"naru [0-9.]+ \([0-9a-f]{8,}(-dirty)?\)\n", naru.run("--version"))
     for command in "status", "clients", "pub", "sub", "cmd", "stream":
         assert "Example" in naru.run(command, "--help")
 
