@@ -15,6 +15,7 @@ namespace {
 
 constexpr StoreMillis room_looked_for_every = 1'000;
 constexpr std::size_t held_most = 128u << 20;
+constexpr std::size_t parsed_bytes_per_part = 4096;
 
 StreamRow envelope_of(const PaceRow& row) {
   return {{},
@@ -68,9 +69,18 @@ void LanePaces::let_out(LaneState& lane, BytesView stream, BytesView key, UnitDr
 }
 
 void LanePaces::append_parts(LaneState& lane, BytesView stream, BytesView key, PaceRow& row,
-                             std::uint32_t end, UnitDraft& unit) const {
-  for (const StreamRow& part : expand(envelope_of(row), row.next, end).rows) {
-    const MessageRef made = Message::decode(*part.message);
+                             std::uint32_t end, UnitDraft& unit) {
+  const Bytes name = name_in(stream, key);
+  auto& [from, parts] = expanded_[name];
+  if (from.message != row.message || row.next < from.next || end > from.next + parts.size()) {
+    const std::size_t early =
+        std::min<std::size_t>(row.message->size() / parsed_bytes_per_part, row.parts / 16);
+    parts = expand(envelope_of(row), row.next, end + early).rows;
+    from = row;
+  }
+  const std::size_t used = std::min<std::size_t>(end - from.next, parts.size());
+  for (std::size_t i = row.next - from.next; i < used; ++i) {
+    const MessageRef made = Message::decode(*parts[i].message);
     MessageView view = made->view();
     view.stamp.received_at = context_.wall;  // As a delayed publish: it comes now.
     const MessageRef message = Message::make(view);
@@ -81,6 +91,7 @@ void LanePaces::append_parts(LaneState& lane, BytesView stream, BytesView key, P
     body.row = {Bytes{key}, place.sequence, 0, {}, Message::encoded_of(message)};
     unit.add(lane, std::move(body), message);
   }
+  if (used == parts.size()) expanded_.erase(name);
   row.next = end;
 }
 
@@ -123,6 +134,7 @@ void LanePaces::restart(LaneState& lane) {
 void LanePaces::forget(LaneState& lane) {
   for (const auto& [name, pace] : lane.paces()) {
     if (pace.reserved) held_ -= std::min(held_, pace.reserved->message->size());
+    expanded_.erase(name);
     context_.dues.cancel(DueKind::pace, lane.lane(), name);
   }
 }
@@ -130,6 +142,7 @@ void LanePaces::forget(LaneState& lane) {
 void LanePaces::retry() {
   if (!std::exchange(has_failed_, false)) return;
   held_ = 0;
+  expanded_.clear();
   context_.each_lane([this](LaneState& lane) { restart(lane); });
 }
 

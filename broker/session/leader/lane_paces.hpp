@@ -42,12 +42,19 @@ class LanePaces {
   void retry();
 
  private:
+  // Parts of a large envelope that were expanded early, so that not every step parses all of it.
+  struct Expanded {
+    storage::PaceRow from;  // The first of `rows` is its next part.
+    std::vector<storage::StreamRow> rows;
+  };
+
   void append_parts(LaneState& lane, BytesView stream, BytesView key, storage::PaceRow& row,
-                    std::uint32_t end, UnitDraft& unit) const;
+                    std::uint32_t end, UnitDraft& unit);
   void wait(LaneState& lane, BytesView name, const storage::PaceRow& row);
 
   LaneContext& context_;
-  std::size_t held_ = 0;  // Bytes of envelopes.
+  std::size_t held_ = 0;        // Bytes of envelopes.
+  TextMap<Expanded> expanded_;  // By stream and key; a sixteenth of the parts at most.
   bool has_failed_ = false;
 };
 

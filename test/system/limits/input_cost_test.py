@@ -8,17 +8,24 @@ import pytest
 import bounds
 from command_devices import reply, report, send_command, take_commands
 from http_api import run_naru
-from narud_server import DEFAULT_SECTIONS
+from narud_server import DEFAULT_SECTIONS, wait_until
 from raw_mqtt import V5
 
 pytestmark = pytest.mark.measures
 
-BROKER_SECTIONS = DEFAULT_SECTIONS + """
+BROKER_SECTIONS = DEFAULT_SECTIONS + f"""
 stream hits
 rule search
 from search
 where contains(text, part)
 to hits
+
+stream samples
+rule batches
+from batches
+split samples
+pace {20 if os.environ.get("NARU_MEASURE") else 1}ms
+to samples
 """
 SHAPES = {
     "wide": lambda size: {f"{number:05}": 0 for number in reversed(range(size))},
@@ -87,6 +94,25 @@ def test_a_search_of_one_field_in_another(broker, join):
         join(broker).publish("search", json.dumps(message), 1)
         assert len(broker.records("hits", f"from={before}")) == 1
     check_linear(broker, work, 40_000)
+
+
+def test_a_paced_batch(broker, join):
+    def work(size):
+        car = join(broker)
+        samples = [{"n": number, "values": [0] * 300} for number in range(size)]
+        car.publish("batches", json.dumps({"samples": samples}), 1)
+        query, seen = f"/v1/streams/samples/records?key={car.client_id}&limit=1000", []
+        cursor = "earliest"
+
+        def has_all():
+            nonlocal cursor
+            page = broker.get(f"{query}&from={cursor}")
+            cursor = page["cursor"]
+            seen.extend(json.loads(each["payload"]) for each in page["records"])
+            return len(seen) >= size
+        wait_until(has_all, 60, "the last sample")
+        assert seen == samples
+    check_linear(broker, work, 90)
 
 
 def test_the_header_of_a_jwt(start_broker, dial, tmp_path):
