@@ -14,8 +14,11 @@ using Node = Expression::Node;
 using Op = Expression::Op;
 using Kind = Value::Kind;
 
-// % stands for any characters, _ for one.
-bool is_like(BytesView text, BytesView pattern) {
+// % stands for any characters, _ for one. Returns nothing if the match would take more than
+// linear time, which needs a long and repetitive pattern.
+std::optional<bool> is_like(BytesView text, BytesView pattern) {
+  constexpr std::size_t steps_per_byte = 32;
+  std::size_t steps_left = steps_per_byte * (text.size() + pattern.size());
   std::size_t at = 0, in = 0;
   std::size_t retry_at = BytesView::npos, retry_in = 0;  // Behind the last %.
   const auto behind_character = [&](std::size_t from) {
@@ -24,6 +27,7 @@ bool is_like(BytesView text, BytesView pattern) {
     return from;
   };
   while (at < text.size()) {
+    if (steps_left-- == 0) return std::nullopt;
     if (in < pattern.size() && pattern[in] == '%') {
       retry_at = at;
       retry_in = ++in;
@@ -232,8 +236,12 @@ class Evaluation {
   Value like(const Node& node) {
     const Value text = value(node.operands[0]);
     if (text.is_null()) return {};
-    if (text.kind == Kind::text) return Value::of(is_like(text.text, node.operands[1].text));
-    misfit(node.operands[0], text, name(Kind::text));
+    if (text.kind != Kind::text) {
+      misfit(node.operands[0], text, name(Kind::text));
+      return {};
+    }
+    if (const auto matches = is_like(text.text, node.operands[1].text)) return Value::of(*matches);
+    scope_.fail("the pattern of like is too repetitive for this text; use contains()");
     return {};
   }
 

@@ -72,10 +72,15 @@ Value contains_text(Scope&, Arguments a) {
 }
 
 Value concat(Scope& scope, Arguments a) {
+  const std::size_t bytes_max = 65'536 + 4 * scope.message.payload.size();
   Bytes& made = scope.texts.make();
   for (const Value& each : a) {
     if (each.is_null()) return {};
     append_plain(made, each);
+    if (made.size() > bytes_max) {
+      scope.fail("concat() exceeds 64 KiB plus four times the payload");
+      return {};
+    }
   }
   return Value::of(BytesView{made});
 }

@@ -209,6 +209,13 @@ TEST_CASE("What does not fit is told with the part that is wrong", "[expression]
   }
 }
 
+TEST_CASE("An expression cannot multiply the cost of a message", "[expression]") {
+  const Bytes text = "'" + Bytes(600, 'a') + "b'";
+  CHECK(evaluate(text + " like '%" + Bytes(30, 'a') + "b'").value == "true");
+  CHECK(evaluate(text + " like '%" + Bytes(300, 'a') + "b'")
+            .fault.starts_with("the pattern of like is too repetitive"));
+}
+
 TEST_CASE("An expression that is wrong is refused at its place", "[expression]") {
   const Row rows[] = {
       {"", "0: expected a value here, at the end"},

@@ -6,7 +6,7 @@ import os
 import pytest
 
 import bounds
-from command_devices import reply, report, send_command, take_commands
+from command_devices import await_command, reply, report, send_command, take_commands
 from http_api import run_naru
 from narud_server import DEFAULT_SECTIONS, wait_until
 from raw_mqtt import V5
@@ -113,6 +113,14 @@ def test_a_paced_batch(broker, join):
         wait_until(has_all, 60, "the last sample")
         assert seen == samples
     check_linear(broker, work, 90)
+
+
+def test_a_guard_cannot_multiply_the_state(broker, join):
+    car = take_commands(join(broker))
+    report(broker, car.client_id, a="a" * 30_000)
+    send_command(broker, car.client_id, "c", guard={"condition": f"concat({'a,' * 9}a) != ''"})
+    rejected = await_command(broker, car.client_id, "c", "rejected")
+    assert "concat() exceeds" in rejected["result"]["reason"]
 
 
 def test_the_header_of_a_jwt(start_broker, dial, tmp_path):
