@@ -25,13 +25,15 @@ void DeviceReplies::forget(LaneId lane) {
 }
 
 void DeviceReplies::end_turn(LiveSink& live) {
+  constexpr StoreMillis guarded_lifetime = 5'000;
   if (ready_.empty()) return;
   for (const Reply& each : std::exchange(ready_, {})) {
     if (each.connection == 0 && !publisher_.is_wanted(each.topic)) continue;
     storage::MessageView view;
     view.origin = publisher_.next_origin();
     view.stamp.received_at = context_.wall;
-    view.qos = each.connection == 0 ? 1 : 0;
+    view.qos = each.connection == 0 && !each.is_guarded ? 1 : 0;
+    if (each.is_guarded) view.expires_at = context_.store_now + guarded_lifetime;
     view.topic = each.topic;
     view.payload = each.payload;
     if (each.connection == 0) {

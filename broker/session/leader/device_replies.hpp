@@ -17,6 +17,9 @@ class DeviceReplies {
     Bytes topic, payload;
     // If set, only this connection gets the message, with QoS 0 and without a subscription.
     ConnectionId connection = 0;
+    // Set if a guard has allowed it for now. It has QoS 0 and expires soon, so no session resends
+    // it.
+    bool is_guarded = false;
   };
 
   DeviceReplies(LaneContext& context, Publisher& publisher)

@@ -219,8 +219,7 @@ void LaneCommands::on_state(LaneState& lane, BytesView device) {
     if (row == nullptr || is_ending(lane, *row) || guards_.hold(lane, *row)) continue;
     queue(lane, *row);
     const Presence* const presence = parts_.clients.find(device);
-    if (presence == nullptr) continue;
-    if (presence->takes_commands) offer(lane, *row, presence->connection);
+    if (presence != nullptr && presence->takes_commands) offer(lane, *row, presence->connection);
     if (context_.settings.fleet.aws_iot) parts_.aws.jobs().repeat_notices(lane, device);
   }
 }

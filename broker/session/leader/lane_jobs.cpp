@@ -121,6 +121,7 @@ void LaneJobs::on(const hop::StreamAppend& append, const AwsRequest& request) {
   const bool is_private = !is_command && view.sender == request.thing;
   const Presence* const presence = is_private ? parts_.clients.find(request.thing) : nullptr;
   if (presence != nullptr) reply.connection = presence->connection;
+  reply.is_guarded = exchange.is_guarded;
   parts_.states.replies().add(request.thing, std::move(reply));
   if (unit.empty()) return context_.units.accept(append.reply);
   unit.reply(append.reply);
@@ -152,6 +153,7 @@ void LaneJobs::start_next(Exchange& exchange) {
   const CommandRow* const row = next_job(exchange.lane, thing);
   if (row == nullptr) return;
   const Bytes id = row->id;
+  exchange.is_guarded = LaneGuards::find(exchange.lane, *row).has_value();
   if (!is_job_in_progress(state_of(*row))) {
     parts_.commands.append_step(exchange.lane, thing, id, CommandState::running,
                                 exchange.message.member("statusDetails").raw, exchange.unit);
@@ -165,8 +167,10 @@ LaneJobs::Outcome LaneJobs::describe(Exchange& exchange) {
   const CommandRow* const row =
       is_next ? next_job(exchange.lane, exchange.request.thing) : find_job(exchange);
   if (row == nullptr) return is_next ? Outcome{} : no_execution(exchange.request.name);
-  const bool is_stopped =
-      state_of(*row) == CommandState::rejected && LaneGuards::find(exchange.lane, *row);
+  exchange.is_guarded = LaneGuards::find(exchange.lane, *row).has_value();
+  const CommandState state = state_of(*row);
+  const bool has_run = state == CommandState::succeeded || state == CommandState::failed;
+  const bool is_stopped = exchange.is_guarded && has_ended(state) && !has_run;
   const bool with_document =
       !is_stopped && exchange.message.member("includeJobDocument").raw != "false";
   exchange.response.raw("execution", job_execution_json(*row, with_document));
@@ -202,6 +206,7 @@ LaneJobs::Outcome LaneJobs::update(Exchange& exchange) {
     exchange.response.raw("executionState", job_state_json(*row));
   }
   if (!error && message.member("includeJobDocument").raw == "true") {
+    exchange.is_guarded = LaneGuards::find(exchange.lane, *row).has_value();
     exchange.response.raw("jobDocument", execution_document(row->name, row->payload));
   }
   return error;
@@ -262,13 +267,8 @@ void LaneJobs::on_committed(LaneState& lane, const CommandRow& row) {
   }
   const std::optional<CommandState> before = state_before_last_record(row);
   const bool was_pending = before && !has_ended(*before), is_pending = !has_ended(state_of(row));
-  // An offline device asks when it connects. A guard must not be checked before then. The
-  // connections of the device's other programs are not known in this lane.
-  const bool is_connected = parts_.clients.find(row.device) != nullptr;
-  const bool may_listen = is_connected || !context_.settings.fleet.client_id_suffixes.empty();
-  if (!may_listen || !has_state_topics(row.device) || !is_job(row)) {
-    return;
-  }
+  // An offline device asks when it connects.
+  if (!may_be_online(row.device) || !has_state_topics(row.device) || !is_job(row)) return;
   DeviceReplies& replies = parts_.states.replies();
   const Bytes list_topic = job_topic(row.device, "notify"), next_topic = list_topic + "-next";
   const bool wants_list = was_pending != is_pending && replies.is_wanted(list_topic);
@@ -282,12 +282,24 @@ void LaneJobs::on_committed(LaneState& lane, const CommandRow& row) {
   };
   const bool next_changed =
       (was_pending && is_first(*before)) != (is_pending && is_first(state_of(row)));
-  const bool may_hand_out = is_connected || rows.empty() || !LaneGuards::find(lane, *rows.front());
+
   if (wants_list) notify_list(row.device, std::move(rows));
-  if (next_changed && may_hand_out) notify_next(lane, row.device);
+  if (next_changed) notify_next(lane, row.device);
+}
+
+bool LaneJobs::may_be_online(BytesView device) const {
+  return parts_.clients.find(device) != nullptr ||
+         !context_.settings.fleet.client_id_suffixes.empty();
+}
+
+bool LaneJobs::is_listening(LaneState& lane, BytesView device, BytesView topic) {
+  if (parts_.clients.find(device) == nullptr) return false;
+  if (!context_.settings.fleet.client_id_suffixes.empty()) return publisher_.has_subscriber(topic);
+  return publisher_.has_subscriber(topic, parts_.clients.route_of(lane, device));
 }
 
 void LaneJobs::repeat_notices(LaneState& lane, BytesView device) {
+  if (!may_be_online(device)) return;
   Rows rows = pending(lane, device);
   if (rows.empty()) return;
   notify_list(device, std::move(rows));
@@ -310,6 +322,10 @@ void LaneJobs::notify_next(LaneState& lane, BytesView device) {
   DeviceReplies& replies = parts_.states.replies();
   const Bytes topic = job_topic(device, "notify-next");
   if (!replies.is_wanted(topic)) return;
+  // The notice checks the guard and counts as a fetch, so another subscriber must not cause it.
+  const Rows rows = pending(lane, device);
+  const bool has_guard = !rows.empty() && LaneGuards::find(lane, *rows.front());
+  if (has_guard && !is_listening(lane, device, topic)) return;
   const CommandRow* const next = next_job(lane, device);
   // If the end of an earlier job is not committed yet, that commit announces the next job.
   for (const CommandRow* stored : lane.ledger().open_of(device)) {
@@ -320,7 +336,8 @@ void LaneJobs::notify_next(LaneState& lane, BytesView device) {
   }
   JsonObjectWriter notice;
   if (next != nullptr) notice.raw("execution", job_execution_json(*next, true));
-  replies.add(device, {topic, AwsMessage{{}}.finish_response(notice, context_.wall)});
+  replies.add(device, {topic, AwsMessage{{}}.finish_response(notice, context_.wall), 0,
+                       next != nullptr && LaneGuards::find(lane, *next)});
 }
 
 }  // namespace naru::broker

@@ -40,6 +40,7 @@ class LaneJobs {
     bool is_repeat = false;  // Set if an earlier leader may have served it.
     UnitDraft& unit;
     JsonObjectWriter response{};
+    bool is_guarded = false;  // Set if the response has the document of a guarded job.
   };
   using Outcome = std::optional<ExecutionError>;
 
@@ -51,6 +52,10 @@ class LaneJobs {
   Outcome take_command_response(Exchange& exchange);
   Outcome report(Exchange& exchange, CommandState state, BytesView result);
 
+  // Returns false if no program of the device is connected. Only its own client is known here.
+  bool may_be_online(BytesView device) const;
+  // Returns false unless a message on this topic is likely to reach the device now.
+  bool is_listening(LaneState& lane, BytesView device, BytesView topic);
   void notify_list(BytesView device, Rows rows);
   void notify_next(LaneState& lane, BytesView device);
 

@@ -109,6 +109,14 @@ bool Publisher::has_subscriber(BytesView topic) {
                              [](const Route& route) { return route.kind != Route::Kind::rule; });
 }
 
+bool Publisher::has_subscriber(BytesView topic, const Route& client) {
+  match(topic);
+  return std::ranges::any_of(matches_.routes, [&](const Route& route) {
+    if (route.kind != Route::Kind::node) return route.same_owner(client);
+    return client.kind == Route::Kind::connection && route.place == member_of(client.place);
+  });
+}
+
 bool Publisher::has_durable_target(const MessageView& view) {
   if (view.retain || built_in_rule(settings_, view)) return true;
   match(view.topic);

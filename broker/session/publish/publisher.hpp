@@ -62,6 +62,8 @@ class Publisher {
   void add_command_reply(hop::CommandReply reply) { command_reply_ = std::move(reply); }
   bool is_wanted(BytesView topic);       // By anybody.
   bool has_subscriber(BytesView topic);  // Rules do not count.
+  // Returns true if this client subscribes. For a connection of another node, any there counts.
+  bool has_subscriber(BytesView topic, const Route& client);
   // Whether a publish of this topic would be stored for anybody.
   bool has_durable_target(const storage::MessageView& view);
 

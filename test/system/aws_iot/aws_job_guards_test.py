@@ -5,8 +5,8 @@ import json
 import pytest
 
 from aws_fleet import request
-from command_devices import await_command, report, send_command
-from raw_mqtt import V5, keep, let_quiet
+from command_devices import await_command, report, send_command, take_commands
+from raw_mqtt import V5, Kind, keep, let_quiet
 
 STANDING = {"condition": "speed = 0", "max_age_s": 600}
 
@@ -58,6 +58,32 @@ def test_a_waiting_job_is_hidden_and_then_announced(broker, join):
     van.subscribe(f"$aws/things/{van.client_id}/jobs/notify-next", 1)
     report(broker, van.client_id, speed=0)
     assert json.loads(van.take().payload)["execution"]["jobId"] == "j"
+
+
+def test_the_notice_of_a_guarded_job_is_not_resent(broker, join):
+    van = join(broker, **keep(V5))
+    van.subscribe(f"$aws/things/{van.client_id}/jobs/notify-next", 1)
+    report(broker, van.client_id, speed=0)
+    send_command(broker, van.client_id, "j", guard=STANDING)
+    assert b"jobDocument" in van.expect(Kind.PUBLISH).payload  # Without a PUBACK.
+    report(broker, van.client_id, speed=90)
+    assert let_quiet(join(broker, V5, van.client_id, **keep(V5))) == []
+
+
+def test_the_subscription_of_another_client_fetches_no_job(start_broker, join, tmp_path):
+    (tmp_path / "acl").write_text("topic read $aws/#\ntopic read vehicles/#\n")
+    broker = start_broker(f"aws_iot true\nacl_file {tmp_path}/acl")
+    van = join(broker)
+    assert join(broker).subscribe("$aws/things/+/jobs/notify-next", 1) == 1
+    report(broker, van.client_id, speed=0)
+    send_command(broker, van.client_id, "j", guard=STANDING)
+    assert json.loads(take_commands(van).take().payload)["id"] == "j"
+
+
+def test_a_cancelled_job_does_not_show_its_document(broker, car):
+    assert broker.api("DELETE", f"/v1/devices/{car.client_id}/commands/j")[0] == 200
+    execution = ask(car, "j/get")["execution"]
+    assert execution["status"] == "CANCELED" and "jobDocument" not in execution
 
 
 def test_each_end_of_a_job_is_an_event(start_broker, join):

@@ -5,7 +5,7 @@ import contextlib
 import pytest
 
 from cluster_actions import naru
-from command_devices import send_command
+from command_devices import report, send_command
 from narud_server import Server
 from raw_mqtt import V5, Kind, Will, connect_packet, keep, let_quiet
 from replicated_cluster import ReplicatedCluster, await_balance
@@ -112,6 +112,11 @@ def test_a_program_is_notified_of_a_job_while_the_main_client_is_offline(broker,
     assert updater.subscribe(f"$aws/things/{name}/jobs/notify-next", 1) == 1
     send_command(broker, name, "firmware-2")
     assert b'"jobId":"firmware-2"' in updater.take().payload
+    guard = {"condition": "speed = 0", "max_age_s": 600, "wait": True}
+    send_command(broker, name, "reboot", guard=guard)
+    assert updater.subscribe(f"$aws/things/{name}/jobs/notify", 1) == 1
+    report(broker, name, speed=0)
+    assert any(b"reboot" in updater.take().payload for _ in range(3))
 
 
 def test_a_program_never_gets_the_name_of_another_device(broker, ca, unique):
