@@ -82,7 +82,8 @@ Bytes StateCondition::check_values(const StateSection& reported, WallMillis now,
       return path_text(path) + " is not reported";
     if (reported.is_unfit(path)) {
       return path_text(path) +
-             " is not known: a later report was not merged, or the device's clock is wrong";
+             " is not known: a later report was not merged, its report was resent, or the device's "
+             "clock is wrong";
     }
     if (*at > now + ReportNote::clock_tolerance)
       return path_text(path) + " is not known: its time is ahead of this node's clock";

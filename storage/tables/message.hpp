@@ -57,6 +57,7 @@ struct MessageView {
   // seconds until it expires.
   BytesView user{};
   std::optional<std::uint32_t> expires_in{};
+  bool is_resent = false;  // The DUP flag of the PUBLISH. Not part of the message either.
 };
 
 class Message;

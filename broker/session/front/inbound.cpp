@@ -132,6 +132,7 @@ void Inbound::accept(Connection& c, const mqtt::Publish& p, std::uint32_t delay_
   if (p.expiry) view.expires_at = context_.store_now + std::uint64_t{*p.expiry} * 1000;
   view.qos = static_cast<std::uint8_t>(p.qos);
   view.retain = p.retain;
+  view.is_resent = p.dup;
   view.sender = c.client_id;
   view.user = c.identity;
   view.topic = p.topic;

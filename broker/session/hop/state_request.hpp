@@ -14,6 +14,10 @@
 
 namespace naru::broker {
 
+// The note of an append to `$state` whose PUBLISH had the DUP flag: its values were measured before
+// the client connected. It is no StreamNote, and needs device_records_version.
+inline constexpr std::uint8_t resent_report_note = 0x80;
+
 // The device is the one that the topic names, or else the message's sender.
 inline hop::StreamAppend append_to_state(const storage::MessageRef& message, Repeat repeat) {
   const storage::MessageView& view = message->view();

@@ -201,6 +201,7 @@ StateVerdict LaneDeviceStates::merge_report(const hop::StreamAppend& append, con
   auto update = parse_telemetry(append.message.message->view().payload);
   if (!update) return verdict_of(update.error());
   if (note.is_ahead) fitness_.note_clock_ahead(append.key, update->reported);
+  if (note.time == 0) StateFitness::distrust_if_resent(append, update->reported);
   Draft draft = open(append.key);
   if (merge_message(draft.state, *update, append, note.time)) {
     StateVerdict verdict = check(draft, std::nullopt);
@@ -239,8 +240,9 @@ void LaneDeviceStates::on_update(const hop::StreamAppend& append) {
   const Result<Bytes> json = repair_device_json(append.message.message->view().payload);
   if (!json) return reject(append, verdict_of(json.error()));
   const BytesView request = *json;
-  const auto update = parse_state_update(request);
+  auto update = parse_state_update(request);
   if (!update) return reject(append, verdict_of(update.error()));
+  StateFitness::distrust_if_resent(append, update->reported);
   Draft draft = open(append.key);
   const storage::Stamp& stamp = append.message.message->view().stamp;
   const DeviceState::Position last =

@@ -186,6 +186,7 @@ ShadowVerdict LaneShadows::update(ShadowName shadow, const AwsMessage& message,
   if (own != nullptr) {
     const storage::Stamp& stamp = own->message.message->view().stamp;
     state.last_request = {stamp.epoch, stamp.publish, stamp.received_at};
+    StateFitness::distrust_if_resent(*own, patch.reported);
   }
   state.merge(patch, now, StateSection::Order::always_wins);
   if (state.is_too_large()) return {413, "The shadow would exceed 32 KiB"};

@@ -1,6 +1,7 @@
 // broker/session/leader/state_fitness.cpp
 #include "broker/session/leader/state_fitness.hpp"
 
+#include "broker/session/hop/state_request.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -40,6 +41,11 @@ void StateFitness::store(LaneState& lane, BytesView device, const StateSection& 
   } else {
     unstored_[Bytes{device}] = std::move(row);
   }
+}
+
+void StateFitness::distrust_if_resent(const hop::StreamAppend& append, StateLeaves& report) {
+  if (append.note != resent_report_note) return;
+  for (StateLeaf& leaf : report) leaf.is_unfit = true;
 }
 
 void StateFitness::note_clock_ahead(BytesView device, StateLeaves& report) {

@@ -26,6 +26,8 @@ class StateFitness {
 
   // For a report whose time is far in the future: counts it, and makes its values unfit.
   void note_clock_ahead(BytesView device, StateLeaves& report);
+  // For a report without a time of its own: makes its values unfit if the client has resent it.
+  static void distrust_if_resent(const hop::StreamAppend& append, StateLeaves& report);
   // Returns the devices to log: each once in ten minutes, and at most 100 in that time.
   std::vector<Bytes> take_clocks_ahead() { return std::exchange(unlogged_, {}); }
 

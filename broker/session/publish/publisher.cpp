@@ -251,7 +251,7 @@ void Publisher::send(const MessageView& view, const MessageRef& kept, Repeat rep
     durable_[shard] = false;
   }
   if (!rule_hits_.empty()) {
-    for (hop::StreamAppend& append : rules_.ask_all(rule_hits_, kept, view.user, repeat))
+    for (hop::StreamAppend& append : rules_.ask_all(rule_hits_, kept, view, repeat))
       put_in_lane(append.lane, std::move(append));
   }
   rule_hits_.clear();

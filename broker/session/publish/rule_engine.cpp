@@ -100,14 +100,19 @@ std::optional<hop::StreamAppend> RuleEngine::ask(std::size_t place, const Messag
 // A report of an unmerged message goes first, so that the values which another rule takes from the
 // same message stay fit for guards.
 std::span<hop::StreamAppend> RuleEngine::ask_all(std::span<const std::size_t> places,
-                                                 const MessageRef& kept, BytesView user,
-                                                 Repeat repeat) {
+                                                 const MessageRef& kept,
+                                                 const MessageView& received, Repeat repeat) {
   appends_.clear();
   for (const std::size_t place : places) {
     std::optional<hop::StreamAppend> unmerged;
-    if (auto append = ask(place, kept, user, repeat, &unmerged))
+    if (auto append = ask(place, kept, received.user, repeat, &unmerged))
       appends_.push_back(std::move(*append));
     if (unmerged) appends_.insert(appends_.begin(), std::move(*unmerged));
+  }
+  if (received.is_resent && settings_.cluster.format_version >= device_records_version) {
+    for (hop::StreamAppend& each : appends_) {
+      if (each.stream == state_stream) each.note = resent_report_note;
+    }
   }
   return appends_;
 }

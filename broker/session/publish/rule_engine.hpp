@@ -44,8 +44,8 @@ class RuleEngine {
                                        std::optional<hop::StreamAppend>* unmerged = nullptr);
   // Asks the rules at these places. The appends are valid until the next call.
   std::span<hop::StreamAppend> ask_all(std::span<const std::size_t> places,
-                                       const storage::MessageRef& kept, BytesView user,
-                                       Repeat repeat);
+                                       const storage::MessageRef& kept,
+                                       const storage::MessageView& received, Repeat repeat);
   std::optional<hop::StreamAppend> ask_again(const DeadLetter& letter);
 
   const RuleSet& rules() const { return rules_; }

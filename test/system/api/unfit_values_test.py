@@ -10,7 +10,7 @@ import pytest
 from cluster_actions import await_format, names_on
 from command_devices import send_command, take_commands
 from narud_server import STATE_RULE, wait_until
-from raw_mqtt import V5
+from raw_mqtt import V5, Kind, publish_packet
 from replicated_cluster import await_leaders
 from stepped_clock import SteppedClockServer
 
@@ -135,6 +135,20 @@ def test_a_time_in_the_future_is_unfit_counted_and_logged_once(broker, car):
     assert broker.log().count("report_from_future") == 1
     publish(car, "timed/CAR", {"speed": 0, "ts": time.time() + 5})
     assert verdict(broker, car) == "sent"
+
+
+@pytest.mark.parametrize(("topic", "payload", "expected"), [
+    (TELEMETRY, '{"speed": 0}', "speed is not known"),
+    ("$state/CAR/update", '{"reported": {"speed": 0}}', "speed is not known"),
+    ("$aws/things/CAR/shadow/update", '{"state":{"reported":{"speed":0}}}', "speed is not known"),
+    ("timed/CAR", '{"speed": 0, "ts": NOW}', "sent"),
+])
+def test_a_resent_report_needs_a_time_of_its_own(broker, car, topic, payload, expected):
+    car.send(publish_packet(topic.replace("CAR", car.client_id),
+                            payload.replace("NOW", str(time.time())), 1, 999, dup=True))
+    assert car.await_ack(Kind.PUBACK, 999).code == 0
+    assert verdict(broker, car).removeprefix("guard: ").startswith(expected)
+    assert verdict(broker, car, "gear = 'P'") == "sent"
 
 
 def spoil(client):
