@@ -26,6 +26,17 @@ bool may_change_state(const DeadLetter& letter) {
   return letter.note != StreamNote::no_topic && !letter.note_text.ends_with(ingest_mark);
 }
 
+// Gives the notice of an unmerged report the earliest time that another rule has read from it.
+void date_unmerged(hop::StreamAppend& notice, std::span<const hop::StreamAppend> others) {
+  ReportNote note{.is_unmerged = true};
+  for (const hop::StreamAppend& other : others) {
+    if (other.stream != state_stream || other.key != notice.key) continue;
+    const WallMillis time = ReportNote::parse(other.note_text).time;
+    if (time != 0 && (note.time == 0 || time < note.time)) note.time = time;
+  }
+  notice.note_text = note.text(parse_note_text(notice.note_text).rule);
+}
+
 std::optional<hop::StreamAppend> mark_ingested(std::optional<hop::StreamAppend> append) {
   if (append && is_dead(static_cast<StreamNote>(append->note))) append->note_text += ingest_mark;
   return append;
@@ -85,7 +96,9 @@ std::optional<hop::StreamAppend> RuleEngine::ask(std::size_t place, const Messag
   };
   if (is_disabled(place)) {
     ++counts.passed_over;
-    report_unmerged();
+    if (rule.stream != state_stream) return std::nullopt;
+    const Rule::Outcome missed = rule.judge(view, table);
+    if (missed.is_taken || missed.is_skipped) report_unmerged();
     return std::nullopt;
   }
   Rule::Outcome outcome = rule.judge(view, table);
@@ -103,12 +116,17 @@ std::span<hop::StreamAppend> RuleEngine::ask_all(std::span<const std::size_t> pl
                                                  const MessageRef& kept,
                                                  const MessageView& received, Repeat repeat) {
   appends_.clear();
+  std::size_t notices = 0;
   for (const std::size_t place : places) {
     std::optional<hop::StreamAppend> unmerged;
     if (auto append = ask(place, kept, received.user, repeat, &unmerged))
       appends_.push_back(std::move(*append));
-    if (unmerged) appends_.insert(appends_.begin(), std::move(*unmerged));
+    if (!unmerged) continue;
+    appends_.insert(appends_.begin(), std::move(*unmerged));
+    ++notices;
   }
+  for (std::size_t i = 0; i < notices; ++i)
+    date_unmerged(appends_[i], std::span{appends_}.subspan(notices));
   if (received.is_resent && settings_.cluster.format_version >= device_records_version) {
     for (hop::StreamAppend& each : appends_) {
       if (each.stream == state_stream) each.note = resent_report_note;

@@ -151,6 +151,17 @@ def test_a_resent_report_needs_a_time_of_its_own(broker, car, topic, payload, ex
     assert verdict(broker, car, "gear = 'P'") == "sent"
 
 
+def test_a_disabled_rule_spoils_nothing_that_its_successor_merges(start_broker, join):
+    rule = "from timed/+\nwhere kind != 'log'\nto $state\nkey ${topic[1]}\n"
+    server = start_broker("", f"rule old\n{rule}\nrule new\n{rule}time ts\n")
+    assert server.api("POST", "/v1/rules/old/disable")[0] == 200
+    client = take_commands(join(server))
+    for age in 3, 2:
+        publish(client, "timed/CAR", {"speed": 0, "ts": time.time() - age})
+    publish(client, "timed/CAR", {"kind": "log"})
+    assert verdict(server, client) == "sent"
+
+
 def spoil(client):
     publish(client, TELEMETRY, {"speed": 0})
     publish(client, TELEMETRY, '{"speed": 90')
