@@ -55,7 +55,7 @@ std::optional<ShadowError> read_shadow_section(const JsonWalk::Entry& section,
     return ShadowError{
         400, Bytes{name == "desired" ? "Desired" : "Reported"} + " node must be an object"};
   }
-  auto leaves = flatten_patch(section.value, name == "desired");
+  auto leaves = flatten_patch(section.value, name == "desired", &update.empty_objects);
   if (!leaves) {
     return ShadowError{leaves.error().code == Errc::no_space ? 413u : 400u, leaves.error().text};
   }

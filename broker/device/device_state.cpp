@@ -27,7 +27,7 @@ Result<void> read_update_member(BytesView name, const JsonSpan& value, StateUpda
     if (value.kind != JsonSpan::Kind::object && value.kind != JsonSpan::Kind::null) {
       return invalid_update(Bytes{name} + " must be an object, or null to remove all of it");
     }
-    auto leaves = flatten_patch(value, name == "desired");
+    auto leaves = flatten_patch(value, name == "desired", &update.empty_objects);
     if (!leaves) return leaves.error();
     (name == "reported" ? update.reported : update.desired) = std::move(*leaves);
   } else if (name == "version") {
@@ -78,7 +78,9 @@ Bytes client_token_of(BytesView request) {
 }
 
 bool DeviceState::merge(const StateUpdate& update, WallMillis at, StateSection::Order order) {
-  const bool is_reported = reported.merge(update.reported, at, order);
+  bool is_reported = reported.merge(update.reported, at, order);
+  for (const Bytes& path : update.empty_objects)
+    is_reported = reported.note_object(path, at) || is_reported;
   return desired.merge(update.desired, at, order) || is_reported;
 }
 

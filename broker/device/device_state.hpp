@@ -13,6 +13,7 @@ namespace naru::broker {
 struct StateUpdate {
   StateLeaves reported, desired;
   std::optional<std::uint64_t> version;  // The document must have it; 0 if it must not exist.
+  std::vector<Bytes> empty_objects{};    // See flatten_patch().
 };
 
 // Parses {"reported": ..., "desired": ..., "version": N, "client_token": "..."}.

@@ -23,6 +23,7 @@ struct Flattener {
   std::size_t bytes = 0;
   std::optional<Error> error;
   bool is_desired = false;
+  std::vector<Bytes>* empty_objects = nullptr;
 
   void fail(const char* text) { error = error.value_or(Error{Errc::invalid, text}); }
 
@@ -52,6 +53,8 @@ struct Flattener {
       leaves.push_back({path, value.kind == Kind::null ? Bytes{} : Bytes{value.raw}, 0});
       return;
     }
+    if (empty_objects != nullptr && value.raw.find('"') == BytesView::npos)
+      empty_objects->push_back(path);
     JsonWalk walk{value.raw};
     Bytes scratch;
     for (JsonWalk::Entry each; can_nest(depth) && walk.next(each);) {
@@ -96,9 +99,11 @@ bool is_same_value(BytesView a, BytesView b) {
 
 }  // namespace
 
-Result<StateLeaves> flatten_patch(const JsonSpan& patch, bool is_desired) {
+Result<StateLeaves> flatten_patch(const JsonSpan& patch, bool is_desired,
+                                  std::vector<Bytes>* empty_objects) {
   Flattener flattener;
   flattener.is_desired = is_desired;
+  if (!is_desired) flattener.empty_objects = empty_objects;
   flattener.add(patch, {}, 1);
   if (flattener.error) return *flattener.error;
   return std::move(flattener.leaves);
@@ -255,6 +260,14 @@ bool StateSection::is_unfit(const JsonPath& path) const {
 void StateSection::note_unmerged(WallMillis at, bool is_own_time) {
   unfit_before_ = is_in_future(unfit_before_) ? at : std::max(unfit_before_, at);
   for (StateLeaf& leaf : leaves_) leaf.is_unfit = leaf.is_unfit || !is_own_time || leaf.at <= at;
+}
+
+bool StateSection::note_object(BytesView path, WallMillis at) {
+  const auto after = std::ranges::upper_bound(
+      leaves_, path, {}, [](const StateLeaf& each) { return BytesView{each.path}; });
+  if (after == leaves_.begin()) return false;
+  StateLeaf& leaf = *std::prev(after);
+  return path.starts_with(leaf.path) && leaf.at <= at && !std::exchange(leaf.is_unfit, true);
 }
 
 UnfitValues StateSection::unfit() const {

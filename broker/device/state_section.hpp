@@ -49,7 +49,9 @@ struct UnfitValues {
 
 // Returns the leaves of a patch, which is an object or null. Errc::no_space means too large.
 // As in AWS IoT, a desired array must not contain null. REQUIRES: the patch was scanned.
-Result<StateLeaves> flatten_patch(const JsonSpan& patch, bool is_desired = false);
+// `empty_objects` gets the paths of reported objects without members, which have no leaf.
+Result<StateLeaves> flatten_patch(const JsonSpan& patch, bool is_desired = false,
+                                  std::vector<Bytes>* empty_objects = nullptr);
 
 // Each writes the leaves as nested objects: with their values, and with their times.
 Bytes values_json(const StateLeaves& leaves);
@@ -83,6 +85,8 @@ class StateSection {
   // Call for a report that could not be merged. Makes the values unfit until they are replaced:
   // those up to `at` if that is the report's own time, and otherwise all.
   void note_unmerged(WallMillis at, bool is_own_time);
+  // Makes a value unfit that has since been reported as an object. Returns false if there is none.
+  bool note_object(BytesView path, WallMillis at);
   UnfitValues unfit() const;
   void set_unfit(const UnfitValues& values);
 

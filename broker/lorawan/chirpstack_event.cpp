@@ -94,8 +94,9 @@ class EventFields {
 };
 
 StateUpdate as_reported(BytesView object) {
-  auto leaves = flatten_patch({JsonSpan::Kind::object, object});
-  return leaves ? StateUpdate{std::move(*leaves), {}, {}} : StateUpdate{};
+  std::vector<Bytes> empty_objects;
+  auto leaves = flatten_patch({JsonSpan::Kind::object, object}, false, &empty_objects);
+  return leaves ? StateUpdate{std::move(*leaves), {}, {}, std::move(empty_objects)} : StateUpdate{};
 }
 
 StateUpdate link_values(const ChirpstackTopic& topic, const EventFields& fields) {

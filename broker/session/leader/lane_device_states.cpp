@@ -35,9 +35,10 @@ Result<StateUpdate> parse_telemetry(BytesView payload) {
   if (found[0].kind != JsonSpan::Kind::object) {
     return Error{Errc::invalid, "the payload is not a JSON object"};
   }
-  auto leaves = flatten_patch(found[0]);
+  std::vector<Bytes> empty_objects;
+  auto leaves = flatten_patch(found[0], false, &empty_objects);
   if (!leaves) return leaves.error();
-  return StateUpdate{std::move(*leaves), {}, {}};
+  return StateUpdate{std::move(*leaves), {}, {}, std::move(empty_objects)};
 }
 
 // Returns true if the time is that of a clock that was reset, to 1970, 1980 or 2000. The report

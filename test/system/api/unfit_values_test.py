@@ -162,6 +162,13 @@ def test_a_disabled_rule_spoils_nothing_that_its_successor_merges(start_broker, 
     assert verdict(server, client) == "sent"
 
 
+@pytest.mark.parametrize("speed", [{}, {"front": {}}])
+def test_an_empty_object_spoils_the_value_in_its_place(broker, car, speed):
+    publish(car, TELEMETRY, {"speed": speed})
+    assert "speed is not known" in verdict(broker, car)
+    assert verdict(broker, car, "gear = 'P'") == "sent"
+
+
 def spoil(client):
     publish(client, TELEMETRY, {"speed": 0})
     publish(client, TELEMETRY, '{"speed": 90')
