@@ -292,6 +292,7 @@ void LaneShard::retry_failed(Instant now) {
   parts_.groups.retry();
   parts_.clients.retry();
   parts_.streams.paces().retry();
+  parts_.states.fitness().store_deferred();
 }
 
 bool LaneShard::end_turn(LiveSink& live) {

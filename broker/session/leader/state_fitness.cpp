@@ -30,7 +30,7 @@ void StateFitness::load(const LaneState& lane, BytesView device, StateSection& r
 void StateFitness::store(LaneState& lane, BytesView device, const StateSection& reported,
                          UnitDraft& unit) {
   const UnfitValues values = reported.unfit();
-  Bytes row = values.paths.empty() ? Bytes{} : storage::encode_row(values);
+  Bytes row = values.paths.empty() && values.before == 0 ? Bytes{} : storage::encode_row(values);
   const DeviceRows::Name name{DeviceRows::Kind::unfit_values, device};
   const Bytes* const stored = rows_.latest(lane, name);
   if (!unstored_.empty()) unstored_.erase(Bytes{device});
@@ -41,6 +41,23 @@ void StateFitness::store(LaneState& lane, BytesView device, const StateSection& 
   } else {
     unstored_[Bytes{device}] = std::move(row);
   }
+}
+
+void StateFitness::store_deferred() {
+  if (unstored_.empty() || !context_.room.sessions ||
+      context_.settings.cluster.format_version < device_records_version)
+    return;
+  erase_if(unstored_, [this](const auto& each) {
+    const LaneId id = cluster::lane_of(each.first);
+    if (!context_.decides(id)) return false;
+    LaneState& lane = context_.led(id);
+    const DeviceRows::Name name{DeviceRows::Kind::unfit_values, each.first};
+    if (rows_.latest(lane, name) != nullptr) return true;
+    UnitDraft unit{context_.units};
+    rows_.put(lane, name, each.second, unit);
+    unit.submit(true);
+    return true;
+  });
 }
 
 void StateFitness::distrust_if_resent(const hop::StreamAppend& append, StateLeaves& report) {

@@ -24,6 +24,9 @@ class StateFitness {
   // Adds a record to the unit if the marks have changed.
   void store(LaneState& lane, BytesView device, const StateSection& reported, UnitDraft& unit);
 
+  // Call on each tick. Writes what was kept in memory once the format version has risen.
+  void store_deferred();
+
   // For a report whose time is far in the future: counts it, and makes its values unfit.
   void note_clock_ahead(BytesView device, StateLeaves& report);
   // For a report without a time of its own: makes its values unfit if the client has resent it.

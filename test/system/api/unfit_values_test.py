@@ -8,7 +8,7 @@ import time
 import pytest
 
 from cluster_actions import await_format, names_on
-from command_devices import send_command, take_commands
+from command_devices import await_command, send_command, take_commands
 from narud_server import STATE_RULE, wait_until
 from raw_mqtt import V5, Kind, publish_packet
 from replicated_cluster import await_leaders
@@ -187,6 +187,23 @@ def test_values_are_unfit_while_the_format_is_held_back(start_broker, join):
     assert "not known" in verdict(held, client)
     publish(client, TELEMETRY, {"speed": 0})
     assert verdict(held, client) == "sent"
+
+
+@pytest.mark.unreplicated
+def test_unfit_values_are_stored_when_the_format_rises(start_cluster, join):
+    def hold_back(made):
+        made[0].settings = "max_format_version 2"
+    holder, leader, _ = nodes = start_cluster("", STATE_RULE, prepare=hold_back)
+    (name,) = names_on(leader, "car")
+    spoil(join(leader, V5, name))
+    holder.settings = ""
+    holder.restart()
+    await_format(nodes)
+    send_command(leader, name, "after-a-tick", expires_s=1)
+    await_command(leader, name, "after-a-tick", "expired")
+    leader.crash_and_restart()
+    wait_until(lambda: leader.api("GET", "/v1/health/ready")[0] == 200, 30)
+    assert "not known" in verdict(leader, take_commands(join(leader, V5, name)))
 
 
 def test_values_stay_unfit_after_a_failover(start_cluster, join):
