@@ -138,7 +138,15 @@ bool LaneLorawan::has_left(const LaneState& lane, const CommandRow& command) con
 bool LaneLorawan::offer(LaneState& lane, const CommandRow& command) {
   const BytesView device = command.device;
   LorawanRow row = load(lane, device);
-  if (row.application.empty()) return false;
+  if (row.application.empty()) {
+    if (parts_.rows.latest(lane, lorawan_row_name(device)) != nullptr &&
+        context_.decides(lane.lane())) {
+      parts_.commands.stop(lane, command, CommandState::failed,
+                           "the stored downlinks of this device cannot be decoded, so the command "
+                           "may have been sent; its next uplink repairs them");
+    }
+    return false;
+  }
   if (has_downlink(row, command)) {
     const Bytes* const committed = DeviceRows::committed(lane, lorawan_row_name(device));
     return !has_downlink(decode_lorawan_row(committed), command);

@@ -48,9 +48,16 @@ DeviceState written_after(const DeviceState& shadow, WallMillis time) {
   return rest;
 }
 
-ShadowIndex decode_shadow_index(const Bytes* row) {
+// An index that cannot be decoded is rebuilt from the shadows. The start has logged the error.
+ShadowIndex decode_shadow_index(const LaneState& lane, BytesView thing, const Bytes* row) {
   ShadowIndex index;
-  return row != nullptr && storage::decode_row(*row, index) ? index : ShadowIndex{};
+  if (row == nullptr || storage::decode_row(*row, index)) return index;
+  index = {};
+  DeviceRows::each(lane, [&](DeviceRows::Name name, const Bytes& /*value*/) {
+    if (name.kind == DeviceRows::Kind::shadow && name.device() == thing)
+      index.note_created(name.id.substr(thing.size() + 1), 0);
+  });
+  return index;
 }
 
 }  // namespace
@@ -65,8 +72,9 @@ LaneDeviceStates::Draft LaneShadows::open(ShadowName shadow) const {
 }
 
 ShadowIndex LaneShadows::load_index(BytesView thing) const {
-  return decode_shadow_index(
-      parts_.rows.latest(lane_of_thing(thing), {DeviceRows::Kind::shadows, thing}));
+  const LaneState& lane = lane_of_thing(thing);
+  return decode_shadow_index(lane, thing,
+                             parts_.rows.latest(lane, {DeviceRows::Kind::shadows, thing}));
 }
 
 void LaneShadows::put(ShadowName shadow, Bytes row, UnitDraft& unit) {
@@ -95,7 +103,8 @@ ShadowVerdict LaneShadows::get(const LaneState& lane, ShadowName shadow, WallMil
 }
 
 std::vector<Bytes> LaneShadows::names(const LaneState& lane, BytesView thing) {
-  return decode_shadow_index(DeviceRows::committed(lane, {DeviceRows::Kind::shadows, thing}))
+  return decode_shadow_index(lane, thing,
+                             DeviceRows::committed(lane, {DeviceRows::Kind::shadows, thing}))
       .names();
 }
 

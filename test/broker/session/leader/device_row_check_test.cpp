@@ -41,4 +41,22 @@ TEST_CASE("a damaged state is an error until it is deleted", "[session]") {
   CHECK(lanes.states().update(device, update, 3).status == 200);
 }
 
+TEST_CASE("a damaged index hides no named shadow", "[session]") {
+  LaneState lane;
+  load_damaged(lane, 'i');
+  lane.load_consumer(DeviceRows::stream, Bytes{'\0', 'n'} + name_in(device, "doors"), "row");
+  CHECK(LaneShadows::names(lane, device) == std::vector<Bytes>{"doors"});
+}
+
+TEST_CASE("a command fails if the downlinks of its device are damaged", "[session]") {
+  command_dialogue::Bench bench;
+  ShardSettings changed = bench.core.settings();
+  changed.fleet.chirpstack = true;
+  bench.core.reload(changed);
+  load_damaged(bench.lane(), 'l');
+  bench.submit("open");
+  bench.commit();
+  CHECK(bench.state("open") == CommandState::failed);
+}
+
 }  // namespace naru::broker::device_row_check_test
