@@ -32,8 +32,8 @@ storage::Origin origin_of(const GroupPlace& place);
 GroupPlace place_of(const storage::Origin& origin);
 
 // A QoS 0 message has no position in a queue. It carries this offer as its origin, so that a member
-// that cannot take it can return it without the group keeping anything. A node of an earlier
-// release ignores the origin.
+// that cannot take it can return it without the group keeping anything. A cluster needs format
+// version 3 for this.
 struct GroupOffer {
   LaneId lane = 0;
   SessionNumber group = 0;

@@ -35,6 +35,7 @@ enum class AnswerKind : std::uint8_t {
   failed,    // There was no room to store it.
   absent,    // As returned; the member is not connected, whatever the group has heard of it.
   held,      // In LentFound alone.
+  stalled,   // As returned; the member stays connected and misses a turn. From format version 3.
 };
 
 namespace hop {

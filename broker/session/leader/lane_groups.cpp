@@ -164,7 +164,10 @@ void LaneGroups::pass_on(Session& session, const Carried& message, std::uint8_t 
     return;
   }
   Carried offered = message;
-  if (group.size() > 1) {
+  // A node of an earlier release would take a declined offer for a new publish.
+  const ClusterView& nodes = context_.settings.cluster;
+  const bool is_understood = declined || nodes.member == 0 || nodes.is_above_base_format();
+  if (group.size() > 1 && is_understood) {
     const std::uint32_t first = declined ? declined->first : member->serial;
     offered = with_offer(
         view, {cluster::lane_of(session.client_id), session.number, first, member->serial});
@@ -202,8 +205,7 @@ void LaneGroups::on(const hop::GroupAnswer& answer) {
   if (!is_over && group.is_anothers(place.number, holder_of(answer))) return;
   if (answer.kind == AnswerKind::unfit) group.refuse(place.number);
   if (answer.kind == AnswerKind::absent) group.miss_holder(place.number);
-  // Only a stalled member, which stays connected, names its queue number.
-  if (answer.kind == AnswerKind::returned && answer.number != 0) group.skip_turn(holder_of(answer));
+  if (answer.kind == AnswerKind::stalled) group.skip_turn(holder_of(answer));
   const bool was_held = group.take_back(place.number);
   const bool goes_on = was_held && queue.is_open(place.number);
   switch (answer.kind) {
@@ -225,6 +227,7 @@ void LaneGroups::on(const hop::GroupAnswer& answer) {
     }
     case AnswerKind::unfit:
     case AnswerKind::returned:
+    case AnswerKind::stalled:
     case AnswerKind::absent:
     case AnswerKind::failed:
       if (goes_on && context_.settings.planted != PlantedFault::forget_given_back) {
@@ -357,6 +360,8 @@ void LaneGroups::requeue(LaneState& lane, Session& session, std::uint64_t number
 // The front authorizes a message only when it is sent. A user that keeps its send window full could
 // otherwise hold messages that it may not read for as long as it stays connected.
 void LaneGroups::recall_from_stalled_members() {
+  const AnswerKind kind =
+      context_.settings.cluster.is_above_base_format() ? AnswerKind::stalled : AnswerKind::returned;
   for (const auto& [key, backlog] : std::exchange(backlogs_, {})) {
     if (!context_.decides(key.first)) continue;
     LaneState& lane = context_.led(key.first);
@@ -375,8 +380,7 @@ void LaneGroups::recall_from_stalled_members() {
       backlogs_[key] = backlog;
     } else {
       for (const auto& [number, place] : unsent) {
-        requeue(lane, *session, number,
-                {place, AnswerKind::returned, 0, 0, lane.lane(), session->number, number});
+        requeue(lane, *session, number, answer_of(place, kind, lane.lane(), session->number));
       }
     }
   }
