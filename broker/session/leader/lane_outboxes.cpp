@@ -75,10 +75,14 @@ void LaneOutboxes::publish(LaneState& lane, std::uint64_t id, Outbox& outbox, Li
   const auto attempt = std::exchange(outbox.published, true) ? Publisher::Attempt::repeat
                                                              : Publisher::Attempt::first;
   // By the time of a will or a delayed publish, another user may have the client id. A will's user
-  // is not stored, so it is unknown if the will is repeated after a crash.
-  const std::optional<Bytes> user = outbox.row.kind == OutboxKind::inbound
-                                        ? judged_as(lane, outbox.row.client_id)
-                                        : outbox.row.user;
+  // is not stored, so after a crash only the row of the same connection knows it.
+  const Client* const client = lane.find_client(outbox.row.client_id);
+  const bool is_same_connection =
+      client != nullptr && client->row.epoch == message->view().stamp.epoch;
+  const bool asks_row =
+      outbox.row.kind == OutboxKind::inbound || (!outbox.row.user && is_same_connection);
+  const std::optional<Bytes> user =
+      asks_row ? judged_as(lane, outbox.row.client_id) : outbox.row.user;
   MessageView view = message->view();
   if (user) view.user = *user;
   const auto outcome = publisher_.publish(view, message, from, attempt, waiter, live);
