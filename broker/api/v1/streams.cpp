@@ -304,6 +304,8 @@ Answer list_consumers(Call call) {
     auto asking_others =
         ask_others(call.control, wish.path + "/consumers?" + piece_parameter(piece.after));
     const OtherNodes others = co_await std::move(asking_others);
+    if (!piece.after.empty() && !others.silent.empty())
+      co_return refuse(503, "a node is unreachable, so the list of consumers would have a gap");
     for (const OtherNodes::Told& each : others.told)
       consumers.merge(consumers_in(each.body, piece.after));
   }
