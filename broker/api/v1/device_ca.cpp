@@ -5,11 +5,14 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/ca/ca_records.hpp"
+#include "broker/api/query/ask.hpp"
 #include "broker/api/query/control.hpp"
 #include "broker/api/records/record_calls.hpp"
 #include "broker/api/v1/api.hpp"
 #include "broker/auth/digest.hpp"
 #include "broker/http/json_fields.hpp"
+#include "broker/session/context/device_names.hpp"
+#include "broker/session/shard_core.hpp"
 #include "broker/text/hex.hpp"
 #include "storage/base/base64.hpp"
 
@@ -278,9 +281,15 @@ Answer enroll_device(Call call) {
   Answer asking = call_api(std::move(lookup));
   const HttpResponse device = co_await std::move(asking);
   if (device.status != 200 && device.status != 404) co_return device;
+  Question<std::size_t> question = [name](ShardCore& core) {
+    return strip_program_suffix(core.settings().fleet, name).size();
+  };
+  auto stripping = ask<std::size_t>(call.control, 0, std::move(question));
+  const std::size_t stem_size = co_await std::move(stripping);
+  const bool is_known =
+      device.status == 200 || call.control->has_user(name) || stem_size != name.size();
   IdentityEdit edit = [registry = call.registry, credential, name, certificate = *certificate,
-                       is_known = device.status == 200 || call.control->has_user(name)](
-                          std::optional<DeviceIdentity>& identity, Json& /*answer*/) {
+                       is_known](std::optional<DeviceIdentity>& identity, Json& /*answer*/) {
     DeviceCredential requester = registry->find(credential);
     // The credential may have been registered for another name since the request was checked.
     if (requester.kind != DeviceCredential::Kind::claim && requester.name != name) requester = {};

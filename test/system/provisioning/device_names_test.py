@@ -6,6 +6,7 @@ import pytest
 
 from cluster_actions import naru
 from command_devices import report, send_command
+from device_ca import refusal, set_template
 from narud_server import Server
 from raw_mqtt import V5, Kind, Will, connect_packet, keep, let_quiet
 from replicated_cluster import ReplicatedCluster, await_balance
@@ -117,6 +118,14 @@ def test_a_program_is_notified_of_a_job_while_the_main_client_is_offline(broker,
     assert updater.subscribe(f"$aws/things/{name}/jobs/notify", 1) == 1
     report(broker, name, speed=0)
     assert any(b"reboot" in updater.take().payload for _ in range(3))
+
+
+def test_a_claim_cannot_take_the_id_of_a_program(broker, ca, unique):
+    set_template(broker)
+    claimant = ca.join(broker, ca.issue(broker, unique("factory"), "--claim", "--template", "car"))
+    name = unique("car")
+    assert refusal(claimant, parameters={"name": f"{name}-ota"}) == 409
+    ca.obtain(claimant, parameters={"name": name})
 
 
 def test_a_program_never_gets_the_name_of_another_device(broker, ca, unique):
