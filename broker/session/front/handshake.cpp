@@ -192,6 +192,17 @@ void Handshake::on_will_answered(Connection& c) {
   resume(c, std::exchange(c.handshake.pending->admission, {}));
 }
 
+// Until the registry is read, any name may be that of a device. An unreplicated cluster has it on
+// one node, whose outage must not lock out every client; their names are checked when it returns.
+bool Handshake::awaits_registry() {
+  constexpr StoreMillis unreplicated_wait = 5'000;
+  const ShardSettings& settings = context_.settings;
+  if (!settings.fleet.credentials || settings.fleet.credentials->is_loaded()) return false;
+  if (settings.cluster.member == 0 || settings.cluster.is_replicated) return true;
+  if (!first_wait_at_) first_wait_at_ = context_.store_now;
+  return context_.store_now < *first_wait_at_ + unreplicated_wait;
+}
+
 void Handshake::on_registry_read() {
   for (const auto& c : context_.connections) {
     if (c->state != Connection::State::judging || c->access.open_questions != 0) continue;
@@ -218,9 +229,7 @@ void Handshake::resume(Connection& c, Admission admission) {
 
 void Handshake::decide(Connection& c, mqtt::Connect& connect, const mqtt::Frame& frame,
                        const Admission& admission) {
-  // Until the registry is read, any name may be that of a device.
-  const auto& registry = context_.settings.fleet.credentials;
-  if (registry && !registry->is_loaded() && admission.is_admitted() && !c.peer.own_bridge) {
+  if (admission.is_admitted() && !c.peer.own_bridge && awaits_registry()) {
     suspend(c, frame, Connection::State::judging);
     c.handshake.pending->admission = admission;
     return;

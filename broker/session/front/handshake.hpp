@@ -59,6 +59,8 @@ class Handshake {
   // Returns true if the client id belongs to another shard; `c` is then destroyed.
   bool hand_over(Connection& c, BytesView client_id);
   Admission authenticate(const Connection& c, const mqtt::Connect& connect) const;
+  // Returns true while CONNECTs have to wait for the registry of the device CA.
+  bool awaits_registry();
   void resume(Connection& c, Admission admission);
   void decide(Connection& c, mqtt::Connect& connect, const mqtt::Frame& frame,
               const Admission& admission);
@@ -77,6 +79,7 @@ class Handshake {
   const Gate& gate_;
   Publisher& publisher_;
   ScramExchange scram_;
+  std::optional<StoreMillis> first_wait_at_;  // Set by the first CONNECT that awaits the registry.
 };
 
 }  // namespace naru::broker
