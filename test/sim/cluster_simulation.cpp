@@ -67,6 +67,7 @@ ClusterSimulation::ClusterSimulation(SimOptions options) : options_(options), rn
   cluster::ClusterId id;
   id.bytes[0] = 1;
   cluster::Directory directory = cluster::create_directory(id, "sim", first);
+  if (options.seed % 5 != 0) directory.format_version = format_version_max;
   for (cluster::LanePlace& lane : directory.lanes) lane.home = members[rng_.below(nodes)];
   replicated_.has_wrong_walls = is_set_wrong;
   if (options.is_replicated) set_up_replication(directory);

@@ -5,6 +5,7 @@ import json
 
 import pytest
 
+from cluster_actions import await_format
 from http_api import run_naru
 from narud_server import Server, wait_until
 from raw_mqtt import V5, Kind, Will, keep, let_quiet
@@ -26,7 +27,7 @@ def nodes(request, tmp_path_factory):
         made.start()
         three = made.nodes if is_cluster else [made] * 3
         if is_cluster:
-            await_balance(three)
+            await_balance(await_format(three))
         for user in ("backend", "car-1", "car-2"):
             assert three[0].api("PUT", f"/v1/users/{user}", {"password": user})[0] < 300
         yield three

@@ -2,6 +2,7 @@
 
 import os
 
+from cluster_actions import await_format
 from narud_cluster import cluster_section
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, Server
 from ports import free_port
@@ -21,7 +22,7 @@ class RaftNode(Server):
 
     def wait_for_ports(self):
         super().wait_for_ports()
-        await_leaders([self])
+        await_leaders(await_format([self]))
         return self
 
 
