@@ -1,12 +1,14 @@
 #!/usr/bin/env bash
 # deploy/run.sh: from a fresh Debian 12 or 13 to a broker with a fleet of vehicles on it.
 #
-#   deploy/run.sh [--once] [--vehicles N] [DATA]
+#   deploy/run.sh [--once] [--vehicles N] [--recordings PATH] [DATA]
 #
-#   DATA          where the broker keeps its data (by default ./var)
-#   --once        show everything, check it, stop what was started; exit 0 only if all was seen
-#   --vehicles N  how many vehicles drive (by default 20)
-#   --help        this text
+#   DATA               where the broker keeps its data (by default ./var)
+#   --once             show everything, check it, stop what was started; exit 0 only if all was seen
+#   --vehicles N       how many vehicles drive (by default 20)
+#   --recordings PATH  replay a CSV file, or those in a directory, instead of generated drives;
+#                      a file has a header and one row a second, with lat and lon for the map
+#   --help             this text
 #
 # It installs missing packages (deploy/packages.txt), builds, starts narud and a fleet, shows
 # telemetry flowing, a command on its way to a vehicle, and the same over HTTP. Then it prints a
@@ -45,11 +47,17 @@ alive() { [ -n "${1:-}" ] && kill -0 "$1" 2> /dev/null; }
 
 once=0
 vehicles=20
+recordings=''
 data=$root/var
 while [ $# -gt 0 ]; do
   case $1 in
     --once) once=1 ;;
     --vehicles) vehicles=${2:-}; [ $# -eq 1 ] || shift ;;
+    --recordings)
+      [ -r "${2:-}" ] || die "--recordings needs a readable CSV file or directory"
+      recordings=$2
+      shift
+      ;;
     --help | -h) sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//p}' "${BASH_SOURCE[0]}"; exit 0 ;;
     -*) die "there is no option $1; see deploy/run.sh --help" ;;
     *) data=$1 ;;
@@ -204,7 +212,7 @@ is_waiting_fleet() {
 }
 
 start_fleet() {
-  local source=() recordings=$root/../shared/data/gps-tracks.csv before
+  local source=() before
   before=$(cat "$data/fleet.pid" 2> /dev/null || true)
   if is_waiting_fleet "$before" && ! is_driving; then
     say "the fleet of before is still there: waiting for its return"
@@ -212,14 +220,14 @@ start_fleet() {
   fi
   if is_driving; then
     say "vehicles are already on the road: they are used"
+    [ -z "$recordings" ] || say "--recordings is ignored: stop these vehicles first"
     return
   fi
-  if [ -f "$recordings" ]; then  # Recordings without positions would leave the map empty.
-    recordings=$(realpath "$recordings")
+  if [ -n "$recordings" ]; then
     say "replaying the recordings in $recordings"
     source=(--recordings "$recordings")
   else
-    say "no recordings in ../shared/data: the drives are made up"
+    say "generated drives around Seoul, with position, speed, engine, fuel and odometer"
   fi
   "${detached[@]}" "$bin/naru" fleet --port "$port" --vehicles "$vehicles" "${source[@]}" \
     > "$data/fleet.log" 2>&1 < /dev/null &
@@ -312,7 +320,7 @@ check_api() {
   token=$(naru token create "demo-$(date +%s)-$$" --role operator --expires 7d)
   say "export NARU_TOKEN=$token"
   try_curl '"id":"car-0001","connected":true' "'$url?prefix=car-&limit=5'"
-  try_curl '"speed":' "$url/car-0001/state"
+  try_curl '"reported":{"' "$url/car-0001/state"
   try_curl '"state":"succeeded"' "'$url/car-0001/commands?wait=30' -d '{\"name\":\"unlock\"}'"
   [[ $(curl -sS "$base/") == *'<title>Naru</title>'* ]] || die "the dashboard is not served"
   dashboard="$base/#/login?token=$token"

@@ -83,6 +83,14 @@ def test_readme_scripts_exist_and_accept_their_flags():
             assert not flag.startswith("-") or flag in usage, f"{script} {flag}"
 
 
+@pytest.mark.parametrize("path", [[], ["missing.csv"]])
+def test_demo_refuses_missing_recordings_before_it_builds(path, tmp_path):
+    done = subprocess.run([ROOT / "deploy" / "run.sh", "--recordings", *path], cwd=tmp_path,
+                          text=True, capture_output=True, timeout=120, check=False)
+    assert (done.returncode, done.stdout) == (1, "")
+    assert "--recordings needs" in done.stderr
+
+
 def test_readme_commands_work(own_broker, tmp_path):
     """Against the state that deploy/run.sh leaves: a default broker and a fleet."""
     lines = [line for text in blocks(ROOT / "README.md", "sh") for line in text.splitlines()]
