@@ -1,0 +1,132 @@
+"""The commands of deploy/guide/tutorial.md work, on three loopback addresses with real Kafka.
+
+tutorial_machines.sh replaces SSH, apt and systemd. Step 1 builds, and is not run here.
+"""
+
+import contextlib
+import os
+import pathlib
+import pwd
+import re
+import shlex
+import shutil
+import signal
+import subprocess
+import tempfile
+
+import pytest
+from narud_server import ROOT, naru_binary, narud_binary
+from ports import free_port
+
+GUIDE = ROOT / "deploy" / "guide"
+TUTORIAL = (GUIDE / "tutorial.md").read_text()
+MACHINES = pathlib.Path(__file__).resolve().with_name("tutorial_machines.sh")
+PATIENCE_SECONDS = 150
+# What each step promises to print.
+OUTPUT = {
+    3: r"health\tgreen",
+    4: r"speed\W+48.*not authorized.*\nrefused\n.*\nrefused\n",
+    5: r'car-0001 \{"speed": 48\}',
+    6: r'"state":"succeeded"',
+    7: r"=> 3",
+    9: r"succeeded.*health\tgreen",
+}
+
+
+def blocks(page, heading, language="sh"):
+    section = page.split(f"\n## {heading}")[1].split("\n## ")[0]
+    return "".join(re.findall(rf"```{language}\n(.*?)```", section, re.DOTALL))
+
+
+class Site:
+    """The workstation as step 1 leaves it, and three empty machines."""
+
+    def __init__(self, directory, kafka):
+        self.directory = pathlib.Path(directory)
+        self.workstation = self.directory / "fleet"
+        self.changes = {port: str(free_port()) for port in ("8883", "8443", "9091")}
+        topic = f"tutorial-{self.changes['8883']}"
+        kafka.create_topic(topic)
+        self.changes |= {
+            "10.0.0.": "127.0.0.",
+            "broker.example": "localhost",
+            "kafka.example:9092": kafka.address,
+            "topic telemetry": f"topic {topic}",
+            "-t telemetry": f"-t {topic}",
+        }
+        for name in (".", "fleet", "127.0.0.1", "127.0.0.2", "127.0.0.3"):
+            (self.directory / name).mkdir(exist_ok=True)
+            (self.directory / name).chmod(0o755)
+        # Copies, because the service's user may have no access to the build.
+        shutil.copy(naru_binary(), self.directory / "naru")
+        shutil.copy(narud_binary(), self.directory / "narud")
+        shutil.copy(ROOT / "deploy/monitoring/alerts.yml", self.workstation)
+        (self.workstation / "naru_0.deb").touch()
+        (self.workstation / "fleet.conf").write_text(self.adapt(blocks(TUTORIAL, "3.", "conf")))
+
+    def adapt(self, text):
+        pattern = "|".join(map(re.escape, self.changes))
+        return re.sub(pattern, lambda match: self.changes[match[0]], text)
+
+    def environment(self):
+        user = pwd.getpwuid(os.getuid()) if os.getuid() else pwd.getpwnam("nobody")
+        return {
+            "PATH": f"{self.directory}:{os.environ['PATH']}",
+            "SITE": str(self.directory),
+            "DEPLOY": str(ROOT / "deploy"),
+            "SERVICE_USER": user.pw_name,
+            "SERVICE_GROUP": str(user.pw_gid),
+            "PEER_PORT": str(free_port()),
+        }
+
+    def follow(self, steps, afterwards=""):
+        """Runs the steps in one shell, checks their output, and ends all that they started."""
+        script = "".join(f"exec &> step-{n}.log\n{blocks(TUTORIAL, f'{n}.')}" for n in steps)
+        script = self.adapt(f"{script}exec &> step-last.log\n{afterwards}")
+        with subprocess.Popen(
+            ["bash", "-ec", f"source {shlex.quote(str(MACHINES))}\n{script}"],
+            cwd=self.workstation,
+            env=self.environment(),
+            stdin=subprocess.DEVNULL,
+            start_new_session=True,
+        ) as shell:
+            try:
+                assert shell.wait(PATIENCE_SECONDS) == 0
+            finally:
+                with contextlib.suppress(ProcessLookupError):
+                    os.killpg(shell.pid, signal.SIGKILL)
+                for log in sorted(self.directory.glob("*/*.log")):
+                    print(f"--- {log}\n{log.read_text()[-2000:]}")
+        for step in OUTPUT.keys() & steps:
+            assert re.search(OUTPUT[step], self.output(step), re.DOTALL | re.IGNORECASE), step
+
+    def output(self, step):
+        return (self.workstation / f"step-{step}.log").read_text()
+
+
+@pytest.fixture
+def site(kafka):
+    # A short path, for the Unix sockets. Killed nodes may still be writing at the cleanup.
+    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory:
+        yield Site(directory, kafka)
+
+
+@pytest.mark.smoke
+def test_a_car_reports_to_kafka_and_is_unlocked(site):
+    site.follow([2, 3, 4, 5, 6, 8])
+    assert len(list(site.workstation.glob("monday-*/backup.json"))) == 3
+
+
+def test_all_steps_and_a_restore_of_one_node(site):
+    steps = [int(number) for number in re.findall(r"^## (\d+)\.", TUTORIAL, re.MULTILINE)]
+    restore = blocks((GUIDE / "backup.md").read_text(), "Restoring a node")
+    site.follow(
+        steps[1:],
+        f"""ssh root@10.0.0.1 {shlex.quote(restore)}
+        until naru status | grep 'health.*green'; do sleep 1; done
+        naru cmd show car-0001 drill
+        naru ca list""",
+    )
+    # Both happened after the backup.
+    assert "succeeded" in site.output("last")
+    assert "revoked" in site.output("last")
