@@ -15,6 +15,10 @@ namespace {
 constexpr BytesView general_scope_names =
     "dry_run if_version idempotency_key local node lane device devices device_id client_id key "
     "topic filter prefix match where before until";
+// Other APIs limit a deletion with these.
+constexpr BytesView deletion_scope_names =
+    "after since from to older_than newer_than age max_age keep offset limit count id vin vehicle "
+    "vehicle_id only except exclude preview";
 constexpr BytesView aws_scope_names =
     "thingName shadowName expectedVersion messageExpiry targets certificateId templateName";
 // A change that ignores one of these parameters does no more than it was asked to.
@@ -53,6 +57,7 @@ class ScopeNames {
   explicit ScopeNames(const RouteRow& row) {
     add(general_scope_names);
     add(aws_scope_names);
+    if (row.method == "DELETE") add(deletion_scope_names);
     for (const RouteRow& other : route_table()) {
       if (collection_of(other.pattern) != collection_of(row.pattern)) continue;
       add(other.parameters);
@@ -67,7 +72,9 @@ class ScopeNames {
   bool narrows(BytesView name, BytesView value) const {
     const Bytes spelling = common_spelling(name);
     if (value == "false" && (spelling == "dryrun" || spelling == "local")) return false;
-    return spellings_.contains(spelling);
+    const bool is_plural =
+        spelling.ends_with('s') && spellings_.contains(spelling.substr(0, spelling.size() - 1));
+    return is_plural || spellings_.contains(spelling);
   }
 
  private:

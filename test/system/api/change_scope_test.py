@@ -51,7 +51,7 @@ def test_no_spelling_of_a_filter_clears_the_stream(broker, api):
     for car in ("car-1", "car-2"):
         api.post("/v1/publish", {"topic": f"vehicles/{car}/telemetry", "payload": {}}).expect()
     for query in ("key=car-1", "key=", "KEY=car-1", "key[]=car-1", "until=1", "local",
-                  "local=true&local=false", "x=#&key=car-1"):
+                  "local=true&local=false", "x=#&key=car-1", "keys=car-1", "older_than=7d"):
         assert api.delete(f"{RECORDS}?{query}").status == 400, query
     for body in ({"key": "car-1"}, b"key=car-1"):
         assert "'key'" in api.request("DELETE", RECORDS, body).error(400)
