@@ -165,8 +165,14 @@ bool StateSection::apply(const StateLeaf& change, WallMillis at, Order order) {
   };
   const bool may_be_removed = first == last && forgotten_at_ != 0 && prevails(forgotten_at_);
   if (may_be_removed || std::any_of(first, last, is_newer) ||
-      std::ranges::any_of(removals_, blocks))
+      std::ranges::any_of(removals_, blocks)) {
+    // Times this close may come from two clocks, or be rounded, so the later arrival may be newer.
+    for (auto each = first; each != last && order == Order::wins_ties; ++each) {
+      const bool is_close = each->at <= at + ReportNote::clock_tolerance;
+      each->is_unfit = each->is_unfit || (is_close && each->value != change.value);
+    }
     return false;
+  }
   for (auto each = first; each != last; ++each) {
     if (!is_in_future(each->at)) at = std::max(at, each->at);
   }

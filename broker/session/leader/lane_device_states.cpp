@@ -208,6 +208,8 @@ StateVerdict LaneDeviceStates::merge_report(const hop::StreamAppend& append, con
     StateVerdict verdict = check(draft, std::nullopt);
     if (verdict.status != state_ok) return verdict;
     write_and_announce(draft, unit);
+  } else if (!draft.is_unreadable) {
+    fitness_.store(draft.lane, draft.device, draft.state.reported, unit);
   }
   if (is_clock_reset(note.time, draft.state.reported)) note_unmerged(append, 0, unit);
   return {};

@@ -169,6 +169,13 @@ def test_an_empty_object_spoils_the_value_in_its_place(broker, car, speed):
     assert verdict(broker, car, "gear = 'P'") == "sent"
 
 
+def test_a_report_that_loses_by_a_moment_spoils_what_it_contradicts(broker, car):
+    stored = broker.get(f"/v1/devices/{car.client_id}/state")["metadata"]["reported"]["speed"]
+    publish(car, "timed/CAR", {"speed": 90, "gear": "P", "ts": (stored - 1) // 1000})
+    assert "speed is not known" in verdict(broker, car)
+    assert verdict(broker, car, "gear = 'P'") == "sent"
+
+
 def spoil(client):
     publish(client, TELEMETRY, {"speed": 0})
     publish(client, TELEMETRY, '{"speed": 90')
