@@ -6,6 +6,7 @@
 
 #include "broker/api/access/audit_log.hpp"
 #include "broker/api/v1/change_scope.hpp"
+#include "broker/api/v1/format_check.hpp"
 #include "broker/http/query_warning.hpp"
 
 namespace naru::broker {
@@ -106,6 +107,9 @@ Answer dispatch(Call call, AuditLog* audit) {
   if (steps.before != nullptr) {
     if (auto refusal = steps.before(call.request)) co_return std::move(*refusal);
   }
+  auto checking = refuse_later_format(&call, &row);
+  std::optional<HttpResponse> unsupported = co_await std::move(checking);
+  if (unsupported) co_return std::move(*unsupported);
   std::optional<Json> audited;
   // The values in the record set may be secrets.
   if (audit != nullptr)

@@ -129,9 +129,6 @@ Answer post_campaign(Call call) {
   if (!call.control->takes_commands()) co_return refuse(409, commands_are_off);
   auto request = parse_campaign(call.request.body);
   if (!request) co_return refuse(request.error());
-  const auto fits =
-      check_format(*parse_command(request->plan.command), call.control->format().version);
-  if (!fits) co_return refuse(409, fits.error().text);
   const Bytes id = request->id.empty() ? new_command_id() : request->id;
   std::shared_ptr<void> lock = call.campaigns->try_lock(id);
   for (const Patience patience{call.request, campaign_wait_seconds}; !lock;) {

@@ -129,8 +129,6 @@ Answer post_command(Call call) {
   if (const auto checked = check_device(device); !checked) co_return refuse(checked.error());
   const auto wanted = parse_command(call.request.body);
   if (!wanted) co_return refuse(wanted.error());
-  if (const auto fits = check_format(*wanted, call.control->format().version); !fits)
-    co_return refuse(409, fits.error().text);
   NewCommand command = new_command(*wanted, call.control->wall(), call.control->store_now());
   command.device = device;
   if (command.id.empty()) command.id = new_command_id();

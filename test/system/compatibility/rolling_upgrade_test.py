@@ -107,7 +107,8 @@ class RollingCluster:
         for node in self.nodes:
             if node.binary == narud_binary():
                 assert node.status()["format_version"] == 2
-                path = f"/v1/devices/{names_on(node, 'bus')[0]}/commands"
+                # Its leader is the last node to be upgraded.
+                path = f"/v1/devices/{names_on(self.nodes[-1], 'bus')[0]}/commands"
                 status, answer = node.api("POST", path, {"name": "stop", "guard": WAITING_GUARD})
                 assert status == 409 and "format version" in answer["error"], answer
 
