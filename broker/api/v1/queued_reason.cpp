@@ -63,7 +63,9 @@ QueuedReason find_queued_reason(ShardCore& core, const CommandRow& command) {
   const bool is_subscribed = presence->takes_commands || command.session != 0;
   if (may_be_job && (!is_subscribed || command.name.starts_with(job_only_prefix))) {
     return {
-        "The device has not started it as a job. As a command it needs a subscription with QoS 1."};
+        "The device has not started it as a job. As a command it needs a subscription with QoS 1 "
+        "to " +
+        command_topic(settings.command_prefix, device, "+") + " or to its AWS IoT topic."};
   }
   if (!settings.fleet.aws_iot || !is_subscribed) reason.topic_to_explain = topic;
   return reason;

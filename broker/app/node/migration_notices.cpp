@@ -26,7 +26,7 @@ void add_reserved_topic_notices(const Config& config, std::vector<Problem>& noti
                        "this line grants writing to " + reserved +
                            ", which is reserved for commands, so such publishes are dropped; to "
                            "free the topics set 'commands false' or another command_prefix, and to "
-                           "keep them set 'commands true'"});
+                           "keep them reserved without this notice set 'commands true'"});
   }
 }
 

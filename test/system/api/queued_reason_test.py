@@ -38,6 +38,8 @@ def test_a_mount_point_is_named(start_broker, join):
     check_explanations(broker, take_commands(join(broker, V5, "van")), "van", "under 'depot/'")
     assert "mount_point" in run_naru(broker, "cmd", "show", "van", "c1").stdout
     assert "mount_point" in run_naru(broker, "clients", "explain", "van").stdout
+    waited = run_naru(broker, "cmd", "send", "van", "lock", "--expires", "3s", "--wait")
+    assert waited.returncode == 1 and "mount_point" in waited.stderr
 
 
 def test_the_reason_goes_when_the_command_is_sent(broker, join):

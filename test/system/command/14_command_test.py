@@ -195,7 +195,7 @@ def test_a_device_that_subscribes_with_qos_0_is_explained(own_broker, join, vers
     client.subscribe(FILTER, 0)
     send(own_broker)
     told = " ".join(own_broker.get(f"/v1/clients/{CAR}")["explain"])
-    assert f"delivered when the client subscribes to {FILTER} with QoS 1" in told
+    assert f"'{FILTER}' has QoS 0, and commands need QoS 1" in told
     client.subscribe(FILTER, 1)
     client.take()
 

@@ -86,9 +86,13 @@ Outcome follow_command(ControlClient& broker, Json command, Instant deadline, bo
   const SystemClock clock;
   Absence absence;
   std::size_t shown = 0;
+  std::string reason;  // The last that the broker gave for the state `queued`.
   while (true) {
     shown = print_states(command, shown, json);
     const std::string state = text_of(command, "state");
+    if (command.contains("queued_reason")) reason = member_cell(command, "queued_reason");
+    const bool was_never_sent = state == "expired" && shown == 2;
+    if (was_never_sent && !json && !reason.empty()) print_error("it was never sent: " + reason);
     if (is_end(state)) return state == "succeeded" ? ExitCode::done : ExitCode::not_done;
     const Duration left = deadline - clock.now();
     if (left.count() <= 0) {
