@@ -34,17 +34,18 @@ def test_settings_that_differ_are_named(start_cluster):
             (node.directory / "acl").write_text(f"# {node.directory}\ntopic readwrite #\n")
             node.settings = f"acl_file {node.directory}/acl\n"
             node.sections += f"sink file archive\nfrom telemetry\ndirectory {node.directory}/out\n"
-        odd = nodes[2]
-        odd.settings += "command_prefix cars\n"
-        odd.sections = odd.sections.replace("48h", "1h").replace("rule telemetry", "rule other")
-        odd.sections += "format csv\n"
 
+    # The fixture waits for green, so the differences come afterwards.
     first, second, odd = nodes = start_cluster("", DEFAULT_SECTIONS, prepare)
+    odd.settings += "command_prefix cars\n"
+    odd.sections = odd.sections.replace("48h", "1h").replace("rule telemetry", "rule other")
+    odd.sections += "format csv\n"
+    odd.restart()
     expected = ("command_prefix, rule other (missing on this node), "
                 "rule telemetry (only on this node), sink archive, stream telemetry.")
     for node in first, second:
         wait_until(lambda node=node: expected in problems(node), 30, "the differences")
-        [problem] = node.status()["problems"]
+        [problem] = [each for each in node.status()["problems"] if "other settings" in each]
         assert problem.startswith(f"node {number_of(odd)} ")
     assert metric(first, "naru_settings_differing") == 5
     assert "settings_differ" in first.log() and "sink archive" in first.log()
