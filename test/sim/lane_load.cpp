@@ -147,6 +147,7 @@ void LaneLoad::submit_command() {
   command.name = "unlock";
   command.payload = "{}";
   if (rng_.chance(0.3)) command.group = "doors";
+  if (requests_ % 4 == 0) command.guard = CommandGuard{"speed = 0", 10, true};
   command.expires_at = store_now() + 1 + rng_.below(5'000);
   command.expires_wall = command.expires_at + SimNode::wall_now({}) - SimNode::store_now({});
   asked_commands_[requests_] = command.id;

@@ -87,16 +87,16 @@ TEST_CASE("The members of a cluster are told, and what is wrong with them", "[ht
   Node node{{{1, "a1", "10.0.0.1:7883", "self", false, lanes(0, 86), true, true},
              {2, "b2", "10.0.0.2:7883", "alive", true, lanes(86, 85), false, false},
              {3, "c3", "10.0.0.3:7883", "dead", false, lanes(171, 85), true, true}}};
-  CHECK(
-      node.get("nodes") ==
-      R"({"nodes":[{"number":1,"node":"a1","address":"10.0.0.1:7883","state":"self",)"
-      R"("linked":false,"lanes":86,"serving":true,"disk_ok":true},)"
-      R"({"number":2,"node":"b2","address":"10.0.0.2:7883","state":"alive",)"
-      R"("linked":true,"lanes":85,"serving":false,"disk_ok":false},)"
-      R"({"number":3,"node":"c3","address":"10.0.0.3:7883","state":"dead",)"
-      R"("linked":false,"lanes":85,"serving":true,"disk_ok":true}],)"
-      R"("problems":["node 3 (10.0.0.3:7883) is dead: the sessions, streams and commands of )"
-      R"(its 85 lanes wait for it. Start it; if it is permanently lost: naru nodes --forget 3"]})");
+  CHECK(node.get("nodes") ==
+        R"({"nodes":[{"number":1,"node":"a1","address":"10.0.0.1:7883","state":"self",)"
+        R"("linked":false,"lanes":86,"serving":true,"disk_ok":true},)"
+        R"({"number":2,"node":"b2","address":"10.0.0.2:7883","state":"alive",)"
+        R"("linked":true,"lanes":85,"serving":false,"disk_ok":false},)"
+        R"({"number":3,"node":"c3","address":"10.0.0.3:7883","state":"dead",)"
+        R"("linked":false,"lanes":85,"serving":true,"disk_ok":true}],)"
+        R"("problems":["node 3 (10.0.0.3:7883) is dead: the sessions, streams and commands of )"
+        R"(its 85 lanes wait for it. Start it; if it is permanently lost: naru nodes --forget 3"],)"
+        R"("format_version":3,"max_format_version":3,"format_held_by":[]})");
   const Bytes metrics = node.get("metrics");
   CHECK(metrics.find("naru_members{state=\"alive\"} 2\n") != Bytes::npos);
   CHECK(metrics.find("naru_members{state=\"dead\"} 1\n") != Bytes::npos);
