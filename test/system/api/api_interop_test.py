@@ -64,6 +64,7 @@ def test_prometheus_scrapes_the_metrics_with_a_bearer_token(start_broker, join, 
 
 
 @pytest.mark.slow
+@pytest.mark.timeout(600)  # Schemathesis shares the processors with the other workers.
 def test_the_api_conforms_to_its_valid_openapi_document(start_broker, join, tmp_path):
     (tmp_path / "secret").write_bytes(SECRET)
     sink = f"sink file archive\nfrom telemetry\ndirectory {tmp_path}/archive\n"
