@@ -190,9 +190,11 @@ def test_more_qos0_than_a_link_takes_does_not_pile_up(lan, join):
     join(far, V5).subscribe("flood", 0)
     publisher, bystander = join(here, V5), join(here, V5)
     lan.network.limit(far.number, SLOW_LINK)
+    due = time.monotonic()
     for _ in range(200):
         publisher.publish("flood", bytes(50_000))
-        let_pass(50_000 * 8 / (2 * SLOW_LINK))
+        due += 50_000 * 8 / (2 * SLOW_LINK)  # A late wake-up must not lower the rate.
+        let_pass(max(0, due - time.monotonic()))
     print("SUBACK after", seconds_to_subscribe(bystander))
     assert here.get("/v1/status")["counters"]["dropped_node_slow"] > 0
     assert log_lines(here, "peer lost") == []
