@@ -168,6 +168,7 @@ void Front::on_time(Instant now, StoreMillis store_now, WallMillis wall) {
   outbound_.on_time();
   read_gate_.on_time();
   device_access().on_time();
+  handshake_.on_time();
   while (const auto id = timers_.take_due()) {
     if (Connection* const c = context_.connections.find(*id)) on_deadline(*c);
   }

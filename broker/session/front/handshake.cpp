@@ -204,6 +204,7 @@ bool Handshake::awaits_registry() {
 }
 
 void Handshake::on_registry_read() {
+  has_waiters_ = false;
   for (const auto& c : context_.connections) {
     if (c->state != Connection::State::judging || c->access.open_questions != 0) continue;
     Admission& admission = c->handshake.pending->admission;
@@ -230,6 +231,7 @@ void Handshake::resume(Connection& c, Admission admission) {
 void Handshake::decide(Connection& c, mqtt::Connect& connect, const mqtt::Frame& frame,
                        const Admission& admission) {
   if (admission.is_admitted() && !c.peer.own_bridge && awaits_registry()) {
+    has_waiters_ = true;
     suspend(c, frame, Connection::State::judging);
     c.handshake.pending->admission = admission;
     return;

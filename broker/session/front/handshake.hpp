@@ -45,6 +45,10 @@ class Handshake {
   void on_will_answered(Connection& c);
   // Resumes the CONNECTs that waited for the registry of the device CA.
   void on_registry_read();
+  // Also resumes them, once they have waited long enough.
+  void on_time() {
+    if (has_waiters_ && !awaits_registry()) on_registry_read();
+  }
   void on(const hop::Attached& attached);
   void on_connect_timeout(Connection& c);
   // Accepts the client if it needs_no_leader(), and rejects it otherwise. The lane's leader learns
@@ -79,6 +83,7 @@ class Handshake {
   const Gate& gate_;
   Publisher& publisher_;
   ScramExchange scram_;
+  bool has_waiters_ = false;                  // Set while a CONNECT awaits the registry.
   std::optional<StoreMillis> first_wait_at_;  // Set by the first CONNECT that awaits the registry.
 };
 

@@ -11,7 +11,7 @@ from narud_server import Server
 from raw_mqtt import V5, Kind, Will, connect_packet, keep, let_quiet
 from replicated_cluster import ReplicatedCluster, await_balance
 
-NOT_AUTHORIZED, SERVER_BUSY, ADMINISTRATIVE_ACTION = 0x87, 0x89, 0x98
+NOT_AUTHORIZED, ADMINISTRATIVE_ACTION = 0x87, 0x98
 OPTIONS = "aws_iot true\nclientid_suffix -ota\nclientid_suffix -nav\n"
 
 
@@ -93,21 +93,19 @@ def test_names_are_reserved_on_a_node_that_has_just_started(settings, servers, c
 
 @pytest.mark.unreplicated
 def test_a_lost_registry_node_does_not_lock_out_other_clients(start_cluster, settings, ca, dial):
-    nodes = start_cluster("connect_timeout 6s\n" + settings)
+    nodes = start_cluster(settings)
     home = nodes[0].get("/v1/lanes?of=$records")["lanes"][0]["node"]
     holder, other, _ = sorted(nodes, key=lambda node: number_of(node) != home)
-    car, backend = names_on(other, "client", 2)
+    car, *backends = names_on(other, "client", 12)
     ca.issue(other, car)
     holder.kill9()
     other.crash_and_restart()
-    first = dial(other)
-    first.send(connect_packet(backend))
-    assert first.expect(Kind.CONNACK, 60).code == SERVER_BUSY
-    dial(other).connect(backend)
-    impostor = dial(other)
-    impostor.connect(car)
+    clients = {name: dial(other) for name in (car, *backends)}  # Each shard gets some.
+    for name, client in clients.items():
+        client.send(connect_packet(name))
+    assert {client.expect(Kind.CONNACK, 60).code for client in clients.values()} == {0}
     holder.start()
-    assert impostor.expect(Kind.DISCONNECT, 60).code == ADMINISTRATIVE_ACTION
+    assert clients[car].expect(Kind.DISCONNECT, 60).code == ADMINISTRATIVE_ACTION
 
 
 def test_programs_share_a_certificate_and_its_thing(broker, ca, unique):
