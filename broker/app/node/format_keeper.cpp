@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/http/json_text.hpp"
+#include "broker/http/reply.hpp"
 #include "broker/session/shard_core.hpp"
 #include "storage/base/log.hpp"
 #include "storage/tables/schema.hpp"
@@ -19,6 +20,8 @@ awaitable<FormatVersion> ask_highest_version(Control* control, MemberNumber memb
   HttpRequest request;
   request.method = "GET";
   request.target = "/v1/nodes";
+  // A member that is still starting drops the request.
+  request.abandoned = [patience = Patience{request, 2}] { return patience.over(); };
   auto passing = control->pass_on(member, std::move(request));
   const std::optional<HttpResponse> response = co_await std::move(passing);
   const std::optional<Json> body = response ? parse_json(response->body) : std::nullopt;
