@@ -32,7 +32,7 @@ struct ClusterConfig {
   std::string key_file;
   std::uint64_t spool = 0;     // Bytes.
   std::uint16_t replicas = 0;  // See founds_replicated().
-  std::string zone;
+  std::string node_name, zone;
   bool witness = false;
   Millis replace_after{};
   KeyPlaces places;  // "cluster" is the line that opens the section.

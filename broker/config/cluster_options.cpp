@@ -135,6 +135,7 @@ const std::vector<OptionRow<ClusterConfig>>& cluster_options() {
     option<&C::key_file>({.key = "cluster_key_file", .help = "File with the key that all nodes share: 64 hexadecimal digits, from 'openssl rand -hex 32'. With two lines, the first key is used and both are accepted. To rotate the key without downtime, give every node old and new, then new and old, then only new, and reload after each step."}),
     option<&C::spool>({.key = "cluster_spool", .type = OptionType::bytes, .default_text = "256M", .max = 1024ll << 30, .help = "Maximum size of the publishes that this node spools, on disk and in memory, for unreachable nodes. Beyond it, publishes are rejected as on a full disk. 0 disables spooling. A replicated cluster acknowledges nothing from a spool; there it limits the publishes that wait in memory for a lane's next leader."}),
     option<&C::replicas>({.key = "cluster_replicas", .type = OptionType::integer, .default_text = "0", .max = 3, .help = "Copies of each lane in a new cluster: 1 or 3. 0 means 3 if cluster_members lists three or more nodes, and 1 otherwise. With 3, a message is acknowledged when two nodes have synced it, and the cluster survives the loss of any node. Use the same value on all cluster_members. It has no effect on an existing cluster; see 'naru cluster upgrade'."}),
+    option<&C::node_name>({.key = "cluster_node_name", .help = "Stable name of this node, unique in the cluster; at most 64 bytes. A node that joins a replicated cluster replaces the unreachable member with its name. A member without a name is identified by its address."}),
     option<&C::zone>({.key = "cluster_zone", .help = "Failure domain of this node, such as a rack or an availability zone; at most 64 bytes. A replicated cluster puts the copies of a lane into different zones where it can."}),
     option<&C::witness>({.key = "cluster_witness", .type = OptionType::boolean, .default_text = "false", .help = "Make this node a witness of a replicated cluster. It votes and stores recent log entries, but holds no sessions or streams and accepts no clients. Two nodes and a witness survive the loss of any one of them."}),
     option<&C::replace_after>({.key = "cluster_replace_after", .type = OptionType::duration, .default_text = "10m", .min = 1'000, .help = "Time after which a replicated cluster copies the lanes of an unreachable node to the other nodes."}),
@@ -166,6 +167,10 @@ std::vector<ConfigFault> faults_of(const ClusterConfig& cluster) {
   }
   if (cluster.zone.size() > cluster::zone_name_bytes) {
     faults.push_back({"cluster_zone", "cluster_zone is longer than 64 bytes; shorten it"});
+  }
+  if (cluster.node_name.size() > cluster::node_name_bytes) {
+    faults.push_back(
+        {"cluster_node_name", "cluster_node_name is longer than 64 bytes; shorten it"});
   }
   const std::pair<const char*, const std::vector<HostPort>*> lists[] = {
       {"cluster_seeds", &cluster.seeds}, {"cluster_members", &cluster.members}};

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "broker/replication/quorum_checks.hpp"
+#include "broker/session/context/planted_fault.hpp"
 #include "cluster/lanes/lane_places.hpp"
 #include "cluster/lanes/replica_plan.hpp"
 
@@ -13,15 +15,12 @@ constexpr Millis request_interval{500};
 // Longer than the API waits. A removal that an operator saw fail must not happen much later.
 constexpr Seconds removal_timeout{6};
 
-void remove_from(cluster::Directory& directory, MemberNumber member) {
-  directory.members[member - 1u].removed = true;
-}
-
 }  // namespace
 
 Controller::Controller(ReplicationHost& host, const ReplicationSettings& settings,
                        ReplicaSet& replicas, FrameOutbox& outbox, const Leadership& leadership,
-                       const PeerTimes& peers, const cluster::Directory& directory)
+                       const PeerTimes& peers, const cluster::Directory& directory,
+                       std::function<ReplicationStatus()> status)
     : host_(host),
       settings_(settings),
       replicas_(replicas),
@@ -29,7 +28,24 @@ Controller::Controller(ReplicationHost& host, const ReplicationSettings& setting
       leadership_(leadership),
       peers_(peers),
       directory_(directory),
-      role_{settings.zone, true, true, settings.is_witness} {}
+      status_(std::move(status)),
+      role_{settings.zone, true, true, settings.is_witness},
+      predecessor_{find_predecessor(), host.now() + removal_timeout} {}
+
+// Only a node that has just joined, and so is empty, replaces a member. Addresses can be traded, so
+// they identify only members without a name.
+MemberNumber Controller::find_predecessor() const {
+  const cluster::MemberRole& role = directory_.roles[settings_.self() - 1u];
+  if (role.is_known || role.has_logs) return 0;
+  const cluster::Address& address = directory_.find(settings_.self())->at.address;
+  MemberNumber found = 0;
+  for (const cluster::DirectoryMember& each : directory_.members) {
+    if (each.removed || each.number >= settings_.self()) continue;
+    if (!each.name.empty() && each.name == settings_.name) return each.number;
+    if (each.name.empty() && each.at.address == address) found = each.number;
+  }
+  return found;
+}
 
 // ---- requests ----------------------------------------------------------------------------------
 
@@ -57,7 +73,13 @@ void Controller::move(const std::vector<LaneId>& lanes, MemberNumber to) {
 
 void Controller::drain(bool begins) {
   role_.is_draining = begins;
+  role_.is_known = role_.is_known || !begins;
   repeat_requests();
+}
+
+void Controller::retire() {
+  role_.is_known = false;
+  drain(true);
 }
 
 void Controller::tick() {
@@ -75,7 +97,14 @@ void Controller::repeat_requests() {
   const Instant now = host_.now();
   const bool has_leader = leadership_.known(cluster::cluster_log).leader != 0;
   repeat_at_ = has_leader ? now + request_interval : now;
-  if (directory_.roles[settings_.self() - 1u] != role_) request(peer::Describe{role_});
+  if (!cluster::is_member(directory_, predecessor_.number) || peers_.reaches(predecessor_.number))
+    predecessor_ = {};
+  if (predecessor_.number != 0) request(peer::Remove{predecessor_.number});
+  if (directory_.roles[settings_.self() - 1u] != role_ && now >= predecessor_.wait_until)
+    request(peer::Describe{role_});
+  if (directory_.is_above_base_format() &&
+      directory_.find(settings_.self())->name != settings_.name)
+    request(peer::Name{settings_.name});
   std::erase_if(removals_, [&](const auto& each) {
     return now > each.second || !cluster::is_member(directory_, each.first);
   });
@@ -104,23 +133,17 @@ void Controller::change(const std::function<bool(cluster::Directory&)>& edit) {
   proposed_->directory = std::move(next);
 }
 
-// A new node at the address of an unreachable member is that member with an empty disk.
 void Controller::on(MemberNumber, const peer::Admit& admit) {
   change([&](cluster::Directory& next) {
-    const bool is_new = next.find(admit.node.node) == nullptr;
-    const auto former =
-        std::ranges::find_if(next.members, [&](const cluster::DirectoryMember& each) {
-          return !each.removed && each.at.address == admit.node.address &&
-                 !peers_.reaches(each.number);
-        });
-    const MemberNumber replaced =
-        is_new && former != next.members.end() ? former->number : MemberNumber{0};
-    if (!cluster::admit(next, admit.node) || replaced == 0) return false;
-    // With the role of its predecessor it gets the same replicas, until it reports its own.
-    const cluster::MemberRole& role = next.roles[replaced - 1u];
-    next.roles.back() = {role.zone, true, false, role.is_witness};
-    remove_from(next, replaced);
-    return true;
+    cluster::admit(next, admit.node);
+    return false;
+  });
+}
+
+void Controller::on(MemberNumber from, const peer::Name& name) {
+  change([&](cluster::Directory& next) {
+    if (cluster::is_member(next, from)) next.members[from - 1u].name = name.name;
+    return false;
   });
 }
 
@@ -131,10 +154,25 @@ void Controller::on(MemberNumber from, const peer::Describe& describe) {
   });
 }
 
-void Controller::on(MemberNumber, const peer::Remove& remove) {
+bool Controller::may_remove(MemberNumber member) const {
+  if (!cluster::is_member(directory_, member)) return false;
+  if (peers_.reaches(member)) {
+    return directory_.roles[member - 1u].is_retiring() && groups_holding(status_(), member) == 0;
+  }
+  return groups_needing(status_(), member) == 0 ||
+         settings_.planted == PlantedFault::remove_unchecked;
+}
+
+void Controller::on(MemberNumber from, const peer::Remove& remove) {
   change([&](cluster::Directory& next) {
-    if (!cluster::is_member(next, remove.member) || peers_.reaches(remove.member)) return false;
-    remove_from(next, remove.member);
+    if (!cluster::is_member(next, from) || !cluster::is_member(next, remove.member) ||
+        !may_remove(remove.member))
+      return false;
+    next.members[remove.member - 1u].removed = true;
+    // With the role of its predecessor, a new node gets the same replicas.
+    const cluster::MemberRole role = next.roles[remove.member - 1u];
+    if (!next.roles[from - 1u].has_logs)
+      next.roles[from - 1u] = {role.zone, true, false, role.is_witness};
     return true;
   });
 }
@@ -154,17 +192,15 @@ void Controller::raise_format(FormatVersion version, const std::vector<MemberNum
   });
 }
 
-// The predecessor of a node that came back quickly may still have counted as reachable then.
-bool Controller::has_successor(const cluster::DirectoryMember& member) const {
-  return std::ranges::any_of(directory_.members, [&](const cluster::DirectoryMember& each) {
-    return each.number > member.number && each.at.address == member.at.address &&
-           peers_.reaches(each.number);
-  });
-}
-
 void Controller::replace_absent() {
   for (const cluster::DirectoryMember& each : directory_.members) {
-    if (!each.removed && has_successor(each)) on(settings_.self(), peer::Remove{each.number});
+    const auto has_its_address = [&](const cluster::DirectoryMember& other) {
+      return other.at.address == each.at.address && peers_.reaches(other.number);
+    };
+    if (settings_.planted == PlantedFault::replace_by_address &&
+        std::ranges::any_of(directory_.members, has_its_address)) {
+      on(settings_.self(), peer::Remove{each.number});
+    }
     const bool is_absent =
         !each.removed && !peers_.reaches(each.number) &&
         peers_.unchanged_for(each.number, host_.now()) >= settings_.replace_after;

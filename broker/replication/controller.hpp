@@ -14,6 +14,7 @@
 #include "broker/replication/directory_replica.hpp"
 #include "broker/replication/leadership.hpp"
 #include "broker/replication/peer_times.hpp"
+#include "broker/replication/replication_status.hpp"
 
 namespace naru::broker {
 
@@ -21,13 +22,16 @@ class Controller {
  public:
   Controller(ReplicationHost& host, const ReplicationSettings& settings, ReplicaSet& replicas,
              FrameOutbox& outbox, const Leadership& leadership, const PeerTimes& peers,
-             const cluster::Directory& directory);
+             const cluster::Directory& directory, std::function<ReplicationStatus()> status);
 
   // ---- requests of this node
   void admit(const cluster::NodeAt& node);  // Sent once: the node keeps asking.
+  // Has no effect while the member is reachable and not retired, or while a group needs it.
   void remove(MemberNumber member);
   void move(const std::vector<LaneId>& lanes, MemberNumber to);
   void drain(bool begins);
+  // Drains this node and gives up its replicas, even if fewer than three remain.
+  void retire();
   bool is_draining() const { return role_.is_draining; }
   // Returns how many lanes of move() are not yet led by their new leader.
   std::size_t moves_pending() const { return moves_.size(); }
@@ -38,6 +42,7 @@ class Controller {
   void on(MemberNumber from, const peer::Describe& describe);
   void on(MemberNumber from, const peer::Remove& remove);
   void on(MemberNumber from, const peer::PreferLeader& prefer);
+  void on(MemberNumber from, const peer::Name& name);
   void raise_format(FormatVersion version, const std::vector<MemberNumber>& supporters);
 
  private:
@@ -46,10 +51,17 @@ class Controller {
     cluster::Directory directory;
   };
 
+  // The member that this new node replaces. Cleared when it is removed, or proves to be alive.
+  struct Predecessor {
+    MemberNumber number = 0;
+    Instant wait_until;  // Until then this node asks for no replicas but those of its predecessor.
+  };
+
   template <class Request>
   void request(const Request& message);
   void repeat_requests();
-  bool has_successor(const cluster::DirectoryMember& member) const;
+  MemberNumber find_predecessor() const;
+  bool may_remove(MemberNumber member) const;
   void replace_absent();
   // `edit` returns true if the replicas have to be planned again.
   void change(const std::function<bool(cluster::Directory&)>& edit);
@@ -61,7 +73,9 @@ class Controller {
   const Leadership& leadership_;
   const PeerTimes& peers_;
   const cluster::Directory& directory_;  // The newest committed one that this node knows.
+  const std::function<ReplicationStatus()> status_;
   cluster::MemberRole role_;
+  Predecessor predecessor_;
   std::map<MemberNumber, Instant> removals_;  // Each with the time when it is given up.
   std::map<LaneId, MemberNumber> moves_;
   Instant repeat_at_;

@@ -85,11 +85,22 @@ struct PreferLeader {
   }
 };
 
+// ---- From format version 3 on.
+
+// The sender's own name, for the leader of the cluster log.
+struct Name {
+  Bytes name;
+  template <class Archive>
+  void fields(Archive& a) {
+    a(name);
+  }
+};
+
 // A message's tag is its position in this list. Append only.
 using Message =
     std::variant<cluster::raft::VoteRequest, cluster::raft::VoteResponse, cluster::raft::Append,
                  cluster::raft::AppendResponse, cluster::raft::TimeoutNow, SnapshotChunk,
-                 SnapshotAck, Admit, Describe, Remove, PreferLeader>;
+                 SnapshotAck, Admit, Describe, Remove, PreferLeader, Name>;
 
 // The messages of all groups for one node.
 struct Frame {

@@ -23,7 +23,8 @@ Replication::Replication(std::unique_ptr<ReplicaRecovery> recovery, const storag
       receiver_(host(), replicas_, outbox_),
       leadership_(host(), settings(), replicas_, parts_->lanes),
       steering_(host(), settings(), replicas_, leadership_, peers_),
-      controller_(host(), settings(), replicas_, outbox_, leadership_, peers_, directory_) {
+      controller_(host(), settings(), replicas_, outbox_, leadership_, peers_, directory_,
+                  [this] { return status(); }) {
   parts_->context.store = &store;
   // The last run may have ended before its host had stored this one.
   if (const auto& stored = parts_->logs.directory) commit_directory(*stored);
@@ -204,6 +205,9 @@ ReplicationStatus Replication::status() const {
     if (!each.removed && !directory_.roles[each.number - 1u].has_logs)
       status.are_roles_known = false;
     if (cluster::may_lead(directory_, each.number)) status.may_lead.push_back(each.number);
+    if (!each.removed && peers_.reaches(each.number)) status.reached.push_back(each.number);
+    if (each.removed && !directory_.roles[each.number - 1u].is_abandoned)
+      status.removed.push_back(each.number);
   }
   status.groups.reserve(cluster::group_count);
   for (GroupId id = 0; id < cluster::group_count; ++id) {
@@ -212,7 +216,10 @@ ReplicationStatus Replication::status() const {
     const bool is_complete =
         leader != 0 && claim.in_sync == planned && claim.configuration.voters == planned &&
         std::ranges::all_of(planned, [this](MemberNumber each) { return peers_.reaches(each); });
-    status.groups.push_back({leader, claim.configuration.voters, claim.in_sync, is_complete});
+    const raft::Group& own = replicas_[id].group;
+    const raft::Configuration& configuration =
+        claim.term == 0 && own.is_complete() ? own.log().configuration() : claim.configuration;
+    status.groups.push_back({leader, configuration.voters, claim.in_sync, is_complete});
   }
   return status;
 }

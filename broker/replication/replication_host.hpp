@@ -22,7 +22,7 @@ using cluster::GroupId;
 
 struct ReplicationSettings {
   raft::Settings raft;  // raft.self is this node's member number.
-  Bytes zone;
+  Bytes name, zone;
   bool is_witness = false;
   // Of all Raft logs together. A replica that lags by more than this needs a snapshot.
   std::size_t log_bytes = std::size_t{256} << 20;

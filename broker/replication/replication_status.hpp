@@ -12,7 +12,7 @@ namespace naru::broker {
 
 struct LaneStatus {
   cluster::MemberNumber leader = 0;  // 0 if this node knows of none.
-  // As the latest known leader reported them.
+  // As the latest known leader reported them, or else as this node's replica has them.
   std::vector<cluster::MemberNumber> voters;
   std::vector<cluster::MemberNumber> in_sync;
   bool is_complete = false;  // It has a leader, and exactly the planned replicas are in sync.
@@ -30,6 +30,9 @@ struct ReplicationStatus {
   bool are_roles_known = false;  // Until every member has reported its role, the plan may change.
   std::vector<cluster::MemberRole> roles{};  // By member number, from 1.
 
+  std::vector<cluster::MemberNumber> reached{};  // Including this node.
+  // Removed without force, so a group may still count them as voters.
+  std::vector<cluster::MemberNumber> removed{};
   bool operator==(const ReplicationStatus&) const = default;
 };
 

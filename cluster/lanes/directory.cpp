@@ -61,7 +61,8 @@ bool has_valid_plan(const Directory& directory) {
            *distinct.rbegin() <= directory.members.size();
   };
   const auto is_valid_group = [&](const GroupPlan& group) {
-    return is_valid_list(group.replicas) && is_valid_list(group.founders);
+    return is_valid_list(group.replicas) && is_valid_list(group.founders) &&
+           group.restart.term <= term_most;
   };
   const auto is_valid_role = [](const MemberRole& role) {
     return role.zone.size() <= zone_name_bytes;
@@ -236,7 +237,7 @@ bool is_valid(const Directory& directory) {
   for (std::size_t i = 0; i < members; ++i) {
     const DirectoryMember& member = directory.members[i];
     if (member.number != i + 1 || member.at.node.is_nobody()) return false;
-    if (!nodes.insert(member.at.node).second) return false;
+    if (!nodes.insert(member.at.node).second || member.name.size() > node_name_bytes) return false;
   }
   return std::ranges::all_of(directory.lanes, [&](const LanePlace& place) {
     const DirectoryMember* const home = directory.find(place.home);

@@ -41,6 +41,7 @@ using GroupId = std::uint16_t;
 inline constexpr GroupId cluster_log = lane_count;
 inline constexpr GroupId group_count = lane_count + 1;
 inline constexpr std::size_t zone_name_bytes = 64;
+inline constexpr std::size_t node_name_bytes = 64;
 
 struct NodeAt {
   NodeId node;
@@ -56,6 +57,7 @@ struct DirectoryMember {
   MemberNumber number = 0;
   NodeAt at;  // The address it had when it last asked; gossip may know a later one.
   bool removed = false;
+  Bytes name{};  // Empty if it has none. Directory::fields() stores it.
   bool operator==(const DirectoryMember&) const = default;
   template <class Archive>
   void fields(Archive& a) {
@@ -86,10 +88,25 @@ struct MemberRole {
   bool is_abandoned = false;
 
   bool operator==(const MemberRole&) const = default;
+  // A member that is about to leave has withdrawn from the plan, and votes until it is replaced.
+  bool is_retiring() const { return is_draining && !is_known; }
 
   template <class Archive>
   void fields(Archive& a) {
     a(zone, is_known, has_logs, is_witness, is_draining, is_away, is_abandoned);
+  }
+};
+
+// Begins a lane's log anew, after it has lost its voters for good.
+struct LaneRestart {
+  std::uint32_t term = 0;   // Above every term of the earlier log. 0 if there was no restart.
+  MemberNumber member = 0;  // Creates the new log. Cleared when the lane has had a leader.
+  bool operator==(const LaneRestart&) const = default;
+  // The new log starts beyond the end of the earlier one, so no old replica can match it.
+  std::uint64_t first_index() const { return std::uint64_t{term} << 36; }
+  template <class Archive>
+  void fields(Archive& a) {
+    a(term, member);
   }
 };
 
@@ -98,6 +115,7 @@ struct GroupPlan {
   std::vector<MemberNumber> replicas;
   // Its first voters, which create the group from their own rows. Never changes.
   std::vector<MemberNumber> founders;
+  LaneRestart restart{};  // Directory::fields() stores it.
 
   bool operator==(const GroupPlan&) const = default;
 
@@ -127,6 +145,7 @@ struct Directory {
 
   bool operator==(const Directory&) const = default;
   bool is_replicated() const { return feature_level >= replicated_level; }
+  bool is_above_base_format() const { return format_version > base_format_version; }
   DirectoryVersion version() const { return {lanes[0].term, number}; }
   // nullptr: there is no such member. Removed ones are found, too.
   const DirectoryMember* find(const NodeId& node) const;
@@ -137,6 +156,9 @@ struct Directory {
     versions(a);
     a(cluster, name, number, members, lanes);
     if (is_replicated()) a(roles, groups);
+    if (!is_above_base_format()) return;
+    for (DirectoryMember& each : members) a(each.name);
+    for (GroupPlan& each : groups) a(each.restart);
   }
   // Write and read the format version and the feature level.
   void versions(Encoder& out) const;

@@ -92,13 +92,4 @@ std::size_t replicas_on(const ReplicationStatus& status, cluster::MemberNumber m
       [&](const LaneStatus& lane) { return std::ranges::count(lane.voters, member) != 0; }));
 }
 
-std::size_t groups_needing(const ReplicationStatus& status, cluster::MemberNumber member) {
-  const auto needs = [member](const LaneStatus& group) {
-    const auto others = std::ssize(group.in_sync) - std::ranges::count(group.in_sync, member);
-    return std::ranges::count(group.voters, member) != 0 &&
-           (group.leader == 0 || 2 * others <= std::ssize(group.voters));
-  };
-  return static_cast<std::size_t>(std::ranges::count_if(status.groups, needs));
-}
-
 }  // namespace naru::broker

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/replication/quorum_checks.hpp"
 #include "broker/replication/replication_status.hpp"
 #include "storage/base/metrics.hpp"
 
@@ -31,7 +32,5 @@ std::vector<std::string> replication_problems(const ReplicationStatus& status);
 
 // Returns the number of lanes of which the member is a voter.
 std::size_t replicas_on(const ReplicationStatus& status, cluster::MemberNumber member);
-// Returns the number of groups that would lose their majority if the member stopped.
-std::size_t groups_needing(const ReplicationStatus& status, cluster::MemberNumber member);
 
 }  // namespace naru::broker

@@ -62,6 +62,7 @@ Result<void> ClusterMembership::open_replicas(const Config& config, NodeStore& s
   ReplicationSettings own;
   own.raft.self = member;
   own.raft.election_timeout += 2 * config.commit_interval;  // A vote waits for two commits.
+  own.name = config.cluster.node_name;
   own.zone = config.cluster.zone;
   own.is_witness = config.cluster.witness;
   own.replace_after = config.cluster.replace_after;

@@ -48,6 +48,13 @@ enum class PlantedFault : std::uint8_t {
   forget_arrivals,        // A new leader does not know which publishes its predecessor committed.
   serve_before_applied,   // A new leader serves before it has applied its predecessor's entries.
   skip_snapshot_streams,  // A snapshot lacks the lane's stream records.
+  // Of membership, half-failures and clocks.
+  replace_by_address,  // Any node replaces the unreachable member whose address it has.
+  remove_unchecked,    // A member is removed although a lane needs its vote.
+  ignore_cut_link,     // Both ends of a broken link keep their lanes and clients.
+  lead_without_space,  // A node whose disk is nearly full keeps its lanes.
+  trust_own_clock,     // A member uses its own wall clock, whatever the others show.
+  forget_downtime,     // A member's store time omits an absence during which the cluster ran.
 };
 
 }  // namespace naru::broker

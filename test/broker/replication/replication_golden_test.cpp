@@ -31,7 +31,8 @@ std::vector<peer::Message> sample_messages() {
           peer::Admit{node},
           peer::Describe{{"a", true, true, false}},
           peer::Remove{4},
-          peer::PreferLeader{{7, 200}, 2}};
+          peer::PreferLeader{{7, 200}, 2},
+          peer::Name{"naru-0"}};
 }
 
 // The first block of a replica that has one entry.

@@ -28,6 +28,7 @@ data:
     set -eu
     {
       echo "cluster {{ $name }}"
+      echo "cluster_node_name $POD_NAME"
       echo "cluster_address $POD_IP"
       echo "cluster_key_file /etc/naru/cluster/cluster.key"
       echo "cluster_seeds {{ $peers }}"
