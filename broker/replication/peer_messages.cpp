@@ -26,6 +26,11 @@ bool decode_message(BytesView bytes, cluster::GroupId& group, Message& message) 
   if (const auto* const describe = std::get_if<Describe>(&message)) {
     return describe->role.zone.size() <= cluster::zone_name_bytes;
   }
+  if (const auto* const report = std::get_if<Report>(&message)) {
+    return std::ranges::all_of(report->contacts, [](const Report::Contact& each) {
+      return each.group < cluster::group_count;
+    });
+  }
   const auto* const prefer = std::get_if<PreferLeader>(&message);
   const auto is_lane = [](cluster::LaneId lane) { return lane < cluster::lane_count; };
   return prefer == nullptr || std::ranges::all_of(prefer->lanes, is_lane);

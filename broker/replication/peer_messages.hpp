@@ -96,11 +96,44 @@ struct Name {
   }
 };
 
+// The sender's condition, a few times a second. See PeerReports.
+struct Report {
+  // A group in which the sender leads the receiver, or follows it.
+  struct Contact {
+    cluster::GroupId group = 0;
+    cluster::raft::Term term = 0;
+    bool is_leader = false;
+    template <class Archive>
+    void fields(Archive& a) {
+      a(group, term, is_leader);
+    }
+  };
+  struct Leaderless {
+    cluster::LaneId lane = 0;
+    cluster::raft::Index applied = 0;  // By the sender's copy of the lane; 0 if it has none.
+    template <class Archive>
+    void fields(Archive& a) {
+      a(lane, applied);
+    }
+  };
+
+  std::vector<cluster::MemberNumber> reached;  // Its peers, the oldest link first.
+  std::uint8_t shortage = 0;           // How many kinds of data it rejects for lack of disk space.
+  bool is_stalled = false;             // Its disk takes no writes.
+  bool steps_aside = false;            // See LinkCuts.
+  std::vector<Leaderless> leaderless;  // In order.
+  std::vector<Contact> contacts;
+  template <class Archive>
+  void fields(Archive& a) {
+    a(reached, shortage, is_stalled, steps_aside, leaderless, contacts);
+  }
+};
+
 // A message's tag is its position in this list. Append only.
 using Message =
     std::variant<cluster::raft::VoteRequest, cluster::raft::VoteResponse, cluster::raft::Append,
                  cluster::raft::AppendResponse, cluster::raft::TimeoutNow, SnapshotChunk,
-                 SnapshotAck, Admit, Describe, Remove, PreferLeader, Name>;
+                 SnapshotAck, Admit, Describe, Remove, PreferLeader, Name, Report>;
 
 // The messages of all groups for one node.
 struct Frame {

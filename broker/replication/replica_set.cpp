@@ -42,10 +42,10 @@ void ReplicaSet::suspect(MemberNumber peer) {
 // up its lanes and does not campaign.
 void ReplicaSet::tick() {
   const Instant now = host_.now();
-  const bool is_stalled = writer_.waited() > settings_.raft.election_timeout;
+  const bool can_write = !is_stalled();
   for (GroupId id = 0; id < cluster::group_count; ++id) {
     raft::Group& group = touch(id).group;
-    if (!is_stalled) {
+    if (can_write) {
       group.tick(now);
     } else if (group.role() != raft::Group::Role::follower) {
       // A lane with one voter has no other node to go to.

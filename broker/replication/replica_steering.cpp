@@ -84,18 +84,56 @@ std::optional<raft::Configuration> ReplicaSteering::next_configuration(
   return next != current && keeps_majority ? std::optional{next} : std::nullopt;
 }
 
+unsigned ReplicaSteering::handicap(GroupId id, MemberNumber voter,
+                                   const cluster::Directory& directory) const {
+  constexpr unsigned of_witness = 256, of_stepping_aside = 257;  // Above any shortage.
+  const peer::Report* const report = reports_.find(voter);
+  if (report != nullptr && report->steps_aside) return of_stepping_aside;
+  if (id == cluster::cluster_log || voter > directory.roles.size()) return 0;
+  if (directory.roles[voter - 1u].is_witness) return of_witness;
+  if (report == nullptr || report->shortage == 0) return 0;
+  // A leader with more space helps only if a majority has it. It would fill the others' disks.
+  const raft::Configuration& configuration = replicas_[id].group.log().configuration();
+  const auto roomier = std::ranges::count_if(configuration.voters, [&](MemberNumber each) {
+    const peer::Report* const other = reports_.find(each);
+    return other != nullptr && other->shortage < report->shortage;
+  });
+  return std::cmp_greater_equal(roomier, configuration.majority()) ? report->shortage : 0;
+}
+
+// Right after an election, a node with a stalled disk still has every committed entry.
+bool ReplicaSteering::is_caught_up(const raft::Group& group, MemberNumber voter) const {
+  const auto follower = std::ranges::find(group.followers(), voter, &raft::FollowerProgress::node);
+  return follower != group.followers().end() && follower->match() >= group.term_start() &&
+         group.log().configuration().is_voter(voter) && group.is_in_sync(voter, host_.now()) &&
+         peers_.reaches(voter);
+}
+
+MemberNumber ReplicaSteering::fitter_follower(GroupId id,
+                                              const cluster::Directory& directory) const {
+  const raft::Group& group = replicas_[id].group;
+  Members voters = group.log().configuration().voters;
+  if (id % 2 == 1) std::ranges::reverse(voters);  // Equal followers share the lanes.
+  MemberNumber best = settings_.self();
+  for (const MemberNumber each : voters) {
+    // A draining node would hand the lane back at once.
+    if (!is_caught_up(group, each) ||
+        (directory.roles[each - 1u].is_draining && !settings_.is_witness))
+      continue;
+    if (handicap(id, each, directory) < handicap(id, best, directory)) best = each;
+  }
+  return best == settings_.self() ? MemberNumber{0} : best;
+}
+
 // Returns 0 if this node should go on leading the group.
 MemberNumber ReplicaSteering::successor(GroupId id, const cluster::Directory& directory) const {
   const Instant now = host_.now();
   const raft::Group& group = replicas_[id].group;
   const Members& wanted = directory.groups[id].replicas;
   const bool is_lane = id != cluster::cluster_log;
+  const unsigned own_handicap = handicap(id, settings_.self(), directory);
   const auto can_take_over = [&](MemberNumber each) {
-    // Right after an election, a node with a stalled disk still has every committed entry.
-    const auto follower = std::ranges::find(group.followers(), each, &raft::FollowerProgress::node);
-    return follower != group.followers().end() && follower->match() >= group.term_start() &&
-           group.log().configuration().is_voter(each) && group.is_in_sync(each, now) &&
-           peers_.reaches(each) && !(is_lane && directory.roles[each - 1u].is_witness);
+    return is_caught_up(group, each) && !(is_lane && directory.roles[each - 1u].is_witness);
   };
   const bool must_leave =
       !lists(wanted, settings_.self()) || replicas_[id].is_damaged ||
@@ -104,13 +142,28 @@ MemberNumber ReplicaSteering::successor(GroupId id, const cluster::Directory& di
     const MemberNumber home = directory.lanes[id].home;
     const bool is_settled = peers_.unchanged_for(home, now) >= settings_.settle_time;
     const bool is_wanted = cluster::may_lead(directory, home) && (is_settled || must_leave);
-    if (is_wanted && can_take_over(home)) return home;
+    if (is_wanted && can_take_over(home) && handicap(id, home, directory) <= own_handicap)
+      return home;
+  }
+  if (const MemberNumber fitter =
+          own_handicap == 0 ? MemberNumber{0} : fitter_follower(id, directory))
+    return fitter;
+  if (is_lane) {
+    const MemberNumber home = directory.lanes[id].home;
     // The preferred leader is still being filled. One handover is enough.
     if (!settings_.is_witness && !replicas_[id].is_damaged &&
         group.log().configuration().is_learner(home) && peers_.reaches(home))
       return 0;
   }
   if (!must_leave) return 0;
+  // A witness waits for a voter that is catching up, or the lane would return to a node that has
+  // stepped aside.
+  const auto is_coming = [&](const raft::FollowerProgress& each) {
+    return peers_.reaches(each.node()) && !each.needs_snapshot() &&
+           handicap(id, each.node(), directory) < own_handicap;
+  };
+  if (is_lane && settings_.is_witness && std::ranges::any_of(group.followers(), is_coming))
+    return 0;
   // A witness cannot fill a new replica, so any voter is a better leader.
   const Members& candidates = settings_.is_witness ? group.log().configuration().voters : wanted;
   const auto other = std::ranges::find_if(candidates, [&](MemberNumber each) {

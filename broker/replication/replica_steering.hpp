@@ -10,6 +10,7 @@
 #include <map>
 
 #include "broker/replication/leadership.hpp"
+#include "broker/replication/peer_reports.hpp"
 #include "broker/replication/peer_times.hpp"
 
 namespace naru::broker {
@@ -17,12 +18,13 @@ namespace naru::broker {
 class ReplicaSteering {
  public:
   ReplicaSteering(ReplicationHost& host, const ReplicationSettings& settings, ReplicaSet& replicas,
-                  const Leadership& leadership, const PeerTimes& peers)
+                  const Leadership& leadership, const PeerTimes& peers, const PeerReports& reports)
       : host_(host),
         settings_(settings),
         replicas_(replicas),
         leadership_(leadership),
-        peers_(peers) {}
+        peers_(peers),
+        reports_(reports) {}
 
   void tick(const cluster::Directory& directory);
 
@@ -32,6 +34,11 @@ class ReplicaSteering {
   void steer(GroupId id, const cluster::Directory& directory, std::size_t& transfers);
   std::optional<raft::Configuration> next_configuration(const raft::Group& group,
                                                         const Members& wanted) const;
+  // Of two voters, the one with the lower handicap is the better leader.
+  unsigned handicap(GroupId id, MemberNumber voter, const cluster::Directory& directory) const;
+  // Returns a follower whose handicap is the lowest and below this node's, or 0.
+  MemberNumber fitter_follower(GroupId id, const cluster::Directory& directory) const;
+  bool is_caught_up(const raft::Group& group, MemberNumber voter) const;
   MemberNumber successor(GroupId id, const cluster::Directory& directory) const;
   void erase_if_replaceable(GroupId id, const cluster::Directory& directory);
   void erase_if_removed(GroupId id);
@@ -41,6 +48,7 @@ class ReplicaSteering {
   ReplicaSet& replicas_;
   const Leadership& leadership_;
   const PeerTimes& peers_;
+  const PeerReports& reports_;
   std::map<GroupId, Instant> removed_since_;
 };
 

@@ -22,7 +22,8 @@ Replication::Replication(std::unique_ptr<ReplicaRecovery> recovery, const storag
       sender_(host(), settings(), replicas_, outbox_),
       receiver_(host(), replicas_, outbox_),
       leadership_(host(), settings(), replicas_, parts_->lanes),
-      steering_(host(), settings(), replicas_, leadership_, peers_),
+      reports_(host(), settings(), replicas_, outbox_, leadership_, peers_),
+      steering_(host(), settings(), replicas_, leadership_, peers_, reports_),
       controller_(host(), settings(), replicas_, outbox_, leadership_, peers_, directory_,
                   [this] { return status(); }) {
   parts_->context.store = &store;
@@ -108,6 +109,8 @@ void Replication::receive(MemberNumber from, GroupId id, peer::Message& message,
       receiver_.on(from, id, std::move(each), shift);
     } else if constexpr (std::is_same_v<Kind, peer::SnapshotAck>) {
       sender_.on(from, each, directory_);
+    } else if constexpr (std::is_same_v<Kind, peer::Report>) {
+      reports_.on(from, std::move(each));
     } else {
       controller_.on(from, each);
     }
@@ -169,6 +172,7 @@ void Replication::tick() {
   routes.begin_turn();
   routes.end_turn();
   replicas_.tick();
+  reports_.tick(directory_);
   steering_.tick(directory_);
   sender_.tick(directory_);
   controller_.tick();
@@ -201,6 +205,7 @@ ReplicationStatus Replication::status() const {
   status.is_witness = settings().is_witness;
   status.are_roles_known = true;
   status.roles = directory_.roles;
+  status.yields_to = reports_.yields_to();
   for (const cluster::DirectoryMember& each : directory_.members) {
     if (!each.removed && !directory_.roles[each.number - 1u].has_logs)
       status.are_roles_known = false;

@@ -49,6 +49,7 @@ class Replication {
   void on_outcomes(const std::vector<storage::CommitOutcome>& outcomes) {
     replicas_.on_outcomes(outcomes);
   }
+  void set_shortage(std::uint8_t shortage) { reports_.set_shortage(shortage); }
   Controller& controller() { return controller_; }
 
   void tick();
@@ -84,6 +85,7 @@ class Replication {
   SnapshotSender sender_;
   SnapshotReceiver receiver_;
   Leadership leadership_;
+  PeerReports reports_;
   ReplicaSteering steering_;
   Controller controller_;
 };

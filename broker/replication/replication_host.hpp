@@ -48,6 +48,8 @@ class ReplicationHost {
 
   // Sends on a link that backpressure never pauses. Frames arrive in order until the link is lost.
   virtual void send_frame(MemberNumber to, Bytes frame) = 0;
+  // Sends a small frame on a link that carries no data, so it can overtake other frames.
+  virtual void send_urgent_frame(MemberNumber to, Bytes frame) = 0;
   // Returns false while so much is in flight that more would delay heartbeats.
   virtual bool has_room(MemberNumber to) = 0;
   // Sends in order with this node's route updates and hops.

@@ -33,6 +33,7 @@ struct ReplicationStatus {
   std::vector<cluster::MemberNumber> reached{};  // Including this node.
   // Removed without force, so a group may still count them as voters.
   std::vector<cluster::MemberNumber> removed{};
+  cluster::MemberNumber yields_to = 0;  // See LinkCuts.
   bool operator==(const ReplicationStatus&) const = default;
 };
 

@@ -51,6 +51,7 @@ class FollowerProgress {
   }
 
   void on_response(const AppendResponse& response, const Log& log, Instant now);
+  void on_contact(Instant now) { heard_ = now; }
   // The follower is being sent a snapshot at this index.
   void begin_snapshot(Index index) {
     restart(Mode::receiving, index + 1);

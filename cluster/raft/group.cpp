@@ -73,6 +73,12 @@ void Group::suspect(Node node, Instant now) {
   campaign_soon(now);
 }
 
+void Group::on_contact(Node from, Term term, bool is_leader, Instant now) {
+  if (term != state_.term) return;
+  if (is_leader && !leader_) follow(from, term, now);
+  if (FollowerProgress* const follower = find_follower(from)) follower->on_contact(now);
+}
+
 void Group::campaign_soon(Instant now) {
   if (leader() == 0) restart_timer(now, {});
 }

@@ -70,6 +70,9 @@ class Group {
   void tick(Instant now);
   // The connection to the node has broken. If it is the leader, an election starts soon.
   void suspect(Node node, Instant now);
+  // The node leads in that term, or follows this replica. It counts as a heartbeat or its response,
+  // but names no log position, so it may overtake Appends.
+  void on_contact(Node from, Term term, bool is_leader, Instant now);
   // Replicas of lower rank campaign earlier.
   void set_rank(unsigned rank) { timer_.rank = rank; }
   // Starts a pre-vote at the next tick, unless a leader is known.

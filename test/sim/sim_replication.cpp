@@ -54,6 +54,11 @@ void SimReplication::send_frame(MemberNumber to, Bytes frame) {
   if (link != frames_.end()) link->second.push_back(std::move(frame));
 }
 
+void SimReplication::send_urgent_frame(MemberNumber to, Bytes frame) {
+  if (frames_.contains(to))
+    node_.send(to, broker::encode_mail(broker::mail::Moving{std::move(frame)}));
+}
+
 void SimReplication::run_in_background(std::function<void()> work, std::function<void()> then) {
   copied_at_ = now();
   later_.push_back(std::move(work));

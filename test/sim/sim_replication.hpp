@@ -54,6 +54,7 @@ class SimReplication final : public broker::ReplicationHost {
   StoreMillis store_now() const override { return node_.store_now(); }
   WallMillis wall() const override { return node_.wall(); }
   void send_frame(MemberNumber to, Bytes frame) override;
+  void send_urgent_frame(MemberNumber to, Bytes frame) override;
   bool has_room(MemberNumber) override { return !rng_.chance(0.05); }
   void send_mail(MemberNumber to, Bytes mail) override { node_.send(to, std::move(mail)); }
   void submit(std::vector<storage::CommitUnit> units, bool resumes) override {

@@ -56,6 +56,13 @@ std::string minority_problem(const ReplicationStatus& status) {
          "acknowledges no publishes; see naru nodes";
 }
 
+std::string link_problem(const ReplicationStatus& status) {
+  if (status.yields_to == 0) return {};
+  return "the link to node " + std::to_string(status.yields_to) +
+         " is broken although both nodes run, so this node leaves its lanes and clients to the "
+         "others; repair the network between them";
+}
+
 std::vector<std::string> replication_problems(const ReplicationStatus& status) {
   if (!status.has_majority) return {minority_problem(status)};
   std::vector<std::string> problems;

@@ -28,6 +28,8 @@ std::span<const MetricRow<ReplicaTally>> replica_rows();
 
 // Returns an empty string if this node reaches a majority.
 std::string minority_problem(const ReplicationStatus& status);
+// Returns an empty string unless this node has stepped aside because of a broken link.
+std::string link_problem(const ReplicationStatus& status);
 std::vector<std::string> replication_problems(const ReplicationStatus& status);
 
 // Returns the number of lanes of which the member is a voter.

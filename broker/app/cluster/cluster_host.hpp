@@ -11,6 +11,7 @@
 
 #include "broker/http/passed_call.hpp"
 #include "broker/session/context/cluster_view.hpp"
+#include "broker/session/context/shard_output.hpp"
 #include "broker/session/hop/node_mail.hpp"
 #include "cluster/lanes/directory.hpp"
 #include "storage/base/clock.hpp"
@@ -42,6 +43,7 @@ class ClusterHost {
                              std::function<void(passed::Response)> told) = 0;
   virtual StoreMillis store_now() const = 0;
   virtual cluster::Health health() = 0;
+  virtual DiskRoom disk_room() const = 0;
 };
 
 }  // namespace naru::broker

@@ -30,6 +30,11 @@ void FrameLinks::send(MemberNumber to, BytesView frame) {
   send_queued(to, peer->second);
 }
 
+void FrameLinks::send_urgent(MemberNumber to, BytesView frame) const {
+  if (link_.unacknowledged(to))
+    link_.send_urgent(to, Bytes{any_piece | first_piece | last_piece}.append(frame));
+}
+
 void FrameLinks::send_queued() {
   for (auto& [to, peer] : peers_) send_queued(to, peer);
 }
@@ -51,7 +56,7 @@ bool FrameLinks::receive(MemberNumber from, BytesView piece,
   // A piece that continues no known frame began before this node was ready for it.
   const bool is_first = (piece.front() & first_piece) != 0;
   if (!is_first && incoming.empty()) return true;
-  if (is_last && incoming.empty()) return on_frame(piece.substr(1));
+  if (is_first && is_last) return on_frame(piece.substr(1));
   if (incoming.size() + piece.size() > frame_bytes_max) return false;
   incoming.append(piece.substr(1));
   return !is_last || on_frame(std::exchange(incoming, {}));

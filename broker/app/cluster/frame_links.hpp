@@ -23,7 +23,8 @@ class FrameLinks {
   static constexpr std::size_t frame_bytes_max = std::size_t{1} << 30;
 
   struct Link {
-    std::function<bool(MemberNumber, BytesView)> send;  // Returns false if it has no room.
+    std::function<bool(MemberNumber, BytesView)> send;         // Returns false if it has no room.
+    std::function<void(MemberNumber, BytesView)> send_urgent;  // On the control link.
     // Returns nothing if the link is not open.
     std::function<std::optional<std::uint64_t>(MemberNumber)> unacknowledged;
   };
@@ -37,6 +38,8 @@ class FrameLinks {
 
   // Dropped if the link is not open.
   void send(MemberNumber to, BytesView frame);
+  // Sends the frame as one piece, on the control link. Also dropped if the bulk link is not open.
+  void send_urgent(MemberNumber to, BytesView frame) const;
   void send_queued();
   bool has_room(MemberNumber to) const;
 

@@ -215,6 +215,9 @@ void NodeCluster::serve(ClusterHost& host, NodeReplication& replication,
   cluster.frames.send = [this](MemberNumber to, BytesView piece) {
     return peers_->send(node_of(to), LinkClass::bulk, piece);
   };
+  cluster.frames.send_urgent = [this](MemberNumber to, BytesView piece) {
+    peers_->send(node_of(to), LinkClass::control, piece);
+  };
   cluster.frames.unacknowledged = [this](MemberNumber to) -> std::optional<std::uint64_t> {
     if (!calls_.is_open(node_of(to))) return std::nullopt;
     const auto [acknowledged, end] = peers_->progress(node_of(to), LinkClass::bulk);

@@ -107,6 +107,7 @@ void NodeCluster::link_reset(const NodeId& node) {
 
 void NodeCluster::peer_message(const NodeId& node, LinkClass kind, BytesView message) {
   if (kind == LinkClass::control) {
+    if (FrameLinks::is_piece(message)) return hear_call(node, message);
     cluster::founding::Message heard;
     if (!cluster::founding::decode_message(message, heard)) return peers_->refuse(node);
     if (own_data_ && !founding_->directory()) return;

@@ -44,7 +44,7 @@ void NodeCluster::on_time() {
   calls_.on_time(now);
   ask_for_unheard(now);
   if (liveness_.is_started() && moves_) moves_->on_time();
-  if (replication_ != nullptr) replication_->tick();
+  if (replication_ != nullptr) replication_->tick(host_->disk_room());
   if (host_ != nullptr && now >= due_.health) {
     due_.health = now + health_every;
     const std::uint32_t before = gossip_->membership().own().health.number;

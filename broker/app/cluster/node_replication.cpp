@@ -70,7 +70,8 @@ void NodeReplication::post(std::function<void()> work) {
   });
 }
 
-void NodeReplication::tick() {
+void NodeReplication::tick(DiskRoom room) {
+  core_->set_shortage(!room.ledger ? 3 : !room.sessions ? 2 : !room.streams ? 1 : 0);
   frames_->send_queued();
   core().tick();
   follow_status();
@@ -175,7 +176,7 @@ void NodeReplication::follow_status() {
 
 void NodeReplication::steer_clients(const ReplicationStatus& status) {
   if (status.has_majority) clients_.majority_at = now();
-  const bool is_isolated = now() - clients_.majority_at > minority_grace;
+  const bool is_isolated = now() - clients_.majority_at > minority_grace || status.yields_to != 0;
   {
     const std::lock_guard lock{mutex_};
     shared_.is_isolated = is_isolated;
@@ -184,7 +185,9 @@ void NodeReplication::steer_clients(const ReplicationStatus& status) {
   const bool has_changed = std::exchange(clients_.are_accepted, accepts) != accepts;
   if (has_changed && !status.is_witness) {
     log(Severity::notice, accepts ? "accepting_clients" : "refusing_clients",
-        {{"has_majority", status.has_majority}, {"draining", status.is_draining}});
+        {{"has_majority", status.has_majority},
+         {"draining", status.is_draining},
+         {"no_link_to", status.yields_to}});
   }
   // Repeated, since the listeners may have been opened after the first call.
   if (has_changed || !accepts) cluster_.listen(accepts);

@@ -53,7 +53,7 @@ class NodeReplication final : public ReplicationHost, public LaneControl {
   void start(Cluster cluster, const cluster::Directory& directory);
   // Gives the core an input. Its output follows when the inputs that are waiting have been given.
   Replication& core();
-  void tick();
+  void tick(DiskRoom room);
   void close_frames(MemberNumber peer);
   // Returns false if it is malformed.
   bool on_piece(MemberNumber from, BytesView piece);
@@ -65,7 +65,7 @@ class NodeReplication final : public ReplicationHost, public LaneControl {
   void ask_journal_need(std::function<void(LaneShard::JournalNeed)> then);
   // Returns 0 while the lane has no leader.
   MemberNumber leader_of(LaneId lane) const;
-  // Returns true while this node rejects clients because it reaches no majority.
+  // Returns true while this node rejects clients because of a partition or a broken link.
   bool is_isolated() const;
 
   void move(std::vector<std::uint16_t> lanes, std::uint16_t to) override;
@@ -97,6 +97,7 @@ class NodeReplication final : public ReplicationHost, public LaneControl {
   StoreMillis store_now() const override { return cluster_.store_now(); }
   WallMillis wall() const override { return clock_.wall(); }
   void send_frame(MemberNumber to, Bytes frame) override { frames_->send(to, frame); }
+  void send_urgent_frame(MemberNumber to, Bytes frame) override { frames_->send_urgent(to, frame); }
   bool has_room(MemberNumber to) override { return frames_->has_room(to); }
   void send_mail(MemberNumber to, Bytes mail) override { cluster_.send_mail(to, std::move(mail)); }
   void submit(std::vector<storage::CommitUnit> units, bool resumes) override;

@@ -32,6 +32,7 @@ class ClusterServices final : public ClusterHost {
   void answer_passed(passed::Request request, std::function<void(passed::Response)> done) override;
   StoreMillis store_now() const override { return clock_.store_now(); }
   cluster::Health health() override;
+  DiskRoom disk_room() const override { return disk_.room(); }
 
  private:
   const NodeClock& clock_;

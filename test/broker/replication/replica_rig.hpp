@@ -36,6 +36,7 @@ class WritingHost final : public ReplicationHost {
   StoreMillis store_now() const override { return 1; }
   WallMillis wall() const override { return 1; }
   void send_frame(MemberNumber, Bytes) override {}
+  void send_urgent_frame(MemberNumber, Bytes) override {}
   bool has_room(MemberNumber) override { return true; }
   void send_mail(MemberNumber, Bytes) override {}
   void submit(std::vector<storage::CommitUnit> units, bool) override {

@@ -32,7 +32,8 @@ std::vector<peer::Message> sample_messages() {
           peer::Describe{{"a", true, true, false}},
           peer::Remove{4},
           peer::PreferLeader{{7, 200}, 2},
-          peer::Name{"naru-0"}};
+          peer::Name{"naru-0"},
+          peer::Report{{3, 1}, 2, false, true, {{7, 900}}, {{256, 3, true}}}};
 }
 
 // The first block of a replica that has one entry.
