@@ -82,6 +82,16 @@ void Controller::retire() {
   drain(true);
 }
 
+void Controller::restart_stuck_lanes() {
+  // Nobody knows the terms of a lost log. The groups of a cluster hold about as many elections.
+  constexpr raft::Term terms_skipped = 1u << 16;
+  const ReplicationStatus status = status_();
+  peer::RestartLanes restart;
+  for (const StuckLane& each : status.stuck)
+    restart.lanes.push_back({each.lane, {status.highest_term + terms_skipped, each.heir}});
+  if (!restart.lanes.empty()) request(restart);
+}
+
 void Controller::tick() {
   std::erase_if(moves_, [this](const auto& each) {
     const auto [lane, to] = each;
@@ -91,6 +101,7 @@ void Controller::tick() {
   if (host_.now() < repeat_at_) return;
   repeat_requests();
   replace_absent();
+  end_restarts();
 }
 
 void Controller::repeat_requests() {
@@ -181,6 +192,34 @@ void Controller::on(MemberNumber, const peer::PreferLeader& prefer) {
   change([&](cluster::Directory& next) {
     if (cluster::may_lead(next, prefer.member))
       cluster::prefer_leader(next, prefer.lanes, prefer.member);
+    return false;
+  });
+}
+
+void Controller::on(MemberNumber, const peer::RestartLanes& restart) {
+  change([&](cluster::Directory& next) {
+    for (const peer::RestartLanes::Lane& each : restart.lanes) {
+      cluster::LaneRestart& current = next.groups[each.lane].restart;
+      const bool is_pending = cluster::is_member(next, current.member);
+      if (leadership_.known(each.lane).leader == 0 && !is_pending &&
+          each.restart.term > current.term)
+        current = each.restart;
+    }
+    return false;
+  });
+}
+
+// An heir that is later restored from a backup must not begin the log once more.
+void Controller::end_restarts() {
+  if (std::ranges::all_of(directory_.groups,
+                          [](const cluster::GroupPlan& each) { return each.restart.member == 0; }))
+    return;
+  change([&](cluster::Directory& next) {
+    for (LaneId lane = 0; lane < cluster::lane_count; ++lane) {
+      cluster::LaneRestart& restart = next.groups[lane].restart;
+      if (leadership_.known(lane).claim.configuration.index >= restart.first_index())
+        restart.member = 0;
+    }
     return false;
   });
 }

@@ -32,6 +32,8 @@ class Controller {
   void drain(bool begins);
   // Drains this node and gives up its replicas, even if fewer than three remain.
   void retire();
+  // Restarts the lanes of ReplicationStatus::stuck. Sent once.
+  void restart_stuck_lanes();
   bool is_draining() const { return role_.is_draining; }
   // Returns how many lanes of move() are not yet led by their new leader.
   std::size_t moves_pending() const { return moves_.size(); }
@@ -43,6 +45,7 @@ class Controller {
   void on(MemberNumber from, const peer::Remove& remove);
   void on(MemberNumber from, const peer::PreferLeader& prefer);
   void on(MemberNumber from, const peer::Name& name);
+  void on(MemberNumber from, const peer::RestartLanes& restart);
   void raise_format(FormatVersion version, const std::vector<MemberNumber>& supporters);
 
  private:
@@ -63,6 +66,7 @@ class Controller {
   MemberNumber find_predecessor() const;
   bool may_remove(MemberNumber member) const;
   void replace_absent();
+  void end_restarts();
   // `edit` returns true if the replicas have to be planned again.
   void change(const std::function<bool(cluster::Directory&)>& edit);
 

@@ -33,6 +33,8 @@ bool decode_message(BytesView bytes, cluster::GroupId& group, Message& message) 
   }
   const auto* const prefer = std::get_if<PreferLeader>(&message);
   const auto is_lane = [](cluster::LaneId lane) { return lane < cluster::lane_count; };
+  if (const auto* const restart = std::get_if<RestartLanes>(&message))
+    return std::ranges::all_of(restart->lanes, is_lane, &RestartLanes::Lane::lane);
   return prefer == nullptr || std::ranges::all_of(prefer->lanes, is_lane);
 }
 

@@ -129,11 +129,28 @@ struct Report {
   }
 };
 
+// For the leader of the cluster log.
+struct RestartLanes {
+  struct Lane {
+    cluster::LaneId lane = 0;
+    cluster::LaneRestart restart;
+    template <class Archive>
+    void fields(Archive& a) {
+      a(lane, restart);
+    }
+  };
+  std::vector<Lane> lanes;
+  template <class Archive>
+  void fields(Archive& a) {
+    a(lanes);
+  }
+};
+
 // A message's tag is its position in this list. Append only.
 using Message =
     std::variant<cluster::raft::VoteRequest, cluster::raft::VoteResponse, cluster::raft::Append,
                  cluster::raft::AppendResponse, cluster::raft::TimeoutNow, SnapshotChunk,
-                 SnapshotAck, Admit, Describe, Remove, PreferLeader, Name, Report>;
+                 SnapshotAck, Admit, Describe, Remove, PreferLeader, Name, Report, RestartLanes>;
 
 // The messages of all groups for one node.
 struct Frame {

@@ -23,6 +23,7 @@ Replication::Replication(std::unique_ptr<ReplicaRecovery> recovery, const storag
       receiver_(host(), replicas_, outbox_),
       leadership_(host(), settings(), replicas_, parts_->lanes),
       reports_(host(), settings(), replicas_, outbox_, leadership_, peers_),
+      restarts_(host(), settings(), replicas_, receiver_, reports_),
       steering_(host(), settings(), replicas_, leadership_, peers_, reports_),
       controller_(host(), settings(), replicas_, outbox_, leadership_, peers_, directory_,
                   [this] { return status(); }) {
@@ -98,6 +99,8 @@ bool Replication::on_frame(MemberNumber from, BytesView bytes) {
 void Replication::receive(MemberNumber from, GroupId id, peer::Message& message,
                           const storage::TimeShift& shift) {
   if (auto* const append = std::get_if<raft::Append>(&message)) {
+    // A witness may still lead the log that a restart has replaced.
+    if (append->last < directory_.groups[id].restart.first_index()) return;
     if (!replicas_.admit(*append)) return;
     // An entry from before this node's store time began gets a "negative" time, modulo 2^64.
     for (raft::Entry& entry : append->entries) entry.time += shift.to - shift.from;
@@ -173,6 +176,7 @@ void Replication::tick() {
   routes.end_turn();
   replicas_.tick();
   reports_.tick(directory_);
+  restarts_.tick(directory_);
   steering_.tick(directory_);
   sender_.tick(directory_);
   controller_.tick();
@@ -205,6 +209,7 @@ ReplicationStatus Replication::status() const {
   status.is_witness = settings().is_witness;
   status.are_roles_known = true;
   status.roles = directory_.roles;
+  status.stuck = restarts_.stuck();
   status.yields_to = reports_.yields_to();
   for (const cluster::DirectoryMember& each : directory_.members) {
     if (!each.removed && !directory_.roles[each.number - 1u].has_logs)
@@ -222,6 +227,8 @@ ReplicationStatus Replication::status() const {
         leader != 0 && claim.in_sync == planned && claim.configuration.voters == planned &&
         std::ranges::all_of(planned, [this](MemberNumber each) { return peers_.reaches(each); });
     const raft::Group& own = replicas_[id].group;
+    status.highest_term =
+        std::max({status.highest_term, own.term(), claim.term, directory_.groups[id].restart.term});
     const raft::Configuration& configuration =
         claim.term == 0 && own.is_complete() ? own.log().configuration() : claim.configuration;
     status.groups.push_back({leader, configuration.voters, claim.in_sync, is_complete});

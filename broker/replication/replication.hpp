@@ -13,6 +13,7 @@
 #include <memory>
 
 #include "broker/replication/controller.hpp"
+#include "broker/replication/lane_restarts.hpp"
 #include "broker/replication/replica_recovery.hpp"
 #include "broker/replication/replica_steering.hpp"
 #include "broker/replication/replication_status.hpp"
@@ -86,6 +87,7 @@ class Replication {
   SnapshotReceiver receiver_;
   Leadership leadership_;
   PeerReports reports_;
+  LaneRestarts restarts_;
   ReplicaSteering steering_;
   Controller controller_;
 };

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cluster/lanes/directory.hpp"
+#include "cluster/raft/messages.hpp"
 
 namespace naru::broker {
 
@@ -18,6 +19,14 @@ struct LaneStatus {
   bool is_complete = false;  // It has a leader, and exactly the planned replicas are in sync.
 
   bool operator==(const LaneStatus&) const = default;
+};
+
+// A lane that can never elect a leader again, although every member is running.
+struct StuckLane {
+  cluster::LaneId lane = 0;
+  cluster::MemberNumber heir = 0;  // Has the newest copy, if there is any.
+  bool has_copy = false;
+  bool operator==(const StuckLane&) const = default;
 };
 
 struct ReplicationStatus {
@@ -34,6 +43,8 @@ struct ReplicationStatus {
   // Removed without force, so a group may still count them as voters.
   std::vector<cluster::MemberNumber> removed{};
   cluster::MemberNumber yields_to = 0;  // See LinkCuts.
+  std::vector<StuckLane> stuck{};
+  cluster::raft::Term highest_term = 0;  // Of all groups.
   bool operator==(const ReplicationStatus&) const = default;
 };
 

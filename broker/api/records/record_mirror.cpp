@@ -17,7 +17,7 @@ namespace {
 constexpr std::size_t changes_page = 200;
 constexpr Millis poll_interval{1'000}, idle_poll_interval{5'000}, retry_interval{100};
 constexpr unsigned quick_retries = 100;
-constexpr Seconds stale_after{30};
+constexpr Seconds stale_after{30}, deposed_max{5};
 constexpr std::uint64_t peer_timeout_s = 5;
 constexpr int copies_max = 3;  // In one refresh. Each further one follows a concurrent deletion.
 
@@ -127,8 +127,13 @@ awaitable<bool> RecordMirror::copy() {
     const std::optional<Json> page = co_await std::move(fetching);
     if (!page) co_return false;
     const auto newest = page->at("newest").get<std::uint64_t>();
-    // With replication only a deposed leader is behind. Without it, the lane was restored or lost.
-    if (newest < since && control_.replication()) co_return false;
+    // With replication only a deposed leader is behind, and briefly. Otherwise the lane was
+    // restored or lost.
+    if (newest >= since) behind_since_ = Instant::never();
+    if (newest < since && control_.replication()) {
+      behind_since_ = std::min(behind_since_, SystemClock{}.now());
+      if (SystemClock{}.now() - behind_since_ < deposed_max) co_return false;
+    }
     if (newest > since) {
       since = merge_changes(*page, fetched);
       if (since < newest) continue;

@@ -62,7 +62,8 @@ class RecordMirror {
   std::shared_ptr<const Records> records_;
   std::uint64_t version_ = 0;  // Of the record set, when `all_` was complete.
   Instant confirmed_at_;
-  std::shared_ptr<const Records> applied_;  // The last ones whose definitions are in force.
+  Instant behind_since_ = Instant::never();  // Set while the leader has an older version.
+  std::shared_ptr<const Records> applied_;   // The last ones whose definitions are in force.
   std::weak_ptr<void> lock_;
   bool is_stopped_ = false;
 };
