@@ -39,6 +39,21 @@ bool decode_carried(storage::Body& body, storage::MessageRef& message) {
   return true;
 }
 
+// The same for a record whose message lacks this payload. It also converts the message's time.
+bool decode_with_payload(storage::Record& record, Payload* payload, const storage::TimeShift& shift,
+                         storage::MessageRef& message) {
+  auto* const queued = std::get_if<storage::Enqueued>(&record.body);
+  if (payload == nullptr || queued == nullptr || !queued->message) return false;
+  std::weak_ptr<const storage::Message>& known = payload->messages[*queued->message];
+  message = known.lock();
+  if (!message) {
+    storage::shift_times(record, shift);
+    known = message = storage::Message::decode(Bytes{*queued->message}.append(payload->bytes));
+  }
+  if (message) queued->message = storage::Message::encoded_of(message);
+  return message != nullptr;
+}
+
 bool opens_outbox(const storage::Body& body) {
   return std::holds_alternative<storage::OutboxPut>(body) ||
          std::holds_alternative<storage::DelayedPut>(body) ||
@@ -96,10 +111,19 @@ bool LaneReplica::prepare_chunk(BytesView bytes, const storage::TimeShift& shift
 // The horizon must know a session or an outbox before a journal entry names it.
 bool LaneReplica::prepare_record(BytesView bytes, const storage::TimeShift& shift) {
   Prepared next;
-  if (!storage::decode_record(bytes, next.record) || next.record.head.lane != lane()) return false;
+  const std::optional<NamingRecord> naming = NamingRecord::parse(bytes);
+  if (!storage::decode_record(naming ? naming->record : bytes, next.record) ||
+      next.record.head.lane != lane())
+    return false;
   const storage::Body& body = next.record.body;
-  storage::shift_times(next.record, shift);
-  if (!decode_carried(next.record.body, next.message)) return false;
+  if (naming) {
+    if (!decode_with_payload(next.record, context_.payloads->find(naming->name).get(), shift,
+                             next.message))
+      return false;
+  } else {
+    storage::shift_times(next.record, shift);
+    if (!decode_carried(next.record.body, next.message)) return false;
+  }
   if (next.message) {
     const storage::MessageView& view = next.message->view();
     const auto* const queued = std::get_if<storage::Enqueued>(&body);

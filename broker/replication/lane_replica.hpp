@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "broker/replication/lane_snapshot.hpp"
+#include "broker/replication/payload_pool.hpp"
 #include "broker/replication/recent_arrivals.hpp"
 #include "broker/replication/replication_host.hpp"
 #include "broker/session/context/shard_routes.hpp"
@@ -26,6 +27,7 @@ struct LaneReplicaContext {
   storage::Horizon& horizon;
   ShardRoutes routes;
   const storage::KvStore* store = nullptr;  // Set when the store is open for writing.
+  const PayloadPool* payloads = nullptr;    // Set when the logs are read.
   RecentArrivals arrivals{};
   std::vector<LaneCommit> commits{};    // For the shards; the owner takes them.
   std::uint64_t journal_committed = 0;  // The highest number written.

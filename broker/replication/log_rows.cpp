@@ -24,7 +24,8 @@ bool read_block(std::uint64_t number, BytesView value, StoredLogs& logs) {
   return true;
 }
 
-bool read_log_row(BytesView key, BytesView value, StoredLogs& logs) {
+bool read_log_row(BytesView key, BytesView value, StoredLogs& logs,
+                  std::vector<PayloadRef>& payloads) {
   if (key == directory_key) return cluster::decode_directory(value, logs.directory.emplace());
   if (key == witness_key) return logs.is_witness = true;
   ByteReader in{key};
@@ -32,6 +33,13 @@ bool read_log_row(BytesView key, BytesView value, StoredLogs& logs) {
   if (tag == 'b') {
     const std::uint64_t number = in.u64();
     return in.done() && read_block(number, value, logs);
+  }
+  if (tag == 'p') {
+    const auto bytes = std::make_shared<const Bytes>(value);
+    payloads.push_back(
+        logs.payloads->add(*logs.payload_rows.emplace(in.rest()).first, *bytes, bytes));
+    logs.bytes += value.size();
+    return true;
   }
   if (tag == 'a') {
     const LaneId lane = in.u16();
@@ -82,6 +90,8 @@ Bytes block_key(std::uint64_t number) {
   return key;
 }
 
+Bytes payload_key(BytesView name) { return Bytes{'p'}.append(name); }
+
 Bytes arrivals_key(LaneId lane) { return 'a' + storage::lane_prefix(lane); }
 
 Bytes origin_prefix(LaneId lane) { return 'o' + storage::lane_prefix(lane); }
@@ -95,9 +105,10 @@ Bytes origin_key(LaneId lane, const OriginRow& row) {
 Result<StoredLogs> read_logs(const storage::KvStore& store) {
   StoredLogs logs;
   logs.groups.resize(cluster::group_count);
+  std::vector<PayloadRef> payloads;  // Until the entries refer to them.
   const auto rows = store.scan(storage::Family::log, {}, {});
   for (; rows->valid(); rows->next()) {
-    if (!read_log_row(rows->key(), rows->value(), logs)) {
+    if (!read_log_row(rows->key(), rows->value(), logs, payloads)) {
       return damaged_log("a row is missing or unreadable near block " +
                          std::to_string(logs.next_block - 1));
     }
@@ -108,6 +119,13 @@ Result<StoredLogs> read_logs(const storage::KvStore& store) {
       return damaged_log("group " + std::to_string(id) + " lacks entries");
     }
   }
+  std::set<Bytes> missing;
+  for (LaneId lane = 0; lane < cluster::lane_count; ++lane) {
+    for (cluster::raft::Entry& entry : logs.groups[lane].entries) {
+      if (entry.data) entry.attachment = logs.payloads->attach(*entry.data, missing);
+    }
+  }
+  if (!missing.empty()) return damaged_log("a payload is missing");
   return logs;
 }
 

@@ -7,6 +7,7 @@
 //   'b' number                      a LogBlock
 //   'd'                             the directory, as the cluster log has applied it
 //   'o' lane origin stream 0 rule   a remembered origin, with its offset and its outbox's lane
+//   'p' name                        a payload that entries share; from format 3 on
 //   'w'                             empty; the node is a witness
 //
 // A block holds what all Raft groups saved in one write, so a write costs one row however many
@@ -18,6 +19,7 @@
 #include <optional>
 #include <vector>
 
+#include "broker/replication/payload_pool.hpp"
 #include "broker/session/state/arrived.hpp"
 #include "broker/session/state/lane_state.hpp"
 #include "cluster/lanes/directory.hpp"
@@ -77,6 +79,7 @@ inline constexpr BytesView directory_key = "d";
 inline constexpr BytesView witness_key = "w";
 Bytes encode_block(const LogBlock& block);
 Bytes block_key(std::uint64_t number);
+Bytes payload_key(BytesView name);
 Bytes arrivals_key(LaneId lane);
 Bytes origin_prefix(LaneId lane);
 Bytes origin_key(LaneId lane, const OriginRow& row);
@@ -84,11 +87,13 @@ Bytes origin_key(LaneId lane, const OriginRow& row);
 struct StoredLogs {
   std::vector<cluster::raft::Stored> groups;  // By GroupId.
   std::uint64_t first_block = 1, next_block = 1;
-  std::size_t bytes = 0;  // Of the blocks.
+  std::size_t bytes = 0;  // Of the blocks and payloads.
   bool is_witness = false;
   std::optional<cluster::Directory> directory;
   std::vector<std::pair<LaneId, OriginRow>> origins;
   std::vector<Arrived> arrivals;
+  std::shared_ptr<PayloadPool> payloads = std::make_shared<PayloadPool>();
+  std::set<Bytes> payload_rows;  // The names of all stored ones.
 
   // Returns true if the node has never run at the replicated level.
   bool is_new() const { return next_block == first_block; }

@@ -146,11 +146,29 @@ struct RestartLanes {
   }
 };
 
+// See PayloadExchange.
+struct SharedPayload {
+  Bytes name, bytes;
+  template <class Archive>
+  void fields(Archive& a) {
+    a(name, bytes);
+  }
+};
+
+struct PayloadMissing {
+  Bytes name;
+  template <class Archive>
+  void fields(Archive& a) {
+    a(name);
+  }
+};
+
 // A message's tag is its position in this list. Append only.
 using Message =
     std::variant<cluster::raft::VoteRequest, cluster::raft::VoteResponse, cluster::raft::Append,
                  cluster::raft::AppendResponse, cluster::raft::TimeoutNow, SnapshotChunk,
-                 SnapshotAck, Admit, Describe, Remove, PreferLeader, Name, Report, RestartLanes>;
+                 SnapshotAck, Admit, Describe, Remove, PreferLeader, Name, Report, RestartLanes,
+                 SharedPayload, PayloadMissing>;
 
 // The messages of all groups for one node.
 struct Frame {

@@ -48,6 +48,7 @@ Result<void> ReplicaRecovery::read(const storage::KvStore& store,
   auto stored = read_logs(store);
   if (!stored) return stored.error();
   logs = std::move(*stored);
+  context.payloads = logs.payloads.get();
   if (!logs.is_new() && logs.is_witness != settings.is_witness) {
     return Error{Errc::invalid,
                  "cluster_witness cannot be changed on a member; remove the node from the cluster "

@@ -8,7 +8,11 @@ namespace naru::broker {
 ReplicaSet::ReplicaSet(ReplicationHost& host, const ReplicationSettings& settings,
                        FrameOutbox& outbox, StoredLogs& logs,
                        const std::vector<StateMachine*>& machines, Rng& rng)
-    : host_(host), settings_(settings), outbox_(outbox), writer_(host, settings, replicas_, logs) {
+    : host_(host),
+      settings_(settings),
+      outbox_(outbox),
+      writer_(host, settings, replicas_, logs),
+      payloads_(outbox, logs.payloads) {
   for (GroupId id = 0; id < cluster::group_count; ++id) {
     const raft::Index applied = logs.groups[id].applied;
     replicas_.push_back(
@@ -52,6 +56,7 @@ void ReplicaSet::tick() {
       group.log().configuration().voters.size() > 1 ? group.step_down(now) : group.tick(now);
     }
   }
+  payloads_.tick();
   writer_.tick();
 }
 
@@ -65,6 +70,8 @@ std::vector<GroupId> ReplicaSet::flush() {
     replica.is_touched = false;
     if (replica.group.take_messages(outgoing_, has_room)) touch(id);
     for (raft::Outgoing& each : outgoing_) {
+      if (const auto* const append = std::get_if<raft::Append>(&each.message))
+        payloads_.send_ahead(each.to, id, *append);
       std::visit([&](auto& message) { outbox_.add(each.to, id, std::move(message)); },
                  each.message);
     }

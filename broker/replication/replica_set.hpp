@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/replication/frame_outbox.hpp"
+#include "broker/replication/payload_exchange.hpp"
 #include "broker/replication/replica_writer.hpp"
 
 namespace naru::broker {
@@ -27,6 +28,7 @@ class ReplicaSet {
   // Gives up this node's copy of the group.
   void erase(GroupId id);
 
+  PayloadExchange& payloads() { return payloads_; }
   bool admit(const raft::Append& append) { return writer_.admit(append); }
   void on_outcomes(const std::vector<storage::CommitOutcome>& outcomes);
   void suspect(MemberNumber peer);
@@ -47,6 +49,7 @@ class ReplicaSet {
   FrameOutbox& outbox_;
   std::deque<Replica> replicas_;  // By GroupId.
   ReplicaWriter writer_;
+  PayloadExchange payloads_;
   std::vector<GroupId> touched_;
   std::vector<raft::Outgoing> outgoing_;
 };

@@ -11,6 +11,7 @@ namespace {
 
 // Of the entries applied in one write, so that catching up does not stall the other groups.
 constexpr std::size_t applied_bytes_max = std::size_t{2} << 20;
+constexpr raft::Index shared_lookahead = 16;
 // However small the budget of the logs is, refills may keep this much beyond it.
 constexpr std::size_t pinned_bytes_min = std::size_t{64} << 20;
 
@@ -23,7 +24,8 @@ ReplicaWriter::ReplicaWriter(ReplicationHost& host, const ReplicationSettings& s
       replicas_(replicas),
       first_block_(logs.first_block),
       next_block_(logs.next_block),
-      block_bytes_(logs.bytes) {}
+      block_bytes_(logs.bytes),
+      payloads_(logs) {}
 
 void ReplicaWriter::mark(GroupId id) {
   const Replica& replica = replicas_[id];
@@ -35,8 +37,8 @@ void ReplicaWriter::mark(GroupId id) {
 }
 
 bool ReplicaWriter::admit(const raft::Append& append) {
-  if (write_ && received_bytes_ > settings_.unsaved_bytes) return false;
-  for (const raft::Entry& entry : append.entries) received_bytes_ += entry.bytes();
+  if (write_ && received_.total() > settings_.unsaved_bytes) return false;
+  for (const raft::Entry& entry : append.entries) received_.add(entry);
   return true;
 }
 
@@ -45,40 +47,41 @@ Duration ReplicaWriter::waited() const { return write_ ? host_.now() - write_->s
 void ReplicaWriter::write() {
   if (write_ || marked_.empty()) return;
   is_marked_.reset();
-  received_bytes_ = 0;
+  received_ = {};
   Write next{{}, {}, {}, host_.now()};
   LogBlock block;
-  std::size_t budget = applied_bytes_max;
+  EntryBytes applying;
   for (const GroupId id : std::exchange(marked_, {})) {
     Part part;
     part.id = id;
     GroupSave save{id, {}, {}};
-    if (!prepare(part, save, budget)) continue;
+    if (!prepare(part, save, applying)) continue;
     next.parts.push_back(std::move(part));
     block.saves.push_back(std::move(save));
   }
   if (next.parts.empty()) return;
-  if (is_checkpoint_due()) {
+  next.shares_messages = applying.has_payloads();
+  const bool is_checkpoint = is_checkpoint_due();
+  if (is_checkpoint) {
     cut_longest_logs(settings_.log_bytes / 8, &raft::Group::not_pinned);
     add_checkpoint(block);
-    next.erasures.erase_range(storage::Family::log, block_key(first_block_),
-                              block_key(next_block_));
+    next.rows.erase_range(storage::Family::log, block_key(first_block_), block_key(next_block_));
     first_block_ = next_block_;
     block_bytes_ = 0;
   }
   next.block = encode_block(block);
-  block_bytes_ += next.block.size();
+  block_bytes_ += next.block.size() + payloads_.write(block, is_checkpoint, next.rows);
   ++next_block_;
   submit(write_.emplace(std::move(next)), false);
 }
 
 // Returns false if the group has nothing to write.
-bool ReplicaWriter::prepare(Part& part, GroupSave& save, std::size_t& budget) {
+bool ReplicaWriter::prepare(Part& part, GroupSave& save, EntryBytes& applying) {
   Replica& replica = replicas_[part.id];
   for (const auto& each : std::exchange(replica.work.when_idle, {})) each();
   if (!replica.is_loading) prepare_work(replica, part);
   if (std::exchange(replica.is_newly_loaded, false)) part.applied = replica.applied;
-  if (replica.group.is_complete()) prepare_entries(replica, part, budget);
+  if (replica.group.is_complete()) prepare_entries(replica, part, applying);
   if (!part.has_rows && !part.applied && !replica.group.has_unsaved()) {
     mark(part.id);  // It may have found the budget used up.
     return false;
@@ -104,11 +107,26 @@ void ReplicaWriter::prepare_work(Replica& replica, Part& part) {
   }
 }
 
-void ReplicaWriter::prepare_entries(Replica& replica, Part& part, std::size_t& budget) {
-  for (raft::Index index = replica.applied + 1; index <= replica.group.commit() && budget != 0;
+void ReplicaWriter::prepare_entries(Replica& replica, Part& part, EntryBytes& applying) {
+  // A lane that is a little short of a payload of this write goes on to it, beyond the budget.
+  raft::Index shared_through = 0;
+  const raft::Index last_near =
+      std::min(replica.group.commit(), replica.applied + shared_lookahead);
+  for (raft::Index index = replica.applied + 1; index <= last_near && applying.has_payloads();
        ++index) {
     const raft::Entry& entry = replica.group.log().at(index);
-    budget -= std::min(budget, entry.bytes());
+    if (applying.covers(entry)) {
+      shared_through = index;
+    } else if (entry.bytes_with_attachment() > applied_bytes_max / cluster::lane_count) {
+      break;
+    }
+  }
+  for (raft::Index index = replica.applied + 1;
+       index <= replica.group.commit() &&
+       (applying.total() < applied_bytes_max || index <= shared_through);
+       ++index) {
+    const raft::Entry& entry = replica.group.log().at(index);
+    applying.add(entry);
     part.applied = index;
     if (!entry.data) continue;
     part.has_rows = true;
@@ -153,8 +171,13 @@ void ReplicaWriter::submit(Write& write, bool resumes) {
     if (part.has_rows) replicas_[part.id].machine.write(units);
     part.units = units.size() - before;
   }
+  if (write.shares_messages) {
+    std::vector<std::size_t> counts;
+    std::ranges::transform(write.parts, std::back_inserter(counts), &Part::units);
+    write.order = group_by_message(units, counts);
+  }
   for (storage::CommitUnit& unit : units) unit.joins_next = true;
-  units.emplace_back().rows = write.erasures;
+  units.emplace_back().rows = write.rows;
   units.back().rows.put(storage::Family::log, block_key(next_block_ - 1), write.block);
   last_units_ = write.units = units.size();
   write.has_failed = false;
@@ -167,9 +190,11 @@ std::vector<GroupId> ReplicaWriter::on_outcomes(
   write_->has_failed = outcomes.back().failure.has_value();
   if (write_->has_failed) return {};
   const std::vector<Part> parts = std::move(write_->parts);
+  std::vector<storage::CommitOutcome> by_lane(write_->order.size());
+  for (std::size_t i = 0; i < by_lane.size(); ++i) by_lane[write_->order[i]] = outcomes[i];
   write_.reset();
   std::vector<GroupId> written;
-  std::span<const storage::CommitOutcome> rest{outcomes};
+  std::span<const storage::CommitOutcome> rest{by_lane.empty() ? outcomes : by_lane};
   for (const Part& part : parts) {
     Replica& replica = replicas_[part.id];
     if (part.has_rows) replica.machine.apply(rest.first(part.units));
@@ -194,6 +219,7 @@ void ReplicaWriter::compact() {
     if (group.is_complete()) group.compact(std::min(replica.applied, group.replicated()));
     log_bytes_ += group.log().bytes();
   }
+  log_bytes_ += payloads_.bytes_in_memory();
   const std::size_t budget = settings_.log_bytes;
   if (log_bytes_ > budget) cut_longest_logs(budget / 2, &raft::Group::not_pinned);
   // A refill that cannot keep up starts again. Its log would exhaust the leader's memory.
@@ -205,7 +231,7 @@ void ReplicaWriter::compact() {
 void ReplicaWriter::cut_longest_logs(std::size_t bytes, raft::Index (raft::Group::*limit)() const) {
   if (log_bytes_ <= bytes) return;
   std::vector<Replica*> longest;
-  log_bytes_ = 0;
+  log_bytes_ = payloads_.bytes_in_memory();
   for (Replica& replica : replicas_) {
     log_bytes_ += replica.group.log().bytes();
     if (replica.group.is_complete()) longest.push_back(&replica);
@@ -215,9 +241,9 @@ void ReplicaWriter::cut_longest_logs(std::size_t bytes, raft::Index (raft::Group
   for (Replica* const replica : longest) {
     if (log_bytes_ <= bytes) return;
     raft::Group& group = replica->group;
-    log_bytes_ -= group.log().bytes();
+    log_bytes_ -= group.log().bytes() + payloads_.bytes_in_memory();
     group.compact(std::min(replica->applied, (group.*limit)()));
-    log_bytes_ += group.log().bytes();
+    log_bytes_ += group.log().bytes() + payloads_.bytes_in_memory();
   }
 }
 

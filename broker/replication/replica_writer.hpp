@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "broker/replication/log_rows.hpp"
+#include "broker/replication/payload_writes.hpp"
 #include "broker/replication/replica.hpp"
 
 namespace naru::broker {
@@ -51,16 +52,18 @@ class ReplicaWriter {
   };
   struct Write {
     std::vector<Part> parts;
-    Bytes block;              // Its number is the last one given.
-    storage::Batch erasures;  // Of obsolete blocks.
+    Bytes block;          // Its number is the last one given.
+    storage::Batch rows;  // Payloads, and the erasure of what is obsolete.
     Instant since;
     std::size_t units = 0;
     bool has_failed = false;
+    bool shares_messages = false;
+    std::vector<std::size_t> order{};  // From group_by_message(), if it shares messages.
   };
 
-  bool prepare(Part& part, GroupSave& save, std::size_t& budget);
+  bool prepare(Part& part, GroupSave& save, EntryBytes& applying);
   void prepare_work(Replica& replica, Part& part);
-  void prepare_entries(Replica& replica, Part& part, std::size_t& budget);
+  void prepare_entries(Replica& replica, Part& part, EntryBytes& applying);
   bool is_checkpoint_due() const;
   void add_checkpoint(LogBlock& block);
   void submit(Write& write, bool resumes);
@@ -75,10 +78,11 @@ class ReplicaWriter {
   std::bitset<cluster::group_count> is_marked_;
   std::optional<Write> write_;
   std::uint64_t first_block_, next_block_;
-  std::size_t block_bytes_;         // Of the stored blocks.
-  std::size_t last_units_ = 0;      // Of the previous write; the next is likely to have as many.
-  std::size_t log_bytes_ = 0;       // Of the entries in memory, as of the last tick.
-  std::size_t received_bytes_ = 0;  // Of the entries admitted since the latest write began.
+  std::size_t block_bytes_;     // Of the stored blocks.
+  std::size_t last_units_ = 0;  // Of the previous write; the next is likely to have as many.
+  std::size_t log_bytes_ = 0;   // Of the entries and payloads in memory, as of the last tick.
+  PayloadRows payloads_;
+  EntryBytes received_;  // The entries admitted since the latest write began.
 };
 
 }  // namespace naru::broker

@@ -101,7 +101,7 @@ void Replication::receive(MemberNumber from, GroupId id, peer::Message& message,
   if (auto* const append = std::get_if<raft::Append>(&message)) {
     // A witness may still lead the log that a restart has replaced.
     if (append->last < directory_.groups[id].restart.first_index()) return;
-    if (!replicas_.admit(*append)) return;
+    if (!replicas_.payloads().attach(from, id, *append) || !replicas_.admit(*append)) return;
     // An entry from before this node's store time began gets a "negative" time, modulo 2^64.
     for (raft::Entry& entry : append->entries) entry.time += shift.to - shift.from;
   }
@@ -114,6 +114,9 @@ void Replication::receive(MemberNumber from, GroupId id, peer::Message& message,
       sender_.on(from, each, directory_);
     } else if constexpr (std::is_same_v<Kind, peer::Report>) {
       reports_.on(from, std::move(each));
+    } else if constexpr (std::is_same_v<Kind, peer::SharedPayload> ||
+                         std::is_same_v<Kind, peer::PayloadMissing>) {
+      replicas_.payloads().on(from, std::move(each));
     } else {
       controller_.on(from, each);
     }
@@ -156,6 +159,9 @@ bool Replication::has_majority() const {
 
 void Replication::propose(std::vector<LaneProposal> proposals) {
   const StoreMillis now = host().store_now();
+  PayloadPool& payloads = *parts_->logs.payloads;
+  PayloadPool::Interned interned;
+  std::set<Bytes> missing;
   for (LaneProposal& each : proposals) {
     raft::Group& group = replicas_.touch(each.lane).group;
     // Otherwise the shard is about to drop the lane, with these records.
@@ -163,11 +169,14 @@ void Replication::propose(std::vector<LaneProposal> proposals) {
         !leadership_.serves(each.lane, each.term)) {
       continue;
     }
+    if (!each.detached.empty()) payloads.name_payloads(each, interned);
     auto data = std::make_shared<Bytes>();
     data->reserve(each.records.bytes().size() + 2 * ByteWriter::leb_bytes_max);
     encode_fields(LaneEntry{now, std::move(each.records)}, *data);
-    group.propose(std::move(data), now);
+    auto attachment = each.detached.empty() ? nullptr : payloads.attach(*data, missing);
+    group.propose(std::move(data), now, std::move(attachment));
   }
+  NARU_CHECK(missing.empty());
 }
 
 void Replication::tick() {

@@ -72,8 +72,8 @@ std::optional<Append> FollowerProgress::take_append(const Log& log, const Settin
   std::size_t bytes = 0;
   for (; next_ <= std::min(send_through_, log.last().index); ++next_) {
     const Entry& entry = log.at(next_);
-    if (bytes != 0 && bytes + entry.bytes() > settings.append_bytes) break;
-    bytes += append.entries.emplace_back(entry).bytes();
+    if (bytes != 0 && bytes + entry.bytes_with_attachment() > settings.append_bytes) break;
+    bytes += append.entries.emplace_back(entry).bytes_with_attachment();
   }
   in_flight_.emplace_back(next_ - 1, bytes);
   in_flight_bytes_ += bytes;

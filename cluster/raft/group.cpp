@@ -300,9 +300,10 @@ void Group::install_snapshot(Position position, Configuration configuration) {
 
 // ---- leading -----------------------------------------------------------------------------------
 
-Index Group::propose(SharedBytes data, std::uint64_t time) {
+Index Group::propose(SharedBytes data, std::uint64_t time,
+                     std::shared_ptr<const Attachment> attachment) {
   NARU_CHECK(accepts_proposals());
-  log_.append({state_.term, time, std::move(data), {}});
+  log_.append({state_.term, time, std::move(data), {}, std::move(attachment)});
   return log_.last().index;
 }
 

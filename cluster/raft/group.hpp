@@ -83,7 +83,8 @@ class Group {
   // Returns true if this replica leads and is not transferring its leadership.
   bool accepts_proposals() const { return leader_ && leader_->successor == 0; }
   // Returns the entry's index. REQUIRES: accepts_proposals().
-  Index propose(SharedBytes data, std::uint64_t time);
+  Index propose(SharedBytes data, std::uint64_t time,
+                std::shared_ptr<const Attachment> attachment = nullptr);
   // Returns false, and changes nothing, unless the previous change and an entry of this term are
   // committed, at most one voter is added or removed, and this node stays a voter.
   bool change_configuration(Configuration next, Instant now);

@@ -51,6 +51,12 @@ struct Configuration {
   }
 };
 
+// What an entry's data refers to, and shares with entries of other groups. The caller derives from
+// it, and sends and stores it.
+struct Attachment {
+  std::size_t bytes = 0;
+};
+
 struct Entry {
   Term term = 0;
   // When it was proposed, by the clock of the node that holds it. Raft never reads it; the caller
@@ -58,9 +64,13 @@ struct Entry {
   std::uint64_t time = 0;
   SharedBytes data;  // Null in the entries that Raft appends itself.
   std::optional<Configuration> configuration;
+  std::shared_ptr<const Attachment> attachment{};
 
   // Returns about how much memory it takes.
   std::size_t bytes() const { return sizeof(Entry) + (data ? data->size() : 0); }
+  std::size_t bytes_with_attachment() const {
+    return bytes() + (attachment ? attachment->bytes : 0);
+  }
 
   template <class Archive>
   void fields(Archive& a) {

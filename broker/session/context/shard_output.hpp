@@ -121,6 +121,8 @@ struct LaneProposal {
   LaneId lane = 0;
   std::uint32_t term = 0;
   Blocks records;  // Each encoded.
+  // The records, by their position, whose message was encoded without its payload.
+  std::vector<std::pair<std::size_t, storage::MessageRef>> detached{};
 };
 
 // The lane's next records are committed, and their rows are on this node's disk.

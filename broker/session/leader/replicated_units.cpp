@@ -5,7 +5,19 @@
 
 namespace naru::broker {
 
-std::size_t ReplicatedUnits::propose(const PendingUnit& unit) {
+namespace {
+
+Bytes encode_without_payload(const PendingRecord& pending) {
+  storage::Record record = pending.record;
+  BytesView message = pending.message->encoded();
+  message.remove_suffix(pending.message->view().payload.size());
+  std::get<storage::Enqueued>(record.body).message = std::make_shared<const Bytes>(message);
+  return storage::encode_record(record);
+}
+
+}  // namespace
+
+std::size_t ReplicatedUnits::propose(const PendingUnit& unit, std::size_t detached_min) {
   std::size_t bytes = 0;
   for (const PendingRecord& each : unit.records) {
     const storage::RecordHead& head = each.record.head;
@@ -16,7 +28,15 @@ std::size_t ReplicatedUnits::propose(const PendingUnit& unit) {
       at = proposals_.size();
       proposals_.push_back({head.lane, head.term, {}});
     }
-    const Bytes encoded = storage::encode_record(each.record);
+    const bool detaches = std::holds_alternative<storage::Enqueued>(each.record.body) &&
+                          each.message->view().payload.size() >= detached_min;
+    if (detaches) {
+      proposals_[at].detached.emplace_back(proposals_[at].records.size(), each.message);
+      if (std::exchange(last_detached_, each.message).lock() != each.message)
+        bytes += each.message->view().payload.size();
+    }
+    const Bytes encoded =
+        detaches ? encode_without_payload(each) : storage::encode_record(each.record);
     proposals_[at].records.add(encoded);
     bytes += encoded.size();
   }

@@ -25,8 +25,9 @@ namespace naru::broker {
 
 class ReplicatedUnits {
  public:
-  // Adds the unit's records to this turn's proposals. Returns their encoded size.
-  std::size_t propose(const PendingUnit& unit);
+  // Adds the unit's records to this turn's proposals. Returns their encoded size. Queued payloads
+  // of at least `detached_min` bytes are not copied, and count once for consecutive units.
+  std::size_t propose(const PendingUnit& unit, std::size_t detached_min);
   std::vector<LaneProposal> take_proposals() { return std::exchange(proposals_, {}); }
   void add(PendingUnit unit) { units_.push_back(std::move(unit)); }
   // REQUIRES: the shard still leads the lane in that term.
@@ -47,6 +48,7 @@ class ReplicatedUnits {
   };
 
   std::vector<LaneProposal> proposals_;
+  std::weak_ptr<const storage::Message> last_detached_;
   std::deque<PendingUnit> units_;
   std::array<Lane, cluster::lane_count> lanes_;
 };

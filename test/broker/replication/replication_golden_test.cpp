@@ -34,7 +34,9 @@ std::vector<peer::Message> sample_messages() {
           peer::PreferLeader{{7, 200}, 2},
           peer::Name{"naru-0"},
           peer::Report{{3, 1}, 2, false, true, {{7, 900}}, {{256, 3, true}}},
-          peer::RestartLanes{{{7, {70'000, 2}}}}};
+          peer::RestartLanes{{{7, {70'000, 2}}}},
+          peer::SharedPayload{"name", "bytes"},
+          peer::PayloadMissing{"name"}};
 }
 
 // The first block of a replica that has one entry.
@@ -84,6 +86,7 @@ TEST_CASE("Replication messages and log rows keep their bytes", "[replication][g
   const OriginRow origin{{1, 2, 3, 4}, "stream", "rule", 900, 31};
   golden.compare("origin key", origin_key(200, origin));
   golden.compare("origin", storage::encode_row(origin));
+  golden.compare("payload key", payload_key("name"));
   golden.compare("arrivals key", arrivals_key(200));
   golden.compare("arrivals", storage::encode_row(ArrivalsRow{{origin}}));
   CHECK(golden.left_over().empty());
