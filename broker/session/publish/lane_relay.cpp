@@ -42,29 +42,33 @@ std::uint64_t LaneRelay::next_number(LaneId lane) {
          start << relay_start_shift | ++attempts_;
 }
 
-LaneRelay::Entry& LaneRelay::add(LaneId lane, Part part) {
+LaneRelay::Entry& LaneRelay::add(LaneId lane, Part part, bool counts_message) {
   if (lanes_[lane].leader == nowhere) {
-    const std::size_t bytes = bytes_in(part);
+    const std::size_t bytes = counts_message ? bytes_in(part) : sizeof part;
     lanes_[lane].waiting_bytes += bytes;
     waiting_bytes_ += bytes;
   }
   ++size_;
   const std::uint64_t open = std::visit([](const auto& each) { return each.reply.number; }, part);
-  return lanes_[lane].entries.emplace_back(Entry{0, open, std::move(part)});
+  return lanes_[lane].entries.emplace_back(Entry{0, open, std::move(part), sends_});
 }
 
 void LaneRelay::send(LaneId lane, Part part) {
+  ++sends_;
   Entry& entry = add(lane, std::move(part));
   if (lanes_[lane].leader != nowhere) transmit(lane, entry);
 }
 
 void LaneRelay::send(const hop::Enqueue& enqueue, std::span<const LaneId> lanes) {
   boost::container::small_vector<std::pair<Place, hop::Enqueue>, 2> by_leader;
+  ++sends_;
+  bool is_counted = false;
   for (const LaneId lane : lanes) {
     const Place leader = lanes_[lane].leader;
     std::uint64_t number = 0;
     if (enqueue.reply.number != 0) {
-      Entry& entry = add(lane, enqueue);
+      Entry& entry = add(lane, enqueue, !is_counted);
+      is_counted = is_counted || leader == nowhere;
       if (leader != nowhere) number = entry.number = next_number(lane);
     }
     if (leader == nowhere) continue;
@@ -78,10 +82,16 @@ void LaneRelay::send(const hop::Enqueue& enqueue, std::span<const LaneId> lanes)
   }
 }
 
-void LaneRelay::transmit(LaneId lane, Entry& entry) {
+void LaneRelay::transmit(LaneId lane, Entry& entry, SentHops* sent) {
   const Place leader = lanes_[lane].leader;
   const bool is_resend = std::exchange(entry.number, next_number(lane)) != 0;
   if (entry.open == 0) return;
+  if (sent != nullptr && std::holds_alternative<hop::Enqueue>(entry.part)) {
+    const auto [at, is_new] = sent->try_emplace({leader, is_resend}, output_.hops[leader].size());
+    if (!is_new)
+      return std::get<hop::Enqueue>(output_.hops[leader][at->second])
+          .lanes.push_back({lane, entry.number});
+  }
   const auto send_copy = [&]<class Kind>(Kind copy) {
     copy.reply.number = entry.number;
     copy.reply.heard = heard_.tell(copy.reply.publisher, leader);
@@ -159,6 +169,7 @@ bool LaneRelay::has_resends() const {
 void LaneRelay::follow_leaders() {
   if (!settings_.cluster.is_replicated) return;
   lanes_.resize(cluster::lane_count);
+  std::vector<std::pair<LaneId, Entry*>> resent;
   for (LaneId id = 0; id < cluster::lane_count; ++id) {
     Lane& lane = lanes_[id];
     const Place leader = settings_.leader_of(id);
@@ -167,8 +178,17 @@ void LaneRelay::follow_leaders() {
     if (leader == nowhere) continue;
     waiting_bytes_ -= std::exchange(lane.waiting_bytes, 0);
     if (settings_.planted == PlantedFault::resend_reversed) std::ranges::reverse(lane.entries);
-    for (Entry& entry : lane.entries) transmit(id, entry);
-    lane.resent_through = lane.entries.empty() ? 0 : lane.entries.back().number;
+    for (Entry& entry : lane.entries) resent.emplace_back(id, &entry);
+  }
+  if (settings_.planted != PlantedFault::resend_reversed) {
+    std::ranges::stable_sort(resent, {}, [](const auto& each) { return each.second->sequence; });
+  }
+  SentHops sent;
+  std::uint64_t sequence = 0;
+  for (const auto& [id, entry] : resent) {
+    if (std::exchange(sequence, entry->sequence) != entry->sequence) sent.clear();
+    transmit(id, *entry, &sent);
+    lanes_[id].resent_through = entry->number;
   }
 }
 

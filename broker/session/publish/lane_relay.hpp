@@ -12,6 +12,7 @@
 
 #include <deque>
 #include <functional>
+#include <map>
 #include <optional>
 #include <ranges>
 #include <span>
@@ -68,7 +69,8 @@ class LaneRelay {
     std::uint64_t number = 0;  // Of the latest attempt; 0 if it has never been sent.
     std::uint64_t open = 0;    // 0 once it is answered.
     Part part;
-    bool is_doomed = false;  // See doom_later().
+    std::uint64_t sequence = 0;  // Of its call of send().
+    bool is_doomed = false;      // See doom_later().
   };
   struct Lane {
     Place leader = nowhere;
@@ -78,18 +80,22 @@ class LaneRelay {
     std::deque<Entry> entries;  // Their numbers ascend while it has a leader.
   };
 
-  Entry& add(LaneId lane, Part part);
+  // A part whose message other parts have brought already adds none of its bytes.
+  Entry& add(LaneId lane, Part part, bool counts_message = true);
   // Returns the lane's unanswered entry with this number and those after it, or nothing.
   std::ranges::subrange<std::deque<Entry>::iterator> entries_from(std::uint64_t number);
   Lane& lane_of_number(std::uint64_t number);
   std::uint64_t next_number(LaneId lane);
-  void transmit(LaneId lane, Entry& entry);
+  // The hops of one Enqueue, as positions in the output, by leader and by whether they are resent.
+  using SentHops = std::map<std::pair<Place, bool>, std::size_t>;
+  // With `sent`, the parts for one leader share a hop, and so one copy of the message.
+  void transmit(LaneId lane, Entry& entry, SentHops* sent = nullptr);
 
   const ShardSettings& settings_;
   ShardOutput& output_;
   HeardFailures& heard_;
   std::vector<Lane> lanes_;  // Empty unless the cluster is replicated.
-  std::uint64_t attempts_ = 0;
+  std::uint64_t attempts_ = 0, sends_ = 0;
   std::size_t size_ = 0;
   std::size_t waiting_bytes_ = 0;
   StoreMillis now_ = 0, check_at_ = 0;

@@ -14,6 +14,17 @@ constexpr std::uint8_t server_busy_code = 0x89;
 constexpr BytesView outcome_unknown =
     "a lane has lost its majority; unacknowledged publishes may or may not be stored";
 
+// On its way through links, logs and the store, a payload is in a node's memory about 16 times.
+// Below format version 3, every lane has copies of its own.
+bool fits_in_memory(const ShardSettings& settings, std::uint64_t bytes, std::size_t lanes) {
+  constexpr std::uint64_t copies = 16, copies_in_lane = 4, always_fits = 2u << 20;
+  const std::uint64_t limit = settings.limits.node_memory;
+  if (limit == 0) return true;
+  if (!settings.cluster.is_above_base_format() && bytes * lanes * copies_in_lane > limit)
+    return false;
+  return bytes <= always_fits || bytes * copies <= limit;
+}
+
 }  // namespace
 
 // Every replica announces its lanes' filters, so one lane can match several times.
@@ -40,6 +51,11 @@ void Publisher::relay_to_queues(const storage::MessageRef& kept, const Route& fr
   hop::Enqueue enqueue{Carried{kept}, from.kind, goes_live(attempt), repeat_of(attempt), {}, reply};
   const bool is_acknowledged = kept->view().qos != 0;
   if (!is_acknowledged) enqueue.reply.number = 0;
+  if (is_acknowledged && enqueue.repeat != Repeat::owed &&
+      !fits_in_memory(settings_, kept->view().payload.size(), remote_.replicated.size())) {
+    remote_.away = true;
+    remote_.replicated.clear();
+  }
   std::erase_if(remote_.replicated, [&](LaneId lane) {
     if (is_acknowledged) return !waits_for_lane(lane, enqueue.repeat, open);
     const bool is_slow = settings_.cluster.is_slow(settings_.cluster.home_of(lane));
