@@ -29,6 +29,9 @@ struct Replica {
   StateMachine& machine;
   raft::Index applied = 0;
   Work work{};
+  // On the leader: the entry that it is waiting to commit, and since when.
+  raft::Index awaited = 0;
+  Instant awaited_since{};
   bool is_loading = false;        // The state machine reads a snapshot back, and takes no work.
   bool is_newly_loaded = false;   // `applied` is a snapshot's index, which has to be saved.
   bool has_partial_copy = false;  // From a snapshot's first chunk until it is loaded or erased.

@@ -42,6 +42,27 @@ void ReplicaSet::suspect(MemberNumber peer) {
   for (Replica& replica : replicas_) replica.group.suspect(peer, host_.now());
 }
 
+// Followers can answer and store nothing. The lane's records would pile up on its shard, until
+// backpressure stopped the other lanes too. A new term is served only once it can commit.
+void ReplicaSet::step_down_if_blocked(Replica& replica, Instant now) const {
+  raft::Group& group = replica.group;
+  const bool waits = group.accepts_proposals() && group.commit() >= group.term_start() &&
+                     group.commit() < group.log().last().index;
+  const raft::Index awaited = waits ? group.commit() + 1 : 0;
+  if (std::exchange(replica.awaited, awaited) != awaited) replica.awaited_since = now;
+  // Entries that wait for a slow link will be committed.
+  const auto is_congested = [this](const raft::FollowerProgress& each) {
+    return host_.now() - each.heard() < settings_.raft.election_timeout &&
+           !host_.has_room(each.node());
+  };
+  if (!waits || now - replica.awaited_since < 4 * settings_.raft.election_timeout) return;
+  if (std::ranges::any_of(group.followers(), is_congested)) {
+    replica.awaited_since = now;
+  } else {
+    group.step_down(now);
+  }
+}
+
 // A node whose disk is stalled or full could send heartbeats for ever and commit nothing. It gives
 // up its lanes and does not campaign.
 void ReplicaSet::tick() {
@@ -51,6 +72,7 @@ void ReplicaSet::tick() {
     raft::Group& group = touch(id).group;
     if (can_write) {
       group.tick(now);
+      step_down_if_blocked(replicas_[id], now);
     } else if (group.role() != raft::Group::Role::follower) {
       // A lane with one voter has no other node to go to.
       group.log().configuration().voters.size() > 1 ? group.step_down(now) : group.tick(now);

@@ -44,6 +44,8 @@ class ReplicaSet {
   }
 
  private:
+  void step_down_if_blocked(Replica& replica, Instant now) const;
+
   ReplicationHost& host_;
   const ReplicationSettings& settings_;
   FrameOutbox& outbox_;

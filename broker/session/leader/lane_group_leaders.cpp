@@ -108,7 +108,7 @@ bool LaneGroups::find_lent(hop::LentQuery& query, hop::LentFound& found) {
   if (!std::exchange(query.has_waited, true)) {
     UnitDraft after{context_.units};
     after.reply(context_.settings.place(), query, query);
-    after.join(context_.units.newest_with([](const storage::Record&) { return true; }));
+    after.join_all();
     return false;
   }
   context_.each_lane([&](LaneState& lane) {

@@ -218,8 +218,14 @@ void LaneShard::await_commits(BytesView key, std::uint64_t request) {
   if (!decides(key, request)) return;
   UnitDraft unit{context_.units};
   unit.follow_earlier(context_.led(cluster::lane_of(key)));
-  unit.request(request);
+  if (!context_.units.is_replicated()) {
+    unit.request(request);
+    return unit.submit(true);
+  }
   unit.submit(true);
+  UnitDraft after{context_.units};
+  after.request(request);
+  after.join_all();
 }
 
 void LaneShard::leaders_changed(const ClusterView& before, LiveSink& live) {

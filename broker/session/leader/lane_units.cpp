@@ -38,6 +38,11 @@ void UnitDraft::reply(const ReplyTo& to) {
   pending_.replies.push_back({to.place, committed, committed});
 }
 
+void UnitDraft::join_all() {
+  if (!units_.replicated().empty()) return units_.replicated().add(std::move(pending_));
+  join(units_.newest_with([](const Record&) { return true; }));
+}
+
 void UnitDraft::submit(bool urgent) {
   if (!empty()) units_.submit(std::move(pending_), std::move(unit_), urgent);
 }

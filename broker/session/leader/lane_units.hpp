@@ -64,13 +64,15 @@ class LaneUnits {
   // The newest on its way with a record that holds(record); nullptr: there is none.
   template <class Holds>
   PendingUnit* newest_with(Holds&& holds) {
-    std::deque<PendingUnit>& units = is_replicated() ? replicated_.units() : pending_;
-    for (auto unit = units.rbegin(); unit != units.rend(); ++unit) {
-      for (const PendingRecord& each : unit->records) {
-        if (holds(each.record)) return &*unit;
+    const auto find = [&](auto& units) -> PendingUnit* {
+      for (auto unit = units.rbegin(); unit != units.rend(); ++unit) {
+        for (const PendingRecord& each : unit->records) {
+          if (holds(each.record)) return &*unit;
+        }
       }
-    }
-    return nullptr;
+      return nullptr;
+    };
+    return is_replicated() ? find(replicated_.units()) : find(pending_);
   }
   Place place() const { return settings_.place(); }
 
@@ -110,6 +112,8 @@ class UnitDraft {
   // What it holds goes on its way; an empty one is forgotten.
   void submit(bool urgent);
   void join(PendingUnit* other) { units_.join(pending_, other); }
+  // Answers when every earlier unit has finished. REQUIRES: empty().
+  void join_all();
 
  private:
   LaneUnits& units_;

@@ -46,32 +46,62 @@ std::size_t ReplicatedUnits::propose(const PendingUnit& unit, std::size_t detach
 void ReplicatedUnits::on_committed(const LaneCommit& commit) {
   Lane& lane = lanes_[commit.lane];
   lane.committed += commit.journal_numbers.size();
+  changed_.push_back(commit.lane);
   for (const std::uint64_t number : commit.journal_numbers) lane.journal_numbers.push_back(number);
+}
+
+void ReplicatedUnits::add(PendingUnit unit) {
+  const auto added = units_.insert(units_.end(), std::move(unit));
+  for (const PendingRecord& each : added->records)
+    lanes_[each.record.head.lane].units.push_back(added);
 }
 
 void ReplicatedUnits::abandon(LaneId lane) {
   lanes_[lane] = {};
-  for (PendingUnit& unit : units_) {
-    const auto is_its = [lane](const PendingRecord& each) { return each.record.head.lane == lane; };
-    if (std::erase_if(unit.records, is_its) != 0) unit.is_abandoned = true;
+  const auto is_its = [lane](const PendingRecord& each) { return each.record.head.lane == lane; };
+  std::list<PendingUnit> emptied;
+  bool has_found = false;
+  for (auto next = units_.begin(); next != units_.end();) {
+    const auto unit = next++;
+    if (unit->records.empty() && has_found) unit->is_abandoned = true;
+    if (std::erase_if(unit->records, is_its) == 0) continue;
+    unit->is_abandoned = has_found = true;
+    if (unit->records.empty()) {
+      emptied.splice(emptied.end(), units_, unit);
+    } else {
+      changed_.push_back(unit->records.front().record.head.lane);
+    }
   }
+  units_.splice(units_.begin(), emptied);
+}
+
+bool ReplicatedUnits::is_finished(Unit unit) {
+  return std::ranges::all_of(unit->records, [&](const PendingRecord& each) {
+    Lane& lane = lanes_[each.record.head.lane];
+    return each.record.head.index <= lane.committed && lane.units.front() == unit;
+  });
 }
 
 std::optional<PendingUnit> ReplicatedUnits::take_finished() {
-  const auto is_committed = [this](const PendingRecord& each) {
-    return each.record.head.index <= lanes_[each.record.head.lane].committed;
-  };
-  if (units_.empty() || !std::ranges::all_of(units_.front().records, is_committed)) {
-    return std::nullopt;
+  if (!units_.empty() && is_finished(units_.begin())) return take(units_.begin());
+  for (; !changed_.empty(); changed_.pop_back()) {
+    Fifo<Unit>& waiting = lanes_[changed_.back()].units;
+    if (!waiting.empty() && is_finished(waiting.front())) return take(waiting.front());
   }
-  PendingUnit unit = std::move(units_.front());
-  units_.pop_front();
-  for (PendingRecord& each : unit.records) {
-    Fifo<std::uint64_t>& numbers = lanes_[each.record.head.lane].journal_numbers;
-    each.journal_number = numbers.front();
-    numbers.pop_front();
+  return std::nullopt;
+}
+
+PendingUnit ReplicatedUnits::take(Unit unit) {
+  PendingUnit taken = std::move(*unit);
+  for (PendingRecord& each : taken.records) {
+    Lane& lane = lanes_[each.record.head.lane];
+    each.journal_number = lane.journal_numbers.front();
+    lane.journal_numbers.pop_front();
+    lane.units.pop_front();
+    if (!lane.journal_numbers.empty()) changed_.push_back(each.record.head.lane);
   }
-  return unit;
+  units_.erase(unit);
+  return taken;
 }
 
 }  // namespace naru::broker
