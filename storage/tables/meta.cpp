@@ -69,6 +69,10 @@ Result<Row> read_row(const KvStore& store, BytesView key) {
 
 Result<TimeRow> read_time(const KvStore& store) { return read_row<TimeRow>(store, time_key); }
 
+Result<ClockTrustRow> read_clock_trust(const KvStore& store) {
+  return read_row<ClockTrustRow>(store, clock_trust_key);
+}
+
 Result<StopRow> read_stop(const KvStore& store) { return read_row<StopRow>(store, stop_key); }
 
 Result<ClockRow> read_clock(const KvStore& store) { return read_row<ClockRow>(store, clock_key); }
@@ -101,6 +105,7 @@ bool is_readable_meta(BytesView key, BytesView value) {
   NodeRow node;
   TimeRow time;
   StopRow stop;
+  ClockTrustRow trust;
   ClockRow clock;
   BridgesRow bridges;
   BridgeFiltersRow filters;
@@ -110,6 +115,7 @@ bool is_readable_meta(BytesView key, BytesView value) {
   DefinitionsRow definitions;
   if (key == node_key) return decode_row(value, node) && node.format <= format_version_max;
   if (key == time_key) return decode_row(value, time);
+  if (key == clock_trust_key) return decode_row(value, trust);
   if (key == stop_key) return decode_row(value, stop);
   if (key == clock_key) return decode_row(value, clock);
   if (key == bridge_filters_key) return decode_row(value, filters);

@@ -60,6 +60,28 @@ struct TimeRow {
   }
 };
 
+// What the next start needs to judge its clocks. From format 3 on.
+struct ClockTrustRow {
+  struct Peer {
+    std::uint16_t member = 0;
+    std::uint64_t lead = 0;  // Of its store time over this node's, modulo 2^64.
+    bool operator==(const Peer&) const = default;
+    template <class Archive>
+    void fields(Archive& a) {
+      a(member, lead);
+    }
+  };
+  // Set if the system clock was synchronized, or was still doubted. The next start then doubts a
+  // clock that is not synchronized.
+  bool expects_sync = false;
+  std::vector<Peer> peers;
+  bool operator==(const ClockTrustRow&) const = default;
+  template <class Archive>
+  void fields(Archive& a) {
+    a(expects_sync, peers);
+  }
+};
+
 // The last that a run writes which ends in order.
 struct StopRow {
   std::uint32_t incarnation = 0;
@@ -119,6 +141,7 @@ struct SecretRow {
 
 inline constexpr BytesView node_key = "node";
 inline constexpr BytesView time_key = "time";
+inline constexpr BytesView clock_trust_key = "clock_trust";
 inline constexpr BytesView stop_key = "stop";
 inline constexpr BytesView bridges_key = "bridges";
 inline constexpr BytesView bridge_filters_key = "bridge_filters";
@@ -138,6 +161,7 @@ Result<NodeRow> begin_incarnation(KvStore& store, std::uint64_t fresh_node);
 StoreMillis resume_store_time(const TimeRow& kept, WallMillis wall, bool wall_trusted);
 
 Result<TimeRow> read_time(const KvStore& store);
+Result<ClockTrustRow> read_clock_trust(const KvStore& store);
 Result<StopRow> read_stop(const KvStore& store);
 Result<ClockRow> read_clock(const KvStore& store);
 Result<BridgesRow> read_bridges(const KvStore& store);

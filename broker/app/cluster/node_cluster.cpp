@@ -124,10 +124,12 @@ Result<Address> resolve(const std::string& key, const HostPort& own) {
 
 }  // namespace
 
-NodeCluster::NodeCluster(const ClusterConfig& config, Places places, SharedRoutes& routes)
+NodeCluster::NodeCluster(const ClusterConfig& config, Places places, NodeClock& clock,
+                         SharedRoutes& routes)
     : config_(config),
       places_(std::move(places)),
       routes_(routes),
+      clock_(clock),
       rng_(random_number()),
       traffic_({[this](const NodeId& to, BytesView mail) {
                   return peers_->send(to, LinkClass::data, mail);

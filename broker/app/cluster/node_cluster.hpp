@@ -33,6 +33,7 @@
 #include "broker/app/cluster/cluster_moves.hpp"
 #include "broker/app/cluster/node_calls.hpp"
 #include "broker/app/cluster/peer_traffic.hpp"
+#include "broker/app/store/node_clock.hpp"
 #include "broker/http/http_server.hpp"
 #include "broker/net/shard/shared_routes.hpp"
 #include "broker/session/peer/peer_liveness.hpp"
@@ -52,7 +53,7 @@ class NodeCluster final : public cluster::PeersHost, private LivenessHost {
   struct Places {
     std::string directory, api_socket;
   };
-  NodeCluster(const ClusterConfig& config, Places places, SharedRoutes& routes);
+  NodeCluster(const ClusterConfig& config, Places places, NodeClock& clock, SharedRoutes& routes);
   ~NodeCluster() override;
 
   // `data` is the format version of the store's sessions and streams, if it has any. Such a node
@@ -119,6 +120,8 @@ class NodeCluster final : public cluster::PeersHost, private LivenessHost {
   void put_far(const cluster::NodeId& node, mail::Hops&& mail, std::size_t bytes);
   void on_time();
   void follow_traffic(Instant now);
+  void probe_clocks();
+  void on_clock_probe(const cluster::NodeId& node, BytesView probe);
   void look_around();
   void ask_for_unheard(Instant now);
   void hear_of(const cluster::NodeId& from, const mail::RoutesOf& routes);
@@ -155,7 +158,7 @@ class NodeCluster final : public cluster::PeersHost, private LivenessHost {
       context_.get_executor()};
   boost::asio::steady_timer timer_{context_};
   ClusterFinder finder_{context_, config_};
-  SystemClock clock_;
+  NodeClock& clock_;
   Rng rng_;
   std::vector<Bytes> keys_;
   ClusterRow row_;

@@ -79,6 +79,10 @@ void NodeCluster::on_directory(const cluster::Directory& directory) {
   if (cluster_ != directory.cluster) {
     asio::post(context_, [this, id = directory.cluster] { join(id); });
   }
+  clock_.join(directory.find(self_)->number);
+  if (!directory.is_above_base_format() ||
+      std::ranges::count(directory.members, false, &cluster::DirectoryMember::removed) == 1)
+    clock_.settle_alone();
   door_.reset();  // Its path is the node's from now on.
   {
     const std::lock_guard lock{mutex_};
@@ -230,6 +234,8 @@ void NodeCluster::serve(ClusterHost& host, NodeReplication& replication,
   };
   cluster.use_leaders = [this](const std::vector<MemberNumber>& leaders, bool is_paused,
                                std::function<void()> done) {
+    if (!clock_.is_settled() && std::ranges::max(leaders) != 0)
+      clock_.settle_alone();  // A lane has one voter.
     states().use_leaders(leaders);
     states().hold(is_paused);
     use_view(std::move(done));
@@ -239,6 +245,7 @@ void NodeCluster::serve(ClusterHost& host, NodeReplication& replication,
     carry_out();
   };
   cluster.store_now = [&host] { return host.store_now(); };
+  cluster.wall = [this] { return clock_.wall(); };
   cluster.listen = start.listen;
   asio::post(context_, [this, &host, &replication, cluster, start] {
     host_ = &host;

@@ -22,6 +22,7 @@ using cluster::Address, cluster::LinkClass, cluster::NodeId;
 void NodeCluster::peer_opened(const NodeId& node, LinkClass kind, std::uint32_t) {
   if (kind == LinkClass::control) {
     control_linked_.insert(node);
+    probe_clocks();
     const auto& members = gossip_->membership().members();
     const auto found = members.find(node);
     const Address address = found == members.end() ? Address{} : found->second.row.address;
@@ -41,6 +42,7 @@ void NodeCluster::peer_acknowledged(const NodeId&) {
 }
 
 bool NodeCluster::hangs(const NodeId& node) const {
+  if (!clock_.is_settled()) return true;  // No peer is greeted while the time may jump.
   const auto& members = gossip_->membership().members();
   const auto found = members.find(node);
   if (found == members.end()) return false;
@@ -108,6 +110,7 @@ void NodeCluster::link_reset(const NodeId& node) {
 void NodeCluster::peer_message(const NodeId& node, LinkClass kind, BytesView message) {
   if (kind == LinkClass::control) {
     if (FrameLinks::is_piece(message)) return hear_call(node, message);
+    if (ClusterClock::is_probe(message)) return on_clock_probe(node, message);
     cluster::founding::Message heard;
     if (!cluster::founding::decode_message(message, heard)) return peers_->refuse(node);
     if (own_data_ && !founding_->directory()) return;
@@ -314,6 +317,7 @@ void NodeCluster::ask(MemberNumber to, passed::Request request, NodeCalls::Told 
 
 void NodeCluster::hear_call(const NodeId& node, BytesView message) {
   if (FrameLinks::is_piece(message)) {
+    if (!clock_.is_settled()) return;
     const cluster::DirectoryMember* const known = replication_ != nullptr ? member(node) : nullptr;
     if (known != nullptr && !replication_->on_piece(known->number, message)) peers_->refuse(node);
     return;

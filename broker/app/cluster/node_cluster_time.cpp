@@ -39,6 +39,7 @@ void NodeCluster::on_time() {
     carry_out();
   }
   if (now >= liveness_.recheck_at()) follow_members();
+  probe_clocks();
   follow_traffic(now);
   if (const auto& directory = founding_->directory()) liveness_.tick(*directory);
   calls_.on_time(now);
@@ -61,6 +62,22 @@ void NodeCluster::on_time() {
   timer_.async_wait([this](const boost::system::error_code& error) {
     if (!error) on_time();
   });
+}
+
+void NodeCluster::probe_clocks() {
+  const auto& directory = founding_->directory();
+  const Bytes probe = directory && directory->is_above_base_format() ? clock_.tick() : Bytes{};
+  if (probe.empty()) return;
+  facts_changed_ = true;
+  for (const NodeId& node : std::set{control_linked_}) {
+    if (member(node) != nullptr) peers_->send(node, LinkClass::control, probe);
+  }
+}
+
+void NodeCluster::on_clock_probe(const NodeId& node, BytesView probe) {
+  const cluster::DirectoryMember* const peer = member(node);
+  const Bytes reply = peer == nullptr ? Bytes{} : clock_.receive(peer->number, probe);
+  if (!reply.empty()) peers_->send(node, LinkClass::control, reply);
 }
 
 void NodeCluster::follow_traffic(Instant now) {

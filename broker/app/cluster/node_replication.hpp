@@ -33,6 +33,7 @@ class NodeReplication final : public ReplicationHost, public LaneControl {
         use_leaders;
     std::function<void(const cluster::Directory&)> adopt;
     std::function<StoreMillis()> store_now;
+    std::function<WallMillis()> wall;
     std::function<void(bool accepts)> listen;
   };
 
@@ -95,7 +96,7 @@ class NodeReplication final : public ReplicationHost, public LaneControl {
 
   Instant now() const override { return clock_.now(); }
   StoreMillis store_now() const override { return cluster_.store_now(); }
-  WallMillis wall() const override { return clock_.wall(); }
+  WallMillis wall() const override { return cluster_.wall(); }
   void send_frame(MemberNumber to, Bytes frame) override { frames_->send(to, frame); }
   void send_urgent_frame(MemberNumber to, Bytes frame) override { frames_->send_urgent(to, frame); }
   bool has_room(MemberNumber to) override { return frames_->has_room(to); }

@@ -19,6 +19,13 @@ bool is_stop_signal_pending() {
   return sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1;
 }
 
+// An unreplicated node serves its lanes without any peer, so it waits only briefly for one.
+void await_peer_clock(NodeClock& clock) {
+  const Instant until = clock.now() + Seconds{2};
+  while (!clock.is_settled() && clock.now() < until) std::this_thread::sleep_for(Millis{10});
+  clock.settle_alone();
+}
+
 // Also returns true if the store cannot be read. Recovery reports that error later.
 bool has_lane_rows(const storage::KvStore& store) {
   using storage::Family;
@@ -32,13 +39,14 @@ bool has_lane_rows(const storage::KvStore& store) {
 
 }  // namespace
 
-Result<void> ClusterMembership::join(const Config& config, const NodeStore& store,
+Result<void> ClusterMembership::join(const Config& config, const NodeStore& store, NodeClock& clock,
                                      SharedRoutes& routes) {
   if (config.cluster.name.empty()) return {};
   routes.begin_telling();
   settings = std::make_unique<SettingsWatch>();
   cluster = std::make_unique<NodeCluster>(
-      config.cluster, NodeCluster::Places{config.persistence_location, config.api_socket}, routes);
+      config.cluster, NodeCluster::Places{config.persistence_location, config.api_socket}, clock,
+      routes);
   const auto data =
       has_lane_rows(*store.look) ? std::optional{store.node.format_version()} : std::nullopt;
   auto started =
@@ -46,6 +54,7 @@ Result<void> ClusterMembership::join(const Config& config, const NodeStore& stor
   if (!started) return started;
   directory = cluster->wait_until_member(is_stop_signal_pending);
   if (!directory) return Error{Errc::unavailable, "stopped before joining a cluster"};
+  if (!directory->is_replicated()) await_peer_clock(clock);
   member = directory->find(cluster->self())->number;
   log(Severity::notice, "member of the cluster", {{"name", directory->name}, {"number", member}});
   return {};

@@ -20,7 +20,8 @@ namespace naru::broker {
 struct ClusterMembership {
   // Does nothing unless the configuration has a cluster section. Otherwise blocks until this node
   // is a member. Returns Errc::unavailable if SIGTERM or SIGINT arrives first.
-  Result<void> join(const Config& config, const NodeStore& store, SharedRoutes& routes);
+  Result<void> join(const Config& config, const NodeStore& store, NodeClock& clock,
+                    SharedRoutes& routes);
 
   // Reads the Raft logs, if the cluster is replicated. REQUIRES: join() has succeeded.
   Result<void> open_replicas(const Config& config, NodeStore& store, SharedRoutes& routes,

@@ -68,6 +68,7 @@ void Housekeeper::run() {
 
 void Housekeeper::do_round(std::uint64_t round) {
   store_clock(round);
+  store_clock_trust(round);
   trim_streams(shards_, rules_.streams(), clock_.store_now());
   const bool has_waited =
       round == definition_wait_rounds && rules_.end_wait(RuleBook::Wait::briefly);
@@ -96,6 +97,22 @@ void Housekeeper::do_round(std::uint64_t round) {
     if (!flushed) log(Severity::warning, "store_not_flushed", {{"reason", flushed.error().text}});
   }
   journal_.trim(is_disk_full);
+}
+
+// A doubt outlives this run only while it holds commands, so a machine without NTP gets over it.
+void Housekeeper::store_clock_trust(std::uint64_t round) {
+  constexpr std::uint64_t election_rounds = 30;  // Until then, no command may be known yet.
+  LastRun& last = store_.last_run;
+  const bool may_hold =
+      last.held_commands != 0 || (membership_.replication && round < election_rounds);
+  const storage::ClockTrustRow row{is_clock_synchronised() || (clock_.is_doubted() && may_hold),
+                                   clock_.leads()};
+  const FormatVersion version =
+      membership_.cluster ? membership_.cluster->format_version() : store_.node.format_version();
+  if (version == base_format_version || std::exchange(last.clock_trust, row) == row) return;
+  shards_[0]->post([value = storage::encode_row(row)](ShardCore& core) {
+    core.lanes().put_meta(storage::clock_trust_key, value);
+  });
 }
 
 // An idle node writes nothing, with three exceptions. While stored data waits for a deadline, store

@@ -14,10 +14,10 @@
 #include "broker/api/query/control.hpp"
 #include "broker/app/access/key_set_fetcher.hpp"
 #include "broker/app/node/cluster_membership.hpp"
-#include "broker/app/node/node_clock.hpp"
 #include "broker/app/node/resource_watch.hpp"
 #include "broker/app/pipeline/rule_book.hpp"
 #include "broker/app/store/journal_keeper.hpp"
+#include "broker/app/store/node_clock.hpp"
 
 namespace naru::broker {
 
@@ -46,6 +46,7 @@ class Housekeeper {
   // The work of each second. Rounds count from 1.
   void do_round(std::uint64_t round);
   void store_clock(std::uint64_t round);
+  void store_clock_trust(std::uint64_t round);
 
   const Config& config_;
   const NodeClock& clock_;

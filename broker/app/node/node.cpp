@@ -148,7 +148,7 @@ Result<void> Node::start() {
   clock_.start();
   config_.shards = shard_count(config_);
   auto step = look_at_store(config_, clock_.system(), store_, variation_.file_system);
-  if (step) step = membership_.join(config_, store_, routes_);
+  if (step) step = membership_.join(config_, store_, clock_, routes_);
   if (step) step = membership_.open_replicas(config_, store_, routes_, shards_);
   if (step) step = load_rules_and_access();
   if (!step) return step;
@@ -231,7 +231,7 @@ Result<Recovered> Node::recover_lanes() {
   } else if (is_rolled_back) {
     log(Severity::notice, "store_rolled_back",
         {{"effect", "stream offsets and sequences continue at higher numbers"}});
-    skip_rolled_back_offsets(target, store_.wall_at_start, store_.first_rows);
+    skip_rolled_back_offsets(target, clock_.wall(), store_.first_rows);
   }
   const auto taken = take_store(config_, store_, variation_.file_system);
   if (!taken) return taken.error();

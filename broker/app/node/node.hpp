@@ -57,7 +57,7 @@ class Node {
   Config config_;  // As at the start; Reloader has the configuration in force.
   const NodeVariation variation_;
   NodeStore store_;
-  NodeClock clock_{store_};
+  NodeClock clock_{config_, store_};
   RuleBook rules_;
   SharedRoutes routes_;
   ClusterMembership membership_;
@@ -70,7 +70,7 @@ class Node {
   }};
   ConnectionDoor limiter_{config_};
   ResourceWatch resources_{config_, shards_, limiter_};
-  AccessChecks access_{config_, clock_.system(), gate_, shards_};
+  AccessChecks access_{config_, clock_, gate_, shards_};
 
   ShardServices shard_services_{clock_,      store_,  threads_, shards_,
                                 membership_, access_, limiter_, api_};
@@ -78,7 +78,7 @@ class Node {
   ClusterServices cluster_services_;
   Bridges bridges_{bridge_services_};
   Sinks sinks_{clock_.system(), shards_};
-  Sources sources_{clock_.system(), shards_, shard_services_.pressure()};
+  Sources sources_{clock_, shards_, shard_services_.pressure()};
   NodeStatus status_{config_,    clock_,  store_, threads_, resources_, membership_,
                      listeners_, routes_, rules_, bridges_, sinks_,     sources_};
   Reloader reloader_;

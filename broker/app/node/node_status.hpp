@@ -11,13 +11,13 @@
 #include "broker/api/query/node_facts.hpp"
 #include "broker/app/access/listeners.hpp"
 #include "broker/app/node/cluster_membership.hpp"
-#include "broker/app/node/node_clock.hpp"
 #include "broker/app/node/resource_watch.hpp"
 #include "broker/app/node/store_threads.hpp"
 #include "broker/app/pipeline/bridges.hpp"
 #include "broker/app/pipeline/rule_book.hpp"
 #include "broker/app/pipeline/sinks.hpp"
 #include "broker/app/pipeline/sources.hpp"
+#include "broker/app/store/node_clock.hpp"
 
 namespace naru::broker {
 

@@ -64,8 +64,8 @@ std::vector<std::string> find_set_aside(const std::string& data_directory) {
 std::string corrupt_store_problem(const std::string& aside, bool has_replicas) {
   if (has_replicas) {
     return "the store was corrupt and was moved to " + aside +
-           "; the other nodes refill this one. Check the disk, and delete that directory to clear "
-           "this problem";
+           "; the other nodes refill this one. Check the disk, and move that directory elsewhere "
+           "to clear this problem";
   }
   return "the store was corrupt and was moved to " + aside +
          "; this node started empty: " + what_is_lost +
@@ -203,6 +203,25 @@ Result<void> recall_secret(const Config& config, NodeStore& store) {
   return {};
 }
 
+Result<void> judge_clock(NodeStore& store) {
+  constexpr WallMillis tolerance = 2'000;
+  auto trust = storage::read_clock_trust(*store.look);
+  if (!trust) return trust.error();
+  LastRun& last = store.last_run;
+  last.clock_trust = std::move(*trust);
+  const bool is_behind = store.wall_at_start + tolerance < last.until;
+  last.doubts_clock = last.doubts_downtime && (is_behind || last.clock_trust.expects_sync);
+  if (!last.doubts_clock) return {};
+  log(Severity::warning, "clock_doubted",
+      {{"reason", is_behind ? "the system clock shows a time before the last run ended"
+                            : "the system clock is not synchronized yet"}});
+  if (store.node.format_version() == base_format_version) return {};
+  last.clock_trust.expects_sync = true;  // This run overwrites the time that proves it wrong.
+  store.first_rows.put(storage::Family::meta, storage::clock_trust_key,
+                       storage::encode_row(last.clock_trust));
+  return {};
+}
+
 Result<void> read_node(const Config& config, const Clock& clock, NodeStore& store) {
   auto node = storage::next_incarnation(*store.look, random_node_id());
   if (!node) return node.error();
@@ -238,6 +257,7 @@ Result<void> read_node(const Config& config, const Clock& clock, NodeStore& stor
     store.first_rows.put(storage::Family::meta, storage::clock_key,
                          storage::encode_row(store.clock));
   }
+  if (auto judged = judge_clock(store); !judged) return judged;
   const auto secret = recall_secret(config, store);
   if (!secret) return secret;
   const auto recalled = recall_bridges(config, store);

@@ -34,6 +34,10 @@ struct LastRun {
   bool was_stopped = false;      // It ended in order.
   bool doubts_downtime = false;  // The time since then is unknown.
   WallMillis until = 0;          // The last time that it has stored; 0 if there was no run.
+  // The system clock is evidently wrong: it is behind `until`, or has lost its synchronization.
+  bool doubts_clock = false;
+  storage::ClockTrustRow clock_trust;         // As it is stored; later the housekeeper's.
+  std::atomic<std::size_t> held_commands{0};  // Of the lanes that this node leads.
   Rollback rollback = Rollback::none;
   std::vector<storage::TornTail> torn_tails;  // take_store() sets them aside.
 };

@@ -284,6 +284,26 @@ bool read_definition_names(const RowView& row, Json& out) {
   return true;
 }
 
+bool read_clock_trust(const RowView& row, Json& out) {
+  storage::ClockTrustRow trust;
+  if (!storage::decode_row(row.value, trust)) return false;
+  out["expects_sync"] = trust.expects_sync;
+  for (const auto& each : trust.peers)
+    out["leads_ms"][std::to_string(each.member)] = static_cast<std::int64_t>(each.lead);
+  return true;
+}
+
+bool read_clock_settings(const RowView& row, Json& out) {
+  storage::ClockRow clock;
+  if (!storage::decode_row(row.value, clock)) return false;
+  Json list = Json::array();
+  for (const auto& each : clock.settings) {
+    list.push_back({{"store_ms", each.store}, {"wall", time_text(each.wall)}});
+  }
+  out["clock"] = std::move(list);
+  return true;
+}
+
 bool read_meta(const RowView& row, Json& out, About& /*about*/) {
   out["kind"] = row.key;
   storage::NodeRow node;
@@ -308,22 +328,14 @@ bool read_meta(const RowView& row, Json& out, About& /*about*/) {
     out["secret"] = "not shown";
     return true;
   }
-  storage::ClockRow clock;
-  if (row.key == storage::clock_key) {
-    if (!storage::decode_row(row.value, clock)) return false;
-    Json list = Json::array();
-    for (const auto& each : clock.settings) {
-      list.push_back({{"store_ms", each.store}, {"wall", time_text(each.wall)}});
-    }
-    out["clock"] = std::move(list);
-    return true;
-  }
+  if (row.key == storage::clock_key) return read_clock_settings(row, out);
   storage::PausedSinksRow paused;
   if (row.key == storage::paused_sinks_key) {
     if (!storage::decode_row(row.value, paused)) return false;
     out["sinks"] = paused.names;
     return true;
   }
+  if (row.key == storage::clock_trust_key) return read_clock_trust(row, out);
   if (row.key == storage::definitions_key) return read_definition_names(row, out);
   storage::RuleSwitchesRow switches;
   if (row.key == storage::rule_switches_key) {
