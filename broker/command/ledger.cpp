@@ -56,6 +56,11 @@ Ledger::Usage Ledger::usage_of(BytesView device) const {
   return found == devices_.end() ? Usage{} : Usage{found->second.open.size(), found->second.bytes};
 }
 
+WallMillis Ledger::newest_open_at(BytesView device) const {
+  const auto found = devices_.find(device);
+  return found == devices_.end() || found->second.open.empty() ? 0 : found->second.newest_open_at;
+}
+
 void Ledger::put(const CommandRow& row) {
   if (row.steps.empty()) return;
   const CommandRow* const old = find(row.device, row.id);
@@ -67,6 +72,8 @@ void Ledger::put(const CommandRow& row) {
     ended_ += device.ended.insert_or_assign(row.id, row).second ? 1u : 0u;
     open_ -= device.open.erase(row.id);
   } else {
+    device.newest_open_at =
+        std::max(device.open.empty() ? 0 : device.newest_open_at, row.created_at);
     open_ += device.open.insert_or_assign(row.id, row).second ? 1u : 0u;
     ended_ -= device.ended.erase(row.id);
   }

@@ -61,6 +61,8 @@ class Ledger {
     std::size_t open = 0, bytes = 0;
   };
   Usage usage_of(BytesView device) const;
+  // Returns a time at or after the creation of all open commands of the device, or 0.
+  WallMillis newest_open_at(BytesView device) const;
   std::size_t bytes() const { return bytes_; }
   std::size_t devices() const { return devices_.size(); }
   std::size_t open() const { return open_; }
@@ -87,6 +89,7 @@ class Ledger {
   struct Device {
     Commands open;
     Commands ended;
+    WallMillis newest_open_at = 0;
     std::size_t bytes = 0;  // The sum of memory_of() over both.
   };
 

@@ -20,6 +20,9 @@ namespace naru::broker {
 
 using SettingDigests = std::map<std::string, std::string>;  // See config/shared_settings.hpp.
 
+// A system clock that differs from the cluster's time by more milliseconds than this is a problem.
+inline constexpr std::int64_t clock_offset_max = 2'000;
+
 struct MemberSettings {
   SettingDigests digests;                // Of this node only.
   std::vector<std::string> differences;  // Of another member, from this node.

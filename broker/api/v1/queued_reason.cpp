@@ -37,6 +37,14 @@ Bytes why_unreachable(ShardCore& core, LaneState& lane, const Bytes& device, Byt
 }  // namespace
 
 QueuedReason find_queued_reason(ShardCore& core, const CommandRow& command) {
+  const auto hold = core.lanes().commands().holds().reason(
+      core.lanes().lane(cluster::lane_of(command.device)), command);
+  if (hold == CommandHolds::Reason::restore)
+    return {"It is held, because it comes from a backup and may have run already. See naru held."};
+  if (hold == CommandHolds::Reason::clock)
+    return {
+        "It is held, because the broker started with a wrong clock and it may have expired. See "
+        "naru held."};
   if (state_of(command) != CommandState::queued) return {};
   const ShardSettings& settings = core.settings();
   const Bytes& device = command.device;

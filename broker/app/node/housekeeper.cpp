@@ -69,6 +69,7 @@ void Housekeeper::run() {
 void Housekeeper::do_round(std::uint64_t round) {
   store_clock(round);
   store_clock_trust(round);
+  watch_clock();
   trim_streams(shards_, rules_.streams(), clock_.store_now());
   const bool has_waited =
       round == definition_wait_rounds && rules_.end_wait(RuleBook::Wait::briefly);
@@ -97,6 +98,22 @@ void Housekeeper::do_round(std::uint64_t round) {
     if (!flushed) log(Severity::warning, "store_not_flushed", {{"reason", flushed.error().text}});
   }
   journal_.trim(is_disk_full);
+}
+
+void Housekeeper::watch_clock() {
+  const std::int64_t offset = clock_.own_offset();
+  const bool is_off = std::abs(offset) > clock_offset_max;
+  if (std::exchange(clock_events_.is_off, is_off) != is_off) {
+    log(is_off ? Severity::warning : Severity::notice, "clock_offset", {{"ahead_ms", offset}});
+  }
+  const LastRun& last = store_.last_run;
+  const bool ends_doubt = last.doubts_clock && !clock_.is_doubted() &&
+                          !std::exchange(clock_events_.has_ended_doubt, true);
+  const bool synchronizes = last.doubts_downtime && is_clock_synchronised() &&
+                            !std::exchange(clock_events_.has_synchronized, true);
+  if (!ends_doubt && !synchronizes) return;
+  log(Severity::notice, "clock_trusted", {{"held_commands", last.held_commands.load()}});
+  post_to_all(shards_, [](ShardCore& core) { core.lanes().commands().trust_clock(); });
 }
 
 // A doubt outlives this run only while it holds commands, so a machine without NTP gets over it.

@@ -23,7 +23,7 @@ namespace naru::broker {
 
 class Housekeeper {
  public:
-  Housekeeper(const Config& config, const NodeClock& clock, NodeStore& store, const Shards& shards,
+  Housekeeper(const Config& config, NodeClock& clock, NodeStore& store, const Shards& shards,
               RuleBook& rules, ResourceWatch& resources, Control& control,
               const ClusterMembership& membership, KeySetFetcher& key_sets)
       : config_(config),
@@ -46,10 +46,11 @@ class Housekeeper {
   // The work of each second. Rounds count from 1.
   void do_round(std::uint64_t round);
   void store_clock(std::uint64_t round);
+  void watch_clock();
   void store_clock_trust(std::uint64_t round);
 
   const Config& config_;
-  const NodeClock& clock_;
+  NodeClock& clock_;
   NodeStore& store_;
   const Shards& shards_;
   RuleBook& rules_;
@@ -58,6 +59,10 @@ class Housekeeper {
   const ClusterMembership& membership_;
   KeySetFetcher& key_sets_;
   JournalKeeper journal_;
+  struct {
+    bool has_ended_doubt = false, has_synchronized = false;  // The shards know of these.
+    bool is_off = false;                                     // As last logged.
+  } clock_events_;
   std::mutex mutex_;
   std::condition_variable stop_signal_;
   bool is_stopping_ = false;  // Guarded by mutex_.

@@ -5,6 +5,7 @@
 #include "broker/device/presence_row.hpp"
 #include "broker/device/state_condition.hpp"
 #include "broker/lorawan/lorawan_row.hpp"
+#include "broker/session/leader/command_holds.hpp"
 #include "broker/session/leader/device_rows.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -25,6 +26,7 @@ bool is_readable_row(DeviceRows::Kind kind, BytesView value) {
     case shadow: return decodes_as<DeviceState>(value);
     case guard:
     case waiting_guard: return decodes_as<CommandGuard>(value);
+    case hold: return decodes_as<HoldRow>(value);
     case shadows: return decodes_as<ShadowIndex>(value);
     case lorawan: return decodes_as<LorawanRow>(value);
     case unfit_values: return decodes_as<UnfitValues>(value);

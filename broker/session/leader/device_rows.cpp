@@ -21,7 +21,8 @@ std::optional<DeviceRows::Name> row_of_consumer(BytesView consumer) {
 }
 
 bool is_in_device_table(DeviceRows::Kind kind) {
-  return kind == DeviceRows::Kind::unfit_values || kind == DeviceRows::Kind::waiting_guard;
+  return kind == DeviceRows::Kind::unfit_values || kind == DeviceRows::Kind::waiting_guard ||
+         kind == DeviceRows::Kind::hold;
 }
 
 const Bytes* find_committed(const LaneState& lane, DeviceRows::Kind kind, BytesView consumer) {

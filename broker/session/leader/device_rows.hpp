@@ -29,7 +29,8 @@ class DeviceRows {
     lorawan = 'l',
     // These need device_records_version.
     unfit_values = 'u',
-    waiting_guard = 'w'
+    waiting_guard = 'w',
+    hold = 'h'
   };
   struct Name {
     Kind kind = Kind::presence;

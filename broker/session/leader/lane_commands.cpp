@@ -50,7 +50,8 @@ LaneCommands::LaneCommands(LaneContext& context, LaneParts& parts, Publisher& pu
     : context_(context),
       parts_(parts),
       publisher_(publisher),
-      guards_(context, parts.rows, parts.states, parts.presence) {}
+      guards_(context, parts.rows, parts.states, parts.presence),
+      holds_(parts.rows) {}
 
 // A command as its device gets it.
 MessageRef LaneCommands::message_of(const CommandRow& row) {
@@ -171,7 +172,9 @@ bool LaneCommands::submit(const NewCommand& command, std::uint64_t request) {
   row.name = command.name;
   row.payload = command.payload;
   row.group = command.group;
-  row.created_at = context_.wall;
+  // It orders the open commands of a device, also when the clock was set back.
+  const WallMillis newest = lane.ledger().newest_open_at(command.device);
+  row.created_at = newest > context_.wall ? newest + 1 : context_.wall;
   row.expires_wall = command.expires_wall;
   row.expires_at = command.expires_at;
   const bool waits = command.guard && command.guard->waits;
@@ -203,6 +206,7 @@ void LaneCommands::add_step(LaneState& lane, CommandRow& row, CommandState state
 }
 
 bool LaneCommands::pass_guard(LaneState& lane, const CommandRow& row) {
+  if (holds_.has(lane, row)) return false;
   const std::optional<CommandGuard> guard = LaneGuards::find(lane, row);
   if (!guard) return true;
   if (guard->waits) return !guards_.hold(lane, row);
@@ -214,6 +218,7 @@ bool LaneCommands::pass_guard(LaneState& lane, const CommandRow& row) {
 // A LoRaWAN device's commands are offered every second anyway.
 void LaneCommands::on_state(LaneState& lane, BytesView device) {
   if (!context_.decides(lane.lane())) return;
+  guards_.on_state(device);
   for (const Bytes& id : guards_.take_held(device)) {
     const CommandRow* const row = lane.ledger().find(device, id);
     if (row == nullptr || is_ending(lane, *row) || guards_.hold(lane, *row)) continue;
@@ -267,7 +272,7 @@ void LaneCommands::supersede(LaneState& lane, const CommandRow& by, UnitDraft& u
 void LaneCommands::queue(LaneState& lane, const CommandRow& row) {
   const CommandRow* const now = latest(lane, row.device, row.id);
   if (now == nullptr || state_of(*now) > CommandState::sent) return;
-  if (session_of(lane, *now) != nullptr || guards_.hold(lane, row)) return;
+  if (session_of(lane, *now) != nullptr || holds_.has(lane, row) || guards_.hold(lane, row)) return;
   CommandRow changed = *now;
   MessageRef message = reserve_in_session(lane, changed);
   if (!message) return;
@@ -300,6 +305,7 @@ void LaneCommands::withdraw(LaneState& lane, Session& session, const CommandRow&
 
 void LaneCommands::follow(LaneState& lane, const CommandRow& row) {
   const Bytes name = ledger_name(row.device, row.id);
+  holds_.note(lane, row);
   Session* const session = session_of(lane, row);
   if (has_ended(state_of(row))) {
     guards_.release(row);
@@ -334,12 +340,90 @@ void LaneCommands::follow_open(LaneState& lane, BytesView device) {
   for (const CommandRow* row : lane.ledger().open_of(device)) follow(lane, *row);
 }
 
-// After a start. Where nobody knows how long the node was away, the clock on the wall decides: a
-// command that comes too late does more harm than one that is sent again.
 void LaneCommands::restart(LaneState& lane, const CommandRow& row) {
+  holds_.inherit(lane, row);
+  review(lane, row);
+}
+
+// If the downtime is unknown, the wall clock can only shorten a lifetime: a command that comes too
+// late does more harm than one that has to be sent again.
+void LaneCommands::review(LaneState& lane, const CommandRow& row) {
+  constexpr StoreMillis tolerance = 250;
+  const bool goes_by_wall = context_.settings.doubts_downtime && holds_.is_from_earlier_run(row);
+  if (goes_by_wall && row.expires_wall <= context_.wall)
+    step(lane, row.device, row.id, CommandState::expired, true);
   follow(lane, row);
-  const bool is_over = context_.settings.doubts_downtime && row.expires_wall <= context_.wall;
-  if (is_over) step(lane, row.device, row.id, CommandState::expired, true);
+  if (is_ending(lane, row)) return;
+  const StoreMillis by_wall = context_.store_now + (row.expires_wall - context_.wall);
+  const bool is_shortened = goes_by_wall && by_wall + tolerance < row.expires_at;
+  Session* const held_in = holds_.has(lane, row) ? lane.find_session(row.session) : nullptr;
+  if (!is_shortened && held_in == nullptr) return;
+  CommandRow changed = *latest(lane, row.device, row.id);
+  UnitDraft unit{context_.units};
+  if (is_shortened) changed.expires_at = by_wall;
+  if (held_in != nullptr) {
+    if (held_in->queue.is_open(row.queue_number)) held_in->queue.drop(row.queue_number);
+    held_in->commands.erase(row.queue_number);
+    parts_.queues.save_cursor(lane, *held_in, unit);
+    changed.session = changed.queue_number = 0;
+  }
+  put(lane, std::move(changed), unit, nullptr);
+  unit.submit(true);
+}
+
+void LaneCommands::trust_clock() {
+  holds_.trust_clock();
+  context_.each_lane([this](LaneState& lane) {
+    if (!context_.decides(lane.lane())) return;
+    std::set<Bytes> devices;
+    lane.ledger().each([&](const CommandRow& row) {
+      if (!has_ended(state_of(row)) && holds_.is_from_earlier_run(row)) devices.insert(row.device);
+    });
+    for (const Bytes& device : devices) {
+      for (const CommandRow* row : lane.ledger().open_of(device)) {
+        if (holds_.is_from_earlier_run(*row)) resume(lane, *row);
+      }
+    }
+  });
+}
+
+void LaneCommands::resume(LaneState& lane, const CommandRow& row) {
+  const bool was_held = holds_.names().contains({row.device, row.id});
+  review(lane, row);
+  if (!was_held || holds_.has(lane, row)) return;
+  const Presence* const presence = parts_.clients.find(row.device);
+  const bool is_unconfirmed =
+      state_of(row) == CommandState::sent && latest(lane, row.device, row.id)->session == 0;
+  if (is_unconfirmed && presence != nullptr && presence->takes_commands)
+    offer(lane, row, presence->connection);
+  if (context_.settings.fleet.aws_iot) parts_.aws.jobs().repeat_notices(lane, row.device);
+}
+
+std::size_t LaneCommands::decide_held(bool releases) {
+  std::vector<const CommandRow*> held;
+  for (const auto& [device, id] : holds_.names()) {
+    const LaneId lane = cluster::lane_of(device);
+    if (context_.decides(lane)) held.push_back(context_.led(lane).ledger().find(device, id));
+  }
+  std::ranges::stable_sort(held, {}, &CommandRow::created_at);
+  if (releases) trust_clock();
+  for (const CommandRow* row : held) {
+    UnitDraft unit{context_.units};
+    LaneState& lane = context_.led(cluster::lane_of(row->device));
+    if (releases) {
+      holds_.erase_mark(lane, *row, unit);
+    } else {
+      append_step(lane, row->device, row->id, CommandState::cancelled, {}, unit);
+    }
+    unit.submit(true);
+  }
+  return held.size();
+}
+
+void LaneCommands::on_hold_erased(LaneState& lane, BytesView name) {
+  const std::size_t zero = name.find('\0');
+  if (const CommandRow* const row = lane.ledger().find(name.substr(0, zero), name.substr(zero + 1)))
+    resume(lane, *row);
 }
 
 // To a connected client whose session is clean: its front sends it where it is subscribed.
@@ -406,6 +490,7 @@ void LaneCommands::due(LaneState& lane, BytesView name) {
   UnitDraft unit{context_.units};
   unit.add(lane, CommandErased{row->device, row->id});
   guards_.erase(lane, *row, unit);
+  holds_.erase_mark(lane, *row, unit);
   unit.submit(false);
 }
 
@@ -425,6 +510,7 @@ void LaneCommands::failed(LaneState& lane, const CommandRow& row) {
 
 void LaneCommands::forget(LaneId lane) {
   guards_.forget(lane);
+  holds_.forget(lane);
   std::erase_if(latest_, [lane](const auto& each) {
     return cluster::lane_of(each.second.row.device) == lane;
   });

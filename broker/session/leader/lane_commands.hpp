@@ -12,6 +12,7 @@
 #include <map>
 #include <vector>
 
+#include "broker/session/leader/command_holds.hpp"
 #include "broker/session/leader/lane_context.hpp"
 #include "broker/session/leader/lane_guards.hpp"
 #include "broker/session/leader/presence.hpp"
@@ -29,6 +30,12 @@ class LaneCommands {
   LaneCommands(LaneContext& context, LaneParts& parts, Publisher& publisher);
 
   LaneGuards& guards() { return guards_; }
+  CommandHolds& holds() { return holds_; }
+  // The wall clock is right. Expires the commands of earlier runs by it, and releases the others.
+  void trust_clock();
+  // Releases or cancels the held commands, and returns their number. A release trusts the clock.
+  std::size_t decide_held(bool releases);
+  void on_hold_erased(LaneState& lane, BytesView name);
 
   // For the API; `request` is answered when it is on disk.
   bool submit(const NewCommand& command, std::uint64_t request);  // False if it was not created.
@@ -75,6 +82,9 @@ class LaneCommands {
  private:
   // What follows from a command as it is now.
   void follow(LaneState& lane, const storage::CommandRow& row);
+  // Applies the wall clock and the holds to a command that this leader has found in the ledger.
+  void review(LaneState& lane, const storage::CommandRow& row);
+  void resume(LaneState& lane, const storage::CommandRow& row);  // The same, when a hold has ended.
   // Adds the step to the row, and its event to the unit.
   void add_step(LaneState& lane, storage::CommandRow& row, storage::CommandState state,
                 UnitDraft& unit);
@@ -97,6 +107,7 @@ class LaneCommands {
   LaneParts& parts_;
   Publisher& publisher_;
   LaneGuards guards_;
+  CommandHolds holds_;
   // With a record on its way, as they will be: by device, zero, id.
   std::map<Bytes, LatestCommand, std::less<>> latest_;
   std::vector<FailedCommand> failed_;

@@ -46,8 +46,28 @@ Bytes LaneGuards::check(LaneState& lane, BytesView device, const CommandGuard& g
   const LaneDeviceStates::Draft draft = states_.open(device);
   if (draft.is_unreadable) return unreadable_state;
   const auto connection = guard.waits ? presence_.describe(lane, device) : std::nullopt;
-  return check_guard(guard, device, draft.state.reported, context_.wall,
-                     connection ? connection->connected_at : 0);
+  Bytes failure = check_guard(guard, device, draft.state.reported, context_.wall,
+                              connection ? connection->connected_at : 0);
+  if (!failure.empty() || guard.max_age_s == 0 || doubted_.until == 0 ||
+      context_.wall > doubted_.until + guard.max_age_s * 1000)
+    return failure;
+  const bool is_recent =
+      doubted_.reported.contains(device) &&
+      check_guard(guard, device, draft.state.reported, context_.wall, doubted_.since).empty();
+  return is_recent ? Bytes{}
+                   : "the age of the values is not known: they were reported before this node's "
+                     "clock went back";
+}
+
+void LaneGuards::doubt_times(WallMillis until) {
+  doubted_ = {context_.wall, std::max(until, doubted_.until)};
+}
+
+void LaneGuards::on_state(BytesView device) {
+  constexpr std::size_t devices_max = 1'000'000;
+  if (doubted_.until == 0 || doubted_.reported.contains(device)) return;
+  if (doubted_.reported.size() == devices_max) doubted_.reported.clear();
+  doubted_.reported.emplace(device);
 }
 
 bool LaneGuards::hold(LaneState& lane, const CommandRow& command) {

@@ -37,11 +37,22 @@ class LaneGuards {
   void release(const CommandRow& command);
   void forget(LaneId lane);
 
+  // The wall clock may have gone back, so stored times up to `until` say nothing about an age.
+  void doubt_times(WallMillis until);
+  // Call when the device's state has changed.
+  void on_state(BytesView device);
+
  private:
+  struct DoubtedTimes {
+    WallMillis since = 0, until = 0;  // The clock shows these times again. 0 if it never went back.
+    std::set<Bytes, std::less<>> reported{};  // The devices whose state has changed since then.
+  };
+
   LaneContext& context_;
   DeviceRows& rows_;
   const LaneDeviceStates& states_;
   const LanePresence& presence_;
+  DoubtedTimes doubted_;
   // By device: the time of creation and id of each held command. No set is empty.
   TextMap<std::set<std::pair<WallMillis, Bytes>>> held_;
 };

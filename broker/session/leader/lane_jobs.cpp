@@ -54,6 +54,7 @@ bool LaneJobs::is_job(const CommandRow& row) const {
 }
 
 bool LaneJobs::is_held(LaneState& lane, const CommandRow& row) {
+  if (parts_.commands.holds().has(lane, row)) return true;
   return state_of(row) <= CommandState::delivered && parts_.commands.guards().hold(lane, row);
 }
 

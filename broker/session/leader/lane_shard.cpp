@@ -12,6 +12,7 @@ namespace naru::broker {
 using namespace storage;  // NOLINT: the records are the vocabulary of this file.
 
 namespace {
+constexpr WallMillis clock_step_min = 1'000;
 constexpr Duration sweep_every{50'000};  // How late an expiry may be noticed.
 }  // namespace
 
@@ -112,6 +113,8 @@ void LaneShard::follow(LaneState& lane, const Record& record, LiveSink& live) {
     settle_row(lane, *row, false);
   } else if (const auto* device = std::get_if<DevicePut>(&record.body)) {
     parts_.rows.settle(*device);
+    if (device->kind == static_cast<std::uint8_t>(DeviceRows::Kind::hold))
+      parts_.commands.on_hold_erased(lane, device->id);
   }
   parts_.outboxes.committed(lane, record, live);
 }
@@ -253,7 +256,13 @@ void LaneShard::find(MemberNumber node, const ClusterView& before) {
 
 void LaneShard::on_time(Instant now, StoreMillis store_now, WallMillis wall) {
   context_.store_now = store_now;
-  context_.wall = wall;
+  if (const WallMillis before = std::exchange(context_.wall, wall);
+      wall + clock_step_min < before) {
+    // A member corrects its clock before it leads anything.
+    const ClusterView& view = context_.settings.cluster;
+    if (view.homes.empty() || std::ranges::count(view.homes, view.member) != 0)
+      parts_.commands.guards().doubt_times(before);
+  }
   if (now < next_sweep_) return;
   next_sweep_ = now + sweep_every;
   if (context_.units.failing()) return;  // It would fail at once, and be due again at once.

@@ -1,0 +1,71 @@
+// broker/session/leader/command_holds.hpp
+//
+// CommandHolds knows which open commands must not reach their devices until somebody has decided:
+//
+//   restore   The command comes from a backup, and may have run since. A row in its lane marks it.
+//   clock     It is older than this run, whose clock is wrong, so it may have expired.
+//
+// A held command is in no queue. It can still expire, be cancelled, or get its device's result.
+//
+// No IO. Used on one shard. Owned by LaneCommands. Bounded by the ledger.
+#pragma once
+
+#include <atomic>
+#include <set>
+#include <utility>
+
+#include "broker/session/leader/device_rows.hpp"
+#include "broker/session/leader/lane_context.hpp"
+
+namespace naru::broker {
+
+struct HoldRow {
+  WallMillis backup_at = 0;
+  template <class Archive>
+  void fields(Archive& a) {
+    a(backup_at);
+  }
+};
+
+class CommandHolds {
+ public:
+  enum class Reason : std::uint8_t { none, clock, restore };
+  using Names = std::set<std::pair<Bytes, Bytes>>;  // Device and id.
+
+  // How this run began.
+  struct Start {
+    StoreMillis at = StoreMillis{1} << 62;
+    bool doubts_clock = false;
+    std::atomic<std::size_t>* held = nullptr;  // The count of all shards.
+  };
+
+  explicit CommandHolds(DeviceRows& rows) : rows_(rows) {}
+
+  static storage::DevicePut record_of_hold(const CommandRow& command, WallMillis backup_at);
+
+  void begin(const Start& start) { start_ = start; }
+  void trust_clock() { start_.doubts_clock = false; }
+  bool is_from_earlier_run(const CommandRow& command) const;
+  Reason reason(const LaneState& lane, const CommandRow& command) const;
+  bool has(const LaneState& lane, const CommandRow& command) const {
+    return reason(lane, command) != Reason::none;
+  }
+  // Erases the mark of a restore, if the command has one.
+  void erase_mark(LaneState& lane, const CommandRow& command, UnitDraft& unit);
+
+  // Call for each command of a lane that this shard begins to lead.
+  void inherit(const LaneState& lane, const CommandRow& command);
+  // Keeps names() current. Call whenever the command or its reason has changed.
+  void note(const LaneState& lane, const CommandRow& command);
+  const Names& names() const { return names_; }
+  void forget(LaneId lane);
+
+ private:
+  void count_change(std::size_t before) const;
+
+  DeviceRows& rows_;
+  Start start_;
+  Names names_;
+};
+
+}  // namespace naru::broker
