@@ -65,7 +65,7 @@ void Leadership::update(const std::vector<GroupId>& touched) {
 void Leadership::promote(GroupId id) {
   if (!should_lead(id)) return;  // The next update resigns.
   set_leader(id, settings_.self());
-  known_[id].claim = claim_of(id);
+  set_claim(id, claim_of(id));
   are_claims_changed_ = true;
 }
 
@@ -137,7 +137,7 @@ void Leadership::on(MemberNumber from, const peer::Claims& claims) {
   for (GroupId id = 0; id < cluster::group_count; ++id) {
     if (claimed[id] == nullptr) continue;
     set_leader(id, from);
-    known_[id].claim = *claimed[id];
+    set_claim(id, *claimed[id]);
   }
   announce();
   const auto peer = peers_.find(from);
@@ -159,8 +159,15 @@ void Leadership::on(MemberNumber from, const peer::ClaimsSeen& seen) {
 
 void Leadership::set_leader(GroupId id, MemberNumber leader) {
   if (std::exchange(known_[id].leader, leader) == leader) return;
+  known_[id].leader_since = host_.now();
   known_[id].is_missed = known_[id].is_missed && leader == 0;
   is_view_changed_ = is_view_changed_ || id != cluster::cluster_log;
+}
+
+void Leadership::set_claim(GroupId id, peer::Claim claim) {
+  const raft::Term before = known_[id].claim.term;
+  if (id != cluster::cluster_log && before != 0 && claim.term > before) ++leader_changes_;
+  known_[id].claim = std::move(claim);
 }
 
 void Leadership::announce() {

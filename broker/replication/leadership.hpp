@@ -31,7 +31,8 @@ class Leadership {
   struct Known {
     MemberNumber leader = 0;
     peer::Claim claim;
-    bool is_missed = true;  // It has had no leader since the start, or since a link was lost.
+    Instant leader_since{};  // Of the present value of `leader`.
+    bool is_missed = true;   // It has had no leader since the start, or since a link was lost.
   };
 
   // `lanes` is empty on a witness, which serves none.
@@ -48,6 +49,7 @@ class Leadership {
   void tick(bool has_majority);
 
   bool serves(GroupId id, raft::Term term) const;
+  std::uint64_t leader_changes() const { return leader_changes_; }
   const Known& known(GroupId id) const { return known_[id]; }
 
  private:
@@ -71,6 +73,7 @@ class Leadership {
   void resign(GroupId id);
   peer::Claim claim_of(GroupId id) const;
   void set_leader(GroupId id, MemberNumber leader);
+  void set_claim(GroupId id, peer::Claim claim);
   void announce();
   void send_claims(MemberNumber to);
   void use_view(std::function<void()> done);
@@ -85,6 +88,7 @@ class Leadership {
   std::map<MemberNumber, Peer> peers_;  // This node is among them.
   std::uint64_t resignations_ = 0;
   std::uint64_t announced_resignations_ = 0;
+  std::uint64_t leader_changes_ = 0;
   Pause pause_;
   bool are_claims_changed_ = false;
   bool is_view_changed_ = false;

@@ -51,8 +51,8 @@ Result<void> ReplicaRecovery::read(const storage::KvStore& store,
   context.payloads = logs.payloads.get();
   if (!logs.is_new() && logs.is_witness != settings.is_witness) {
     return Error{Errc::invalid,
-                 "cluster_witness cannot be changed on a member; remove the node from the cluster "
-                 "and join it again with an empty persistence_location"};
+                 "cluster_witness cannot be changed on a member; retire the node, move its data "
+                 "directory aside and start it again"};
   }
   for (Arrived& each : std::exchange(logs.arrivals, {})) context.arrivals.add(std::move(each));
   // Otherwise its logs were lost with a restore from before the cluster was replicated.

@@ -78,6 +78,7 @@ void ReplicaSet::tick() {
       group.log().configuration().voters.size() > 1 ? group.step_down(now) : group.tick(now);
     }
   }
+  ++ticks_;
   payloads_.tick();
   writer_.tick();
 }

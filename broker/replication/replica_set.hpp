@@ -36,6 +36,7 @@ class ReplicaSet {
   // Returns the groups that were touched since the last call.
   std::vector<GroupId> flush();
   bool is_idle() const { return writer_.is_idle(); }
+  std::uint64_t ticks() const { return ticks_; }
   bool is_stalled() const { return writer_.waited() > settings_.raft.election_timeout; }
   // Returns the index up to which this node has the lane's rows, or 0 if it has no copy.
   raft::Index applied_to_copy(LaneId lane) const {
@@ -52,6 +53,7 @@ class ReplicaSet {
   std::deque<Replica> replicas_;  // By GroupId.
   ReplicaWriter writer_;
   PayloadExchange payloads_;
+  std::uint64_t ticks_ = 0;
   std::vector<GroupId> touched_;
   std::vector<raft::Outgoing> outgoing_;
 };

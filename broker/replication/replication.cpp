@@ -210,6 +210,25 @@ LaneState* Replication::replica_of(LaneId lane) {
   return is_held ? &parts_->lanes[lane].state() : nullptr;
 }
 
+ReplicationCounts Replication::counts() const {
+  ReplicationCounts counts{replicas_.ticks(), 0, leadership_.leader_changes(),
+                           receiver_.installed()};
+  for (GroupId id = 0; id < cluster::group_count; ++id) {
+    const raft::Group& group = replicas_[id].group;
+    counts.elections += group.elections();
+    for (const raft::FollowerProgress& each : group.followers()) {
+      if (!peers_.reaches(each.node())) continue;
+      if (each.needs_snapshot()) {
+        ++counts.refilling;
+      } else if (each.match() != 0) {
+        counts.lag_max =
+            std::max(counts.lag_max, group.commit() - std::min(group.commit(), each.match()));
+      }
+    }
+  }
+  return counts;
+}
+
 ReplicationStatus Replication::status() const {
   ReplicationStatus status;
   status.has_majority = has_majority();
@@ -218,6 +237,7 @@ ReplicationStatus Replication::status() const {
   status.is_witness = settings().is_witness;
   status.are_roles_known = true;
   status.roles = directory_.roles;
+  status.counts = counts();
   status.stuck = restarts_.stuck();
   status.yields_to = reports_.yields_to();
   for (const cluster::DirectoryMember& each : directory_.members) {
@@ -230,7 +250,10 @@ ReplicationStatus Replication::status() const {
   }
   status.groups.reserve(cluster::group_count);
   for (GroupId id = 0; id < cluster::group_count; ++id) {
-    const auto& [leader, claim, is_missed] = leadership_.known(id);
+    const auto& [leader, claim, since, is_missed] = leadership_.known(id);
+    if (leader == 0 && id != cluster::cluster_log &&
+        (is_missed || host().now() - since > 2 * settings().raft.election_timeout))
+      status.has_outage = true;
     const std::vector<MemberNumber>& planned = directory_.groups[id].replicas;
     const bool is_complete =
         leader != 0 && claim.in_sync == planned && claim.configuration.voters == planned &&
@@ -240,7 +263,8 @@ ReplicationStatus Replication::status() const {
         std::max({status.highest_term, own.term(), claim.term, directory_.groups[id].restart.term});
     const raft::Configuration& configuration =
         claim.term == 0 && own.is_complete() ? own.log().configuration() : claim.configuration;
-    status.groups.push_back({leader, configuration.voters, claim.in_sync, is_complete});
+    status.groups.push_back(
+        {leader, configuration.voters, claim.in_sync, is_complete, replicas_.applied_to_copy(id)});
   }
   return status;
 }

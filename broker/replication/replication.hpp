@@ -72,6 +72,7 @@ class Replication {
   void commit_directory(const cluster::Directory& directory);
   void rank_replicas();
   bool has_majority() const;
+  ReplicationCounts counts() const;
   ReplicationHost& host() const { return parts_->context.host; }
   const ReplicationSettings& settings() const { return parts_->settings; }
 

@@ -50,6 +50,7 @@ void SnapshotReceiver::on_loaded(GroupId id, bool is_loaded) {
   Replica& replica = replicas_.touch(id);
   replica.is_loading = false;
   if (is_loaded) {
+    ++installed_;
     replica.has_partial_copy = false;
     replica.group.install_snapshot(transfer.latest.position, transfer.latest.configuration);
     replica.applied = transfer.latest.position.index;

@@ -25,6 +25,8 @@ class SnapshotReceiver {
   void on(MemberNumber from, GroupId id, peer::SnapshotChunk chunk,
           const storage::TimeShift& shift);
 
+  std::uint64_t installed() const { return installed_; }
+
  private:
   struct Transfer {
     MemberNumber from = 0;
@@ -42,6 +44,7 @@ class SnapshotReceiver {
   FrameOutbox& outbox_;
   std::map<GroupId, Transfer> transfers_;
   std::uint64_t last_serial_ = 0;
+  std::uint64_t installed_ = 0;
 };
 
 }  // namespace naru::broker

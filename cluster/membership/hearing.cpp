@@ -80,8 +80,7 @@ void Membership::hear_stranger(const Gossip& gossip, const Address& from) {
 }
 
 std::optional<Address> Membership::take_stranger() {
-  if (!stranger_ || *stranger_ == Address{}) return std::nullopt;
-  return std::exchange(stranger_, Address{});
+  return std::exchange(stranger_, std::nullopt);
 }
 
 // False: another process is known to be this node, so both are told.

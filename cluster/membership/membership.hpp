@@ -80,7 +80,10 @@ class Membership {
   const std::optional<Conflict>& conflict() const { return conflict_; }
   // Of somebody at a seed, while this node has none.
   const std::optional<ClusterId>& cluster_heard() const { return cluster_heard_; }
-  std::optional<Address> take_stranger();  // With our key, of another cluster; told once.
+  std::optional<Address> take_stranger();
+  bool has_stranger() const {
+    return stranger_.has_value();
+  }  // With our key, of another cluster; told once.
 
   std::vector<Datagram>& output() { return output_; }
   std::vector<MemberChange>& changes() { return changes_; }

@@ -118,6 +118,7 @@ void Group::campaign(Role role, bool is_transfer, Instant now) {
   election_ = {};
   if (!is_pre_vote) {
     ++state_.term;
+    ++elections_;
     state_.vote = settings_.self;
     saves_.is_dirty = true;
     following_ = {};

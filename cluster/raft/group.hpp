@@ -129,6 +129,7 @@ class Group {
   Role role() const { return role_; }
   Term term() const { return state_.term; }
   Node leader() const { return leader_ ? settings_.self : following_.leader; }
+  std::uint64_t elections() const { return elections_; }  // In which it was a candidate.
   Index commit() const { return commit_; }
   bool is_complete() const { return state_.is_complete; }
   const Log& log() const { return log_; }
@@ -201,6 +202,7 @@ class Group {
   Timer timer_;
   Following following_;
   Election election_;
+  std::uint64_t elections_ = 0;
   std::unique_ptr<Leading> leader_;  // Set while this replica leads.
   Saves saves_;
   std::vector<Outgoing> outbox_;

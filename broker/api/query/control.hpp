@@ -82,6 +82,10 @@ class Control {
   // Returns true if a password file or a definition has this MQTT user.
   virtual bool has_user(BytesView /*name*/) const { return false; }
   virtual NodeFacts facts() const = 0;
+  // Returns the problems that the other members cannot see by themselves.
+  virtual std::vector<std::string> own_problems() const { return {}; }
+  // The operator vouches for the system clock.
+  virtual void accept_clock() {}
   virtual FormatFacts format() const { return {}; }
   virtual std::uint32_t store_id() const { return 0; }  // For StreamCursor::store.
   virtual awaitable<StoreFacts> store_facts() = 0;

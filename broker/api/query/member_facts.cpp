@@ -33,6 +33,11 @@ constexpr auto member_table = std::to_array<MetricRow<MemberTally>>({
      "Times this node's routes for a peer differed from the peer's subscriptions and were fetched "
      "again. This indicates a bug in Naru; please report it.",
      {}},
+    {&T::clock_offset,
+     "naru_clock_offset_milliseconds",
+     gauge,
+     "How far this node's system clock is from the time of its cluster, in either direction.",
+     {}},
     {&T::differing_settings,
      "naru_settings_differing",
      gauge,
@@ -114,6 +119,15 @@ std::string key_problem(const std::vector<MemberFacts>& members) {
          "cluster_key_file and reload";
 }
 
+std::string other_cluster_problem(const std::string& address) {
+  return "there are two clusters: the node at " + address +
+         " belongs to another one with the same key. This happens when emptied nodes start without "
+         "a member that has the data. Delete nothing; naru status on each side shows which one has "
+         "your sessions. Stop the nodes of the other side, and move their data directories aside. "
+         "On the side that you keep, remove the members that naru nodes lists as missing. Then "
+         "start the stopped nodes";
+}
+
 std::vector<std::string> member_problems(const std::vector<MemberFacts>& members) {
   std::vector<std::string> problems;
   if (std::string problem = key_problem(members); !problem.empty()) {
@@ -122,6 +136,18 @@ std::vector<std::string> member_problems(const std::vector<MemberFacts>& members
   const auto [seen, all] = count_members(members);
   for (const MemberFacts& member : members) {
     if (member.number == 0) continue;  // Nothing waits for it.
+    if (!member.details.other_cluster.empty())
+      problems.insert(problems.begin(), other_cluster_problem(member.details.other_cluster));
+    for (const std::string& each : member.details.problems)
+      problems.push_back("on node " + std::to_string(member.number) + ": " + each);
+    const auto has_its_name = [&](const MemberFacts& other) {
+      return other.number < member.number && other.details.name == member.details.name &&
+             (other.linked || other.state == "self");
+    };
+    if (!member.details.name.empty() && std::ranges::any_of(members, has_its_name)) {
+      problems.push_back("node " + std::to_string(member.number) +
+                         " has the cluster_node_name of another member; give each node its own");
+    }
     if (!member.settings.differences.empty()) {
       problems.push_back("node " + std::to_string(member.number) + " (" + member.address +
                          ") has other settings: " + differences_text(member.settings.differences) +
@@ -147,7 +173,10 @@ MemberTally tally_members(const std::vector<MemberFacts>& members) {
         member.state == "self" ? std::string_view{"alive"} : member.state;
     tally.refused_datagrams += member.refused_datagrams;
     tally.refused_links += member.refused_links;
-    tally.wrong_routes += member.wrong_routes;
+    tally.wrong_routes += member.details.wrong_routes;
+    if (member.state == "self")
+      tally.clock_offset =
+          static_cast<std::uint64_t>(std::abs(member.details.clock_offset.value_or(0)));
     tally.differing_settings += member.settings.differences.size();
     for (const auto& row : member_table) {
       if (row.label.value == state) ++(tally.*row.member);

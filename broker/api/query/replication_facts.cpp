@@ -27,6 +27,32 @@ constexpr auto replica_table = std::to_array<MetricRow<ReplicaTally>>({
      MetricKind::gauge,
      replicated_lanes_help,
      {"state", "leaderless"}},
+    {&ReplicaTally::elections,
+     "naru_elections_total",
+     MetricKind::counter,
+     "Raft elections in which this node was a candidate, including planned handovers.",
+     {}},
+    {&ReplicaTally::leader_changes,
+     "naru_leader_changes_total",
+     MetricKind::counter,
+     "Times this node has seen a lane get a new leader.",
+     {}},
+    {&ReplicaTally::lag_max,
+     "naru_replica_lag_entries",
+     MetricKind::gauge,
+     "The most committed log entries that a reachable replica lacks, among the lanes that this "
+     "node leads.",
+     {}},
+    {&ReplicaTally::refilling,
+     "naru_replicas_refilling",
+     MetricKind::gauge,
+     "Reachable replicas that need a full copy from this node.",
+     {}},
+    {&ReplicaTally::refills,
+     "naru_replica_refills_total",
+     MetricKind::counter,
+     "Full copies of a replica that this node has received.",
+     {}},
 });
 
 std::span<const LaneStatus> lanes_in(const ReplicationStatus& status) {
@@ -40,8 +66,16 @@ std::string lanes_text(std::uint64_t count) {
 }  // namespace
 
 ReplicaTally tally_replicas(const std::optional<ReplicationStatus>& status) {
-  ReplicaTally tally;
-  if (!status) return tally;
+  if (!status) return {};
+  const ReplicationCounts& counts = status->counts;
+  ReplicaTally tally{0,
+                     0,
+                     0,
+                     counts.elections,
+                     counts.leader_changes,
+                     counts.refills,
+                     counts.lag_max,
+                     counts.refilling};
   for (const LaneStatus& lane : lanes_in(*status)) {
     ++(lane.leader == 0 ? tally.leaderless : lane.is_complete ? tally.complete : tally.degraded);
   }
@@ -63,6 +97,25 @@ std::string link_problem(const ReplicationStatus& status) {
          "others; repair the network between them";
 }
 
+std::string_view cluster_state(const std::vector<MemberFacts>& members,
+                               const std::optional<ReplicationStatus>& status) {
+  const auto is_absent = [](const MemberFacts& each) {
+    return each.state != "self" && !each.linked;
+  };
+  const auto withholds_lanes = [&](const MemberFacts& each) {
+    return is_absent(each) && !each.lanes.empty();
+  };
+  const bool lacks_member = std::ranges::any_of(members, is_absent);
+  if (!status)
+    return std::ranges::any_of(members, withholds_lanes) ? "outage"
+           : lacks_member                                ? "degraded"
+                                                         : "healthy";
+  if (!status->has_majority || status->has_outage) return "outage";
+  if (lacks_member) return "degraded";
+  if (tally_replicas(status).complete != cluster::lane_count) return "rebalancing";
+  return members.size() < cluster::lane_replicas ? "degraded" : "healthy";
+}
+
 std::vector<std::string> replication_problems(const ReplicationStatus& status) {
   if (!status.has_majority) return {minority_problem(status)};
   std::vector<std::string> problems;
@@ -71,6 +124,17 @@ std::vector<std::string> replication_problems(const ReplicationStatus& status) {
     problems.push_back(lanes_text(tally.leaderless) +
                        " have no leader, so their sessions, streams and commands are unavailable; "
                        "a lane needs a majority of its replicas");
+  }
+  for (const cluster::MemberNumber each : awaited_voters(status)) {
+    if (std::ranges::count(status.removed, each) == 0) continue;
+    problems.push_back("node " + std::to_string(each) +
+                       " was removed, but lanes still wait for its vote; run naru nodes --forget " +
+                       std::to_string(each) + " --force");
+  }
+  if (!status.stuck.empty() && awaited_voters(status).empty()) {
+    problems.push_back(
+        lanes_text(status.stuck.size()) +
+        " have lost their replicas for good; naru cluster restart-lanes shows what is gone");
   }
   if (tally.degraded != 0) {
     problems.push_back(lanes_text(tally.degraded) + " lack a replica or are being copied; " +

@@ -11,17 +11,19 @@
 #include <string>
 #include <vector>
 
+#include "broker/api/query/member_facts.hpp"
 #include "broker/replication/quorum_checks.hpp"
 #include "broker/replication/replication_status.hpp"
 #include "storage/base/metrics.hpp"
 
 namespace naru::broker {
 
-// Lanes by state. All are 0 unless the cluster is replicated.
+// Lanes by state, and ReplicationCounts. All are 0 unless the cluster is replicated.
 struct ReplicaTally {
   std::uint64_t complete = 0;
   std::uint64_t degraded = 0;  // Served, but a planned replica is missing or behind.
   std::uint64_t leaderless = 0;
+  std::uint64_t elections = 0, leader_changes = 0, refills = 0, lag_max = 0, refilling = 0;
 };
 ReplicaTally tally_replicas(const std::optional<ReplicationStatus>& status);
 std::span<const MetricRow<ReplicaTally>> replica_rows();
@@ -30,6 +32,10 @@ std::span<const MetricRow<ReplicaTally>> replica_rows();
 std::string minority_problem(const ReplicationStatus& status);
 // Returns an empty string unless this node has stepped aside because of a broken link.
 std::string link_problem(const ReplicationStatus& status);
+// Returns "healthy", "rebalancing" while all lanes serve and all members work but replicas are
+// being copied, "degraded" while all lanes serve without some member, or "outage".
+std::string_view cluster_state(const std::vector<MemberFacts>& members,
+                               const std::optional<ReplicationStatus>& status);
 std::vector<std::string> replication_problems(const ReplicationStatus& status);
 
 // Returns the number of lanes of which the member is a voter.

@@ -25,6 +25,10 @@ Json member_json(const MemberFacts& member) {
   json["lanes"] = member.lanes.size();
   json["serving"] = member.serving;
   json["disk_ok"] = member.disk_ok;
+  const MemberDetails& details = member.details;
+  if (!details.name.empty()) json["name"] = details.name;
+  if (!details.version.empty()) json["version"] = details.version;
+  if (details.clock_offset) json["clock_offset_ms"] = *details.clock_offset;
   if (member.feature_level_max != 0) json["feature_level_max"] = member.feature_level_max;
   if (!member.settings.differences.empty()) json["differences"] = member.settings.differences;
   return json;
@@ -88,6 +92,16 @@ Answer forget_replica(Call call, std::uint16_t number, ReplicationStatus status,
 }
 
 }  // namespace
+
+Json cluster_json(Control& control) {
+  const std::vector<MemberFacts> members = control.members();
+  const std::optional<ReplicationStatus> status = control.replication();
+  Json json{{"state", cluster_state(members, status)}, {"replicated", status.has_value()}};
+  if (!status) json["notice"] = unreplicated_notice;
+  const auto self = std::ranges::find(members, "self", &MemberFacts::state);
+  if (self != members.end()) json["clock_offset_ms"] = self->details.clock_offset.value_or(0);
+  return json;
+}
 
 Json nodes_json(const std::vector<MemberFacts>& members) {
   Json json;
@@ -181,6 +195,8 @@ Answer list_nodes(Call call) {
     json["format_version"] = format.version;
     json["max_format_version"] = format.highest;
     json["format_held_by"] = format.held_by;
+    json["own_problems"] = call.control->own_problems();
+    json["cluster"] = cluster_json(*call.control);
   }
   const std::optional<ReplicationStatus> status = call.control->replication();
   if (!status) co_return reply(json);

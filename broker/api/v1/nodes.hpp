@@ -12,6 +12,10 @@
 
 namespace naru::broker {
 
+class Control;
+
+// The field `cluster` of the status and of the list of nodes.
+Json cluster_json(Control& control);
 Json nodes_json(const std::vector<MemberFacts>& members);
 
 }  // namespace naru::broker

@@ -10,6 +10,7 @@
 #include "broker/api/query/counters.hpp"
 #include "broker/api/query/lane_tally.hpp"
 #include "broker/api/query/sink_json.hpp"
+#include "broker/api/v1/nodes.hpp"
 #include "broker/api/v1/routes.hpp"
 #include "broker/session/shard_core.hpp"
 
@@ -139,6 +140,7 @@ Answer get_status(Call call) {
   auto bridging = bridges_json(call.control, facts.bridges);
   Json bridges = co_await std::move(bridging);
   status["format_version"] = call.control->format().version;
+  if (call.control->lanes() != nullptr) status["cluster"] = cluster_json(*call.control);
   status["bridges"] = std::move(bridges);
   auto sinking = ask_sinks(call.control, facts.sinks);
   const std::vector<SinkFacts> sinks = co_await std::move(sinking);

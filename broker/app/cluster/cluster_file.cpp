@@ -28,7 +28,7 @@ Result<ClusterRow> read_cluster_row(const std::string& directory) {
     return Error{Errc::corrupt,
                  path +
                      " is damaged, so this node cannot identify its cluster. Restore a backup, or "
-                     "remove the whole data directory to join as a new node"};
+                     "move the data directory aside to join as a new node"};
   }
   if (row.format < 1 || row.format > 2)
     return Error{Errc::newer, path + " was written by a later release"};

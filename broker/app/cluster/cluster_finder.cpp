@@ -84,6 +84,18 @@ std::vector<Address> ClusterFinder::seeds() const {
   return seeds;
 }
 
+bool ClusterFinder::note_stranger(const Address& address, Instant now) {
+  constexpr Seconds lifetime{20};  // A node dials its missing members more often than this.
+  if (std::ranges::count(seeds(), address) == 0)
+    return !std::exchange(strangers_.has_unlisted, true);
+  strangers_.address = to_text(address);
+  return std::exchange(strangers_.until, now + lifetime) < now;
+}
+
+std::string ClusterFinder::other_cluster(Instant now) const {
+  return now < strangers_.until ? strangers_.address : "";
+}
+
 bool ClusterFinder::find_here(Address& here) {
   if (!config_.reached_at().host.empty()) return true;
   Addresses others = seeds();

@@ -21,6 +21,7 @@
 #include "broker/config/cluster_config.hpp"
 #include "cluster/lanes/directory.hpp"
 #include "cluster/wire/gossip.hpp"
+#include "storage/base/clock.hpp"
 
 namespace naru::broker {
 
@@ -47,6 +48,11 @@ class ClusterFinder {
   // Its place in cluster_members, from 1; 0: it is not in it.
   std::uint16_t place_in_list(const cluster::Address& address) const;
 
+  // A node of another cluster has this cluster's key. Returns true if that is worth logging.
+  bool note_stranger(const cluster::Address& address, Instant now);
+  // Returns the address of a recent one that is among seeds(), or an empty string.
+  std::string other_cluster(Instant now) const;
+
  private:
   using Addresses = std::vector<cluster::Address>;
   std::vector<HostPort> names() const;
@@ -58,6 +64,11 @@ class ClusterFinder {
   std::map<std::string, Addresses> found_;  // By host and port.
   std::set<std::string> unanswered_;        // The same, of those that say nothing now.
   Addresses known_;
+  struct {
+    std::string address;  // The latest one among the seeds,
+    Instant until;        // which counts until then.
+    bool has_unlisted = false;
+  } strangers_;
   std::size_t open_ = 0;  // Questions.
 };
 

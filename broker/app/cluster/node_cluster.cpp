@@ -26,9 +26,6 @@ namespace {
 constexpr Seconds tell_every{10};  // What it waits for, where it belongs to no cluster yet.
 constexpr Millis ask_every{200};
 constexpr Millis answer_most{300};  // Of who may run with a copy of this node's data.
-constexpr BytesView given_up_remedy =
-    "its lanes restart empty on other nodes; back up its persistence_location if you need the "
-    "data, then empty it to rejoin";
 constexpr BytesView awaits_former_cluster =
     "this node has lost its store, and waits for a majority of its cluster to admit it again; to "
     "create a new cluster instead, delete the file 'cluster' in persistence_location";
@@ -70,8 +67,8 @@ Error has_data_of_its_own() {
   return {Errc::invalid,
           "this node already has sessions or streams, and other nodes would lead most lanes of a "
           "new cluster. To keep the data, start this node once with only its own address in "
-          "cluster_members, and join the others with cluster_seeds; otherwise give it an empty "
-          "persistence_location"};
+          "cluster_members, and join the others with cluster_seeds; otherwise move its data "
+          "directory aside"};
 }
 
 // For what a node waits that belongs to no cluster.
@@ -105,8 +102,8 @@ Error unreadable(const std::string& path, const cluster::founding::Kept& kept) {
   }
   if (!kept.joined || kept.joined->feature_level <= cluster::feature_level_max) {
     return {Errc::corrupt, path +
-                               " is damaged; restore a backup, or, in a replicated cluster, start "
-                               "this node with an empty data directory"};
+                               " is damaged; restore a backup, or, in a replicated cluster, move "
+                               "the data directory aside to join as a new node"};
   }
   return {Errc::newer, path + ": the cluster is at feature level " +
                            std::to_string(kept.joined->feature_level) +
@@ -177,7 +174,7 @@ Result<void> NodeCluster::start(std::uint64_t node, std::optional<FormatVersion>
     if (cluster::who_is_at(was, seal_keys(keys_), rng_, answer_most) == self_) {
       return Error{Errc::refused, "the node at " + to_text(was) +
                                       " is running with a copy of this node's data: stop it, or "
-                                      "give this node an empty persistence_location"};
+                                      "move this node's data directory aside"};
     }
   }
   if (!kept_.joined) own_data_ = data;
@@ -288,8 +285,8 @@ Result<std::string> NodeCluster::found_alone() {
   if (is_joining || !founding_->found_alone()) {
     const std::string way =
         own_data_ ? "; a node that has data cannot join it. To keep this node's data, stop the "
-                    "nodes that created the other cluster, empty their persistence_location, and "
-                    "restart this node; to join, empty this node's persistence_location"
+                    "nodes that created the other cluster, move their data directories aside, and "
+                    "restart this node; to join, move this node's data directory aside"
                   : ", which this node is joining";
     return Error{Errc::busy, "a cluster already exists" + way};
   }

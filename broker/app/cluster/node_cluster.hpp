@@ -48,6 +48,10 @@ class NodeReplication;
 // A node sends itself this signal to be started again within its process.
 inline int restart_signal() { return SIGRTMIN + 1; }
 
+inline constexpr BytesView given_up_remedy =
+    "to join again, move its data directory aside and start it; keep that directory, which may "
+    "hold the last copy of some data";
+
 class NodeCluster final : public cluster::PeersHost, private LivenessHost {
  public:
   struct Places {
@@ -120,6 +124,7 @@ class NodeCluster final : public cluster::PeersHost, private LivenessHost {
   void put_far(const cluster::NodeId& node, mail::Hops&& mail, std::size_t bytes);
   void on_time();
   void follow_traffic(Instant now);
+  void watch_strangers(Instant now);
   void probe_clocks();
   void on_clock_probe(const cluster::NodeId& node, BytesView probe);
   void look_around();

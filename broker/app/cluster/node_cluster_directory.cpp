@@ -23,6 +23,13 @@ namespace {
 constexpr Millis restart_delay{200};
 constexpr Seconds leave_after{10};  // A cluster that does not take this node.
 
+// With a delay, the response to the operator's request and the directory for the peers leave first.
+void raise_after(asio::io_context& context, Millis delay, int signal) {
+  const auto timer = std::make_shared<asio::steady_timer>(context, delay);
+  timer->async_wait(
+      [timer, signal](const boost::system::error_code&) { ::kill(::getpid(), signal); });
+}
+
 // Who leads a lane rests on it, and votes do.
 void write_row(const std::string& directory, const ClusterRow& row) {
   const auto written = write_cluster_row(directory, row);
@@ -95,10 +102,11 @@ void NodeCluster::on_directory(const cluster::Directory& directory) {
   if (member(self_) == nullptr) {
     log(Severity::error, "given up by the cluster",
         {{"why", "other nodes now lead its lanes"},
-         {"remedy",
-          "this node was removed; to join again, start it with an empty data directory"}});
-    ::kill(::getpid(), SIGTERM);
-    return;
+         {"remedy", "this node was removed; " + Bytes{given_up_remedy}}});
+    note_facts();
+    const LaneControl* const control =
+        replication_ != nullptr ? static_cast<LaneControl*>(replication_) : lanes();
+    return raise_after(context_, control->moving().draining ? restart_delay : Millis{0}, SIGTERM);
   }
   if (directory.is_replicated()) return on_replicated_directory(directory);
   const std::vector<MemberNumber> homes = states().homes();
@@ -130,10 +138,7 @@ void NodeCluster::on_replicated_directory(const cluster::Directory& directory) {
     const char* const reason =
         replication_ == nullptr ? "the cluster is now replicated" : "a member was removed by force";
     log(Severity::notice, "restarting", {{"reason", reason}});
-    // The response to the operator's request, and the directory for the peers, leave first.
-    const auto timer = std::make_shared<asio::steady_timer>(context_, restart_delay);
-    return timer->async_wait(
-        [timer](const boost::system::error_code&) { ::kill(::getpid(), restart_signal()); });
+    return raise_after(context_, restart_delay, restart_signal());
   }
   states().place(directory);
   replication_->core().on_directory(directory);

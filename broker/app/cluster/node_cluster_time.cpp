@@ -39,6 +39,7 @@ void NodeCluster::on_time() {
     carry_out();
   }
   if (now >= liveness_.recheck_at()) follow_members();
+  watch_strangers(now);
   probe_clocks();
   follow_traffic(now);
   if (const auto& directory = founding_->directory()) liveness_.tick(*directory);
@@ -62,6 +63,18 @@ void NodeCluster::on_time() {
   timer_.async_wait([this](const boost::system::error_code& error) {
     if (!error) on_time();
   });
+}
+
+void NodeCluster::watch_strangers(Instant now) {
+  if (!gossip_->membership().has_stranger()) return;
+  std::optional<cluster::Address> stranger;
+  gossip_->with([&](cluster::Membership& members, Instant) { stranger = members.take_stranger(); });
+  if (!stranger || !finder_.note_stranger(*stranger, now)) return;
+  facts_changed_ = true;
+  log(Severity::warning, "another cluster has the same key",
+      {{"address", to_text(*stranger)},
+       {"remedy", finder_.other_cluster(now).empty() ? "give one of the clusters a different key"
+                                                     : other_cluster_problem(to_text(*stranger))}});
 }
 
 void NodeCluster::probe_clocks() {
@@ -97,20 +110,11 @@ void NodeCluster::look_around() {
   facts_changed_ = true;  // Who has left is forgotten one day, and nobody tells of that.
   finder_.look_up_again([this] { tell_seeds(); });
   tell_seeds();
-  std::optional<cluster::Address> stranger;
-  gossip_->with([&](cluster::Membership& members, Instant) { stranger = members.take_stranger(); });
-  if (stranger) {
-    log(Severity::warning, "another cluster has the same key",
-        {{"address", to_text(*stranger)},
-         {"remedy",
-          "to merge the clusters, give the nodes of one an empty persistence_location; otherwise "
-          "give one of them a different key"}});
-  }
   const auto& conflict = gossip_->membership().conflict();
   if (!conflict) return;
   log(Severity::error, "another process has this node's data",
       {{"address", to_text(conflict->other)},
-       {"remedy", "stop one of the two, and give it an empty persistence_location"}});
+       {"remedy", "stop the one that runs on the copy, and move its data directory aside"}});
 }
 
 // What the lanes of a dead member want, whoever has heard it is asked.
@@ -141,9 +145,11 @@ void NodeCluster::note_facts() {
   const auto& members = gossip_->membership().members();
   if (directory) {
     for (const cluster::DirectoryMember& each : directory->members) {
-      if (each.removed) continue;
+      if (each.removed && each.at.node != self_) continue;
       MemberFacts& one = facts.emplace_back();
       one.number = each.number;
+      one.details.name = each.at.node == self_ ? config_.node_name : each.name;
+      one.details.clock_offset = clock_.offset_of(each.number);
       one.node = to_text(each.at.node);
       one.address = to_text(each.at.address);
       one.state = each.at.node == self_ ? "self" : "unknown";
@@ -166,7 +172,10 @@ void NodeCluster::note_facts() {
         one.refused_links = peers_->counts().all_refused();
         one.feature_level = directory->feature_level;
         one.feature_level_max = cluster::feature_level_max;
-        one.wrong_routes = routes_.wrong_sums();
+        one.details.wrong_routes = routes_.wrong_sums();
+        one.details.is_removed = each.removed;
+        one.details.clock_offset = clock_.own_offset();
+        one.details.other_cluster = finder_.other_cluster(clock_.now());
         one.serving = gossip_->membership().own().health.serving;
         one.disk_ok = gossip_->membership().own().health.disk_ok;
       }

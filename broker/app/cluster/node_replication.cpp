@@ -169,6 +169,7 @@ void NodeReplication::fail(const Error& error) {
 
 void NodeReplication::follow_status() {
   ReplicationStatus status = core_->status();
+  events_.follow(status);
   steer_clients(status);
   const std::lock_guard lock{mutex_};
   if (shared_.requests == 0) shared_.status = std::move(status);

@@ -18,6 +18,7 @@
 #include "broker/api/query/lane_control.hpp"
 #include "broker/app/cluster/frame_links.hpp"
 #include "broker/app/cluster/lane_carrier.hpp"
+#include "broker/app/cluster/replication_events.hpp"
 #include "broker/replication/replication.hpp"
 
 namespace naru::broker {
@@ -124,6 +125,7 @@ class NodeReplication final : public ReplicationHost, public LaneControl {
   Cluster cluster_;
   Writing writing_;
   Clients clients_;
+  ReplicationEvents events_;
   std::unique_ptr<ReplicaRecovery> recovery_;  // Until start().
   std::unique_ptr<Replication> core_;
   std::unique_ptr<FrameLinks> frames_;

@@ -33,6 +33,9 @@ struct ClusterMembership {
     return cluster && !replication ? cluster->moving() : cluster::move::Kept{};
   }
   std::vector<MemberFacts> members() const;
+  std::optional<ReplicationStatus> status() const {
+    return replication ? replication->replication() : std::nullopt;
+  }
   // Call when the configuration and its access files have been loaded.
   void use_settings(const Config& config) const;
 

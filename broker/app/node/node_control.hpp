@@ -42,6 +42,8 @@ class NodeControl final : public Control {
   bool takes_commands() const override { return node_.config.commands; }
   bool has_user(BytesView name) const override { return reloader_.has_user(name); }
   NodeFacts facts() const override { return node_.gather(); }
+  std::vector<std::string> own_problems() const override { return node_.own_problems(); }
+  void accept_clock() override { node_.clock.accept(); }
   FormatFacts format() const override { return node_.membership.format->facts(); }
   std::uint32_t store_id() const override;
   awaitable<StoreFacts> store_facts() override;

@@ -14,26 +14,55 @@ namespace {
 
 constexpr Seconds commit_overdue{5};
 
-std::vector<std::string> gather_problems(const NodeStatus& node, const NodeFacts& facts) {
+std::string stall_problem(const NodeStatus& node) {
+  const Duration waited = node.threads.committer->stats().oldest_wait;
+  if (waited <= commit_overdue + node.config.commit_interval) return {};
+  return "a commit has waited for the disk for " +
+         std::to_string(std::chrono::duration_cast<Seconds>(waited).count()) +
+         " s; publishes that need storage are not acknowledged";
+}
+
+std::string clock_problem(const NodeClock& clock) {
+  const std::int64_t offset = clock.own_offset();
+  if (std::abs(offset) <= clock_offset_max) return {};
+  return "the system clock is " + std::to_string((std::abs(offset) + 500) / 1'000) +
+         (offset > 0 ? " s ahead of" : " s behind") +
+         " the cluster's time, which this node uses instead; synchronize the clock";
+}
+
+std::string hold_problem(const NodeStatus& node) {
+  const std::size_t held = node.store.last_run.held_commands;
+  if (held == 0) return {};
+  return std::to_string(held) + (held == 1 ? " command is held" : " commands are held") +
+         (node.clock.is_doubted() ? " because the system clock is not trusted since the start"
+                                  : " after a restore or a start with a wrong clock") +
+         "; see naru held";
+}
+
+std::vector<std::string> gather_own_problems(const NodeStatus& node) {
   std::vector<std::string> problems = node.store.problems;
   const auto add = [&](std::vector<std::string> more) {
     for (std::string& each : more) {
       if (!each.empty()) problems.push_back(std::move(each));
     }
   };
-  add({facts.commits.stall});
+  add({stall_problem(node), clock_problem(node.clock), hold_problem(node)});
   add(node.resources.disk().problems());
   add(node.resources.memory().problems());
   add(problems_of(node.store.set_aside, node.membership.replication != nullptr));
   add(tls_problems(node.config, node.listeners, node.clock.wall()));
   add(node.bridges.tls_problems(node.clock.wall()));
-  for (const SinkFacts& each : facts.sinks) add({problem_of(each)});
-  for (const SourceFacts& each : facts.sources) add({problem_of(each)});
-  add(member_problems(node.membership.members()));
-  if (node.membership.replication) {
-    if (const auto status = node.membership.replication->replication())
-      add(replication_problems(*status));
-  }
+  for (const SinkFacts& each : node.sinks.facts()) add({problem_of(each)});
+  for (const SourceFacts& each : node.sources.facts()) add({problem_of(each)});
+  if (const auto status = node.membership.status()) add({link_problem(*status)});
+  return problems;
+}
+
+std::vector<std::string> gather_problems(const NodeStatus& node) {
+  std::vector<std::string> problems = gather_own_problems(node);
+  std::ranges::move(member_problems(node.membership.members()), std::back_inserter(problems));
+  if (const auto status = node.membership.status())
+    std::ranges::move(replication_problems(*status), std::back_inserter(problems));
   return problems;
 }
 
@@ -62,6 +91,8 @@ std::string node_id_text(std::uint64_t node) {
   return text.data();
 }
 
+std::vector<std::string> NodeStatus::own_problems() const { return gather_own_problems(*this); }
+
 NodeFacts NodeStatus::gather() const {
   NodeFacts facts;
   facts.id = node_id_text(store.node.node);
@@ -81,12 +112,8 @@ NodeFacts NodeStatus::gather() const {
   const storage::Committer::Stats stats = threads.committer->stats();
   facts.commits = {stats.commits, stats.units,        stats.bytes,
                    stats.failed,  stats.commit_times, stats.waits};
-  if (stats.oldest_wait > commit_overdue + config.commit_interval) {
-    const auto waited = std::chrono::duration_cast<Seconds>(stats.oldest_wait);
-    facts.commits.stall = "a commit has waited for the disk for " + std::to_string(waited.count()) +
-                          " s; publishes that need storage are not acknowledged";
-  }
-  facts.problems = gather_problems(*this, facts);
+  facts.commits.stall = stall_problem(*this);
+  facts.problems = gather_problems(*this);
   const std::size_t all_filters = routes.size();
   facts.subscriptions = all_filters - std::min(all_filters, rules.filters());
   facts.disk_percent = static_cast<unsigned>(resources.disk().percent());

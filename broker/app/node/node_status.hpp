@@ -26,11 +26,12 @@ std::string node_id_text(std::uint64_t node);
 
 struct NodeStatus {
   NodeFacts gather() const;
+  std::vector<std::string> own_problems() const;  // See Control.
   // Reads the store, so it runs on the reader thread.
   StoreFacts gather_store() const;
 
   const Config& config;
-  const NodeClock& clock;
+  NodeClock& clock;
   const NodeStore& store;
   const StoreThreads& threads;
   const ResourceWatch& resources;

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/http/json_text.hpp"
+#include "storage/base/build_name.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
@@ -21,6 +22,19 @@ std::optional<SettingDigests> digests_in(BytesView response) {
     if (digest.is_string()) digests[name] = digest.get<std::string>();
   }
   return digests;
+}
+
+MemberDetails details_in(BytesView response) {
+  MemberDetails details;
+  const auto body = parse_json(response);
+  if (!body || !body->is_object()) return details;
+  details.problems = body->value("own_problems", details.problems);
+  for (const Json& node : body->value("nodes", Json::array())) {
+    if (node.value("state", "") != "self") continue;
+    details.version = node.value("version", "");
+    details.name = node.value("name", "");
+  }
+  return details;
 }
 
 }  // namespace
@@ -45,6 +59,8 @@ awaitable<void> SettingsWatch::compare(Control* control) {
     const std::optional<HttpResponse> response = co_await std::move(passing);
     const auto theirs = response ? digests_in(response->body) : std::nullopt;
     if (theirs) set_differences(member.number, *theirs);
+    const std::lock_guard lock{mutex_};
+    reported_[member.number] = details_in(response ? response->body : "");
   }
 }
 
@@ -64,7 +80,13 @@ void SettingsWatch::add_to(std::vector<MemberFacts>& members) const {
   const bool is_cut_off = is_in_minority(members);
   const std::lock_guard lock{mutex_};
   for (MemberFacts& member : members) {
+    if (const auto found = reported_.find(member.number); found != reported_.end()) {
+      member.details.version = found->second.version;
+      if (member.details.name.empty()) member.details.name = found->second.name;
+      if (member.linked) member.details.problems = found->second.problems;
+    }
     if (member.state == "self") {
+      member.details.version = build_name();
       member.settings.digests = own_;
       member.settings.has_other_key = is_cut_off && member.refused_datagrams > rejected_before_;
     } else if (const auto found = differences_.find(member.number);

@@ -2,7 +2,7 @@
 //
 // SettingsWatch compares this node's shared settings with those of the other members. A publish is
 // handled by the rules and access files of the node that receives it, so a difference loses data or
-// opens the broker without any error.
+// opens the broker without any error. The same response has the member's version and problems.
 //
 // compare() runs on shard 0, the other functions on any thread. Owned by ClusterMembership.
 #pragma once
@@ -26,7 +26,7 @@ class SettingsWatch {
   // Asks each linked member for its digests, and logs a difference when it changes.
   awaitable<void> compare(Control* control);
 
-  // Fills in MemberFacts::settings.
+  // Fills in MemberFacts::settings, and the versions and problems.
   void add_to(std::vector<MemberFacts>& members) const;
 
  private:
@@ -34,6 +34,7 @@ class SettingsWatch {
 
   mutable std::mutex mutex_;
   SettingDigests own_;
+  std::map<std::uint16_t, MemberDetails> reported_;                // By member.
   std::map<std::uint16_t, std::vector<std::string>> differences_;  // By member.
   // The datagrams that this node had rejected when it last reached at least half of the members.
   std::uint64_t rejected_before_ = 0;

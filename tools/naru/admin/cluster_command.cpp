@@ -4,6 +4,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "tools/naru/admin/nodes_text.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/control_client.hpp"
 #include "tools/naru/cli/output.hpp"
@@ -24,7 +25,11 @@ Outcome run_init(const Invocation& invocation) {
   // For a moment nobody answers there: the node opens its own interface.
   for (int look = 0; look < answers_awaited; ++look) {
     auto node = ControlClient::open(invocation.api);
-    if (node && node->get("/v1/status")) break;
+    const auto status = node ? node->get("/v1/status") : Result<Json>{node.error()};
+    if (status) {
+      print_cluster_notice(*status);
+      break;
+    }
     std::this_thread::sleep_for(answer_every);
   }
   if (output_shape(invocation.json) == Shape::json) {

@@ -42,6 +42,7 @@ Outcome run_nodes(const Invocation& invocation) {
     print_json(*nodes);
   } else {
     print(nodes_text(*nodes, shape));
+    print_cluster_notice(*nodes);
   }
   return ExitCode::done;
 }

@@ -25,20 +25,37 @@ std::string laneless_text(const Json& answer) {
   return text;
 }
 
+void print_cluster_notice(const Json& answer) {
+  const Json notice = find_member(find_member(answer, "cluster"), "notice");
+  if (notice.is_string()) print_error(cell(notice));
+}
+
 std::string nodes_text(const Json& answer, Shape shape) {
   const Json nodes = find_member(answer, "nodes");
   std::string problems;
   for (const Json& problem : find_member(answer, "problems")) problems += cell(problem) + "\n";
+  for (const Json& problem : find_member(answer, "own_problems")) {
+    if (shape != Shape::tabs) problems += "on this node: " + cell(problem) + "\n";
+  }
   if (nodes.empty()) return problems.empty() ? "this node belongs to no cluster\n" : problems;
   const bool is_replicated = answer.contains("replication");
   std::vector<std::string> heads{"NUMBER", "ADDRESS", "STATE", "LINK", "LANES"};
   if (is_replicated) heads.emplace_back("REPLICAS");
+  // Scripts count the columns of the tabular output.
+  std::vector<std::string> details;
+  for (const auto& [head, field] : {std::pair{"NAME", "name"}, std::pair{"VERSION", "version"}}) {
+    const auto has_field = [key = field](const Json& node) { return node.contains(key); };
+    if (shape == Shape::tabs || std::none_of(nodes.begin(), nodes.end(), has_field)) continue;
+    heads.emplace_back(head);
+    details.emplace_back(field);
+  }
   Table table{heads};
   for (const Json& node : nodes) {
     std::vector<std::string> cells{member_cell(node, "number"), member_cell(node, "address"),
                                    member_cell(node, "state"), link_cell(node),
                                    member_cell(node, "lanes")};
     if (is_replicated) cells.push_back(member_cell(node, "replicas"));
+    for (const std::string& field : details) cells.push_back(member_cell(node, field.c_str()));
     table.add(cells);
   }
   const Json holders = find_member(answer, "format_held_by");

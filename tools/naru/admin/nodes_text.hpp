@@ -17,4 +17,7 @@ std::string nodes_text(const Json& answer, Shape shape);
 // A sentence for each member that came when all lanes had a home. Empty: there is none.
 std::string laneless_text(const Json& answer);
 
+// Prints to stderr that the cluster is unreplicated, if the status or the list of nodes says so.
+void print_cluster_notice(const Json& answer);
+
 }  // namespace naru::tools

@@ -247,6 +247,11 @@ std::string status_text(const Json& status, const Json& nodes) {
   }
   append_status_row(out, "node", summarize_node(status));
   append_status_row(out, "members", summarize_members(nodes));
+  if (const Json cluster = find_member(status, "cluster"); cluster.is_object()) {
+    append_status_row(out, "cluster", member_cell(cluster, "state"));
+    if (cluster.contains("notice"))
+      append_status_row(out, "notice", member_cell(cluster, "notice"));
+  }
   append_status_row(out, "listeners", summarize_listeners(status));
   append_status_row(out, "clients", summarize_clients(status));
   append_status_row(out, "received", summarize_rate(status, "counters.publishes_in"));
