@@ -29,6 +29,11 @@ class LaneControl {
   // The node takes no client any more, and gives its lanes and clients to the others; or again it
   // does, and keeps what it has.
   virtual void drain(bool begins) = 0;
+  // Drains the node, which also gives up its replicas. It may be called repeatedly.
+  virtual void retire() {
+    if (!moving().draining) drain(true);
+  }
+  virtual void restart_stuck_lanes() {}  // See ReplicationStatus::stuck.
   virtual MovingFacts moving() const = 0;
   // Returns nothing unless the cluster is replicated.
   virtual std::optional<ReplicationStatus> replication() const { return std::nullopt; }

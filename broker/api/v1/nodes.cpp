@@ -44,53 +44,6 @@ void add_replica_facts(Json& node, const ReplicationStatus& status) {
   node["draining"] = role.is_draining;
 }
 
-constexpr std::uint64_t gone_seconds = 5;
-
-// Until this node does not count it among the members: whoever asks next is to see that.
-awaitable<bool> await_gone(Control* control, std::uint16_t number, Patience patience) {
-  while (true) {
-    const std::vector<MemberFacts> members = control->members();
-    if (std::ranges::find(members, number, &MemberFacts::number) == members.end()) co_return true;
-    if (patience.over()) co_return false;
-    auto moment = Patience::pause();
-    co_await std::move(moment);
-  }
-}
-
-// With a majority, the cluster log removes it and nothing is lost.
-Answer forget_replica(Call call, std::uint16_t number, ReplicationStatus status, bool is_forced) {
-  const std::string name = std::to_string(number);
-  if (!status.has_majority && !is_forced) {
-    co_return refuse(409,
-                     "this node does not reach a majority, so the others may still be running "
-                     "across a network partition. If node " +
-                         name + " is permanently lost, run `naru nodes --forget " + name +
-                         " --force`; messages that only lost nodes had stored are then lost");
-  }
-  // A lane can lose its majority while the cluster log keeps its own.
-  const std::vector<MemberFacts> members = call.control->members();
-  const auto is_reached = [&](std::uint16_t voter) {
-    const auto member = std::ranges::find(members, voter, &MemberFacts::number);
-    return member != members.end() && (member->state == "self" || member->linked);
-  };
-  const auto cannot_elect = [&](const LaneStatus& lane) {
-    return lane.leader == 0 &&
-           2 * std::ranges::count_if(lane.voters, is_reached) <= std::ssize(lane.voters);
-  };
-  const bool forces =
-      is_forced && (!status.has_majority || std::ranges::any_of(status.groups, cannot_elect));
-  call.control->give_up_member(number, forces);
-  if (!forces) {
-    auto waiting = await_gone(call.control, number, Patience{call.request, gone_seconds});
-    const bool is_gone = co_await std::move(waiting);
-    if (!is_gone) co_return refuse(503, "node " + name + " is still a member; try again");
-  }
-  co_return reply(Json{{"forgotten", number},
-                       {"lanes", 0},
-                       {"replicas", replicas_on(status, number)},
-                       {"forced", forces}});
-}
-
 }  // namespace
 
 Json cluster_json(Control& control) {
@@ -113,59 +66,6 @@ Json nodes_json(const std::vector<MemberFacts>& members) {
   }
   json["problems"] = member_problems(members);
   return json;
-}
-
-// For a member that is lost for good. The home of lane 0 writes the directory, or whoever is asked
-// where that is the lost one.
-Answer forget_node(Call call) {
-  const Bytes& number = call.request.path[2];
-  const std::vector<MemberFacts> members = call.control->members();
-  const auto lost = std::ranges::find_if(
-      members, [&](const MemberFacts& each) { return std::to_string(each.number) == number; });
-  if (lost == members.end())
-    co_return refuse(404, "there is no node " + number + " in this cluster");
-  if (lost->state == "self" || lost->linked) {
-    co_return refuse(
-        409, "node " + number + " is reachable; only a permanently lost node can be removed");
-  }
-  const auto forced = flag_parameter(call.request.query, "force");
-  if (!forced) co_return refuse(forced.error());
-  if (auto status = call.control->replication()) {
-    Answer forgetting = forget_replica(call, lost->number, std::move(*status), *forced);
-    co_return co_await std::move(forgetting);
-  }
-  const auto seen = std::ranges::count_if(
-      members, [](const MemberFacts& each) { return each.state == "self" || each.linked; });
-  const auto away = std::ranges::count(members, "left", &MemberFacts::state);  // In good order.
-  if (!*forced && 2 * seen <= std::ssize(members) - away) {
-    co_return refuse(
-        409, "this node reaches only " + std::to_string(seen) + " of " +
-                 std::to_string(members.size()) +
-                 " nodes, so the others may still be running across a network partition; if node " +
-                 number + " really is permanently lost, run `naru nodes --forget " + number +
-                 " --force`");
-  }
-  const auto writer = std::ranges::find_if(members, [](const MemberFacts& each) {
-    return !each.lanes.empty() && each.lanes.front() == 0;
-  });
-  if (writer != members.end() && writer->state != "self" && writer != lost) {
-    auto passing = call.control->pass_on(writer->number, call.request);
-    std::optional<HttpResponse> response = co_await std::move(passing);
-    if (response && response->status == 200) {
-      auto waiting = await_gone(call.control, lost->number, Patience{call.request, gone_seconds});
-      co_await std::move(waiting);
-    }
-    if (response) co_return std::move(*response);
-    co_return refuse(503, "node " + std::to_string(writer->number) +
-                              ", which assigns the lanes, is unreachable");
-  }
-  const std::size_t lanes = lost->lanes.size();
-  call.control->give_up_member(lost->number, false);
-  auto waiting = await_gone(call.control, lost->number, Patience{call.request, gone_seconds});
-  const bool is_gone = co_await std::move(waiting);
-  if (!is_gone)
-    co_return refuse(503, "node " + number + " is still a member; see the log for the reason");
-  co_return reply(Json{{"forgotten", lost->number}, {"lanes", lanes}});
 }
 
 // GET /v1/lanes?of=KEY: where everything durable of a client, device or stream key is.

@@ -25,9 +25,15 @@ Answer get_ready(Call call);
 // nodes.cpp
 Answer list_nodes(Call call);
 Answer list_lanes(Call call);
-Answer forget_node(Call call);
+
 Answer found_cluster(Call call);
 Answer upgrade_cluster(Call call);
+
+// removals.cpp
+Answer forget_node(Call call);
+Answer retire_node(Call call);
+Answer list_lost_lanes(Call call);
+Answer restart_lost_lanes(Call call);
 
 // moves.cpp
 Answer move_lanes(Call call);

@@ -225,6 +225,15 @@ void NodeReplication::drain(bool begins) {
   obey([begins](Controller& controller) { controller.drain(begins); });
 }
 
+void NodeReplication::retire() {
+  LaneControl::retire();
+  post([this] { core_->controller().retire(); });
+}
+
+void NodeReplication::restart_stuck_lanes() {
+  post([this] { core_->controller().restart_stuck_lanes(); });
+}
+
 MovingFacts NodeReplication::moving() const {
   const std::lock_guard lock{mutex_};
   const ReplicationStatus& status = shared_.status;

@@ -72,6 +72,8 @@ class NodeReplication final : public ReplicationHost, public LaneControl {
 
   void move(std::vector<std::uint16_t> lanes, std::uint16_t to) override;
   void drain(bool begins) override;
+  void retire() override;
+  void restart_stuck_lanes() override;
   MovingFacts moving() const override;
   std::optional<ReplicationStatus> replication() const override;
 

@@ -4,6 +4,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "tools/naru/admin/lane_commands.hpp"
 #include "tools/naru/admin/nodes_text.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/control_client.hpp"
@@ -73,7 +74,8 @@ Outcome run_upgrade(const Invocation& invocation) {
 }  // namespace
 
 void add_cluster_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* cluster = app.add_subcommand("cluster", "Create a cluster, or turn replication on");
+  CLI::App* cluster =
+      app.add_subcommand("cluster", "Create, shrink, repair, back up or restore a cluster");
   cluster->require_subcommand(1);
   cluster->fallthrough();
   cluster->footer("Example: naru cluster init");
@@ -92,6 +94,7 @@ void add_cluster_command(CLI::App& app, Invocation& invocation) {
       "Example: naru cluster upgrade");
   upgrade->callback(
       [&invocation] { invocation.run = [&invocation] { return run_upgrade(invocation); }; });
+  add_cluster_repair_commands(*cluster, invocation);
 }
 
 }  // namespace naru::tools

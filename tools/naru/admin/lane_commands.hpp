@@ -8,6 +8,7 @@
 namespace naru::tools {
 
 void add_lane_moves(CLI::App& lanes, Invocation& invocation);  // To `naru lanes`.
+void add_cluster_repair_commands(CLI::App& cluster, Invocation& invocation);
 void add_drain_command(CLI::App& app, Invocation& invocation);
 
 }  // namespace naru::tools

@@ -60,7 +60,7 @@ void add_nodes_command(CLI::App& app, Invocation& invocation) {
       ->type_name("NUMBER");
   const auto is_forced = std::make_shared<bool>(false);
   command->add_flag("--force", *is_forced,
-                    "Remove the node even if this node cannot reach a majority");
+                    "Remove the node even if the cluster or a lane has no majority without it");
   command->footer("Example: naru nodes");
   command->callback([&invocation, number, is_forced] {
     invocation.run = [&invocation, number, is_forced] {

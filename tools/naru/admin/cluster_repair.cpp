@@ -1,0 +1,107 @@
+// tools/naru/admin/cluster_repair.cpp
+//
+// `naru cluster retire` and `naru cluster restart-lanes`.
+#include <chrono>
+#include <thread>
+
+#include <CLI/CLI.hpp>
+
+#include "tools/naru/admin/lane_commands.hpp"
+#include "tools/naru/cli/control_client.hpp"
+#include "tools/naru/cli/output.hpp"
+
+namespace naru::tools {
+namespace {
+
+constexpr Millis repair_call_time{60'000}, retire_poll_interval{500};
+
+Outcome run_retire(const Invocation& invocation, const std::string& number) {
+  auto broker = ControlClient::open(invocation.api);
+  if (!broker) return broker.error();
+  const bool is_json = output_shape(invocation.json) == Shape::json;
+  for (std::string printed;; std::this_thread::sleep_for(retire_poll_interval)) {
+    const auto step = broker->call({.method = "POST",
+                                    .path = "/v1/nodes/" + url_encode(number) + "/retire",
+                                    .limit = repair_call_time});
+    if (!step) return step.error();
+    if (find_member(*step, "retired") == Json(true)) {
+      is_json ? print_json(*step)
+              : print("node " + number + " was retired and stops; disable its service\n");
+      return ExitCode::done;
+    }
+    const std::string left = "remaining: " + member_cell(*step, "lanes") + " lanes, " +
+                             member_cell(*step, "replicas") + " replicas, " +
+                             member_cell(*step, "connections") + " clients\n";
+    if (!is_json && std::exchange(printed, left) != left) print(left);
+  }
+}
+
+std::string loss_text(const Json& lost) {
+  std::string text;
+  if (const Json lanes = find_member(lost, "empty"); !lanes.empty()) {
+    text += std::to_string(lanes.size()) +
+            " lanes have no copy on any member. Their sessions, subscriptions, queued messages, "
+            "stream records, commands and device state are gone: " +
+            cell(lanes) + "\n";
+  }
+  if (const Json lanes = find_member(lost, "outdated"); !lanes.empty()) {
+    text += std::to_string(lanes.size()) +
+            " lanes have only an outdated copy. Their newest changes are gone: " + cell(lanes) +
+            "\n";
+  }
+  if (find_member(lost, "includes_record_set") == Json(true)) {
+    text +=
+        "They include the record set: API tokens, definitions, campaigns and the registry of "
+        "device certificates.\n";
+  }
+  return text;
+}
+
+Outcome run_restart_lanes(const Invocation& invocation, bool is_forced) {
+  auto broker = ControlClient::open(invocation.api);
+  if (!broker) return broker.error();
+  const auto lost =
+      is_forced
+          ? broker->call(
+                {.method = "POST", .path = "/v1/lanes/lost/restart", .limit = repair_call_time})
+          : broker->get("/v1/lanes/lost");
+  if (!lost) return lost.error();
+  const std::string loss = loss_text(*lost);
+  if (output_shape(invocation.json) == Shape::json) {
+    print_json(*lost);
+  } else if (loss.empty()) {
+    print("no lane is known to be lost; if some have no leader, follow naru nodes first\n");
+  } else {
+    print(loss + (is_forced ? "These lanes serve again.\n" : ""));
+  }
+  if (is_forced || loss.empty()) return ExitCode::done;
+  return Error{Errc::refused, "nothing was changed; to go on without that data, add --force"};
+}
+
+}  // namespace
+
+void add_cluster_repair_commands(CLI::App& cluster, Invocation& invocation) {
+  CLI::App* retire = cluster.add_subcommand(
+      "retire", "Move everything off a running node, remove it from the cluster and stop it");
+  const auto number = std::make_shared<std::string>();
+  retire->add_option("number", *number, "The node's number, as naru nodes shows it")->required();
+  retire->footer(
+      "Run it on any node. If you interrupt it, run it again to finish, or run naru drain --undo "
+      "on\n"
+      "that node to keep it.\n"
+      "Example: naru cluster retire 3");
+  retire->callback([&invocation, number] {
+    invocation.run = [&invocation, number] { return run_retire(invocation, *number); };
+  });
+
+  CLI::App* restart = cluster.add_subcommand(
+      "restart-lanes", "Show the lanes that have lost all their replicas, and restart them");
+  const auto is_forced = std::make_shared<bool>(false);
+  restart->add_flag("--force", *is_forced, "Restart them without the lost data");
+  restart->footer("Example: naru cluster restart-lanes --force");
+  restart->callback([&invocation, is_forced] {
+    invocation.run = [&invocation, is_forced] { return run_restart_lanes(invocation, *is_forced); };
+  });
+}
+
+}  // namespace naru::tools
