@@ -158,6 +158,7 @@ int run(int argc, char** argv) {
   add_nodes_command(app, invocation);
   add_lanes_command(app, invocation);
   add_drain_command(app, invocation);
+  add_held_command(app, invocation);
   add_routes_command(app, invocation);
   add_cluster_command(app, invocation);
   add_clients_command(app, invocation);

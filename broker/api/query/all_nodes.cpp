@@ -99,6 +99,14 @@ awaitable<OtherNodes> ask_others(Control* control, Bytes target, const char* met
   co_return others;
 }
 
+awaitable<void> await_fresh_status(Control* control) {
+  const std::optional<ReplicationStatus> first = control->replication();
+  while (first && control->replication().value_or(*first).counts.ticks < first->counts.ticks + 2) {
+    auto moment = Patience::pause();
+    co_await std::move(moment);
+  }
+}
+
 Json merge_clients(const std::vector<Json>& parts, const Query& query) {
   return merge_pages(parts, query, "clients");
 }

@@ -27,6 +27,9 @@ struct OtherNodes {
 // asked.
 awaitable<OtherNodes> ask_others(Control* control, Bytes target, const char* method = "GET");
 
+// Waits until Control::replication() reflects everything that happened before the call.
+awaitable<void> await_fresh_status(Control* control);
+
 // The parts as one list. Each is a page in order of client ids, and `next` its last one where it
 // has more; the page they make together has so many clients at most.
 using Merge = Json (*)(const std::vector<Json>& parts, const Query& query);
@@ -34,6 +37,7 @@ Json merge_clients(const std::vector<Json>& parts, const Query& query);
 Json merge_subscriptions(const std::vector<Json>& parts, const Query& query);
 Json merge_streams(const std::vector<Json>& parts, const Query& query);
 Json merge_rules(const std::vector<Json>& parts, const Query& query);
+Json merge_held_commands(const std::vector<Json>& parts, const Query& query);
 // Counts add up; of states the worst is told, with its reason.
 Json merge_sinks(const std::vector<Json>& parts, const Query& query);
 

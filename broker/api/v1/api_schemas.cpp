@@ -40,6 +40,8 @@ constexpr auto bodies = std::to_array<BodySchema>({
   {"LostLanes", "empty![int] outdated![int] includes_record_set!bool"},
   {"Route", "filter!str node!int by_clients!bool lanes![int]"},
   {"Routes", "nodes![Object] routes![Route] next:str?"},
+  {"HeldCommand", "device!str id!str name!str created_at!int expires_at!int reason!str"},
+  {"HeldCommands", "count!int commands:[HeldCommand] missing:[int]"},
   {"Cluster", "cluster!str"},
   {"Upgrade", "feature_level!int"},
   {"Client", "client_id!str connected!bool user:str? lane:int node:int? address:str? protocol:str? keep_alive_s:int? epoch:int? connected_at:int? disconnected_at:int? reason:str? clean_start:bool? session:bool? session_expiry_s:int? subscriptions:any queued:int queued_bytes:int in_flight:int? will:Object? explain:any delivery:Object"},

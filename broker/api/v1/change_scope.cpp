@@ -57,7 +57,9 @@ class ScopeNames {
   explicit ScopeNames(const RouteRow& row) {
     add(general_scope_names);
     add(aws_scope_names);
-    if (row.method == "DELETE") add(deletion_scope_names);
+    const bool decides_held = collection_of(row.pattern) == "held-commands";
+    if (row.method == "DELETE" || decides_held) add(deletion_scope_names);
+    if (decides_held) add(body_field_names("HeldCommand"));
     for (const RouteRow& other : route_table()) {
       if (collection_of(other.pattern) != collection_of(row.pattern)) continue;
       add(other.parameters);

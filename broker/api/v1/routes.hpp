@@ -74,6 +74,11 @@ Answer list_commands(Call call);
 Answer get_command(Call call);
 Answer cancel_command(Call call);
 
+// held_commands.cpp
+Answer list_held_commands(Call call);
+Answer release_held_commands(Call call);
+Answer cancel_held_commands(Call call);
+
 // devices.cpp
 Answer list_devices(Call call);
 Answer list_positions(Call call);

@@ -18,6 +18,7 @@ void add_status_command(CLI::App& app, Invocation& invocation);
 void add_nodes_command(CLI::App& app, Invocation& invocation);
 void add_lanes_command(CLI::App& app, Invocation& invocation);
 void add_routes_command(CLI::App& app, Invocation& invocation);
+void add_held_command(CLI::App& app, Invocation& invocation);
 void add_cluster_command(CLI::App& app, Invocation& invocation);
 void add_clients_command(CLI::App& app, Invocation& invocation);
 void add_health_command(CLI::App& app, Invocation& invocation);
