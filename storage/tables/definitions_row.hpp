@@ -20,6 +20,9 @@ using Definitions = std::map<Bytes, Bytes, std::less<>>;
 inline constexpr BytesView user_kind = "$user", acl_kind = "$acl";
 inline constexpr BytesView stream_kind = "$stream", rule_kind = "$rule";
 
+// Whether the sink of that name is paused, as {"paused": BOOL, "at": TIME}. From format 3 on.
+inline constexpr BytesView sink_pause_kind = "$sink_pause";
+
 // Calls visit(name, json) for each definition of the kind.
 template <class Visitor>
 void each_definition(const Definitions& definitions, BytesView kind, Visitor&& visit) {

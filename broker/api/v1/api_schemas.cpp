@@ -123,7 +123,7 @@ constexpr auto bodies = std::to_array<BodySchema>({
   {"Templates", "templates![Template] next:str"},
   {"Sinks", "sinks![Object] sources![Object] missing:[int]"},
   {"SinkTest", "name!str ok!bool detail!str"},
-  {"SinkSwitch", "name!str paused!bool missing:[int]"},
+  {"SinkSwitch", "name!str paused!bool missing:[int] stored:bool"},
 });
 
 struct ParameterSchema {

@@ -272,6 +272,8 @@ constexpr auto rows = std::to_array<RouteRow>({
   {"GET", "v1/internal/records", list_record_changes, Role::peer, {}, "since"},
   {"POST", "v1/internal/records/refresh", refresh_records, Role::peer, {}},
   {"POST", "v1/internal/ca/enroll", enroll_device, Role::peer, {}, "", key_of_record_set},
+  {"POST", "v1/internal/sink-pauses/{sink}", store_sink_pause, Role::peer, {}, "",
+   key_of_record_set},
   {"POST", "v1/internal/fleet", answer_fleet_peer, Role::peer, {}},
 });
 // clang-format on

@@ -131,6 +131,7 @@ Answer list_sinks(Call call);
 Answer test_sink(Call call);
 Answer pause_sink(Call call);
 Answer resume_sink(Call call);
+Answer store_sink_pause(Call call);
 
 // record_set.cpp
 BytesView key_of_record_set(const HttpRequest& request);

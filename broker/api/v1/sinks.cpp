@@ -9,6 +9,9 @@
 #include "broker/api/query/all_nodes.hpp"
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/sink_json.hpp"
+#include "broker/api/records/record_calls.hpp"
+#include "broker/api/records/record_mirror.hpp"
+#include "broker/api/v1/api.hpp"
 #include "broker/api/v1/routes.hpp"
 #include "broker/session/shard_core.hpp"
 
@@ -74,13 +77,28 @@ void add_part(Json& sink, const Json& part) {
       std::max(sink.at("lag_s").get<std::uint64_t>(), part.at("lag_s").get<std::uint64_t>());
 }
 
-// On every node, since each runs its part.
+// Below format version 3, or while the record set is unavailable, only the reachable nodes get it.
 Answer set_paused(Call call, bool paused) {
   const Bytes& sink = call.request.path[2];
   if (!call.control->pause_sink(sink, paused)) {
     co_return refuse(404, "there is no sink '" + sink + "'");
   }
   Json answer{{"name", sink}, {"paused", paused}};
+  if (call.control->lanes() != nullptr && call.control->format().version > base_format_version &&
+      !is_local(call.request)) {
+    Call inner = call;
+    inner.request.path = {"v1", "internal", "sink-pauses", sink};
+    inner.request.target = write_path(inner.request.path);
+    inner.request.body = dump(Json{{"paused", paused}, {"at", call.control->wall()}});
+    const RouteRow* const row = choose_route("POST", inner.request.path).row;
+    Answer storing = run_route(std::move(inner), row);
+    const HttpResponse stored = co_await std::move(storing);
+    if (stored.status == 200) {
+      answer.update(parse_json(stored.body).value_or(Json::object()));
+      co_return reply(answer);
+    }
+    answer["stored"] = false;
+  }
   if (!is_local(call.request)) {
     auto asking = ask_others(call.control, call.request.target, "POST");
     const OtherNodes others = co_await std::move(asking);
@@ -157,6 +175,20 @@ Answer test_sink(Call call) {
   }
   const Json answer{
       {"name", call.request.path[2]}, {"ok", outcome->is_ok}, {"detail", outcome->detail}};
+  co_return reply(answer);
+}
+
+// On the leader of the record set.
+Answer store_sink_pause(Call call) {
+  RecordSet::Change change{Bytes{storage::sink_pause_kind}, call.request.path[3], call.request.body,
+                           std::nullopt};
+  auto changing = commit_record(call.control, std::move(change), call.request.abandoned);
+  const std::optional<RecordSet::Verdict> verdict = co_await std::move(changing);
+  if (!verdict || verdict->outcome != RecordSet::Outcome::changed) co_return not_committed();
+  auto announcing = call.mirror->announce_change();
+  const std::vector<std::uint16_t> missing = co_await std::move(announcing);
+  Json answer = Json::object();
+  if (!missing.empty()) answer["missing"] = missing;
   co_return reply(answer);
 }
 

@@ -71,6 +71,7 @@ Result<void> Reloader::check_definition(BytesView kind, const Bytes& name, Bytes
 std::optional<storage::DefinitionsRow> Reloader::use_definitions(
     const storage::Definitions& records) {
   const std::lock_guard lock{mutex_};
+  targets_.sinks.use_pauses(records);
   auto next = std::make_shared<storage::Definitions>();
   storage::DefinitionsRow row{true, {}};
   for (const BytesView kind :

@@ -3,9 +3,12 @@
 #include <algorithm>
 #include <cstdlib>
 #include <random>
+
+#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "broker/app/pipeline/sink_plans.hpp"
+#include "broker/http/json_text.hpp"
 #include "broker/session/shard_core.hpp"
 #include "storage/base/log.hpp"
 #include "storage/tables/meta.hpp"
@@ -76,7 +79,7 @@ Result<void> Sinks::start(const Config& config, const storage::KvStore& store, s
   paused_ = paused->names;
   store_ = &store;
   node_ = node;
-  is_replicated_ = is_replicated;
+  awaits_pauses_ = is_replicated_ = is_replicated;
   apply(config.sinks);
   return {};
 }
@@ -164,15 +167,28 @@ void Sinks::wake() {
 
 bool Sinks::set_paused(std::string_view name, bool paused) {
   const std::lock_guard lock{paused_mutex_};
-  const std::shared_ptr<SinkLink> link = find(name);
-  if (!link) return false;
+  if (!find(name)) return false;
+  store_pause(name, paused);
+  return true;
+}
+
+void Sinks::use_pauses(const storage::Definitions& records) {
+  const std::lock_guard lock{paused_mutex_};
+  storage::each_definition(
+      records, storage::sink_pause_kind, [this](const Bytes& name, const Bytes& json) {
+        if (std::exchange(cluster_pauses_[name], json) != json)
+          store_pause(name, parse_json(json).value_or(Json::object()).value("paused", false));
+      });
+  if (awaits_pauses_.exchange(false)) wake();
+}
+
+void Sinks::store_pause(std::string_view name, bool paused) {
   std::erase(paused_, name);
   if (paused) paused_.emplace_back(name);
   shards_[0]->post([row = storage::encode_row(storage::PausedSinksRow{paused_})](ShardCore& core) {
     core.lanes().put_meta(storage::paused_sinks_key, row);
   });
-  link->set_paused(paused);
-  return true;
+  if (const std::shared_ptr<SinkLink> link = find(name)) link->set_paused(paused);
 }
 
 void Sinks::test(std::string_view name, SinkTester::Done done) {
@@ -195,8 +211,9 @@ void Sinks::look_at_lanes(const SinkIdentity& sink,
   const auto all =
       std::make_shared<Gathered<SinkLane>>(shards_.size(), keeping(sink, std::move(then)));
   for (const auto& shard : shards_) {
-    shard->post([all, sink](ShardCore& core) {
-      all->add(core.lanes().streams().sink_lanes(sink.stream, sink.name));
+    shard->post([all, sink, waits = awaits_pauses_.load()](ShardCore& core) {
+      all->add(waits ? std::vector<SinkLane>{}
+                     : core.lanes().streams().sink_lanes(sink.stream, sink.name));
     });
   }
 }

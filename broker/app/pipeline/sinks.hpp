@@ -15,6 +15,7 @@
 #include "broker/config/config.hpp"
 #include "broker/net/shard/shards.hpp"
 #include "broker/net/sink/sink_link.hpp"
+#include "storage/tables/definitions_row.hpp"
 
 namespace naru::broker {
 
@@ -49,7 +50,12 @@ class Sinks final : public SinkHost {
   void bury(const SinkIdentity& sink, const storage::StreamRow& row, const SinkCore::Bury& why,
             std::function<void(bool ok)> then) override;
 
+  // Applies the pauses among the cluster's records that have changed since the last call.
+  void use_pauses(const storage::Definitions& records);
+
  private:
+  // REQUIRES: paused_mutex_ is held.
+  void store_pause(std::string_view name, bool paused);
   struct Running {
     SinkConfig config;
     std::shared_ptr<SinkLink> link;
@@ -73,6 +79,9 @@ class Sinks final : public SinkHost {
   mutable std::mutex running_mutex_;
   std::vector<Running> running_;
   std::mutex paused_mutex_;
+  storage::Definitions cluster_pauses_;  // By sink. Guarded like paused_.
+  // Set from the start of a replicated node until use_pauses(). It may have missed a pause.
+  std::atomic<bool> awaits_pauses_{false};
   std::vector<Bytes> paused_;  // Also of sinks that are not in the configuration now.
   SinkTester tester_;
 };

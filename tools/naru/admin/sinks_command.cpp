@@ -73,6 +73,8 @@ Outcome run_change(const Invocation& invocation, const std::string& name, const 
       broker->call({.method = "POST", .path = "/v1/sinks/" + url_encode(name) + "/" + change});
   if (!told) return told.error();
   warn_of_missing(*told);
+  if (find_member(*told, "stored") == Json(false))
+    print_error("the cluster could not store this; repeat it when naru status is green");
   print("sink " + name + ": " + change + "d\n");
   return ExitCode::done;
 }
