@@ -80,10 +80,9 @@ class Membership {
   const std::optional<Conflict>& conflict() const { return conflict_; }
   // Of somebody at a seed, while this node has none.
   const std::optional<ClusterId>& cluster_heard() const { return cluster_heard_; }
+  // Returns a node of another cluster that has sent a datagram with this key since the last call.
   std::optional<Address> take_stranger();
-  bool has_stranger() const {
-    return stranger_.has_value();
-  }  // With our key, of another cluster; told once.
+  bool has_stranger() const { return stranger_.has_value(); }
 
   std::vector<Datagram>& output() { return output_; }
   std::vector<MemberChange>& changes() { return changes_; }
@@ -130,7 +129,7 @@ class Membership {
   Rng rng_;
   ClusterId cluster_;
   std::optional<ClusterId> cluster_heard_;
-  std::optional<Address> stranger_;  // Nobody: it has been told.
+  std::optional<Address> stranger_;
   MemberRow own_;
   LinksRow own_links_;
   Standing standing_ = Standing::member;

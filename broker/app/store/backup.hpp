@@ -18,6 +18,8 @@
 
 namespace naru::broker {
 
+inline constexpr const char* cluster_manifest_name = "cluster-backup.json";
+
 struct BackupFacts {
   std::string directory;
   std::string node;     // Of which node, and
@@ -26,7 +28,8 @@ struct BackupFacts {
   std::uint32_t format = 0;  // Of the store.
   std::uint64_t files = 0;
   std::uint64_t bytes = 0;
-  std::uint64_t unchecked = 0;  // Files of a restored backup that has no checksum for them.
+  std::uint64_t held_commands = 0;  // By a restore.
+  std::uint64_t unchecked = 0;      // Files of a restored backup that has no checksum for them.
 };
 
 // Everything acknowledged before the call is in it. `facts` says of which node; the rest is
@@ -38,6 +41,7 @@ Result<BackupFacts> take_backup(storage::RocksKv& store, const std::string& data
 // Makes a data directory of a backup. Refused: a data directory that is not empty, a newer
 // format (Errc::newer), and a backup that lacks files or whose files differ from their checksums.
 // After an error nothing is in the data directory.
-Result<BackupFacts> restore_backup(const std::string& backup, const std::string& data);
+Result<BackupFacts> restore_backup(const std::string& backup, const std::string& data,
+                                   bool holds_commands);
 
 }  // namespace naru::broker

@@ -25,6 +25,7 @@ struct StoreOptions {
   std::uint64_t limit = 0;
   std::string directory;
   std::string data = "./var";
+  bool holds_commands = false;
 };
 using Options = std::shared_ptr<StoreOptions>;
 
@@ -62,8 +63,15 @@ Outcome run_backup(const Invocation& invocation, const StoreOptions& options) {
   return ExitCode::done;
 }
 
+void print_held_commands(const broker::BackupFacts& restored) {
+  if (restored.held_commands == 0) return;
+  print_error("open commands that are held, because they may have run since the backup: " +
+              std::to_string(restored.held_commands) + ". After the start, decide with naru held");
+}
+
 Outcome run_restore(const Invocation& invocation, const StoreOptions& options) {
-  const auto restored = broker::restore_backup(options.directory, options.data);
+  const auto restored =
+      broker::restore_backup(options.directory, options.data, options.holds_commands);
   if (!restored) return restored.error();
   show(Json{{"data", options.data},
             {"node", restored->node},
@@ -72,6 +80,7 @@ Outcome run_restore(const Invocation& invocation, const StoreOptions& options) {
             {"files", restored->files},
             {"bytes", restored->bytes}},
        invocation.json);
+  print_held_commands(*restored);
   if (restored->unchecked != 0) {
     print_error(
         "the backup has no checksums, so its files were not checked; 'naru store check "
@@ -189,6 +198,8 @@ void add_store_command(CLI::App& app, Invocation& invocation) {
       ->required()
       ->check(refuse_empty);
   add_data(restore, options);
+  restore->add_flag("--hold-commands", options->holds_commands,
+                    "Deliver no open command until naru held --release");
   CLI::App* dump = add(*store, invocation, "dump",
                        "Decode and print every row of a stopped broker's store", options, run_dump);
   dump->footer(

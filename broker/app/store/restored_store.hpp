@@ -1,0 +1,57 @@
+// broker/app/store/restored_store.hpp
+//
+// RestoredStore writes a store that a restore is making, while no node runs on it. It takes lanes
+// from the stores of a cluster's members, and marks the open commands as held.
+//
+// File IO, on one thread. Memory is bounded by one batch and one journal entry.
+#pragma once
+
+#include <bitset>
+#include <memory>
+#include <string>
+
+#include "cluster/lanes/lane_id.hpp"
+#include "storage/kv/rocks_kv.hpp"
+#include "storage/tables/journal.hpp"
+#include "storage/tables/record_times.hpp"
+
+namespace naru::broker {
+
+class RestoredStore {
+ public:
+  // A member's store, the lanes to take from it, and the conversion of its store time.
+  struct Source {
+    const storage::KvStore& rows;
+    std::bitset<cluster::lane_count> lanes;
+    storage::TimeShift shift;
+  };
+
+  static Result<RestoredStore> open(const std::string& directory);
+
+  const storage::KvStore& rows() const { return *store_; }
+  // Also takes the retained messages that are newer than those it has.
+  Result<void> take_lanes(const Source& source);
+  void put_meta(BytesView key, BytesView value) { batch_.put(storage::Family::meta, key, value); }
+  // Syncs everything, and returns the number of commands.
+  Result<std::uint64_t> hold_open_commands(WallMillis backup_at);
+
+ private:
+  // visit(key, value) returns false if it cannot read the row.
+  template <class Visitor>
+  Result<void> each_row(const storage::KvStore& from, storage::Family family, const Visitor& visit);
+  bool take_row(const Source& source, storage::Family family, BytesView key, BytesView value);
+  bool take_entry(const Source& source, BytesView value);
+  bool take_retained(const Source& source, BytesView topic, BytesView value);
+  void write(const storage::Record& record);
+  Result<void> commit();
+
+  std::unique_ptr<storage::RocksKv> store_;
+  storage::Batch batch_;
+  std::uint64_t next_entry_ = 1;
+};
+
+// For the restore of one store. Refuses a store whose cluster would not know of the marks.
+Result<std::uint64_t> hold_commands_of_node(const std::string& directory, bool is_member,
+                                            WallMillis backup_at);
+
+}  // namespace naru::broker
