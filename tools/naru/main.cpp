@@ -161,6 +161,7 @@ int run(int argc, char** argv) {
   add_held_command(app, invocation);
   add_routes_command(app, invocation);
   add_cluster_command(app, invocation);
+  add_cluster_backup_commands(*app.get_subcommand("cluster"), invocation);
   add_clients_command(app, invocation);
   add_devices_command(app, invocation);
   add_subscriptions_command(app, invocation);

@@ -91,6 +91,14 @@ class Control {
   virtual awaitable<StoreFacts> store_facts() = 0;
   // On a thread of its own; resumes on shard 0 when the copy is on disk.
   virtual awaitable<Result<BackupTold>> backup(std::string directory) = 0;
+  // The same for all lanes of the cluster.
+  virtual awaitable<Result<BackupTold>> back_up_cluster(std::string directory) {
+    return backup(std::move(directory));
+  }
+  // Serves a step of that for another node.
+  virtual awaitable<HttpResponse> answer_backup_step(Bytes /*body*/) {
+    co_return HttpResponse{404, {}, {}, {}};
+  }
   // Reads the configuration and its files again.
   virtual awaitable<ReloadOutcome> reload() = 0;
   // Returns why a definition cannot be set, or be deleted if `json` is empty. `kind` is a constant.

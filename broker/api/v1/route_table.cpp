@@ -68,6 +68,9 @@ constexpr auto rows = std::to_array<RouteRow>({
    {"listRoutes", "List the subscriptions of other nodes", "Routes"}, "limit after node topic"},
   {"POST", "v1/cluster", found_cluster, Role::admin,
    {"createCluster", "Form a cluster from this node", "Cluster", "", "201"}},
+  {"POST", "v1/cluster/backup", post_backup, Role::admin,
+   {"createClusterBackup", "Back up the whole cluster to a directory of this node", "Backup",
+    "BackupRequest", "201"}},
   {"POST", "v1/cluster/upgrade", upgrade_cluster, Role::admin,
    {"upgradeCluster", "Turn replication on", "Upgrade", "", "200 202"}},
   {"GET", "v1/clients", list_clients, Role::viewer,
@@ -274,6 +277,7 @@ constexpr auto rows = std::to_array<RouteRow>({
   {"POST", "v1/internal/ca/enroll", enroll_device, Role::peer, {}, "", key_of_record_set},
   {"POST", "v1/internal/sink-pauses/{sink}", store_sink_pause, Role::peer, {}, "",
    key_of_record_set},
+  {"POST", "v1/internal/backup", answer_backup_peer, Role::peer, {}},
   {"POST", "v1/internal/fleet", answer_fleet_peer, Role::peer, {}},
 });
 // clang-format on

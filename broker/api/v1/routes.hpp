@@ -61,6 +61,7 @@ Answer clear_retained(Call call);
 // store.cpp
 Answer get_store(Call call);
 Answer post_backup(Call call);
+Answer answer_backup_peer(Call call);
 
 // commands.cpp
 // Moves an Idempotency-Key into the body, since no header reaches another node.

@@ -42,14 +42,20 @@ Answer get_store(Call call) {
   co_return reply(store_json(facts));
 }
 
-// POST /v1/store/backup {"directory": "/absolute/path"}
+Answer answer_backup_peer(Call call) {
+  return call.control->answer_backup_step(std::move(call.request.body));
+}
+
+// POST /v1/store/backup and /v1/cluster/backup {"directory": "/absolute/path"}
 Answer post_backup(Call call) {
   const auto body = parse_json(call.request.body);
   if (!body || !body->is_object() || !body->contains("directory") ||
       !(*body)["directory"].is_string()) {
     co_return refuse(400, "the body must be {\"directory\": \"/absolute/path\"}");
   }
-  auto taking = call.control->backup((*body)["directory"].get<std::string>());
+  const auto directory = (*body)["directory"].get<std::string>();
+  auto taking = call.request.path[1] == "cluster" ? call.control->back_up_cluster(directory)
+                                                  : call.control->backup(directory);
   const Result<BackupTold> told = co_await std::move(taking);
   if (!told) {
     log(Severity::error, "backup_failed", {{"reason", told.error().text}});

@@ -180,7 +180,8 @@ Result<void> NodeCluster::start(std::uint64_t node, std::optional<FormatVersion>
   if (!kept_.joined) own_data_ = data;
   awaited_ = may_found_ ? awaited_by(config_, own_data_.has_value()) : Bytes{awaits_former_cluster};
   const bool is_to_join = config_.members.size() > 1 || !config_.seeds.empty();
-  if (own_data_ && is_to_join && config_.members.size() != 1) return has_data_of_its_own();
+  if (own_data_ && is_to_join && config_.members.size() != 1 && !is_founder(places_.directory))
+    return has_data_of_its_own();
   const Incarnation next = choose_incarnation(row_.incarnation, is_rolled_back, clock_.wall());
   std::this_thread::sleep_for(next.wait);
   row_.incarnation = next.number;
@@ -243,7 +244,7 @@ void NodeCluster::begin() {
                                              own_data_.value_or(base_format_version)};
   founding_ =
       std::make_unique<cluster::Founding>(settings, std::move(kept_), rng_.fork(), clock_.now());
-  if (places == 1) founding_->found_alone();
+  if (places == 1 || is_founder(places_.directory)) founding_->found_alone();
   log(Severity::notice, "cluster",
       {{"name", config_.name}, {"node", to_text(self_)}, {"address", to_text(here_)}});
   if (!cluster_.is_nobody()) join(cluster_);

@@ -226,9 +226,14 @@ Result<Recovered> Node::recover_lanes() {
   if (!recovered) return recovered.error();
   recovered->unreadable += check_device_rows(target);
   const bool is_rolled_back = store_.last_run.rollback != Rollback::none;
+  // A replica's rows must equal those of the others, unless there are none yet.
+  const bool has_only_copy =
+      !membership_.replication || (membership_.replication->recovery().logs.is_new() &&
+                                   membership_.directory->members.size() == 1);
   if (membership_.replication) {
     membership_.replication->recovery().finish(*recovered, is_rolled_back, store_.first_rows);
-  } else if (is_rolled_back) {
+  }
+  if (is_rolled_back && has_only_copy) {
     log(Severity::notice, "store_rolled_back",
         {{"effect", "stream offsets and sequences continue at higher numbers"}});
     skip_rolled_back_offsets(target, clock_.wall(), store_.first_rows);
@@ -239,6 +244,7 @@ Result<Recovered> Node::recover_lanes() {
   if (moving.given) store_.horizon.hold(moving.given->lanes);
   if (moving.taken) store_.horizon.hold(moving.taken->lanes);
   store_.horizon.begin();
+  BackupSource::clean_up(config_.persistence_location);
   if (recovered->unreadable != 0 || recovered->gaps != 0) {
     store_.problems.push_back(std::to_string(recovered->unreadable) + " rows could not be read, " +
                               std::to_string(recovered->gaps) + " queued messages are missing");

@@ -7,7 +7,9 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/use_awaitable.hpp>
+#include <nlohmann/json.hpp>
 
+#include "broker/app/node/cluster_backup.hpp"
 #include "broker/app/store/backup.hpp"
 #include "storage/base/log.hpp"
 #include "storage/tables/schema.hpp"
@@ -190,6 +192,24 @@ awaitable<Result<BackupTold>> NodeControl::backup(std::string directory) {
   });
   co_await std::move(copying);
   co_return std::move(*result);
+}
+
+awaitable<Result<void>> NodeControl::run_file_work(std::function<Result<void>()> work) {
+  auto result = std::make_shared<Result<void>>();
+  auto running =
+      run_on(node_.threads.copier.get(), [result, work = std::move(work)] { *result = work(); });
+  co_await std::move(running);
+  co_return std::move(*result);
+}
+
+awaitable<Result<BackupTold>> NodeControl::back_up_cluster(std::string directory) {
+  ClusterBackup whole{*this, backup_source_, std::bind_front(&NodeControl::run_file_work, this)};
+  auto taking = whole.take(std::move(directory));
+  co_return co_await std::move(taking);
+}
+
+awaitable<HttpResponse> NodeControl::answer_backup_step(Bytes body) {
+  return backup_source_.answer(parse_json(body).value_or(Json{}));
 }
 
 // ---- other nodes -------------------------------------------------------------------------------

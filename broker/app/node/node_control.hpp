@@ -7,6 +7,7 @@
 #pragma once
 
 #include "broker/api/query/control.hpp"
+#include "broker/app/node/backup_source.hpp"
 #include "broker/app/node/node_status.hpp"
 #include "broker/app/node/reloader.hpp"
 
@@ -48,6 +49,8 @@ class NodeControl final : public Control {
   std::uint32_t store_id() const override;
   awaitable<StoreFacts> store_facts() override;
   awaitable<Result<BackupTold>> backup(std::string directory) override;
+  awaitable<Result<BackupTold>> back_up_cluster(std::string directory) override;
+  awaitable<HttpResponse> answer_backup_step(Bytes body) override;
   awaitable<ReloadOutcome> reload() override;
   awaitable<Result<void>> check_definition(BytesView kind, Bytes name, Bytes json) override;
   awaitable<bool> use_definitions(std::shared_ptr<const storage::Definitions> records) override;
@@ -60,6 +63,7 @@ class NodeControl final : public Control {
   // Calls begin(finish), and resumes on shard 0 with the value that any thread passes to finish.
   awaitable<bool> wait_for(std::function<void(Finish)> begin);
   awaitable<void> run_on(boost::asio::thread_pool* pool, std::function<void()> work);
+  awaitable<Result<void>> run_file_work(std::function<Result<void>()> work);
   awaitable<void> run_on_all(std::function<void(ShardCore&)> f);
 
   const NodeStatus& node_;
@@ -67,6 +71,7 @@ class NodeControl final : public Control {
   RuleBook& rules_;
   Sinks& sinks_;
   Reloader& reloader_;
+  BackupSource backup_source_{*this, node_, std::bind_front(&NodeControl::run_file_work, this)};
 };
 
 }  // namespace naru::broker

@@ -45,7 +45,7 @@ Result<void> copy_file(const fs::path& from, const fs::path& to, const StoredFil
   out.close();
   if (!out) return fault(to, "cannot be written; check the free disk space");
   if (file.crc32c && *file.crc32c != *sum) {
-    return fault(from, "does not match its checksum in backup.json; the backup is damaged");
+    return fault(from, "does not match its checksum in the manifest; the backup is damaged");
   }
   return sync_path(to);
 }

@@ -11,6 +11,7 @@ namespace naru::broker {
 namespace {
 
 constexpr const char* rolled_back_file = "/rolled_back";
+constexpr const char* founder_file = "/founder";
 constexpr const char* unsynced_file = "/unsynced";
 
 // Returns an empty string if the file cannot be read.
@@ -40,6 +41,15 @@ Result<void> mark_rolled_back(const std::string& data_directory) {
   return storage::write_synced_file(data_directory + rolled_back_file, {});
 }
 
+Result<void> mark_founder(const std::string& data_directory) {
+  return storage::write_synced_file(data_directory + founder_file, {});
+}
+
+bool is_founder(const std::string& data_directory) {
+  std::error_code ignored;
+  return std::filesystem::exists(data_directory + founder_file, ignored);
+}
+
 // The count has 24 bits in a lane's term, too few for a time. The step grows with the store's age,
 // so that a second restore of one backup gets higher numbers than the first: 1,000 at once, 5,700
 // after a day, 91,000 after a year.
@@ -53,6 +63,7 @@ std::uint32_t incarnation_after_rollback(std::uint32_t incarnation, WallMillis a
 Result<void> mark_running(const std::string& data_directory, storage::Durability durability) {
   std::error_code ignored;
   std::filesystem::remove(data_directory + rolled_back_file, ignored);
+  std::filesystem::remove(data_directory + founder_file, ignored);
   if (durability == storage::Durability::written) {
     const std::string path = data_directory + unsynced_file;
     const auto written = storage::write_synced_file(path, boot_id() + '\n');

@@ -31,6 +31,10 @@ Rollback find_rollback(const std::string& data_directory);
 // Makes the file rolled_back, and syncs it.
 Result<void> mark_rolled_back(const std::string& data_directory);
 
+// The file `founder` makes the node create a cluster at its next start, whatever its members are.
+Result<void> mark_founder(const std::string& data_directory);
+bool is_founder(const std::string& data_directory);
+
 // Returns the start count to continue with. The store was last written `age` ago.
 std::uint32_t incarnation_after_rollback(std::uint32_t incarnation, WallMillis age);
 

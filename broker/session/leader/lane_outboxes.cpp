@@ -58,7 +58,7 @@ void LaneOutboxes::publish(LaneState& lane, std::uint64_t id, Outbox& outbox, Li
   const bool lacks_registry =
       outbox.row.kind == OutboxKind::delayed && registry && !registry->is_loaded();
   const bool waits = is_early || is_behind || lacks_registry || !context_.decides(lane.lane());
-  if (waits) return again(lane.lane(), id, outbox);
+  if (waits || context_.store_now < paused_until_) return again(lane.lane(), id, outbox);
   if (!outbox.message) {
     context_.output.fetches.push_back({lane.lane(), 0, id, {0}, {outbox.journal_number}});
     return;

@@ -48,6 +48,12 @@ class LaneOutboxes {
   void due(LaneId lane, BytesView name);
   // Publishes no longer wait for the cluster, so the failed ones are retried in this turn.
   void retry_now() { retry_.insert(retry_.end(), failed_.begin(), failed_.end()); }
+  // No outbox starts to publish before then. A backup copies the lanes at slightly different
+  // moments, and must find each message in the lane that it leaves or in those that it enters.
+  void pause_until(StoreMillis until) {
+    paused_until_ = until;
+    retry_now();
+  }
   bool end_turn(LiveSink& live);  // True: some are put off, for want of time.
   bool has_put_off(LaneId lane) const { return put_off_.has_lane(lane); }
   void committed(LaneState& lane, const storage::Record& record, LiveSink& live);
@@ -93,6 +99,7 @@ class LaneOutboxes {
   LaneContext& context_;
   LaneParts& parts_;
   Publisher& publisher_;
+  StoreMillis paused_until_ = 0;
   // The connection whose PUBREL waits for PUBCOMP. A client that reconnects asks again; before that
   // it is owed nothing.
   boost::unordered_flat_map<OutboxName, std::pair<ConnectionId, std::uint16_t>> completing_;

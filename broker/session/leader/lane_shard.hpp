@@ -77,6 +77,7 @@ class LaneShard {
   LaneDeviceStates& states() { return parts_.states; }
   const LaneGuards& guards() { return parts_.commands.guards(); }
   LaneCommands& commands() { return parts_.commands; }
+  LaneOutboxes& outboxes() { return parts_.outboxes; }
   LaneShadows& shadows() { return parts_.aws.shadows(); }
   const LanePresence& presence() const { return parts_.presence; }
   // Returns false, and fails the request, if this shard cannot change the key's lane now.

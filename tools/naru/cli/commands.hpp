@@ -19,6 +19,7 @@ void add_nodes_command(CLI::App& app, Invocation& invocation);
 void add_lanes_command(CLI::App& app, Invocation& invocation);
 void add_routes_command(CLI::App& app, Invocation& invocation);
 void add_held_command(CLI::App& app, Invocation& invocation);
+void add_cluster_backup_commands(CLI::App& cluster, Invocation& invocation);
 void add_cluster_command(CLI::App& app, Invocation& invocation);
 void add_clients_command(CLI::App& app, Invocation& invocation);
 void add_health_command(CLI::App& app, Invocation& invocation);

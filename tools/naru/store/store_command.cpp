@@ -5,6 +5,7 @@
 #include <CLI/CLI.hpp>
 
 #include "broker/app/store/backup.hpp"
+#include "broker/app/store/cluster_restore.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/control_client.hpp"
@@ -26,6 +27,7 @@ struct StoreOptions {
   std::string directory;
   std::string data = "./var";
   bool holds_commands = false;
+  bool is_cluster = false;
 };
 using Options = std::shared_ptr<StoreOptions>;
 
@@ -56,8 +58,11 @@ Outcome run_backup(const Invocation& invocation, const StoreOptions& options) {
     return Error{Errc::invalid, "with --url, give an absolute path on the broker's machine"};
   }
   const Json body{{"directory", std::filesystem::absolute(options.directory).string()}};
-  const auto taken = broker->call(
-      {.method = "POST", .path = "/v1/store/backup", .body = body.dump(), .limit = backup_time});
+  const auto taken =
+      broker->call({.method = "POST",
+                    .path = options.is_cluster ? "/v1/cluster/backup" : "/v1/store/backup",
+                    .body = body.dump(),
+                    .limit = backup_time});
   if (!taken) return taken.error();
   show(*taken, invocation.json);
   return ExitCode::done;
@@ -87,6 +92,21 @@ Outcome run_restore(const Invocation& invocation, const StoreOptions& options) {
         "--data " +
         options.data + "' reads every row");
   }
+  return ExitCode::done;
+}
+
+Outcome run_cluster_restore(const Invocation& invocation, const StoreOptions& options) {
+  const auto restored = broker::restore_cluster(options.directory, options.data);
+  if (!restored) return restored.error();
+  show(Json{{"data", options.data},
+            {"version", restored->version},
+            {"taken_at", format_time(restored->taken_at)},
+            {"held_commands", restored->held_commands}},
+       invocation.json);
+  print_error(
+      "start this node first, and then the others with empty data directories; restore on no other "
+      "node");
+  print_held_commands(*restored);
   return ExitCode::done;
 }
 
@@ -172,6 +192,24 @@ void add_data(CLI::App* command, const Options& options) {
 }
 
 }  // namespace
+
+void add_cluster_backup_commands(CLI::App& cluster, Invocation& invocation) {
+  const auto options = std::make_shared<StoreOptions>();
+  options->is_cluster = true;
+  CLI::App* backup =
+      add(cluster, invocation, "backup", "Back up the whole cluster to a directory of this node",
+          options, run_backup);
+  backup->footer("Example: naru cluster backup /backup/fleet-monday");
+  CLI::App* restore = add(cluster, invocation, "restore",
+                          "Restore such a backup for the first node of a new cluster", options,
+                          run_cluster_restore);
+  restore->footer("Example: naru cluster restore /backup/fleet-monday --data /var/lib/naru");
+  for (CLI::App* each : {backup, restore})
+    each->add_option("directory", options->directory, "Backup directory")
+        ->required()
+        ->check(refuse_empty);
+  add_data(restore, options);
+}
 
 void add_store_command(CLI::App& app, Invocation& invocation) {
   CLI::App* store =

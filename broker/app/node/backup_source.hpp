@@ -1,0 +1,60 @@
+// broker/app/node/backup_source.hpp
+//
+// BackupSource is a member's side of the backup of its cluster. The node that writes the backup
+// sends it these steps, each a JSON object with `step` and `id`:
+//
+//   pause       Stops messages from moving between lanes.
+//   positions   Returns how far each lane that this node leads is applied.
+//   checkpoint  Waits for the positions in `needed`, makes a checkpoint of the store in the data
+//               directory, and returns the lanes and files that it has.
+//   resume      Ends the pause, and fails if it has run out before.
+//   read        Returns a piece of a `file`, from `offset`.
+//   wait        Does nothing; the backup is still running.
+//   end         Deletes the checkpoint.
+//
+// It serves one backup at a time, and gives up on one that has been silent for a minute.
+//
+// Used on shard 0. Owned by NodeControl.
+#pragma once
+
+#include <filesystem>
+#include <functional>
+
+#include "broker/api/query/control.hpp"
+#include "broker/app/node/node_status.hpp"
+#include "broker/http/json_text.hpp"
+
+namespace naru::broker {
+
+// Runs the work on the thread for backups, and resumes on shard 0.
+using RunFileWork = std::function<awaitable<Result<void>>(std::function<Result<void>()>)>;
+
+class BackupSource {
+ public:
+  BackupSource(Control& control, const NodeStatus& node, RunFileWork run)
+      : control_(control), node_(node), run_(std::move(run)) {}
+
+  // Deletes the checkpoint that an earlier run has left.
+  static void clean_up(const std::string& data_directory);
+  awaitable<HttpResponse> answer(Json request);
+
+ private:
+  awaitable<HttpResponse> pause();
+  awaitable<HttpResponse> positions();
+  awaitable<HttpResponse> checkpoint(std::vector<std::uint64_t> needed);
+  awaitable<HttpResponse> read(std::string file, std::uint64_t offset);
+  awaitable<void> set_pause(StoreMillis until);
+  awaitable<void> end();
+  awaitable<void> end_when_silent(std::uint64_t id);
+  // By lane; 0 if this node has no copy. Without replication, a lane's one copy is always at 1.
+  std::vector<std::uint64_t> applied(bool only_led);
+
+  Control& control_;
+  const NodeStatus& node_;
+  const RunFileWork run_;
+  std::uint64_t id_ = 0;  // Of the backup in progress.
+  Instant heard_at_;
+  StoreMillis paused_until_ = 0;
+};
+
+}  // namespace naru::broker
