@@ -31,6 +31,7 @@ STAGES=(
   "simulator         | one node's cores, from seeds"
   "cluster-simulator | the cores of several nodes, whose links break"
   "replica-simulator | replicated nodes, whose leaders change and whose disks are lost"
+  "operator-simulator | lost majorities, cut links and wrong clocks, and an operator who follows advice"
   "planted-faults    | the checkers find each fault that is planted on purpose"
   "system            | real clients against the real broker"
   "raft-node         | the MQTT and command tests on a replicated cluster of one node"
@@ -79,8 +80,8 @@ STAGES=(
 
 QUICK="tidy format lint dashboard build-release unit system"
 GATE="tidy format lint dashboard build-release unit simulator cluster-simulator replica-simulator
-      planted-faults system browser deployment kill-loop power-loop kafka sinks faults demo
-      build-asan system-asan whole-fleet-asan"
+      operator-simulator planted-faults system browser deployment kill-loop power-loop kafka sinks
+      faults demo build-asan system-asan whole-fleet-asan"
 
 # The groups of --long: name | stages. NAME:K/N is the Kth of N parts of a stage.
 LONG=(
@@ -116,6 +117,7 @@ LONG=(
   "replica-seeds-3 | build-release replica-simulator:3/5"
   "replica-seeds-4 | build-release replica-simulator:4/5"
   "replica-seeds-5 | build-release replica-simulator:5/5"
+  "operator-seeds  | build-release operator-simulator"
   "asan-unit       | build-asan unit-asan"
   "asan            | build-release build-asan system-asan floods-asan"
   "tsan            | build-release build-tsan unit-tsan system-tsan:1/2"
@@ -209,7 +211,7 @@ report_stage() {
   fi
   [ "$verdict" = ok ] || [ "$f" -ne 0 ] || f=1
   passed=$((passed + p)) failed=$((failed + f)) skipped=$((skipped + s))
-  summary+=("$(printf '%-17s %7s  %5d passed %3d failed %3d skipped  %s' "$name" \
+  summary+=("$(printf '%-18s %7s  %5d passed %3d failed %3d skipped  %s' "$name" \
     "$(clock "$seconds")" "$p" "$f" "$s" "$verdict")")
   printf '    %s\n' "${summary[-1]}"
   [ "$verdict" != ok ] || return 0

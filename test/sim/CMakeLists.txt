@@ -36,6 +36,8 @@ add_library(naru_simulation STATIC
   member_story.cpp
   model_committer.cpp
   node_network.cpp
+  operator_faults.cpp
+  operator_simulation.cpp
   peer_network.cpp
   replica_checks.cpp
   replica_faults.cpp

@@ -3,9 +3,8 @@
 // naru_sim runs the broker's cores against model clients from seeds, and lets the checkers judge:
 // one node, or with --cluster several.
 //
-//   naru_sim [--cluster | --replicated] [--seed N [--verbose]] [--seeds N [--from M]] [--steps N]
-//   [--twice]
-//            [--long] [--disk-never-full]
+//   naru_sim [--cluster | --replicated | --operator] [--seed N [--verbose]] [--seeds N [--from M]]
+//            [--steps N] [--twice] [--long] [--disk-never-full]
 //   naru_sim --plant NAME [--seeds N]     the broker has a fault on purpose
 //   naru_sim --plants                     the names of those there are
 //   naru_sim --detect NODES [--seeds N]   milliseconds until all others miss one that has died
@@ -25,6 +24,7 @@
 #include "broker/session/context/planted_fault.hpp"
 #include "test/sim/cluster_simulation.hpp"
 #include "test/sim/member_sim.hpp"
+#include "test/sim/operator_simulation.hpp"
 
 namespace naru::test {
 namespace {
@@ -34,6 +34,7 @@ struct Plant {
   broker::PlantedFault fault;
   bool cluster = true;  // It takes several nodes.
   bool is_replicated = false;
+  bool has_operator = false;
 };
 using enum broker::PlantedFault;
 constexpr auto plants = std::to_array<Plant>({
@@ -67,6 +68,12 @@ constexpr auto plants = std::to_array<Plant>({
     {"forget_arrivals", forget_arrivals, true, true},
     {"serve_before_applied", serve_before_applied, true, true},
     {"skip_snapshot_streams", skip_snapshot_streams, true, true},
+    {"replace_by_address", replace_by_address, true, true, true},
+    {"remove_unchecked", remove_unchecked, true, true, true},
+    {"ignore_cut_link", ignore_cut_link, true, true, true},
+    {"lead_without_space", lead_without_space, true, true, true},
+    {"trust_own_clock", trust_own_clock, true, true, true},
+    {"forget_downtime", forget_downtime, true, true, true},
 });
 
 struct Arguments {
@@ -74,6 +81,7 @@ struct Arguments {
   std::uint64_t seeds = 300;
   bool twice = false;
   bool cluster = false;
+  bool has_operator = false;
   bool list_plants = false;
   std::size_t detect = 0;  // In a cluster of so many.
   std::string plant;       // Empty: none.
@@ -91,6 +99,8 @@ bool parse(int argc, char** argv, Arguments& arguments) {
       arguments.cluster = true;
     } else if (word == "--replicated") {
       arguments.cluster = arguments.sim.is_replicated = true;
+    } else if (word == "--operator") {
+      arguments.has_operator = arguments.sim.is_replicated = true;
     } else if (word == "--verbose") {
       arguments.sim.verbose = true;
     } else if (word == "--disk-never-full") {
@@ -112,6 +122,7 @@ bool parse(int argc, char** argv, Arguments& arguments) {
       if (plant == plants.end()) return false;
       arguments.sim.planted = plant->fault;
       arguments.cluster = plant->cluster;
+      arguments.has_operator = plant->has_operator;
       arguments.sim.is_replicated = plant->is_replicated;
     } else if (word == "--detect" && has_value) {
       arguments.detect = std::max<std::size_t>(2, number());
@@ -162,6 +173,7 @@ class Series {
 
  private:
   SimResult run_once(const SimOptions& options) const {
+    if (arguments_.has_operator) return OperatorSimulation{options}.run();
     return arguments_.cluster ? ClusterSimulation{options}.run() : Simulation{options}.run();
   }
 
@@ -249,7 +261,8 @@ int main(int argc, char** argv) {
   naru::test::Arguments arguments;
   if (!naru::test::parse(argc, argv, arguments)) {
     std::fprintf(stderr,
-                 "usage: %s [--cluster | --replicated] [--seed N [--verbose]] [--seeds N [--from "
+                 "usage: %s [--cluster | --replicated | --operator] [--seed N [--verbose]] "
+                 "[--seeds N [--from "
                  "M]] [--steps N] "
                  "[--twice]\n"
                  "       [--long] [--disk-never-full] [--plant NAME] [--plants] [--detect NODES]\n",

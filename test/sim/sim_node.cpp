@@ -54,6 +54,11 @@ StoreMillis SimNode::store_now(Instant now) {
 WallMillis SimNode::wall_now(Instant now) { return wall_base + store_now(now); }
 
 WallMillis SimNode::wall(Instant local) const {
+  return peers_.clock ? ClusterClock::wall(peers_.clock->base(), local, system_wall(local))
+                      : system_wall(local);
+}
+
+WallMillis SimNode::system_wall(Instant local) const {
   const Instant since_start{local.since_start - options_.clock.ahead};
   return wall_now(since_start) + static_cast<WallMillis>(options_.clock.wall_ahead);
 }
@@ -64,7 +69,7 @@ void SimNode::trust_routes(Instant until) {
 }
 
 std::function<StoreMillis(WallMillis)> SimNode::store_time_of(Instant now) const {
-  return [ahead = wall(now) - store_now(now)](WallMillis at) { return at - ahead; };
+  return [ahead = wall(now) - own_store(now)](WallMillis at) { return at - ahead; };
 }
 
 void SimNode::recover_lanes(std::uint64_t node, Instant now) {
@@ -144,7 +149,7 @@ void SimNode::start(Instant at) {
   if (replication_) replication_->start(disk_, options_.file->directory);
   if (options_.file != nullptr && !replication_) make_moves(node->node, node->incarnation);
   for (const auto& shard : shards_) {
-    shard->begin_turn(now, store_now(now), wall(now));
+    shard->begin_turn(now, own_store(now), wall(now));
     shard->lanes().date_streams(store_time_of(now));
     shard->start();
   }
@@ -274,7 +279,7 @@ void SimNode::turn(std::uint16_t shard, Instant at) {
     if (replication_) replication_->step();
   }
   ShardCore& core = *shards_[shard];
-  core.begin_turn(now, store_now(now), wall(now));
+  core.begin_turn(now, own_store(now), wall(now));
   take_mail(shard);
   read_sockets(shard);
   bool more = true;

@@ -113,7 +113,8 @@ class SimNode final : private broker::LivenessHost {
   // The times of a node whose clocks are right. They go on while it is down, and everybody knows.
   static StoreMillis store_now(Instant now);
   static WallMillis wall_now(Instant now);
-  StoreMillis store_time(Instant at) const { return store_now(options_.clock.local(at)); }
+  StoreMillis store_time(Instant at) const { return own_store(options_.clock.local(at)); }
+  WallMillis wall_time(Instant at) const { return wall(options_.clock.local(at)); }
 
  private:
   struct Socket {
@@ -134,11 +135,14 @@ class SimNode final : private broker::LivenessHost {
     std::size_t pending_views = 0;
     Instant check_at;
     Duration raft_ahead{};
+    std::unique_ptr<broker::ClusterClock> clock;
   };
 
   Instant now() const override { return now_; }
   const cluster::DirectoryMember* member(const cluster::NodeId& node) const override;
-  bool hangs(const cluster::NodeId&) const override { return false; }
+  bool hangs(const cluster::NodeId&) const override {
+    return peers_.clock && !peers_.clock->is_settled();
+  }
   Instant leased_until(const cluster::NodeId& node) const override;
   Instant peer_leased_until(const cluster::NodeId& node) const override;
   void lend(const cluster::NodeId& node, bool lends) override;
@@ -155,6 +159,12 @@ class SimNode final : private broker::LivenessHost {
   broker::PeerStates& states() { return liveness_.states(); }
   void start_peers();
   WallMillis wall(Instant local) const;
+  WallMillis system_wall(Instant local) const;
+  StoreMillis own_store(Instant local) const {
+    return store_now(local) + (peers_.clock ? peers_.clock->missed() : 0);
+  }
+  broker::ClockReading read_clocks() const { return {now_, system_wall(now_), store_now(now_)}; }
+  void send_probe(broker::MemberNumber peer, const Bytes& probe);
   std::function<StoreMillis(WallMillis)> store_time_of(Instant now) const;
   void follow(const storage::Record& record);
   void adopt(std::uint16_t shard, LinkId link, Bytes unread);

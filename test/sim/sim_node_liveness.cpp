@@ -29,6 +29,9 @@ const cluster::Directory& SimNode::directory() const {
 void SimNode::start_peers() {
   static LinkEnds ideal;
   peers_.links = &ideal;
+  if (options_.leads != nullptr)
+    peers_.clock = std::make_unique<broker::ClusterClock>(options_.member, *options_.leads,
+                                                          options_.settings.planted);
   routes_.begin_telling();
   liveness_.start(options_.member, options_.shards);
   if (options_.file != nullptr) {
@@ -74,6 +77,16 @@ void SimNode::check_liveness() {
   if (now_ < peers_.check_at) return;
   peers_.check_at = now_ + broker::PeerLiveness::tick_interval;
   liveness_.tick(directory());
+  if (!peers_.clock) return;
+  if (std::ranges::count(states().homes(), options_.member) != 0) peers_.clock->settle_alone();
+  const Bytes probe = peers_.clock->tick(read_clocks());
+  for (const NodeId& peer : liveness_.linked()) send_probe(number_of(peer), probe);
+  *options_.leads = peers_.clock->leads();
+}
+
+// The model has one link, so probes travel like frames.
+void SimNode::send_probe(MemberNumber peer, const Bytes& probe) {
+  if (!probe.empty()) away_.emplace_back(peer, broker::encode_mail(broker::mail::Moving{probe}));
 }
 
 bool SimNode::relies_on(MemberNumber peer, Instant at) const {

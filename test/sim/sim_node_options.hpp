@@ -11,6 +11,7 @@
 #include "broker/replication/replication_host.hpp"
 #include "broker/rules/rule.hpp"
 #include "broker/session/context/shard_settings.hpp"
+#include "broker/session/peer/cluster_clock.hpp"
 
 namespace naru::test {
 
@@ -37,6 +38,8 @@ struct SimNodeOptions {
   // Where it belongs to a cluster: its number there, and who is home to each lane.
   broker::MemberNumber member = 0;
   std::vector<broker::MemberNumber> homes, members;
+  // If it is set, the node runs a ClusterClock and stores its leads there.
+  broker::ClusterClock::Leads* leads = nullptr;
   struct SimClusterFile* file = nullptr;  // Then lanes may move, and it says where they are.
 };
 

@@ -39,7 +39,7 @@ void SimNode::send(std::uint16_t from, Place place, std::vector<Hop> hops, Insta
   if (member != options_.member) {
     const std::uint32_t known = shards_[from]->settings().cluster.losses_of(member);
     if (known != peers_.losses[member]) return;
-    for (Bytes& mail : encode_hops(place, store_now(now), hops)) {
+    for (Bytes& mail : encode_hops(place, own_store(now), hops)) {
       away_.emplace_back(member, std::move(mail));
     }
     return;
@@ -115,7 +115,7 @@ void SimNode::make_moves(std::uint64_t id, std::uint32_t incarnation) {
 void SimNode::make_replication(std::uint32_t incarnation) {
   SimReplication::Node node;
   node.now = [this] { return now_ + peers_.raft_ahead; };
-  node.store_now = [this] { return store_now(now_); };
+  node.store_now = [this] { return own_store(now_); };
   node.wall = [this] { return wall(now_); };
   node.send = [this](MemberNumber to, Bytes mail) {
     tell_news();
@@ -214,6 +214,10 @@ void SimNode::hear(MemberNumber peer, BytesView bytes, Instant at) {
   now_ = now;
   NodeMail mail;
   NARU_CHECK(decode_mail(bytes, mail));
+  if (const auto* const probe = std::get_if<mail::Moving>(&mail);
+      probe != nullptr && peers_.clock && ClusterClock::is_probe(probe->message)) {
+    return send_probe(peer, peers_.clock->receive(peer, probe->message, read_clocks()));
+  }
   const bool is_accepted = liveness_.accepted(id_of(peer)) != nullptr;
   if (!is_accepted && !std::holds_alternative<mail::Placed>(mail) &&
       !std::holds_alternative<mail::Greeting>(mail)) {
@@ -238,7 +242,7 @@ void SimNode::hear(MemberNumber peer, BytesView bytes, Instant at) {
     NARU_CHECK(replication_->core().on_mail(peer, leading->message));
   } else {
     const auto& hops = std::get<mail::Hops>(mail);
-    const StoreMillis sent_at = peers_.clocks[peer].when(hops.sent_at, store_now(now));
+    const StoreMillis sent_at = peers_.clocks[peer].when(hops.sent_at, own_store(now));
     auto came = std::make_shared<std::vector<Hop>>();
     NARU_CHECK(decode_hops(hops, sent_at, *came));
     boxes_[hops.shard].posted.emplace_back([came, peer](ShardCore& core) {
