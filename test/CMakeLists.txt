@@ -101,7 +101,8 @@ if(NARU_FUZZ)
   endforeach()
   target_link_libraries(record_fuzz PRIVATE broker_session_hop broker_stream)
   target_link_libraries(mail_fuzz PRIVATE broker_session_hop)
-  target_link_libraries(replication_fuzz PRIVATE broker_replication storage_kv_models)
+  target_link_libraries(replication_fuzz PRIVATE broker_replication broker_app_store
+                                                 storage_kv_models)
   target_link_libraries(config_fuzz PRIVATE broker_config)
   target_link_libraries(sink_service_fuzz PRIVATE broker_config)
   # Single files, since their libraries would bring the whole broker into this build.

@@ -1,14 +1,17 @@
 // test/fuzz/replication_fuzz.cpp
 //
 // Goal: no replication frame and no row of the log is read out of bounds or trips a check. Method:
-// the input is tried as a frame, as a leader's mail, and as the first block of a stored log.
+// the input is tried as a frame, as a leader's mail, as the first block of a stored log, as an
+// entry that names payloads, as a clock probe, and as the manifest of a cluster's backup.
 
 #include <cstddef>
 #include <cstdint>
 
+#include "broker/app/store/cluster_restore.hpp"
 #include "broker/replication/log_rows.hpp"
 #include "broker/replication/peer_messages.hpp"
 #include "broker/replication/timed_blocks.hpp"
+#include "broker/session/peer/cluster_clock.hpp"
 #include "storage/base/check.hpp"
 #include "storage/kv/mem_kv.hpp"
 
@@ -42,6 +45,13 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const BytesView bytes{reinterpret_cast<const char*>(data), size};
   broker::as_frame(bytes);
   broker::as_log(bytes);
+  std::set<Bytes> missing;
+  NARU_CHECK(broker::PayloadPool{}.attach(bytes, missing) == nullptr);
+  broker::ClusterClock clock{1, {{2, 0}}};
+  NARU_CHECK(clock.receive(2, bytes, {{Millis{100}}, 1'700'000'000'000, 5}).empty() ||
+             !clock.is_settled());
+  if (const auto manifest = broker::ClusterManifest::parse(bytes))
+    NARU_CHECK(broker::ClusterManifest::parse(manifest->text()).has_value());
   broker::peer::LeaderMessage message;
   static_cast<void>(broker::peer::decode_leader_message(bytes, message));
   cluster::Directory directory;

@@ -13,6 +13,7 @@ struct Wire {
                       pieces.emplace_back(piece);
                       return true;
                     },
+                    [this](MemberNumber, BytesView piece) { pieces.emplace_back(piece); },
                     [](MemberNumber) { return std::optional<std::uint64_t>{0}; }}};
 
   std::vector<Bytes> receive_all() {
@@ -29,6 +30,17 @@ struct Wire {
 };
 
 }  // namespace
+
+TEST_CASE("An urgent frame overtakes one that is half sent", "[replication]") {
+  const Bytes large(1'200'000, 'x');
+  Wire wire;
+  wire.room = 1;
+  wire.links.send(2, large);
+  wire.links.send_urgent(2, "vote");
+  wire.room = 100;
+  wire.links.send_queued();
+  CHECK(wire.receive_all() == std::vector<Bytes>{"vote", large});
+}
 
 TEST_CASE("A large frame waits for room and arrives whole, in order", "[replication]") {
   const Bytes large = Bytes(1'200'000, 'x') + "end";
