@@ -139,6 +139,17 @@ def start_cluster(is_replicated, servers):
 
 
 @pytest.fixture
+def found(servers):
+    """Starts a cluster of this test's own: found(cluster) returns it."""
+    with contextlib.ExitStack() as clusters:
+        def start(cluster):
+            clusters.enter_context(contextlib.closing(cluster))
+            servers.extend(cluster.nodes)
+            return cluster.start()
+        yield start
+
+
+@pytest.fixture
 def start_broker(servers):
     """Starts brokers of this test's own: start_broker(settings, sections)."""
     def start(settings="", sections=None, binary=None):

@@ -5,7 +5,7 @@ import os
 
 import pytest
 
-from cluster_actions import lane_of, names_on, naru, number_of
+from cluster_actions import await_format, lane_of, names_on, naru, number_of
 from narud_server import DEFAULT_SECTIONS, let_pass, wait_until
 from raw_mqtt import V5
 from replicated_cluster import (
@@ -68,13 +68,15 @@ def test_the_unfinished_file_of_a_replaced_node_is_finished(three_nodes, join, t
 
 
 def test_a_pause_reaches_a_node_without_lanes_or_names_it(three_nodes, tmp_path):
-    drained, first, _ = three_nodes(file_sink(tmp_path))
+    drained, first, _ = await_format(three_nodes(file_sink(tmp_path)))
     number = number_of(drained)
     naru(drained, "drain")
     assert first.api("POST", "/v1/sinks/archive/pause")[1] == {"name": "archive", "paused": True}
     wait_until(lambda: own_sink(drained)["state"] == "paused", 30, "the pause")
     drained.kill9()
     assert first.api("POST", "/v1/sinks/archive/resume")[1]["missing"] == [number]
+    drained.start()
+    wait_until(lambda: own_sink(drained)["state"] != "paused", 30, "the missed resume")
 
 
 def test_a_wait_for_a_command_follows_its_lane(three_nodes):

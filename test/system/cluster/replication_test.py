@@ -35,17 +35,6 @@ TELEMETRY = "vehicles/{}/telemetry"
 
 
 @pytest.fixture
-def found(servers):
-    """Starts a cluster of this test's own: found(cluster) returns it."""
-    with contextlib.ExitStack() as clusters:
-        def start(cluster):
-            clusters.enter_context(contextlib.closing(cluster))
-            servers.extend(cluster.nodes)
-            return cluster.start()
-        yield start
-
-
-@pytest.fixture
 def cluster(found):
     made = found(ReplicatedCluster())
     await_balance(made.nodes)

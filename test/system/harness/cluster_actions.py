@@ -7,9 +7,13 @@ from narud_cluster import Cluster
 from narud_server import naru_binary, shard_of, wait_until
 
 
-def naru(node, *words):
-    done = subprocess.run([naru_binary(), "--socket", node.api_socket, *map(str, words)],
+def run_naru(node, *words):
+    return subprocess.run([naru_binary(), "--socket", node.api_socket, *map(str, words)],
                           capture_output=True, text=True, timeout=120, check=False)
+
+
+def naru(node, *words):
+    done = run_naru(node, *words)
     assert done.returncode == 0, done
     return done.stdout
 
@@ -56,3 +60,14 @@ def await_format(nodes, version=3):
     wait_until(lambda: all(node.status()["format_version"] == version for node in nodes), 60,
                "the format version")
     return nodes
+
+
+def await_problem(node, text):
+    """Waits until the node's status has a problem with this text, and returns the problem."""
+    return wait_until(lambda: [each for each in node.status()["problems"] if text in each], 60,
+                      f"the problem '{text}'")[0]
+
+
+def metric(node, name):
+    lines = naru(node, "metrics").splitlines()
+    return next(float(line.split()[1]) for line in lines if line.startswith(name + " "))

@@ -117,6 +117,7 @@ class Server:
         self.config_file = self.directory / "narud.conf"
         self.settings = settings
         self.sections = sections
+        self.prefix = []  # Of the command line.
         self.process = None
         self.port = None
         self.listeners = []  # (address, port) in the order of the configuration.
@@ -157,7 +158,7 @@ class Server:
         assert not self.running(), "already running"
         self.port_file.unlink(missing_ok=True)
         with open(self.log_file, "ab") as log:
-            self.process = subprocess.Popen(self._command(), stdin=subprocess.DEVNULL,
+            self.process = subprocess.Popen(self.prefix + self._command(), stdin=subprocess.DEVNULL,
                                             stdout=log, stderr=log, cwd=self.directory,
                                             start_new_session=True)
         self.expected_to_run = True

@@ -1,23 +1,42 @@
 """A narud whose wall clock a test can set, through libfaketime."""
+import subprocess
+
 from narud_server import Server
+
+# The kernel's clock counts as synchronized while narud's working directory has the file `ntp`.
+NTP_BY_FILE = """
+#include <sys/timex.h>
+#include <unistd.h>
+int adjtimex(struct timex* state) { return access("ntp", F_OK) == 0 ? TIME_OK : TIME_ERROR; }
+"""
+
+
+class SteppedClock:
+    """The clock of a Server from its next start on. The monotonic clock is not changed."""
+
+    def __init__(self, server):
+        self.directory = server.directory
+        self.set(0)
+        library = self.directory / "ntp.so"
+        subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", library], input=NTP_BY_FILE,
+                       text=True, check=True)
+        # Not through the program faketime, which would intercept the test's signals.
+        server.prefix = ["env", f"LD_PRELOAD={library} /usr/$LIB/faketime/libfaketimeMT.so.1",
+                         "FAKETIME_DONT_FAKE_MONOTONIC=1", "FAKETIME_NO_CACHE=1",
+                         f"FAKETIME_TIMESTAMP_FILE={self.directory}/offset"]
+
+    def set(self, seconds, has_ntp=False):
+        """Sets the offset from the true time. It applies when narud next reads its clock."""
+        new = self.directory / "offset.new"
+        new.write_text(f"{seconds:+d}s\n")
+        new.replace(self.directory / "offset")
+        if has_ntp:
+            (self.directory / "ntp").touch()
+        else:
+            (self.directory / "ntp").unlink(missing_ok=True)
 
 
 class SteppedClockServer(Server):
-    """The monotonic clock is not changed."""
-
     def __init__(self, settings, sections=None):
         super().__init__(settings, sections)
-        self.offset_file = self.directory / "offset"
-        self.set_clock(0)
-
-    def set_clock(self, seconds):
-        """Sets the offset from the true time. It applies when narud next reads its clock."""
-        new = self.offset_file.with_suffix(".new")
-        new.write_text(f"{seconds:+d}s\n")
-        new.replace(self.offset_file)
-
-    def _command(self):
-        # Not through the program faketime, which would intercept the test's signals.
-        return ["env", "LD_PRELOAD=/usr/$LIB/faketime/libfaketimeMT.so.1",
-                "FAKETIME_DONT_FAKE_MONOTONIC=1", "FAKETIME_NO_CACHE=1",
-                f"FAKETIME_TIMESTAMP_FILE={self.offset_file}", *super()._command()]
+        self.set_clock = SteppedClock(self).set

@@ -25,7 +25,7 @@ NOT_READING = {
     "naru ca template": "delete set",
     "naru campaign": "cancel",
     "naru clients": "forget kick",
-    "naru cluster": "init upgrade",
+    "naru cluster": "backup init restart-lanes restore retire upgrade",
     "naru cmd": "cancel send",
     "naru config": "reload",
     "naru drill": "sim",
@@ -75,6 +75,12 @@ def presence(read, model):
         assert read.get("devices/{}", name)["connected"] == expected[name]
     assert read.column("devices list") == sorted(expected)
     assert read.json("devices show", read.sample("meter").name)["protocol"] == "lorawan"
+
+
+@reader
+def nothing_held_or_lost(read, _model):
+    assert read.get("held-commands")["count"] == read.json("held")["count"] == 0
+    assert read.get("lanes/lost")["empty"] == []
 
 
 @reader

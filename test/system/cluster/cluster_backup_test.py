@@ -1,0 +1,106 @@
+"""One backup of a whole cluster becomes a new cluster of any size."""
+
+import json
+import shutil
+
+import pytest
+
+from cluster_actions import await_format, await_problem, naru, run_naru
+from command_devices import await_command, send_command, take_commands
+from narud_server import DEFAULT_SECTIONS, wait_until
+from raw_mqtt import V5, keep
+from replicated_cluster import ReplicatedCluster, await_balance
+from sleepers import Sleepers
+
+CARS = [f"car{n}" for n in range(20)]
+
+
+def send_telemetry(join, node):
+    """Returns the places of all records in the stream."""
+    gateway = join(node, V5, "gateway")
+    for car in CARS:
+        assert gateway.publish(f"vehicles/{car}/telemetry", b"{}", 1).code == 0
+    return {(each["lane"], each["offset"]) for each in node.records("telemetry")}
+
+
+@pytest.mark.both_modes
+def test_a_cluster_is_restored_with_its_commands_held(
+    start_cluster, is_replicated, found, dial, join, tmp_path
+):
+    first, second, third = await_format(start_cluster(sections=DEFAULT_SECTIONS))
+    sleepers = Sleepers(dial, first, CARS)
+    take_commands(join(first, V5, "van", **keep(V5))).disconnect()
+    for command in "unlock", "honk":
+        send_command(first, "van", command)
+    assert first.api("PUT", "/v1/streams/trips", {})[0] == 201
+    publisher = join(third)
+    publisher.publish("note", b"retained", 1, retain=True)
+    publisher.publish("$delayed/3000/later", b"delayed", 1)
+    backed_up = send_telemetry(join, third)
+    assert sleepers.publish(third, b"kept" * 5000) == 0
+    naru(second, "cluster", "backup", tmp_path / "backup")
+    used = send_telemetry(join, third)
+    assert not list(second.data.glob("backup*"))
+    for node in first, third:
+        node.kill9()
+    refusal = run_naru(second, "cluster", "backup", tmp_path / "incomplete")
+    assert "no backup was made" in refusal.stderr and not list(tmp_path.glob("incomplete*"))
+    second.kill9()
+
+    cluster = ReplicatedCluster(4 if is_replicated else 1, own_lines=["cluster_replicas 3"])
+    founder = cluster.nodes[0]
+    (founder.data / "lost+found").mkdir()
+    naru(founder, "cluster", "restore", tmp_path / "backup", "--data", founder.data)
+    node = found(cluster).nodes[-1]
+    assert "restore" in await_problem(node, "2 commands are held")
+    wait_until(lambda: node.api("DELETE", "/v1/devices/van/commands/unlock")[0] != 503, 60)
+    listed = wait_until(lambda: json.loads(naru(node, "--json", "held"))["commands"], 60)
+    assert [(each["id"], each["reason"]) for each in listed] == [("honk", "restore")]
+    naru(node, "held", "--release")
+    if is_replicated:
+        await_balance(cluster.nodes)
+    assert json.loads(join(node, V5, "van", **keep(V5)).take().payload)["id"] == "honk"
+    assert sleepers.wake(node) == dict.fromkeys(CARS, b"kept" * 5000)
+    assert node.get("/v1/streams/trips")["name"] == "trips"
+    assert [each["topic"] for each in node.get("/v1/retained")["retained"]] == ["note"]
+    assert sum(each.status()["delayed_messages"] for each in cluster.nodes) == 1
+    now = send_telemetry(join, node)
+    assert now & used == backed_up and len(now) == 2 * len(CARS)
+
+
+@pytest.mark.unreplicated
+def test_a_damaged_backup_of_a_cluster_restores_nothing(start_cluster, tmp_path):
+    node = await_format(start_cluster())[0]
+    backup, volume = tmp_path / "backup", tmp_path / "volume"
+    naru(node, "cluster", "backup", backup)
+    (volume / "lost+found").mkdir(parents=True)
+    assert "naru cluster restore" in run_naru(node, "store", "restore", backup).stderr
+    damaged = backup / "node-3" / "CURRENT"
+    damaged.write_bytes(damaged.read_bytes().swapcase())
+    refusal = run_naru(node, "cluster", "restore", backup, "--data", volume)
+    assert refusal.returncode != 0 and "checksum" in refusal.stderr
+    assert [each.name for each in volume.iterdir()] == ["lost+found"]
+
+
+def test_one_store_is_restored_with_its_commands_held(start_broker, join, tmp_path):
+    broker = start_broker("aws_iot true")
+    take_commands(join(broker, V5, "van", **keep(V5))).disconnect()
+    send_command(broker, "van", "unlock")
+    send_command(broker, "thing", "update")
+    naru(broker, "store", "backup", tmp_path / "backup")
+    broker.kill9()
+    shutil.rmtree(broker.data)
+    (broker.data / "lost+found").mkdir(parents=True)
+    naru(broker, "store", "restore", tmp_path / "backup", "--data", broker.data, "--hold-commands")
+    naru(broker, "store", "check", "--data", broker.data)
+    broker.start().crash_and_restart()
+
+    van, thing = join(broker, V5, "van", **keep(V5)), join(broker, V5, "thing")
+    send_command(broker, "van", "new")
+    assert json.loads(van.take().payload)["id"] == "new"
+    thing.publish("$aws/things/thing/jobs/start-next", b"{}", 1)
+    assert "execution" not in json.loads(thing.take().payload)
+    assert broker.api("POST", "/v1/held-commands/release?device=van")[0] == 400
+    assert naru(broker, "held", "--cancel") == "cancelled: 2\n"
+    await_command(broker, "van", "unlock", "cancelled")
+    assert broker.status()["health"] == "green"

@@ -1,0 +1,88 @@
+"""A broadcast, a cut link or one full disk stops no lane."""
+
+import contextlib
+import os
+
+import pytest
+
+import bounds
+from cluster_actions import await_format, await_problem, metric, names_on, number_of
+from command_devices import send_command
+from narud_network import Lan
+from replicated_cluster import ReplicatedCluster, await_balance, await_leaders
+from sleepers import Sleepers
+from small_disk import SmallDisk
+
+MEGABYTE = 1_000_000
+
+
+@pytest.mark.measures
+@pytest.mark.unsanitized
+def test_a_broadcast_is_not_copied_for_each_lane(found, dial, join):
+    settings = "profile pi\nshards 2\nmemory_limit 128M\nmax_packet_size 2M"
+    nodes = found(ReplicatedCluster(settings=settings)).nodes
+    await_balance(await_format(nodes))
+    sleepers = Sleepers(dial, nodes[0], (f"car{n}" for n in range(600)))
+    bystanders = [join(node, clean=False) for node in nodes]
+    payload = os.urandom(2 * MEGABYTE)
+    assert sleepers.publish(nodes[0], payload) == 0
+    await_balance(nodes)
+    for node, bystander in zip(nodes, bystanders, strict=True):
+        bystander.ping()
+        bounds.below(node.memory_kib("VmHWM"), 128 * 1024, "the peak of memory")
+        # There are sessions in about 230 lanes.
+        assert metric(node, "naru_commit_bytes_total") < 40 * len(payload)
+    for node in nodes:
+        node.kill9()
+    await_leaders([node.start() for node in nodes[1:]])
+    some = sleepers.names[::60]
+    assert sleepers.wake(nodes[1], some) == dict.fromkeys(some, payload)
+
+
+def test_a_publish_that_cannot_fit_into_memory_is_refused(found, dial):
+    nodes = found(ReplicatedCluster(settings="max_format_version 2\nmemory_limit 1G")).nodes
+    await_balance(nodes)
+    sleepers = Sleepers(dial, nodes[0], (f"car{n}" for n in range(250)))
+    assert sleepers.publish(nodes[0], bytes(2 * MEGABYTE)) >= 0x80
+    assert sleepers.publish(nodes[0], b"small") == 0
+    assert sleepers.wake(nodes[1], ["car0"]) == {"car0": b"small"}
+
+
+def test_one_end_of_a_cut_link_steps_aside(servers, dial):
+    with contextlib.closing(Lan(3)) as lan:
+        servers.extend(lan.nodes)
+        one, two, third = await_format(lan.start().nodes)
+        cars = [name for node in lan.nodes for name in names_on(node, "car", 3)]
+        sleepers = Sleepers(dial, third, cars)
+        changes = metric(third, "naru_leader_changes_total")
+        lan.split([1], [2])
+        problem = await_problem(third, "is broken although both nodes run")
+        [aside] = [node for node in (one, two) if problem.startswith(f"on node {number_of(node)}")]
+        serving = two if aside is one else one
+        await_leaders([serving, third])
+        assert aside.api("GET", "/v1/health/ready")[0] == 503
+        assert sleepers.publish(serving, b"across") == 0
+        assert sleepers.wake(serving) == dict.fromkeys(cars, b"across")
+        assert metric(third, "naru_leader_changes_total") >= changes + 85
+        assert metric(third, "naru_elections_total") >= 85 and "leaders_changed" in third.log()
+        lan.network.heal()
+        lan.await_whole()
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="mounts a file system")
+def test_a_node_with_a_full_disk_hands_over_its_lanes(found, dial):
+    cluster = ReplicatedCluster()
+    *healthy, full = cluster.nodes
+    with contextlib.closing(SmallDisk(full)) as disk:
+        await_balance(await_format(found(cluster).nodes))
+        cars = names_on(full, "car", 5)
+        sleepers = Sleepers(dial, healthy[0], cars)
+        disk.fill(96)
+        await_leaders(healthy)
+        assert await_problem(healthy[1], "% full").startswith(f"on node {number_of(full)}")
+        assert sleepers.publish(healthy[0], b"stored") == 0
+        send_command(healthy[0], cars[0], "c1")
+        disk.empty()
+        await_balance(cluster.nodes)
+        assert sleepers.wake(full) == dict.fromkeys(cars, b"stored")
+        full.kill9()
