@@ -12,21 +12,29 @@ x-node: &node
   security_opt: ["no-new-privileges:true"]
   ulimits: {nofile: 1048576}
   secrets: [cluster.key]
-  configs: [{source: cluster.conf, target: /etc/naru/conf.d/cluster.conf}]
 
 services:
   naru1:
     <<: *node
     ports: ["127.0.0.1:1891:1883", "127.0.0.1:8081:8080"]
     volumes: ["naru1:/var/lib/naru"]
+    configs:
+      - {source: naru1.conf, target: /etc/naru/conf.d/cluster.conf}
+      - {source: kafka.conf, target: /etc/naru/conf.d/kafka.conf}
   naru2:
     <<: *node
     ports: ["127.0.0.1:1892:1883", "127.0.0.1:8082:8080"]
     volumes: ["naru2:/var/lib/naru"]
+    configs:
+      - {source: naru2.conf, target: /etc/naru/conf.d/cluster.conf}
+      - {source: kafka.conf, target: /etc/naru/conf.d/kafka.conf}
   naru3:
     <<: *node
     ports: ["127.0.0.1:1893:1883", "127.0.0.1:8083:8080"]
     volumes: ["naru3:/var/lib/naru"]
+    configs:
+      - {source: naru3.conf, target: /etc/naru/conf.d/cluster.conf}
+      - {source: kafka.conf, target: /etc/naru/conf.d/kafka.conf}
 
   kafka:
     image: apache/kafka:4.1.0
@@ -56,7 +64,10 @@ services:
       - {source: alerts.yml, target: /etc/prometheus/alerts.yml}
 
 configs:
-  cluster.conf: {file: cluster.conf}
+  kafka.conf: {file: kafka.conf}
+  naru1.conf: {file: naru1.conf}
+  naru2.conf: {file: naru2.conf}
+  naru3.conf: {file: naru3.conf}
   prometheus.yml: {file: prometheus.yml}
   alerts.yml: {file: ../monitoring/alerts.yml}
 

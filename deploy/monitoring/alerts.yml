@@ -30,6 +30,41 @@ groups:
         annotations:
           summary: "{{ $value }} lanes lack a replica"
           description: The loss of another node can stop them. Run naru nodes.
+      - alert: NaruElectionsRepeat
+        expr: increase(naru_elections_total[5m]) > 0
+        for: 20m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps holding elections"
+          description: Check its disk latency, its CPU and its links to the other nodes.
+      - alert: NaruLeadersUnstable
+        expr: max by (job) (increase(naru_leader_changes_total[5m])) > 0
+        for: 20m
+        labels: {severity: warning}
+        annotations:
+          summary: "Lanes keep changing their leaders"
+          description: Run naru nodes, and look for a member that comes and goes.
+      - alert: NaruReplicaLag
+        expr: naru_replica_lag_entries > 1000
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A replica is far behind {{ $labels.instance }}"
+          description: Run naru status. A disk or a link is too slow.
+      - alert: NaruRefillsRepeat
+        expr: increase(naru_replica_refills_total[5m]) > 0
+        for: 20m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps being refilled"
+          description: Unless it is new, it cannot keep up. Check its disk and its links.
+      - alert: NaruClockOffset
+        expr: naru_clock_offset_milliseconds > 2000
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} is wrong"
+          description: Synchronize it. Certificates and AWS signatures depend on it.
       - alert: NaruDiskFilling
         expr: naru_disk_used_percent > 70
         for: 10m

@@ -62,6 +62,7 @@ def test_the_compose_files_nodes_form_a_cluster_from_the_image(image, network, s
     wait_until(lambda: all(node.succeeds(*HEALTH_CHECK) for node in started), 90, "health")
     members = json.loads(started[0].run("naru", "--json", "nodes").stdout)
     assert len(members["nodes"]) == 3 and "replication" in members
+    assert "naru1" in [each.get("name") for each in members["nodes"]]
     assert "telemetry" in started[0].run("naru", "sinks").stdout
 
     scraping = (folder / "prometheus.yml").read_text()
