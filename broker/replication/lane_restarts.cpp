@@ -70,9 +70,12 @@ void LaneRestarts::follow(LaneId lane, const cluster::LaneRestart& restart) {
   const Replica& replica = replicas_[lane];
   if (replica.group.log().last().index >= restart.first_index() || replica.is_loading) return;
   if (restart.member == 0 && replica.group.is_complete()) return replicas_.erase(lane);
-  if (restart.member != settings_.self() ||
-      std::exchange(begun_[lane], restart.term) == restart.term)
-    return;
+  if (restart.member != settings_.self()) return;
+  // The end of this log may be the last copy of acknowledged entries.
+  if (replica.group.is_complete() && !replica.is_damaged &&
+      replica.applied < replica.group.log().synced())
+    return replicas_.touch(lane).group.commit_alone();
+  if (std::exchange(begun_[lane], restart.term) == restart.term) return;
   replicas_.touch(lane).work.when_idle.emplace_back(
       [this, lane, restart] { begin_log(lane, restart); });
 }

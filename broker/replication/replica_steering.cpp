@@ -18,6 +18,11 @@ bool lists(const std::vector<MemberNumber>& members, MemberNumber member) {
   return std::ranges::find(members, member) != members.end();
 }
 
+bool steps_aside(const PeerReports& reports, MemberNumber member) {
+  const peer::Report* const report = reports.find(member);
+  return report != nullptr && report->steps_aside;
+}
+
 }  // namespace
 
 void ReplicaSteering::tick(const cluster::Directory& directory) {
@@ -87,8 +92,8 @@ std::optional<raft::Configuration> ReplicaSteering::next_configuration(
 unsigned ReplicaSteering::handicap(GroupId id, MemberNumber voter,
                                    const cluster::Directory& directory) const {
   constexpr unsigned of_witness = 256, of_stepping_aside = 257;  // Above any shortage.
+  if (steps_aside(reports_, voter)) return of_stepping_aside;
   const peer::Report* const report = reports_.find(voter);
-  if (report != nullptr && report->steps_aside) return of_stepping_aside;
   if (id == cluster::cluster_log || voter > directory.roles.size()) return 0;
   if (directory.roles[voter - 1u].is_witness) return of_witness;
   if (report == nullptr || report->shortage == 0) return 0;
@@ -96,7 +101,9 @@ unsigned ReplicaSteering::handicap(GroupId id, MemberNumber voter,
   const raft::Configuration& configuration = replicas_[id].group.log().configuration();
   const auto roomier = std::ranges::count_if(configuration.voters, [&](MemberNumber each) {
     const peer::Report* const other = reports_.find(each);
-    return other != nullptr && other->shortage < report->shortage;
+    // The voter may count a node that this one cannot reach, and would hand the lane back.
+    return other == nullptr ? voter != settings_.self() && lists(report->reached, each)
+                            : other->shortage < report->shortage;
   });
   return std::cmp_greater_equal(roomier, configuration.majority()) ? report->shortage : 0;
 }
@@ -116,9 +123,9 @@ MemberNumber ReplicaSteering::fitter_follower(GroupId id,
   if (id % 2 == 1) std::ranges::reverse(voters);  // Equal followers share the lanes.
   MemberNumber best = settings_.self();
   for (const MemberNumber each : voters) {
-    // A draining node would hand the lane back at once.
-    if (!is_caught_up(group, each) ||
-        (directory.roles[each - 1u].is_draining && !settings_.is_witness))
+    // A draining node would hand the lane back at once, if this one could serve it.
+    const bool can_serve = !settings_.is_witness && !steps_aside(reports_, settings_.self());
+    if (!is_caught_up(group, each) || (directory.roles[each - 1u].is_draining && can_serve))
       continue;
     if (handicap(id, each, directory) < handicap(id, best, directory)) best = each;
   }
@@ -169,7 +176,8 @@ MemberNumber ReplicaSteering::successor(GroupId id, const cluster::Directory& di
   const auto other = std::ranges::find_if(candidates, [&](MemberNumber each) {
     // A leader outside the plan must go even if all others drain, or its replica would stay.
     const bool takes_any = settings_.is_witness || !lists(wanted, settings_.self());
-    return can_take_over(each) && (takes_any || !directory.roles[each - 1u].is_draining);
+    return can_take_over(each) && !steps_aside(reports_, each) &&
+           (takes_any || !directory.roles[each - 1u].is_draining);
   });
   return other == candidates.end() ? MemberNumber{0} : *other;
 }

@@ -109,6 +109,8 @@ class Group {
   void install_snapshot(Position position, Configuration configuration);
   // Gives up the log and the state machine. The term, the vote and the last position stay.
   void erase(Instant now);
+  // Treats the stored log as committed. Only for a group whose majority is lost for good.
+  void commit_alone() { commit_ = std::max(commit_, log_.synced()); }
 
   // ---- outputs
 

@@ -319,8 +319,9 @@ Publisher::Outcome Publisher::publish(const MessageView& view, MessageRef kept, 
       undelivered_.live.note(node, view.topic);
   }
   settings_.cluster.is_replicated ? take_replicated_lanes() : join_what_waits(view, attempt);
+  const bool is_refused = !remote_.replicated.empty() && refuse_if_too_large(view, attempt);
   sort_out(view, kept, from, attempt, live);
-  const bool retains = view.retain && !overtakes && !is_diverted;
+  const bool retains = view.retain && !overtakes && !is_diverted && !is_refused;
   return {matched, hand_on(view, std::move(kept), from, attempt, retains, std::move(open))};
 }
 

@@ -133,6 +133,7 @@ class Publisher {
   void relay_spooled(const SpooledHop& hop, std::uint64_t number, Open& open);
   void fail_unavailable(StoreMillis now);
   void take_replicated_lanes();  // Out of matches_.
+  bool refuse_if_too_large(const storage::MessageView& view, Attempt attempt);
   void relay_to_queues(const storage::MessageRef& kept, const Route& from, Attempt attempt,
                        const ReplyTo& reply, Open& open);
   // Returns false if the publish fails because the lane is unavailable.

@@ -39,6 +39,18 @@ void Publisher::take_replicated_lanes() {
   lanes.erase(std::unique(lanes.begin(), lanes.end()), lanes.end());
 }
 
+// No part of a refused message may go out, or each of its retries would repeat that part.
+bool Publisher::refuse_if_too_large(const storage::MessageView& view, Attempt attempt) {
+  if (view.qos == 0 || repeat_of(attempt) == Repeat::owed ||
+      fits_in_memory(settings_, view.payload.size(), remote_.replicated.size()))
+    return false;
+  matches_.routes.clear();
+  command_reply_.reset();
+  remote_.replicated.clear();
+  remote_.away = true;
+  return true;
+}
+
 // A message of an outbox is on disk already, so it waits however long it takes.
 bool Publisher::waits_for_lane(LaneId lane, Repeat repeat, Open& open) {
   const bool waits = repeat == Repeat::owed || relay_.accepts(lane);
@@ -51,11 +63,6 @@ void Publisher::relay_to_queues(const storage::MessageRef& kept, const Route& fr
   hop::Enqueue enqueue{Carried{kept}, from.kind, goes_live(attempt), repeat_of(attempt), {}, reply};
   const bool is_acknowledged = kept->view().qos != 0;
   if (!is_acknowledged) enqueue.reply.number = 0;
-  if (is_acknowledged && enqueue.repeat != Repeat::owed &&
-      !fits_in_memory(settings_, kept->view().payload.size(), remote_.replicated.size())) {
-    remote_.away = true;
-    remote_.replicated.clear();
-  }
   std::erase_if(remote_.replicated, [&](LaneId lane) {
     if (is_acknowledged) return !waits_for_lane(lane, enqueue.repeat, open);
     const bool is_slow = settings_.cluster.is_slow(settings_.cluster.home_of(lane));
