@@ -112,16 +112,17 @@ void Housekeeper::watch_clock() {
   const bool synchronizes = last.doubts_downtime && is_clock_synchronised() &&
                             !std::exchange(clock_events_.has_synchronized, true);
   if (!ends_doubt && !synchronizes) return;
+  clock_.tick();  // The cluster's time must follow the synchronized clock first.
   log(Severity::notice, "clock_trusted", {{"held_commands", last.held_commands.load()}});
   post_to_all(shards_, [](ShardCore& core) { core.lanes().commands().trust_clock(); });
 }
 
-// A doubt outlives this run only while it holds commands, so a machine without NTP gets over it.
+// A doubt outlives this run only while commands are held, so a machine without NTP gets over it.
 void Housekeeper::store_clock_trust(std::uint64_t round) {
   constexpr std::uint64_t election_rounds = 30;  // Until then, no command may be known yet.
   LastRun& last = store_.last_run;
-  const bool may_hold =
-      last.held_commands != 0 || (membership_.replication && round < election_rounds);
+  const bool may_hold = last.held_commands != 0 || clock_.peers_hold_commands() ||
+                        (membership_.replication && round < election_rounds);
   const storage::ClockTrustRow row{is_clock_synchronised() || (clock_.is_doubted() && may_hold),
                                    clock_.leads()};
   const FormatVersion version =

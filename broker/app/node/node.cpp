@@ -314,8 +314,9 @@ void Node::start_shards() {
     core.begin_turn(clock_.now(), clock_.store_now(), clock_.wall());
     core.lanes().date_streams(store_time);
     LaneCommands& commands = core.lanes().commands();
-    commands.holds().begin(
-        {store_.store_base, clock_.is_doubted(), &store_.last_run.held_commands});
+    commands.holds().begin({store_.store_base, clock_.is_doubted(), &store_.last_run.held_commands,
+                            &clock_.missed(),
+                            config_.downtime_counts == DowntimeCounts::automatic});
     if (clock_.is_doubted() || clock_.wall() < store_.last_run.until)
       commands.guards().doubt_times(store_.last_run.until + 1'000);  // It is stored once a second.
     core.start();

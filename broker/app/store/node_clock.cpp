@@ -37,7 +37,8 @@ template <class Step>
 Bytes NodeClock::with_cluster(const Step& step) {
   const std::lock_guard lock{mutex_};
   if (!cluster_) return {};
-  Bytes message = step(ClockReading{now(), system_.wall(), own_store_time(), trust()});
+  Bytes message = step(ClockReading{now(), system_.wall(), own_store_time(), trust(),
+                                    store_.last_run.held_commands != 0});
   base_ = cluster_->base().value_or(no_base);
   if (missed_.exchange(cluster_->missed()) + 1'000 < cluster_->missed()) {
     log(Severity::notice, "downtime_counted", {{"seconds", cluster_->missed() / 1'000}});
@@ -60,6 +61,11 @@ void NodeClock::settle_alone() {
     cluster_->settle_alone();
     return Bytes{};
   });
+}
+
+bool NodeClock::peers_hold_commands() const {
+  const std::lock_guard lock{mutex_};
+  return cluster_ && cluster_->peers_hold_commands();
 }
 
 std::optional<std::int64_t> NodeClock::offset_of(MemberNumber peer) const {

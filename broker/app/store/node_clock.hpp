@@ -36,6 +36,8 @@ class NodeClock final : public Clock {
   Bytes receive(MemberNumber from, BytesView probe);
   bool is_settled() const { return is_settled_; }
   void settle_alone();
+  const std::atomic<StoreMillis>& missed() const { return missed_; }
+  bool peers_hold_commands() const;
   std::optional<std::int64_t> offset_of(MemberNumber peer) const;
   std::int64_t own_offset() const;  // Of the system clock from wall(), in milliseconds.
 

@@ -339,6 +339,9 @@ Result<void> take_store(const Config& config, NodeStore& store,
 void add_store_time(NodeStore& store, storage::Batch& batch, StoreMillis time, WallMillis wall) {
   if (store.time_kept != 0 && time < store.time_kept + 1'000) return;
   store.time_kept = time;
+  // The next start must doubt a slow clock too, also where no ClockTrustRow can be stored.
+  if (store.last_run.doubts_clock && store.last_run.held_commands != 0)
+    wall = std::max(wall, store.last_run.until + (time - store.store_base));
   batch.put(storage::Family::meta, storage::time_key,
             storage::encode_row(storage::TimeRow{time, wall}));
 }

@@ -26,7 +26,15 @@ bool CommandHolds::is_from_earlier_run(const CommandRow& command) const {
   constexpr std::int64_t unsaved_max = 1'100;
   const StoreMillis created_at =
       command.expires_at - (command.expires_wall - command.steps.front().at);
-  return static_cast<std::int64_t>(created_at - start_.at) <= unsaved_max;
+  const StoreMillis started_at = start_.at + (start_.missed != nullptr ? start_.missed->load() : 0);
+  return static_cast<std::int64_t>(created_at - started_at) <= unsaved_max;
+}
+
+bool CommandHolds::may_be_overdue(const CommandRow& command, const ShardSettings& settings) const {
+  const bool has_cluster_time =
+      settings.cluster.is_replicated && settings.cluster.is_above_base_format();
+  return (has_cluster_time && start_.counts_downtime_automatically) ||
+         (settings.doubts_downtime && is_from_earlier_run(command));
 }
 
 CommandHolds::Reason CommandHolds::reason(const LaneState& lane, const CommandRow& command) const {

@@ -36,7 +36,9 @@ class CommandHolds {
   struct Start {
     StoreMillis at = StoreMillis{1} << 62;
     bool doubts_clock = false;
-    std::atomic<std::size_t>* held = nullptr;  // The count of all shards.
+    std::atomic<std::size_t>* held = nullptr;          // The count of all shards.
+    const std::atomic<StoreMillis>* missed = nullptr;  // Later moves `at`; see ClusterClock.
+    bool counts_downtime_automatically = false;
   };
 
   explicit CommandHolds(DeviceRows& rows) : rows_(rows) {}
@@ -46,6 +48,8 @@ class CommandHolds {
   void begin(const Start& start) { start_ = start; }
   void trust_clock() { start_.doubts_clock = false; }
   bool is_from_earlier_run(const CommandRow& command) const;
+  // Returns true if an inherited command may have missed some downtime, here or on a peer.
+  bool may_be_overdue(const CommandRow& command, const ShardSettings& settings) const;
   Reason reason(const LaneState& lane, const CommandRow& command) const;
   bool has(const LaneState& lane, const CommandRow& command) const {
     return reason(lane, command) != Reason::none;

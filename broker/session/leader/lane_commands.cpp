@@ -340,16 +340,27 @@ void LaneCommands::follow_open(LaneState& lane, BytesView device) {
   for (const CommandRow* row : lane.ledger().open_of(device)) follow(lane, *row);
 }
 
-void LaneCommands::restart(LaneState& lane, const CommandRow& row) {
-  holds_.inherit(lane, row);
-  review(lane, row);
+// Reviewing one command can send the others of its device, so all are held first.
+void LaneCommands::restart(LaneState& lane) {
+  lane.ledger().each([&](const CommandRow& row) { holds_.inherit(lane, row); });
+  lane.ledger().each([&](const CommandRow& row) { review(lane, row); });
+}
+
+void LaneCommands::reopen(LaneState& lane) {
+  if (holds_.names().empty() || !context_.decides(lane.lane())) return;
+  lane.ledger().each([&](const CommandRow& first) {
+    for (const CommandRow* row : lane.ledger().open_of(first.device)) {
+      if (holds_.names().contains({row->device, row->id}) && !holds_.has(lane, *row))
+        resume(lane, *row);
+    }
+  });
 }
 
 // If the downtime is unknown, the wall clock can only shorten a lifetime: a command that comes too
 // late does more harm than one that has to be sent again.
 void LaneCommands::review(LaneState& lane, const CommandRow& row) {
   constexpr StoreMillis tolerance = 250;
-  const bool goes_by_wall = context_.settings.doubts_downtime && holds_.is_from_earlier_run(row);
+  const bool goes_by_wall = holds_.may_be_overdue(row, context_.settings);
   if (goes_by_wall && row.expires_wall <= context_.wall)
     step(lane, row.device, row.id, CommandState::expired, true);
   follow(lane, row);
@@ -373,6 +384,7 @@ void LaneCommands::review(LaneState& lane, const CommandRow& row) {
 
 void LaneCommands::trust_clock() {
   holds_.trust_clock();
+  guards_.trust_clock();
   context_.each_lane([this](LaneState& lane) {
     if (!context_.decides(lane.lane())) return;
     std::set<Bytes> devices;
@@ -407,17 +419,18 @@ std::size_t LaneCommands::decide_held(bool releases) {
   }
   std::ranges::stable_sort(held, {}, &CommandRow::created_at);
   if (releases) trust_clock();
+  std::size_t decided = held.size();
   for (const CommandRow* row : held) {
     UnitDraft unit{context_.units};
     LaneState& lane = context_.led(cluster::lane_of(row->device));
     if (releases) {
       holds_.erase_mark(lane, *row, unit);
-    } else {
-      append_step(lane, row->device, row->id, CommandState::cancelled, {}, unit);
+    } else if (!append_step(lane, row->device, row->id, CommandState::cancelled, {}, unit)) {
+      --decided;
     }
     unit.submit(true);
   }
-  return held.size();
+  return decided;
 }
 
 void LaneCommands::on_hold_erased(LaneState& lane, BytesView name) {

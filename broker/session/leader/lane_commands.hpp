@@ -61,7 +61,9 @@ class LaneCommands {
   // Those that wait in the ledger alone enter the session, where it has subscribed to them.
   void queue_all(LaneState& lane, BytesView device);
   bool is_ending(LaneState& lane, const storage::CommandRow& row);  // Or has ended.
-  void restart(LaneState& lane, const storage::CommandRow& row);    // Left by the last run.
+  void restart(LaneState& lane);  // For those that the last run or leader has left.
+  // Ends the holds that trust_clock() has skipped while the lane was closed.
+  void reopen(LaneState& lane);
   // Call at the moment of delivery. Returns false if its guard fails. The command is then rejected,
   // or held if the guard waits.
   bool pass_guard(LaneState& lane, const storage::CommandRow& row);

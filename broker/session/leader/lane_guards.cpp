@@ -1,6 +1,7 @@
 // broker/session/leader/lane_guards.cpp
 #include "broker/session/leader/lane_guards.hpp"
 
+#include "broker/rules/report_note.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -51,23 +52,37 @@ Bytes LaneGuards::check(LaneState& lane, BytesView device, const CommandGuard& g
   if (!failure.empty() || guard.max_age_s == 0 || doubted_.until == 0 ||
       context_.wall > doubted_.until + guard.max_age_s * 1000)
     return failure;
-  const bool is_recent =
-      doubted_.reported.contains(device) &&
-      check_guard(guard, device, draft.state.reported, context_.wall, doubted_.since).empty();
-  return is_recent ? Bytes{}
-                   : "the age of the values is not known: they were reported before this node's "
-                     "clock went back";
+  if (const auto found = doubted_.reported.find(device); found != doubted_.reported.end()) {
+    WallMillis since = doubted_.since;
+    for (const WallMillis stale : found->second) {
+      if (stale <= context_.wall + ReportNote::clock_tolerance) since = std::max(since, stale + 1);
+    }
+    if (check_guard(guard, device, draft.state.reported, context_.wall, since).empty()) return {};
+  }
+  return "the age of the values is not known: they were reported before this node's "
+         "clock went back";
 }
 
 void LaneGuards::doubt_times(WallMillis until) {
   doubted_ = {context_.wall, std::max(until, doubted_.until)};
 }
 
+void LaneGuards::trust_clock() {
+  if (context_.wall > doubted_.until) doubted_ = {};
+}
+
 void LaneGuards::on_state(BytesView device) {
   constexpr std::size_t devices_max = 1'000'000;
+  constexpr WallMillis commit_time_max = 5'000;
   if (doubted_.until == 0 || doubted_.reported.contains(device)) return;
   if (doubted_.reported.size() == devices_max) doubted_.reported.clear();
-  doubted_.reported.emplace(device);
+  std::set<WallMillis> stale;
+  const LaneDeviceStates::Draft draft = states_.open(device);
+  for (const auto& leaf : draft.state.reported.leaves()) {
+    const bool is_new = leaf.at <= context_.wall && context_.wall - leaf.at <= commit_time_max;
+    if (!is_new && leaf.at >= doubted_.since && leaf.at <= doubted_.until) stale.insert(leaf.at);
+  }
+  doubted_.reported[Bytes{device}].assign(stale.begin(), stale.end());
 }
 
 bool LaneGuards::hold(LaneState& lane, const CommandRow& command) {

@@ -39,13 +39,16 @@ class LaneGuards {
 
   // The wall clock may have gone back, so stored times up to `until` say nothing about an age.
   void doubt_times(WallMillis until);
+  // The clock is right. That ends the doubt if it has passed the doubted times.
+  void trust_clock();
   // Call when the device's state has changed.
   void on_state(BytesView device);
 
  private:
   struct DoubtedTimes {
     WallMillis since = 0, until = 0;  // The clock shows these times again. 0 if it never went back.
-    std::set<Bytes, std::less<>> reported{};  // The devices whose state has changed since then.
+    // By device whose state has changed since then: the doubted times of its other values.
+    TextMap<std::vector<WallMillis>> reported{};
   };
 
   LaneContext& context_;

@@ -68,6 +68,7 @@ void LaneHandover::reopen(const std::vector<LaneId>& lanes, LiveSink& live) {
     context_.closed.reset(id);
     context_.led(id).log().close(false);
     if (auto lane = prepared_.extract(id)) adopt(std::move(lane.mapped()), live);
+    parts_.commands.reopen(context_.led(id));
   }
   parts_.groups.reopened();
 }
@@ -254,7 +255,7 @@ void LaneHandover::begin(LaneState& lane, LiveSink& live, bool sent) {
   parts_.outboxes.restart(lane, live);
   parts_.streams.paces().restart(lane);
   for (const Seen& seen : lane.seen()) parts_.origins.take_up(seen, lane.lane());
-  lane.ledger().each([&](const CommandRow& row) { parts_.commands.restart(lane, row); });
+  parts_.commands.restart(lane);
   parts_.presence.begin(lane);
 }
 

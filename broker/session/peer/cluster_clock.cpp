@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <utility>
 #include <vector>
 
 #include "broker/session/context/planted_fault.hpp"
@@ -33,11 +34,11 @@ struct ClusterClock::Probe {
   WallMillis system = 0, agreed = 0;
   StoreMillis store = 0;
   ClockTrust trust = ClockTrust::unknown;
-  bool is_settled = false;
+  bool is_settled = false, holds_commands = false;
 
   template <class Archive>
   void fields(Archive& a) {
-    a(asked_at, is_reply, system, agreed, store, trust, is_settled);
+    a(asked_at, is_reply, system, agreed, store, trust, is_settled, holds_commands);
   }
   Bytes encode() const {
     Bytes bytes{probe_tag};
@@ -68,8 +69,8 @@ Bytes ClusterClock::receive(MemberNumber from, BytesView message, const ClockRea
       std::max({probe.asked_at, probe.system, probe.agreed, probe.store}) > clock_time_max)
     return {};
   if (!probe.is_reply) {
-    return Probe{probe.asked_at,      true,      own.system, wall(base_, own.now, own.system),
-                 own.store + missed_, own.trust, is_settled_}
+    return Probe{probe.asked_at,      true,      own.system,  wall(base_, own.now, own.system),
+                 own.store + missed_, own.trust, is_settled_, own.holds_commands}
         .encode();
   }
   on_reply(from, probe, own);
@@ -85,7 +86,8 @@ void ClusterClock::on_reply(MemberNumber from, const Probe& reply, const ClockRe
             static_cast<std::int64_t>(reply.agreed - reply.system),
             reply.trust,
             reply.is_settled,
-            own.now};
+            own.now,
+            reply.holds_commands};
   // The earlier bounds still hold, but for some drift, unless the clock was set.
   const Peer& last = peers_.try_emplace(from, next).first->second;
   if (last.low <= next.high && next.low <= last.high) {
@@ -133,6 +135,10 @@ void ClusterClock::agree(const ClockReading& own) {
     wanted = senior->second.base(own_base) + senior->second.correction;
   wanted = std::clamp(wanted, low, high);
   if (!base_ || std::abs(wanted - *base_) > clock_rounding) base_ = wanted;
+}
+
+bool ClusterClock::peers_hold_commands() const {
+  return std::ranges::any_of(peers_, [](const auto& each) { return each.second.holds_commands; });
 }
 
 std::optional<std::int64_t> ClusterClock::offset_of(MemberNumber peer) const {

@@ -32,6 +32,7 @@ struct ClockReading {
   WallMillis system = 0;
   StoreMillis store = 0;  // Without ClusterClock::missed().
   ClockTrust trust = ClockTrust::unknown;
+  bool holds_commands = false;
 };
 
 class ClusterClock {
@@ -62,6 +63,7 @@ class ClusterClock {
   StoreMillis missed() const { return missed_; }
   // Returns true once a peer whose clock is not doubted has replied.
   bool is_confirmed() const { return is_confirmed_; }
+  bool peers_hold_commands() const;
   const Leads& leads() const { return leads_; }
   // Returns how far a peer's system clock is ahead of the cluster's time, if that is known.
   std::optional<std::int64_t> offset_of(MemberNumber peer) const;
@@ -74,6 +76,7 @@ class ClusterClock {
     ClockTrust trust = ClockTrust::unknown;
     bool is_settled = false;
     Instant heard;
+    bool holds_commands = false;
     // Prefers `near` if the bounds allow it, so that clocks that agree need no correction.
     std::int64_t base(std::int64_t near) const {
       return low <= near && near <= high ? near : low + (high - low) / 2;

@@ -212,6 +212,6 @@ def test_api_page_has_exactly_the_endpoints():
               if not path.startswith("v1/internal/")}
     headings = "\n".join(re.findall(r"^### .*", prose(GUIDE / "api.md"), re.MULTILINE))
     documented = {(method, re.sub(r"[A-Z]+", "*", path))
-                  for method, path in re.findall(r"([A-Z]+) /(v1/[\w/.]+)", headings)}
+                  for method, path in re.findall(r"([A-Z]+) /(v1/[\w/.-]+)", headings)}
     assert served
     assert documented == served
