@@ -78,6 +78,7 @@ BytesView stage_name(const Campaign& campaign, WallMillis now) {
     case Campaign::Stage::running: return now < campaign.plan.start_at ? "scheduled" : "running";
     case Campaign::Stage::completed: return "completed";
     case Campaign::Stage::cancelled: return "cancelled";
+    case Campaign::Stage::held: return "held";
     case Campaign::Stage::aborted: break;
   }
   return "aborted";

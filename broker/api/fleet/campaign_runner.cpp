@@ -65,6 +65,7 @@ awaitable<Duration> CampaignRunner::do_round() {
   std::uint64_t ended_devices = 0;
   for (Campaign& campaign : stored->campaigns) {
     if (is_stopped_) break;
+    if (campaign.stage == Stage::held) continue;
     if (campaign.ended_at == 0 && campaign.stage != Stage::preparing) {
       auto advancing = advance(std::move(campaign));
       const Duration wanted = co_await std::move(advancing);

@@ -11,7 +11,6 @@
 namespace naru::broker {
 namespace {
 
-constexpr const char* campaign_kind = "@campaign";
 constexpr const char* chunk_kind = "@campaign_devices";
 
 struct DeviceChunk {

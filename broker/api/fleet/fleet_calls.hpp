@@ -8,12 +8,12 @@
 #pragma once
 
 #include "broker/command/ledger.hpp"
+#include "broker/command/campaign_row.hpp"
 #include "broker/http/reply.hpp"
 
 namespace naru::broker {
 
-inline constexpr std::size_t command_state_count =
-    static_cast<std::size_t>(CommandState::superseded) + 1;
+
 inline constexpr std::size_t selected_id_bytes = 256;
 
 // Returns the sorted ids that match the pattern, and whose state satisfies `condition` unless that

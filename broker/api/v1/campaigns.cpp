@@ -208,7 +208,7 @@ Answer cancel_campaign(Call call) {
     if (campaign->version == 0) co_return no_such_campaign(campaign->id);
     const Json json = campaign_json(*campaign, call.control->wall());
     if (campaign->stage == Campaign::Stage::cancelled) co_return reply(json);
-    if (campaign->stage != Campaign::Stage::running) {
+    if (campaign->stage != Campaign::Stage::running && campaign->stage != Campaign::Stage::held) {
       co_return refuse(409,
                        "the campaign cannot be cancelled, it is " + json.at("state").get<Bytes>());
     }

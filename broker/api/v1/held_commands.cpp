@@ -5,6 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/api/fleet/campaign_store.hpp"
 #include "broker/api/query/all_nodes.hpp"
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/replication_facts.hpp"
@@ -37,6 +38,28 @@ Json held_on_shard(ShardCore& core) {
   return part;
 }
 
+// Returns none unless this node leads the record set.
+awaitable<std::vector<Campaign>> find_held_campaigns(Control* control) {
+  std::vector<Campaign> held;
+  if (control->home_elsewhere(RecordSet::key) != 0) co_return held;
+  auto peeking = peek_campaigns(control);
+  std::optional<StoredCampaigns> stored = co_await std::move(peeking);
+  if (stored) held = std::move(stored->campaigns);
+  std::erase_if(held, [](const Campaign& each) { return each.stage != Campaign::Stage::held; });
+  co_return held;
+}
+
+// Its unsent commands are listed as one, without a device.
+Json held_campaign_part(const Campaign& campaign) {
+  const Json command = parse_json(campaign.plan.command).value_or(Json::object());
+  const Json listed{{"device", ""},
+                    {"id", campaign.command_id()},
+                    {"name", command.value("name", "")},
+                    {"created_at", campaign.created_at},
+                    {"reason", "restore"}};
+  return {{"count", 1}, {"commands", Json::array({listed})}};
+}
+
 // Returns nothing if a change was not committed.
 awaitable<std::optional<std::size_t>> decide_here(Control* control, bool releases) {
   const auto count = std::make_shared<std::size_t>(0);
@@ -52,6 +75,15 @@ awaitable<std::optional<std::size_t>> decide_here(Control* control, bool release
     auto committing = control->commit(shard, decide);
     const bool is_committed = co_await std::move(committing);
     if (!is_committed) co_return std::nullopt;
+  }
+  auto finding = find_held_campaigns(control);
+  std::vector<Campaign> campaigns = co_await std::move(finding);
+  for (Campaign& each : campaigns) {
+    each.stage = releases ? Campaign::Stage::running : Campaign::Stage::cancelled;
+    auto writing = write_campaign(control, &each);
+    const bool is_written = co_await std::move(writing);
+    if (!is_written) co_return std::nullopt;
+    ++*count;
   }
   if (releases) control->accept_clock();
   if (*count != 0)
@@ -112,7 +144,10 @@ Json merge_held_commands(const std::vector<Json>& parts, const Query& /*query*/)
 
 Answer list_held_commands(Call call) {
   auto asking = ask_all<Json>(call.control, held_on_shard);
-  const std::vector<Json> parts = co_await std::move(asking);
+  std::vector<Json> parts = co_await std::move(asking);
+  auto finding = find_held_campaigns(call.control);
+  const std::vector<Campaign> campaigns = co_await std::move(finding);
+  for (const Campaign& each : campaigns) parts.push_back(held_campaign_part(each));
   co_return reply(merge_held_commands(parts, call.request.query));
 }
 

@@ -11,6 +11,7 @@
 #include "broker/api/query/all_nodes.hpp"
 #include "broker/api/query/ask.hpp"
 #include "broker/app/store/backup_files.hpp"
+#include "broker/app/store/restored_store.hpp"
 
 namespace naru::broker {
 
@@ -73,6 +74,7 @@ awaitable<HttpResponse> BackupSource::answer(Json request) {
   if (step == "positions") answering.emplace(positions());
   if (step == "checkpoint")
     answering.emplace(checkpoint(request.at("needed").get<std::vector<std::uint64_t>>()));
+  if (step == "retained") answering.emplace(copy_retained());
   if (step == "read")
     answering.emplace(
         read(request.at("file").get<std::string>(), request.at("offset").get<std::uint64_t>()));
@@ -178,6 +180,25 @@ awaitable<HttpResponse> BackupSource::checkpoint(std::vector<std::uint64_t> need
   std::erase_if(lanes, [now = applied(false)](LaneId lane) { return now[lane] == 0; });
   body["lanes"] = lanes;
   body["files"] = *files;
+  co_return reply(body);
+}
+
+awaitable<HttpResponse> BackupSource::copy_retained() {
+  Json body{{"store_time", control_.store_now()},
+            {"taken_at", control_.wall()},
+            {"lanes", Json::array()}};
+  const auto files =
+      std::make_shared<Result<backup_files::StoredFiles>>(backup_files::StoredFiles{});
+  auto copying = run_([this, files]() -> Result<void> {
+    clean_up(node_.config.persistence_location);
+    const std::filesystem::path directory = checkpoint_in(node_.config.persistence_location);
+    if (auto copied = copy_retained_messages(*node_.store.kv, directory); !copied) return copied;
+    *files = backup_files::list_files(directory);
+    return *files ? Result<void>{} : Result<void>{files->error()};
+  });
+  const Result<void> copied = co_await std::move(copying);
+  if (!copied) co_return refuse(copied.error());
+  body["files"] = **files;
   co_return reply(body);
 }
 

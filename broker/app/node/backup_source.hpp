@@ -10,6 +10,7 @@
 //   resume      Ends the pause, and fails if it has run out before.
 //   read        Returns a piece of a `file`, from `offset`.
 //   wait        Does nothing; the backup is still running.
+//   retained    Instead of a checkpoint: makes a store with only the retained messages.
 //   end         Deletes the checkpoint.
 //
 // It serves one backup at a time, and gives up on one that has been silent for a minute.
@@ -42,6 +43,7 @@ class BackupSource {
   awaitable<HttpResponse> pause();
   awaitable<HttpResponse> positions();
   awaitable<HttpResponse> checkpoint(std::vector<std::uint64_t> needed);
+  awaitable<HttpResponse> copy_retained();
   awaitable<HttpResponse> read(std::string file, std::uint64_t offset);
   awaitable<void> set_pause(StoreMillis until);
   awaitable<void> end();

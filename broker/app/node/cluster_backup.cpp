@@ -7,6 +7,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/http/reply.hpp"
 #include "storage/base/crc32c.hpp"
 #include "storage/kv/synced_file.hpp"
 
@@ -21,6 +22,13 @@ Error lanes_unavailable(std::ptrdiff_t count) {
   return {Errc::unavailable,
           "no backup was made, because " + std::to_string(count) +
               " lanes are unavailable or being moved; see naru nodes, and try again"};
+}
+
+BackupPart parse_backup_part(MemberNumber member, const Bytes& answer) {
+  const Json body = Json::parse(answer);
+  return {member, body.at("store_time").get<StoreMillis>(), body.at("taken_at").get<WallMillis>(),
+          body.at("lanes").get<std::vector<std::uint16_t>>(),
+          body.at("files").get<backup_files::StoredFiles>()};
 }
 
 Result<void> append_piece(const std::filesystem::path& path, BytesView piece, bool is_last) {
@@ -112,11 +120,7 @@ awaitable<Result<void>> ClusterBackup::take_checkpoints() {
     auto sending = send(*member, "checkpoint", Json{{"needed", *needed}});
     const Result<Bytes> sent = co_await std::move(sending);
     if (!sent) co_return sent.error();
-    const Json body = Json::parse(*sent);
-    BackupPart part{*member, body.at("store_time").get<StoreMillis>(),
-                    body.at("taken_at").get<WallMillis>(),
-                    body.at("lanes").get<std::vector<std::uint16_t>>(),
-                    body.at("files").get<backup_files::StoredFiles>()};
+    BackupPart part = parse_backup_part(*member, *sent);
     for (const std::uint16_t lane : part.lanes) needed->at(lane) = 0;
     missing -= std::ssize(part.lanes);
     if (!part.lanes.empty()) manifest_.parts.push_back(std::move(part));
@@ -124,6 +128,18 @@ awaitable<Result<void>> ClusterBackup::take_checkpoints() {
   if (missing != 0) co_return lanes_unavailable(missing);
   auto resuming = send_to_all("resume");
   co_return co_await std::move(resuming);
+}
+
+// A retained message is in no lane, and is acknowledged before every member has it.
+awaitable<Result<void>> ClusterBackup::take_retained() {
+  for (const MemberNumber member : members_) {
+    if (std::ranges::count(manifest_.parts, member, &BackupPart::node) != 0) continue;
+    auto sending = send(member, "retained", Json::object());
+    const Result<Bytes> sent = co_await std::move(sending);
+    if (!sent) co_return sent.error();
+    manifest_.parts.push_back(parse_backup_part(member, *sent));
+  }
+  co_return Result<void>{};
 }
 
 awaitable<Result<void>> ClusterBackup::fetch(const BackupPart* part,
@@ -158,6 +174,9 @@ awaitable<Result<void>> ClusterBackup::write(std::string directory) {
   auto taking = take_checkpoints();
   const Result<void> taken = co_await std::move(taking);
   if (!taken) co_return taken;
+  auto completing = take_retained();
+  const Result<void> completed = co_await std::move(completing);
+  if (!completed) co_return completed;
   for (BackupPart& part : manifest_.parts) {
     for (backup_files::StoredFile& file : part.files) {
       auto fetching = fetch(&part, &file);

@@ -28,6 +28,7 @@ class ClusterBackup {
   // Returns the index that each lane must have.
   awaitable<Result<std::vector<std::uint64_t>>> find_positions();
   awaitable<Result<void>> take_checkpoints();
+  awaitable<Result<void>> take_retained();
   awaitable<Result<void>> fetch(const BackupPart* part, backup_files::StoredFile* file);
   awaitable<Result<void>> write(std::string directory);
 

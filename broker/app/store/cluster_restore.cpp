@@ -19,15 +19,21 @@ namespace {
 
 using ManifestJson = nlohmann::ordered_json;
 
-// A node's own rows that also hold for the new node. The first part provides them.
-constexpr std::array restored_meta_keys{storage::definitions_key, storage::rule_switches_key,
-                                        storage::paused_sinks_key, storage::bridges_key,
-                                        storage::bridge_filters_key};
+// A node's own rows that also hold for the new node. The first part provides them, but
+// the history of the clock must fit the store time.
+constexpr std::array restored_meta_keys{storage::definitions_key,    storage::rule_switches_key,
+                                        storage::paused_sinks_key,   storage::bridges_key,
+                                        storage::bridge_filters_key, storage::clock_key};
 
 // Each node has its own store time, and they are all converted to the one that is furthest on.
+const BackupPart& leading_part(const ClusterManifest& manifest) {
+  return *std::ranges::max_element(manifest.parts, {}, [](const BackupPart& each) {
+    return std::pair{!each.lanes.empty(), each.store_time};
+  });
+}
+
 storage::TimeRow common_time(const ClusterManifest& manifest) {
-  const BackupPart& oldest = *std::ranges::max_element(manifest.parts, {}, &BackupPart::store_time);
-  return {oldest.store_time, oldest.taken_at};
+  return {leading_part(manifest).store_time, leading_part(manifest).taken_at};
 }
 
 // The checkpoint is copied first: that verifies it, and opening a store writes a lock file.
@@ -43,7 +49,9 @@ Result<void> merge_part(const std::filesystem::path& backup, const std::filesyst
   for (const BytesView key : restored_meta_keys) {
     const auto row = (*rows)->get(storage::Family::meta, key);
     if (!row) return row.error();
-    if (const Bytes value = row->value_or(""); !value.empty() && &part == &manifest.parts.front())
+    const BackupPart& provider =
+        key == storage::clock_key ? leading_part(manifest) : manifest.parts.front();
+    if (const Bytes value = row->value_or(""); !value.empty() && &part == &provider)
       store.put_meta(key, value);
   }
   // The checkpoints are moments apart, and count as simultaneous.

@@ -3,7 +3,9 @@
 
 #include <utility>
 
+#include "broker/command/campaign_row.hpp"
 #include "broker/session/leader/command_holds.hpp"
+#include "broker/session/leader/record_set.hpp"
 #include "storage/kv/commit_batch.hpp"
 #include "storage/tables/lane_reader.hpp"
 #include "storage/tables/meta.hpp"
@@ -62,18 +64,23 @@ void RestoredStore::write(const storage::Record& record) {
 
 Result<void> RestoredStore::take_lanes(const Source& source) {
   for (const Family family : {Family::session, Family::cursor, Family::inbound, Family::ledger,
-                              Family::stream, Family::journal, Family::retained}) {
+                              Family::stream, Family::journal}) {
     auto taken = each_row(source.rows, family, [&](BytesView key, BytesView value) {
       return take_row(source, family, key, value);
     });
     if (!taken) return taken;
   }
-  return {};
+  return take_all_retained(source);
+}
+
+Result<void> RestoredStore::take_all_retained(const Source& source) {
+  return each_row(source.rows, Family::retained, [&](BytesView key, BytesView value) {
+    return take_retained(source, key, value);
+  });
 }
 
 bool RestoredStore::take_row(const Source& source, Family family, BytesView key, BytesView value) {
   if (family == Family::journal) return take_entry(source, value);
-  if (family == Family::retained) return take_retained(source, key, value);
   const LaneId lane = ByteReader{key}.u16();
   if (lane >= cluster::lane_count || !source.lanes.test(lane)) return true;
   if (family == Family::inbound) {  // An outbox comes with its journal entry. Its release is empty.
@@ -134,8 +141,35 @@ bool RestoredStore::take_retained(const Source& source, BytesView topic, BytesVi
   return true;
 }
 
-Result<std::uint64_t> RestoredStore::hold_open_commands(WallMillis backup_at) {
+Result<std::uint64_t> RestoredStore::hold_campaigns() {
   std::uint64_t count = 0;
+  const auto step = each_row(*store_, Family::stream, [&](BytesView key, BytesView value) {
+    const LaneId lane = ByteReader{key}.u16();
+    if (lane != cluster::lane_of(RecordSet::key)) return true;
+    std::optional<storage::Body> body = storage::body_of_row(Family::stream, key, value);
+    auto* const row = body ? std::get_if<storage::ConsumerPut>(&*body) : nullptr;
+    if (row == nullptr) return true;
+    const std::optional<Bytes> stored = RecordSet::value_in(*row, campaign_kind);
+    if (!stored) return true;
+    CampaignRow campaign;
+    if (!storage::decode_row(*stored, campaign)) return false;
+    if (campaign.stage != CampaignRow::Stage::running || campaign.sent == campaign.devices)
+      return true;
+    campaign.stage = CampaignRow::Stage::held;
+    row->cursor.replace(row->cursor.size() - stored->size(), stored->size(),
+                        storage::encode_row(campaign));
+    write({{lane, 0, 0}, std::move(*row)});
+    ++count;
+    return true;
+  });
+  if (!step) return step.error();
+  return count;
+}
+
+Result<std::uint64_t> RestoredStore::hold_open_commands(WallMillis backup_at) {
+  const Result<std::uint64_t> campaigns = hold_campaigns();
+  if (!campaigns) return campaigns.error();
+  std::uint64_t count = *campaigns;
   const auto step = each_row(*store_, Family::ledger, [&](BytesView key, BytesView value) {
     CommandRow command;
     if (!storage::decode_command(value, command) || command.steps.empty()) return false;
@@ -147,6 +181,12 @@ Result<std::uint64_t> RestoredStore::hold_open_commands(WallMillis backup_at) {
 
   if (!step) return step.error();
   return count;
+}
+
+Result<void> copy_retained_messages(const storage::KvStore& from, const std::string& directory) {
+  auto store = RestoredStore::open(directory);
+  if (!store) return store.error();
+  return store->take_all_retained({from, {}, {}});
 }
 
 Result<std::uint64_t> hold_commands_of_node(const std::string& directory, bool is_member,

@@ -31,8 +31,9 @@ class RestoredStore {
   const storage::KvStore& rows() const { return *store_; }
   // Also takes the retained messages that are newer than those it has.
   Result<void> take_lanes(const Source& source);
+  Result<void> take_all_retained(const Source& source);
   void put_meta(BytesView key, BytesView value) { batch_.put(storage::Family::meta, key, value); }
-  // Syncs everything, and returns the number of commands.
+  // Holds unfinished campaigns too. Syncs everything, and returns the number of both.
   Result<std::uint64_t> hold_open_commands(WallMillis backup_at);
 
  private:
@@ -42,6 +43,7 @@ class RestoredStore {
   bool take_row(const Source& source, storage::Family family, BytesView key, BytesView value);
   bool take_entry(const Source& source, BytesView value);
   bool take_retained(const Source& source, BytesView topic, BytesView value);
+  Result<std::uint64_t> hold_campaigns();
   void write(const storage::Record& record);
   Result<void> commit();
 
@@ -49,6 +51,9 @@ class RestoredStore {
   storage::Batch batch_;
   std::uint64_t next_entry_ = 1;
 };
+
+// Makes a new store that has only the retained messages and their clears.
+Result<void> copy_retained_messages(const storage::KvStore& from, const std::string& directory);
 
 // For the restore of one store. Refuses a store whose cluster would not know of the marks.
 Result<std::uint64_t> hold_commands_of_node(const std::string& directory, bool is_member,

@@ -33,6 +33,11 @@ RecordSet::Entry entry_of(BytesView name, const Bytes* row) {
 
 }  // namespace
 
+std::optional<Bytes> RecordSet::value_in(const storage::ConsumerPut& row, BytesView kind) {
+  if (row.stream != key || !row.consumer.starts_with(record_row(kind, {}))) return std::nullopt;
+  return entry_of({}, &row.cursor).value;
+}
+
 LaneState* RecordSet::open(std::uint64_t request) {
   const LaneId lane = cluster::lane_of(key);
   if (context_.decides(lane)) return &context_.led(lane);

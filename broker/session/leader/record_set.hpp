@@ -55,6 +55,9 @@ class RecordSet {
 
   explicit RecordSet(LaneContext& context) : context_(context) {}
 
+  // Returns the value in a stored row, if that is a record of this kind. It ends the row's cursor.
+  static std::optional<Bytes> value_in(const storage::ConsumerPut& row, BytesView kind);
+
   // Each call completes `request` later. The returned value is valid only if that succeeds.
   Verdict change(const Change& change, std::uint64_t request);
   Entry get(BytesView kind, BytesView name, std::uint64_t request);

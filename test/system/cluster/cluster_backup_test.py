@@ -2,6 +2,7 @@
 
 import json
 import shutil
+import time
 
 import pytest
 
@@ -23,6 +24,12 @@ def send_telemetry(join, node):
     return {(each["lane"], each["offset"]) for each in node.records("telemetry")}
 
 
+def plan_campaign(node):
+    start_at = int(time.time() + 3600) * 1000
+    campaign = {"id": "recall", "devices": CARS, "command": {"name": "lock"}, "start_at": start_at}
+    assert node.api("POST", "/v1/campaigns", campaign)[0] == 201
+
+
 @pytest.mark.both_modes
 def test_a_cluster_is_restored_with_its_commands_held(
     start_cluster, is_replicated, found, dial, join, tmp_path
@@ -33,6 +40,7 @@ def test_a_cluster_is_restored_with_its_commands_held(
     for command in "unlock", "honk":
         send_command(first, "van", command)
     assert first.api("PUT", "/v1/streams/trips", {})[0] == 201
+    plan_campaign(first)
     publisher = join(third)
     publisher.publish("note", b"retained", 1, retain=True)
     publisher.publish("$delayed/3000/later", b"delayed", 1)
@@ -41,6 +49,7 @@ def test_a_cluster_is_restored_with_its_commands_held(
     naru(second, "cluster", "backup", tmp_path / "backup")
     used = send_telemetry(join, third)
     assert not list(second.data.glob("backup*"))
+    assert len(list(tmp_path.glob("backup/node-*"))) == 3, "any node may have a retained message"
     for node in first, third:
         node.kill9()
     refusal = run_naru(second, "cluster", "backup", tmp_path / "incomplete")
@@ -54,13 +63,18 @@ def test_a_cluster_is_restored_with_its_commands_held(
     node = found(cluster).nodes[-1]
     assert "restore" in await_problem(node, "2 commands are held")
     wait_until(lambda: node.api("DELETE", "/v1/devices/van/commands/unlock")[0] != 503, 60)
-    listed = wait_until(lambda: json.loads(naru(node, "--json", "held"))["commands"], 60)
-    assert [(each["id"], each["reason"]) for each in listed] == [("honk", "restore")]
+
+    def list_held():
+        listed = json.loads(naru(node, "--json", "held"))["commands"]
+        return [(each["id"], each["reason"]) for each in listed]
+
+    wait_until(lambda: list_held() == [("campaign-recall", "restore"), ("honk", "restore")], 60)
     naru(node, "held", "--release")
     if is_replicated:
         await_balance(cluster.nodes)
     assert json.loads(join(node, V5, "van", **keep(V5)).take().payload)["id"] == "honk"
     assert sleepers.wake(node) == dict.fromkeys(CARS, b"kept" * 5000)
+    assert node.get("/v1/campaigns/recall")["state"] == "scheduled"
     assert node.get("/v1/streams/trips")["name"] == "trips"
     assert [each["topic"] for each in node.get("/v1/retained")["retained"]] == ["note"]
     assert sum(each.status()["delayed_messages"] for each in cluster.nodes) == 1
@@ -87,6 +101,7 @@ def test_one_store_is_restored_with_its_commands_held(start_broker, join, tmp_pa
     take_commands(join(broker, V5, "van", **keep(V5))).disconnect()
     send_command(broker, "van", "unlock")
     send_command(broker, "thing", "update")
+    plan_campaign(broker)
     naru(broker, "store", "backup", tmp_path / "backup")
     broker.kill9()
     shutil.rmtree(broker.data)
@@ -101,6 +116,7 @@ def test_one_store_is_restored_with_its_commands_held(start_broker, join, tmp_pa
     thing.publish("$aws/things/thing/jobs/start-next", b"{}", 1)
     assert "execution" not in json.loads(thing.take().payload)
     assert broker.api("POST", "/v1/held-commands/release?device=van")[0] == 400
-    assert naru(broker, "held", "--cancel") == "cancelled: 2\n"
+    assert naru(broker, "held", "--cancel") == "cancelled: 3\n"
+    assert broker.get("/v1/campaigns/recall")["state"] == "cancelled"
     await_command(broker, "van", "unlock", "cancelled")
     assert broker.status()["health"] == "green"

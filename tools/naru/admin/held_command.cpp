@@ -20,9 +20,11 @@ void print_held(const Json& held, Shape shape) {
   Table table{{"DEVICE", "ID", "NAME", "CREATED", "EXPIRES", "REASON"}};
   const Json commands = find_member(held, "commands");
   for (const Json& each : commands) {
-    table.add({member_cell(each, "device"), member_cell(each, "id"), member_cell(each, "name"),
-               format_time(each.value("created_at", WallMillis{0})),
-               format_time(each.value("expires_at", WallMillis{0})), member_cell(each, "reason")});
+    table.add(
+        {member_cell(each, "device"), member_cell(each, "id"), member_cell(each, "name"),
+         format_time(each.value("created_at", WallMillis{0})),
+         each.contains("expires_at") ? format_time(each.at("expires_at").get<WallMillis>()) : "-",
+         member_cell(each, "reason")});
   }
   print(table.text(shape));
   if (held.contains("missing"))
