@@ -297,4 +297,14 @@ TEST_CASE("A member that is lost for good leaves its lanes to the others", "[dir
   }
 }
 
+TEST_CASE("Names are stored from format version 3 on", "[directory]") {
+  Directory directory = of_members(2), again;
+  const Bytes unnamed = encode_directory(directory);
+  directory.members[1].name = "naru-1";
+  CHECK(encode_directory(directory) == unnamed);
+  directory.format_version = 3;
+  REQUIRE(decode_directory(encode_directory(directory), again));
+  CHECK(again == directory);
+}
+
 }  // namespace naru::cluster::directory_test

@@ -63,6 +63,14 @@ def test_commands_wait_after_a_start_with_a_clock_that_went_back(pi, join, decis
     assert pi.status()["health"] == "green"
 
 
+def test_a_hold_outlives_a_restart_at_format_version_2(pi):
+    pi.settings += "\nmax_format_version 2"
+    send_command(pi.start(), "car", "unlock")
+    pi.kill9()
+    pi.set_clock(-24 * HOUR)
+    assert held(pi.start().restart()) == {"unlock": "clock"}
+
+
 def test_a_clock_that_has_lost_ntp_is_doubted_until_the_commands_expire(pi):
     pi.set_clock(0, has_ntp=True)
     pi.start()

@@ -36,16 +36,14 @@ TEST_CASE("The stored formats of the fleet's API are frozen", "[api]") {
       StateSection::Order::wins_ties);
   freeze(golden, "state", state);
 
-  Campaign campaign{"",
-                    0,
-                    Campaign::Stage::aborted,
-                    {R"({"name":"x"})", "c*", "a = 1", 1, 2, 3, 4},
-                    "digest",
-                    5,
-                    6,
-                    7,
-                    8,
-                    9};
+  CampaignRow campaign{Campaign::Stage::aborted,
+                       {R"({"name":"x"})", "c*", "a = 1", 1, 2, 3, 4},
+                       "digest",
+                       5,
+                       6,
+                       7,
+                       8,
+                       9};
   campaign.counts[1] = 10;
   freeze(golden, "campaign", campaign);
   freeze(golden, "definitions", storage::DefinitionsRow{true, {{"$rule/r", R"({"to":"s"})"}}});
