@@ -443,8 +443,8 @@ bool Node::drain_shards() {
 
 void Node::store_stop(bool is_clean) {
   storage::Batch batch;
-  batch.put(storage::Family::meta, storage::time_key,
-            storage::encode_row(storage::TimeRow{clock_.store_now(), clock_.wall()}));
+  store_.time_kept = 0;  // Also if it was stored a moment ago.
+  add_store_time(store_, batch, clock_.store_now(), clock_.wall());
   if (is_clean) {
     batch.put(storage::Family::meta, storage::stop_key,
               storage::encode_row(storage::StopRow{store_.node.incarnation}));
