@@ -46,7 +46,8 @@ auto find_writer(const std::vector<MemberFacts>& members) {
 }
 
 HttpResponse no_such_node(const Bytes& number) {
-  return refuse(404, "there is no node " + number + " in this cluster");
+  return refuse(404,
+                "there is no node " + number + " in this cluster; use a number from naru nodes");
 }
 
 HttpResponse refuse_removal(const ReplicationStatus& status, std::uint16_t number) {
