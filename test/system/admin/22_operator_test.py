@@ -208,7 +208,7 @@ def test_retained_messages_are_listed_and_cleared(own_broker, naru, join):
     (["naru", "passwd", "here/o"], ["here/other.conf"]),
     (["naru", "--json", "clients", "list", "--con"], ["--connected"]),
     (["naru", "store", "re"], ["restore"]),
-    (["naru", "he"], ["health", "help"]),
+    (["naru", "he"], ["health", "held", "help"]),
     (["naru", "help", ""], ["clients", "store", "help"]),
     (["naru", "--json", "help", "store", "re"], ["restore"]),
 ])

@@ -29,9 +29,11 @@ ROUTES_BY_ROLE = {
         GET /v1/devices/{device}/shadows
         GET /v1/devices/{device}/state
         GET /v1/drain
+        GET /v1/held-commands
         GET /v1/history
         GET /v1/identity
         GET /v1/lanes
+        GET /v1/lanes/lost
         GET /v1/lanes/moves
         GET /v1/metrics
         GET /v1/nodes
@@ -68,6 +70,8 @@ ROUTES_BY_ROLE = {
         DELETE /v1/devices/{device}/state
         POST /v1/drain
         DELETE /v1/drain
+        POST /v1/held-commands/cancel
+        POST /v1/held-commands/release
         POST /v1/lanes/moves
         DELETE /v1/retained
         PUT /v1/rules/{rule}
@@ -101,6 +105,9 @@ ROUTES_BY_ROLE = {
         POST /v1/cluster/upgrade
         POST /v1/config/reload
         DELETE /v1/nodes/{number}
+        POST /v1/nodes/{number}/retire
+        POST /v1/lanes/lost/restart
+        POST /v1/cluster/backup
         GET /v1/records/{kind}
         GET /v1/records/{kind}/{name}
         PUT /v1/records/{kind}/{name}

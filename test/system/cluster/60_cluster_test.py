@@ -328,7 +328,7 @@ def test_a_node_that_is_lost_for_good_is_given_up(servers, join, dial, unique):
         assert "given up by the cluster" in lost.log()
         lost.launch()
         wait_until(lambda: not lost.running(), 20, "its end")
-        assert "empty it to rejoin" in lost.log()
+        assert "may hold the last copy" in lost.log()
         lost.expected_to_run = False
     finally:
         cluster.close()
