@@ -57,9 +57,15 @@ void Housekeeper::run() {
   std::uint64_t round = 0;
   std::unique_lock lock{mutex_};
   Instant next = clock_.now() + round_interval;
-  while (!stop_signal_.wait_for(lock, resources_.memory().look_every(),
-                                [this] { return is_stopping_; })) {
+  // A new member must store its peers' times soon: without them, an absence is not counted.
+  const auto is_new_member = [&] {
+    return membership_.cluster && round < 10 && store_.last_run.clock_trust.peers.empty();
+  };
+  while (!stop_signal_.wait_for(
+      lock, std::min(resources_.memory().look_every(), Millis{is_new_member() ? 100 : 1'000}),
+      [this] { return is_stopping_; })) {
     resources_.check_memory();
+    if (is_new_member()) store_clock_trust(round);
     if (clock_.now() < next) continue;
     next = clock_.now() + round_interval;
     do_round(++round);
