@@ -7,12 +7,11 @@
 // Coroutines on shard 0. Another node answers through POST /v1/internal/fleet.
 #pragma once
 
-#include "broker/command/ledger.hpp"
 #include "broker/command/campaign_row.hpp"
+#include "broker/command/ledger.hpp"
 #include "broker/http/reply.hpp"
 
 namespace naru::broker {
-
 
 inline constexpr std::size_t selected_id_bytes = 256;
 
