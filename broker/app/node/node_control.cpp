@@ -21,7 +21,7 @@ namespace asio = boost::asio;
 namespace {
 
 // How often a forwarded request checks that its HTTP client is still connected.
-constexpr Seconds abandon_check_interval{1};
+constexpr Millis abandon_check_interval{250};
 
 // A request that was forwarded to another node. Used on shard 0.
 struct ForwardedRequest {
