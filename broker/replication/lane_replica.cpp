@@ -105,7 +105,32 @@ bool LaneReplica::prepare_chunk(BytesView bytes, const storage::TimeShift& shift
     context_.arrivals.add(each.arrived(lane()));
     incoming_->arrivals.arrivals.push_back(std::move(each));
   }
-  return chunk.records.each([&](BytesView record) { return prepare_record(record, shift); });
+  return chunk.records.each([&, &incoming = *incoming_](BytesView record) {
+    const std::optional<NamingRecord> naming = NamingRecord::parse(record);
+    return naming ? prepare_broadcast(*naming, shift, incoming) : prepare_record(record, shift);
+  });
+}
+
+bool LaneReplica::prepare_broadcast(const NamingRecord& naming, const storage::TimeShift& shift,
+                                    Incoming& incoming) {
+  const RefillPayloads::Known* const payload = context_.refill_payloads.find(naming.name);
+  if (payload == nullptr || !prepare_record(naming.record, shift)) return false;
+  Prepared& prepared = prepared_.back();
+  auto* const queued = std::get_if<storage::Enqueued>(&prepared.record.body);
+  if (queued == nullptr) return false;
+  // The store could drop such an entry before it is offered, so it must not become the lender.
+  if (!context_.horizon.is_queued(lane(), queued->references)) {
+    prepared_.pop_back();
+    return true;
+  }
+  prepared.lender = payload->lender;
+  if (payload->lender != 0) {
+    context_.horizon.borrow_payload(payload->lender, lane(), queued->references);
+  } else {
+    queued->message = std::make_shared<const Bytes>(*queued->message + payload->bytes);
+    incoming.new_payloads.emplace(prepared_.size() - 1, naming.name);
+  }
+  return true;
 }
 
 // The horizon must know a session or an outbox before a journal entry names it.
@@ -186,20 +211,26 @@ void LaneReplica::write(std::vector<storage::CommitUnit>& units) const {
       rows.put(storage::Family::log, origin_key(lane(), row), storage::encode_row(row));
     }
   }
-  for (const Prepared& each : prepared_) storage::write_record(each.record, units.emplace_back());
+  for (const Prepared& each : prepared_) {
+    storage::write_record(each.record, units.emplace_back());
+    units.back().lender = each.lender;
+  }
 }
 
 void LaneReplica::apply(std::span<const storage::CommitOutcome> outcomes) {
   // Until the erasure is synced, a restart would still need the lane's journal entries.
   if (std::exchange(erases_, false)) context_.horizon.forget_lane(lane());
+  outcomes = outcomes.last(prepared_.size());
   if (incoming_) {
+    for (const auto& [index, name] : std::exchange(incoming_->new_payloads, {}))
+      context_.refill_payloads.on_stored(name, outcomes[index].journal_number);
     incoming_->origins.insert(incoming_->origins.end(), new_origins_.begin(), new_origins_.end());
     incoming_->arrivals = {};
   }
   new_origins_.clear();
   stale_origins_.clear();
   LaneCommit commit{lane(), led_term_, {}};
-  outcomes = outcomes.last(prepared_.size());
+
   for (std::size_t i = 0; i < prepared_.size(); ++i) {
     const std::uint64_t number = outcomes[i].journal_number;
     context_.journal_committed = std::max(context_.journal_committed, number);

@@ -15,6 +15,7 @@
 #include "broker/replication/lane_snapshot.hpp"
 #include "broker/replication/payload_pool.hpp"
 #include "broker/replication/recent_arrivals.hpp"
+#include "broker/replication/refill_payloads.hpp"
 #include "broker/replication/replication_host.hpp"
 #include "broker/session/context/shard_routes.hpp"
 
@@ -29,6 +30,7 @@ struct LaneReplicaContext {
   const storage::KvStore* store = nullptr;  // Set when the store is open for writing.
   const PayloadPool* payloads = nullptr;    // Set when the logs are read.
   RecentArrivals arrivals{};
+  RefillPayloads refill_payloads{horizon};
   std::vector<LaneCommit> commits{};    // For the shards; the owner takes them.
   std::uint64_t journal_committed = 0;  // The highest number written.
 };
@@ -68,15 +70,19 @@ class LaneReplica final : public StateMachine {
   struct Prepared {
     storage::Record record;
     storage::MessageRef message;  // Null if the record carries none.
+    std::uint64_t lender = 0;     // See storage::JournalEntry.
   };
   // A snapshot that is being received.
   struct Incoming {
     std::vector<OriginRow> origins;
-    ArrivalsRow arrivals;                // Until they are written.
-    std::vector<std::uint64_t> entries;  // Of the journal, ascending.
+    ArrivalsRow arrivals;                       // Until they are written.
+    std::vector<std::uint64_t> entries;         // Of the journal, ascending.
+    std::map<std::size_t, Bytes> new_payloads;  // Their names, by index in prepared_.
   };
 
   bool prepare_record(BytesView bytes, const storage::TimeShift& shift);
+  bool prepare_broadcast(const NamingRecord& naming, const storage::TimeShift& shift,
+                         Incoming& incoming);
   void apply_record(const Prepared& prepared, std::uint64_t journal_number);
   void note_arrival(const Prepared& prepared);
   void take_effects();

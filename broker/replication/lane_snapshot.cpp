@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/replication/payload_pool.hpp"
 #include "storage/tables/journal.hpp"
 #include "storage/tables/lane_reader.hpp"
 #include "storage/tables/schema.hpp"
@@ -46,7 +47,8 @@ Error LaneSnapshot::unreadable() const {
 
 Result<Bytes> LaneSnapshot::read(std::size_t bytes) {
   LaneChunk chunk{std::exchange(origins_, {}), std::exchange(arrivals_, {}), {}};
-  while (!is_at_end() && chunk.records.bytes().size() < bytes) {
+  payload_bytes_ = 0;
+  while (!is_at_end() && chunk.records.bytes().size() + payload_bytes_ < bytes) {
     const auto done = rows_.empty() ? read_journal_entry(chunk) : read_row(chunk);
     if (!done) return done.error();
   }
@@ -75,9 +77,24 @@ Result<void> LaneSnapshot::read_journal_entry(LaneChunk& chunk) {
   const std::optional<Bytes>& value = *row;
   storage::JournalEntry entry;
   if (!value || !storage::decode_journal_entry(*value, entry)) return unreadable();
-  const auto message = std::make_shared<const Bytes>(entry.message);
+  const auto whole = storage::read_journal_message(store_, *value);
+  if (!whole) return whole.error();
+  if (!*whole) return unreadable();
+  const storage::MessageView& view = (*whole)->view();
+  const SharedBytes message = storage::Message::encoded_of(*whole);
+  const bool is_shared =
+      view.payload.size() >= shared_min_ && (entry.lender != 0 || entry.parts.size() > 1);
   for (storage::JournalPart& part : entry.parts) {
     if (part.head.lane != lane_) continue;
+    if (is_shared && part.kind != storage::PartKind::outbox) {
+      payloads_.push_back({payload_name(view), Bytes{view.payload}});
+      payload_bytes_ += view.payload.size();
+      const Bytes record =
+          storage::encode_record({part.head, storage::Enqueued{(*whole)->without_payload(),
+                                                               std::move(part.references), false}});
+      chunk.records.add(NamingRecord{payloads_.back().name, record}.encode());
+      continue;
+    }
     storage::Body body = storage::Enqueued{message, std::move(part.references), false};
     if (part.kind == storage::PartKind::outbox) {
       const auto open =

@@ -11,6 +11,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "broker/replication/log_rows.hpp"
@@ -39,6 +40,8 @@ class LaneSnapshot final : public SnapshotSource {
 
   Result<Bytes> read(std::size_t bytes) override;
   bool is_at_end() const override { return rows_.empty() && next_entry_ == entries_.size(); }
+  void share_payloads(std::size_t bytes_min) override { shared_min_ = bytes_min; }
+  std::vector<peer::SharedPayload> take_payloads() override { return std::exchange(payloads_, {}); }
   // Returns 0 if it needs none.
   std::uint64_t oldest_journal_number() const { return entries_.empty() ? 0 : entries_.front(); }
 
@@ -58,6 +61,9 @@ class LaneSnapshot final : public SnapshotSource {
   std::deque<Rows> rows_;
   std::vector<std::uint64_t> entries_;  // Of the journal, ascending.
   std::size_t next_entry_ = 0;
+  std::size_t shared_min_ = SIZE_MAX;
+  std::vector<peer::SharedPayload> payloads_;  // Of the last chunk.
+  std::size_t payload_bytes_ = 0;
   std::map<std::uint64_t, storage::OutboxRow> outboxes_;  // By id.
 };
 

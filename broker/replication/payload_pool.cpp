@@ -18,6 +18,8 @@ struct EntryPayloads : cluster::raft::Attachment {
   std::vector<PayloadRef> payloads;
 };
 
+}  // namespace
+
 Bytes payload_name(const storage::MessageView& view) {
   const storage::Origin& from = view.origin;
   Bytes name;
@@ -26,7 +28,11 @@ Bytes payload_name(const storage::MessageView& view) {
   return name;
 }
 
-}  // namespace
+Bytes NamingRecord::encode() const {
+  Bytes bytes(1, naming_tag);
+  ByteWriter{bytes}.block(name);
+  return bytes.append(record);
+}
 
 std::optional<NamingRecord> NamingRecord::parse(BytesView bytes) {
   if (!bytes.starts_with(naming_tag)) return std::nullopt;
@@ -62,17 +68,16 @@ void PayloadPool::name_payloads(LaneProposal& proposal, Interned& interned) {
   Blocks records;
   auto next = proposal.detached.begin();
   proposal.records.each([&](BytesView record) {
-    Bytes prefix;
     if (next != proposal.detached.end() && next->first == records.size()) {
       const storage::MessageRef& message = (next++)->second;
       PayloadRef& payload = interned[message.get()];
       if (!payload)
         payload = add(payload_name(message->view()), message->view().payload,
                       storage::Message::encoded_of(message));
-      prefix += naming_tag;
-      ByteWriter{prefix}.block(payload->name);
+      records.add(NamingRecord{payload->name, record}.encode());
+    } else {
+      records.add(record);
     }
-    records.add(prefix.append(record));
     return true;
   });
   proposal.records = std::move(records);

@@ -39,7 +39,10 @@ struct NamingRecord {
   BytesView name, record;
   // Returns nothing for a plain or malformed record.
   static std::optional<NamingRecord> parse(BytesView bytes);
+  Bytes encode() const;
 };
+
+Bytes payload_name(const storage::MessageView& view);
 
 std::span<const PayloadRef> payloads_of(const cluster::raft::Entry& entry);
 

@@ -163,12 +163,22 @@ struct PayloadMissing {
   }
 };
 
+// A chunk whose records name payloads. Those that the sender has sent before have no bytes.
+struct SharingChunk {
+  SnapshotChunk chunk;
+  std::vector<SharedPayload> payloads;
+  template <class Archive>
+  void fields(Archive& a) {
+    a(chunk, payloads);
+  }
+};
+
 // A message's tag is its position in this list. Append only.
 using Message =
     std::variant<cluster::raft::VoteRequest, cluster::raft::VoteResponse, cluster::raft::Append,
                  cluster::raft::AppendResponse, cluster::raft::TimeoutNow, SnapshotChunk,
                  SnapshotAck, Admit, Describe, Remove, PreferLeader, Name, Report, RestartLanes,
-                 SharedPayload, PayloadMissing>;
+                 SharedPayload, PayloadMissing, SharingChunk>;
 
 // The messages of all groups for one node.
 struct Frame {

@@ -18,6 +18,7 @@ struct Replica {
     bool erases = false;
     std::optional<Bytes> chunk;  // Of a snapshot.
     storage::TimeShift shift;
+    bool stores_payloads = false;    // Set if the chunk names a payload that was not stored yet.
     std::function<void()> on_chunk;  // Called when it is synced.
     // Called between two writes, when the store holds exactly the state at `applied`.
     std::vector<std::function<void()>> when_idle;

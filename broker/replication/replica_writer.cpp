@@ -48,6 +48,7 @@ void ReplicaWriter::write() {
   if (write_ || marked_.empty()) return;
   is_marked_.reset();
   received_ = {};
+  stores_payloads_ = false;
   Write next{{}, {}, {}, host_.now()};
   LogBlock block;
   EntryBytes applying;
@@ -99,6 +100,7 @@ void ReplicaWriter::prepare_work(Replica& replica, Part& part) {
     replica.applied = 0;
     part.has_rows = true;
   } else if (work.chunk) {
+    if (work.stores_payloads && std::exchange(stores_payloads_, true)) return mark(part.id);
     part.has_rows = true;
     part.on_chunk = std::exchange(work.on_chunk, {});
     const bool is_valid = replica.machine.prepare_chunk(*work.chunk, work.shift);

@@ -81,6 +81,8 @@ class ReplicaWriter {
   std::size_t block_bytes_;     // Of the stored blocks.
   std::size_t last_units_ = 0;  // Of the previous write; the next is likely to have as many.
   std::size_t log_bytes_ = 0;   // Of the entries and payloads in memory, as of the last tick.
+  // Set once the write has a chunk with a new payload. Others wait, so that they can borrow it.
+  bool stores_payloads_ = false;
   PayloadRows payloads_;
   EntryBytes received_;  // The entries admitted since the latest write began.
 };

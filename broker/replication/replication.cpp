@@ -20,7 +20,7 @@ Replication::Replication(std::unique_ptr<ReplicaRecovery> recovery, const storag
       outbox_(host()),
       replicas_(host(), settings(), outbox_, parts_->logs, machines(), rng),
       sender_(host(), settings(), replicas_, outbox_),
-      receiver_(host(), replicas_, outbox_),
+      receiver_(host(), replicas_, outbox_, parts_->context.refill_payloads),
       leadership_(host(), settings(), replicas_, parts_->lanes),
       reports_(host(), settings(), replicas_, outbox_, leadership_, peers_),
       restarts_(host(), settings(), replicas_, receiver_, reports_),
@@ -110,6 +110,8 @@ void Replication::receive(MemberNumber from, GroupId id, peer::Message& message,
       replicas_.touch(id).group.receive(from, std::move(each), host().now());
     } else if constexpr (std::is_same_v<Kind, peer::SnapshotChunk>) {
       receiver_.on(from, id, std::move(each), shift);
+    } else if constexpr (std::is_same_v<Kind, peer::SharingChunk>) {
+      receiver_.on(from, id, std::move(each.chunk), shift, std::move(each.payloads));
     } else if constexpr (std::is_same_v<Kind, peer::SnapshotAck>) {
       sender_.on(from, each, directory_);
     } else if constexpr (std::is_same_v<Kind, peer::Report>) {
@@ -188,6 +190,7 @@ void Replication::tick() {
   restarts_.tick(directory_);
   steering_.tick(directory_);
   sender_.tick(directory_);
+  receiver_.tick();
   controller_.tick();
   leadership_.tick(has_majority());
 }

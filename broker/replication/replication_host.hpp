@@ -29,6 +29,7 @@ struct ReplicationSettings {
   // Of the entries that a follower accepts while one write is in progress.
   std::size_t unsaved_bytes = std::size_t{16} << 20;
   std::size_t snapshot_chunk_bytes = std::size_t{256} << 10;
+  std::size_t shared_payload_min = DeliverySettings{}.shared_payload_min;
   // A member that is unreachable for this long loses its replicas to the others.
   Duration replace_after = Seconds{600};
   // A member gets its lanes back once it has been reachable for this long.

@@ -1,20 +1,33 @@
 // broker/replication/snapshot_receiver.cpp
 #include "broker/replication/snapshot_receiver.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace naru::broker {
 
 void SnapshotReceiver::on(MemberNumber from, GroupId id, peer::SnapshotChunk chunk,
-                          const storage::TimeShift& shift) {
-  if (!accept(from, id, chunk)) {
+                          const storage::TimeShift& shift,
+                          std::vector<peer::SharedPayload> payloads) {
+  if (!payloads_.can_resolve(payloads) || !accept(from, id, chunk)) {
     return outbox_.add(from, id, peer::SnapshotAck{chunk.transfer, false});
   }
   Replica::Work& work = replicas_.touch(id).work;
   work.chunk = std::exchange(chunk.data, {});
   work.shift = shift;
+  work.stores_payloads = payloads_.add(std::move(payloads));
+  last_chunk_at_ = host_.now();
   work.on_chunk = [this, id, serial = ++last_serial_] { on_written(id, serial); };
   transfers_[id] = {from, std::move(chunk), last_serial_};
+}
+
+void SnapshotReceiver::tick() {
+  constexpr Seconds payloads_kept{30};
+  const auto has_chunk = [this](const auto& each) {
+    return replicas_[each.first].work.chunk.has_value();
+  };
+  if (host_.now() - last_chunk_at_ > payloads_kept && std::ranges::none_of(transfers_, has_chunk))
+    payloads_.clear();
 }
 
 bool SnapshotReceiver::accept(MemberNumber from, GroupId id, const peer::SnapshotChunk& chunk) {

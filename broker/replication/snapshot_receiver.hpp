@@ -12,18 +12,22 @@
 
 #include <map>
 
+#include "broker/replication/refill_payloads.hpp"
 #include "broker/replication/replica_set.hpp"
 
 namespace naru::broker {
 
 class SnapshotReceiver {
  public:
-  SnapshotReceiver(ReplicationHost& host, ReplicaSet& replicas, FrameOutbox& outbox)
-      : host_(host), replicas_(replicas), outbox_(outbox) {}
+  SnapshotReceiver(ReplicationHost& host, ReplicaSet& replicas, FrameOutbox& outbox,
+                   RefillPayloads& payloads)
+      : host_(host), replicas_(replicas), outbox_(outbox), payloads_(payloads) {}
 
   // `shift` converts the sender's store time.
-  void on(MemberNumber from, GroupId id, peer::SnapshotChunk chunk,
-          const storage::TimeShift& shift);
+  void on(MemberNumber from, GroupId id, peer::SnapshotChunk chunk, const storage::TimeShift& shift,
+          std::vector<peer::SharedPayload> payloads = {});
+  // Forgets the payloads when the refill seems to be over.
+  void tick();
 
   std::uint64_t installed() const { return installed_; }
 
@@ -42,6 +46,8 @@ class SnapshotReceiver {
   ReplicationHost& host_;
   ReplicaSet& replicas_;
   FrameOutbox& outbox_;
+  RefillPayloads& payloads_;
+  Instant last_chunk_at_;
   std::map<GroupId, Transfer> transfers_;
   std::uint64_t last_serial_ = 0;
   std::uint64_t installed_ = 0;

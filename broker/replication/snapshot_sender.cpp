@@ -17,6 +17,7 @@ constexpr std::uint64_t read_back_rate_min = 200'000;  // Bytes a second, for sm
 void SnapshotSender::tick(const cluster::Directory& directory) {
   end_where([&](const Transfer& each) { return !is_wanted(each) || host_.now() > each.deadline; });
   start_due(directory);
+  if (transfers_.empty()) sent_payloads_.clear();
 }
 
 bool SnapshotSender::is_wanted(const Transfer& transfer) const {
@@ -53,7 +54,8 @@ void SnapshotSender::start_due(const cluster::Directory& directory) {
         is_running = is_running || (each.to == to && each.group == id);
       }
       if (is_running || running >= transfers_max) continue;
-      Transfer& transfer = transfers_[++last_id_] = {id, to, has_data, now + chunk_timeout};
+      Transfer& transfer = transfers_[++last_id_] = {
+          id, to, has_data, directory.is_above_base_format(), now + chunk_timeout};
       transfer.chunk.term = group.term();
       transfer.chunk.transfer = last_id_;
       replicas_.touch(id).work.when_idle.emplace_back([this, number = last_id_] { open(number); });
@@ -68,6 +70,8 @@ void SnapshotSender::open(std::uint64_t id) {
   Replica& replica = replicas_.touch(transfer.group);
   if (transfer.has_data) transfer.source = replica.machine.open_snapshot();
   if (transfer.has_data && !transfer.source) return void(transfers_.erase(found));
+  if (transfer.source && transfer.shares_payloads)
+    transfer.source->share_payloads(settings_.shared_payload_min);
   transfer.chunk.position = replica.group.log().position_at(replica.applied);
   transfer.chunk.configuration = replica.group.log().configuration_at(replica.applied);
   replica.group.begin_snapshot(transfer.to, replica.applied);
@@ -109,8 +113,15 @@ void SnapshotSender::send(Transfer& transfer, Bytes data, bool is_last) {
   }
   peer::SnapshotChunk chunk = transfer.chunk;
   chunk.data = std::move(data);
-  outbox_.add(transfer.to, transfer.group, std::move(chunk));
   ++transfer.chunk.sequence;
+  std::vector<peer::SharedPayload> payloads;
+  if (transfer.source) payloads = transfer.source->take_payloads();
+  if (payloads.empty()) return outbox_.add(transfer.to, transfer.group, std::move(chunk));
+  for (peer::SharedPayload& each : payloads) {
+    if (!sent_payloads_[transfer.to].insert(each.name).second) each.bytes.clear();
+  }
+  outbox_.add(transfer.to, transfer.group,
+              peer::SharingChunk{std::move(chunk), std::move(payloads)});
 }
 
 void SnapshotSender::on(MemberNumber from, const peer::SnapshotAck& ack,
@@ -118,6 +129,7 @@ void SnapshotSender::on(MemberNumber from, const peer::SnapshotAck& ack,
   const auto found = transfers_.find(ack.transfer);
   if (found == transfers_.end() || found->second.to != from) return;
   if (!ack.is_stored) {
+    sent_payloads_.erase(from);
     // The next heartbeat shows whether the follower needs another one.
     return end_where([&](const Transfer& each) { return each.chunk.transfer == ack.transfer; });
   }
@@ -130,6 +142,7 @@ void SnapshotSender::on(MemberNumber from, const peer::SnapshotAck& ack,
 
 void SnapshotSender::lose(MemberNumber peer) {
   link_lost_at_[peer] = host_.now();
+  sent_payloads_.erase(peer);
   end_where([peer](const Transfer& each) { return each.to == peer; });
 }
 

@@ -8,6 +8,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 
 #include "broker/replication/replica_set.hpp"
 
@@ -36,6 +37,7 @@ class SnapshotSender {
     GroupId group = 0;
     MemberNumber to = 0;
     bool has_data = true;
+    bool shares_payloads = false;
     Instant deadline;
     peer::SnapshotChunk chunk{};  // The latest one, without its data.
     std::shared_ptr<SnapshotSource> source{};
@@ -56,6 +58,8 @@ class SnapshotSender {
   FrameOutbox& outbox_;
   std::map<std::uint64_t, Transfer> transfers_;  // By id.
   std::map<MemberNumber, Instant> link_lost_at_;
+  // The names of the payloads that each node is believed to have. See RefillPayloads.
+  std::map<MemberNumber, std::set<Bytes>> sent_payloads_;
   std::uint64_t last_id_;  // Starts from the clock, so that no id of an earlier run returns.
 };
 

@@ -14,6 +14,7 @@
 #include <span>
 #include <vector>
 
+#include "broker/replication/peer_messages.hpp"
 #include "storage/base/result.hpp"
 #include "storage/kv/commit_unit.hpp"
 #include "storage/tables/record_times.hpp"
@@ -28,6 +29,10 @@ class SnapshotSource {
   // Returns about so many bytes. May read the disk.
   virtual Result<Bytes> read(std::size_t bytes) = 0;
   virtual bool is_at_end() const = 0;
+  // From now on, chunks only name the payloads of at least this size that several lanes share.
+  virtual void share_payloads(std::size_t /*bytes_min*/) {}
+  // Returns the payloads that the last chunk names.
+  virtual std::vector<peer::SharedPayload> take_payloads() { return {}; }
 };
 
 class StateMachine {

@@ -8,8 +8,6 @@
 namespace naru::storage {
 namespace {
 
-constexpr std::uint8_t entry_version = 1;
-
 Bytes& big_endian(std::uint64_t number, Bytes& out) {
   out.clear();
   ByteWriter{out}.u64(number);
@@ -71,7 +69,9 @@ void CommitBatch::put_entries(std::uint64_t first_number) {
   for (std::size_t entry = 0; entry < entry_count_; ++entry) {
     value_.clear();
     ByteWriter writer{value_};
-    writer.u8(entry_version);
+    const std::uint64_t lender = entries_[entry].front()->lender;
+    writer.u8(lender == 0 ? whole_entry_version : borrowing_entry_version);
+    if (lender != 0) writer.u64(lender);
     writer.block(*entries_[entry].front()->message);
     for (const CommitUnit* unit : entries_[entry]) writer.bytes(unit->parts);
     batch_.put(Family::journal, big_endian(first_number + entry, key), value_);

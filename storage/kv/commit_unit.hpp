@@ -16,6 +16,8 @@
 
 namespace naru::storage {
 
+inline constexpr std::uint8_t whole_entry_version = 1, borrowing_entry_version = 2;
+
 struct CommitUnit {
   std::uint64_t ticket = 0;  // The shard's own number for it; the committer only hands it back.
   Batch rows;
@@ -26,6 +28,8 @@ struct CommitUnit {
   bool urgent = true;  // False: nobody waits for it; it may ride with a later commit.
   // The next unit of the same submission must be committed in the same batch.
   bool joins_next = false;
+  std::uint64_t lender =
+      0;  // If set, the journal entry that has the payload which `message` lacks.
 };
 
 struct CommitOutcome {

@@ -50,6 +50,52 @@ void Horizon::forget_lane(std::uint16_t lane) {
   std::erase_if(outboxes_, [lane](const Name& each) { return each.first == lane; });
 }
 
+void Horizon::offer_payload(std::uint64_t lender, bool is_offered) {
+  const std::lock_guard lock{mutex_};
+  lenders_[lender].is_offered = is_offered;
+}
+
+void Horizon::borrow_payload(std::uint64_t lender, std::uint16_t lane,
+                             const std::vector<Reference>& positions) {
+  const std::lock_guard lock{mutex_};
+  for (const Reference& each : positions) {
+    lenders_[lender].positions.emplace_back(Name{lane, each.session}, each.number);
+  }
+}
+
+std::uint64_t Horizon::oldest_lender() {
+  const std::lock_guard lock{mutex_};
+  if (begun_ && held_.empty()) {
+    for (auto& [number, lender] : lenders_) {
+      // Only the last position need be queued, so each call is brief.
+      std::vector<Position>& positions = lender.positions;
+      while (!positions.empty() && !is_queued(positions.back().first, positions.back().second))
+        positions.pop_back();
+      if (positions.size() < positions.capacity() / 4) positions.shrink_to_fit();
+    }
+    std::erase_if(lenders_, [this](const auto& each) { return !is_needed(each.second); });
+  }
+  return lenders_.empty() ? 0 : lenders_.begin()->first;
+}
+
+bool Horizon::is_queued(const Name& session, std::uint64_t position) const {
+  const auto found = sessions_.find(session);
+  return found != sessions_.end() && found->second < position;
+}
+
+bool Horizon::is_queued(std::uint16_t lane, const std::vector<Reference>& positions) const {
+  const std::lock_guard lock{mutex_};
+  return std::ranges::any_of(positions, [&](const Reference& each) {
+    return is_queued(Name{lane, each.session}, each.number);
+  });
+}
+
+bool Horizon::is_needed(const Lender& lender) const {
+  return lender.is_offered ||
+         std::any_of(lender.positions.rbegin(), lender.positions.rend(),
+                     [this](const auto& each) { return is_queued(each.first, each.second); });
+}
+
 void Horizon::begin() {
   const std::lock_guard lock{mutex_};
   begun_ = true;
@@ -70,7 +116,7 @@ bool Horizon::is_held() const {
   return !held_.empty();
 }
 
-bool Horizon::droppable(Family family, BytesView, BytesView value) const {
+bool Horizon::droppable(Family family, BytesView key, BytesView value) const {
   if (family != Family::journal) return false;
   JournalEntry entry;
   // What this release cannot read is not this release's to drop.
@@ -80,6 +126,8 @@ bool Horizon::droppable(Family family, BytesView, BytesView value) const {
   const MessageRef message = needs_origin ? Message::decode(Bytes{entry.message}) : nullptr;
   const std::lock_guard lock{mutex_};
   if (!begun_ || !held_.empty()) return false;
+  const auto lender = lenders_.find(journal_number(key));
+  if (lender != lenders_.end() && is_needed(lender->second)) return false;
   for (const JournalPart& part : entry.parts) {
     const std::uint64_t id = std::uint64_t{part.head.term} << 40 | part.head.index;
     if (part.kind == PartKind::outbox && outboxes_.contains(Name{part.head.lane, id})) return false;
@@ -88,8 +136,7 @@ bool Horizon::droppable(Family family, BytesView, BytesView value) const {
       if (owed_.contains(origin) || origins_.contains({part.head.lane, origin})) return false;
     }
     for (const Reference& reference : part.references) {
-      const auto session = sessions_.find(Name{part.head.lane, reference.session});
-      if (session != sessions_.end() && session->second < reference.number) return false;
+      if (is_queued({part.head.lane, reference.session}, reference.number)) return false;
     }
   }
   return true;

@@ -6,13 +6,14 @@
 //
 // Edge: one mutex, because the store asks from its own threads. Changes come from shards.
 // Owned by the composition root; must outlive the store.
-// Bounded by: one number a session, one row an open outbox.
+// Bounded by: one number a session, one row an open outbox, one for each borrowed position.
 //
 // Safe by order: a session or an outbox is made known before the first entry that names it is
 // committed, and passes only after the cursor that says so is on disk.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <mutex>
 #include <set>
 #include <tuple>
@@ -39,6 +40,15 @@ class Horizon final : public RowFilter {
   // Ends every session and outbox of the lane.
   void forget_lane(std::uint16_t lane);
 
+  // Returns true if a session has yet to pass one of these positions.
+  bool is_queued(std::uint16_t lane, const std::vector<Reference>& positions) const;
+  // A lender (see journal.hpp) stays while it is offered, and until its borrowers have passed.
+  void offer_payload(std::uint64_t lender, bool is_offered);
+  void borrow_payload(std::uint64_t lender, std::uint16_t lane,
+                      const std::vector<Reference>& positions);
+  // Forgets the lenders that are no longer needed. Returns the oldest of the others, or 0.
+  std::uint64_t oldest_lender();
+
   // Nothing is droppable before: at a start the tables are not loaded yet.
   void begin();
   // Nothing is droppable while any lane is held. Hold a lane whose rows are stored but not loaded,
@@ -56,7 +66,16 @@ class Horizon final : public RowFilter {
     return {origin.node, origin.incarnation, origin.shard, origin.number};
   }
 
+  using Position = std::pair<Name, std::uint64_t>;
+  struct Lender {
+    bool is_offered = false;
+    std::vector<Position> positions;  // In the borrowers' queues.
+  };
+  bool is_queued(const Name& session, std::uint64_t position) const;
+  bool is_needed(const Lender& lender) const;
+
   mutable std::mutex mutex_;
+  std::map<std::uint64_t, Lender> lenders_;
   bool begun_ = false;
   std::set<std::uint16_t> held_;
   boost::unordered_flat_map<Name, std::uint64_t> sessions_;  // -> passed through.

@@ -4,15 +4,21 @@
 // entries together from units (storage/kv/commit_unit.hpp) and numbers them in ascending order.
 //
 //   entry = version 1, message (with its length), part, part, ... to the end
+//         | version 2, lender, message without its payload, part, part, ...
 //   part  = lane, term, index, kind, references
 //
-// Sans-IO; pure. Views borrow the entry.
+// Version 2 needs store format 3. A refill writes it for a broadcast that an earlier entry, the
+// lender, holds already. Horizon keeps the lender for as long as such an entry is needed.
+//
+// Reads through KvStore only. Views borrow the entry.
 #pragma once
 
 #include <cstdint>
 #include <vector>
 
 #include "storage/base/bytes.hpp"
+#include "storage/kv/kv_store.hpp"
+#include "storage/tables/message.hpp"
 #include "storage/tables/records.hpp"
 
 namespace naru::storage {
@@ -36,6 +42,7 @@ struct JournalPart {
 struct JournalEntry {
   BytesView message;
   std::vector<JournalPart> parts;
+  std::uint64_t lender = 0;  // If set, `message` lacks its payload, which that entry has.
 };
 
 // Key of the entry with this number.
@@ -44,7 +51,14 @@ std::uint64_t journal_number(BytesView key);
 
 // False when the bytes are not an entry of a version this release knows.
 bool decode_journal_entry(BytesView value, JournalEntry& entry);
-// The message alone, for whoever delivers it; empty when the bytes are no entry.
+// The message alone, for whoever delivers it; empty unless the bytes are a version 1 entry.
 BytesView journal_message(BytesView value);
+// Returns the whole message of an entry of either version, or null if the entry is malformed or its
+// lender is gone.
+Result<MessageRef> read_journal_message(const KvStore& store, BytesView value,
+                                        Reach reach = Reach::disk);
+// The same for the entry with this number, which must hold its own payload.
+Result<MessageRef> read_lender(const KvStore& store, std::uint64_t number,
+                               Reach reach = Reach::disk);
 
 }  // namespace naru::storage

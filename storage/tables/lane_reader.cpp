@@ -164,6 +164,12 @@ bool LaneReader::read_part(const JournalEntry& entry, const JournalPart& part, F
   encode_fields(part, alone);
   if (horizon_.droppable(Family::journal, rows_->key(), alone)) return true;
   auto message = std::make_shared<const Bytes>(entry.message);
+  if (entry.lender != 0) {
+    const auto whole = read_journal_message(store_, rows_->value());
+    if (!whole) return false;
+    if (!*whole) return horizon_.is_held();  // A hold makes delivered entries look needed.
+    message = Message::encoded_of(*whole);
+  }
   Body body = Enqueued{message, part.references, part.kind == PartKind::enqueued_once};
   if (part.kind == PartKind::outbox) {
     const std::uint64_t id = std::uint64_t{part.head.term} << 40 | part.head.index;

@@ -76,6 +76,11 @@ class Message {
 
   const MessageView& view() const { return view_; }
   BytesView encoded() const { return encoded_; }
+  // Appending a payload to these bytes gives an encoded message again.
+  SharedBytes without_payload() const {
+    return std::make_shared<const Bytes>(
+        encoded().substr(0, encoded().size() - view().payload.size()));
+  }
   // The stored form as shared bytes that keep the message alive.
   static SharedBytes encoded_of(const MessageRef& message) {
     return SharedBytes{message, &message->encoded_};

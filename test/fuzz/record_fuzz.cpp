@@ -60,7 +60,7 @@ void journal(BytesView bytes) {
   JournalEntry entry;
   const bool known = decode_journal_entry(bytes, entry);
   const BytesView alone = journal_message(bytes);
-  if (known) NARU_CHECK(alone == entry.message);
+  if (known) NARU_CHECK(alone == (entry.lender == 0 ? entry.message : ""));
 }
 
 void retained(BytesView bytes) {

@@ -49,6 +49,7 @@ std::vector<LanePiece> split_by_lane(const CommitUnit& unit) {
     for (const JournalPart& part : parts_of(unit)) {
       CommitUnit& piece = pieces[part.head.lane];
       piece.message = unit.message;
+      piece.lender = unit.lender;
       encode_fields(part, piece.parts);
     }
   }

@@ -51,7 +51,8 @@ void ClusterSimulation::tune_replica(Member& member) {
   settings.snapshot_chunk_bytes = rng_.chance(0.5) ? (is_small() ? 500 : 5'000) : 100'000;
   if (options_.seed % 7 == 0) settings.unsaved_bytes = 50'000;
   settings.settle_time = Seconds{2};
-  if (options_.seed % 2 == 1) member.options.settings.shared_payload_min = 1;
+  if (options_.seed % 2 == 1)
+    settings.shared_payload_min = member.options.settings.shared_payload_min = 1;
   settings.is_witness =
       options_.seed % 5 == 0 && member.options.member == 3 && replicated_.upgrade_at == 0;
   // What a witness cuts from its log is lost with the leader's disk, if the other node lacks it.

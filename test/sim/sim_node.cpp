@@ -294,8 +294,8 @@ void SimNode::fetch(std::uint16_t shard, Fetch& wanted) {
   for (const std::uint64_t number : fetched.request.journal_numbers) {
     const auto row = disk_.get(storage::Family::journal, storage::journal_key(number));
     NARU_CHECK(row.has_value());
-    fetched.messages.push_back(
-        *row ? storage::Message::decode(Bytes{storage::journal_message(**row)}) : nullptr);
+    fetched.messages.push_back(*row ? storage::read_journal_message(disk_, **row).value()
+                                    : nullptr);
   }
   shards_[shard]->on_fetched(fetched);
 }

@@ -24,11 +24,12 @@ std::vector<JournalRow> read_journal(const storage::KvStore& store, const Fetch&
 }
 
 // Returns null for a row that is missing.
-storage::MessageRef decode_journal_row(const JournalRow& row) {
-  if (!row) return nullptr;
+Result<storage::MessageRef> decode_journal_row(const storage::KvStore& store, const JournalRow& row,
+                                               storage::Reach reach) {
+  if (!row) return row.error();
   const std::optional<Bytes>& value = *row;
-  if (!value) return nullptr;
-  return storage::Message::decode(Bytes{storage::journal_message(*value)});
+  if (!value) return storage::MessageRef{};
+  return storage::read_journal_message(store, *value, reach);
 }
 
 }  // namespace
@@ -45,8 +46,9 @@ void ShardServices::change_horizon(const std::vector<HorizonChange>& changes) {
 bool ShardServices::read_cached(Fetched& fetched) {
   fetched.messages.clear();
   for (const JournalRow& row : read_journal(*store_.kv, fetched.request, storage::Reach::cache)) {
-    if (!row) return false;
-    fetched.messages.push_back(decode_journal_row(row));
+    auto message = decode_journal_row(*store_.kv, row, storage::Reach::cache);
+    if (!message) return false;
+    fetched.messages.push_back(std::move(*message));
   }
   return true;
 }
@@ -55,8 +57,10 @@ void ShardServices::read_later(std::uint16_t shard, Fetch fetch) {
   boost::asio::post(*threads_.reader, [this, shard, fetch = std::move(fetch)]() mutable {
     auto fetched = std::make_shared<Fetched>(Fetched{std::move(fetch), {}});
     for (const JournalRow& row : read_journal(*store_.kv, fetched->request, storage::Reach::disk)) {
-      if (!row && row.error().code != Errc::not_found) exit_on_store_failure(row.error().code);
-      fetched->messages.push_back(decode_journal_row(row));
+      auto message = decode_journal_row(*store_.kv, row, storage::Reach::disk);
+      if (!message && message.error().code != Errc::not_found)
+        exit_on_store_failure(message.error().code);
+      fetched->messages.push_back(message ? std::move(*message) : nullptr);
     }
     shards_[shard]->post([fetched](ShardCore& core) { core.on_fetched(*fetched); });
   });

@@ -26,6 +26,8 @@ void JournalKeeper::trim(bool pressed) {
     floor_ = 0;
     return;
   }
+  if (const std::uint64_t lender = store_.horizon.oldest_lender())
+    floor_ = std::min(floor_, lender);
   if (floor_ > 1) {
     const auto dropped =
         store_.kv->drop_files(storage::Family::journal, journal_key(0), journal_key(floor_ - 1));

@@ -63,6 +63,7 @@ void RestoredStore::write(const storage::Record& record) {
 }
 
 Result<void> RestoredStore::take_lanes(const Source& source) {
+  lenders_.clear();
   for (const Family family : {Family::session, Family::cursor, Family::inbound, Family::ledger,
                               Family::stream, Family::journal}) {
     auto taken = each_row(source.rows, family, [&](BytesView key, BytesView value) {
@@ -123,6 +124,15 @@ bool RestoredStore::take_entry(const Source& source, BytesView value) {
   }
   if (unit.parts.empty()) return true;
   unit.message = shift_message(entry.message, source.shift);
+  if (const auto known = lenders_.find(entry.lender); known != lenders_.end()) {
+    unit.lender = known->second;
+  } else if (entry.lender != 0) {  // The lender's lane may come from another node's store.
+    const auto whole = storage::read_journal_message(source.rows, value);
+    if (!whole) return false;
+    if (!*whole) return true;  // It was delivered.
+    unit.message = shift_message((*whole)->encoded(), source.shift);
+    lenders_[entry.lender] = next_entry_;
+  }
   storage::CommitBatch numbered;
   numbered.add(unit, 0);
   batch_.append(numbered.encode(next_entry_++));

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <bitset>
+#include <map>
 #include <memory>
 #include <string>
 
@@ -50,6 +51,8 @@ class RestoredStore {
   std::unique_ptr<storage::RocksKv> store_;
   storage::Batch batch_;
   std::uint64_t next_entry_ = 1;
+  std::map<std::uint64_t, std::uint64_t>
+      lenders_;  // From the current source's journal numbers to the new ones.
 };
 
 // Makes a new store that has only the retained messages and their clears.

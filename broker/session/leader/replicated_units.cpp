@@ -9,9 +9,8 @@ namespace {
 
 Bytes encode_without_payload(const PendingRecord& pending) {
   storage::Record record = pending.record;
-  BytesView message = pending.message->encoded();
-  message.remove_suffix(pending.message->view().payload.size());
-  std::get<storage::Enqueued>(record.body).message = std::make_shared<const Bytes>(message);
+
+  std::get<storage::Enqueued>(record.body).message = pending.message->without_payload();
   return storage::encode_record(record);
 }
 

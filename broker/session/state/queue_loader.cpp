@@ -5,11 +5,12 @@
 namespace naru::broker {
 
 void QueueLoader::add(LaneId lane, Session& session, const storage::Reference& reference,
-                      std::uint64_t journal_number, const storage::MessageView& message) {
+                      std::uint64_t journal_number, const storage::Origin& origin,
+                      std::size_t bytes) {
   SessionQueue& queue = session.queue;
   if (reference.number <= queue.acked_through()) return;
   if ((reference.options & lent_flag) != 0) {
-    session.lent[reference.number] = {place_of(message.origin)};
+    session.lent[reference.number] = {place_of(origin)};
   }
   if (reference.number <= queue.last()) {
     queue.at(reference.number).journal_number = journal_number;
@@ -17,7 +18,7 @@ void QueueLoader::add(LaneId lane, Session& session, const storage::Reference& r
   }
   Position position{{}, reference.subscription_ids};
   position.entry.journal_number = journal_number;
-  position.entry.size = static_cast<std::uint32_t>(message.payload.size() + message.topic.size());
+  position.entry.size = static_cast<std::uint32_t>(bytes);
   position.entry.options = reference.options;
   if (reference.number == queue.last() + 1) {
     append(session, reference.number, std::move(position));

@@ -184,12 +184,20 @@ class Loader {
     if (!decode_journal_entry(value, entry)) return false;
     const MessageRef message = Message::decode(Bytes{entry.message});
     if (!message) return false;
+    if (entry.lender != 0 && !lent_bytes_.contains(entry.lender)) {
+      const auto lender = read_lender(store_, entry.lender);
+      if (!lender) return false;
+      if (!*lender) return !is_refill();  // Otherwise its borrowers have passed.
+      lent_bytes_[entry.lender] = (*lender)->view().payload.size();
+    }
     for (const JournalPart& part : entry.parts) {
       if (part.head.lane >= cluster::lane_count) return false;
-      if (is_kept(part.head.lane)) load_part(part, number, message);
+      if (is_kept(part.head.lane)) load_part(part, number, message, entry.lender);
     }
     return true;
   }
+
+  bool is_refill() const { return only_ != nullptr && only_->entries; }
 
   // This node's own spool sends here too, once its lanes have moved here.
   bool may_be_resent(const MessageView& view) const {
@@ -205,7 +213,8 @@ class Loader {
     return true;
   }
 
-  void load_part(const JournalPart& part, std::uint64_t number, const MessageRef& message) {
+  void load_part(const JournalPart& part, std::uint64_t number, const MessageRef& message,
+                 std::uint64_t lender) {
     LaneState& lane = target_.lane(part.head.lane);
     const MessageView& view = message->view();
     if (part.kind == PartKind::outbox) {
@@ -227,9 +236,15 @@ class Loader {
     if (part.kind == PartKind::enqueued_once && may_come_again(part.head.lane, view)) {
       lane.load_seen({view.origin, {}, {}, 0, cluster::lane_of(view.sender)});
     }
+    // A refill has registered its borrowers before it wrote them.
+    if (lender != 0 && !is_refill())
+      target_.horizon.borrow_payload(lender, part.head.lane, part.references);
+    const std::size_t bytes =
+        view.topic.size() + (lender != 0 ? lent_bytes_[lender] : view.payload.size());
     for (const Reference& reference : part.references) {
       Session* const session = lane.find_session(reference.session);
-      if (session != nullptr) queues_.add(part.head.lane, *session, reference, number, view);
+      if (session != nullptr)
+        queues_.add(part.head.lane, *session, reference, number, view.origin, bytes);
     }
   }
 
@@ -417,6 +432,7 @@ class Loader {
   Recovered result_;
   QueueLoader queues_;
   bool has_spool_ = false;
+  std::map<std::uint64_t, std::size_t> lent_bytes_;  // The size of each lender's payload.
   std::vector<LoadedCursor> cursors_;  // In the order of their keys, so of their places.
   std::set<Origin, OriginLess> open_origins_;
 };

@@ -95,7 +95,9 @@ struct ReplicaRig {
   ReplicaSet replicas{
       host, settings, outbox, logs, std::vector<StateMachine*>(cluster::group_count, &machine),
       rng};
-  SnapshotReceiver receiver{host, replicas, outbox};
+  storage::Horizon refill_horizon;
+RefillPayloads payloads{refill_horizon};
+SnapshotReceiver receiver{host, replicas, outbox, payloads};
 };
 
 // Node 3 leads group 1. Node 1 acknowledges everything, and node 2 nothing.

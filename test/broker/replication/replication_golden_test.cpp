@@ -36,7 +36,9 @@ std::vector<peer::Message> sample_messages() {
           peer::Report{{3, 1}, 2, false, true, {{7, 900}}, {{256, 3, true}}},
           peer::RestartLanes{{{7, {70'000, 2}}}},
           peer::SharedPayload{"name", "bytes"},
-          peer::PayloadMissing{"name"}};
+          peer::PayloadMissing{"name"},
+          peer::SharingChunk{{3, {2, 900}, sample_configuration(), 77, 1, true, "rows"},
+                             {{"name", "bytes"}}}};
 }
 
 // The first block of a replica that has one entry.

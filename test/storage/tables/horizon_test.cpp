@@ -45,6 +45,41 @@ TEST_CASE("What two lanes may get again stays until both have forgotten it", "[s
   CHECK(is_kept());
 }
 
+TEST_CASE("A lender stays while it is offered or a borrower is queued", "[storage]") {
+  const MessageRef message = Message::decode(*test::sample_message());
+  const std::vector<Reference> positions{{7, 2, 1, {}}};
+  CommitUnit lender, borrower;
+  write_record({{3, 1, 1}, Enqueued{Message::encoded_of(message), positions, false}}, lender);
+  write_record({{4, 1, 1}, Enqueued{message->without_payload(), positions, false}}, borrower);
+  borrower.lender = 1;
+  CommitBatch batch;
+  batch.add(lender, 0);
+  batch.add(borrower, 0);
+  MemKv store;
+  REQUIRE(store.commit(batch.encode(1), Durability::synced).has_value());
+  const auto entry = [&](std::uint64_t n) { return **store.get(Family::journal, journal_key(n)); };
+  CHECK(entry(2).starts_with('\2' + journal_key(1)));
+  CHECK(read_journal_message(store, entry(2)).value()->encoded() == message->encoded());
+  CHECK(read_journal_message(MemKv{}, entry(2)).value() == nullptr);
+
+  Horizon horizon;
+  horizon.begin();
+  const auto is_kept = [&] {
+    return !horizon.droppable(Family::journal, journal_key(1), entry(1));
+  };
+  horizon.offer_payload(1, true);
+  CHECK(is_kept());
+  horizon.open_session(4, 7);
+  horizon.borrow_payload(1, 4, positions);
+  horizon.offer_payload(1, false);
+  horizon.pass(4, 7, 1);
+  CHECK(horizon.oldest_lender() == 1);
+  CHECK(is_kept());
+  horizon.pass(4, 7, 2);
+  CHECK(!is_kept());
+  CHECK(horizon.oldest_lender() == 0);
+}
+
 TEST_CASE("Releasing the lanes of one move does not release those of another", "[storage]") {
   Horizon horizon;
   horizon.hold({3, 4});

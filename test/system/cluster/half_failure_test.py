@@ -6,7 +6,7 @@ import os
 import pytest
 
 import bounds
-from cluster_actions import await_format, await_problem, metric, names_on, number_of
+from cluster_actions import await_format, await_problem, metric, names_on, naru, number_of
 from command_devices import send_command
 from narud_network import Lan
 from replicated_cluster import ReplicatedCluster, await_balance, await_leaders
@@ -37,6 +37,28 @@ def test_a_broadcast_is_not_copied_for_each_lane(found, dial, join):
     await_leaders([node.start() for node in nodes[1:]])
     some = sleepers.names[::60]
     assert sleepers.wake(nodes[1], some) == dict.fromkeys(some, payload)
+
+
+def test_a_refill_stores_a_broadcast_once(found, dial, tmp_path):
+    cluster = found(ReplicatedCluster(1, own_lines=["cluster_replicas 3"]))
+    [first] = await_format(cluster.nodes)
+    sleepers = Sleepers(dial, first, (f"car{n}" for n in range(100)))
+    payload = os.urandom(MEGABYTE // 2)
+    assert sleepers.publish(first, payload) == 0
+    refilled = [cluster.newcomer().start() for _ in range(2)]
+    await_balance([first, *refilled])
+    for node in refilled:
+        assert metric(node, "naru_commit_bytes_total") < 20 * len(payload)
+    for node in first, *refilled:
+        node.kill9()
+    assert "payload_in_entry" in naru(first, "store", "dump", "--data", refilled[0].data)
+    await_leaders([node.start() for node in refilled])
+    naru(refilled[0], "cluster", "backup", tmp_path / "backup")
+    assert sleepers.wake(refilled[0]) == dict.fromkeys(sleepers.names, payload)
+
+    restored = ReplicatedCluster(1, own_lines=["cluster_replicas 3"])
+    naru(first, "cluster", "restore", tmp_path / "backup", "--data", restored.nodes[0].data)
+    assert sleepers.wake(found(restored).nodes[0]) == dict.fromkeys(sleepers.names, payload)
 
 
 def test_a_publish_that_cannot_fit_into_memory_is_refused(found, dial):

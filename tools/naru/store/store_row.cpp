@@ -57,6 +57,7 @@ bool read_journal(const RowView& row, Json& out, About& about) {
   out["kind"] = "entry";
   out["number"] = storage::journal_number(row.key);
   out["message"] = message_json(entry.message, about);
+  if (entry.lender != 0) out["payload_in_entry"] = entry.lender;
   Json parts = Json::array();
   for (const storage::JournalPart& part : entry.parts) {
     constexpr std::array kinds = {"enqueued", "enqueued_once", "outbox"};
