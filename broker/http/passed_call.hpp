@@ -16,6 +16,9 @@ namespace passed {
 
 inline constexpr std::size_t body_most = 4'000'000;  // With the rest, a link's longest message.
 
+inline constexpr const char* is_starting =
+    "the node that owns this resource is starting; try again in a moment";
+
 struct Request {
   std::uint64_t number = 0;  // Whoever asks chooses it; the response has the same.
   Bytes method, target, body;

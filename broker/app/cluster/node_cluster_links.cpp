@@ -8,6 +8,7 @@
 #include <boost/asio/post.hpp>
 
 #include "broker/app/cluster/node_replication.hpp"
+#include "broker/http/reply.hpp"
 #include "cluster/lanes/lane_places.hpp"
 #include "storage/base/log.hpp"
 #include "storage/base/tagged.hpp"
@@ -324,11 +325,17 @@ void NodeCluster::hear_call(const NodeId& node, BytesView message) {
   }
   PassedCall call;
   if (!decode_variant(message, call)) return peers_->refuse(node);
-  if (host_ == nullptr || member(node) == nullptr) return;
   if (auto* const response = std::get_if<passed::Response>(&call)) {
     return calls_.answered(node, std::move(*response));
   }
-  host_->answer_passed(std::get<passed::Request>(std::move(call)), [this, node](auto response) {
+  auto& request = std::get<passed::Request>(call);
+  if (host_ == nullptr || member(node) == nullptr) {
+    HttpResponse refusal = refuse(503, passed::is_starting);
+    return calls_.answer(
+        node,
+        {request.number, refusal.status, std::move(refusal.body), {}, std::move(refusal.type)});
+  }
+  host_->answer_passed(std::move(request), [this, node](auto response) {
     asio::post(context_, [this, node, response = std::move(response)]() mutable {
       calls_.answer(node, std::move(response));
     });

@@ -53,11 +53,7 @@ void ClusterServices::answer_passed(passed::Request request,
                   done = std::move(done)](HttpResponse response) {
     done(response_for_peer(number, self, std::move(response)));
   };
-  if (!api_.is_open()) {
-    return respond(refuse(503,
-                          "the node that owns this resource is starting; "
-                          "try again in a moment"));
-  }
+  if (!api_.is_open()) return respond(refuse(503, passed::is_starting));
   HttpRequest local;
   local.method = std::move(request.method);
   local.target = std::move(request.target);

@@ -16,8 +16,8 @@ namespace naru::broker {
 namespace {
 
 // Returns the base version if the member does not answer, or its release names none.
-awaitable<FormatVersion> ask_highest_version(Control* control, MemberNumber member,
-                                             Duration limit) {
+awaitable<FormatVersion> ask_highest_version(Control* control, MemberNumber member) {
+  constexpr Seconds limit{2};
   HttpRequest request;
   request.method = "GET";
   request.target = "/v1/nodes";
@@ -69,12 +69,10 @@ awaitable<void> FormatKeeper::ask_members(Control* control) {
   const std::vector<MemberFacts> members = control->members();
   std::vector<MemberNumber> supporters, others;
   FormatVersion common = facts_.highest;
-  // A member that is still starting drops the request, so the first rounds give up sooner.
-  const Duration limit = ++rounds_ <= 2 ? Millis{300} : Millis{2'000};
   for (const MemberFacts& member : members) {
     FormatVersion highest = member.state == "self" ? facts_.highest : base_format_version;
     if (member.linked) {
-      auto asking = ask_highest_version(control, member.number, limit);
+      auto asking = ask_highest_version(control, member.number);
       highest = co_await std::move(asking);
     }
     common = std::min(common, highest);

@@ -31,7 +31,6 @@ class FormatKeeper {
   NodeCluster* cluster_ = nullptr;
   storage::NodeRow row_;       // As it is in the store.
   FormatFacts facts_;          // Its version rises once the store is marked.
-  std::uint64_t rounds_ = 0;   // Of ask_members().
   bool is_advancing_ = false;  // Set during advance(), which can wait for a slow member.
 };
 
