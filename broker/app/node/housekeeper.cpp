@@ -41,10 +41,17 @@ void Housekeeper::start() {
     journal_.ask_instead(
         [replication](auto then) { replication->ask_journal_need(std::move(then)); });
   }
+  has_new_lead_ = membership_.cluster != nullptr;
+  clock_.watch_leads([this] {
+    const std::lock_guard lock{mutex_};
+    has_new_lead_ = true;
+    stop_signal_.notify_all();
+  });
   thread_ = std::thread([this] { run(); });
 }
 
 void Housekeeper::stop() {
+  clock_.watch_leads({});
   {
     const std::lock_guard lock{mutex_};
     is_stopping_ = true;
@@ -55,17 +62,16 @@ void Housekeeper::stop() {
 
 void Housekeeper::run() {
   std::uint64_t round = 0;
-  std::unique_lock lock{mutex_};
   Instant next = clock_.now() + round_interval;
-  // A new member must store its peers' times soon: without them, an absence is not counted.
-  const auto is_new_member = [&] {
-    return membership_.cluster && round < 10 && store_.last_run.clock_trust.peers.empty();
-  };
-  while (!stop_signal_.wait_for(
-      lock, std::min(resources_.memory().look_every(), Millis{is_new_member() ? 100 : 1'000}),
-      [this] { return is_stopping_; })) {
+  while (true) {
+    std::unique_lock lock{mutex_};
+    stop_signal_.wait_for(lock, std::min(resources_.memory().look_every(), Millis{1'000}),
+                          [this] { return is_stopping_ || has_new_lead_; });
+    if (is_stopping_) return;
+    const bool has_new_lead = std::exchange(has_new_lead_, false);
+    lock.unlock();
     resources_.check_memory();
-    if (is_new_member()) store_clock_trust(round);
+    if (has_new_lead) store_clock_trust(round);  // Without it, an absence would not be counted.
     if (clock_.now() < next) continue;
     next = clock_.now() + round_interval;
     do_round(++round);
@@ -127,7 +133,7 @@ void Housekeeper::watch_clock() {
 void Housekeeper::store_clock_trust(std::uint64_t round) {
   constexpr std::uint64_t election_rounds = 30;  // Until then, no command may be known yet.
   LastRun& last = store_.last_run;
-  const bool may_hold = last.held_commands != 0 || clock_.peers_hold_commands() ||
+  const bool may_hold = round == 0 || last.held_commands != 0 || clock_.peers_hold_commands() ||
                         (membership_.replication && round < election_rounds);
   const storage::ClockTrustRow row{is_clock_synchronised() || (clock_.is_doubted() && may_hold),
                                    clock_.leads()};

@@ -65,7 +65,9 @@ class Housekeeper {
   } clock_events_;
   std::mutex mutex_;
   std::condition_variable stop_signal_;
-  bool is_stopping_ = false;  // Guarded by mutex_.
+  struct {
+    bool is_stopping = false, has_new_lead = false;
+  } signals_;  // Guarded by mutex_.
   std::thread thread_;
 };
 

@@ -37,6 +37,7 @@ template <class Step>
 Bytes NodeClock::with_cluster(const Step& step) {
   const std::lock_guard lock{mutex_};
   if (!cluster_) return {};
+  const std::size_t known = cluster_->leads().size();
   Bytes message = step(ClockReading{now(), system_.wall(), own_store_time(), trust(),
                                     store_.last_run.held_commands != 0});
   base_ = cluster_->base().value_or(no_base);
@@ -45,7 +46,13 @@ Bytes NodeClock::with_cluster(const Step& step) {
   }
   is_confirmed_ = cluster_->is_confirmed();
   is_settled_ = cluster_->is_settled();
+  if (on_new_lead_ && cluster_->leads().size() != known) on_new_lead_();
   return message;
+}
+
+void NodeClock::watch_leads(std::function<void()> notify) {
+  const std::lock_guard lock{mutex_};
+  on_new_lead_ = std::move(notify);
 }
 
 Bytes NodeClock::tick() {

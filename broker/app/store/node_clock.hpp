@@ -8,6 +8,7 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <limits>
 #include <memory>
 #include <mutex>
@@ -46,6 +47,8 @@ class NodeClock final : public Clock {
   // The operator vouches for the system clock.
   void accept() { is_accepted_ = true; }
   std::vector<storage::ClockTrustRow::Peer> leads() const;
+  // `notify` is called, on any thread, when leads() has a new peer. It must not call this object.
+  void watch_leads(std::function<void()> notify);
 
  private:
   static constexpr std::int64_t no_base = std::numeric_limits<std::int64_t>::min();
@@ -63,6 +66,7 @@ class NodeClock final : public Clock {
   Instant started_;
   mutable std::mutex mutex_;
   std::unique_ptr<ClusterClock> cluster_;  // Guarded by mutex_.
+  std::function<void()> on_new_lead_;      // Guarded by mutex_.
   // Copies of its results, for the shards.
   std::atomic<std::int64_t> base_{no_base};
   std::atomic<StoreMillis> missed_{0};
