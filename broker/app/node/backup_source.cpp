@@ -161,12 +161,30 @@ awaitable<HttpResponse> BackupSource::checkpoint(std::vector<std::uint64_t> need
     co_await std::move(moment);
   }
   std::vector<std::uint16_t> lanes = lanes_at(applied(false), needed);
+  MakeCopy make;
+  if (!lanes.empty())
+    make = [this](const std::string& directory) { return node_.store.kv->checkpoint(directory); };
+  auto copying = reply_with_copy(std::move(make), std::move(lanes));
+  co_return co_await std::move(copying);
+}
+
+awaitable<HttpResponse> BackupSource::copy_retained() {
+  return reply_with_copy(
+      [this](const std::string& directory) {
+        clean_up(node_.config.persistence_location);
+        return copy_retained_messages(*node_.store.kv, directory);
+      },
+      {});
+}
+
+awaitable<HttpResponse> BackupSource::reply_with_copy(MakeCopy make,
+                                                      std::vector<std::uint16_t> lanes) {
   Json body{{"store_time", control_.store_now()}, {"taken_at", control_.wall()}};
   const auto files = std::make_shared<backup_files::StoredFiles>();
-  auto making = run_([this, files, is_needed = !lanes.empty()]() -> Result<void> {
-    if (!is_needed) return {};
+  auto making = run_([this, files, make = std::move(make)]() -> Result<void> {
+    if (!make) return {};
     const std::filesystem::path directory = checkpoint_in(node_.config.persistence_location);
-    if (auto made = node_.store.kv->checkpoint(directory); !made) return made;
+    if (auto made = make(directory); !made) return made;
     auto listed = backup_files::list_files(directory);
     if (!listed) return listed.error();
     *files = std::move(*listed);
@@ -180,25 +198,6 @@ awaitable<HttpResponse> BackupSource::checkpoint(std::vector<std::uint64_t> need
   std::erase_if(lanes, [now = applied(false)](LaneId lane) { return now[lane] == 0; });
   body["lanes"] = lanes;
   body["files"] = *files;
-  co_return reply(body);
-}
-
-awaitable<HttpResponse> BackupSource::copy_retained() {
-  Json body{{"store_time", control_.store_now()},
-            {"taken_at", control_.wall()},
-            {"lanes", Json::array()}};
-  const auto files =
-      std::make_shared<Result<backup_files::StoredFiles>>(backup_files::StoredFiles{});
-  auto copying = run_([this, files]() -> Result<void> {
-    clean_up(node_.config.persistence_location);
-    const std::filesystem::path directory = checkpoint_in(node_.config.persistence_location);
-    if (auto copied = copy_retained_messages(*node_.store.kv, directory); !copied) return copied;
-    *files = backup_files::list_files(directory);
-    return *files ? Result<void>{} : Result<void>{files->error()};
-  });
-  const Result<void> copied = co_await std::move(copying);
-  if (!copied) co_return refuse(copied.error());
-  body["files"] = **files;
   co_return reply(body);
 }
 

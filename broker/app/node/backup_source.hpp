@@ -44,6 +44,9 @@ class BackupSource {
   awaitable<HttpResponse> positions();
   awaitable<HttpResponse> checkpoint(std::vector<std::uint64_t> needed);
   awaitable<HttpResponse> copy_retained();
+  // Lists the files that `make` puts into the directory, or none if `make` is empty.
+  using MakeCopy = std::function<Result<void>(const std::string& directory)>;
+  awaitable<HttpResponse> reply_with_copy(MakeCopy make, std::vector<std::uint16_t> lanes);
   awaitable<HttpResponse> read(std::string file, std::uint64_t offset);
   awaitable<void> set_pause(StoreMillis until);
   awaitable<void> end();
