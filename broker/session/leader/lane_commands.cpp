@@ -31,6 +31,11 @@ Bytes ledger_name(BytesView device, BytesView id) {
   return name.append(id);
 }
 
+const CommandRow* find_by_name(const LaneState& lane, BytesView name) {
+  const std::size_t zero = name.find('\0');
+  return lane.ledger().find(name.substr(0, zero), name.substr(zero + 1));
+}
+
 // An earlier delivery may have reached the device, whose result then has the last word. A device's
 // own rejection always follows `delivered`, and so does the guard's rejection of a fetched job.
 bool was_stopped_by_guard(const CommandRow& row) {
@@ -348,12 +353,22 @@ void LaneCommands::restart(LaneState& lane) {
 
 void LaneCommands::reopen(LaneState& lane) {
   if (holds_.names().empty() || !context_.decides(lane.lane())) return;
-  lane.ledger().each([&](const CommandRow& first) {
-    for (const CommandRow* row : lane.ledger().open_of(first.device)) {
-      if (holds_.names().contains({row->device, row->id}) && !holds_.has(lane, *row))
-        resume(lane, *row);
-    }
+  resume_where(lane, [&](const CommandRow& row) {
+    return holds_.names().contains({row.device, row.id}) && !holds_.has(lane, row);
   });
+}
+
+void LaneCommands::resume_where(LaneState& lane,
+                                const std::function<bool(const CommandRow&)>& is_due) {
+  std::set<Bytes> devices;
+  lane.ledger().each([&](const CommandRow& row) {
+    if (!has_ended(state_of(row)) && is_due(row)) devices.insert(row.device);
+  });
+  for (const Bytes& device : devices) {
+    for (const CommandRow* row : lane.ledger().open_of(device)) {
+      if (is_due(*row)) resume(lane, *row);
+    }
+  }
 }
 
 // If the downtime is unknown, the wall clock can only shorten a lifetime: a command that comes too
@@ -387,15 +402,7 @@ void LaneCommands::trust_clock() {
   guards_.trust_clock();
   context_.each_lane([this](LaneState& lane) {
     if (!context_.decides(lane.lane())) return;
-    std::set<Bytes> devices;
-    lane.ledger().each([&](const CommandRow& row) {
-      if (!has_ended(state_of(row)) && holds_.is_from_earlier_run(row)) devices.insert(row.device);
-    });
-    for (const Bytes& device : devices) {
-      for (const CommandRow* row : lane.ledger().open_of(device)) {
-        if (holds_.is_from_earlier_run(*row)) resume(lane, *row);
-      }
-    }
+    resume_where(lane, [this](const CommandRow& row) { return holds_.is_from_earlier_run(row); });
   });
 }
 
@@ -434,9 +441,7 @@ std::size_t LaneCommands::decide_held(bool releases) {
 }
 
 void LaneCommands::on_hold_erased(LaneState& lane, BytesView name) {
-  const std::size_t zero = name.find('\0');
-  if (const CommandRow* const row = lane.ledger().find(name.substr(0, zero), name.substr(zero + 1)))
-    resume(lane, *row);
+  if (const CommandRow* const row = find_by_name(lane, name)) resume(lane, *row);
 }
 
 // To a connected client whose session is clean: its front sends it where it is subscribed.
@@ -488,14 +493,11 @@ void LaneCommands::step(LaneState& lane, BytesView device, BytesView id, Command
 }
 
 void LaneCommands::due(LaneState& lane, BytesView name) {
-  const std::size_t zero = name.find('\0');
-  const BytesView device = name.substr(0, zero);
-  const BytesView id = name.substr(zero + 1);
-  const CommandRow* const row = lane.ledger().find(device, id);
+  const CommandRow* const row = find_by_name(lane, name);
   if (row == nullptr) return;
   if (!has_ended(state_of(*row))) {
     if (due_at(*row) > context_.store_now) return follow(lane, *row);
-    return step(lane, device, id, CommandState::expired, true);
+    return step(lane, row->device, row->id, CommandState::expired, true);
   }
   // Due again, in case this record is not committed.
   context_.dues.set(DueKind::command, lane.lane(), name, context_.store_now + retry_after);

@@ -87,6 +87,8 @@ class LaneCommands {
   // Applies the wall clock and the holds to a command that this leader has found in the ledger.
   void review(LaneState& lane, const storage::CommandRow& row);
   void resume(LaneState& lane, const storage::CommandRow& row);  // The same, when a hold has ended.
+  // Keeps the order of each device's commands.
+  void resume_where(LaneState& lane, const std::function<bool(const CommandRow&)>& is_due);
   // Adds the step to the row, and its event to the unit.
   void add_step(LaneState& lane, storage::CommandRow& row, storage::CommandState state,
                 UnitDraft& unit);
