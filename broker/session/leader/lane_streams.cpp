@@ -196,15 +196,12 @@ void LaneStreams::trim(LaneState& lane, BytesView stream, std::uint64_t point, U
 }
 
 bool LaneStreams::clear(BytesView stream, std::uint64_t request) {
-  UnitDraft unit{context_.units};
+  LaneDrafts units{context_.units};
   context_.each_lane([&](LaneState& lane) {
     if (!context_.decides(lane.lane()) || !lane.streams().contains(stream)) return;
-    trim(lane, stream, lane.stream(stream).end(), unit);
+    trim(lane, stream, lane.stream(stream).end(), units.of(lane.lane()));
   });
-  if (unit.empty()) return false;
-  unit.request(request);
-  unit.submit(true);
-  return true;
+  return units.submit(request, true);
 }
 
 void LaneStreams::mark_all() {
@@ -232,26 +229,6 @@ void LaneStreams::put_consumer(BytesView stream, BytesView consumer, BytesView c
 // ---- sinks -------------------------------------------------------------------------------------
 
 namespace {
-
-// Each replicated lane gets its own unit, so that one that cannot commit holds up no other.
-bool put_sink_cursors(LaneContext& context, std::vector<std::pair<LaneId, ConsumerPut>> cursors,
-                      std::uint64_t request, bool urgent) {
-  if (cursors.empty()) return false;
-  UnitDraft all{context.units};
-  all.request(request);
-  if (!context.units.is_replicated()) {
-    for (auto& [lane, cursor] : cursors) all.add(context.led(lane), std::move(cursor));
-    all.submit(urgent);
-    return true;
-  }
-  for (auto& [lane, cursor] : cursors) {
-    UnitDraft unit{context.units};
-    unit.add(context.led(lane), std::move(cursor));
-    unit.submit(urgent);
-  }
-  all.join_all();
-  return true;
-}
 
 // The cursor is "OFFSET", or "OFFSET NODE PRODUCER" once the lane has been claimed.
 void read_sink_cursor(const Bytes* text, SinkLane& lane) {
@@ -288,31 +265,31 @@ std::vector<SinkLane> LaneStreams::sink_lanes(BytesView stream, BytesView sink) 
 bool LaneStreams::put_offsets(BytesView stream, BytesView sink,
                               const std::vector<SinkPlace>& offsets, std::uint64_t request) {
   const Bytes consumer = consumer_of(sink);
-  std::vector<std::pair<LaneId, ConsumerPut>> cursors;
+  LaneDrafts units{context_.units};
   for (const SinkPlace& each : offsets) {
     if (!context_.decides(each.lane)) continue;
-    cursors.emplace_back(each.lane,
-                         ConsumerPut{Bytes{stream}, consumer, std::to_string(each.offset)});
+    units.of(each.lane).add(context_.led(each.lane),
+                            ConsumerPut{Bytes{stream}, consumer, std::to_string(each.offset)});
   }
-  return put_sink_cursors(context_, std::move(cursors), request, false);
+  return units.submit(request, false);
 }
 
 bool LaneStreams::put_claims(BytesView stream, BytesView sink, const std::vector<SinkClaim>& claims,
                              std::uint64_t request) {
   const Bytes consumer = consumer_of(sink);
-  std::vector<std::pair<LaneId, ConsumerPut>> cursors;
+  LaneDrafts units{context_.units};
   for (const auto& [place, replaces, writer] : claims) {
     if (!context_.decides(place.lane)) continue;
     LaneState& lane = context_.led(place.lane);
     SinkLane stored;
     read_sink_cursor(lane.consumer(stream, consumer), stored);
     if (stored.writer.producer != replaces) continue;
-    cursors.emplace_back(
-        place.lane, ConsumerPut{Bytes{stream}, consumer,
-                                std::to_string(place.offset) + ' ' + std::to_string(writer.node) +
-                                    ' ' + std::to_string(writer.producer)});
+    units.of(place.lane)
+        .add(lane, ConsumerPut{Bytes{stream}, consumer,
+                               std::to_string(place.offset) + ' ' + std::to_string(writer.node) +
+                                   ' ' + std::to_string(writer.producer)});
   }
-  return put_sink_cursors(context_, std::move(cursors), request, true);
+  return units.submit(request, true);
 }
 
 bool LaneStreams::bury(LaneId lane_id, StreamRow row, std::uint64_t request) {

@@ -47,6 +47,18 @@ void UnitDraft::submit(bool urgent) {
   if (!empty()) units_.submit(std::move(pending_), std::move(unit_), urgent);
 }
 
+bool LaneDrafts::submit(std::uint64_t request, bool urgent) {
+  std::erase_if(drafts_, [](const auto& each) { return each.second.empty(); });
+  if (drafts_.empty()) return false;
+  if (drafts_.size() == 1) drafts_.begin()->second.request(request);
+  for (auto& [lane, unit] : drafts_) unit.submit(urgent);
+  if (drafts_.size() == 1) return true;
+  UnitDraft after{units_};
+  after.request(request);
+  after.join_all();
+  return true;
+}
+
 // ---- units on their way ------------------------------------------------------------------------
 
 LaneUnits::LaneUnits(const ShardSettings& settings, ShardOutput& output)

@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <vector>
 
 #include "broker/session/context/failed_publishes.hpp"
@@ -119,6 +120,23 @@ class UnitDraft {
   LaneUnits& units_;
   PendingUnit pending_;
   storage::CommitUnit unit_;
+};
+
+// Drafts changes to several lanes that need not be atomic. Each replicated lane gets its own unit,
+// so that one that cannot commit holds up no other.
+class LaneDrafts {
+ public:
+  explicit LaneDrafts(LaneUnits& units) : units_(units) {}
+
+  UnitDraft& of(LaneId lane) {
+    return drafts_.try_emplace(units_.is_replicated() ? lane : LaneId{0}, units_).first->second;
+  }
+  // Completes `request` after all the units. Returns false, and does not, if they are empty.
+  bool submit(std::uint64_t request, bool urgent);
+
+ private:
+  LaneUnits& units_;
+  std::map<LaneId, UnitDraft> drafts_;
 };
 
 }  // namespace naru::broker
