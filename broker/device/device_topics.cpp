@@ -40,10 +40,4 @@ std::optional<StateTopic> parse_state_topic(BytesView topic) {
   return std::ranges::count(operations, parts.operation) != 0 ? std::optional{parts} : std::nullopt;
 }
 
-bool is_reserved_device_topic(BytesView topic, BytesView client_id) {
-  if (topic.starts_with("$events/presence/")) return true;
-  const auto parts = parse_state_topic(topic);
-  return parts && !(parts->is_request() && parts->device == client_id);
-}
-
 }  // namespace naru::broker

@@ -29,7 +29,4 @@ struct StateTopic {
 // Returns nothing for a topic that is none of those above under $state.
 std::optional<StateTopic> parse_state_topic(BytesView topic);
 
-// Returns true if the topic is one of those above and this client must not publish to it.
-bool is_reserved_device_topic(BytesView topic, BytesView client_id);
-
 }  // namespace naru::broker

@@ -7,8 +7,8 @@
 #include "broker/api/query/publish_request.hpp"
 #include "broker/api/v1/routes.hpp"
 #include "broker/aws_iot/aws_topics.hpp"
+#include "broker/session/context/topic_class.hpp"
 #include "broker/session/front/delayed_topic.hpp"
-#include "broker/session/front/topic_kind.hpp"
 #include "broker/session/shard_core.hpp"
 
 namespace naru::broker {
@@ -28,9 +28,7 @@ struct PublishAttempt {
 
 std::optional<HttpResponse> refuse_publish(const PublishRequest& message,
                                            const ShardSettings& settings) {
-  BytesView command_id;
-  if (topic_kind(message.topic, settings.reserved_prefix(), {{}, false, settings.fleet.aws_iot},
-                 command_id) != TopicKind::ordinary ||
+  if (classify_topic(settings, message.topic, {}).is_reserved ||
       message.topic.starts_with("$SYS/")) {
     return refuse(403,
                   "the topic is reserved for the broker; send a command with POST "

@@ -139,14 +139,15 @@ void Sources::publish(const SourceRunRef& run, const SourceRecord& record,
     view.topic = publish.topic;
     view.payload = record.payload;
     // With another QoS it is done when it is on the disk.
-    const bool adds_to_disk = view.qos == 0 && core.publisher().has_durable_target(view);
+    const TopicClass topic = classify_topic(core.settings(), view.topic, view.sender);
+    const bool adds_to_disk = view.qos == 0 && core.publisher().has_durable_target(view, topic);
     const std::uint64_t request = edge->expect_answer([this, run, then, adds_to_disk](bool failed) {
       run->has_failed = run->has_failed || failed;
       if (failed) return then(SourceAnswer::failed, "the store is out of space");
       pressure_.after_relief(adds_to_disk, [then] { then(SourceAnswer::done, {}); });
     });
     const auto outcome =
-        core.publisher().publish(view, nullptr, route_of(*run), Publisher::Attempt::only,
+        core.publisher().publish(view, topic, nullptr, route_of(*run), Publisher::Attempt::only,
                                  {Waiter::Kind::request, request, 0}, core.live());
     if (!outcome.waits) edge->answer_now(request);
   });

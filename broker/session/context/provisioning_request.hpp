@@ -14,14 +14,6 @@ namespace naru::broker {
 
 inline constexpr std::size_t provisioning_topic_bytes = 256, provisioning_payload_bytes = 8'192;
 
-// Returns true if the topic or filter is reserved for provisioning.
-inline bool is_provisioning_topic(const FleetSettings& settings, BytesView topic) {
-  if (!settings.credentials || !topic.starts_with('$')) return false;
-  return topic.starts_with("$provision/") ||
-         (settings.aws_iot && (topic.starts_with("$aws/certificates/") ||
-                               topic.starts_with("$aws/provisioning-templates/")));
-}
-
 struct ProvisioningRequest {
   ConnectionId connection = 0;
   Bytes credential;  // Its id; empty if the client has none of the device CA.

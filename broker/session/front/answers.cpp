@@ -1,9 +1,9 @@
 #include "broker/session/front/answers.hpp"
 
 #include "broker/mqtt/reason_text.hpp"
+#include "broker/session/context/topic_class.hpp"
 #include "broker/session/front/delayed_topic.hpp"
 #include "broker/session/front/denials.hpp"
-#include "broker/session/front/topic_kind.hpp"
 
 namespace naru::broker {
 

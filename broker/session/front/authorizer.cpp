@@ -6,6 +6,7 @@
 #include "broker/aws_iot/aws_topics.hpp"
 #include "broker/device/device_topics.hpp"
 #include "broker/mqtt/topics.hpp"
+#include "broker/session/context/topic_class.hpp"
 #include "broker/session/front/connection_values.hpp"
 #include "broker/session/front/name_ownership.hpp"
 #include "broker/text/take_until.hpp"

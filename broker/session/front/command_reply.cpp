@@ -4,16 +4,13 @@
 
 #include "broker/command/ledger.hpp"
 #include "broker/rules/device_json.hpp"
-#include "broker/session/front/topic_kind.hpp"
 
 namespace naru::broker {
 
 std::optional<hop::CommandReply> parse_command_reply(FrontContext& context, const Connection& c,
-                                                     BytesView topic, BytesView payload) {
-  BytesView command_id;
-  const TopicKind kind = topic_kind(topic, context.settings.reserved_prefix(),
-                                    {c.client_id, c.peer.own_bridge}, command_id);
-  if (kind != TopicKind::reply) return std::nullopt;
+                                                     const TopicClass& meaning, BytesView topic,
+                                                     BytesView payload) {
+  if (meaning.kind != TopicKind::command_reply) return std::nullopt;
   static const std::array paths = {JsonPath{Bytes{"state"}}, JsonPath{Bytes{"result"}}};
   std::array<JsonSpan, 2> found;
   Result<Bytes> repaired;
@@ -29,7 +26,8 @@ std::optional<hop::CommandReply> parse_command_reply(FrontContext& context, cons
                           R"(a reply needs a state, such as {"state":"succeeded"})");
     return std::nullopt;
   }
-  return hop::CommandReply{c.client_id, Bytes{command_id}, *state, Bytes{found[1].raw}, ReplyTo{}};
+  return hop::CommandReply{c.client_id, Bytes{meaning.name}, *state, Bytes{found[1].raw},
+                           ReplyTo{}};
 }
 
 }  // namespace naru::broker

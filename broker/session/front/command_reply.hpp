@@ -8,6 +8,7 @@
 
 #include <optional>
 
+#include "broker/session/context/topic_class.hpp"
 #include "broker/session/front/front_context.hpp"
 
 namespace naru::broker {
@@ -15,6 +16,7 @@ namespace naru::broker {
 // Returns nothing for any other topic or payload: the publish is then an ordinary message. A
 // reply that cannot be read is counted and logged.
 std::optional<hop::CommandReply> parse_command_reply(FrontContext& context, const Connection& c,
-                                                     BytesView topic, BytesView payload);
+                                                     const TopicClass& meaning, BytesView topic,
+                                                     BytesView payload);
 
 }  // namespace naru::broker

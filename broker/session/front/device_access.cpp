@@ -48,8 +48,7 @@ Admission admit_device(const FrontContext& context, const Connection& c) {
 
 bool take_provisioning_request(FrontContext& context, Connection& c, const mqtt::Publish& publish) {
   const bool can_get_response = !c.peer.own_bridge && !(c.peer.names && c.peer.names->is_https);
-  if (!is_provisioning_topic(context.settings.fleet, publish.topic) || !can_get_response ||
-      publish.topic.size() > provisioning_topic_bytes) {
+  if (!can_get_response || publish.topic.size() > provisioning_topic_bytes) {
     return false;
   }
   const DeviceCredential* const credential = c.access.device();

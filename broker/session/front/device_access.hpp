@@ -23,7 +23,7 @@ void use_device_identity(const Connection& c, mqtt::Connect& connect);
 // REQUIRES: the connection has a credential.
 Admission admit_device(const FrontContext& context, const Connection& c);
 
-// Returns false, and does nothing, if the publish is not a provisioning request.
+// For a publish on a provisioning topic. Returns false, and does nothing, if it cannot be answered.
 bool take_provisioning_request(FrontContext& context, Connection& c, const mqtt::Publish& publish);
 
 class DeviceAccess {

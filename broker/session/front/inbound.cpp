@@ -11,7 +11,6 @@
 #include "broker/session/front/device_access.hpp"
 #include "broker/session/front/forwarded_properties.hpp"
 #include "broker/session/front/mount_point.hpp"
-#include "broker/session/front/topic_kind.hpp"
 
 namespace naru::broker {
 
@@ -50,7 +49,9 @@ bool Inbound::on_publish(Connection& c, const mqtt::Frame& frame) {
     return true;
   }
   if (!has_bad_delay && !authorizer_.has_answer(c, Denial::Kind::publish, p.topic)) return false;
-  if (read_gate_.defers_publish(c, p.topic, p.qos, p.retain || delay_s != 0)) return false;
+  topic_ = classify_topic(context_.settings, p.topic, c.client_id, c.peer.own_bridge);
+  const bool is_stored = p.retain || delay_s != 0 || topic_.is_always_stored();
+  if (read_gate_.defers_publish(c, p.topic, p.qos, is_stored)) return false;
   ++context_.counters.publishes_in;
   context_.counters.payload_bytes_in += p.payload.size();
   if (permit(c, p, has_bad_delay)) accept(c, p, delay_s);
@@ -98,7 +99,7 @@ bool Inbound::permit(Connection& c, const mqtt::Publish& p, bool has_bad_delay) 
   } else if (has_bad_delay) {
     context_.report_denial(c, action, p.topic, no_delayed_topic);
     discard(c, p, ReasonCode::topic_name_invalid, AckText::delayed_topic);
-  } else if (settings.fleet.credentials && take_provisioning_request(context_, c, p)) {
+  } else if (topic_.kind == TopicKind::provisioning && take_provisioning_request(context_, c, p)) {
     discard(c, p, ReasonCode::success);
   } else if (!authorizer_.acls_allow(c, action, p.topic) ||
              !authorizer_.service_allows(c, action, p.topic)) {
@@ -114,16 +115,13 @@ bool Inbound::permit(Connection& c, const mqtt::Publish& p, bool has_bad_delay) 
 }
 
 void Inbound::accept(Connection& c, const mqtt::Publish& p, std::uint32_t delay_s) {
-  BytesView command_id;
-  const TopicKind kind =
-      topic_kind(p.topic, context_.settings.reserved_prefix(),
-                 {c.client_id, c.peer.own_bridge, context_.settings.fleet.aws_iot}, command_id);
+  const bool is_reply = topic_.kind == TopicKind::command_reply;
   // The reply to a command cannot be delayed: the ledger records it when it arrives.
-  if (kind == TopicKind::forbidden || (kind == TopicKind::reply && delay_s != 0)) {
+  if (topic_.is_reserved && (!is_reply || delay_s != 0)) {
     context_.report_denial(c, Denial::Kind::publish, p.topic, brokers_own);
     return discard(c, p, ReasonCode::not_authorized, AckText::brokers_own);
   }
-  if (kind == TopicKind::reply && p.qos != Qos::exactly_once) {
+  if (is_reply && p.qos != Qos::exactly_once) {
     note_command_reply(c, p.topic, p.payload);
   }
   MessageView view;
@@ -145,7 +143,7 @@ void Inbound::accept(Connection& c, const mqtt::Publish& p, std::uint32_t delay_
 }
 
 void Inbound::note_command_reply(const Connection& c, BytesView topic, BytesView payload) {
-  auto reply = parse_command_reply(context_, c, topic, payload);
+  auto reply = parse_command_reply(context_, c, topic_, topic, payload);
   if (reply) publisher_.add_command_reply(std::move(*reply));
 }
 
@@ -158,7 +156,7 @@ void Inbound::publish(Connection& c, mqtt::PacketId id, const MessageView& view,
   if (due_at != 0) {
     publisher_.publish_later({c.lane, 0, 0, 0, due_at, storage::Message::make(view), {}}, waiter);
   } else {
-    outcome = publisher_.publish(view, nullptr, route_of(c, context_.settings.place()),
+    outcome = publisher_.publish(view, topic_, nullptr, route_of(c, context_.settings.place()),
                                  Publisher::Attempt::only, waiter, *this);
   }
   if (!is_acknowledged) return;
@@ -233,10 +231,10 @@ void Inbound::store_until_release(Connection& c, mqtt::PacketId id, const Messag
   if (due_at != 0) return send(hop::PublishLater{c.lane, c.id, c.session, id, due_at, message, {}});
   // A command's state is a record of the same lane. The message follows it and is stored too, so
   // PUBREC means that both are on disk.
-  auto reply = parse_command_reply(context_, c, view.topic, view.payload);
+  auto reply = parse_command_reply(context_, c, topic_, view.topic, view.payload);
   // In a replicated cluster the session outlives its leader's memory.
-  const bool is_durable =
-      reply || context_.settings.cluster.is_replicated || publisher_.has_durable_target(view);
+  const bool is_durable = reply || context_.settings.cluster.is_replicated ||
+                          publisher_.has_durable_target(view, topic_);
   if (reply) send(std::move(*reply));
   send(hop::Receive{c.lane, c.id, c.session, id, is_durable, message});
 }
@@ -283,7 +281,8 @@ bool Inbound::on_pubrel(Connection& c, mqtt::PacketId id) {
     return true;
   }
   MessageView view = found->second.message->view();
-  const bool is_stored = view.retain || found->second.due_at != 0;
+  topic_ = classify_topic(context_.settings, view.topic, c.client_id, c.peer.own_bridge);
+  const bool is_stored = view.retain || found->second.due_at != 0 || topic_.is_always_stored();
   if (read_gate_.defers_publish(c, view.topic, Qos::exactly_once, is_stored)) return false;
   const auto [message, due_at] = std::move(found->second);
   state.unreleased.erase(found);
@@ -295,8 +294,9 @@ bool Inbound::on_pubrel(Connection& c, mqtt::PacketId id) {
   }
   note_command_reply(c, view.topic, view.payload);
   view.user = c.identity;
-  const auto outcome = publisher_.publish(view, message, route_of(c, context_.settings.place()),
-                                          Publisher::Attempt::only, waiter, *this);
+  const auto outcome =
+      publisher_.publish(view, topic_, message, route_of(c, context_.settings.place()),
+                         Publisher::Attempt::only, waiter, *this);
   if (!outcome.waits) on_published(waiter, false);
   return true;
 }

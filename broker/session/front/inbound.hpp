@@ -8,6 +8,7 @@
 // Receive Maximum and by ReadGate; a clean session's unreleased messages by max_waiting.
 #pragma once
 
+#include "broker/session/context/topic_class.hpp"
 #include "broker/session/front/outbound.hpp"
 #include "broker/session/front/read_gate.hpp"
 #include "broker/session/publish/publisher.hpp"
@@ -68,6 +69,7 @@ class Inbound final : public LiveSink {
   Authorizer& authorizer_;
   Outbound& outbound_;
   Publisher& publisher_;
+  TopicClass topic_;     // Of the current PUBLISH or PUBREL.
   Bytes properties_;     // Of the current publish, if some had to be removed.
   Bytes mounted_topic_;  // Of the publish at hand, on a listener with a mount point.
 };

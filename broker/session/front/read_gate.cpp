@@ -3,9 +3,6 @@
 #include <limits>
 #include <utility>
 
-#include "broker/aws_iot/aws_topics.hpp"
-#include "broker/lorawan/chirpstack_topics.hpp"
-#include "broker/session/front/topic_kind.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {
@@ -133,11 +130,6 @@ bool ReadGate::defers_publish(Connection& c, BytesView topic, mqtt::Qos qos, boo
   }
   if (context_.pressure == 0) return false;
   const ShardSettings& settings = context_.settings;
-  BytesView command_id;
-  is_stored = is_stored || (settings.fleet.aws_iot && is_aws_topic(topic)) ||
-              (settings.fleet.chirpstack && parse_chirpstack_topic(topic)) ||
-              topic_kind(topic, settings.reserved_prefix(), {c.client_id, c.peer.own_bridge},
-                         command_id) == TopicKind::reply;
   const Pressure added =
       is_stored ? on_disk | on_mail
                 : routes_.would_add(topic, qos != mqtt::Qos::at_most_once, settings, budget_);

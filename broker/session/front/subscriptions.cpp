@@ -77,7 +77,7 @@ void request_delta(FrontContext& context, const Connection& c,
     view.sender = c.client_id;
     view.topic = topic;
     context.to_leader(c.lane).emplace_back(
-        append_to_state(storage::Message::make(view), Repeat::none));
+        append_to_state(c.client_id, storage::Message::make(view), Repeat::none));
     return;
   }
 }
@@ -94,7 +94,7 @@ void announce_to_aws(FrontContext& context, const Connection& c, bool is_added,
   view.topic = event.topic;
   view.payload = event.payload;
   context.to_leader(c.lane).emplace_back(
-      append_to_state(storage::Message::make(view), Repeat::none));
+      append_to_state(c.client_id, storage::Message::make(view), Repeat::none));
 }
 
 }  // namespace

@@ -3,10 +3,10 @@
 #include <memory>
 #include <utility>
 
+#include "broker/session/context/topic_class.hpp"
 #include "broker/session/front/connection_values.hpp"
 #include "broker/session/front/delayed_topic.hpp"
 #include "broker/session/front/forwarded_properties.hpp"
-#include "broker/session/front/topic_kind.hpp"
 
 namespace naru::broker {
 
@@ -22,11 +22,7 @@ NotOffered check_will(FrontContext& context, Authorizer& authorizer, const Conne
     context.report_denial(c, publish, topic, no_delayed_will);
     return {ReasonCode::topic_name_invalid, no_delayed_will};
   }
-  BytesView command_id;
-  const TopicKind kind =
-      topic_kind(topic, settings.reserved_prefix(),
-                 {c.client_id, c.peer.own_bridge, settings.fleet.aws_iot}, command_id);
-  if (kind != TopicKind::ordinary) {
+  if (classify_topic(settings, topic, c.client_id, c.peer.own_bridge).is_reserved) {
     context.report_denial(c, publish, topic, brokers_own);
     return not_authorized;
   }

@@ -4,9 +4,6 @@
 #include <tuple>
 #include <utility>
 
-#include "broker/aws_iot/aws_topics.hpp"
-#include "broker/device/device_topics.hpp"
-#include "broker/lorawan/chirpstack_topics.hpp"
 #include "broker/mqtt/types.hpp"
 #include "broker/session/context/device_names.hpp"
 #include "broker/session/context/origin_node.hpp"
@@ -57,20 +54,6 @@ std::uint8_t delivery_options(const ShardSettings& settings, const MessageView& 
   return static_cast<std::uint8_t>(qos | (retain ? retain_flag : 0));
 }
 
-// Returns the place of the built-in rule that takes this message, if there is one.
-std::optional<std::size_t> built_in_rule(const ShardSettings& settings, const MessageView& view) {
-  if (settings.fleet.chirpstack) {
-    const auto event = parse_chirpstack_topic(view.topic);
-    if (event && event->device != view.sender) return RuleEngine::chirpstack_event;
-  }
-  if (!view.topic.starts_with('$')) return std::nullopt;
-  if (settings.fleet.aws_iot && parse_basic_ingest(view.topic)) return RuleEngine::basic_ingest;
-  const auto parts = parse_state_topic(view.topic);
-  const bool is_request = parts ? parts->is_request() && parts->device == view.sender
-                                : settings.fleet.aws_iot && parse_aws_request(view.topic);
-  return is_request ? std::optional{RuleEngine::state_request} : std::nullopt;
-}
-
 }  // namespace
 
 Publisher::Publisher(const ShardSettings& settings, const RouteTable& routes, const RuleSet& rules,
@@ -117,8 +100,8 @@ bool Publisher::has_subscriber(BytesView topic, const Route& client) {
   });
 }
 
-bool Publisher::has_durable_target(const MessageView& view) {
-  if (view.retain || built_in_rule(settings_, view)) return true;
+bool Publisher::has_durable_target(const MessageView& view, const TopicClass& topic) {
+  if (view.retain || topic.is_appended()) return true;
   match(view.topic);
   return std::ranges::any_of(matches_.routes, [](const Route& route) {
     return route.kind == Route::Kind::rule || route.is_queued();
@@ -250,8 +233,9 @@ void Publisher::send(const MessageView& view, const MessageRef& kept, Repeat rep
     targets_[shard].clear();
     durable_[shard] = false;
   }
-  if (!rule_hits_.empty()) {
-    for (hop::StreamAppend& append : rules_.ask_all(rule_hits_, kept, view, repeat))
+  if (!rule_hits_.empty() || appended_ != nullptr) {
+    for (hop::StreamAppend& append :
+         rules_.ask_all(rule_hits_, std::exchange(appended_, nullptr), kept, view, repeat))
       put_in_lane(append.lane, std::move(append));
   }
   rule_hits_.clear();
@@ -285,14 +269,13 @@ void Publisher::begin_turn(StoreMillis now) {
   if (settings_.cluster.is_replicated) fail_unavailable(now);
 }
 
-Publisher::Outcome Publisher::publish(const MessageView& view, MessageRef kept, const Route& from,
-                                      Attempt attempt, const Waiter& waiter, LiveSink& live) {
+Publisher::Outcome Publisher::publish(const MessageView& view, const TopicClass& topic,
+                                      MessageRef kept, const Route& from, Attempt attempt,
+                                      const Waiter& waiter, LiveSink& live) {
   match(view.topic);
-  const std::optional<std::size_t> built_in = built_in_rule(settings_, view);
-  const bool is_diverted = built_in && built_in != RuleEngine::state_request;
-  if (is_diverted) matches_.routes.clear();
-  if (built_in) matches_.routes.push_back({*built_in, 0, 0, Route::Kind::rule, 2});
-  const bool matched = !matches_.routes.empty() || command_reply_;
+  if (topic.skips_subscribers()) matches_.routes.clear();
+  if (topic.is_appended()) appended_ = &topic;
+  const bool matched = !matches_.routes.empty() || command_reply_ || topic.is_appended();
   if (!matched) ++counters_.no_match;
   if (attempt == Attempt::repeat) {
     if (const auto* const lanes = undelivered_.owed_lanes.find(view.origin)) {
@@ -305,6 +288,7 @@ Publisher::Outcome Publisher::publish(const MessageView& view, MessageRef kept, 
   const bool overtakes =
       view.qos != 0 && !missed_.empty() && missed_.contains({from.place, from.owner});
   if (overtakes) {
+    appended_ = nullptr;
     command_reply_.reset();
     remote_.away = true;
     // An outbox repeats only what is stored, so clean sessions get its message now or never.
@@ -321,7 +305,7 @@ Publisher::Outcome Publisher::publish(const MessageView& view, MessageRef kept, 
   settings_.cluster.is_replicated ? take_replicated_lanes() : join_what_waits(view, attempt);
   const bool is_refused = !remote_.replicated.empty() && refuse_if_too_large(view, attempt);
   sort_out(view, kept, from, attempt, live);
-  const bool retains = view.retain && !overtakes && !is_diverted && !is_refused;
+  const bool retains = view.retain && !overtakes && !topic.skips_subscribers() && !is_refused;
   return {matched, hand_on(view, std::move(kept), from, attempt, retains, std::move(open))};
 }
 
@@ -341,8 +325,8 @@ bool Publisher::hand_on(const MessageView& view, MessageRef kept, const Route& f
                         Attempt attempt, bool retains, Open open) {
   const bool may_be_repeated = attempt == Attempt::first && settings_.cluster.is_replicated;
   if (!view.retain && !may_be_repeated) pass_live(view);
-  const bool hops = retains || !rule_hits_.empty() || command_reply_ || remote_.away ||
-                    !remote_.direct.empty() || !remote_.spooled.empty() ||
+  const bool hops = retains || !rule_hits_.empty() || appended_ != nullptr || command_reply_ ||
+                    remote_.away || !remote_.direct.empty() || !remote_.spooled.empty() ||
                     !remote_.replicated.empty() ||
                     std::ranges::any_of(targets_, [](const auto& list) { return !list.empty(); });
   if (!hops) return false;

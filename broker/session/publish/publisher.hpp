@@ -55,7 +55,14 @@ class Publisher {
   // `kept` is the message where the caller has it already. from: the publisher's own route row,
   // for no-local.
   Outcome publish(const storage::MessageView& view, storage::MessageRef kept, const Route& from,
-                  Attempt attempt, const Waiter& waiter, LiveSink& live);
+                  Attempt attempt, const Waiter& waiter, LiveSink& live) {
+    return publish(view, classify_topic(settings_, view.topic, view.sender), std::move(kept), from,
+                   attempt, waiter, live);
+  }
+  // The same for a caller that has classified the topic.
+  Outcome publish(const storage::MessageView& view, const TopicClass& topic,
+                  storage::MessageRef kept, const Route& from, Attempt attempt,
+                  const Waiter& waiter, LiveSink& live);
   // Into its sender's lane, which publishes it when it is due. A waiter hears when it is there.
   void publish_later(hop::PublishLater later, const Waiter& waiter);
   // What the next publish also says of a command; it is done when that is on disk, too.
@@ -65,7 +72,7 @@ class Publisher {
   // Returns true if this client subscribes. For a connection of another node, any there counts.
   bool has_subscriber(BytesView topic, const Route& client);
   // Whether a publish of this topic would be stored for anybody.
-  bool has_durable_target(const storage::MessageView& view);
+  bool has_durable_target(const storage::MessageView& view, const TopicClass& topic);
 
   // Wills and delayed publishes go out from lanes: whether their clients still may. A refusal is
   // counted and explained. Before use_gate() everybody may.
@@ -168,6 +175,8 @@ class Publisher {
   std::vector<std::vector<Delivery>> targets_;          // By shard.
   std::vector<bool> durable_;                           // By shard: its hop has to be committed.
   std::vector<std::size_t> rule_hits_;
+  const TopicClass* appended_ =
+      nullptr;  // Set during publish() if the topic itself asks for an append.
   std::optional<hop::CommandReply> command_reply_;
   struct RemoteTargets {  // Of the current publish: its lanes, by node.
     std::map<MemberNumber, std::vector<LaneId>> direct;

@@ -46,6 +46,7 @@ bool Publisher::refuse_if_too_large(const storage::MessageView& view, Attempt at
     return false;
   matches_.routes.clear();
   command_reply_.reset();
+  appended_ = nullptr;
   remote_.replicated.clear();
   remote_.away = true;
   return true;

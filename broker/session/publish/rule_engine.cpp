@@ -77,8 +77,6 @@ void RuleEngine::replace(const RuleSet& rules) {
 std::optional<hop::StreamAppend> RuleEngine::ask(std::size_t place, const MessageRef& kept,
                                                  BytesView user, Repeat repeat,
                                                  std::optional<hop::StreamAppend>* unmerged) {
-  if (place == state_request || place == chirpstack_event) return append_to_state(kept, repeat);
-  if (place == basic_ingest) return ingest(kept->view(), user, repeat);
   if (rules_[place].name.empty()) return std::nullopt;
   RuleCounts& counts = counts_[place];
   const Rule& rule = rules_[place];
@@ -113,7 +111,7 @@ std::optional<hop::StreamAppend> RuleEngine::ask(std::size_t place, const Messag
 // A report of an unmerged message goes first, so that the values which another rule takes from the
 // same message stay fit for guards.
 std::span<hop::StreamAppend> RuleEngine::ask_all(std::span<const std::size_t> places,
-                                                 const MessageRef& kept,
+                                                 const TopicClass* topic, const MessageRef& kept,
                                                  const MessageView& received, Repeat repeat) {
   appends_.clear();
   std::size_t notices = 0;
@@ -125,6 +123,12 @@ std::span<hop::StreamAppend> RuleEngine::ask_all(std::span<const std::size_t> pl
     appends_.insert(appends_.begin(), std::move(*unmerged));
     ++notices;
   }
+  if (topic != nullptr && topic->kind != TopicKind::rule_input) {
+    appends_.push_back(append_to_state(topic->name, kept, repeat));
+  } else if (topic != nullptr) {
+    if (auto append = ingest(*topic, kept->view(), received.user, repeat))
+      appends_.push_back(std::move(*append));
+  }
   for (std::size_t i = 0; i < notices; ++i)
     date_unmerged(appends_[i], std::span{appends_}.subspan(notices));
   if (received.is_resent && settings_.cluster.format_version >= device_records_version) {
@@ -135,13 +139,13 @@ std::span<hop::StreamAppend> RuleEngine::ask_all(std::span<const std::size_t> pl
   return appends_;
 }
 
-std::optional<hop::StreamAppend> RuleEngine::ingest(const MessageView& sent, BytesView user,
+std::optional<hop::StreamAppend> RuleEngine::ingest(const TopicClass& target,
+                                                    const MessageView& sent, BytesView user,
                                                     Repeat repeat) {
-  const BasicIngest target = parse_basic_ingest(sent.topic).value_or(BasicIngest{});
   MessageView view = sent;
-  view.topic = target.topic;
+  view.topic = target.rule_topic;
   const MessageRef message = storage::Message::make(view);
-  const auto rule = std::ranges::find(rules_, target.rule, &Rule::name);
+  const auto rule = std::ranges::find(rules_, target.name, &Rule::name);
   // The device chooses the topic, which no ACL has seen, and with it whose state would change.
   const bool is_known = rule != rules_.end(), is_allowed = is_known && rule->stream != state_stream;
   const auto place = static_cast<std::size_t>(rule - rules_.begin());
@@ -149,7 +153,7 @@ std::optional<hop::StreamAppend> RuleEngine::ingest(const MessageView& sent, Byt
   // A redrive gives the dead letter to the rule, if that writes to a stream.
   const char* const reason =
       is_known ? ": Basic Ingest cannot change device state" : ": there is no rule of this name";
-  Rule::Outcome dead{true, Bytes{sent.sender}, StreamNote::no_topic, Bytes{target.rule} + reason,
+  Rule::Outcome dead{true, Bytes{sent.sender}, StreamNote::no_topic, Bytes{target.name} + reason,
                      std::nullopt};
   ++counters_.dead_letters;
   return append_of({}, std::move(dead), message, repeat);

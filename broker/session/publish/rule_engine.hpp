@@ -13,6 +13,7 @@
 #include "broker/rules/rule.hpp"
 #include "broker/session/context/shard_counters.hpp"
 #include "broker/session/context/shard_settings.hpp"
+#include "broker/session/context/topic_class.hpp"
 #include "broker/session/hop/hops_to_lane.hpp"
 #include "broker/session/publish/dead_letter.hpp"
 
@@ -26,13 +27,6 @@ class RuleEngine {
         counters_(counters),
         counts_(rules_.size()) {}
 
-  // The place of the built-in rule that takes a device's request to its state.
-  static constexpr std::size_t state_request = ~std::size_t{0};
-  // The same for the one that gives a message under $aws/rules to the rule that its topic names.
-  static constexpr std::size_t basic_ingest = state_request - 1;
-  // The same for the one that takes an event of ChirpStack to its device, which publishes it.
-  static constexpr std::size_t chirpstack_event = state_request - 2;
-
   // The counts of a place start again when it gets another rule.
   void replace(const RuleSet& rules);
   void on_time(StoreMillis now) { store_now_ = now; }
@@ -42,8 +36,9 @@ class RuleEngine {
   std::optional<hop::StreamAppend> ask(std::size_t place, const storage::MessageRef& kept,
                                        BytesView user, Repeat repeat,
                                        std::optional<hop::StreamAppend>* unmerged = nullptr);
-  // Asks the rules at these places. The appends are valid until the next call.
-  std::span<hop::StreamAppend> ask_all(std::span<const std::size_t> places,
+  // Asks the rules at these places, and adds the append that `topic` asks for unless that is null.
+  // The appends are valid until the next call.
+  std::span<hop::StreamAppend> ask_all(std::span<const std::size_t> places, const TopicClass* topic,
                                        const storage::MessageRef& kept,
                                        const storage::MessageView& received, Repeat repeat);
   std::optional<hop::StreamAppend> ask_again(const DeadLetter& letter);
@@ -57,7 +52,8 @@ class RuleEngine {
  private:
   hop::StreamAppend append_of(const Rule& rule, Rule::Outcome outcome,
                               const storage::MessageRef& kept, Repeat repeat) const;
-  std::optional<hop::StreamAppend> ingest(const storage::MessageView& sent, BytesView user,
+  std::optional<hop::StreamAppend> ingest(const TopicClass& target,
+                                          const storage::MessageView& sent, BytesView user,
                                           Repeat repeat);
   hop::StreamAppend back_to_stream(const DeadLetter& letter, const SinkNote& was) const;
 

@@ -3,6 +3,7 @@
 // Goal: where connection_messages asks for it, there is one change for each client that comes in
 // and one for its end, whatever ends it. Method: dialogues in MQTT packets.
 
+#include "broker/session/front/front.hpp"
 #include "test/broker/session/front_dialogue.hpp"
 
 namespace naru::broker::connection_change_test {

@@ -3,6 +3,7 @@
 // Goal: a turn of a shard is short whatever clients send, who sends little does not wait for those
 // who send much, and these take turns. Method: one core and many connections (crowd.hpp).
 
+#include "broker/session/front/front.hpp"
 #include "broker/session/hop/live_batch.hpp"
 #include "test/broker/session/crowd.hpp"
 

@@ -27,7 +27,7 @@ struct ShadowBench : command_dialogue::Bench {
     view.sender = device;
     view.topic = topic;
     view.payload = body;
-    hop::StreamAppend append = append_to_state(storage::Message::make(view), repeat);
+    hop::StreamAppend append = append_to_state(device, storage::Message::make(view), repeat);
     core.lanes().on(append);
     commit();
   }
