@@ -3,13 +3,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/aws_iot/aws_topics.hpp"
-#include "broker/device/device_topics.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/context/topic_class.hpp"
+#include "broker/session/front/aws_clients.hpp"
 #include "broker/session/front/connection_values.hpp"
 #include "broker/session/front/name_ownership.hpp"
-#include "broker/text/take_until.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {
@@ -117,7 +115,8 @@ bool Authorizer::check(const Connection& c, Action action, BytesView topic) {
   if (c.access.is_claim() || is_provisioning_topic(fleet, topic)) {
     return check_provisioning(c, action, topic);
   }
-  return (!fleet.aws_iot || check_aws_topic(c, action, topic)) && check_acls(c, action, topic);
+  return (!fleet.aws_iot || AwsClients{context_}.authorize(c, action, topic)) &&
+         check_acls(c, action, topic);
 }
 
 bool Authorizer::check_acls(const Connection& c, Action action, BytesView topic) {
@@ -132,27 +131,6 @@ bool Authorizer::check_acls(const Connection& c, Action action, BytesView topic)
     return false;
   }
   return true;
-}
-
-bool Authorizer::check_aws_topic(const Connection& c, Action action, BytesView topic) {
-  if (action == Action::subscribe && mqtt::is_shared(topic)) {
-    for (int level = 0; level < 2; ++level) take_until(topic, '/');
-  }
-  // The classic shadow is the state, so its messages under $state are as private.
-  const auto state = action == Action::deliver ? parse_state_topic(topic) : std::nullopt;
-  if ((!state && !is_aws_topic(topic)) || c.peer.own_bridge) return true;
-  if (action != Action::publish && topic.starts_with("$aws/rules/")) {
-    context_.report_denial(c, action, topic, "only rules receive the topics under $aws/rules");
-    return false;
-  }
-  if (c.access.has_acl() || c.access.asks_service) return true;
-  const BytesView own = device_name_of(context_.settings.fleet, c);
-  if (state ? state->device == own || state->device == c.client_id
-            : !reaches_other_thing(topic, own))
-    return true;
-  context_.report_denial(c, action, topic,
-                         "the topic belongs to another thing; an ACL can grant it");
-  return false;
 }
 
 bool Authorizer::check_provisioning(const Connection& c, Action action, BytesView topic) {

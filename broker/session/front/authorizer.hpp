@@ -60,8 +60,6 @@ class Authorizer {
  private:
   bool check(const Connection& c, Action action, BytesView topic);
   bool check_acls(const Connection& c, Action action, BytesView topic);
-  // Without an ACL, a client reaches only the thing with its own id.
-  bool check_aws_topic(const Connection& c, Action action, BytesView topic);
   // Any client may subscribe to a provisioning topic, but no message is delivered on one. That is
   // all that a claim may do, apart from its requests.
   bool check_provisioning(const Connection& c, Action action, BytesView topic);

@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/aws_iot/aws_topics.hpp"
 #include "broker/mqtt/bridge_path.hpp"
 #include "broker/mqtt/varint.hpp"
 #include "broker/session/context/bridge_lock_id.hpp"
 #include "broker/session/context/device_names.hpp"
 #include "broker/session/front/answers.hpp"
+#include "broker/session/front/aws_clients.hpp"
 #include "broker/session/front/connection_events.hpp"
 #include "broker/session/front/connection_values.hpp"
 #include "broker/session/front/device_access.hpp"
@@ -134,10 +134,7 @@ bool Handshake::decode(Connection& c, const mqtt::Frame& frame, mqtt::Connect& c
     }
     return false;
   }
-  if (context_.settings.fleet.aws_iot && connect.username) {
-    connect.username = strip_sdk_statistics(*connect.username);
-    if (connect.username->empty()) connect.username.reset();
-  }
+  if (context_.settings.fleet.aws_iot) AwsClients::clean_user_name(connect);
   find_device_credential(context_, c, connect);
   if (connect.authentication_method && !c.peer.user_from_certificate && !connect.username) {
     if (auto user = ScramServer::user_of(connect.authentication_data.value_or(BytesView{}))) {

@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/aws_iot/lifecycle_events.hpp"
 #include "broker/device/device_topics.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/context/command_route.hpp"
 #include "broker/session/context/filter_quota.hpp"
 #include "broker/session/context/group_identity.hpp"
 #include "broker/session/front/answers.hpp"
+#include "broker/session/front/aws_clients.hpp"
 #include "broker/session/front/connection_values.hpp"
 #include "broker/session/front/mount_point.hpp"
 #include "broker/session/hop/state_request.hpp"
@@ -82,21 +82,6 @@ void request_delta(FrontContext& context, const Connection& c,
   }
 }
 
-// The lane publishes the event, because a front cannot publish in the middle of a packet.
-void announce_to_aws(FrontContext& context, const Connection& c, bool is_added,
-                     std::span<const Bytes> filters) {
-  if (filters.empty() || c.access.is_claim() || context.settings.leader_of(c.lane) == nowhere)
-    return;
-  const LifecycleEvent event =
-      aws_subscription_event({c.client_id, c.identity, c.id, is_added, filters}, context.wall);
-  storage::MessageView view;
-  view.sender = c.client_id;
-  view.topic = event.topic;
-  view.payload = event.payload;
-  context.to_leader(c.lane).emplace_back(
-      append_to_state(c.client_id, storage::Message::make(view), Repeat::none));
-}
-
 }  // namespace
 
 // ---- SUBSCRIBE ---------------------------------------------------------------------------------
@@ -138,12 +123,7 @@ bool Subscriptions::on_subscribe(Connection& c, const mqtt::Frame& frame) {
   if (!join.groups.empty()) state.joins[packet.packet_id] = std::move(join);
   ++state.pending_subscribes;
   budget_.spend_on_filters(request.filters.size());
-  if (context_.settings.fleet.aws_iot) {
-    std::vector<Bytes> filters;
-    std::ranges::transform(request.filters, std::back_inserter(filters),
-                           &storage::FilterRow::filter);
-    announce_to_aws(context_, c, true, filters);
-  }
+  if (context_.settings.fleet.aws_iot) AwsClients{context_}.on_subscribe(c, request.filters);
   if (c.is_persistent()) {
     send_to_lane(context_, c, std::move(request));
   } else {
@@ -312,7 +292,7 @@ void Subscriptions::on_unsubscribe(Connection& c, const mqtt::Frame& frame) {
     filters.push_back(mount_point != nullptr ? mount_filter(*mount_point, filter) : Bytes{filter});
   }
   budget_.spend_on_filters(filters.size());
-  if (context_.settings.fleet.aws_iot) announce_to_aws(context_, c, false, filters);
+  if (context_.settings.fleet.aws_iot) AwsClients{context_}.on_unsubscribe(c, filters);
   ++c.subscriptions.pending_unsubscribes;
   unsubscribe(c, packet.packet_id, std::move(filters));
 }
