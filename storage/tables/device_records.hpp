@@ -12,7 +12,7 @@
 namespace naru::storage {
 
 struct DevicePut {
-  std::uint8_t kind = 0;  // broker/session/leader/device_rows.hpp lists the kinds.
+  std::uint8_t kind = 0;  // lane_rows.hpp lists the kinds.
   Bytes id;               // Begins with the device.
   Bytes value;            // An empty one deletes the row.
 

@@ -49,7 +49,7 @@ std::vector<std::string> check_devices(const std::vector<const storage::KvStore*
   constexpr std::size_t lane_bytes = 2;
   const Bytes events = storage::stream_prefix(0, "presence").substr(lane_bytes) + 'r';
   const Bytes states =
-      storage::consumer_key(0, broker::DeviceRows::stream, Bytes{'\0', 's'}).substr(lane_bytes);
+      storage::consumer_key(0, storage::device_rows_stream, Bytes{'\0', 's'}).substr(lane_bytes);
   DeviceFindings found;
   for (const storage::KvStore* const store : stores) {
     for (const auto rows = store->scan(storage::Family::stream, {}, {}); rows->valid();

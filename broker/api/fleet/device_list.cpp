@@ -5,7 +5,6 @@
 #include <cctype>
 #include <map>
 
-#include <boost/unordered/unordered_flat_set.hpp>
 #include <nlohmann/json.hpp>
 
 #include "broker/api/fleet/position_list.hpp"
@@ -49,7 +48,7 @@ Json page_json(Json devices, const Bytes* next) {
 // The state counts in part: it is searched for a position, but is not sent.
 std::size_t listing_bytes(ShardCore& core, BytesView id, const Json& device) {
   const Bytes* const state =
-      DeviceRows::committed(core.lanes().lane(cluster::lane_of(id)), {DeviceRows::Kind::state, id});
+      core.lanes().lane(cluster::lane_of(id)).devices().find({DeviceRowKind::state, id});
   const auto* const identity = device.at("identity").get_ptr<const Bytes*>();
   return id.size() + (identity != nullptr ? identity->size() : 0) +
          (state != nullptr ? state->size() / 2 : 0);
@@ -75,20 +74,15 @@ class PageCollector {
     if (ids_.size() > query_.limit + 1) ids_.erase(std::prev(ids_.end()));
   }
 
-  // In other orders than by id, an offer costs several lookups, so each device gets at most one.
-  void offer_lane(LaneState& lane) {
-    if (query_.order == DeviceOrder::id) {
-      return each_device_id(lane, [this](BytesView id) { offer(id); });
+  void offer_lane(const LaneState& lane) {
+    const bool is_by_id = query_.order == DeviceOrder::id;
+    const DeviceTable::Devices& devices = lane.devices().devices();
+    auto at = is_by_id && query_.after >= query_.prefix ? devices.upper_bound(query_.after)
+                                                        : devices.lower_bound(query_.prefix);
+    for (; at != devices.end() && at->first.starts_with(query_.prefix); ++at) {
+      if (is_by_id && !can_enter(at->first)) return;
+      if (!is_too_old(at->second.presence)) offer(at->first);
     }
-    offered_.clear();
-    DeviceRows::each(lane, [this](DeviceRows::Name name, const Bytes& value) {
-      if (name.kind != DeviceRows::Kind::presence) return;
-      offered_.insert(name.id);
-      if (!is_too_old(value)) offer(name.id);
-    });
-    each_device_id(lane, [this](BytesView id) {
-      if (offered_.insert(id).second) offer(id);
-    });
   }
 
   Json finish() {
@@ -126,8 +120,7 @@ class PageCollector {
 
   ShardCore& core_;
   const DeviceQuery& query_;
-  std::map<Bytes, Listed> ids_;                                         // By position.
-  boost::unordered_flat_set<BytesView, std::hash<BytesView>> offered_;  // Of the current lane.
+  std::map<Bytes, Listed> ids_;  // By position.
   PresenceRow scratch_;
 };
 
@@ -158,13 +151,6 @@ Result<DeviceQuery> parse_device_query(const Query& query) {
   return parsed;
 }
 
-void each_device_id(LaneState& lane, const std::function<void(BytesView)>& visit) {
-  DeviceRows::each(lane, [&](DeviceRows::Name name, const Bytes& /*value*/) {
-    if (name.kind != DeviceRows::Kind::guard) visit(name.device());
-  });
-  for (const auto& [id, client] : lane.clients()) visit(id);
-}
-
 Json device_json(ShardCore& core, BytesView device) {
   LaneState& lane = core.lanes().lane(cluster::lane_of(device));
   const std::optional<PresenceRow> row = core.lanes().presence().describe(lane, device);
@@ -184,7 +170,7 @@ Json device_json(ShardCore& core, BytesView device) {
   json["identity"] = text(row->identity);
   json["disconnect_reason"] = text(has_ended ? disconnect_reason_name(row->reason) : "");
   json["queued"] = queue_depth(core, lane, device, *row);
-  json["position"] = position_json(DeviceRows::committed(lane, {DeviceRows::Kind::state, device}));
+  json["position"] = position_json(lane.devices().find({DeviceRowKind::state, device}));
   return json;
 }
 

@@ -5,10 +5,8 @@
 // A page is sorted by each device's position: its id, preceded by its rank in other orders. `next`
 // is the last position, so a page needs no state on the server.
 //
-// device_page() runs on a shard, and scans its lanes once. The rest is pure.
+// device_page() runs on a shard, where it seeks by id and scans in other orders. The rest is pure.
 #pragma once
-
-#include <functional>
 
 #include "broker/http/reply.hpp"
 #include "broker/session/shard_core.hpp"
@@ -25,9 +23,6 @@ struct DeviceQuery {
   bool may_end_early = true;
 };
 Result<DeviceQuery> parse_device_query(const Query& query);
-
-// Calls `visit` for each id that may be a device's, some of them more than once.
-void each_device_id(LaneState& lane, const std::function<void(BytesView)>& visit);
 
 // Returns null if the device is unknown. REQUIRES: the shard has the device's lane.
 Json device_json(ShardCore& core, BytesView device);

@@ -70,12 +70,12 @@ LaneVisitor selector(Bytes pattern, const Bytes& condition_text) {
     const auto offer = [&](BytesView id) {
       if (id.size() <= selected_id_bytes && matches_device(pattern, id)) ids.insert(id);
     };
-    each_device_id(lane, offer);
+    for (const auto& [id, device] : lane.devices().devices()) offer(id);
     for (const BytesView id : connected->in_lane(core, lane.lane())) offer(id);
     for (const BytesView id : ids) {
       if (!check_device(id) || !core.lanes().presence().describe(lane, id)) continue;
       const Bytes* const row =
-          condition ? DeviceRows::committed(lane, {DeviceRows::Kind::state, id}) : nullptr;
+          condition ? lane.devices().find({DeviceRowKind::state, id}) : nullptr;
       const Result<DeviceState> state = decode_state(row);
       if (!condition || (state && condition->check(id, state->reported).empty()))
         answer["ids"].push_back(id);

@@ -30,15 +30,16 @@ Json position_page(ShardCore& core, std::size_t first_lane, std::size_t document
   for (std::size_t read = 0; lane < cluster::lane_count && read < documents; ++lane) {
     if (!core.lanes().leads(static_cast<LaneId>(lane))) continue;
     const LaneState& state = core.lanes().lane(static_cast<LaneId>(lane));
-    DeviceRows::each(state, [&](DeviceRows::Name name, const Bytes& row) {
-      if (name.kind != DeviceRows::Kind::state) return;
+    for (const auto& [id, device] : state.devices().devices()) {
+      const Bytes& row = device.state;
+      if (row.empty()) continue;
       read += 1 + row.size() / usual_state_bytes;
       Json entry = position_json(&row);
-      if (entry.is_null()) return;
-      entry["id"] = name.id;
-      entry["connected"] = core.lanes().present(name.id) != nullptr;
+      if (entry.is_null()) continue;
+      entry["id"] = id;
+      entry["connected"] = core.lanes().present(id) != nullptr;
       positions.push_back(std::move(entry));
-    });
+    }
   }
   return positions_json(std::move(positions), lane);
 }

@@ -31,6 +31,7 @@ HttpRequest request_to_peer(const char* method, Bytes target) {
 
 // Returns the version up to which `records` is complete now.
 std::uint64_t merge_changes(const Json& page, RecordMirror::Records& records) {
+  for (const Json& name : page.value("deleted", Json::array())) records[name.get<Bytes>()].clear();
   const Json& entries = page.at("records");
   for (const Json& each : entries) {
     records[each.at("name").get<Bytes>()] = each.at("value").get<Bytes>();
@@ -49,7 +50,10 @@ awaitable<HttpResponse> answer_with_changes(Control* control, std::uint64_t sinc
   auto asking = ask<Changes>(control, control->shard_of(RecordSet::key), std::move(question));
   const Changes changes = co_await std::move(asking);
   if (!changes) co_return refuse(503, "this node does not lead the record set; try again");
-  Json body{{"newest", changes->newest}, {"count", changes->count}, {"records", Json::array()}};
+  Json body{{"newest", changes->newest},
+            {"count", changes->count},
+            {"deleted", changes->deleted},
+            {"records", Json::array()}};
   for (const RecordSet::Entry& each : changes->entries) {
     body["records"].push_back(
         {{"name", each.name}, {"version", each.version}, {"value", each.value}});
@@ -101,7 +105,7 @@ void RecordMirror::merge(Records fetched, bool is_whole) {
   }
   std::erase_if(fetched, [this](const auto& each) {
     const auto known = all_.find(each.first);
-    return known != all_.end() && known->second == each.second;
+    return known == all_.end() ? each.second.empty() : known->second == each.second;
   });
   const Bytes bulk = Bytes{bulk_kind_} + '/',
               after_bulk = Bytes{bulk_kind_} + static_cast<char>('/' + 1);
@@ -116,6 +120,15 @@ void RecordMirror::merge(Records fetched, bool is_whole) {
     records_ = std::move(rest);
   }
   observer_(fetched);
+}
+
+std::size_t RecordMirror::count_after(const Records& fetched, bool is_whole) const {
+  std::size_t count = is_whole ? 0 : all_.size();
+  for (const auto& [name, value] : fetched) {
+    if (!value.empty()) ++count;
+    if (!is_whole && all_.contains(name)) --count;
+  }
+  return count;
 }
 
 awaitable<bool> RecordMirror::copy() {
@@ -139,13 +152,10 @@ awaitable<bool> RecordMirror::copy() {
       if (since < newest) continue;
     }
     const bool is_whole = copies != 0, has_news = is_whole || since != base_version;
-    const auto is_new = [&](const auto& each) { return is_whole || !all_.contains(each.first); };
-    const std::size_t count = (is_whole ? 0 : all_.size()) +
-                              static_cast<std::size_t>(std::ranges::count_if(fetched, is_new));
     // A concurrent refresh may have got further.
     const bool is_overtaken = version_ != base_version && version_ >= newest;
-    if (newest == since &&
-        (is_overtaken || !has_news || newest == 0 || count == page->at("count"))) {
+    if (newest == since && (is_overtaken || !has_news || newest == 0 ||
+                            count_after(fetched, is_whole) == page->at("count"))) {
       if (!is_overtaken && (has_news || !records_)) {
         version_ = newest;
         merge(std::move(fetched), is_whole);

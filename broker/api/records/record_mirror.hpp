@@ -5,8 +5,8 @@
 //
 // After a change the leader has every node refresh its copy, and only then responds. A node that
 // missed this catches up within a second of reaching the leader again. A refresh fetches the
-// records written since the last one. Deletions leave no trace, so if the leader's count differs
-// afterwards, everything is fetched again.
+// records written and deleted since the last one. The leader remembers only recent deletions, so if
+// its count differs afterwards, everything is fetched again.
 //
 // Used on shard 0. Owned by ApiEndpoint. In memory only, and bounded by RecordSet::capacity.
 #pragma once
@@ -54,6 +54,7 @@ class RecordMirror {
   awaitable<bool> copy();
   // `is_whole` is set if the records that are not among `fetched` are deleted.
   void merge(Records fetched, bool is_whole);
+  std::size_t count_after(const Records& fetched, bool is_whole) const;  // After merge().
 
   Control& control_;
   BytesView bulk_kind_;

@@ -78,7 +78,7 @@ Answer get_state(Call call) {
   const Bytes device = call.request.path[2];
   Question<HttpResponse> question = [device](ShardCore& core) {
     LaneState& lane = core.lanes().lane(cluster::lane_of(device));
-    const Bytes* const row = DeviceRows::committed(lane, {DeviceRows::Kind::state, device});
+    const Bytes* const row = lane.devices().find({DeviceRowKind::state, device});
     const bool is_known = row != nullptr || core.lanes().presence().describe(lane, device);
     if (!is_known) return no_such_device(device);
     const Result<DeviceState> state = decode_state(row);

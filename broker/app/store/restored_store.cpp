@@ -159,16 +159,16 @@ Result<std::uint64_t> RestoredStore::hold_campaigns() {
     std::optional<storage::Body> body = storage::body_of_row(Family::stream, key, value);
     auto* const row = body ? std::get_if<storage::ConsumerPut>(&*body) : nullptr;
     if (row == nullptr) return true;
-    const std::optional<Bytes> stored = RecordSet::value_in(*row, campaign_kind);
-    if (!stored) return true;
+    const auto stored = storage::parse_record_row(row->stream, row->consumer, row->cursor);
+    if (!stored || !stored->name.starts_with(Bytes{campaign_kind} + '/')) return true;
     CampaignRow campaign;
-    if (!storage::decode_row(*stored, campaign)) return false;
+    if (!storage::decode_row(stored->value, campaign)) return false;
     if (campaign.stage != CampaignRow::Stage::running || campaign.sent == campaign.devices)
       return true;
     campaign.stage = CampaignRow::Stage::held;
-    row->cursor.replace(row->cursor.size() - stored->size(), stored->size(),
-                        storage::encode_row(campaign));
-    write({{lane, 0, 0}, std::move(*row)});
+    write(
+        {{lane, 0, 0},
+         storage::record_row_body({stored->name, stored->version, storage::encode_row(campaign)})});
     ++count;
     return true;
   });

@@ -8,16 +8,15 @@ namespace naru::broker {
 namespace {
 
 bool has_hold_row(const LaneState& lane, const CommandRow& command) {
-  return !lane.device_table().empty() &&
-         DeviceRows::committed(
-             lane, {DeviceRows::Kind::hold, name_in(command.device, command.id)}) != nullptr;
+  return lane.devices().count(DeviceRowKind::hold) != 0 &&
+         lane.devices().find({DeviceRowKind::hold, name_in(command.device, command.id)}) != nullptr;
 }
 
 }  // namespace
 
-storage::DevicePut CommandHolds::record_of_hold(const CommandRow& command, WallMillis backup_at) {
-  return {static_cast<std::uint8_t>(DeviceRows::Kind::hold), name_in(command.device, command.id),
-          storage::encode_row(HoldRow{backup_at})};
+storage::Body CommandHolds::record_of_hold(const CommandRow& command, WallMillis backup_at) {
+  return storage::device_row_body({DeviceRowKind::hold, name_in(command.device, command.id)},
+                                  storage::encode_row(HoldRow{backup_at}));
 }
 
 // The expiry is known in both times, which dates the first step in store time. A crash loses up to
@@ -47,7 +46,7 @@ CommandHolds::Reason CommandHolds::reason(const LaneState& lane, const CommandRo
 
 void CommandHolds::erase_mark(LaneState& lane, const CommandRow& command, UnitDraft& unit) {
   if (has_hold_row(lane, command))
-    rows_.put(lane, {DeviceRows::Kind::hold, name_in(command.device, command.id)}, {}, unit);
+    rows_.put(lane, {DeviceRowKind::hold, name_in(command.device, command.id)}, {}, unit);
 }
 
 void CommandHolds::inherit(const LaneState& lane, const CommandRow& command) {

@@ -43,7 +43,7 @@ class CommandHolds {
 
   explicit CommandHolds(DeviceRows& rows) : rows_(rows) {}
 
-  static storage::DevicePut record_of_hold(const CommandRow& command, WallMillis backup_at);
+  static storage::Body record_of_hold(const CommandRow& command, WallMillis backup_at);
 
   void begin(const Start& start) { start_ = start; }
   void trust_clock() { start_.doubts_clock = false; }

@@ -18,8 +18,8 @@ bool decodes_as(BytesView value) {
   return storage::decode_row(value, row);
 }
 
-bool is_readable_row(DeviceRows::Kind kind, BytesView value) {
-  using enum DeviceRows::Kind;
+bool is_readable_row(DeviceRowKind kind, BytesView value) {
+  using enum DeviceRowKind;
   switch (kind) {
     case presence: return decodes_as<PresenceRow>(value);
     case state:
@@ -38,7 +38,7 @@ bool is_readable_row(DeviceRows::Kind kind, BytesView value) {
 
 std::vector<Bytes> devices_with_unreadable_rows(const LaneState& lane) {
   std::vector<Bytes> devices;
-  DeviceRows::each(lane, [&](DeviceRows::Name name, const Bytes& value) {
+  lane.devices().each_row([&](DeviceRowName name, const Bytes& value) {
     if (!is_readable_row(name.kind, value)) devices.emplace_back(name.device());
   });
   return devices;

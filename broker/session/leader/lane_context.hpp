@@ -18,6 +18,7 @@
 #include "broker/session/context/shard_settings.hpp"
 #include "broker/session/leader/lane_dues.hpp"
 #include "broker/session/leader/lane_units.hpp"
+#include "broker/session/leader/leader_state.hpp"
 #include "broker/session/state/lane_state.hpp"
 
 namespace naru::broker {
@@ -68,6 +69,7 @@ struct LaneContext {
   std::vector<std::unique_ptr<LaneState>> lanes;  // By lane; empty where another shard leads.
   std::vector<std::uint32_t> terms;         // By lane, of the moves that brought them; empty: 1.
   std::bitset<cluster::lane_count> closed;  // On their way to another node.
+  LeaderStates leading;
   LaneUnits units;
   LaneDues dues;
   DiskRoom room;

@@ -66,7 +66,7 @@ bool merge_message(DeviceState& state, const StateUpdate& update, const hop::Str
 
 LaneDeviceStates::Draft LaneDeviceStates::open(BytesView device) const {
   LaneState& lane = context_.led(cluster::lane_of(device));
-  Draft draft = decode(lane, device, parts_.rows.latest(lane, {DeviceRows::Kind::state, device}));
+  Draft draft = decode(lane, device, parts_.rows.latest(lane, {DeviceRowKind::state, device}));
   fitness_.load(lane, device, draft.state.reported);
   draft.state.reported.note_clock(context_.wall);
   return draft;
@@ -89,7 +89,7 @@ StateVerdict LaneDeviceStates::check(const Draft& draft, std::optional<std::uint
   if (draft.state.is_too_large()) return {413, "the state would exceed 32 KiB; remove some values"};
   const std::size_t limit = context_.settings.fleet.devices_per_lane;
   if (limit == 0) return {state_is_full, "device state is off; set max_devices above 0"};
-  if (stored == 0 && parts_.rows.count(draft.lane, DeviceRows::Kind::state) >= limit) {
+  if (stored == 0 && parts_.rows.count(draft.lane, DeviceRowKind::state) >= limit) {
     return {state_is_full,
             "max_devices is reached; raise it, or delete the state of other devices"};
   }
@@ -100,7 +100,7 @@ void LaneDeviceStates::write(Draft& draft, UnitDraft& unit) {
   ++draft.state.version;
   draft.state.updated_at = context_.wall;
   fitness_.store(draft.lane, draft.device, draft.state.reported, unit);
-  parts_.rows.put(draft.lane, {DeviceRows::Kind::state, draft.device},
+  parts_.rows.put(draft.lane, {DeviceRowKind::state, draft.device},
                   storage::encode_row(draft.state), unit);
   replies_.begin_write(draft.device);
   const Bytes delta = draft.state.delta_json();
@@ -127,7 +127,7 @@ void LaneDeviceStates::publish_delta(BytesView device, const DeviceState& state,
 
 void LaneDeviceStates::send_delta(LaneState& lane, BytesView device) {
   if (context_.settings.fleet.devices_per_lane == 0) return;
-  const Bytes* const row = parts_.rows.latest(lane, {DeviceRows::Kind::state, device});
+  const Bytes* const row = parts_.rows.latest(lane, {DeviceRowKind::state, device});
   if (row == nullptr) return;
   if (const auto state = decode_state(row)) publish_delta(device, *state, state->delta_json());
 }
@@ -158,7 +158,7 @@ StateVerdict LaneDeviceStates::erase(BytesView device, std::uint64_t request) {
   }
   UnitDraft unit{context_.units};
   fitness_.store(draft.lane, device, {}, unit);
-  parts_.rows.put(draft.lane, {DeviceRows::Kind::state, device}, {}, unit);
+  parts_.rows.put(draft.lane, {DeviceRowKind::state, device}, {}, unit);
   replies_.begin_write(device);
   unit.request(request);
   unit.submit(true);

@@ -7,18 +7,19 @@
 namespace naru::broker {
 namespace {
 
-DeviceRows::Kind kind_of_guard(bool waits) {
-  return waits ? DeviceRows::Kind::waiting_guard : DeviceRows::Kind::guard;
+DeviceRowKind kind_of_guard(bool waits) {
+  return waits ? DeviceRowKind::waiting_guard : DeviceRowKind::guard;
 }
 
 const Bytes* find_guard_row(const LaneState& lane, const CommandRow& command, bool waits) {
-  return DeviceRows::committed(lane, {kind_of_guard(waits), name_in(command.device, command.id)});
+  return lane.devices().find({kind_of_guard(waits), name_in(command.device, command.id)});
 }
 
 }  // namespace
 
 bool LaneGuards::has_waiting_guard(const LaneState& lane, const CommandRow& command) {
-  return !lane.device_table().empty() && find_guard_row(lane, command, true) != nullptr;
+  return lane.devices().count(DeviceRowKind::waiting_guard) != 0 &&
+         find_guard_row(lane, command, true) != nullptr;
 }
 
 std::optional<CommandGuard> LaneGuards::find(const LaneState& lane, const CommandRow& command) {

@@ -190,7 +190,7 @@ void LaneHandover::forget(LaneId id) {
   parts_.streams.paces().forget(lane);
   parts_.origins.forget(id);
   parts_.commands.forget(id);
-  parts_.rows.forget(id);
+  context_.leading.step_down(id);
   parts_.states.replies().forget(id);
   context_.units.replicated().abandon(id);
   context_.closed.reset(id);

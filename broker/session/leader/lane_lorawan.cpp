@@ -10,7 +10,7 @@
 namespace naru::broker {
 namespace {
 
-DeviceRows::Name lorawan_row_name(BytesView device) { return {DeviceRows::Kind::lorawan, device}; }
+DeviceRowName lorawan_row_name(BytesView device) { return {DeviceRowKind::lorawan, device}; }
 
 LorawanRow decode_lorawan_row(const Bytes* stored) {
   LorawanRow row;
@@ -148,7 +148,7 @@ bool LaneLorawan::offer(LaneState& lane, const CommandRow& command) {
     return false;
   }
   if (has_downlink(row, command)) {
-    const Bytes* const committed = DeviceRows::committed(lane, lorawan_row_name(device));
+    const Bytes* const committed = lane.devices().find(lorawan_row_name(device));
     return !has_downlink(decode_lorawan_row(committed), command);
   }
   prune(lane, device, row);

@@ -35,6 +35,7 @@ struct LaneParts {
         commands(context, *this, publisher),
         clients(context, *this, publisher),
         spool(context, publisher),
+        rows(context),
         presence(context, *this, publisher),
         states(context, *this, rows, publisher),
         aws(context, *this, publisher),

@@ -59,7 +59,7 @@ bool LanePresence::is_device(BytesView client_id) const {
 }
 
 std::optional<PresenceRow> LanePresence::latest(const LaneState& lane, BytesView device) const {
-  const Bytes* const stored = parts_.rows.latest(lane, {DeviceRows::Kind::presence, device});
+  const Bytes* const stored = parts_.rows.latest(lane, {DeviceRowKind::presence, device});
   PresenceRow row;
   if (stored == nullptr || !storage::decode_row(*stored, row)) return std::nullopt;
   return row;
@@ -81,7 +81,7 @@ void LanePresence::mark_lost(const LaneState& lane, PresenceRow& row) const {
 
 void LanePresence::record(LaneState& lane, BytesView device, const PresenceRow& row) {
   UnitDraft unit{context_.units};
-  parts_.rows.put(lane, {DeviceRows::Kind::presence, device}, storage::encode_row(row), unit);
+  parts_.rows.put(lane, {DeviceRowKind::presence, device}, storage::encode_row(row), unit);
   const Bytes& stream = context_.settings.fleet.presence_stream;
   const Bytes topic = event_topic("presence", device);
   const auto message_of = [&](BytesView event_name, BytesView payload) {
@@ -136,14 +136,14 @@ bool LanePresence::on_uplink(LaneState& lane, BytesView device, WallMillis at) {
   row.protocol = PresenceRow::lorawan;
   row.last_seen = at;
   UnitDraft unit{context_.units};
-  parts_.rows.put(lane, {DeviceRows::Kind::presence, device}, storage::encode_row(row), unit);
+  parts_.rows.put(lane, {DeviceRowKind::presence, device}, storage::encode_row(row), unit);
   unit.submit(false);
   return true;
 }
 
 void LanePresence::make_room(LaneState& lane) {
   const std::size_t limit = context_.settings.fleet.devices_per_lane;
-  const std::size_t rows = parts_.rows.count(lane, DeviceRows::Kind::presence);
+  const std::size_t rows = parts_.rows.count(lane, DeviceRowKind::presence);
   if (rows >= std::max(limit, notes_[lane.lane()].sweep_above)) sweep(lane);
 }
 
@@ -161,7 +161,7 @@ void LanePresence::on_disconnected(const hop::Detach& detach) {
 
 void LanePresence::begin(LaneState& lane) {
   const ShardSettings& settings = context_.settings;
-  parts_.rows.forget(lane.lane());
+
   const bool was_down = ticks_ < ticks_of_start && settings.fleet.last_run_until != 0;
   LaneNotes& notes = notes_[lane.lane()];
   notes = {context_.wall, was_down ? settings.fleet.last_run_until : context_.wall, 0, 0};
@@ -188,8 +188,8 @@ void LanePresence::sweep(LaneState& lane) {
   LaneNotes& notes = notes_[lane.lane()];
   std::vector<std::pair<Bytes, PresenceRow>> lost;
   std::vector<std::pair<WallMillis, Bytes>> offline;
-  DeviceRows::each(lane, [&](DeviceRows::Name name, const Bytes& /*committed*/) {
-    if (name.kind != DeviceRows::Kind::presence || parts_.clients.find(name.id) != nullptr) return;
+  lane.devices().each_row([&](DeviceRowName name, const Bytes& /*committed*/) {
+    if (name.kind != DeviceRowKind::presence || parts_.clients.find(name.id) != nullptr) return;
     std::optional<PresenceRow> row = latest(lane, name.id);
     if (row && !row->connected && !has_session(lane, name.id)) {
       // Its other row says which commands ChirpStack has.
@@ -206,14 +206,14 @@ void LanePresence::sweep(LaneState& lane) {
   }
   // A full lane makes room for an eighth, so that the scan is rare.
   const std::size_t limit = settings.devices_per_lane;
-  std::size_t rows = parts_.rows.count(lane, DeviceRows::Kind::presence);
+  std::size_t rows = parts_.rows.count(lane, DeviceRowKind::presence);
   const std::size_t kept = rows >= limit ? limit - (limit + 7) / 8 : rows;
   std::ranges::sort(offline);
   UnitDraft unit{context_.units};
   for (const auto& [last_seen, device] : offline) {
     if (rows <= kept && last_seen + settings.device_retention > context_.wall) break;
-    parts_.rows.put(lane, {DeviceRows::Kind::presence, device}, {}, unit);
-    const DeviceRows::Name lorawan{DeviceRows::Kind::lorawan, device};
+    parts_.rows.put(lane, {DeviceRowKind::presence, device}, {}, unit);
+    const DeviceRowName lorawan{DeviceRowKind::lorawan, device};
     if (parts_.rows.latest(lane, lorawan) != nullptr) parts_.rows.put(lane, lorawan, {}, unit);
     rows -= std::min<std::size_t>(rows, 1);
   }
@@ -240,8 +240,8 @@ std::optional<PresenceRow> LanePresence::describe(LaneState& lane, BytesView dev
     row->protocol = storage::protocol_level(session.protocol);
     row->identity = session.identity;
     end_connection(*row, session.reason, session.changed_wall);
-  } else if (DeviceRows::committed(lane, {DeviceRows::Kind::state, device}) != nullptr ||
-             !LaneShadows::names(lane, device).empty()) {
+  } else if (lane.devices().find({DeviceRowKind::state, device}) != nullptr ||
+             !lane.devices().names_under(DeviceRowKind::shadow, device).empty()) {
     row.emplace();
   }
   return row;

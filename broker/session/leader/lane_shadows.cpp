@@ -14,13 +14,12 @@ constexpr unsigned shadow_ok = 200;
 
 struct ShadowRow {
   explicit ShadowRow(ShadowName shadow)
-      : kind(shadow.name.empty() ? DeviceRows::Kind::state : DeviceRows::Kind::shadow),
-        id(shadow.thing) {
+      : kind(shadow.name.empty() ? DeviceRowKind::state : DeviceRowKind::shadow), id(shadow.thing) {
     if (!shadow.name.empty()) id.append(1, '\0').append(shadow.name);
   }
-  DeviceRows::Name name() const { return {kind, id}; }
+  DeviceRowName name() const { return {kind, id}; }
 
-  DeviceRows::Kind kind;
+  DeviceRowKind kind;
   Bytes id;
 };
 
@@ -53,10 +52,8 @@ ShadowIndex decode_shadow_index(const LaneState& lane, BytesView thing, const By
   ShadowIndex index;
   if (row == nullptr || storage::decode_row(*row, index)) return index;
   index = {};
-  DeviceRows::each(lane, [&](DeviceRows::Name name, const Bytes& /*value*/) {
-    if (name.kind == DeviceRows::Kind::shadow && name.device() == thing)
-      index.note_created(name.id.substr(thing.size() + 1), 0);
-  });
+  for (const BytesView name : lane.devices().names_under(DeviceRowKind::shadow, thing))
+    index.note_created(name, 0);
   return index;
 }
 
@@ -74,7 +71,7 @@ LaneDeviceStates::Draft LaneShadows::open(ShadowName shadow) const {
 ShadowIndex LaneShadows::load_index(BytesView thing) const {
   const LaneState& lane = lane_of_thing(thing);
   return decode_shadow_index(lane, thing,
-                             parts_.rows.latest(lane, {DeviceRows::Kind::shadows, thing}));
+                             parts_.rows.latest(lane, {DeviceRowKind::shadows, thing}));
 }
 
 void LaneShadows::put(ShadowName shadow, Bytes row, UnitDraft& unit) {
@@ -83,7 +80,7 @@ void LaneShadows::put(ShadowName shadow, Bytes row, UnitDraft& unit) {
 }
 
 void LaneShadows::put_index(BytesView thing, const ShadowIndex& index, UnitDraft& unit) {
-  parts_.rows.put(lane_of_thing(thing), {DeviceRows::Kind::shadows, thing},
+  parts_.rows.put(lane_of_thing(thing), {DeviceRowKind::shadows, thing},
                   index.empty() ? Bytes{} : storage::encode_row(index), unit);
 }
 
@@ -92,19 +89,18 @@ bool LaneShadows::has_room_for_index(BytesView thing, bool is_for_deletion) cons
   const std::size_t room =
       std::size_t{context_.settings.fleet.devices_per_lane} * (is_for_deletion ? 1 : 2);
   return !load_index(thing).empty() ||
-         parts_.rows.count(lane_of_thing(thing), DeviceRows::Kind::shadows) < room;
+         parts_.rows.count(lane_of_thing(thing), DeviceRowKind::shadows) < room;
 }
 
 ShadowVerdict LaneShadows::get(const LaneState& lane, ShadowName shadow, WallMillis now) {
-  const auto state = decode_state(DeviceRows::committed(lane, ShadowRow{shadow}.name()));
+  const auto state = decode_state(lane.devices().find(ShadowRow{shadow}.name()));
   if (!state) return {500, unreadable_state};
   if (state->version == 0) return no_shadow(shadow);
   return {shadow_ok, shadow_json(*state, AwsMessage{{}}, now)};
 }
 
 std::vector<Bytes> LaneShadows::names(const LaneState& lane, BytesView thing) {
-  return decode_shadow_index(lane, thing,
-                             DeviceRows::committed(lane, {DeviceRows::Kind::shadows, thing}))
+  return decode_shadow_index(lane, thing, lane.devices().find({DeviceRowKind::shadows, thing}))
       .names();
 }
 

@@ -109,12 +109,8 @@ void LaneShard::follow(LaneState& lane, const Record& record, LiveSink& live) {
     }
   } else if (const auto* appended = std::get_if<StreamAppended>(&record.body)) {
     parts_.streams.appended(lane, *appended);
-  } else if (const auto* row = std::get_if<ConsumerPut>(&record.body)) {
+  } else if (const auto row = device_row_name(record.body)) {
     settle_row(lane, *row, false);
-  } else if (const auto* device = std::get_if<DevicePut>(&record.body)) {
-    parts_.rows.settle(*device);
-    if (device->kind == static_cast<std::uint8_t>(DeviceRows::Kind::hold))
-      parts_.commands.on_hold_erased(lane, device->id);
   }
   parts_.outboxes.committed(lane, record, live);
 }
@@ -153,19 +149,19 @@ void LaneShard::fail(const PendingRecord& each) {
     parts_.filters.settled(lane, more->session);
   } else if (const auto* fewer = std::get_if<FiltersErased>(&body)) {
     parts_.filters.settled(lane, fewer->session);
-  } else if (const auto* row = std::get_if<ConsumerPut>(&body)) {
+  } else if (const auto row = device_row_name(body)) {
     settle_row(lane, *row, true);
-  } else if (const auto* device = std::get_if<DevicePut>(&body)) {
-    parts_.rows.settle(*device);
   }
   parts_.outboxes.failed(lane, each);
 }
 
-void LaneShard::settle_row(LaneState& lane, const ConsumerPut& record, bool has_failed) {
-  const auto name = parts_.rows.settle(lane.lane(), record, has_failed);
-  if (name && (name->kind == DeviceRows::Kind::state || name->kind == DeviceRows::Kind::shadow)) {
-    parts_.states.replies().settle(name->device(), has_failed);
-    if (!has_failed) parts_.commands.on_state(lane, name->device());
+void LaneShard::settle_row(LaneState& lane, DeviceRowName name, bool has_failed) {
+  parts_.rows.settle(lane.lane(), name);
+  if (name.kind == DeviceRowKind::hold && !has_failed)
+    parts_.commands.on_hold_erased(lane, name.id);
+  if (name.kind == DeviceRowKind::state || name.kind == DeviceRowKind::shadow) {
+    parts_.states.replies().settle(name.device(), has_failed);
+    if (!has_failed) parts_.commands.on_state(lane, name.device());
   }
 }
 

@@ -157,7 +157,7 @@ class LaneShard {
   std::function<void(const storage::Record&)> on_applied;
 
  private:
-  void settle_row(LaneState& lane, const storage::ConsumerPut& record, bool has_failed);
+  void settle_row(LaneState& lane, DeviceRowName name, bool has_failed);
   void apply(PendingUnit& pending, LiveSink& live);
   void fail(PendingUnit& pending);
   void fail(const PendingRecord& each);

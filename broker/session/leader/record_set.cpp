@@ -1,42 +1,17 @@
 // broker/session/leader/record_set.cpp
-//
-// The rows belong to the stream RecordSet::key, which no configuration can define:
-//
-//   consumer            cursor
-//   0 kind '/' name     version, value
-//   0                   the newest version, the number of records
 #include "broker/session/leader/record_set.hpp"
-
-#include <algorithm>
-#include <tuple>
-#include <utility>
-
-#include "broker/connector/sink_feed.hpp"
-#include "storage/base/byte_reader.hpp"
-#include "storage/base/byte_writer.hpp"
 
 namespace naru::broker {
 namespace {
 
-// The mark hides these rows from the routes that list and delete consumers.
-Bytes totals_row() { return Bytes(1, sink_consumer_mark); }
-Bytes record_row(BytesView kind, BytesView name) {
-  return totals_row().append(kind).append("/").append(name);
-}
+Bytes record_name(BytesView kind, BytesView name) { return Bytes{kind}.append("/").append(name); }
 
-RecordSet::Entry entry_of(BytesView name, const Bytes* row) {
-  if (row == nullptr) return {Bytes{name}, 0, {}};
-  ByteReader in{*row};
-  const std::uint64_t version = in.u64();
-  return {Bytes{name}, version, Bytes{in.rest()}};
+RecordSet::Entry entry_of(BytesView name, const RecordTable::Record* record) {
+  if (record == nullptr) return {Bytes{name}, 0, {}};
+  return {Bytes{name}, record->version, record->value};
 }
 
 }  // namespace
-
-std::optional<Bytes> RecordSet::value_in(const storage::ConsumerPut& row, BytesView kind) {
-  if (row.stream != key || !row.consumer.starts_with(record_row(kind, {}))) return std::nullopt;
-  return entry_of({}, &row.cursor).value;
-}
 
 LaneState* RecordSet::open(std::uint64_t request) {
   const LaneId lane = cluster::lane_of(key);
@@ -57,7 +32,7 @@ void RecordSet::confirm(LaneState& lane, std::uint64_t request) {
     return context_.output.answered.push_back({request, false});
   }
   UnitDraft unit{context_.units};
-  unit.add(lane, storage::ConsumerPut{Bytes{key}, record_row({}, {}), {}});  // There is none.
+  unit.add(lane, storage::record_row_body({record_name({}, {})}));  // There is none.
   unit.request(request);
   unit.submit(true);
 }
@@ -65,14 +40,10 @@ void RecordSet::confirm(LaneState& lane, std::uint64_t request) {
 RecordSet::Verdict RecordSet::change(const Change& change, std::uint64_t request) {
   LaneState* const lane = open(request);
   if (lane == nullptr) return {};
-  const Bytes row = record_row(change.kind, change.name);
-  const std::uint64_t current = entry_of({}, lane->consumer(key, row)).version;
-  std::uint64_t newest = 0, count = 0;
-  if (const Bytes* const totals = lane->consumer(key, totals_row())) {
-    ByteReader in{*totals};
-    newest = in.u64();
-    count = in.u64();
-  }
+  const RecordTable& table = lane->records();
+  const Bytes name = record_name(change.kind, change.name);
+  const std::uint64_t current = entry_of({}, table.find(name)).version;
+  const std::uint64_t newest = table.newest(), count = table.records().size();
   const auto refuse = [&](Outcome outcome) {
     confirm(*lane, request);
     return Verdict{outcome, current};
@@ -82,17 +53,13 @@ RecordSet::Verdict RecordSet::change(const Change& change, std::uint64_t request
   if (current == 0 && count >= capacity) return refuse(Outcome::full);
   if (is_busy(*lane)) return refuse(Outcome::busy);
 
-  Bytes stored, totals;
-  if (change.value) {
-    ByteWriter{stored}.u64(newest + 1);
-    stored += *change.value;
-  }
-  ByteWriter{totals}.u64(newest + 1);
-  ByteWriter{totals}.u64(count + (change.value ? 1 : 0) - (current != 0 ? 1 : 0));
+  storage::RecordRow row{name};
+  if (change.value) row = {name, newest + 1, *change.value};
   UnitDraft unit{context_.units};
-  unit.add(*lane, storage::ConsumerPut{Bytes{key}, row, std::move(stored)});
+  unit.add(*lane, storage::record_row_body(row));
   last_change_ = lane->log().next();
-  unit.add(*lane, storage::ConsumerPut{Bytes{key}, totals_row(), std::move(totals)});
+  unit.add(*lane, storage::record_totals_body(
+                      newest + 1, count + (change.value ? 1 : 0) - (current != 0 ? 1 : 0)));
   unit.request(request);
   unit.submit(true);
   return {Outcome::changed, newest + 1};
@@ -102,7 +69,7 @@ RecordSet::Entry RecordSet::get(BytesView kind, BytesView name, std::uint64_t re
   LaneState* const lane = open(request);
   if (lane == nullptr) return {};
   confirm(*lane, request);
-  return entry_of(name, lane->consumer(key, record_row(kind, name)));
+  return entry_of(name, lane->records().find(record_name(kind, name)));
 }
 
 std::vector<RecordSet::Entry> RecordSet::list(BytesView kind, BytesView after, std::size_t limit,
@@ -115,48 +82,34 @@ std::vector<RecordSet::Entry> RecordSet::list(BytesView kind, BytesView after, s
 
 std::optional<std::vector<RecordSet::Entry>> RecordSet::peek(BytesView kind) {
   if (!context_.decides(cluster::lane_of(key))) return std::nullopt;
-  const LaneState& lane = context_.led(cluster::lane_of(key));
-  if (lane.consumer(key, totals_row()) == nullptr) return std::vector<Entry>{};
-  return page(lane, kind, {}, capacity);
+  return page(context_.led(cluster::lane_of(key)), kind, {}, capacity);
 }
 
 std::vector<RecordSet::Entry> RecordSet::page(const LaneState& lane, BytesView kind,
                                               BytesView after, std::size_t limit) {
-  const Bytes prefix = name_in(key, record_row(kind, {}));
-  std::vector<std::pair<BytesView, const Bytes*>> found;
-  for (const auto& [row, stored] : lane.consumers()) {
-    if (!row.starts_with(prefix)) continue;
-    const BytesView name = BytesView{row}.substr(prefix.size());
-    if (name > after) found.emplace_back(name, &stored);
-  }
-  const auto end = found.begin() + static_cast<std::ptrdiff_t>(std::min(limit, found.size()));
-  std::partial_sort(found.begin(), end, found.end());
+  const Bytes prefix = record_name(kind, {});
+  const RecordTable::Records& records = lane.records().records();
   std::vector<Entry> entries;
-  for (auto at = found.begin(); at != end; ++at) entries.push_back(entry_of(at->first, at->second));
+  for (auto at = records.upper_bound(record_name(kind, after));
+       at != records.end() && at->first.starts_with(prefix) && entries.size() < limit; ++at) {
+    entries.push_back(entry_of(BytesView{at->first}.substr(prefix.size()), &at->second));
+  }
   return entries;
 }
 
 std::optional<RecordSet::OwnChanges> RecordSet::own_changes(std::uint64_t since,
                                                             std::size_t limit) {
   if (!context_.decides(cluster::lane_of(key))) return std::nullopt;
-  const LaneState& lane = context_.led(cluster::lane_of(key));
-  OwnChanges changes;
-  if (const Bytes* const totals = lane.consumer(key, totals_row())) {
-    changes.newest = ByteReader{*totals}.u64();
+  const RecordTable& table = context_.led(cluster::lane_of(key)).records();
+  const RecordTable::NamesByVersion& written = table.own_records();
+  OwnChanges changes{table.newest(), written.size(), {}, {}};
+  for (auto at = written.upper_bound(since); at != written.end() && changes.entries.size() < limit;
+       ++at) {
+    changes.entries.push_back(entry_of(at->second, table.find(at->second)));
   }
-  if (changes.newest == since) return changes;
-  const Bytes all = name_in(key, totals_row()), own = all + Bytes{own_kind_mark};
-  std::vector<std::tuple<std::uint64_t, BytesView, const Bytes*>> found;
-  for (const auto& [row, stored] : lane.consumers()) {
-    if (!row.starts_with(own)) continue;
-    ++changes.count;
-    const std::uint64_t version = ByteReader{stored}.u64();
-    if (version > since) found.emplace_back(version, BytesView{row}.substr(all.size()), &stored);
-  }
-  const auto end = found.begin() + static_cast<std::ptrdiff_t>(std::min(limit, found.size()));
-  std::partial_sort(found.begin(), end, found.end());
-  for (auto at = found.begin(); at != end; ++at) {
-    changes.entries.push_back(entry_of(std::get<1>(*at), std::get<2>(*at)));
+  const RecordTable::NamesByVersion& deleted = table.own_deletions();
+  for (auto at = deleted.upper_bound(since); since != 0 && at != deleted.end(); ++at) {
+    if (table.find(at->second) == nullptr) changes.deleted.push_back(at->second);
   }
   return changes;
 }

@@ -4,7 +4,7 @@
 // value and to the version at which that was written. Versions come from one counter, so a record
 // that is deleted and created again never repeats one.
 //
-// Its rows are consumer rows of one lane. It is therefore stored, replicated, moved and backed up
+// It is the RecordTable of one lane. It is therefore stored, replicated, moved and backed up
 // like any lane, on one node and on many. Every call is linearizable: in a replicated cluster, one
 // that writes nothing commits an empty record, which a deposed leader cannot do.
 //
@@ -20,10 +20,11 @@ namespace naru::broker {
 
 class RecordSet {
  public:
-  static constexpr BytesView key = "$records";  // Its lane is the lane of this key.
+  static constexpr BytesView key =
+      storage::record_rows_stream;  // Its lane is the lane of this key.
   static constexpr std::size_t capacity = 100'000;
   // Starts the kinds that the broker itself reads. The public routes reject such a kind.
-  static constexpr BytesView own_kind_mark = "$";
+  static constexpr BytesView own_kind_mark = RecordTable::own_kind_mark;
 
   struct Entry {
     Bytes name;
@@ -49,14 +50,12 @@ class RecordSet {
 
   struct OwnChanges {
     std::uint64_t newest = 0;    // The version of the last change of any record.
-    std::size_t count = 0;       // Of all own records. Not set if nothing has changed.
+    std::size_t count = 0;       // Of all own records.
     std::vector<Entry> entries;  // Named KIND/NAME, oldest change first.
+    std::vector<Bytes> deleted;  // It may lack some, which `count` then shows.
   };
 
   explicit RecordSet(LaneContext& context) : context_(context) {}
-
-  // Returns the value in a stored row, if that is a record of this kind. It ends the row's cursor.
-  static std::optional<Bytes> value_in(const storage::ConsumerPut& row, BytesView kind);
 
   // Each call completes `request` later. The returned value is valid only if that succeeds.
   Verdict change(const Change& change, std::uint64_t request);

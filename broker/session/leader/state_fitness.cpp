@@ -13,7 +13,7 @@ constexpr std::size_t clocks_logged_max = 100;
 }  // namespace
 
 void StateFitness::load(const LaneState& lane, BytesView device, StateSection& reported) const {
-  const Bytes* row = rows_.latest(lane, {DeviceRows::Kind::unfit_values, device});
+  const Bytes* row = rows_.latest(lane, {DeviceRowKind::unfit_values, device});
   if (row == nullptr) {
     const auto found = unstored_.find(device);
     if (found == unstored_.end()) return;
@@ -31,7 +31,7 @@ void StateFitness::store(LaneState& lane, BytesView device, const StateSection& 
                          UnitDraft& unit) {
   const UnfitValues values = reported.unfit();
   Bytes row = values.paths.empty() && values.before == 0 ? Bytes{} : storage::encode_row(values);
-  const DeviceRows::Name name{DeviceRows::Kind::unfit_values, device};
+  const DeviceRowName name{DeviceRowKind::unfit_values, device};
   const Bytes* const stored = rows_.latest(lane, name);
   if (!unstored_.empty()) unstored_.erase(Bytes{device});
   if (stored == nullptr ? row.empty() : row == *stored) return;
@@ -51,7 +51,7 @@ void StateFitness::store_deferred() {
     const LaneId id = cluster::lane_of(each.first);
     if (!context_.decides(id)) return false;
     LaneState& lane = context_.led(id);
-    const DeviceRows::Name name{DeviceRows::Kind::unfit_values, each.first};
+    const DeviceRowName name{DeviceRowKind::unfit_values, each.first};
     if (rows_.latest(lane, name) != nullptr) return true;
     UnitDraft unit{context_.units};
     rows_.put(lane, name, each.second, unit);

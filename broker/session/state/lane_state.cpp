@@ -54,7 +54,9 @@ struct LaneState::Applier {
   std::uint64_t id() const { return cluster::LanePosition{head.term, head.index}.packed(); }
 
   void operator()(const SessionPut& body) const {
-    Client& client = lane.clients_[body.client_id];
+    const auto [entry, is_new] = lane.clients_.try_emplace(body.client_id);
+    if (is_new) lane.devices_.set_client(body.client_id, true);
+    Client& client = entry->second;
     if (body.replaced != 0) lane.end_session(client, effects);
     client.row = body.row;
     if (body.row.number == 0 || client.session) return;
@@ -69,6 +71,7 @@ struct LaneState::Applier {
     if (found == lane.clients_.end()) return;
     lane.end_session(found->second, effects);
     lane.clients_.erase(found);
+    lane.devices_.set_client(body.client_id, false);
   }
   void operator()(const FiltersPut& body) const {
     Session* const session = lane.find_session(body.session);
@@ -147,8 +150,6 @@ struct LaneState::Applier {
   void operator()(const StreamTrimmed& body) const { lane.stream(body.stream).apply(body); }
   void operator()(const StreamMarked& body) const { lane.stream(body.stream).apply(body); }
   void operator()(const ConsumerPut& body) const {
-    if (body.cursor.empty())
-      return void(lane.consumers_.erase(name_in(body.stream, body.consumer)));
     lane.load_consumer(body.stream, body.consumer, body.cursor);
   }
   void operator()(const DevicePut& body) const { lane.load_device_row(body); }
@@ -262,6 +263,7 @@ std::uint64_t LaneState::oldest_journal_number() const {
 
 std::unique_ptr<LaneState> LaneState::copy() const {
   auto lane = std::make_unique<LaneState>(lane_);
+  lane->devices_ = devices_;
   for (const auto& [client_id, client] : clients_) {
     lane->load_client(client_id, client.row);
     if (!client.session) continue;
@@ -276,7 +278,7 @@ std::unique_ptr<LaneState> LaneState::copy() const {
   lane->ledger_ = ledger_;
   lane->streams_ = streams_;
   lane->consumers_ = consumers_;
-  lane->device_table_ = device_table_;
+  lane->records_ = records_;
   lane->paces_ = paces_;
   lane->offset_floor_ = offset_floor_;
   lane->rewind();  // Nothing is reserved beyond what is applied.
@@ -322,19 +324,23 @@ void LaneState::free_packet_id(std::uint64_t id, const OutboxRow& row) {
 }
 
 void LaneState::load_consumer(BytesView stream, BytesView consumer, BytesView cursor) {
-  auto gaps = consumer == gaps_consumer ? OffsetGaps::parse(cursor) : std::nullopt;
-  if (!gaps) return void(consumers_[name_in(stream, consumer)] = Bytes{cursor});
-  offset_floor_ = std::max(offset_floor_, gaps->floor());
-  this->stream(stream).apply(std::move(*gaps));
+  // A restore gives gaps also to the streams that hold the tables.
+  if (auto gaps = consumer == gaps_consumer ? OffsetGaps::parse(cursor) : std::nullopt) {
+    offset_floor_ = std::max(offset_floor_, gaps->floor());
+    this->stream(stream).apply(std::move(*gaps));
+  } else if (const auto name = device_row_name(stream, consumer)) {
+    devices_.put(*name, cursor);
+  } else if (const auto row = parse_record_row(stream, consumer, cursor)) {
+    records_.put(*row);
+  } else if (cursor.empty()) {
+    consumers_.erase(name_in(stream, consumer));
+  } else {
+    consumers_[name_in(stream, consumer)] = Bytes{cursor};
+  }
 }
 
 void LaneState::load_device_row(const DevicePut& row) {
-  const Bytes key = static_cast<char>(row.kind) + row.id;
-  if (row.value.empty()) {
-    device_table_.erase(key);
-  } else {
-    device_table_[key] = row.value;
-  }
+  devices_.put({static_cast<DeviceRowKind>(row.kind), row.id}, row.value);
 }
 
 void LaneState::load_pace(BytesView stream, BytesView key, PaceRow row) {
@@ -372,8 +378,11 @@ Bytes LaneState::digest() const {
   std::map<BytesView, BytesView> consumers;
   for (const auto& [name, cursor] : consumers_) consumers[name] = cursor;
   for (const auto& [name, cursor] : consumers) encode(Bytes{name}, Bytes{cursor});
-  const std::map<Bytes, Bytes> device_rows{device_table_.begin(), device_table_.end()};
-  for (const auto& [key, value] : device_rows) encode(key, value);
+  devices_.each_row([&](DeviceRowName name, const Bytes& value) {
+    encode(static_cast<std::uint8_t>(name.kind), Bytes{name.id}, value);
+  });
+  if (records_.newest() != 0) encode(records_.newest());
+  for (const auto& [name, record] : records_.records()) encode(name, record.version, record.value);
   std::map<BytesView, PaceRow> paces;
   for (const auto& [name, pace] : paces_) {
     if (pace.applied) paces[name] = *pace.applied;

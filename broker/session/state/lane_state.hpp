@@ -14,6 +14,8 @@
 #include <set>
 
 #include "broker/command/ledger.hpp"
+#include "broker/session/state/device_table.hpp"
+#include "broker/session/state/record_table.hpp"
 #include "broker/session/state/session.hpp"
 #include "broker/stream/stream_lane.hpp"
 #include "cluster/lanes/lane_log.hpp"
@@ -117,8 +119,8 @@ class LaneState {
   const TextMap<StreamLane>& streams() const { return streams_; }
   TextMap<StreamLane>& streams() { return streams_; }
   const TextMap<Bytes>& consumers() const { return consumers_; }
-  // The values of DevicePut records, by kind and id.
-  const TextMap<Bytes>& device_table() const { return device_table_; }
+  const DeviceTable& devices() const { return devices_; }
+  const RecordTable& records() const { return records_; }
   TextMap<Pace>& paces() { return paces_; }  // By name_in().
 
   // Returns the oldest journal entry that a queue or an outbox needs, or 0.
@@ -156,7 +158,8 @@ class LaneState {
   Ledger ledger_;
   TextMap<StreamLane> streams_;
   TextMap<Bytes> consumers_;  // stream, zero, consumer -> cursor
-  TextMap<Bytes> device_table_;
+  DeviceTable devices_;
+  RecordTable records_;
   TextMap<Pace> paces_;
   std::uint64_t offset_floor_ = 0;
 };

@@ -12,7 +12,7 @@ namespace naru::broker::device_row_check_test {
 using command_dialogue::device;
 
 void load_damaged(LaneState& lane, char kind) {
-  lane.load_consumer(DeviceRows::stream, Bytes{'\0', kind}.append(device), "\x01\xff");
+  lane.load_consumer(storage::device_rows_stream, Bytes{'\0', kind}.append(device), "\x01\xff");
 }
 
 TEST_CASE("each kind of damaged device row is found", "[session]") {
@@ -44,7 +44,8 @@ TEST_CASE("a damaged state is an error until it is deleted", "[session]") {
 TEST_CASE("a damaged index hides no named shadow", "[session]") {
   LaneState lane;
   load_damaged(lane, 'i');
-  lane.load_consumer(DeviceRows::stream, Bytes{'\0', 'n'} + name_in(device, "doors"), "row");
+  lane.load_consumer(storage::device_rows_stream, Bytes{'\0', 'n'} + name_in(device, "doors"),
+                     "row");
   CHECK(LaneShadows::names(lane, device) == std::vector<Bytes>{"doors"});
 }
 

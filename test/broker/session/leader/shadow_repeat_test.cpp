@@ -37,7 +37,7 @@ struct ShadowBench : command_dialogue::Bench {
     commit();
   }
   DeviceState shadow() {
-    return decode_state(DeviceRows::committed(lane(), {DeviceRows::Kind::state, device})).value();
+    return decode_state(lane().devices().find({DeviceRowKind::state, device})).value();
   }
 };
 

@@ -1,0 +1,61 @@
+// storage/tables/lane_rows.hpp
+//
+// How the rows of a lane's device table and record table are stored. No other file knows this.
+//
+// Those of the base format version are ConsumerPut records of two streams that no configuration
+// can define. The leading zero byte hides them from the routes that list and delete consumers.
+//
+//   stream     consumer           cursor
+//   $devices   0, kind, id        the row
+//   $records   0, kind '/' name   version, value
+//   $records   0                  the newest version, the number of records
+//
+// Later kinds of device rows are DevicePut records. Pure functions; views borrow the arguments.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include "storage/tables/records.hpp"
+
+namespace naru::storage {
+
+inline constexpr BytesView device_rows_stream = "$devices", record_rows_stream = "$records";
+
+enum class DeviceRowKind : char {
+  presence = 'p',
+  state = 's',
+  guard = 'g',
+  shadow = 'n',
+  shadows = 'i',
+  lorawan = 'l',
+  // These need device_records_version.
+  unfit_values = 'u',
+  waiting_guard = 'w',
+  hold = 'h'
+};
+
+struct DeviceRowName {
+  DeviceRowKind kind = DeviceRowKind::presence;
+  BytesView id;  // The device's. A zero byte and the name of a shadow or a command can follow.
+
+  BytesView device() const { return id.substr(0, id.find('\0')); }
+};
+
+// An empty value deletes the row.
+Body device_row_body(DeviceRowName name, Bytes value);
+// Each returns nothing unless it is given a device's row.
+std::optional<DeviceRowName> device_row_name(BytesView stream, BytesView consumer);
+std::optional<DeviceRowName> device_row_name(const Body& body);
+
+struct RecordRow {
+  BytesView name;             // KIND/NAME, or empty for the totals.
+  std::uint64_t version = 0;  // 0 deletes the record. In the totals, the newest one.
+  BytesView value{};
+};
+
+ConsumerPut record_row_body(const RecordRow& row);
+ConsumerPut record_totals_body(std::uint64_t newest, std::uint64_t count);
+// Returns nothing unless it is given a row of the record table.
+std::optional<RecordRow> parse_record_row(BytesView stream, BytesView consumer, BytesView cursor);
+
+}  // namespace naru::storage
