@@ -176,9 +176,12 @@ Json device_json(ShardCore& core, BytesView device) {
 
 Json device_page(ShardCore& core, const DeviceQuery& query) {
   PageCollector page{core, query};
-  core.lanes().each_lane([&](LaneState& lane) { page.offer_lane(lane); });
-  // The row of a device that has just connected is not committed yet.
-  for (const auto& presence : core.lanes().present()) page.offer(presence->client_id);
+  core.lanes().each_lane([&](LaneState& lane) {
+    page.offer_lane(lane);
+    // The row of a device that has just connected is not committed yet.
+    for (const auto& presence : core.lanes().present_in(lane.lane()))
+      page.offer(presence->client_id);
+  });
   return page.finish();
 }
 

@@ -41,37 +41,18 @@ awaitable<std::optional<Json>> visit_lanes(Control* control, std::vector<LaneId>
   co_return std::optional<Json>{std::in_place, std::move(*answer)};
 }
 
-// The ids of a shard's connected clients, by lane. They are valid during one visit of the shard.
-class ConnectedDevices {
- public:
-  const std::vector<BytesView>& in_lane(ShardCore& core, LaneId lane) {
-    if (std::exchange(core_, &core) != &core) {
-      by_lane_.assign(cluster::lane_count, {});
-      for (const auto& presence : core.lanes().present()) {
-        by_lane_[cluster::lane_of(presence->client_id)].emplace_back(presence->client_id);
-      }
-    }
-    return by_lane_[lane];
-  }
-
- private:
-  const ShardCore* core_ = nullptr;
-  std::vector<std::vector<BytesView>> by_lane_;
-};
-
 LaneVisitor selector(Bytes pattern, const Bytes& condition_text) {
   std::optional<StateCondition> condition;
   if (!condition_text.empty()) condition = StateCondition::parse(condition_text).value();
-  // The row of a device that has just connected is not committed yet.
-  const auto connected = std::make_shared<ConnectedDevices>();
-  return [pattern = std::move(pattern), condition, connected](ShardCore& core, LaneState& lane,
-                                                              Json& answer) {
+
+  return [pattern = std::move(pattern), condition](ShardCore& core, LaneState& lane, Json& answer) {
     std::set<BytesView> ids;
     const auto offer = [&](BytesView id) {
       if (id.size() <= selected_id_bytes && matches_device(pattern, id)) ids.insert(id);
     };
     for (const auto& [id, device] : lane.devices().devices()) offer(id);
-    for (const BytesView id : connected->in_lane(core, lane.lane())) offer(id);
+    // The row of a device that has just connected is not committed yet.
+    for (const auto& presence : core.lanes().present_in(lane.lane())) offer(presence->client_id);
     for (const BytesView id : ids) {
       if (!check_device(id) || !core.lanes().presence().describe(lane, id)) continue;
       const Bytes* const row =

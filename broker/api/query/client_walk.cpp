@@ -20,8 +20,8 @@ constexpr int restarts_max = 3;
 struct Look {
   Bytes below;  // Ids from here on are of no use any more; empty: all are.
   std::size_t lane = 0;
-  std::optional<Bytes> present;       // The entry of the registry to begin at.
-  std::optional<ConnectionId> guest;  // The same of the connections, behind the registry.
+  std::size_t present_lane = 0;
+  std::optional<ConnectionId> guest;  // The connection to begin at.
   std::size_t buckets = 0;            // That set's, when the entry was noted.
   bool whole = false;                 // It changes too fast to be walked in steps.
   bool knows_present = false, done = false;
@@ -88,8 +88,14 @@ void look_at_present(ShardCore& core, const ClientQuery& query, Look& look) {
       look.ids.push_back(present.client_id);
     }
   };
-  using Key = KeyOf<&Presence::client_id>;
-  look.knows_present = walk<Key>(core.lanes().present(), look.present, look, visit);
+  for (std::size_t entries = 0; look.present_lane < cluster::lane_count && entries < entries_a_step;
+       ++look.present_lane) {
+    const auto lane = static_cast<LaneId>(look.present_lane);
+    if (!core.lanes().leads(lane)) continue;
+    entries += core.lanes().present_in(lane).size();
+    for (const auto& present : core.lanes().present_in(lane)) visit(*present);
+  }
+  look.knows_present = look.present_lane == cluster::lane_count;
   look.done = look.knows_present && !query.wants;
 }
 

@@ -22,8 +22,9 @@ constexpr std::size_t held_listed_max = 1'000;
 
 Json held_on_shard(ShardCore& core) {
   const CommandHolds& holds = core.lanes().commands().holds();
-  Json part{{"count", holds.names().size()}, {"commands", Json::array()}};
-  for (const auto& [device, id] : holds.names()) {
+  const CommandHolds::Names held = holds.names();
+  Json part{{"count", held.size()}, {"commands", Json::array()}};
+  for (const auto& [device, id] : held) {
     if (part["commands"].size() == held_listed_max) break;
     LaneState& lane = core.lanes().lane(cluster::lane_of(device));
     const CommandRow& row = *lane.ledger().find(device, id);
@@ -65,7 +66,7 @@ awaitable<std::optional<std::size_t>> decide_here(Control* control, bool release
   const auto count = std::make_shared<std::size_t>(0);
   const std::function<bool(ShardCore&, std::uint64_t)> decide =
       [count, releases](ShardCore& core, std::uint64_t request) {
-        const CommandHolds::Names& held = core.lanes().commands().holds().names();
+        const CommandHolds::Names held = core.lanes().commands().holds().names();
         const Bytes device = held.empty() ? Bytes{} : held.begin()->first;
         *count += core.lanes().commands().decide_held(releases);
         if (!device.empty()) core.lanes().await_commits(device, request);

@@ -41,10 +41,10 @@ void Housekeeper::start() {
     journal_.ask_instead(
         [replication](auto then) { replication->ask_journal_need(std::move(then)); });
   }
-  has_new_lead_ = membership_.cluster != nullptr;
+  signals_.has_new_lead = membership_.cluster != nullptr;
   clock_.watch_leads([this] {
     const std::lock_guard lock{mutex_};
-    has_new_lead_ = true;
+    signals_.has_new_lead = true;
     stop_signal_.notify_all();
   });
   thread_ = std::thread([this] { run(); });
@@ -54,7 +54,7 @@ void Housekeeper::stop() {
   clock_.watch_leads({});
   {
     const std::lock_guard lock{mutex_};
-    is_stopping_ = true;
+    signals_.is_stopping = true;
   }
   stop_signal_.notify_all();
   if (thread_.joinable()) thread_.join();
@@ -66,9 +66,9 @@ void Housekeeper::run() {
   while (true) {
     std::unique_lock lock{mutex_};
     stop_signal_.wait_for(lock, std::min(resources_.memory().look_every(), Millis{1'000}),
-                          [this] { return is_stopping_ || has_new_lead_; });
-    if (is_stopping_) return;
-    const bool has_new_lead = std::exchange(has_new_lead_, false);
+                          [this] { return signals_.is_stopping || signals_.has_new_lead; });
+    if (signals_.is_stopping) return;
+    const bool has_new_lead = std::exchange(signals_.has_new_lead, false);
     lock.unlock();
     resources_.check_memory();
     if (has_new_lead) store_clock_trust(round);  // Without it, an absence would not be counted.
@@ -156,8 +156,10 @@ void Housekeeper::store_clock(std::uint64_t round) {
   if (round % (is_rare ? idle_time_write_rounds : uptime_write_rounds) == 0 && is_idle &&
       !membership_.replication) {
     post_to_all(shards_, [this](ShardCore& core) {
-      if (core.settings().fleet.devices_per_lane != 0 && !core.lanes().present().empty())
-        store_.time_needed = true;
+      if (core.settings().fleet.devices_per_lane == 0) return;
+      core.lanes().each_lane([&](const LaneState& lane) {
+        if (!core.lanes().present_in(lane.lane()).empty()) store_.time_needed = true;
+      });
     });
   }
   const bool was_set = note_wall(store_.clock, clock_.store_now(), clock_.wall());

@@ -14,6 +14,11 @@ bool has_hold_row(const LaneState& lane, const CommandRow& command) {
 
 }  // namespace
 
+CommandHolds::CommandHolds(LaneContext& context, DeviceRows& rows)
+    : rows_(rows), names_(context.leading) {
+  context.leading.add_index([this](LaneId lane) { count_change(-std::ssize(names_[lane])); });
+}
+
 storage::Body CommandHolds::record_of_hold(const CommandRow& command, WallMillis backup_at) {
   return storage::device_row_body({DeviceRowKind::hold, name_in(command.device, command.id)},
                                   storage::encode_row(HoldRow{backup_at}));
@@ -40,8 +45,8 @@ CommandHolds::Reason CommandHolds::reason(const LaneState& lane, const CommandRo
   if (has_ended(state_of(command))) return Reason::none;
   if (has_hold_row(lane, command)) return Reason::restore;
   const bool may_be_sent = start_.doubts_clock && state_of(command) <= CommandState::delivered;
-  return may_be_sent && names_.contains({command.device, command.id}) ? Reason::clock
-                                                                      : Reason::none;
+  return may_be_sent && names_[lane.lane()].contains({command.device, command.id}) ? Reason::clock
+                                                                                   : Reason::none;
 }
 
 void CommandHolds::erase_mark(LaneState& lane, const CommandRow& command, UnitDraft& unit) {
@@ -51,27 +56,25 @@ void CommandHolds::erase_mark(LaneState& lane, const CommandRow& command, UnitDr
 
 void CommandHolds::inherit(const LaneState& lane, const CommandRow& command) {
   if (has_ended(state_of(command))) return;
-  const std::size_t before = names_.size();
-  if (has_hold_row(lane, command) || (start_.doubts_clock && is_from_earlier_run(command)))
-    names_.emplace(command.device, command.id);
-  count_change(before);
+  const bool is_held =
+      has_hold_row(lane, command) || (start_.doubts_clock && is_from_earlier_run(command));
+  if (is_held && names_[lane.lane()].emplace(command.device, command.id).second) count_change(1);
 }
 
 void CommandHolds::note(const LaneState& lane, const CommandRow& command) {
-  const std::size_t before = names_.size();
-  if (before == 0 || has(lane, command)) return;
-  names_.erase({command.device, command.id});
-  count_change(before);
+  Names& held = names_[lane.lane()];
+  if (held.empty() || has(lane, command)) return;
+  if (held.erase({command.device, command.id}) != 0) count_change(-1);
 }
 
-void CommandHolds::forget(LaneId lane) {
-  const std::size_t before = names_.size();
-  std::erase_if(names_, [lane](const auto& each) { return cluster::lane_of(each.first) == lane; });
-  count_change(before);
+CommandHolds::Names CommandHolds::names() const {
+  Names all;
+  names_.each([&](const Names& of_lane) { all.insert(of_lane.begin(), of_lane.end()); });
+  return all;
 }
 
-void CommandHolds::count_change(std::size_t before) const {
-  if (start_.held != nullptr && names_.size() != before) *start_.held += names_.size() - before;
+void CommandHolds::count_change(std::ptrdiff_t change) const {
+  if (start_.held != nullptr) *start_.held += static_cast<std::size_t>(change);
 }
 
 }  // namespace naru::broker

@@ -41,7 +41,7 @@ class CommandHolds {
     bool counts_downtime_automatically = false;
   };
 
-  explicit CommandHolds(DeviceRows& rows) : rows_(rows) {}
+  CommandHolds(LaneContext& context, DeviceRows& rows);
 
   static storage::Body record_of_hold(const CommandRow& command, WallMillis backup_at);
 
@@ -61,15 +61,15 @@ class CommandHolds {
   void inherit(const LaneState& lane, const CommandRow& command);
   // Keeps names() current. Call whenever the command or its reason has changed.
   void note(const LaneState& lane, const CommandRow& command);
-  const Names& names() const { return names_; }
-  void forget(LaneId lane);
+  const Names& names_in(LaneId lane) const { return names_[lane]; }
+  Names names() const;
 
  private:
-  void count_change(std::size_t before) const;
+  void count_change(std::ptrdiff_t change) const;
 
   DeviceRows& rows_;
   Start start_;
-  Names names_;
+  LaneLocal<Names> names_;
 };
 
 }  // namespace naru::broker

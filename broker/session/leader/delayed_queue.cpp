@@ -1,5 +1,6 @@
 #include "broker/session/leader/delayed_queue.hpp"
 
+#include "cluster/lanes/lane_id.hpp"
 #include "storage/base/check.hpp"
 #include "storage/base/limits.hpp"
 
@@ -39,6 +40,11 @@ std::optional<DelayedQueue::Place> DelayedQueue::take_due(StoreMillis now) {
 
 void DelayedQueue::forget(LaneId lane) {
   const auto is_its = [&](const Place& place) { return place.lane == lane; };
+  erase_if(of_clients_, [&](const auto& each) {
+    if (cluster::lane_of(each.first) != lane) return false;
+    size_ -= each.second;
+    return true;
+  });
   std::erase_if(waiting_, is_its);
   std::erase_if(taken_, is_its);
   std::erase_if(on_their_way_, [&](const auto& each) { return each.first == lane; });

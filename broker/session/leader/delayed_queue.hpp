@@ -50,7 +50,7 @@ class DelayedQueue {
   std::optional<Place> first_taken() const;
   void pass() { taken_.pop_front(); }  // It goes its way. REQUIRES: first_taken().
   void landed(LaneId lane, std::uint64_t id) { on_their_way_.erase({lane, id}); }
-  void forget(LaneId lane);  // All of its places.
+  void forget(LaneId lane);  // All of its places and counts.
   // One found no room; the others would not find any either.
   void pause(StoreMillis until) { paused_until_ = until; }
 

@@ -7,21 +7,18 @@
 namespace naru::broker {
 
 void DeviceReplies::add(BytesView device, Reply reply) {
-  const auto writes = after_writes_.find(device);
-  (writes == after_writes_.end() ? ready_ : writes->second.back()).push_back(std::move(reply));
+  auto& pending = after_writes_.of(device);
+  const auto writes = pending.find(device);
+  (writes == pending.end() ? ready_ : writes->second.back()).push_back(std::move(reply));
 }
 
 void DeviceReplies::settle(BytesView device, bool has_failed) {
-  const auto writes = after_writes_.find(device);
-  if (writes == after_writes_.end()) return;
+  auto& pending = after_writes_.of(device);
+  const auto writes = pending.find(device);
+  if (writes == pending.end()) return;
   if (!has_failed) std::ranges::move(writes->second.front(), std::back_inserter(ready_));
   writes->second.erase(writes->second.begin());
-  if (writes->second.empty()) after_writes_.erase(writes);
-}
-
-void DeviceReplies::forget(LaneId lane) {
-  erase_if(after_writes_,
-           [lane](const auto& each) { return cluster::lane_of(each.first) == lane; });
+  if (writes->second.empty()) pending.erase(writes);
 }
 
 void DeviceReplies::end_turn(LiveSink& live) {

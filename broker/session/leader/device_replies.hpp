@@ -26,19 +26,19 @@ class DeviceReplies {
       : context_(context), publisher_(publisher) {}
 
   // Each begin_write() needs one settle(). The messages after a failed write are dropped.
-  void begin_write(BytesView device) { after_writes_[Bytes{device}].emplace_back(); }
+  void begin_write(BytesView device) { after_writes_.of(device)[Bytes{device}].emplace_back(); }
   void settle(BytesView device, bool has_failed);
   void add(BytesView device, Reply reply);
   bool is_wanted(BytesView topic) { return publisher_.is_wanted(topic); }
 
-  void forget(LaneId lane);
   void end_turn(LiveSink& live);
 
  private:
   LaneContext& context_;
   Publisher& publisher_;
   // By device, one list for each of its pending writes.
-  TextMap<std::vector<std::vector<Reply>>> after_writes_;
+  LaneLocal<std::map<Bytes, std::vector<std::vector<Reply>>, std::less<>>> after_writes_{
+      context_.leading};
   std::vector<Reply> ready_;
 };
 

@@ -13,8 +13,9 @@
 namespace naru::broker {
 
 void LaneClients::on(hop::Attach& attach) {
-  const auto busy = busy_.find(attach.client_id);
-  if (busy != busy_.end()) return line_up(busy->second, attach);
+  Clients& clients = clients_.of(attach.client_id);
+  const auto busy = clients.busy.find(attach.client_id);
+  if (busy != clients.busy.end()) return line_up(busy->second, attach);
   if (is_bridge_lock(attach.client_id, attach.address) && find(attach.client_id) != nullptr) {
     const hop::Attached is_held{attach.connection, hop::AttachResult::overtaken, false, 0, 0};
     return context_.to_front(attach.connection, is_held);
@@ -39,8 +40,9 @@ void LaneClients::line_up(std::deque<ClientHop>& waiting, hop::Attach& attach) {
 }
 
 bool LaneClients::waits_for_goodbye(hop::Attach& attach) {
-  const auto parting = parting_.find(attach.client_id);
-  if (parting != parting_.end()) return line_up(parting->second, attach), true;
+  Clients& clients = clients_.of(attach.client_id);
+  const auto parting = clients.parting.find(attach.client_id);
+  if (parting != clients.parting.end()) return line_up(parting->second, attach), true;
   const Presence* const there = find(attach.client_id);
   if (there == nullptr || excludes_user(context_.settings, *there, attach.identity)) return false;
   const Place front = place_of(there->connection);
@@ -48,17 +50,18 @@ bool LaneClients::waits_for_goodbye(hop::Attach& attach) {
   ++context_.counters.takeovers;
   context_.to_front(there->connection, hop::Evict{there->connection, taken_over});
   const Bytes client_id = attach.client_id;
-  parting_[client_id].emplace_back(std::move(attach));
+  clients.parting[client_id].emplace_back(std::move(attach));
   return true;
 }
 
 void LaneClients::on(hop::Detach& detach) {
-  const auto busy = busy_.find(detach.client_id);
-  if (busy != busy_.end()) return busy->second.emplace_back(std::move(detach)), void();
-  const auto parting = parting_.find(detach.client_id);
+  Clients& clients = clients_.of(detach.client_id);
+  const auto busy = clients.busy.find(detach.client_id);
+  if (busy != clients.busy.end()) return busy->second.emplace_back(std::move(detach)), void();
+  const auto parting = clients.parting.find(detach.client_id);
   const Presence* const there = find(detach.client_id);
   const bool parts = there != nullptr && there->connection == detach.connection;
-  if (parting != parting_.end() && !parts) {  // It has come in behind the one that parts.
+  if (parting != clients.parting.end() && !parts) {  // It has come in behind the one that parts.
     return parting->second.emplace_back(std::move(detach)), void();
   }
   detach_now(detach);
@@ -90,17 +93,20 @@ void LaneClients::lose(MemberNumber node) {
     if (resume != nullptr) return member_of(place_of(resume->as.connection)) == node;
     return attach != nullptr && member_of(place_of(attach->connection)) == node;
   };
-  for (auto& [client_id, waiting] : busy_) std::erase_if(waiting, is_gone);
-  for (auto& [client_id, waiting] : parting_) std::erase_if(waiting, is_gone);
-  // The front sends a new Resume, and would take the answer to this one for that one's.
-  erase_if(resuming_, [&](const auto& each) {
-    return member_of(place_of(each.second.as.connection)) == node;
-  });
   std::vector<hop::Detach> lost;
-  for (const auto& presence : present_) {
-    if (member_of(place_of(presence->connection)) != node) continue;
-    lost.push_back({presence->connection, presence->client_id, true, node_stopped, std::nullopt});
-  }
+  clients_.each([&](Clients& clients) {
+    for (auto& [client_id, waiting] : clients.busy) std::erase_if(waiting, is_gone);
+    for (auto& [client_id, waiting] : clients.parting) std::erase_if(waiting, is_gone);
+    // The front sends a new Resume, and would take the answer to this one for that one's.
+    std::erase_if(clients.resuming, [&](const auto& each) {
+      return member_of(place_of(each.second.as.connection)) == node;
+    });
+
+    for (const auto& presence : clients.present) {
+      if (member_of(place_of(presence->connection)) != node) continue;
+      lost.push_back({presence->connection, presence->client_id, true, node_stopped, std::nullopt});
+    }
+  });
   std::ranges::sort(lost, {}, &hop::Detach::connection);
   for (hop::Detach& each : lost) {
     if (context_.closed.test(cluster::lane_of(each.client_id))) {  // It waits there.
@@ -112,25 +118,21 @@ void LaneClients::lose(MemberNumber node) {
 }
 
 bool LaneClients::has_busy_group() const {
-  return std::ranges::any_of(busy_, [](const auto& each) { return is_group(each.first); });
-}
-
-void LaneClients::forget(LaneId lane) {
-  const auto is_of_lane = [&](BytesView client_id) { return cluster::lane_of(client_id) == lane; };
-  const auto is_its = [&](const auto& each) { return is_of_lane(each.first); };
-  erase_if(present_, [&](const auto& each) { return is_of_lane(each->client_id); });
-  erase_if(busy_, is_its);
-  erase_if(leaving_, is_its);
-  erase_if(parting_, is_its);
-  erase_if(resuming_, is_its);
+  bool has_group = false;
+  clients_.each([&](const Clients& clients) {
+    for (const auto& [client_id, waiting] : clients.busy)
+      has_group = has_group || is_group(client_id);
+  });
+  return has_group;
 }
 
 // The record of this client is committed, or has failed: what waited for it goes on.
 void LaneClients::settle(const Bytes& client_id) {
-  auto busy = busy_.find(client_id);
-  if (busy == busy_.end()) return;
+  Clients& clients = clients_.of(client_id);
+  auto busy = clients.busy.find(client_id);
+  if (busy == clients.busy.end()) return;
   std::deque<ClientHop> waiting = std::move(busy->second);
-  busy_.erase(busy);
+  clients.busy.erase(busy);
   while (!waiting.empty()) {
     ClientHop next = std::move(waiting.front());
     waiting.pop_front();

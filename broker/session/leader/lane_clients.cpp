@@ -30,11 +30,12 @@ void LaneClients::make_present(hop::Attach& attach, std::uint64_t epoch) {
                     std::move(attach.address),
                     attach.identity};
   parts_.presence.on_connected(presence);
-  const auto found = present_.find(attach.client_id);
-  if (found != present_.end()) {
+  Clients& clients = clients_.of(attach.client_id);
+  const auto found = clients.present.find(attach.client_id);
+  if (found != clients.present.end()) {
     **found = std::move(presence);
   } else {
-    present_.insert(std::make_unique<Presence>(std::move(presence)));
+    clients.present.insert(std::make_unique<Presence>(std::move(presence)));
   }
   const LaneId lane = cluster::lane_of(attach.client_id);
   context_.dues.cancel(DueKind::expiry, lane, attach.client_id);
@@ -43,13 +44,15 @@ void LaneClients::make_present(hop::Attach& attach, std::uint64_t epoch) {
 }
 
 const Presence* LaneClients::find(BytesView client_id) const {
-  const auto found = present_.find(client_id);
-  return found == present_.end() ? nullptr : found->get();
+  Clients& clients = clients_.of(client_id);
+  const auto found = clients.present.find(client_id);
+  return found == clients.present.end() ? nullptr : found->get();
 }
 
 void LaneClients::note_command_subscription(BytesView client_id, ConnectionId connection) {
-  const auto found = present_.find(client_id);
-  if (found != present_.end() && (*found)->connection == connection)
+  Clients& clients = clients_.of(client_id);
+  const auto found = clients.present.find(client_id);
+  if (found != clients.present.end() && (*found)->connection == connection)
     (*found)->takes_commands = true;
 }
 
@@ -154,8 +157,9 @@ void LaneClients::attach_now(hop::Attach& attach) {
   UnitDraft unit{context_.units};
   SessionRow row = client != nullptr ? client->row : SessionRow{};
   const bool resumes = has_session && !attach.clean_start;
-  const auto left = leaving_.find(attach.client_id);
-  if (left != leaving_.end() && !left->second.detach.publish_will) row.will.reset();
+  Clients& clients = clients_.of(attach.client_id);
+  const auto left = clients.leaving.find(attach.client_id);
+  if (left != clients.leaving.end() && !left->second.detach.publish_will) row.will.reset();
   if (is_in_grace(row, context_.store_now) && !excludes_user(settings, row, attach.identity)) {
     row.will.reset();
   }
@@ -191,19 +195,20 @@ void LaneClients::attach_now(hop::Attach& attach) {
 
 void LaneClients::detach_now(hop::Detach& detach) {
   parts_.presence.on_disconnected(detach);
-  const auto presence = present_.find(detach.client_id);
+  Clients& clients = clients_.of(detach.client_id);
+  const auto presence = clients.present.find(detach.client_id);
   const bool by_name = context_.settings.planted == PlantedFault::end_by_name;
-  if (presence == present_.end()) return hear_goodbye(detach);
+  if (presence == clients.present.end()) return hear_goodbye(detach);
   if ((*presence)->connection != detach.connection && !by_name) return;
   const std::uint64_t epoch = (*presence)->epoch;
-  present_.erase(presence);
+  clients.present.erase(presence);
   const Bytes client_id = detach.client_id;
   Leave left{std::move(detach), epoch};
   leave(left);
-  const auto parting = parting_.find(client_id);
-  if (parting == parting_.end()) return;
+  const auto parting = clients.parting.find(client_id);
+  if (parting == clients.parting.end()) return;
   std::deque<ClientHop> next = std::move(parting->second);
-  parting_.erase(parting);
+  clients.parting.erase(parting);
   for (ClientHop& hop : next) go_on(hop);
 }
 
@@ -219,10 +224,11 @@ void LaneClients::hear_goodbye(const hop::Detach& detach) {
 }
 
 void LaneClients::committed(LaneState& lane, const Bytes& client_id) {
-  leaving_.erase(client_id);
+  Clients& clients = clients_.of(client_id);
+  clients.leaving.erase(client_id);
   Client* const client = lane.find_client(client_id);
-  const auto presence = present_.find(client_id);
-  const bool connected = presence != present_.end();
+  const auto presence = clients.present.find(client_id);
+  const bool connected = presence != clients.present.end();
   if (client != nullptr) {
     set_dues(lane, client_id, client->row);
     if (client->session && connected && client->row.connected &&
@@ -235,9 +241,9 @@ void LaneClients::committed(LaneState& lane, const Bytes& client_id) {
       parts_.queues.touch(lane, session);
     }
   }
-  if (const auto found = resuming_.find(client_id); found != resuming_.end()) {
+  if (const auto found = clients.resuming.find(client_id); found != clients.resuming.end()) {
     const hop::Resume resume = std::move(found->second);
-    resuming_.erase(found);
+    clients.resuming.erase(found);
     finish_resume(lane, *client, resume);
   }
   settle(client_id);
@@ -389,11 +395,12 @@ void LaneClients::leave(Leave& left) {
   const hop::Detach& detach = left.detach;
   LaneState& lane = context_.led(cluster::lane_of(detach.client_id));
   Client* const client = lane.find_client(detach.client_id);
+  Clients& clients = clients_.of(detach.client_id);
   if (client == nullptr || client->row.epoch != left.epoch) {
-    leaving_.erase(Bytes{detach.client_id});
+    clients.leaving.erase(Bytes{detach.client_id});
     return;
   }
-  leaving_[detach.client_id] = left;
+  clients.leaving[detach.client_id] = left;
   if (client->session) part(lane, *client->session);
   UnitDraft unit{context_.units};
   SessionRow row = client->row;
@@ -425,30 +432,34 @@ void LaneClients::leave(Leave& left) {
 // What a client did is not on disk: a refused one is not there, one that left has to be taken out
 // later, and what was due is due again.
 void LaneClients::failed(LaneState& lane, const Bytes& client_id) {
+  Clients& clients = clients_.of(client_id);
   if (is_group(client_id)) {
-    const auto busy = busy_.find(client_id);
-    if (busy == busy_.end()) return;
+    const auto busy = clients.busy.find(client_id);
+    if (busy == clients.busy.end()) return;
     parts_.groups.failed(client_id, std::move(busy->second));
-    return busy_.erase(busy), void();
+    return clients.busy.erase(busy), void();
   }
   const Client* const client = lane.find_client(client_id);
   const std::uint64_t epoch = client == nullptr ? 0 : client->row.epoch;
-  const auto presence = present_.find(client_id);
-  if (presence != present_.end() && (*presence)->epoch != epoch) present_.erase(presence);
+  const auto presence = clients.present.find(client_id);
+  if (presence != clients.present.end() && (*presence)->epoch != epoch)
+    clients.present.erase(presence);
   if (client != nullptr && !client->row.connected) {
     set_dues(lane, client_id, client->row);
-  } else if (client != nullptr && !present_.contains(client_id)) {
-    leaving_.try_emplace(client_id,
-                         Leave{hop::Detach{0, client_id, true, taken_over, std::nullopt}, epoch});
+  } else if (client != nullptr && !clients.present.contains(client_id)) {
+    clients.leaving.try_emplace(
+        client_id, Leave{hop::Detach{0, client_id, true, taken_over, std::nullopt}, epoch});
   }
   settle(client_id);
 }
 
 void LaneClients::retry() {
   std::vector<Leave> again;
-  for (const auto& [client_id, leave] : leaving_) {
-    if (!busy_.contains(client_id)) again.push_back(leave);
-  }
+  clients_.each([&](const Clients& clients) {
+    for (const auto& [client_id, leave] : clients.leaving) {
+      if (!clients.busy.contains(client_id)) again.push_back(leave);
+    }
+  });
   for (Leave& each : again) leave(each);
 }
 

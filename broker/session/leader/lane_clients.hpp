@@ -11,6 +11,7 @@
 #pragma once
 
 #include <deque>
+#include <map>
 #include <memory>
 #include <variant>
 
@@ -41,7 +42,7 @@ class LaneClients {
   // A node cannot be reached any more: whoever is connected there is as good as gone.
   void lose(MemberNumber node);
 
-  const PresenceSet& present() const { return present_; }
+  const PresenceSet& present_in(LaneId lane) const { return clients_[lane].present; }
   const Presence* find(BytesView client_id) const;  // nullptr: it is not connected.
   void note_command_subscription(BytesView client_id, ConnectionId connection);
   // As whom its publishes count where a subscription says No Local: what the client is now, not
@@ -50,11 +51,15 @@ class LaneClients {
   // It has no connection any more.
   void part(LaneState& lane, Session& session);
 
-  bool is_busy(BytesView client_id) const { return busy_.contains(client_id); }
+  bool is_busy(BytesView client_id) const {
+    return clients_.of(client_id).busy.contains(client_id);
+  }
   bool has_busy_group() const;
-  void begin(const Bytes& client_id) { busy_[client_id]; }
+  void begin(const Bytes& client_id) { clients_.of(client_id).busy[client_id]; }
   // REQUIRES: is_busy(), or begin() with this.
-  void wait(const Bytes& client_id, ClientHop hop) { busy_[client_id].push_back(std::move(hop)); }
+  void wait(const Bytes& client_id, ClientHop hop) {
+    clients_.of(client_id).busy[client_id].push_back(std::move(hop));
+  }
   // After a SessionPut or SessionErased of this client is applied, or was not written.
   void committed(LaneState& lane, const Bytes& client_id);
   void failed(LaneState& lane, const Bytes& client_id);
@@ -75,9 +80,20 @@ class LaneClients {
   void note_clean_stop(LaneState& lane);
   // Left by the last run. sent: it says all that it had sent.
   void restart(LaneState& lane, const Bytes& client_id, Client& client, bool sent);
-  void forget(LaneId lane);  // Another node leads it.
 
  private:
+  template <class Value>
+  using ByClient = std::map<Bytes, Value, std::less<>>;
+  struct Clients {
+    PresenceSet present;
+    ByClient<std::deque<ClientHop>>
+        busy;                 // Their record is uncommitted, and these hops wait for it.
+    ByClient<Leave> leaving;  // Until the disconnect is committed.
+    // Taken over on another node. These hops wait for its Detach, which decides about the will.
+    ByClient<std::deque<ClientHop>> parting;
+    ByClient<hop::Resume> resuming;  // Until the row says again that the client is connected.
+  };
+
   void settle(const Bytes& client_id);
   void go_on(ClientHop& hop);
   void line_up(std::deque<ClientHop>& waiting, hop::Attach& attach);
@@ -100,13 +116,7 @@ class LaneClients {
   LaneContext& context_;
   LaneParts& parts_;
   Publisher& publisher_;
-  PresenceSet present_;
-  TextMap<std::deque<ClientHop>> busy_;  // Who has a record on its way, and what waits for it.
-  TextMap<Leave> leaving_;               // Until it is on disk.
-  // Who is connected on another node and has been sent away, and who comes after it. What it said
-  // last is on its way, and decides about its will.
-  TextMap<std::deque<ClientHop>> parting_;
-  TextMap<hop::Resume> resuming_;  // Until the row says again that the client is connected.
+  LaneLocal<Clients> clients_{context_.leading};
   std::uint64_t epochs_ = 0;
 };
 

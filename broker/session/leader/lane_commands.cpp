@@ -56,7 +56,7 @@ LaneCommands::LaneCommands(LaneContext& context, LaneParts& parts, Publisher& pu
       parts_(parts),
       publisher_(publisher),
       guards_(context, parts.rows, parts.states, parts.presence),
-      holds_(parts.rows) {}
+      holds_(context, parts.rows) {}
 
 // A command as its device gets it.
 MessageRef LaneCommands::message_of(const CommandRow& row) {
@@ -89,8 +89,8 @@ MessageRef LaneCommands::message_of(const CommandRow& row) {
 
 // The command as it will be once everything appended is committed.
 const CommandRow* LaneCommands::latest(LaneState& lane, BytesView device, BytesView id) {
-  const auto found = latest_.find(ledger_name(device, id));
-  return found != latest_.end() ? &found->second.row : lane.ledger().find(device, id);
+  const auto found = latest_[lane.lane()].find(ledger_name(device, id));
+  return found != latest_[lane.lane()].end() ? &found->second.row : lane.ledger().find(device, id);
 }
 
 bool LaneCommands::is_ending(LaneState& lane, const CommandRow& row) {
@@ -99,12 +99,13 @@ bool LaneCommands::is_ending(LaneState& lane, const CommandRow& row) {
 }
 
 void LaneCommands::forget_latest(const CommandRow& row) {
-  const auto found = latest_.find(ledger_name(row.device, row.id));
-  if (found != latest_.end() && --found->second.in_flight == 0) latest_.erase(found);
+  auto& pending = latest_.of(row.device);
+  const auto found = pending.find(ledger_name(row.device, row.id));
+  if (found != pending.end() && --found->second.in_flight == 0) pending.erase(found);
 }
 
 void LaneCommands::put(LaneState& lane, CommandRow row, UnitDraft& unit, MessageRef message) {
-  LatestCommand& latest = latest_[ledger_name(row.device, row.id)];
+  LatestCommand& latest = latest_[lane.lane()][ledger_name(row.device, row.id)];
   latest.row = row;
   ++latest.in_flight;
   if (context_.settings.fleet.aws_iot) parts_.states.replies().begin_write(row.device);
@@ -132,8 +133,8 @@ MessageRef LaneCommands::reserve_in_session(LaneState& lane, CommandRow& row) {
 Ledger::Usage LaneCommands::usage_of(const LaneState& lane, BytesView device) const {
   Ledger::Usage usage = lane.ledger().usage_of(device);
   const Bytes first = ledger_name(device, {});
-  for (auto at = latest_.lower_bound(first); at != latest_.end() && at->first.starts_with(first);
-       ++at) {
+  for (auto at = latest_[lane.lane()].lower_bound(first);
+       at != latest_[lane.lane()].end() && at->first.starts_with(first); ++at) {
     const CommandRow* const stored = lane.ledger().find(device, at->second.row.id);
     usage.bytes += memory_of(at->second.row);
     if (stored != nullptr) usage.bytes -= memory_of(*stored);
@@ -264,7 +265,7 @@ void LaneCommands::supersede(LaneState& lane, const CommandRow& by, UnitDraft& u
     if (row->group == by.group) ids.insert(row->id);
   }
   const Bytes first = ledger_name(by.device, {});
-  for (auto at = latest_.lower_bound(first); at != latest_.end(); ++at) {
+  for (auto at = latest_[lane.lane()].lower_bound(first); at != latest_[lane.lane()].end(); ++at) {
     if (!at->first.starts_with(first)) break;
     if (at->second.row.group == by.group) ids.insert(at->second.row.id);
   }
@@ -352,9 +353,9 @@ void LaneCommands::restart(LaneState& lane) {
 }
 
 void LaneCommands::reopen(LaneState& lane) {
-  if (holds_.names().empty() || !context_.decides(lane.lane())) return;
+  if (holds_.names_in(lane.lane()).empty() || !context_.decides(lane.lane())) return;
   resume_where(lane, [&](const CommandRow& row) {
-    return holds_.names().contains({row.device, row.id}) && !holds_.has(lane, row);
+    return holds_.names_in(lane.lane()).contains({row.device, row.id}) && !holds_.has(lane, row);
   });
 }
 
@@ -407,7 +408,7 @@ void LaneCommands::trust_clock() {
 }
 
 void LaneCommands::resume(LaneState& lane, const CommandRow& row) {
-  const bool was_held = holds_.names().contains({row.device, row.id});
+  const bool was_held = holds_.names_in(lane.lane()).contains({row.device, row.id});
   review(lane, row);
   if (!was_held || holds_.has(lane, row)) return;
   const Presence* const presence = parts_.clients.find(row.device);
@@ -501,7 +502,7 @@ void LaneCommands::due(LaneState& lane, BytesView name) {
   }
   // Due again, in case this record is not committed.
   context_.dues.set(DueKind::command, lane.lane(), name, context_.store_now + retry_after);
-  if (latest_.contains(name)) return;  // A late result is being committed.
+  if (latest_[lane.lane()].contains(name)) return;  // A late result is being committed.
   UnitDraft unit{context_.units};
   unit.add(lane, CommandErased{row->device, row->id});
   guards_.erase(lane, *row, unit);
@@ -521,14 +522,6 @@ void LaneCommands::failed(LaneState& lane, const CommandRow& row) {
   forget_latest(row);
   if (context_.settings.fleet.aws_iot) parts_.states.replies().settle(row.device, true);
   failed_.push_back({lane.lane(), row.device, row.id, state_of(row)});
-}
-
-void LaneCommands::forget(LaneId lane) {
-  guards_.forget(lane);
-  holds_.forget(lane);
-  std::erase_if(latest_, [lane](const auto& each) {
-    return cluster::lane_of(each.second.row.device) == lane;
-  });
 }
 
 void LaneCommands::retry() {
@@ -555,7 +548,7 @@ void LaneCommands::on(const hop::CommandAcked& acked) {
 
 // What has the newest step of a command on its way to the disk; nullptr: nothing has.
 PendingUnit* LaneCommands::pending_step(BytesView device, BytesView id) {
-  if (!latest_.contains(ledger_name(device, id))) return nullptr;
+  if (!latest_.of(device).contains(ledger_name(device, id))) return nullptr;
   return context_.units.newest_with([&](const Record& record) {
     const CommandRow* const row = command_of(record);
     return row != nullptr && row->device == device && row->id == id;

@@ -57,7 +57,6 @@ class LaneCommands {
   // Its record was not written: tried again by retry().
   void failed(LaneState& lane, const storage::CommandRow& row);
   void retry();
-  void forget(LaneId lane);  // Another node leads it.
   // Those that wait in the ledger alone enter the session, where it has subscribed to them.
   void queue_all(LaneState& lane, BytesView device);
   bool is_ending(LaneState& lane, const storage::CommandRow& row);  // Or has ended.
@@ -113,7 +112,7 @@ class LaneCommands {
   LaneGuards guards_;
   CommandHolds holds_;
   // With a record on its way, as they will be: by device, zero, id.
-  std::map<Bytes, LatestCommand, std::less<>> latest_;
+  LaneLocal<std::map<Bytes, LatestCommand, std::less<>>> latest_{context_.leading};
   std::vector<FailedCommand> failed_;
 };
 

@@ -86,7 +86,7 @@ void LaneOutboxes::publish_taken(LiveSink& live) {
 // What the journal has of it. A release that knows nothing of delayed publishes lets them go.
 void LaneOutboxes::on_delayed_read(LaneState& lane, std::uint64_t id, Outbox& outbox) {
   if (outbox.message) return;
-  ending_[{lane.lane(), id}].drop = EndingDelayed::Drop::lost;
+  ending_[lane.lane()][id].drop = EndingDelayed::Drop::lost;
   outbox.publishing = true;
   erase(lane, id, outbox);
 }
@@ -96,7 +96,7 @@ void LaneOutboxes::on_delayed_read(LaneState& lane, std::uint64_t id, Outbox& ou
 bool LaneOutboxes::begin_delayed(LaneId lane, std::uint64_t id, Outbox& outbox) {
   if (!outbox.published) {  // Else once more, for whom there was no room the first time.
     if (outbox.message->expired(context_.store_now)) {
-      ending_[{lane, id}].drop = EndingDelayed::Drop::expired;
+      ending_[lane][id].drop = EndingDelayed::Drop::expired;
       return false;
     }
     const OutboxRow& row = outbox.row;
@@ -113,7 +113,7 @@ bool LaneOutboxes::begin_delayed(LaneId lane, std::uint64_t id, Outbox& outbox) 
 
 // Nobody knows a QoS 0 message again: it goes out when it is known not to come once more.
 void LaneOutboxes::erase_first(LaneState& lane, std::uint64_t id, Outbox& outbox) {
-  EndingDelayed& ending = ending_[{lane.lane(), id}];
+  EndingDelayed& ending = ending_[lane.lane()][id];
   ending.message = outbox.message;
   ending.user = outbox.row.user.value_or(Bytes{});
   erase(lane, id, outbox);
@@ -121,10 +121,10 @@ void LaneOutboxes::erase_first(LaneState& lane, std::uint64_t id, Outbox& outbox
 
 // It is out of the store.
 void LaneOutboxes::ended(LaneState& lane, std::uint64_t id, LiveSink& live) {
-  const auto found = ending_.find({lane.lane(), id});
-  if (found == ending_.end()) return;
+  const auto found = ending_[lane.lane()].find(id);
+  if (found == ending_[lane.lane()].end()) return;
   const EndingDelayed last = std::move(found->second);
-  ending_.erase(found);
+  ending_[lane.lane()].erase(found);
   delayed_.discount(last.client_id);
   if (last.drop == EndingDelayed::Drop::expired) ++context_.counters.dropped_expired;
   if (last.drop == EndingDelayed::Drop::lost) ++context_.counters.dropped_lost;

@@ -250,10 +250,6 @@ void LaneGroups::tell_groups(const std::function<bool(LaneId)>& is_led_anew) {
   });
 }
 
-void LaneGroups::forget(LaneId lane) {
-  erase_if(failed_, [lane](const auto& each) { return cluster::lane_of(each.first) == lane; });
-}
-
 void LaneGroups::leaders_changed(const ClusterView& before) {
   const ClusterView& now = context_.settings.cluster;
   if (now.is_whole && !before.is_whole) wait_for_members();

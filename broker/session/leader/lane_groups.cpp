@@ -34,8 +34,9 @@ std::uint8_t options_for(const Group::Member& member, std::uint8_t options) {
 void LaneGroups::on(hop::GroupMember& member) {
   const Bytes client_id = group_client_id(member.group);
   if (parts_.clients.is_busy(client_id)) return parts_.clients.wait(client_id, std::move(member));
-  const auto failed = failed_.find(client_id);  // Who came before has to be heard first.
-  if (failed != failed_.end()) return failed->second.emplace_back(std::move(member)), void();
+  auto& failed_here = failed_.of(client_id);
+  const auto failed = failed_here.find(client_id);  // Who came before has to be heard first.
+  if (failed != failed_here.end()) return failed->second.emplace_back(std::move(member)), void();
   LaneState& lane = context_.led(lane_of_group(member.group));
   Client* const client = lane.find_client(client_id);
   if (client == nullptr || !client->session) {
@@ -74,7 +75,7 @@ void LaneGroups::open(const Bytes& client_id, hop::GroupMember& member) {
 // The last member has gone, and what waits is for nobody.
 void LaneGroups::end(LaneState& lane, Session& session) {
   // Members may wait behind a failed record. retry() admits them, or ends the group.
-  if (failed_.contains(session.client_id)) return;
+  if (failed_[lane.lane()].contains(session.client_id)) return;
   const Bytes client_id = session.client_id;
   parts_.clients.begin(client_id);
   UnitDraft unit{context_.units};
@@ -83,7 +84,9 @@ void LaneGroups::end(LaneState& lane, Session& session) {
 }
 
 void LaneGroups::retry() {
-  for (auto& [client_id, hops] : std::exchange(failed_, {})) {
+  TextMap<std::deque<ClientHop>> again;
+  failed_.each([&](auto& of_lane) { again.merge(of_lane); });
+  for (auto& [client_id, hops] : again) {
     for (ClientHop& hop : hops) {
       on(std::get<hop::GroupMember>(hop));
     }
@@ -266,7 +269,7 @@ void LaneGroups::cursor_failed(Session& session) {
 }
 
 void LaneGroups::failed(const Bytes& client_id, std::deque<ClientHop> waiting) {
-  failed_[client_id] = std::move(waiting);
+  failed_.of(client_id)[client_id] = std::move(waiting);
 }
 
 // ---- for sessions that are members -------------------------------------------------------------

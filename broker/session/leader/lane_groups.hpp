@@ -51,8 +51,7 @@ class LaneGroups {
   void find(MemberNumber node);
   // The same for lanes that have changed their home.
   void leaders_changed(const ClusterView& before);
-  // Drops the failed writes of a lane that has moved. Their members join at the new leader.
-  void forget(LaneId lane);
+
   void started();   // All lanes have begun.
   void reopened();  // Some lanes were closed, and have missed all that.
   // Asks every shard of the cluster what its members hold. A shard has announced its members before
@@ -112,7 +111,7 @@ class LaneGroups {
 
   LaneContext& context_;
   LaneParts& parts_;
-  TextMap<std::deque<ClientHop>> failed_;
+  LaneLocal<TextMap<std::deque<ClientHop>>> failed_{context_.leading};
   std::vector<std::pair<LaneId, SessionNumber>> stalled_;
   std::map<std::pair<LaneId, SessionNumber>, Backlog> backlogs_;
   std::uint64_t questions_ = 0;

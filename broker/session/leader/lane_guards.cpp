@@ -89,34 +89,33 @@ void LaneGuards::on_state(BytesView device) {
 bool LaneGuards::hold(LaneState& lane, const CommandRow& command) {
   const auto guard = has_waiting_guard(lane, command) ? find(lane, command) : std::nullopt;
   if (!guard || check(lane, command.device, *guard).empty()) return false;
-  held_[command.device].emplace(command.created_at, command.id);
+  held_[lane.lane()][command.device].emplace(command.created_at, command.id);
   return true;
 }
 
 std::vector<Bytes> LaneGuards::take_held(BytesView device) {
   std::vector<Bytes> ids;
-  const auto found = held_.empty() ? held_.end() : held_.find(device);
-  if (found == held_.end()) return ids;
+  auto& held = held_.of(device);
+  const auto found = held.find(device);
+  if (found == held.end()) return ids;
   ids.reserve(found->second.size());
   for (const auto& [created_at, id] : found->second) ids.push_back(id);
-  held_.erase(found);
+  held.erase(found);
   return ids;
 }
 
 std::size_t LaneGuards::count_held(BytesView device) const {
-  const auto found = held_.find(device);
-  return found == held_.end() ? 0 : found->second.size();
+  auto& held = held_.of(device);
+  const auto found = held.find(device);
+  return found == held.end() ? 0 : found->second.size();
 }
 
 void LaneGuards::release(const CommandRow& command) {
-  const auto found = held_.find(command.device);
-  if (found == held_.end()) return;
+  auto& held = held_.of(command.device);
+  const auto found = held.find(command.device);
+  if (found == held.end()) return;
   found->second.erase({command.created_at, command.id});
-  if (found->second.empty()) held_.erase(found);
-}
-
-void LaneGuards::forget(LaneId lane) {
-  erase_if(held_, [lane](const auto& each) { return cluster::lane_of(each.first) == lane; });
+  if (found->second.empty()) held.erase(found);
 }
 
 }  // namespace naru::broker

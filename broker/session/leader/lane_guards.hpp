@@ -35,7 +35,6 @@ class LaneGuards {
   std::size_t count_held(BytesView device) const;
   // Call when the command has ended.
   void release(const CommandRow& command);
-  void forget(LaneId lane);
 
   // The wall clock may have gone back, so stored times up to `until` say nothing about an age.
   void doubt_times(WallMillis until);
@@ -57,7 +56,7 @@ class LaneGuards {
   const LanePresence& presence_;
   DoubtedTimes doubted_;
   // By device: the time of creation and id of each held command. No set is empty.
-  TextMap<std::set<std::pair<WallMillis, Bytes>>> held_;
+  LaneLocal<TextMap<std::set<std::pair<WallMillis, Bytes>>>> held_{context_.leading};
 };
 
 }  // namespace naru::broker

@@ -184,14 +184,7 @@ void LaneHandover::forget(LaneId id) {
   }
   routes_.forget(id);
   release_journal(lane);
-  parts_.clients.forget(id);
-  parts_.groups.forget(id);
-  parts_.outboxes.forget(lane);
-  parts_.streams.paces().forget(lane);
-  parts_.origins.forget(id);
-  parts_.commands.forget(id);
   context_.leading.step_down(id);
-  parts_.states.replies().forget(id);
   context_.units.replicated().abandon(id);
   context_.closed.reset(id);
   context_.begin_lane(id);

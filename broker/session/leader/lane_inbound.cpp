@@ -94,7 +94,7 @@ void LaneOutboxes::on(const hop::Release& release, LiveSink& live) {
   }
   Outbox* const outbox = lane.find_outbox(inbound->second);
   if (outbox == nullptr) return;
-  completing_[{lane.lane(), inbound->second}] = {release.connection, release.packet_id};
+  completing_[lane.lane()][inbound->second] = {release.connection, release.packet_id};
   if (outbox->releasing || outbox->row.released) return;  // PUBCOMP follows when it is published.
   outbox->releasing = true;
   UnitDraft unit{context_.units};

@@ -52,7 +52,7 @@ void LaneOrigins::failed(const OriginForgotten& origin, LaneId lane) {
   failed_.push_back(origin);
 }
 
-void LaneOrigins::forget(LaneId lane) {
+void LaneOrigins::purge(LaneId lane) {
   for (auto& [origin, taken] : taken_) std::erase(taken.in, lane);
   std::erase_if(taken_, [](const auto& each) { return each.second.in.empty(); });
 }

@@ -20,7 +20,9 @@ namespace naru::broker {
 
 class LaneOrigins {
  public:
-  explicit LaneOrigins(LaneContext& context) : context_(context) {}
+  explicit LaneOrigins(LaneContext& context) : context_(context) {
+    context.leading.add_index([this](LaneId lane) { purge(lane); });
+  }
 
   void note(const storage::MessageView& view, LaneId lane);
   void take_up(const Seen& step, LaneId lane);  // At a start: the store knows of it already.
@@ -29,14 +31,14 @@ class LaneOrigins {
   void failed(const storage::OriginForgotten& origin, LaneId lane);
   void retry();
 
-  void forget(LaneId lane);  // Another node leads it.
-
   // Whoever leads a lane now that another did, or nobody, is asked what it owes still; all of them
   // are for a lane that has come here.
   void leaders_changed(const ClusterView& before);
   void on(const hop::OriginsAsk& ask);
 
  private:
+  void purge(LaneId lane);
+
   struct Taken {
     LaneId owed_by = 0;
     std::vector<LaneId> in;

@@ -63,7 +63,7 @@ void LaneOutboxes::publish(LaneState& lane, std::uint64_t id, Outbox& outbox, Li
     context_.output.fetches.push_back({lane.lane(), 0, id, {0}, {outbox.journal_number}});
     return;
   }
-  if (failed_.erase({lane.lane(), id}) != 0) wake_next(lane, id, outbox.row.client_id);
+  if (failed_[lane.lane()].erase(id) != 0) wake_next(lane, id, outbox.row.client_id);
   outbox.publishing = true;
   if (outbox.row.kind == OutboxKind::delayed) {
     if (!begin_delayed(lane.lane(), id, outbox)) return erase(lane, id, outbox);
@@ -101,7 +101,7 @@ void LaneOutboxes::erase(LaneState& lane, std::uint64_t id, Outbox& outbox) {
   bool urgent = outbox.row.kind == OutboxKind::inbound;
   if (outbox.row.kind == OutboxKind::delayed) {
     delayed_.landed(lane.lane(), id);
-    EndingDelayed& ending = ending_[{lane.lane(), id}];
+    EndingDelayed& ending = ending_[lane.lane()][id];
     ending.client_id = outbox.row.client_id;
     urgent = ending.message != nullptr;
   }
@@ -114,29 +114,29 @@ void LaneOutboxes::erase(LaneState& lane, std::uint64_t id, Outbox& outbox) {
 // up those behind it.
 bool LaneOutboxes::is_behind_failed(const LaneState& lane, std::uint64_t id,
                                     BytesView client_id) const {
-  return std::any_of(failed_.lower_bound({lane.lane(), 0}), failed_.lower_bound({lane.lane(), id}),
-                     [&](const OutboxName& earlier) {
-                       const Outbox* const other = lane.find_outbox(earlier.second);
-                       return other != nullptr && other->row.kind == OutboxKind::inbound &&
-                              other->row.client_id == client_id;
-                     });
+  const auto& failed = failed_[lane.lane()];
+  return std::any_of(failed.begin(), failed.lower_bound(id), [&](std::uint64_t earlier) {
+    const Outbox* const other = lane.find_outbox(earlier);
+    return other != nullptr && other->row.kind == OutboxKind::inbound &&
+           other->row.client_id == client_id;
+  });
 }
 
 // Each by itself would wait its second, and what comes meanwhile behind it: for ever, where there
 // is always more.
 void LaneOutboxes::wake_next(const LaneState& lane, std::uint64_t id, BytesView client_id) {
-  for (auto at = failed_.upper_bound({lane.lane(), id});
-       at != failed_.end() && at->first == lane.lane(); ++at) {
-    const Outbox* const next = lane.find_outbox(at->second);
+  const auto& failed = failed_[lane.lane()];
+  for (auto at = failed.upper_bound(id); at != failed.end(); ++at) {
+    const Outbox* const next = lane.find_outbox(*at);
     if (next == nullptr || next->row.kind != OutboxKind::inbound) continue;
-    if (next->row.client_id == client_id) return retry_.push_back(*at);
+    if (next->row.client_id == client_id) return retry_.push_back({lane.lane(), *at});
   }
 }
 
 void LaneOutboxes::again(LaneId lane, std::uint64_t id, Outbox& outbox) {
   outbox.publishing = false;
   if (outbox.row.kind == OutboxKind::delayed) return delayed_again(lane, id, outbox);
-  failed_.insert({lane, id});
+  failed_[lane].insert(id);
   Bytes name;
   ByteWriter{name}.u64(id);
   context_.dues.set(DueKind::outbox, lane, name, context_.store_now + retry_after);
@@ -158,7 +158,7 @@ void LaneOutboxes::failed(LaneState& lane, const PendingRecord& each) {
   } else if (const auto* erased = std::get_if<OutboxErased>(&each.record.body)) {
     Outbox* const outbox = lane.find_outbox(erased->id);
     if (outbox == nullptr) return;
-    ending_.erase({lane.lane(), erased->id});
+    ending_[lane.lane()].erase(erased->id);
     again(lane.lane(), erased->id, *outbox);
   }
 }
@@ -166,10 +166,10 @@ void LaneOutboxes::failed(LaneState& lane, const PendingRecord& each) {
 void LaneOutboxes::fail_release(LaneState& lane, std::uint64_t id) {
   Outbox* const outbox = lane.find_outbox(id);
   if (outbox != nullptr) outbox->releasing = false;
-  const auto waits = completing_.find({lane.lane(), id});
-  if (waits == completing_.end()) return;
+  const auto waits = completing_[lane.lane()].find(id);
+  if (waits == completing_[lane.lane()].end()) return;
   const ConnectionId connection = waits->second.first;
-  completing_.erase(waits);
+  completing_[lane.lane()].erase(waits);
   Session* const session = outbox == nullptr ? nullptr : lane.find_session(outbox->row.session);
   if (session != nullptr && session->connection == connection) {
     parts_.clients.part(lane, *session);  // A later PUBREL of it must not overtake this one.
@@ -241,10 +241,10 @@ void LaneOutboxes::committed(LaneState& lane, const Record& record, LiveSink& li
 
 // Its PUBREL has waited for this.
 void LaneOutboxes::complete(const LaneState& lane, std::uint64_t id) {
-  const auto completing = completing_.find({lane.lane(), id});
-  if (completing == completing_.end()) return;
+  const auto completing = completing_[lane.lane()].find(id);
+  if (completing == completing_[lane.lane()].end()) return;
   const auto [connection, packet_id] = completing->second;
-  completing_.erase(completing);
+  completing_[lane.lane()].erase(completing);
   context_.to_front(connection, hop::Completed{connection, packet_id, true});
 }
 
@@ -278,16 +278,10 @@ bool LaneOutboxes::end_turn(LiveSink& live) {
   return !put_off_.empty();
 }
 
-void LaneOutboxes::forget(LaneState& lane) {
-  const auto is_its = [&](const auto& each) { return each.first.first == lane.lane(); };
-  erase_if(completing_, is_its);
-  erase_if(ending_, is_its);
-  put_off_.forget(lane.lane());
-  std::erase_if(failed_, [&](const OutboxName& name) { return name.first == lane.lane(); });
-  for (const auto& [id, outbox] : lane.outboxes()) {
-    if (outbox.row.kind == OutboxKind::delayed) delayed_.discount(outbox.row.client_id);
-  }
-  delayed_.forget(lane.lane());
+void LaneOutboxes::retry_now() {
+context_.each_lane([this](const LaneState& lane) {
+for (const std::uint64_t id : failed_[lane.lane()]) retry_.emplace_back(lane.lane(), id);
+});
 }
 
 void LaneOutboxes::restart(LaneState& lane, LiveSink& live) {

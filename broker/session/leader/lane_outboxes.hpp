@@ -34,7 +34,12 @@ struct LaneParts;
 class LaneOutboxes {
  public:
   LaneOutboxes(LaneContext& context, LaneParts& parts, Publisher& publisher)
-      : context_(context), parts_(parts), publisher_(publisher) {}
+      : context_(context), parts_(parts), publisher_(publisher) {
+    context.leading.add_index([this](LaneId lane) {
+      put_off_.forget(lane);
+      delayed_.forget(lane);
+    });
+  }
 
   void on(hop::Receive& receive);
   void on(const hop::Release& release, LiveSink& live);
@@ -47,7 +52,7 @@ class LaneOutboxes {
   // It is time to try once more.
   void due(LaneId lane, BytesView name);
   // Publishes no longer wait for the cluster, so the failed ones are retried in this turn.
-  void retry_now() { retry_.insert(retry_.end(), failed_.begin(), failed_.end()); }
+  void retry_now();
   // No outbox starts to publish before then. A backup copies the lanes at slightly different
   // moments, and must find each message in the lane that it leaves or in those that it enters.
   void pause_until(StoreMillis until) {
@@ -65,7 +70,6 @@ class LaneOutboxes {
   // QoS 2 publishes that nobody stores, and whose PUBREL is still to come, become ones that are
   // stored. False: there are none.
   bool save_received(LaneState& lane);
-  void forget(LaneState& lane);                              // Another node leads it.
   std::uint64_t delayed() const { return delayed_.size(); }  // Publishes that wait for their time.
 
  private:
@@ -102,12 +106,15 @@ class LaneOutboxes {
   StoreMillis paused_until_ = 0;
   // The connection whose PUBREL waits for PUBCOMP. A client that reconnects asks again; before that
   // it is owed nothing.
-  boost::unordered_flat_map<OutboxName, std::pair<ConnectionId, std::uint16_t>> completing_;
-  std::set<OutboxName> failed_;    // Found no room; will be published again.
+  LaneLocal<std::map<std::uint64_t, std::pair<ConnectionId, std::uint16_t>>> completing_{
+      context_.leading};
+  // Found no room; will be published again.
+  LaneLocal<std::set<std::uint64_t>> failed_{context_.leading};
   std::vector<OutboxName> retry_;  // In this turn.
   OwedQueue put_off_;              // Released beyond a turn's budget.
   DelayedQueue delayed_;
-  boost::unordered_flat_map<OutboxName, EndingDelayed> ending_;  // Until that is on disk.
+  // Until that is on disk.
+  LaneLocal<std::map<std::uint64_t, EndingDelayed>> ending_{context_.leading};
 };
 
 }  // namespace naru::broker

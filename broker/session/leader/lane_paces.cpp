@@ -46,10 +46,12 @@ std::optional<LanePaces::Rest> LanePaces::take_first(hop::StreamAppend& append) 
 void LanePaces::begin(LaneState& lane, const Rest& rest, UnitDraft& unit) {
   PaceRow row = rest.row;
   if (row.next >= row.parts) return;
-  if (held_ + row.message->size() > held_most) {
+  std::size_t held = row.message->size();
+  held_.each([&](std::size_t of_lane) { held += of_lane; });
+  if (held > held_most) {
     return append_parts(lane, rest.stream, rest.key, row, row.parts, unit);
   }
-  held_ += row.message->size();
+  held_[lane.lane()] += row.message->size();
   unit.add(lane, PacePut{rest.stream, rest.key, row});
   const Bytes name = name_in(rest.stream, rest.key);
   wait(lane, name, row);
@@ -64,14 +66,14 @@ void LanePaces::let_out(LaneState& lane, BytesView stream, BytesView key, UnitDr
   PaceRow row = *std::exchange(found->second.reserved, std::nullopt);
   append_parts(lane, stream, key, row, row.parts, unit);
   unit.add(lane, PacePassed{Bytes{stream}, Bytes{key}, 0});
-  held_ -= std::min(held_, row.message->size());
+  held_[lane.lane()] -= std::min(held_[lane.lane()], row.message->size());
   context_.dues.cancel(DueKind::pace, lane.lane(), name);
 }
 
 void LanePaces::append_parts(LaneState& lane, BytesView stream, BytesView key, PaceRow& row,
                              std::uint32_t end, UnitDraft& unit) {
   const Bytes name = name_in(stream, key);
-  auto& [from, parts] = expanded_[name];
+  auto& [from, parts] = expanded_[lane.lane()][name];
   if (from.message != row.message || row.next < from.next || end > from.next + parts.size()) {
     const std::size_t early =
         std::min<std::size_t>(row.message->size() / parsed_bytes_per_part, row.parts / 16);
@@ -91,7 +93,7 @@ void LanePaces::append_parts(LaneState& lane, BytesView stream, BytesView key, P
     body.row = {Bytes{key}, place.sequence, 0, {}, Message::encoded_of(message)};
     unit.add(lane, std::move(body), message);
   }
-  if (used == parts.size()) expanded_.erase(name);
+  if (used == parts.size()) expanded_[lane.lane()].erase(name);
   row.next = end;
 }
 
@@ -126,24 +128,18 @@ void LanePaces::due(LaneState& lane, BytesView name) {
 void LanePaces::restart(LaneState& lane) {
   for (const auto& [name, pace] : lane.paces()) {
     if (!pace.reserved) continue;
-    held_ += pace.reserved->message->size();
+    held_[lane.lane()] += pace.reserved->message->size();
     wait(lane, name, *pace.reserved);
-  }
-}
-
-void LanePaces::forget(LaneState& lane) {
-  for (const auto& [name, pace] : lane.paces()) {
-    if (pace.reserved) held_ -= std::min(held_, pace.reserved->message->size());
-    expanded_.erase(name);
-    context_.dues.cancel(DueKind::pace, lane.lane(), name);
   }
 }
 
 void LanePaces::retry() {
   if (!std::exchange(has_failed_, false)) return;
-  held_ = 0;
-  expanded_.clear();
-  context_.each_lane([this](LaneState& lane) { restart(lane); });
+  context_.each_lane([this](LaneState& lane) {
+    held_[lane.lane()] = 0;
+    expanded_[lane.lane()].clear();
+    restart(lane);
+  });
 }
 
 }  // namespace naru::broker

@@ -37,7 +37,6 @@ class LanePaces {
 
   void due(LaneState& lane, BytesView name);
   void restart(LaneState& lane);
-  void forget(LaneState& lane);          // Another node leads it.
   void failed() { has_failed_ = true; }  // What was reserved is given back; retry() goes on.
   void retry();
 
@@ -53,8 +52,9 @@ class LanePaces {
   void wait(LaneState& lane, BytesView name, const storage::PaceRow& row);
 
   LaneContext& context_;
-  std::size_t held_ = 0;        // Bytes of envelopes.
-  TextMap<Expanded> expanded_;  // By stream and key; a sixteenth of the parts at most.
+  LaneLocal<std::size_t> held_{context_.leading};  // Bytes of envelopes.
+  LaneLocal<std::map<Bytes, Expanded>> expanded_{
+      context_.leading};  // By stream and key; a sixteenth of the parts at most.
   bool has_failed_ = false;
 };
 

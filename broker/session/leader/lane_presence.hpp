@@ -10,7 +10,6 @@
 // longest when a lane has more than FleetSettings::devices_per_lane, unless they have a session.
 #pragma once
 
-#include <array>
 #include <deque>
 
 #include "broker/device/presence_row.hpp"
@@ -62,7 +61,7 @@ class LanePresence {
   LaneContext& context_;
   LaneParts& parts_;
   Publisher& publisher_;
-  std::array<LaneNotes, cluster::lane_count> notes_;
+  LaneLocal<LaneNotes> notes_{context_.leading};
   std::deque<LaneId> attaching_;  // In the order of attach_until.
   std::size_t ticks_ = 0;
 };

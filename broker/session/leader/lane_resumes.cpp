@@ -34,9 +34,10 @@ void LaneClients::on(hop::Resume& resume) {
     return context_.to_front(connection, hop::Evict{connection, taken_over});
   }
   const Presence* const present = find(client_id);
+  Clients& clients = clients_.of(client_id);
   if (client == nullptr || client->row.will.has_value() != resume.has_will ||
-      (present != nullptr && present->connection != connection) || parting_.contains(client_id) ||
-      !knows_deliveries(*client, resume)) {
+      (present != nullptr && present->connection != connection) ||
+      clients.parting.contains(client_id) || !knows_deliveries(*client, resume)) {
     return context_.to_front(connection,
                              hop::Evict{connection, resume_refused, Bytes{session_changed}});
   }
@@ -48,7 +49,7 @@ void LaneClients::on(hop::Resume& resume) {
   row.reason = 0;
   row.will_due_at = 0;
   make_present(resume.as, row.epoch);
-  resuming_[client_id] = std::move(resume);
+  clients.resuming[client_id] = std::move(resume);
   UnitDraft unit{context_.units};
   put_row(lane, client_id, std::move(row), 0, unit);
   begin(client_id);
@@ -69,8 +70,9 @@ void LaneClients::on(hop::DetachAgain& again) {
 }
 
 bool LaneClients::finish_orphan(Session& session) {
-  const auto presence = present_.find(session.client_id);
-  if (presence == present_.end() || (*presence)->orphans == 0) return false;
+  Clients& clients = clients_.of(session.client_id);
+  const auto presence = clients.present.find(session.client_id);
+  if (presence == clients.present.end() || (*presence)->orphans == 0) return false;
   --(*presence)->orphans;
   session.queue.finish_orphan();
   return true;
@@ -79,8 +81,9 @@ bool LaneClients::finish_orphan(Session& session) {
 // Replays what the client has acknowledged, without sending anything.
 void LaneClients::finish_resume(LaneState& lane, Client& client, const hop::Resume& resume) {
   const ConnectionId connection = resume.as.connection;
-  const auto presence = present_.find(resume.as.client_id);
-  if (presence == present_.end() || (*presence)->connection != connection) return;
+  Clients& clients = clients_.of(resume.as.client_id);
+  const auto presence = clients.present.find(resume.as.client_id);
+  if (presence == clients.present.end() || (*presence)->connection != connection) return;
   context_.to_front(connection, hop::Resumed{connection, context_.settings.place()});
   if (!client.session) return;
   SessionQueue& queue = client.session->queue;

@@ -130,7 +130,7 @@ class LaneShard {
     parts_.retained.load(topic, version, std::move(message));
   }
 
-  const PresenceSet& present() const { return parts_.clients.present(); }
+  const PresenceSet& present_in(LaneId lane) const { return parts_.clients.present_in(lane); }
   const Presence* present(BytesView client_id) const { return parts_.clients.find(client_id); }
   const RetainedIndex& retained() const { return parts_.retained.index(); }
   // Which part of the journal this shard has done with: everything below `needed`. What will be

@@ -27,8 +27,8 @@ class LeaderStates {
     for (LeaderState& lane : lanes_) lane.emplace_back();
     return lanes_.front().size() - 1;
   }
-  // For a queue or an index that spans lanes: `purge` removes the entries of a lane that is given
-  // up.
+  // For a queue, index or total that spans lanes: `purge` removes the entries of a lane that is
+  // given up.
   void add_index(Purge purge) { purges_.push_back(std::move(purge)); }
   LeaderState& of(cluster::LaneId lane) { return lanes_[lane]; }
 
