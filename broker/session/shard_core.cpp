@@ -6,6 +6,7 @@
 #include "broker/session/context/planted_fault.hpp"
 #include "broker/session/hop/live_batch.hpp"
 #include "broker/session/peer/far_hops.hpp"
+#include "broker/session/shard_fleet.hpp"
 #include "storage/base/check.hpp"
 #include "storage/base/limits.hpp"
 #include "storage/base/tagged.hpp"
@@ -22,10 +23,16 @@ ShardCore::ShardCore(ShardSettings settings, RouteTable& routes, const Gate& gat
       routes_(routes),
       publisher_(settings_, routes, rules, output_, counters_, watch_, rng),
       lanes_(settings_, routes_, publisher_, output_, counters_, watch_),
+      devices_(std::make_unique<ShardFleet>(lanes_.context(), lanes_.parts(), publisher_)),
       front_(settings_, routes_, gate, publisher_, output_, counters_, retained_, rng) {
   output_.hops.begin(settings_.cluster.member, settings_.shards);
   publisher_.use_gate(gate);
 }
+
+ShardCore::~ShardCore() = default;
+
+LaneFleet& ShardCore::fleet() { return devices_->fleet; }
+LaneShadows& ShardCore::shadows() { return devices_->shadows; }
 
 // What clients have sent while this process stood still is read before anybody else can say that
 // the word of other nodes is overdue. Until they have answered, or are given up, it waits.
@@ -59,6 +66,7 @@ void ShardCore::reload(const ShardSettings& settings) {
   settings_.connection_messages = settings.connection_messages;
   settings_.stream_keys = settings.stream_keys;
   settings_.fleet = settings.fleet;
+  devices_->configure(settings_.fleet);
   front_.reload();
   if (lasts_otherwise) lanes_.reload();
 }
@@ -101,6 +109,7 @@ bool ShardCore::end_turn(unsigned rounds) {
       HopBatches::clear(local_);
     }
     is_left = lanes_.end_turn(live_);
+    fleet().replies().end_turn(live_);
   } while (!waiting.empty() && rounds != 0);
   routes_.end_turn();
   if (settings_.cluster.is_replicated) output_.horizon.clear();  // The replicas maintain it.
@@ -209,6 +218,11 @@ void ShardCore::on(hop::Forward& forward) {
     if (report) front_.missed_subscribers().on(*report);
   }
   publisher_.on(forward, live_);
+}
+
+void ShardCore::on(hop::StreamAppend& append) {
+  if (append.stream == state_stream) return fleet().on(append);
+  lanes_.on(append);
 }
 
 void ShardCore::on(const hop::Enqueue& enqueue) {
@@ -324,7 +338,7 @@ void ShardCore::dispatch(Hop& hop) {
     void operator()(hop::Receive& h) const { shard.lanes_.on(h); }
     void operator()(hop::Release& h) const { shard.lanes_.on(h, shard.live_); }
     void operator()(hop::PublishLater& h) const { shard.lanes_.on(h); }
-    void operator()(hop::StreamAppend& h) const { shard.lanes_.on(h); }
+    void operator()(hop::StreamAppend& h) const { shard.on(h); }
     void operator()(hop::RetainedPut& h) const { shard.lanes_.on(h); }
     void operator()(hop::RetainedQuery& h) const { shard.on(h); }
     void operator()(hop::RetainedCopy& h) const { shard.lanes_.on(h); }

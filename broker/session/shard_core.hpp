@@ -13,6 +13,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <memory>
 
 #include "broker/session/context/fences.hpp"
 #include "broker/session/front/broker_topics.hpp"
@@ -21,10 +22,15 @@
 
 namespace naru::broker {
 
+class LaneFleet;
+class LaneShadows;
+struct ShardFleet;
+
 class ShardCore {
  public:
   ShardCore(ShardSettings settings, RouteTable& routes, const Gate& gate, const RuleSet& rules,
             Rng rng);
+  ~ShardCore();
 
   // What the disk has room for; low_memory: nothing new is taken on, and clients are read slowly.
   void set_room(DiskRoom room, bool low_memory = false);
@@ -51,6 +57,8 @@ class ShardCore {
   ShardOutput& output() { return output_; }
   Front& front() { return front_; }
   LaneShard& lanes() { return lanes_; }
+  LaneFleet& fleet();
+  LaneShadows& shadows();
   const ShardCounters& counters() const { return counters_; }
   Publisher& publisher() { return publisher_; }
   const ShardSettings& settings() const { return settings_; }
@@ -108,6 +116,7 @@ class ShardCore {
   void on(hop::RoutesAdded& added);
   void on(hop::LentQuery& query);
   void on(hop::Forward& forward);
+  void on(hop::StreamAppend& append);
   void on(const hop::Enqueue& enqueue);
   void on(hop::PublishTo& publish);
   void pass(std::uint64_t ticket);  // Of fences_.
@@ -123,6 +132,7 @@ class ShardCore {
   std::map<std::uint64_t, hop::RoutesAdded> announced_;  // By ticket.
   RetainedAsker retained_{settings_, output_, watch_, fences_};
   LaneShard lanes_;
+  const std::unique_ptr<ShardFleet> devices_;
   Front front_;
   BrokerTopics broker_topics_;
   WallMillis wall_ = 0;

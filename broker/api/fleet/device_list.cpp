@@ -9,6 +9,7 @@
 
 #include "broker/api/fleet/position_list.hpp"
 #include "broker/api/query/page_budget.hpp"
+#include "broker/session/fleet/lane_fleet.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -64,7 +65,7 @@ class PageCollector {
     if (query_.order == DeviceOrder::id && !can_enter(id)) return;
     if (query_.connected && *query_.connected != (core_.lanes().present(id) != nullptr)) return;
     LaneState& lane = core_.lanes().lane(cluster::lane_of(id));
-    const std::optional<PresenceRow> row = core_.lanes().presence().describe(lane, id);
+    const std::optional<PresenceRow> row = core_.fleet().presence().describe(lane, id);
     if (!row) return;
     const std::uint64_t queued =
         query_.order == DeviceOrder::queued ? queue_depth(core_, lane, id, *row) : 0;
@@ -153,7 +154,7 @@ Result<DeviceQuery> parse_device_query(const Query& query) {
 
 Json device_json(ShardCore& core, BytesView device) {
   LaneState& lane = core.lanes().lane(cluster::lane_of(device));
-  const std::optional<PresenceRow> row = core.lanes().presence().describe(lane, device);
+  const std::optional<PresenceRow> row = core.fleet().presence().describe(lane, device);
   if (!row) return {};
   const auto text = [](BytesView value) { return value.empty() ? Json{} : Json(value); };
   const auto number = [](std::uint64_t value) { return value == 0 ? Json{} : Json(value); };

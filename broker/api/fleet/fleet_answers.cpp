@@ -8,6 +8,7 @@
 #include "broker/api/fleet/fleet_calls.hpp"
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/command_request.hpp"
+#include "broker/session/fleet/lane_fleet.hpp"
 #include "broker/session/front/connection_values.hpp"
 
 namespace naru::broker {
@@ -54,7 +55,7 @@ LaneVisitor selector(Bytes pattern, const Bytes& condition_text) {
     // The row of a device that has just connected is not committed yet.
     for (const auto& presence : core.lanes().present_in(lane.lane())) offer(presence->client_id);
     for (const BytesView id : ids) {
-      if (!check_device(id) || !core.lanes().presence().describe(lane, id)) continue;
+      if (!check_device(id) || !core.fleet().presence().describe(lane, id)) continue;
       const Bytes* const row =
           condition ? lane.devices().find({DeviceRowKind::state, id}) : nullptr;
       const Result<DeviceState> state = decode_state(row);
@@ -114,7 +115,7 @@ bool read_commands(const ShardBatch& batch, ShardCore& core, Json& outcomes) {
 void add_unknown_places(const ShardBatch& batch, ShardCore& core, Json& places) {
   for (const auto& [place, device] : batch.devices) {
     LaneState& lane = core.lanes().lane(cluster::lane_of(device));
-    if (!core.lanes().presence().describe(lane, device)) places.push_back(place);
+    if (!core.fleet().presence().describe(lane, device)) places.push_back(place);
   }
 }
 

@@ -9,6 +9,7 @@
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/command_request.hpp"
 #include "broker/api/v1/list_pieces.hpp"
+#include "broker/session/fleet/lane_fleet.hpp"
 
 namespace naru::broker {
 namespace {
@@ -20,7 +21,7 @@ Answer change_state(Control* control, Bytes device, StateChange change) {
   const auto verdict = std::make_shared<LaneDeviceStates::Verdict>();
   std::function<bool(ShardCore&, std::uint64_t)> run = [device, change, verdict](
                                                            ShardCore& core, std::uint64_t request) {
-    if (core.lanes().decides(device, request)) *verdict = change(core.lanes().states(), request);
+    if (core.lanes().decides(device, request)) *verdict = change(core.fleet().states(), request);
     return true;
   };
   auto committing = control->commit(control->shard_of(device), std::move(run));
@@ -79,7 +80,7 @@ Answer get_state(Call call) {
   Question<HttpResponse> question = [device](ShardCore& core) {
     LaneState& lane = core.lanes().lane(cluster::lane_of(device));
     const Bytes* const row = lane.devices().find({DeviceRowKind::state, device});
-    const bool is_known = row != nullptr || core.lanes().presence().describe(lane, device);
+    const bool is_known = row != nullptr || core.fleet().presence().describe(lane, device);
     if (!is_known) return no_such_device(device);
     const Result<DeviceState> state = decode_state(row);
     return state ? HttpResponse{200, state->json(device), {}} : refuse(500, state.error().text);

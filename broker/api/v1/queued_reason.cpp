@@ -4,8 +4,10 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/v1/routes.hpp"
+#include "broker/aws_iot/job_documents.hpp"
 #include "broker/session/context/command_obstacle.hpp"
 #include "broker/session/context/command_route.hpp"
+#include "broker/session/fleet/lane_fleet.hpp"
 #include "broker/session/shard_core.hpp"
 
 namespace naru::broker {
@@ -24,7 +26,7 @@ std::optional<std::vector<storage::FilterRow>> filters_of_device(ShardCore& core
 }
 
 Bytes why_unreachable(ShardCore& core, LaneState& lane, const Bytes& device, BytesView topic) {
-  const auto known = core.lanes().presence().describe(lane, device);
+  const auto known = core.fleet().presence().describe(lane, device);
   if (known && known->protocol == PresenceRow::lorawan)
     return "ChirpStack has not transmitted it yet.";
   return "No client with the id '" + device + "' is connected." +

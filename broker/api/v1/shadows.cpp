@@ -6,6 +6,7 @@
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/command_request.hpp"
 #include "broker/api/v1/routes.hpp"
+#include "broker/session/aws_iot/lane_shadows.hpp"
 #include "broker/session/shard_core.hpp"
 
 namespace naru::broker {
@@ -27,7 +28,7 @@ Answer change_shadow(Call call, AwsRequest::Kind kind) {
        body = call.request.body](ShardCore& core, std::uint64_t request) {
         if (!core.settings().fleet.aws_iot) return false;
         if (core.lanes().decides(thing, request)) {
-          *verdict = core.lanes().shadows().change({kind, thing, name}, body, request);
+          *verdict = core.shadows().change({kind, thing, name}, body, request);
         }
         return true;
       };

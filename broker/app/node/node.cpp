@@ -14,7 +14,8 @@
 #include "broker/app/store/stream_keeper.hpp"
 #include "broker/config/builtin_streams.hpp"
 #include "broker/session/context/bridge_lock_id.hpp"
-#include "broker/session/leader/device_row_check.hpp"
+#include "broker/session/device_row_check.hpp"
+#include "broker/session/fleet/lane_fleet.hpp"
 #include "broker/session/state/recovery.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "cluster/lanes/lane_places.hpp"
@@ -318,7 +319,7 @@ void Node::start_shards() {
                             &clock_.missed(),
                             config_.downtime_counts == DowntimeCounts::automatic});
     if (clock_.is_doubted() || clock_.wall() < store_.last_run.until)
-      commands.guards().doubt_times(store_.last_run.until + 1'000);  // It is stored once a second.
+      core.fleet().on_clock_doubted(store_.last_run.until + 1'000);  // It is stored once a second.
     core.start();
     shard->start();
   }

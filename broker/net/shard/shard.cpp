@@ -11,6 +11,7 @@
 
 #include "broker/net/shard/connection_log.hpp"
 #include "broker/net/shard/denial_log.hpp"
+#include "broker/session/fleet/lane_fleet.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
@@ -222,7 +223,7 @@ bool Shard::carry_out() {
     done(answered.failed);
   }
   log_denials(std::exchange(output.denials, {}));
-  for (const Bytes& device : core_.lanes().states().fitness().take_clocks_ahead()) {
+  for (const Bytes& device : core_.fleet().states().fitness().take_clocks_ahead()) {
     log(Severity::warning, "report_from_future",
         {{"device", device},
          {"remedy", "check its clock and time zone; guards do not accept these values"}});

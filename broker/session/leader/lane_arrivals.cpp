@@ -78,7 +78,7 @@ void LaneClients::on(hop::Present& present) {
   }
   if (known == nullptr && !is_busy(attach.client_id)) {
     attach_now(attach);
-    return parts_.aws.on_failover(attach.client_id);
+    return context_.notify(&DeviceEvents::on_resumed, attach.client_id);
   }
   ++context_.counters.takeovers;
   context_.to_front(attach.connection, hop::Evict{attach.connection, taken_over});

@@ -29,7 +29,7 @@ void LaneClients::make_present(hop::Attach& attach, std::uint64_t epoch) {
                     context_.wall,
                     std::move(attach.address),
                     attach.identity};
-  parts_.presence.on_connected(presence);
+  context_.notify(&DeviceEvents::on_connected, presence);
   Clients& clients = clients_.of(attach.client_id);
   const auto found = clients.present.find(attach.client_id);
   if (found != clients.present.end()) {
@@ -40,7 +40,6 @@ void LaneClients::make_present(hop::Attach& attach, std::uint64_t epoch) {
   const LaneId lane = cluster::lane_of(attach.client_id);
   context_.dues.cancel(DueKind::expiry, lane, attach.client_id);
   context_.dues.cancel(DueKind::will, lane, attach.client_id);
-  parts_.states.send_delta(context_.led(lane), attach.client_id);
 }
 
 const Presence* LaneClients::find(BytesView client_id) const {
@@ -194,7 +193,7 @@ void LaneClients::attach_now(hop::Attach& attach) {
 }
 
 void LaneClients::detach_now(hop::Detach& detach) {
-  parts_.presence.on_disconnected(detach);
+  context_.notify(&DeviceEvents::on_disconnected, detach);
   Clients& clients = clients_.of(detach.client_id);
   const auto presence = clients.present.find(detach.client_id);
   const bool by_name = context_.settings.planted == PlantedFault::end_by_name;

@@ -45,17 +45,13 @@ bool was_stopped_by_guard(const CommandRow& row) {
            row.result.starts_with(R"({"reason":"guard: )")));
 }
 
-bool is_only_job(const ShardSettings& settings, const CommandRow& row) {
-  return settings.fleet.aws_iot && row.name.starts_with(job_only_prefix);
-}
-
 }  // namespace
 
 LaneCommands::LaneCommands(LaneContext& context, LaneParts& parts, Publisher& publisher)
     : context_(context),
       parts_(parts),
       publisher_(publisher),
-      guards_(context, parts.rows, parts.states, parts.presence),
+      guards_(context, parts.rows),
       holds_(context, parts.rows) {}
 
 // A command as its device gets it.
@@ -108,7 +104,7 @@ void LaneCommands::put(LaneState& lane, CommandRow row, UnitDraft& unit, Message
   LatestCommand& latest = latest_[lane.lane()][ledger_name(row.device, row.id)];
   latest.row = row;
   ++latest.in_flight;
-  if (context_.settings.fleet.aws_iot) parts_.states.replies().begin_write(row.device);
+  context_.notify(&DeviceEvents::on_command_written, lane, row, unit);
   if (message) {
     Enqueued body{
         Message::encoded_of(message), {Reference{row.session, row.queue_number, 1, {}}}, false};
@@ -120,7 +116,8 @@ void LaneCommands::put(LaneState& lane, CommandRow row, UnitDraft& unit, Message
 
 MessageRef LaneCommands::reserve_in_session(LaneState& lane, CommandRow& row) {
   Client* const client = lane.find_client(row.device);
-  if (client == nullptr || !client->session || is_only_job(context_.settings, row)) return nullptr;
+  if (client == nullptr || !client->session || context_.ask(&CommandDelivery::claims, row))
+    return nullptr;
   Session& session = *client->session;
   if (!takes_commands(context_.settings, session.filters, row.device, row.id)) return nullptr;
   MessageRef message =
@@ -200,9 +197,6 @@ bool LaneCommands::submit(const NewCommand& command, std::uint64_t request) {
 void LaneCommands::add_step(LaneState& lane, CommandRow& row, CommandState state, UnitDraft& unit) {
   if (row.steps.size() >= progress_steps_max && state == state_of(row)) row.steps.pop_back();
   row.steps.push_back({state, context_.wall});
-  if (context_.settings.fleet.aws_iot && has_ended(state) && state != CommandState::superseded) {
-    parts_.aws.jobs().add_event(lane, row, unit);
-  }
   const Bytes& stream = context_.settings.fleet.command_stream;
   if (stream.empty()) return;
   const MessageRef event =
@@ -221,17 +215,14 @@ bool LaneCommands::pass_guard(LaneState& lane, const CommandRow& row) {
   return reason.empty();
 }
 
-// A LoRaWAN device's commands are offered every second anyway.
 void LaneCommands::on_state(LaneState& lane, BytesView device) {
-  if (!context_.decides(lane.lane())) return;
-  guards_.on_state(device);
   for (const Bytes& id : guards_.take_held(device)) {
     const CommandRow* const row = lane.ledger().find(device, id);
     if (row == nullptr || is_ending(lane, *row) || guards_.hold(lane, *row)) continue;
     queue(lane, *row);
     const Presence* const presence = parts_.clients.find(device);
     if (presence != nullptr && presence->takes_commands) offer(lane, *row, presence->connection);
-    if (context_.settings.fleet.aws_iot) parts_.aws.jobs().repeat_notices(lane, device);
+    context_.notify(&DeviceEvents::on_command_released, lane, device);
   }
 }
 
@@ -332,7 +323,7 @@ void LaneCommands::follow(LaneState& lane, const CommandRow& row) {
   }
   queue(lane, row);
   if (state_of(row) != CommandState::queued) return;
-  if (context_.settings.fleet.chirpstack && parts_.lorawan.offer(lane, row)) {
+  if (context_.ask(&CommandDelivery::offer, lane, row)) {
     context_.dues.set(DueKind::command, lane.lane(), name,
                       std::min(due_at(row), context_.store_now + retry_after));
   }
@@ -400,7 +391,7 @@ void LaneCommands::review(LaneState& lane, const CommandRow& row) {
 
 void LaneCommands::trust_clock() {
   holds_.trust_clock();
-  guards_.trust_clock();
+  context_.notify(&DeviceEvents::on_clock_trusted);
   context_.each_lane([this](LaneState& lane) {
     if (!context_.decides(lane.lane())) return;
     resume_where(lane, [this](const CommandRow& row) { return holds_.is_from_earlier_run(row); });
@@ -416,7 +407,7 @@ void LaneCommands::resume(LaneState& lane, const CommandRow& row) {
       state_of(row) == CommandState::sent && latest(lane, row.device, row.id)->session == 0;
   if (is_unconfirmed && presence != nullptr && presence->takes_commands)
     offer(lane, row, presence->connection);
-  if (context_.settings.fleet.aws_iot) parts_.aws.jobs().repeat_notices(lane, row.device);
+  context_.notify(&DeviceEvents::on_command_released, lane, row.device);
 }
 
 std::size_t LaneCommands::decide_held(bool releases) {
@@ -448,7 +439,7 @@ void LaneCommands::on_hold_erased(LaneState& lane, BytesView name) {
 // To a connected client whose session is clean: its front sends it where it is subscribed.
 void LaneCommands::offer(LaneState& lane, const CommandRow& row, ConnectionId connection) {
   if (row.expires_at <= context_.store_now || lane.find_session(row.session) != nullptr) return;
-  if (is_only_job(context_.settings, row)) return;
+  if (context_.ask(&CommandDelivery::claims, row)) return;
   // That its device has it, or that it has ended, may be on its way to the disk.
   const CommandRow* const now = latest(lane, row.device, row.id);
   if (now == nullptr || state_of(*now) > CommandState::sent || !pass_guard(lane, row)) return;
@@ -468,7 +459,7 @@ bool LaneCommands::append_step(LaneState& lane, BytesView device, BytesView id, 
   const CommandRow* const now = latest(lane, device, id);
   if (now == nullptr) return false;
   const bool is_withdrawal = state == CommandState::cancelled || state == CommandState::superseded;
-  if (is_withdrawal && parts_.lorawan.has_left(lane, *now)) return false;
+  if (is_withdrawal && context_.ask(&CommandDelivery::has_left, lane, *now)) return false;
   const bool is_progress = state == CommandState::running && state_of(*now) == state &&
                            (counts_repeats || (!result.empty() && result != now->result));
   const bool is_result = has_ended(state) && device_may_report(state);
@@ -513,14 +504,12 @@ void LaneCommands::due(LaneState& lane, BytesView name) {
 void LaneCommands::committed(LaneState& lane, const CommandRow& row) {
   forget_latest(row);
   follow(lane, row);
-  if (!context_.settings.fleet.aws_iot) return;
-  parts_.states.replies().settle(row.device, false);
-  parts_.aws.jobs().on_committed(lane, row);
+  context_.notify(&DeviceEvents::on_command_settled, lane, row, false);
 }
 
 void LaneCommands::failed(LaneState& lane, const CommandRow& row) {
   forget_latest(row);
-  if (context_.settings.fleet.aws_iot) parts_.states.replies().settle(row.device, true);
+  context_.notify(&DeviceEvents::on_command_settled, lane, row, true);
   failed_.push_back({lane.lane(), row.device, row.id, state_of(row)});
 }
 

@@ -7,6 +7,7 @@
 // it. Bounded by what its members are bounded by.
 #pragma once
 
+#include <algorithm>
 #include <bitset>
 #include <memory>
 #include <utility>
@@ -16,6 +17,7 @@
 #include "broker/session/context/shard_counters.hpp"
 #include "broker/session/context/shard_output.hpp"
 #include "broker/session/context/shard_settings.hpp"
+#include "broker/session/leader/device_hooks.hpp"
 #include "broker/session/leader/lane_dues.hpp"
 #include "broker/session/leader/lane_units.hpp"
 #include "broker/session/leader/leader_state.hpp"
@@ -51,6 +53,16 @@ struct LaneContext {
       if (lane) visit(*lane);
     }
   }
+  template <class Event, class... Arguments>
+  void notify(Event event, Arguments&&... arguments) const {
+    for (DeviceEvents* const each : device_events) (each->*event)(arguments...);
+  }
+  // Returns true if any transport answers true.
+  template <class Question, class... Arguments>
+  bool ask(Question question, Arguments&&... arguments) const {
+    return std::ranges::any_of(
+        deliveries, [&](CommandDelivery* each) { return (each->*question)(arguments...); });
+  }
   void to_front(ConnectionId connection, Hop hop) {
     output.hops[place_of(connection)].push_back(std::move(hop));
   }
@@ -72,6 +84,8 @@ struct LaneContext {
   LeaderStates leading;
   LaneUnits units;
   LaneDues dues;
+  std::vector<DeviceEvents*> device_events;
+  std::vector<CommandDelivery*> deliveries;
   DiskRoom room;
   StoreMillis store_now = 0;
   WallMillis wall = 0;

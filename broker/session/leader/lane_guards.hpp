@@ -1,7 +1,7 @@
 // broker/session/leader/lane_guards.hpp
 //
-// LaneGuards stores the guards of commands, checks them, and knows which commands a waiting guard
-// holds back. Such a command is in no queue, so it delays no other message.
+// LaneGuards stores the guards of commands, has them checked,  and knows which commands a waiting
+// guard holds back. Such a command is in no queue, so it delays no other message.
 //
 // No IO. Used on one shard. Owned by LaneCommands. Bounded by the ledger.
 #pragma once
@@ -9,16 +9,13 @@
 #include <set>
 
 #include "broker/device/state_condition.hpp"
-#include "broker/session/leader/lane_device_states.hpp"
-#include "broker/session/leader/lane_presence.hpp"
+#include "broker/session/leader/device_rows.hpp"
 
 namespace naru::broker {
 
 class LaneGuards {
  public:
-  LaneGuards(LaneContext& context, DeviceRows& rows, const LaneDeviceStates& states,
-             const LanePresence& presence)
-      : context_(context), rows_(rows), states_(states), presence_(presence) {}
+  LaneGuards(LaneContext& context, DeviceRows& rows) : context_(context), rows_(rows) {}
 
   // These two read what is committed. A guard that cannot be decoded never holds.
   static std::optional<CommandGuard> find(const LaneState& lane, const CommandRow& command);
@@ -36,25 +33,10 @@ class LaneGuards {
   // Call when the command has ended.
   void release(const CommandRow& command);
 
-  // The wall clock may have gone back, so stored times up to `until` say nothing about an age.
-  void doubt_times(WallMillis until);
-  // The clock is right. That ends the doubt if it has passed the doubted times.
-  void trust_clock();
-  // Call when the device's state has changed.
-  void on_state(BytesView device);
-
  private:
-  struct DoubtedTimes {
-    WallMillis since = 0, until = 0;  // The clock shows these times again. 0 if it never went back.
-    // By device whose state has changed since then: the doubted times of its other values.
-    TextMap<std::vector<WallMillis>> reported{};
-  };
-
   LaneContext& context_;
   DeviceRows& rows_;
-  const LaneDeviceStates& states_;
-  const LanePresence& presence_;
-  DoubtedTimes doubted_;
+
   // By device: the time of creation and id of each held command. No set is empty.
   LaneLocal<TextMap<std::set<std::pair<WallMillis, Bytes>>>> held_{context_.leading};
 };

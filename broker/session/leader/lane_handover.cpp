@@ -249,7 +249,7 @@ void LaneHandover::begin(LaneState& lane, LiveSink& live, bool sent) {
   parts_.streams.paces().restart(lane);
   for (const Seen& seen : lane.seen()) parts_.origins.take_up(seen, lane.lane());
   parts_.commands.restart(lane);
-  parts_.presence.begin(lane);
+  context_.notify(&DeviceEvents::on_lane_begun, lane);
 }
 
 void LaneHandover::skip_lost_offsets(LaneState& lane) {

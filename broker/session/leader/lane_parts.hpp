@@ -6,16 +6,13 @@
 // Sans-IO. Lives on one shard. Owned by LaneShard, which gives every hop to the part it is for.
 #pragma once
 
-#include "broker/session/leader/lane_aws_iot.hpp"
+#include "broker/session/leader/device_rows.hpp"
 #include "broker/session/leader/lane_clients.hpp"
 #include "broker/session/leader/lane_commands.hpp"
-#include "broker/session/leader/lane_device_states.hpp"
 #include "broker/session/leader/lane_filters.hpp"
 #include "broker/session/leader/lane_groups.hpp"
-#include "broker/session/leader/lane_lorawan.hpp"
 #include "broker/session/leader/lane_origins.hpp"
 #include "broker/session/leader/lane_outboxes.hpp"
-#include "broker/session/leader/lane_presence.hpp"
 #include "broker/session/leader/lane_queues.hpp"
 #include "broker/session/leader/lane_retained.hpp"
 #include "broker/session/leader/lane_streams.hpp"
@@ -35,11 +32,7 @@ struct LaneParts {
         commands(context, *this, publisher),
         clients(context, *this, publisher),
         spool(context, publisher),
-        rows(context),
-        presence(context, *this, publisher),
-        states(context, *this, rows, publisher),
-        aws(context, *this, publisher),
-        lorawan(context, *this, publisher) {
+        rows(context) {
     publisher.use_lanes(spool, context.units.failures());
   }
 
@@ -54,10 +47,6 @@ struct LaneParts {
   LaneClients clients;
   Spool spool;
   DeviceRows rows;
-  LanePresence presence;
-  LaneDeviceStates states;
-  LaneAwsIot aws;
-  LaneLorawan lorawan;
 };
 
 }  // namespace naru::broker

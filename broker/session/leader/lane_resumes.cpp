@@ -54,7 +54,7 @@ void LaneClients::on(hop::Resume& resume) {
   put_row(lane, client_id, std::move(row), 0, unit);
   begin(client_id);
   unit.submit(true);
-  parts_.aws.on_failover(client_id);
+  context_.notify(&DeviceEvents::on_resumed, client_id);
 }
 
 // This leader has stored the connection as lost with its node, unless the first Detach was
@@ -62,7 +62,7 @@ void LaneClients::on(hop::Resume& resume) {
 void LaneClients::on(hop::DetachAgain& again) {
   const Bytes client_id = again.detach.client_id;
   if (is_busy(client_id)) return wait(client_id, std::move(again));
-  if (find(client_id) == nullptr) parts_.presence.on_disconnected(again.detach);
+  if (find(client_id) == nullptr) context_.notify(&DeviceEvents::on_disconnected, again.detach);
   const Client* const client = context_.led(cluster::lane_of(client_id)).find_client(client_id);
   if (client == nullptr || find(client_id) != nullptr || client->row.reason != node_stopped) return;
   Leave left{std::move(again.detach), again.epoch};

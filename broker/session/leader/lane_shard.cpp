@@ -159,10 +159,7 @@ void LaneShard::settle_row(LaneState& lane, DeviceRowName name, bool has_failed)
   parts_.rows.settle(lane.lane(), name);
   if (name.kind == DeviceRowKind::hold && !has_failed)
     parts_.commands.on_hold_erased(lane, name.id);
-  if (name.kind == DeviceRowKind::state || name.kind == DeviceRowKind::shadow) {
-    parts_.states.replies().settle(name.device(), has_failed);
-    if (!has_failed) parts_.commands.on_state(lane, name.device());
-  }
+  context_.notify(&DeviceEvents::on_row_settled, lane, name, has_failed);
 }
 
 void LaneShard::take_effects(LaneState& lane) {
@@ -257,7 +254,7 @@ void LaneShard::on_time(Instant now, StoreMillis store_now, WallMillis wall) {
     // A member corrects its clock before it leads anything.
     const ClusterView& view = context_.settings.cluster;
     if (view.homes.empty() || std::ranges::count(view.homes, view.member) != 0)
-      parts_.commands.guards().doubt_times(before);
+      context_.notify(&DeviceEvents::on_clock_doubted, before);
   }
   if (now < next_sweep_) return;
   next_sweep_ = now + sweep_every;
@@ -265,7 +262,7 @@ void LaneShard::on_time(Instant now, StoreMillis store_now, WallMillis wall) {
   while (const auto next = context_.dues.take(store_now)) due(*next);
   parts_.retained.expire();
   parts_.retained.forget_cleared();
-  parts_.presence.tick();
+  context_.notify(&DeviceEvents::on_tick);
   retry_failed(now);
 }
 
@@ -303,12 +300,10 @@ void LaneShard::retry_failed(Instant now) {
   parts_.groups.retry();
   parts_.clients.retry();
   parts_.streams.paces().retry();
-  parts_.states.fitness().store_deferred();
 }
 
 bool LaneShard::end_turn(LiveSink& live) {
   const bool is_left = parts_.outboxes.end_turn(live);
-  parts_.states.replies().end_turn(live);
   parts_.queues.end_turn();
   parts_.spool.end_turn();
   routes_.set_uncommitted(context_.units.filters());

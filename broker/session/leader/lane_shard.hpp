@@ -40,9 +40,7 @@ class LaneShard {
   void on(const hop::OriginForget& forget) { parts_.origins.forget({forget.origin}); }
   void on(const hop::OriginsForget& forget) { parts_.origins.forget(forget.origins); }
   void on(const hop::OriginsAsk& ask) { parts_.origins.on(ask); }
-  void on(hop::StreamAppend& append) {
-    append.stream == state_stream ? parts_.states.on(append) : parts_.streams.on(append);
-  }
+  void on(hop::StreamAppend& append) { parts_.streams.on(append); }
   void on(const hop::CommandOffer& offer) { parts_.commands.on(offer); }
   void on(const hop::CommandAcked& acked) { parts_.commands.on(acked); }
   void on(hop::CommandReply& reply) { parts_.commands.on(reply); }
@@ -74,12 +72,9 @@ class LaneShard {
   }
   LaneStreams& streams() { return parts_.streams; }  // For consumers and sinks.
   RecordSet& records() { return records_; }
-  LaneDeviceStates& states() { return parts_.states; }
   const LaneGuards& guards() { return parts_.commands.guards(); }
   LaneCommands& commands() { return parts_.commands; }
   LaneOutboxes& outboxes() { return parts_.outboxes; }
-  LaneShadows& shadows() { return parts_.aws.shadows(); }
-  const LanePresence& presence() const { return parts_.presence; }
   // Returns false, and fails the request, if this shard cannot change the key's lane now.
   bool decides(BytesView key, std::uint64_t request);
   // Completes the request when all that this shard has submitted so far is committed or has failed.
@@ -98,6 +93,9 @@ class LaneShard {
   void find(MemberNumber node,
             const ClusterView& before);  // It can be, for the first time or again.
   void leaders_changed(const ClusterView& before, LiveSink& live);
+  // For the fleet, whose classes take the parts that they call.
+  LaneContext& context() { return context_; }
+  LaneParts& parts() { return parts_; }
   LaneHandover& handover() { return handover_; }
   void reload() { parts_.clients.reload(); }  // session_expiry_max_s has changed.
   void on_committed(const std::vector<storage::CommitOutcome>& outcomes, LiveSink& live);

@@ -96,8 +96,8 @@ struct ReplicaRig {
       host, settings, outbox, logs, std::vector<StateMachine*>(cluster::group_count, &machine),
       rng};
   storage::Horizon refill_horizon;
-RefillPayloads payloads{refill_horizon};
-SnapshotReceiver receiver{host, replicas, outbox, payloads};
+  RefillPayloads payloads{refill_horizon};
+  SnapshotReceiver receiver{host, replicas, outbox, payloads};
 };
 
 // Node 3 leads group 1. Node 1 acknowledges everything, and node 2 nothing.

@@ -5,7 +5,7 @@
 #include <map>
 
 #include "broker/replication/log_rows.hpp"
-#include "broker/session/leader/device_row_check.hpp"
+#include "broker/session/device_row_check.hpp"
 #include "broker/session/state/recovery.hpp"
 #include "storage/kv/rocks_look.hpp"
 #include "storage/tables/meta.hpp"

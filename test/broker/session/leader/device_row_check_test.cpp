@@ -3,8 +3,10 @@
 // Goal: a device's row that cannot be decoded is an error, and is not overwritten.
 // Method: such a row is loaded into a lane, as recovery would load it.
 
-#include "broker/session/leader/device_row_check.hpp"
+#include "broker/session/device_row_check.hpp"
 
+#include "broker/session/aws_iot/lane_shadows.hpp"
+#include "broker/session/fleet/lane_fleet.hpp"
 #include "test/broker/session/leader/command_dialogue.hpp"
 
 namespace naru::broker::device_row_check_test {
@@ -31,14 +33,14 @@ TEST_CASE("a damaged state is an error until it is deleted", "[session]") {
   load_damaged(bench.lane(), 's');
   LaneShard& lanes = bench.core.lanes();
   const StateUpdate update = parse_state_update(R"({"desired":{"a":1}})").value();
-  CHECK(lanes.states().update(device, update, 1).status == 500);
+  CHECK(bench.core.fleet().states().update(device, update, 1).status == 500);
   CHECK(LaneShadows::get(bench.lane(), {device, {}}, 0).status == 500);
   CHECK(lanes.guards().check(bench.lane(), device, {"true", 0}) == unreadable_state);
 
-  CHECK(lanes.states().erase(device, 2).status == 200);
+  CHECK(bench.core.fleet().states().erase(device, 2).status == 200);
   bench.commit();
   CHECK(devices_with_unreadable_rows(bench.lane()).empty());
-  CHECK(lanes.states().update(device, update, 3).status == 200);
+  CHECK(bench.core.fleet().states().update(device, update, 3).status == 200);
 }
 
 TEST_CASE("a damaged index hides no named shadow", "[session]") {

@@ -3,6 +3,8 @@
 // Goal: a device's shadow request that a failover repeats does not undo what a backend has written
 // since. Method: the lane gets the same append twice, the second time as one that is in doubt.
 
+#include "broker/session/aws_iot/lane_shadows.hpp"
+#include "broker/session/fleet/lane_fleet.hpp"
 #include "broker/session/hop/state_request.hpp"
 #include "test/broker/session/leader/command_dialogue.hpp"
 
@@ -28,12 +30,12 @@ struct ShadowBench : command_dialogue::Bench {
     view.topic = topic;
     view.payload = body;
     hop::StreamAppend append = append_to_state(device, storage::Message::make(view), repeat);
-    core.lanes().on(append);
+    core.fleet().on(append);
     commit();
   }
   void write(BytesView body, WallMillis at) {
     turn(at);
-    core.lanes().shadows().change({AwsRequest::Kind::shadow_update, device}, body, 1);
+    core.shadows().change({AwsRequest::Kind::shadow_update, device}, body, 1);
     commit();
   }
   DeviceState shadow() {

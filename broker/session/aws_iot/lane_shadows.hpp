@@ -1,17 +1,20 @@
-// broker/session/leader/lane_shadows.hpp
+// broker/session/aws_iot/lane_shadows.hpp
 //
 // LaneShadows serves AWS IoT device shadows, over MQTT and for the API. A thing's classic shadow is
 // its state document. Its named shadows are further rows of DeviceRows.
 //
-// No IO. Used on one shard. Owned by LaneAwsIot. Bounded by ShadowIndex::named_max shadows for each
+// No IO. Used on one shard. Owned by ShardFleet. Bounded by ShadowIndex::named_max shadows for each
 // of FleetSettings::devices_per_lane things in a lane.
 #pragma once
 
 #include "broker/aws_iot/aws_topics.hpp"
 #include "broker/aws_iot/shadow_documents.hpp"
-#include "broker/session/leader/lane_device_states.hpp"
+#include "broker/session/fleet/lane_device_states.hpp"
 
 namespace naru::broker {
+
+class DeviceReplies;
+class DeviceRows;
 
 struct ShadowName {
   BytesView thing, name;  // The name of the classic shadow is empty.
@@ -21,7 +24,9 @@ class LaneShadows {
  public:
   using Verdict = LaneDeviceStates::Verdict;
 
-  LaneShadows(LaneContext& context, LaneParts& parts) : context_(context), parts_(parts) {}
+  LaneShadows(LaneContext& context, DeviceRows& rows, LaneDeviceStates& states,
+              DeviceReplies& replies)
+      : context_(context), rows_(rows), states_(states), replies_(replies) {}
 
   void on(const hop::StreamAppend& append, const AwsRequest& request);
   // For the API: updates or deletes, and completes `number` as LaneDeviceStates::update() does.
@@ -30,8 +35,8 @@ class LaneShadows {
   static Verdict get(const LaneState& lane, ShadowName shadow, WallMillis now);
   static std::vector<Bytes> names(const LaneState& lane, BytesView thing);
 
-  // Publishes the documents of a change that was just written, and its delta if there is one.
-  void announce(ShadowName shadow, const DeviceState& previous, const DeviceState& current,
+  // Publishes the delta of a change that was just written, and with `previous` its documents.
+  void announce(ShadowName shadow, const DeviceState* previous, const DeviceState& current,
                 bool with_delta, const AwsMessage& request);
   void repeat_deltas(BytesView thing);
 
@@ -55,7 +60,9 @@ class LaneShadows {
   LaneState& lane_of_thing(BytesView thing) const { return context_.led(cluster::lane_of(thing)); }
 
   LaneContext& context_;
-  LaneParts& parts_;
+  DeviceRows& rows_;
+  LaneDeviceStates& states_;
+  DeviceReplies& replies_;
 };
 
 }  // namespace naru::broker

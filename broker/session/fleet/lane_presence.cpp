@@ -1,13 +1,15 @@
-// broker/session/leader/lane_presence.cpp
-#include "broker/session/leader/lane_presence.hpp"
+// broker/session/fleet/lane_presence.cpp
+#include "broker/session/fleet/lane_presence.hpp"
 
 #include <algorithm>
 #include <utility>
 
-#include "broker/aws_iot/lifecycle_events.hpp"
 #include "broker/device/device_topics.hpp"
 #include "broker/session/leader/device_event.hpp"
-#include "broker/session/leader/lane_parts.hpp"
+#include "broker/session/leader/lane_clients.hpp"
+#include "broker/session/leader/lane_outboxes.hpp"
+#include "broker/session/leader/lane_streams.hpp"
+#include "broker/session/publish/publisher.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -59,7 +61,7 @@ bool LanePresence::is_device(BytesView client_id) const {
 }
 
 std::optional<PresenceRow> LanePresence::latest(const LaneState& lane, BytesView device) const {
-  const Bytes* const stored = parts_.rows.latest(lane, {DeviceRowKind::presence, device});
+  const Bytes* const stored = rows_.latest(lane, {DeviceRowKind::presence, device});
   PresenceRow row;
   if (stored == nullptr || !storage::decode_row(*stored, row)) return std::nullopt;
   return row;
@@ -81,7 +83,7 @@ void LanePresence::mark_lost(const LaneState& lane, PresenceRow& row) const {
 
 void LanePresence::record(LaneState& lane, BytesView device, const PresenceRow& row) {
   UnitDraft unit{context_.units};
-  parts_.rows.put(lane, {DeviceRowKind::presence, device}, storage::encode_row(row), unit);
+  rows_.put(lane, {DeviceRowKind::presence, device}, storage::encode_row(row), unit);
   const Bytes& stream = context_.settings.fleet.presence_stream;
   const Bytes topic = event_topic("presence", device);
   const auto message_of = [&](BytesView event_name, BytesView payload) {
@@ -89,24 +91,25 @@ void LanePresence::record(LaneState& lane, BytesView device, const PresenceRow& 
                              {row.epoch, 0, context_.wall});
   };
   const auto publish = [&](const storage::MessageRef& message, UnitDraft& into) {
-    parts_.outboxes.owe(lane, {storage::OutboxKind::will, Bytes{device}, 0, 0, true, 0}, message,
-                        into);
+    outboxes_.owe(lane, {storage::OutboxKind::will, Bytes{device}, 0, 0, true, 0}, message, into);
   };
   const bool is_streamed = !stream.empty() && context_.room.streams;
   const bool is_published = context_.room.sessions && publisher_.is_wanted(topic);
   if (is_streamed || is_published) {
     const storage::MessageRef message =
         message_of(topic, presence_event(device, row, context_.wall));
-    if (is_streamed) parts_.streams.append_event(lane, stream, message, unit);
+    if (is_streamed) streams_.append_event(lane, stream, message, unit);
     if (is_published) publish(message, unit);
   }
   unit.submit(is_published);
-  if (!context_.settings.fleet.aws_iot || !context_.room.sessions) return;
-  const LifecycleEvent event = aws_presence_event(device, row, context_.wall);
-  if (!publisher_.is_wanted(event.topic)) return;
-  UnitDraft second{context_.units};  // A unit's journal entry holds only one message.
-  publish(message_of(event.topic, event.payload), second);
-  second.submit(true);
+  if (!context_.room.sessions) return;
+  for (const DeviceProtocol* const protocol : protocols_) {
+    const auto event = protocol->describe_presence(device, row);
+    if (!event || !publisher_.is_wanted(event->topic)) continue;
+    UnitDraft own{context_.units};  // A unit's journal entry holds only one message.
+    publish(message_of(event->topic, event->payload), own);
+    own.submit(true);
+  }
 }
 
 void LanePresence::on_connected(const Presence& presence) {
@@ -116,7 +119,7 @@ void LanePresence::on_connected(const Presence& presence) {
   if (!last && !context_.room.sessions) return;
   if (last && last->connected) {
     if (last->connection == presence.connection) return;
-    if (parts_.clients.find(presence.client_id) != nullptr) {
+    if (clients_.find(presence.client_id) != nullptr) {
       end_connection(*last, taken_over, context_.wall);
     } else {
       mark_lost(lane, *last);
@@ -136,14 +139,14 @@ bool LanePresence::on_uplink(LaneState& lane, BytesView device, WallMillis at) {
   row.protocol = PresenceRow::lorawan;
   row.last_seen = at;
   UnitDraft unit{context_.units};
-  parts_.rows.put(lane, {DeviceRowKind::presence, device}, storage::encode_row(row), unit);
+  rows_.put(lane, {DeviceRowKind::presence, device}, storage::encode_row(row), unit);
   unit.submit(false);
   return true;
 }
 
 void LanePresence::make_room(LaneState& lane) {
   const std::size_t limit = context_.settings.fleet.devices_per_lane;
-  const std::size_t rows = parts_.rows.count(lane, DeviceRowKind::presence);
+  const std::size_t rows = rows_.count(lane, DeviceRowKind::presence);
   if (rows >= std::max(limit, notes_[lane.lane()].sweep_above)) sweep(lane);
 }
 
@@ -189,7 +192,7 @@ void LanePresence::sweep(LaneState& lane) {
   std::vector<std::pair<Bytes, PresenceRow>> lost;
   std::vector<std::pair<WallMillis, Bytes>> offline;
   lane.devices().each_row([&](DeviceRowName name, const Bytes& /*committed*/) {
-    if (name.kind != DeviceRowKind::presence || parts_.clients.find(name.id) != nullptr) return;
+    if (name.kind != DeviceRowKind::presence || clients_.find(name.id) != nullptr) return;
     std::optional<PresenceRow> row = latest(lane, name.id);
     if (row && !row->connected && !has_session(lane, name.id)) {
       // Its other row says which commands ChirpStack has.
@@ -206,15 +209,15 @@ void LanePresence::sweep(LaneState& lane) {
   }
   // A full lane makes room for an eighth, so that the scan is rare.
   const std::size_t limit = settings.devices_per_lane;
-  std::size_t rows = parts_.rows.count(lane, DeviceRowKind::presence);
+  std::size_t rows = rows_.count(lane, DeviceRowKind::presence);
   const std::size_t kept = rows >= limit ? limit - (limit + 7) / 8 : rows;
   std::ranges::sort(offline);
   UnitDraft unit{context_.units};
   for (const auto& [last_seen, device] : offline) {
     if (rows <= kept && last_seen + settings.device_retention > context_.wall) break;
-    parts_.rows.put(lane, {DeviceRowKind::presence, device}, {}, unit);
+    rows_.put(lane, {DeviceRowKind::presence, device}, {}, unit);
     const DeviceRowName lorawan{DeviceRowKind::lorawan, device};
-    if (parts_.rows.latest(lane, lorawan) != nullptr) parts_.rows.put(lane, lorawan, {}, unit);
+    if (rows_.latest(lane, lorawan) != nullptr) rows_.put(lane, lorawan, {}, unit);
     rows -= std::min<std::size_t>(rows, 1);
   }
   unit.submit(false);
@@ -224,7 +227,7 @@ void LanePresence::sweep(LaneState& lane) {
 std::optional<PresenceRow> LanePresence::describe(LaneState& lane, BytesView device) const {
   if (!is_device(device)) return std::nullopt;
   std::optional<PresenceRow> row = latest(lane, device);
-  if (const Presence* const presence = parts_.clients.find(device)) {
+  if (const Presence* const presence = clients_.find(device)) {
     // The row has the time of the CONNECT also after a change of leader.
     if (!row || !row->connected || row->connection != presence->connection) {
       row = row_of_connection(*presence);

@@ -1,5 +1,5 @@
-// broker/session/leader/lane_device_states.cpp
-#include "broker/session/leader/lane_device_states.hpp"
+// broker/session/fleet/lane_device_states.cpp
+#include "broker/session/fleet/lane_device_states.hpp"
 
 #include <algorithm>
 #include <array>
@@ -9,7 +9,8 @@
 #include "broker/rules/device_json.hpp"
 #include "broker/rules/json_object_writer.hpp"
 #include "broker/rules/report_note.hpp"
-#include "broker/session/leader/lane_parts.hpp"
+#include "broker/session/leader/lane_clients.hpp"
+#include "broker/session/leader/lane_streams.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -66,7 +67,7 @@ bool merge_message(DeviceState& state, const StateUpdate& update, const hop::Str
 
 LaneDeviceStates::Draft LaneDeviceStates::open(BytesView device) const {
   LaneState& lane = context_.led(cluster::lane_of(device));
-  Draft draft = decode(lane, device, parts_.rows.latest(lane, {DeviceRowKind::state, device}));
+  Draft draft = decode(lane, device, rows_.latest(lane, {DeviceRowKind::state, device}));
   fitness_.load(lane, device, draft.state.reported);
   draft.state.reported.note_clock(context_.wall);
   return draft;
@@ -89,7 +90,7 @@ StateVerdict LaneDeviceStates::check(const Draft& draft, std::optional<std::uint
   if (draft.state.is_too_large()) return {413, "the state would exceed 32 KiB; remove some values"};
   const std::size_t limit = context_.settings.fleet.devices_per_lane;
   if (limit == 0) return {state_is_full, "device state is off; set max_devices above 0"};
-  if (stored == 0 && parts_.rows.count(draft.lane, DeviceRowKind::state) >= limit) {
+  if (stored == 0 && rows_.count(draft.lane, DeviceRowKind::state) >= limit) {
     return {state_is_full,
             "max_devices is reached; raise it, or delete the state of other devices"};
   }
@@ -100,21 +101,28 @@ void LaneDeviceStates::write(Draft& draft, UnitDraft& unit) {
   ++draft.state.version;
   draft.state.updated_at = context_.wall;
   fitness_.store(draft.lane, draft.device, draft.state.reported, unit);
-  parts_.rows.put(draft.lane, {DeviceRowKind::state, draft.device},
-                  storage::encode_row(draft.state), unit);
+  rows_.put(draft.lane, {DeviceRowKind::state, draft.device}, storage::encode_row(draft.state),
+            unit);
   replies_.begin_write(draft.device);
   const Bytes delta = draft.state.delta_json();
-  if (delta != draft.old_delta && parts_.clients.find(draft.device) != nullptr) {
+  if (delta != draft.old_delta && clients_.find(draft.device) != nullptr) {
     publish_delta(draft.device, draft.state, delta);
   }
 }
 
 void LaneDeviceStates::write_and_announce(Draft& draft, UnitDraft& unit) {
-  if (!context_.settings.fleet.aws_iot) return write(draft, unit);
-  const DeviceState previous = open(draft.device).state;
+  std::optional<DeviceState> previous;
+  if (is_watched(draft.device)) previous = open(draft.device).state;
   write(draft, unit);
-  parts_.aws.shadows().announce({draft.device, {}}, previous, draft.state,
-                                draft.state.delta_json() != draft.old_delta, AwsMessage{{}});
+  for (DeviceProtocol* const protocol : protocols_) {
+    protocol->on_state_written(draft.device, previous ? &*previous : nullptr, draft.state,
+                               draft.state.delta_json() != draft.old_delta);
+  }
+}
+
+bool LaneDeviceStates::is_watched(BytesView device) const {
+  return std::ranges::any_of(protocols_,
+                             [&](DeviceProtocol* each) { return each->watches_state(device); });
 }
 
 void LaneDeviceStates::publish_delta(BytesView device, const DeviceState& state, BytesView delta) {
@@ -127,7 +135,7 @@ void LaneDeviceStates::publish_delta(BytesView device, const DeviceState& state,
 
 void LaneDeviceStates::send_delta(LaneState& lane, BytesView device) {
   if (context_.settings.fleet.devices_per_lane == 0) return;
-  const Bytes* const row = parts_.rows.latest(lane, {DeviceRowKind::state, device});
+  const Bytes* const row = rows_.latest(lane, {DeviceRowKind::state, device});
   if (row == nullptr) return;
   if (const auto state = decode_state(row)) publish_delta(device, *state, state->delta_json());
 }
@@ -158,7 +166,7 @@ StateVerdict LaneDeviceStates::erase(BytesView device, std::uint64_t request) {
   }
   UnitDraft unit{context_.units};
   fitness_.store(draft.lane, device, {}, unit);
-  parts_.rows.put(draft.lane, {DeviceRowKind::state, device}, {}, unit);
+  rows_.put(draft.lane, {DeviceRowKind::state, device}, {}, unit);
   replies_.begin_write(device);
   unit.request(request);
   unit.submit(true);
@@ -167,24 +175,15 @@ StateVerdict LaneDeviceStates::erase(BytesView device, std::uint64_t request) {
 
 // ---- messages ----------------------------------------------------------------------------------
 
-void LaneDeviceStates::on(hop::StreamAppend& append) {
-  if (context_.units.is_behind_failed(append.reply)) return context_.units.refuse(append.reply);
-  // Only the append of a rule has a note.
-  const BytesView request = append.note_text.empty() ? append.message.message->view().topic : "";
-  if (is_aws_topic(request)) return parts_.aws.on(append);
-  if (const auto event = parse_chirpstack_topic(request)) return parts_.lorawan.on(append, *event);
-  const auto topic = parse_state_topic(request);
-  if (topic && topic->operation == "get") return on_get(append);
-  if (topic && topic->operation == "delta")
-    return send_delta(context_.led(append.lane), append.key);
-  if (!context_.room.sessions) {
-    ++context_.counters.refused_disk_full;
-    return context_.units.refuse(append.reply);
-  }
-  topic ? on_update(append) : on_telemetry(append);
+bool LaneDeviceStates::refuse_if_disk_full(const hop::StreamAppend& append) {
+  if (context_.room.sessions) return false;
+  ++context_.counters.refused_disk_full;
+  context_.units.refuse(append.reply);
+  return true;
 }
 
 void LaneDeviceStates::on_telemetry(hop::StreamAppend& append) {
+  if (refuse_if_disk_full(append)) return;
   if (context_.settings.fleet.devices_per_lane == 0) return context_.units.accept(append.reply);
   const ReportNote note = ReportNote::parse(append.note_text);
   UnitDraft unit{context_.units};
@@ -193,8 +192,8 @@ void LaneDeviceStates::on_telemetry(hop::StreamAppend& append) {
     note_unmerged(append, note.is_ahead ? 0 : note.time, unit);
   if (verdict.status == state_ok) return acknowledge(append, unit);
   unit.submit(true);  // Before the dead letter, whose commit acknowledges the report.
-  if (verdict.status == state_is_full) return parts_.streams.reject_key(std::move(append));
-  parts_.streams.to_dead_letters(std::move(append), StreamNote::wrong_type, verdict.text);
+  if (verdict.status == state_is_full) return streams_.reject_key(std::move(append));
+  streams_.to_dead_letters(std::move(append), StreamNote::wrong_type, verdict.text);
 }
 
 StateVerdict LaneDeviceStates::merge_report(const hop::StreamAppend& append, const ReportNote& note,
@@ -240,6 +239,7 @@ void LaneDeviceStates::acknowledge(const hop::StreamAppend& append, UnitDraft& u
 }
 
 void LaneDeviceStates::on_update(const hop::StreamAppend& append) {
+  if (refuse_if_disk_full(append)) return;
   const Result<Bytes> json = repair_device_json(append.message.message->view().payload);
   if (!json) return reject(append, verdict_of(json.error()));
   const BytesView request = *json;

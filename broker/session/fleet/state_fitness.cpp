@@ -1,5 +1,5 @@
-// broker/session/leader/state_fitness.cpp
-#include "broker/session/leader/state_fitness.hpp"
+// broker/session/fleet/state_fitness.cpp
+#include "broker/session/fleet/state_fitness.hpp"
 
 #include "broker/session/hop/state_request.hpp"
 #include "storage/tables/schema.hpp"

@@ -1,15 +1,17 @@
-// broker/session/leader/device_replies.hpp
+// broker/session/fleet/device_replies.hpp
 //
 // DeviceReplies holds messages about a device until the device's pending writes are committed, so
 // that no response shows a change that could still be lost. The messages are not stored.
 //
-// No IO. Used on one shard. Owned by LaneDeviceStates. Bounded by the pending writes.
+// No IO. Used on one shard. Owned by LaneFleet. Bounded by the pending writes.
 #pragma once
 
+#include "broker/session/hop/live_sink.hpp"
 #include "broker/session/leader/lane_context.hpp"
-#include "broker/session/publish/publisher.hpp"
 
 namespace naru::broker {
+
+class Publisher;
 
 class DeviceReplies {
  public:
@@ -29,7 +31,7 @@ class DeviceReplies {
   void begin_write(BytesView device) { after_writes_.of(device)[Bytes{device}].emplace_back(); }
   void settle(BytesView device, bool has_failed);
   void add(BytesView device, Reply reply);
-  bool is_wanted(BytesView topic) { return publisher_.is_wanted(topic); }
+  bool is_wanted(BytesView topic);
 
   void end_turn(LiveSink& live);
 

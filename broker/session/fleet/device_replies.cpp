@@ -1,8 +1,10 @@
-// broker/session/leader/device_replies.cpp
-#include "broker/session/leader/device_replies.hpp"
+// broker/session/fleet/device_replies.cpp
+#include "broker/session/fleet/device_replies.hpp"
 
 #include <algorithm>
 #include <utility>
+
+#include "broker/session/publish/publisher.hpp"
 
 namespace naru::broker {
 
@@ -20,6 +22,8 @@ void DeviceReplies::settle(BytesView device, bool has_failed) {
   writes->second.erase(writes->second.begin());
   if (writes->second.empty()) pending.erase(writes);
 }
+
+bool DeviceReplies::is_wanted(BytesView topic) { return publisher_.is_wanted(topic); }
 
 void DeviceReplies::end_turn(LiveSink& live) {
   constexpr StoreMillis guarded_lifetime = 5'000;

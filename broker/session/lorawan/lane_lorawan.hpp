@@ -1,4 +1,4 @@
-// broker/session/leader/lane_lorawan.hpp
+// broker/session/lorawan/lane_lorawan.hpp
 //
 // LaneLorawan makes devices of the fleet out of the LoRaWAN devices behind ChirpStack.
 //
@@ -7,31 +7,45 @@
 // it to rules and subscribers once, with the device as its sender. A command's downlink leaves
 // through an outbox too, in one unit with the note that it has left.
 //
-// No IO. Used on one shard. Owned by LaneParts. A device's row is erased with its presence.
+// No IO. Used on one shard. Owned by ShardFleet. A device's row is erased with its presence.
 #pragma once
 
 #include "broker/lorawan/chirpstack_event.hpp"
 #include "broker/lorawan/lorawan_row.hpp"
+#include "broker/session/fleet/device_protocol.hpp"
 #include "broker/session/leader/lane_context.hpp"
-#include "broker/session/publish/publisher.hpp"
 
 namespace naru::broker {
 
-struct LaneParts;
+class DeviceRows;
+class LaneCommands;
+class LaneDeviceStates;
+class LaneOutboxes;
+class LanePresence;
+class Publisher;
 
-class LaneLorawan {
+class LaneLorawan final : public DeviceProtocol {
  public:
-  LaneLorawan(LaneContext& context, LaneParts& parts, Publisher& publisher)
-      : context_(context), parts_(parts), publisher_(publisher) {}
+  LaneLorawan(LaneContext& context, DeviceRows& rows, LaneCommands& commands,
+              LaneOutboxes& outboxes, Publisher& publisher, LanePresence& presence,
+              LaneDeviceStates& states)
+      : context_(context),
+        rows_(rows),
+        commands_(commands),
+        outboxes_(outboxes),
+        publisher_(publisher),
+        presence_(presence),
+        states_(states) {}
 
-  void on(const hop::StreamAppend& append, const ChirpstackTopic& topic);
+  bool serve(const hop::StreamAppend& append) override;
   // Publishes the device's queued commands, oldest first, if ChirpStack has subscribed to them.
   // Returns true if this command must be offered again, because its downlink is not committed.
-  bool offer(LaneState& lane, const storage::CommandRow& command);
+  bool offer(LaneState& lane, const storage::CommandRow& command) override;
   // Returns true if ChirpStack may have the command. MQTT has no way to take it back.
-  bool has_left(const LaneState& lane, const storage::CommandRow& command) const;
+  bool has_left(const LaneState& lane, const storage::CommandRow& command) const override;
 
  private:
+  void on_event(const hop::StreamAppend& append, const ChirpstackTopic& topic);
   LorawanRow load(const LaneState& lane, BytesView device) const;
   // Forgets the downlinks that no acknowledgement can change any more.
   void prune(LaneState& lane, BytesView device, LorawanRow& row);
@@ -42,8 +56,12 @@ class LaneLorawan {
   void publish(LaneState& lane, BytesView device, storage::MessageView view, UnitDraft& unit);
 
   LaneContext& context_;
-  LaneParts& parts_;
+  DeviceRows& rows_;
+  LaneCommands& commands_;
+  LaneOutboxes& outboxes_;
   Publisher& publisher_;
+  LanePresence& presence_;
+  LaneDeviceStates& states_;
 };
 
 }  // namespace naru::broker

@@ -1,4 +1,4 @@
-// broker/session/leader/device_row_check.hpp
+// broker/session/device_row_check.hpp
 //
 // Finds the rows of DeviceRows that cannot be decoded, for a node's start and `naru store check`.
 //

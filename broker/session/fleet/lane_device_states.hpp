@@ -1,4 +1,4 @@
-// broker/session/leader/lane_device_states.hpp
+// broker/session/fleet/lane_device_states.hpp
 //
 // LaneDeviceStates changes the state documents of a shard's devices: for the API, for the device's
 // own requests over MQTT, and for rules that merge telemetry.
@@ -8,18 +8,21 @@
 // deltas are published after the commit and are not stored: a device asks again, and gets its delta
 // whenever it connects.
 //
-// No IO. Used on one shard. Owned by LaneParts. Bounded by FleetSettings::devices_per_lane
+// No IO. Used on one shard. Owned by LaneFleet. Bounded by FleetSettings::devices_per_lane
 // documents of state_bytes_max in a lane.
 #pragma once
 
 #include "broker/device/device_state.hpp"
-#include "broker/session/leader/device_replies.hpp"
+#include "broker/session/fleet/device_protocol.hpp"
+#include "broker/session/fleet/device_replies.hpp"
+#include "broker/session/fleet/state_fitness.hpp"
 #include "broker/session/leader/device_rows.hpp"
-#include "broker/session/leader/state_fitness.hpp"
 
 namespace naru::broker {
 
-struct LaneParts;
+class LaneClients;
+class LaneStreams;
+
 struct ReportNote;
 
 class LaneDeviceStates {
@@ -29,18 +32,28 @@ class LaneDeviceStates {
     Bytes text;             // The document, or the error message.
   };
 
-  LaneDeviceStates(LaneContext& context, LaneParts& parts, DeviceRows& rows, Publisher& publisher)
-      : context_(context), parts_(parts), replies_(context, publisher), fitness_(context, rows) {}
+  LaneDeviceStates(LaneContext& context, DeviceRows& rows, const LaneClients& clients,
+                   LaneStreams& streams, DeviceReplies& replies, const DeviceProtocols& protocols)
+      : context_(context),
+        rows_(rows),
+        clients_(clients),
+        streams_(streams),
+        replies_(replies),
+        protocols_(protocols),
+        fitness_(context, rows) {}
 
   // Each completes `request`: at once if the status is an error, or else after the commit.
   // REQUIRES: this shard leads the device's lane.
   Verdict update(BytesView device, const StateUpdate& update, std::uint64_t request);
   Verdict erase(BytesView device, std::uint64_t request);
 
-  void on(hop::StreamAppend& append);
+  // Each answers the append.
+  void on_telemetry(hop::StreamAppend& append);
+  void on_update(const hop::StreamAppend& append);
+  void on_get(const hop::StreamAppend& append);
   // Publishes the device's delta if it has one.
   void send_delta(LaneState& lane, BytesView device);
-  DeviceReplies& replies() { return replies_; }
+
   StateFitness& fitness() { return fitness_; }
   // Call for a report that is acknowledged without being merged. `time` is its own, or 0.
   void note_unmerged(const hop::StreamAppend& report, WallMillis time, UnitDraft& unit);
@@ -62,23 +75,26 @@ class LaneDeviceStates {
   // Returns a status of 200 if the changed document may be stored.
   Verdict check(const Draft& draft, std::optional<std::uint64_t> version);
   void write(Draft& draft, UnitDraft& unit);
-  // Writes, and with aws_iot publishes the change on the topics of the shadow too.
+  // Writes, and reports the change to the device protocols.
   void write_and_announce(Draft& draft, UnitDraft& unit);
 
  private:
+  bool is_watched(BytesView device) const;
+  bool refuse_if_disk_full(const hop::StreamAppend& append);
   void publish_delta(BytesView device, const DeviceState& state, BytesView delta);
-  void on_telemetry(hop::StreamAppend& append);
   // Returns a status of 200 unless the report is to become a dead letter.
   Verdict merge_report(const hop::StreamAppend& append, const ReportNote& note, UnitDraft& unit);
   // Answers the append when the unit is committed, or at once if the unit is empty.
   void acknowledge(const hop::StreamAppend& append, UnitDraft& unit);
-  void on_update(const hop::StreamAppend& append);
-  void on_get(const hop::StreamAppend& append);
   void reject(const hop::StreamAppend& append, const Verdict& verdict);
 
   LaneContext& context_;
-  LaneParts& parts_;
-  DeviceReplies replies_;
+  DeviceRows& rows_;
+  const LaneClients& clients_;
+  LaneStreams& streams_;
+  DeviceReplies& replies_;
+  const DeviceProtocols& protocols_;
+
   StateFitness fitness_;
 };
 

@@ -1,8 +1,9 @@
-// broker/session/leader/lane_shadows.cpp
-#include "broker/session/leader/lane_shadows.hpp"
+// broker/session/aws_iot/lane_shadows.cpp
+#include "broker/session/aws_iot/lane_shadows.hpp"
 
 #include "broker/device/device_topics.hpp"
-#include "broker/session/leader/lane_parts.hpp"
+#include "broker/session/fleet/device_replies.hpp"
+#include "broker/session/leader/device_rows.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -62,26 +63,24 @@ ShadowIndex decode_shadow_index(const LaneState& lane, BytesView thing, const By
 // ---- rows --------------------------------------------------------------------------------------
 
 LaneDeviceStates::Draft LaneShadows::open(ShadowName shadow) const {
-  if (shadow.name.empty()) return parts_.states.open(shadow.thing);
+  if (shadow.name.empty()) return states_.open(shadow.thing);
   LaneState& lane = lane_of_thing(shadow.thing);
-  return LaneDeviceStates::decode(lane, shadow.thing,
-                                  parts_.rows.latest(lane, ShadowRow{shadow}.name()));
+  return LaneDeviceStates::decode(lane, shadow.thing, rows_.latest(lane, ShadowRow{shadow}.name()));
 }
 
 ShadowIndex LaneShadows::load_index(BytesView thing) const {
   const LaneState& lane = lane_of_thing(thing);
-  return decode_shadow_index(lane, thing,
-                             parts_.rows.latest(lane, {DeviceRowKind::shadows, thing}));
+  return decode_shadow_index(lane, thing, rows_.latest(lane, {DeviceRowKind::shadows, thing}));
 }
 
 void LaneShadows::put(ShadowName shadow, Bytes row, UnitDraft& unit) {
-  parts_.rows.put(lane_of_thing(shadow.thing), ShadowRow{shadow}.name(), std::move(row), unit);
-  parts_.states.replies().begin_write(shadow.thing);
+  rows_.put(lane_of_thing(shadow.thing), ShadowRow{shadow}.name(), std::move(row), unit);
+  replies_.begin_write(shadow.thing);
 }
 
 void LaneShadows::put_index(BytesView thing, const ShadowIndex& index, UnitDraft& unit) {
-  parts_.rows.put(lane_of_thing(thing), {DeviceRowKind::shadows, thing},
-                  index.empty() ? Bytes{} : storage::encode_row(index), unit);
+  rows_.put(lane_of_thing(thing), {DeviceRowKind::shadows, thing},
+            index.empty() ? Bytes{} : storage::encode_row(index), unit);
 }
 
 // The indexes that only remember a deletion stay, so they get at most half of the room.
@@ -89,7 +88,7 @@ bool LaneShadows::has_room_for_index(BytesView thing, bool is_for_deletion) cons
   const std::size_t room =
       std::size_t{context_.settings.fleet.devices_per_lane} * (is_for_deletion ? 1 : 2);
   return !load_index(thing).empty() ||
-         parts_.rows.count(lane_of_thing(thing), DeviceRowKind::shadows) < room;
+         rows_.count(lane_of_thing(thing), DeviceRowKind::shadows) < room;
 }
 
 ShadowVerdict LaneShadows::get(const LaneState& lane, ShadowName shadow, WallMillis now) {
@@ -117,10 +116,10 @@ void LaneShadows::on(const hop::StreamAppend& append, const AwsRequest& request)
   UnitDraft unit{context_.units};
   const Verdict verdict = serve(request, view.payload, message, is_own ? &append : nullptr, unit);
   if (verdict.status != shadow_ok) {
-    if (request.name.empty()) parts_.states.note_rejected(append, unit);
-    parts_.states.replies().add(
-        request.thing, {Bytes{view.topic} + "/rejected",
-                        shadow_error_json({verdict.status, verdict.text}, message, context_.wall)});
+    if (request.name.empty()) states_.note_rejected(append, unit);
+    replies_.add(request.thing,
+                 {Bytes{view.topic} + "/rejected",
+                  shadow_error_json({verdict.status, verdict.text}, message, context_.wall)});
   }
   if (unit.empty()) return context_.units.accept(append.reply);
   unit.reply(append.reply);
@@ -161,7 +160,7 @@ ShadowVerdict LaneShadows::serve(const AwsRequest& request, BytesView body,
 ShadowVerdict LaneShadows::accept(ShadowName shadow, BytesView operation, Bytes document) {
   Bytes topic = shadow_topic(shadow.thing, shadow.name);
   topic.append("/").append(operation).append("/accepted");
-  parts_.states.replies().add(shadow.thing, {std::move(topic), document});
+  replies_.add(shadow.thing, {std::move(topic), document});
   return {shadow_ok, std::move(document)};
 }
 
@@ -195,8 +194,7 @@ ShadowVerdict LaneShadows::update(ShadowName shadow, const AwsMessage& message,
   }
   state.merge(patch, now, StateSection::Order::always_wins);
   if (state.is_too_large()) return {413, "The shadow would exceed 32 KiB"};
-  if (Verdict full = is_named ? Verdict{} : parts_.states.check(draft, {});
-      full.status != shadow_ok) {
+  if (Verdict full = is_named ? Verdict{} : states_.check(draft, {}); full.status != shadow_ok) {
     return full;
   }
   if (is_new && (is_named || !index.empty())) {
@@ -209,13 +207,13 @@ ShadowVerdict LaneShadows::update(ShadowName shadow, const AwsMessage& message,
     state.updated_at = now;
     put(shadow, storage::encode_row(state), unit);
   } else {
-    parts_.states.write(draft, unit);
+    states_.write(draft, unit);
   }
   Verdict verdict =
       accept(shadow, "update", shadow_updated_json(patch, state.version, message, now));
   // A device that answers a delta with the same wrong value must not get that delta forever.
   const bool with_delta = !patch.desired.empty() || state.delta_json() != draft.old_delta;
-  announce(shadow, previous, state, with_delta, message);
+  announce(shadow, &previous, state, with_delta, message);
   return verdict;
 }
 
@@ -243,33 +241,31 @@ ShadowVerdict LaneShadows::erase(ShadowName shadow, const AwsMessage& message,
     index.note_deleted(shadow.name, version, context_.wall);
     put_index(shadow.thing, index, unit);
   }
-  if (shadow.name.empty()) parts_.states.fitness().store(draft.lane, shadow.thing, {}, unit);
+  if (shadow.name.empty()) states_.fitness().store(draft.lane, shadow.thing, {}, unit);
   put(shadow, {}, unit);
   return accept(shadow, "delete", shadow_deleted_json(version, message, context_.wall));
 }
 
 void LaneShadows::repeat_deltas(BytesView thing) {
-  DeviceReplies& replies = parts_.states.replies();
   std::vector<Bytes> shadows = load_index(thing).names();
   shadows.emplace_back();
   for (const Bytes& name : shadows) {
     Bytes topic = shadow_topic(thing, name) + "/update/delta";
-    if (!replies.is_wanted(topic)) continue;
+    if (!replies_.is_wanted(topic)) continue;
     Bytes delta = shadow_delta_json(open({thing, name}).state, AwsMessage{{}}, context_.wall);
-    if (!delta.empty()) replies.add(thing, {std::move(topic), std::move(delta)});
+    if (!delta.empty()) replies_.add(thing, {std::move(topic), std::move(delta)});
   }
 }
 
-void LaneShadows::announce(ShadowName shadow, const DeviceState& previous,
+void LaneShadows::announce(ShadowName shadow, const DeviceState* previous,
                            const DeviceState& current, bool with_delta, const AwsMessage& request) {
   if (!has_state_topics(shadow.thing)) return;
-  DeviceReplies& replies = parts_.states.replies();
   const Bytes topic = shadow_topic(shadow.thing, shadow.name) + "/update/";
   Bytes delta = with_delta ? shadow_delta_json(current, request, context_.wall) : Bytes{};
-  if (!delta.empty()) replies.add(shadow.thing, {topic + "delta", std::move(delta)});
-  if (!replies.is_wanted(topic + "documents")) return;
-  replies.add(shadow.thing, {topic + "documents",
-                             shadow_documents_json(previous, current, request, context_.wall)});
+  if (!delta.empty()) replies_.add(shadow.thing, {topic + "delta", std::move(delta)});
+  if (previous == nullptr || !replies_.is_wanted(topic + "documents")) return;
+  replies_.add(shadow.thing, {topic + "documents",
+                              shadow_documents_json(*previous, current, request, context_.wall)});
 }
 
 }  // namespace naru::broker

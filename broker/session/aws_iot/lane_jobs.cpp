@@ -1,12 +1,16 @@
-// broker/session/leader/lane_jobs.cpp
-#include "broker/session/leader/lane_jobs.hpp"
+// broker/session/aws_iot/lane_jobs.cpp
+#include "broker/session/aws_iot/lane_jobs.hpp"
 
 #include <algorithm>
 #include <tuple>
 
 #include "broker/device/device_topics.hpp"
+#include "broker/session/fleet/device_replies.hpp"
 #include "broker/session/leader/device_event.hpp"
-#include "broker/session/leader/lane_parts.hpp"
+#include "broker/session/leader/lane_clients.hpp"
+#include "broker/session/leader/lane_commands.hpp"
+#include "broker/session/leader/lane_outboxes.hpp"
+#include "broker/session/publish/publisher.hpp"
 
 namespace naru::broker {
 namespace {
@@ -49,19 +53,19 @@ bool LaneJobs::is_job(const CommandRow& row) const {
     return false;
   }
   if (row.name.starts_with(job_only_prefix) || state_of(row) != CommandState::queued) return true;
-  const Presence* const presence = parts_.clients.find(row.device);
+  const Presence* const presence = clients_.find(row.device);
   return presence == nullptr || !presence->takes_commands;
 }
 
 bool LaneJobs::is_held(LaneState& lane, const CommandRow& row) {
-  if (parts_.commands.holds().has(lane, row)) return true;
-  return state_of(row) <= CommandState::delivered && parts_.commands.guards().hold(lane, row);
+  if (commands_.holds().has(lane, row)) return true;
+  return state_of(row) <= CommandState::delivered && commands_.guards().hold(lane, row);
 }
 
 LaneJobs::Rows LaneJobs::pending(LaneState& lane, BytesView device) {
   Rows rows;
   for (const CommandRow* stored : lane.ledger().open_of(device)) {
-    const CommandRow* const row = parts_.commands.latest(lane, device, stored->id);
+    const CommandRow* const row = commands_.latest(lane, device, stored->id);
     const bool is_open = !has_ended(state_of(*row)) && due_at(*row) > context_.store_now;
     if (is_open && is_job(*row) && !is_held(lane, *row)) rows.push_back(row);
   }
@@ -72,8 +76,8 @@ LaneJobs::Rows LaneJobs::pending(LaneState& lane, BytesView device) {
 
 bool LaneJobs::hand_out(LaneState& lane, const CommandRow& row) {
   if (state_of(row) > CommandState::delivered || !LaneGuards::find(lane, row)) return true;
-  if (!parts_.commands.pass_guard(lane, row)) return false;
-  parts_.commands.step(lane, Bytes{row.device}, Bytes{row.id}, CommandState::delivered, true);
+  if (!commands_.pass_guard(lane, row)) return false;
+  commands_.step(lane, Bytes{row.device}, Bytes{row.id}, CommandState::delivered, true);
   return true;
 }
 
@@ -90,13 +94,13 @@ const CommandRow* LaneJobs::find_job(const Exchange& exchange) {
   if (!exchange.message.read_number("executionNumber", number) || number.value_or(1) != 1) {
     return nullptr;
   }
-  const CommandRow* const row = parts_.commands.latest(exchange.lane, request.thing, request.name);
+  const CommandRow* const row = commands_.latest(exchange.lane, request.thing, request.name);
   if (row == nullptr || !is_job(*row)) return nullptr;
   if (request.kind == AwsRequest::Kind::job_update && state_of(*row) != CommandState::queued)
     return row;
   if (is_held(exchange.lane, *row)) return nullptr;
   hand_out(exchange.lane, *row);
-  return parts_.commands.latest(exchange.lane, request.thing, request.name);
+  return commands_.latest(exchange.lane, request.thing, request.name);
 }
 
 // ---- requests ----------------------------------------------------------------------------------
@@ -120,10 +124,10 @@ void LaneJobs::on(const hop::StreamAppend& append, const AwsRequest& request) {
   // Only the thing's own connection is known in this lane, and just after a failover not even
   // that. Any other connection has to subscribe.
   const bool is_private = !is_command && view.sender == request.thing;
-  const Presence* const presence = is_private ? parts_.clients.find(request.thing) : nullptr;
+  const Presence* const presence = is_private ? clients_.find(request.thing) : nullptr;
   if (presence != nullptr) reply.connection = presence->connection;
   reply.is_guarded = exchange.is_guarded;
-  parts_.states.replies().add(request.thing, std::move(reply));
+  replies_.add(request.thing, std::move(reply));
   if (unit.empty()) return context_.units.accept(append.reply);
   unit.reply(append.reply);
   unit.submit(true);
@@ -156,11 +160,11 @@ void LaneJobs::start_next(Exchange& exchange) {
   const Bytes id = row->id;
   exchange.is_guarded = LaneGuards::find(exchange.lane, *row).has_value();
   if (!is_job_in_progress(state_of(*row))) {
-    parts_.commands.append_step(exchange.lane, thing, id, CommandState::running,
-                                exchange.message.member("statusDetails").raw, exchange.unit);
+    commands_.append_step(exchange.lane, thing, id, CommandState::running,
+                          exchange.message.member("statusDetails").raw, exchange.unit);
   }
-  exchange.response.raw(
-      "execution", job_execution_json(*parts_.commands.latest(exchange.lane, thing, id), true));
+  exchange.response.raw("execution",
+                        job_execution_json(*commands_.latest(exchange.lane, thing, id), true));
 }
 
 LaneJobs::Outcome LaneJobs::describe(Exchange& exchange) {
@@ -202,7 +206,7 @@ LaneJobs::Outcome LaneJobs::update(Exchange& exchange) {
   } else if (!error) {
     error = report(exchange, state, details);
   }
-  row = parts_.commands.latest(exchange.lane, exchange.request.thing, exchange.request.name);
+  row = commands_.latest(exchange.lane, exchange.request.thing, exchange.request.name);
   if (error || message.member("includeJobExecutionState").raw == "true") {
     exchange.response.raw("executionState", job_state_json(*row));
   }
@@ -215,7 +219,7 @@ LaneJobs::Outcome LaneJobs::update(Exchange& exchange) {
 
 LaneJobs::Outcome LaneJobs::take_command_response(Exchange& exchange) {
   const AwsRequest& request = exchange.request;
-  const CommandRow* const row = parts_.commands.latest(exchange.lane, request.thing, request.name);
+  const CommandRow* const row = commands_.latest(exchange.lane, request.thing, request.name);
   if (row == nullptr) return no_execution(request.name);
   CommandState state{};
   if (auto error = read_execution_status(exchange.message, false, state)) return error;
@@ -233,14 +237,14 @@ LaneJobs::Outcome LaneJobs::take_command_response(Exchange& exchange) {
 }
 
 LaneJobs::Outcome LaneJobs::report(Exchange& exchange, CommandState state, BytesView result) {
-  const Bytes refusal = parts_.commands.check_room(exchange.lane, exchange.request.thing,
-                                                   exchange.request.name, result);
+  const Bytes refusal =
+      commands_.check_room(exchange.lane, exchange.request.thing, exchange.request.name, result);
   if (!refusal.empty()) {
     ++context_.counters.refused_results;
     return ExecutionError{"RequestThrottled", refusal};
   }
-  if (parts_.commands.append_step(exchange.lane, exchange.request.thing, exchange.request.name,
-                                  state, result, exchange.unit, true)) {
+  if (commands_.append_step(exchange.lane, exchange.request.thing, exchange.request.name, state,
+                            result, exchange.unit, true)) {
     return std::nullopt;
   }
   const bool is_command = exchange.request.kind == AwsRequest::Kind::command_response;
@@ -254,9 +258,9 @@ void LaneJobs::add_event(LaneState& lane, const CommandRow& row, UnitDraft& unit
   const Bytes topic = job_event_topic(row);
   if (!is_job(row) || !publisher_.is_wanted(topic)) return;
   const Bytes payload = job_event_json(row);
-  parts_.outboxes.owe(
-      lane, {storage::OutboxKind::will, row.device, 0, 0, true, 0},
-      make_device_event(publisher_, row.device, topic, payload, {0, 0, context_.wall}), unit);
+  outboxes_.owe(lane, {storage::OutboxKind::will, row.device, 0, 0, true, 0},
+                make_device_event(publisher_, row.device, topic, payload, {0, 0, context_.wall}),
+                unit);
 }
 
 void LaneJobs::on_committed(LaneState& lane, const CommandRow& row) {
@@ -270,10 +274,9 @@ void LaneJobs::on_committed(LaneState& lane, const CommandRow& row) {
   const bool was_pending = before && !has_ended(*before), is_pending = !has_ended(state_of(row));
   // An offline device asks when it connects.
   if (!may_be_online(row.device) || !has_state_topics(row.device) || !is_job(row)) return;
-  DeviceReplies& replies = parts_.states.replies();
   const Bytes list_topic = job_topic(row.device, "notify"), next_topic = list_topic + "-next";
-  const bool wants_list = was_pending != is_pending && replies.is_wanted(list_topic);
-  if (!wants_list && !replies.is_wanted(next_topic)) return;
+  const bool wants_list = was_pending != is_pending && replies_.is_wanted(list_topic);
+  if (!wants_list && !replies_.is_wanted(next_topic)) return;
 
   Rows rows = pending(lane, row.device);
   const auto other =
@@ -289,14 +292,13 @@ void LaneJobs::on_committed(LaneState& lane, const CommandRow& row) {
 }
 
 bool LaneJobs::may_be_online(BytesView device) const {
-  return parts_.clients.find(device) != nullptr ||
-         !context_.settings.fleet.client_id_suffixes.empty();
+  return clients_.find(device) != nullptr || !context_.settings.fleet.client_id_suffixes.empty();
 }
 
 bool LaneJobs::is_listening(LaneState& lane, BytesView device, BytesView topic) {
-  if (parts_.clients.find(device) == nullptr) return false;
+  if (clients_.find(device) == nullptr) return false;
   if (!context_.settings.fleet.client_id_suffixes.empty()) return publisher_.has_subscriber(topic);
-  return publisher_.has_subscriber(topic, parts_.clients.route_of(lane, device));
+  return publisher_.has_subscriber(topic, clients_.route_of(lane, device));
 }
 
 void LaneJobs::repeat_notices(LaneState& lane, BytesView device) {
@@ -315,14 +317,13 @@ void LaneJobs::notify_list(BytesView device, Rows rows) {
     if (list != "[]") jobs.raw(in_progress ? "IN_PROGRESS" : "QUEUED", list);
   }
   notice.raw("jobs", jobs.finish());
-  parts_.states.replies().add(
+  replies_.add(
       device, {job_topic(device, "notify"), AwsMessage{{}}.finish_response(notice, context_.wall)});
 }
 
 void LaneJobs::notify_next(LaneState& lane, BytesView device) {
-  DeviceReplies& replies = parts_.states.replies();
   const Bytes topic = job_topic(device, "notify-next");
-  if (!replies.is_wanted(topic)) return;
+  if (!replies_.is_wanted(topic)) return;
   // The notice checks the guard and counts as a fetch, so another subscriber must not cause it.
   const Rows rows = pending(lane, device);
   const bool has_guard = !rows.empty() && LaneGuards::find(lane, *rows.front());
@@ -332,13 +333,13 @@ void LaneJobs::notify_next(LaneState& lane, BytesView device) {
   for (const CommandRow* stored : lane.ledger().open_of(device)) {
     const bool is_earlier = next == nullptr || job_order(*stored, state_of(*stored)) <
                                                    job_order(*next, state_of(*next));
-    const CommandRow& latest = *parts_.commands.latest(lane, device, stored->id);
+    const CommandRow& latest = *commands_.latest(lane, device, stored->id);
     if (is_earlier && has_ended(state_of(latest)) && is_job(latest)) return;
   }
   JsonObjectWriter notice;
   if (next != nullptr) notice.raw("execution", job_execution_json(*next, true));
-  replies.add(device, {topic, AwsMessage{{}}.finish_response(notice, context_.wall), 0,
-                       next != nullptr && LaneGuards::find(lane, *next)});
+  replies_.add(device, {topic, AwsMessage{{}}.finish_response(notice, context_.wall), 0,
+                        next != nullptr && LaneGuards::find(lane, *next)});
 }
 
 }  // namespace naru::broker

@@ -1,10 +1,15 @@
-// broker/session/leader/lane_lorawan.cpp
-#include "broker/session/leader/lane_lorawan.hpp"
+// broker/session/lorawan/lane_lorawan.cpp
+#include "broker/session/lorawan/lane_lorawan.hpp"
 
 #include <algorithm>
 
 #include "broker/lorawan/downlink.hpp"
-#include "broker/session/leader/lane_parts.hpp"
+#include "broker/session/fleet/lane_device_states.hpp"
+#include "broker/session/fleet/lane_presence.hpp"
+#include "broker/session/leader/device_rows.hpp"
+#include "broker/session/leader/lane_commands.hpp"
+#include "broker/session/leader/lane_outboxes.hpp"
+#include "broker/session/publish/publisher.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -32,13 +37,13 @@ bool has_downlink(const LorawanRow& row, const CommandRow& command) {
 }  // namespace
 
 LorawanRow LaneLorawan::load(const LaneState& lane, BytesView device) const {
-  return decode_lorawan_row(parts_.rows.latest(lane, lorawan_row_name(device)));
+  return decode_lorawan_row(rows_.latest(lane, lorawan_row_name(device)));
 }
 
 void LaneLorawan::prune(LaneState& lane, BytesView device, LorawanRow& row) {
   const bool is_full = row.downlinks.size() >= LorawanRow::downlinks_max;
   std::erase_if(row.downlinks, [&](const LorawanRow::Downlink& each) {
-    const CommandRow* const command = parts_.commands.latest(lane, device, each.command);
+    const CommandRow* const command = commands_.latest(lane, device, each.command);
     if (command == nullptr || command->created_at != each.created_at) return true;
     // An acknowledgement that was delayed can still change an expired command.
     return has_ended(state_of(*command)) &&
@@ -52,13 +57,19 @@ void LaneLorawan::publish(LaneState& lane, BytesView device, storage::MessageVie
   view.origin = publisher_.next_origin();
   view.stamp = {0, 0, view.stamp.received_at};
   view.sender = device;
-  parts_.outboxes.owe(lane, {storage::OutboxKind::inbound, Bytes{device}, 0, 0, true, 0},
-                      storage::Message::make(view), unit);
+  outboxes_.owe(lane, {storage::OutboxKind::inbound, Bytes{device}, 0, 0, true, 0},
+                storage::Message::make(view), unit);
 }
 
 // ---- events ------------------------------------------------------------------------------------
 
-void LaneLorawan::on(const hop::StreamAppend& append, const ChirpstackTopic& topic) {
+bool LaneLorawan::serve(const hop::StreamAppend& append) {
+  const auto topic = parse_chirpstack_topic(append.message.message->view().topic);
+  if (topic) on_event(append, *topic);
+  return topic.has_value();
+}
+
+void LaneLorawan::on_event(const hop::StreamAppend& append, const ChirpstackTopic& topic) {
   // Outboxes would pile up for the rules while streams take nothing.
   if (!context_.room.sessions || !context_.room.streams) {
     ++context_.counters.refused_disk_full;
@@ -78,32 +89,31 @@ void LaneLorawan::on(const hop::StreamAppend& append, const ChirpstackTopic& top
   // These submit units of their own, so they come before this one has a record.
   if (event.report) follow_report(lane, topic.device, row, *event.report);
   const bool is_new = row.application.empty();
-  if (event.is_from_device && parts_.presence.on_uplink(lane, topic.device, event.at)) {
+  if (event.is_from_device && presence_.on_uplink(lane, topic.device, event.at)) {
     row.application = topic.application;
   }
   if (!row.application.empty()) {
     row.add_event(event.key, context_.wall);
     prune(lane, topic.device, row);
-    parts_.rows.put(lane, lorawan_row_name(topic.device), storage::encode_row(row), unit);
+    rows_.put(lane, lorawan_row_name(topic.device), storage::encode_row(row), unit);
     merge_state(append, event, unit);
   }
   publish(lane, topic.device, view, unit);
   unit.submit(true);
-  if (is_new && !row.application.empty()) parts_.commands.follow_open(lane, topic.device);
+  if (is_new && !row.application.empty()) commands_.follow_open(lane, topic.device);
 }
 
 void LaneLorawan::follow_report(LaneState& lane, BytesView device, const LorawanRow& row,
                                 const DownlinkReport& report) {
   for (const LorawanRow::Downlink& each : row.downlinks) {
-    const CommandRow* const command = parts_.commands.latest(lane, device, each.command);
+    const CommandRow* const command = commands_.latest(lane, device, each.command);
     if (command == nullptr || downlink_id(*command) != report.downlink) continue;
-    LaneCommands& commands = parts_.commands;
-    if (!report.reason.empty()) return commands.stop(lane, *command, report.state, report.reason);
+    if (!report.reason.empty()) return commands_.stop(lane, *command, report.state, report.reason);
     const bool is_last = report.state == CommandState::sent && !is_confirmed(*command);
-    commands.step(lane, device, each.command, report.state, false);
+    commands_.step(lane, device, each.command, report.state, false);
     if (is_last) {
-      commands.stop(lane, *commands.latest(lane, device, each.command), CommandState::succeeded,
-                    "transmitted without asking for an acknowledgement");
+      commands_.stop(lane, *commands_.latest(lane, device, each.command), CommandState::succeeded,
+                     "transmitted without asking for an acknowledgement");
     }
     return;
   }
@@ -115,16 +125,16 @@ void LaneLorawan::merge_state(const hop::StreamAppend& append, ChirpstackEvent& 
   constexpr auto order = StateSection::Order::wins_ties;
   if (event.link.reported.empty()) return;
   const BytesView device = append.key;
-  if (event.is_ahead) parts_.states.fitness().note_clock_ahead(device, event.decoded.reported);
-  if (event.is_undecoded && has_decoded_values(parts_.states.open(device).state))
-    parts_.states.note_unmerged(append, event.at, unit);
+  if (event.is_ahead) states_.fitness().note_clock_ahead(device, event.decoded.reported);
+  if (event.is_undecoded && has_decoded_values(states_.open(device).state))
+    states_.note_unmerged(append, event.at, unit);
   for (const bool with_decoded : {true, false}) {
-    if (!with_decoded) parts_.states.note_unmerged(append, event.at, unit);
-    LaneDeviceStates::Draft draft = parts_.states.open(device);
+    if (!with_decoded) states_.note_unmerged(append, event.at, unit);
+    LaneDeviceStates::Draft draft = states_.open(device);
     const bool has_new_values = with_decoded && draft.state.merge(event.decoded, event.at, order);
     if (!draft.state.merge(event.link, event.at, order) && !has_new_values) return;
-    if (parts_.states.check(draft, std::nullopt).status == 200) {
-      return parts_.states.write_and_announce(draft, unit);
+    if (states_.check(draft, std::nullopt).status == 200) {
+      return states_.write_and_announce(draft, unit);
     }
   }
 }
@@ -132,18 +142,17 @@ void LaneLorawan::merge_state(const hop::StreamAppend& append, ChirpstackEvent& 
 // ---- commands ----------------------------------------------------------------------------------
 
 bool LaneLorawan::has_left(const LaneState& lane, const CommandRow& command) const {
-  return context_.settings.fleet.chirpstack && has_downlink(load(lane, command.device), command);
+  return has_downlink(load(lane, command.device), command);
 }
 
 bool LaneLorawan::offer(LaneState& lane, const CommandRow& command) {
   const BytesView device = command.device;
   LorawanRow row = load(lane, device);
   if (row.application.empty()) {
-    if (parts_.rows.latest(lane, lorawan_row_name(device)) != nullptr &&
-        context_.decides(lane.lane())) {
-      parts_.commands.stop(lane, command, CommandState::failed,
-                           "the stored downlinks of this device cannot be decoded, so the command "
-                           "may have been sent; its next uplink repairs them");
+    if (rows_.latest(lane, lorawan_row_name(device)) != nullptr && context_.decides(lane.lane())) {
+      commands_.stop(lane, command, CommandState::failed,
+                     "the stored downlinks of this device cannot be decoded, so the command "
+                     "may have been sent; its next uplink repairs them");
     }
     return false;
   }
@@ -158,7 +167,7 @@ bool LaneLorawan::offer(LaneState& lane, const CommandRow& command) {
     return true;
   }
   for (const CommandRow* each : lane.ledger().open_of(device)) {
-    const CommandRow& now = *parts_.commands.latest(lane, device, each->id);
+    const CommandRow& now = *commands_.latest(lane, device, each->id);
     const bool is_due = state_of(now) == CommandState::queued &&
                         now.expires_at > context_.store_now && now.expires_wall > context_.wall;
     if (is_due && has_room() && !has_downlink(row, now)) send_downlink(lane, *each, row);
@@ -169,9 +178,9 @@ bool LaneLorawan::offer(LaneState& lane, const CommandRow& command) {
 void LaneLorawan::send_downlink(LaneState& lane, const CommandRow& command, LorawanRow& row) {
   const Result<Bytes> payload = downlink_json(command);
   if (!payload) {
-    return parts_.commands.stop(lane, command, CommandState::rejected, payload.error().text);
+    return commands_.stop(lane, command, CommandState::rejected, payload.error().text);
   }
-  if (!parts_.commands.pass_guard(lane, command)) return;
+  if (!commands_.pass_guard(lane, command)) return;
   const Bytes topic = downlink_topic(row.application, command.device);
   storage::MessageView view;
   view.stamp.received_at = context_.wall;
@@ -181,7 +190,7 @@ void LaneLorawan::send_downlink(LaneState& lane, const CommandRow& command, Lora
   view.payload = *payload;
   row.downlinks.push_back({command.id, command.created_at});
   UnitDraft unit{context_.units};
-  parts_.rows.put(lane, lorawan_row_name(command.device), storage::encode_row(row), unit);
+  rows_.put(lane, lorawan_row_name(command.device), storage::encode_row(row), unit);
   publish(lane, command.device, view, unit);
   unit.submit(true);
 }

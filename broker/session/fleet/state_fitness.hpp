@@ -1,4 +1,4 @@
-// broker/session/leader/state_fitness.hpp
+// broker/session/fleet/state_fitness.hpp
 //
 // StateFitness stores which reported values of each device are unfit for guards, in a row beside
 // the state. Below device_records_version that row cannot be written, so it stays in this leader's

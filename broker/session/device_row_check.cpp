@@ -1,5 +1,5 @@
-// broker/session/leader/device_row_check.cpp
-#include "broker/session/leader/device_row_check.hpp"
+// broker/session/device_row_check.cpp
+#include "broker/session/device_row_check.hpp"
 
 #include "broker/aws_iot/shadow_documents.hpp"
 #include "broker/device/presence_row.hpp"

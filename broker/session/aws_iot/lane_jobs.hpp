@@ -1,10 +1,10 @@
-// broker/session/leader/lane_jobs.hpp
+// broker/session/aws_iot/lane_jobs.hpp
 //
 // LaneJobs serves AWS IoT jobs, and takes the responses to AWS IoT commands. Both are views of the
 // ledger, so it keeps no state of its own. A command is a job unless it reaches its device through
 // a subscription to commands.
 //
-// No IO. Used on one shard. Owned by LaneAwsIot.
+// No IO. Used on one shard. Owned by ShardFleet.
 #pragma once
 
 #include "broker/aws_iot/aws_topics.hpp"
@@ -13,13 +13,22 @@
 
 namespace naru::broker {
 
+class DeviceReplies;
+class LaneClients;
+class LaneCommands;
+class LaneOutboxes;
 class Publisher;
-struct LaneParts;
 
 class LaneJobs {
  public:
-  LaneJobs(LaneContext& context, LaneParts& parts, Publisher& publisher)
-      : context_(context), parts_(parts), publisher_(publisher) {}
+  LaneJobs(LaneContext& context, const LaneClients& clients, LaneCommands& commands,
+           LaneOutboxes& outboxes, Publisher& publisher, DeviceReplies& replies)
+      : context_(context),
+        clients_(clients),
+        commands_(commands),
+        outboxes_(outboxes),
+        publisher_(publisher),
+        replies_(replies) {}
 
   void on(const hop::StreamAppend& append, const AwsRequest& request);
   // Call after a command's record was applied. Publishes notify and notify-next.
@@ -72,8 +81,11 @@ class LaneJobs {
   const CommandRow* next_job(LaneState& lane, BytesView device);
 
   LaneContext& context_;
-  LaneParts& parts_;
+  const LaneClients& clients_;
+  LaneCommands& commands_;
+  LaneOutboxes& outboxes_;
   Publisher& publisher_;
+  DeviceReplies& replies_;
 };
 
 }  // namespace naru::broker

@@ -1,4 +1,4 @@
-// broker/session/leader/lane_presence.hpp
+// broker/session/fleet/lane_presence.hpp
 //
 // LanePresence records each device's connects and disconnects. The device's row, its record in the
 // presence stream and the outbox of its MQTT event are one unit, which nothing waits for.
@@ -6,25 +6,36 @@
 // A lane that starts or changes its leader has rows that still say connected. Those connections
 // get a few seconds to attach again without an event; the others have ended with their node.
 //
-// No IO. Used on one shard. Owned by LaneParts. It forgets the devices that have been offline for
+// No IO. Used on one shard. Owned by LaneFleet. It forgets the devices that have been offline for
 // longest when a lane has more than FleetSettings::devices_per_lane, unless they have a session.
 #pragma once
 
 #include <deque>
 
 #include "broker/device/presence_row.hpp"
+#include "broker/session/fleet/device_protocol.hpp"
 #include "broker/session/leader/device_rows.hpp"
 #include "broker/session/leader/presence.hpp"
-#include "broker/session/publish/publisher.hpp"
 
 namespace naru::broker {
 
-struct LaneParts;
+class LaneClients;
+class LaneOutboxes;
+class LaneStreams;
+class Publisher;
 
 class LanePresence {
  public:
-  LanePresence(LaneContext& context, LaneParts& parts, Publisher& publisher)
-      : context_(context), parts_(parts), publisher_(publisher) {}
+  LanePresence(LaneContext& context, DeviceRows& rows, const LaneClients& clients,
+               LaneStreams& streams, LaneOutboxes& outboxes, Publisher& publisher,
+               const DeviceProtocols& protocols)
+      : context_(context),
+        rows_(rows),
+        clients_(clients),
+        streams_(streams),
+        outboxes_(outboxes),
+        publisher_(publisher),
+        protocols_(protocols) {}
 
   void on_connected(const Presence& presence);
   // Does nothing unless this connection is the device's last one, and still counts as connected.
@@ -59,8 +70,12 @@ class LanePresence {
   void sweep(LaneState& lane);
 
   LaneContext& context_;
-  LaneParts& parts_;
+  DeviceRows& rows_;
+  const LaneClients& clients_;
+  LaneStreams& streams_;
+  LaneOutboxes& outboxes_;
   Publisher& publisher_;
+  const DeviceProtocols& protocols_;
   LaneLocal<LaneNotes> notes_{context_.leading};
   std::deque<LaneId> attaching_;  // In the order of attach_until.
   std::size_t ticks_ = 0;

@@ -1,0 +1,52 @@
+// broker/session/fleet/lane_fleet.hpp
+//
+// LaneFleet is what a lane's leader does for every device, whatever its protocol: presence, state
+// and the check of guards. It is also the entrance for appends to `$state`.
+//
+// No IO. Used on one shard. Owned by ShardFleet.
+#pragma once
+
+#include "broker/session/fleet/guard_check.hpp"
+
+namespace naru::broker {
+
+class LaneCommands;
+
+class LaneFleet final : public DeviceEvents, public CommandDelivery {
+ public:
+  LaneFleet(LaneContext& context, DeviceRows& rows, const LaneClients& clients,
+            LaneStreams& streams, LaneOutboxes& outboxes, LaneCommands& commands,
+            Publisher& publisher);
+
+  // Registers the fleet and the enabled protocols with the leader. All protocols serve requests,
+  // which can come from a node that has enabled one earlier than this node.
+  void connect(DeviceProtocols all, DeviceProtocols enabled);
+  void on(hop::StreamAppend& append);
+
+  LanePresence& presence() { return presence_; }
+  LaneDeviceStates& states() { return states_; }
+  DeviceReplies& replies() { return replies_; }
+
+  void on_lane_begun(LaneState& lane) override { presence_.begin(lane); }
+  void on_tick() override;
+  void on_connected(const Presence& presence) override;
+  void on_disconnected(const hop::Detach& detach) override { presence_.on_disconnected(detach); }
+  void on_row_settled(LaneState& lane, DeviceRowName name, bool has_failed) override;
+  void on_clock_doubted(WallMillis until) override { guards_.doubt_times(until); }
+  void on_clock_trusted() override { guards_.trust_clock(); }
+  Bytes find_guard_failure(LaneState& lane, BytesView device,
+                           const CommandGuard& guard) const override {
+    return guards_.check(lane, device, guard);
+  }
+
+ private:
+  LaneContext& context_;
+  LaneCommands& commands_;
+  DeviceProtocols all_, enabled_;
+  DeviceReplies replies_;
+  LanePresence presence_;
+  LaneDeviceStates states_;
+  GuardCheck guards_{context_, states_, presence_};
+};
+
+}  // namespace naru::broker

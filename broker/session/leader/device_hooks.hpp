@@ -1,0 +1,62 @@
+// broker/session/leader/device_hooks.hpp
+//
+// The two interfaces through which a lane's leader reaches the fleet and the device protocols,
+// which are in folders above it. An implementation overrides only what concerns it.
+//
+// No IO. Called on the leader's shard. ShardFleet registers the implementations in LaneContext.
+#pragma once
+
+#include "broker/session/leader/presence.hpp"
+#include "broker/session/state/lane_state.hpp"
+
+namespace naru::broker {
+
+class UnitDraft;
+
+class DeviceEvents {
+ public:
+  virtual ~DeviceEvents() = default;
+
+  virtual void on_lane_begun(LaneState& /*lane*/) {}
+  virtual void on_tick() {}  // Every 50 ms, unless commits are failing.
+
+  // Called before LaneClients lists the new connection.
+  virtual void on_connected(const Presence& /*presence*/) {}
+  virtual void on_disconnected(const hop::Detach& /*detach*/) {}
+  // A new leader has learned of the connection. The device may have missed notifications.
+  virtual void on_resumed(BytesView /*device*/) {}
+  virtual void on_row_settled(LaneState& /*lane*/, DeviceRowName /*name*/, bool /*has_failed*/) {}
+
+  // Each write is followed by one on_command_settled(), unless the lane is given up first.
+  virtual void on_command_written(LaneState& /*lane*/, const CommandRow& /*command*/,
+                                  UnitDraft& /*unit*/) {}
+  virtual void on_command_settled(LaneState& /*lane*/, const CommandRow& /*command*/,
+                                  bool /*has_failed*/) {}
+  // A hold or a waiting guard no longer keeps a command from the device.
+  virtual void on_command_released(LaneState& /*lane*/, BytesView /*device*/) {}
+
+  // The wall clock may have gone back, so stored times up to `until` say nothing about an age.
+  virtual void on_clock_doubted(WallMillis /*until*/) {}
+  virtual void on_clock_trusted() {}
+};
+
+class CommandDelivery {
+ public:
+  virtual ~CommandDelivery() = default;
+
+  // Returns why the guard does not hold now, or an empty string.
+  virtual Bytes find_guard_failure(LaneState& /*lane*/, BytesView /*device*/,
+                                   const CommandGuard& /*guard*/) const {
+    return {};
+  }
+  // Returns true if no MQTT subscription may bring this command.
+  virtual bool claims(const CommandRow& /*command*/) const { return false; }
+  // Offers a command that no session has queued. Returns true to be asked again in a second.
+  virtual bool offer(LaneState& /*lane*/, const CommandRow& /*command*/) { return false; }
+  // Returns true if the command can no longer be withdrawn.
+  virtual bool has_left(const LaneState& /*lane*/, const CommandRow& /*command*/) const {
+    return false;
+  }
+};
+
+}  // namespace naru::broker
