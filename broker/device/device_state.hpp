@@ -49,7 +49,8 @@ struct DeviceState {
   // a time of its own, that place overrules the clocks of the nodes that received them.
   bool merge_own(const StateUpdate& update, Position message, bool has_own_time);
 
-  bool is_too_large() const { return reported.bytes() + desired.bytes() > state_bytes_max; }
+  std::size_t bytes() const { return reported.bytes() + desired.bytes(); }
+  bool is_too_large() const { return bytes() > state_bytes_max; }
   Bytes delta_json() const { return values_json(desired.missing_from(reported)); }
   // `client_token` is JSON, or empty for none.
   Bytes json(BytesView device, BytesView client_token = {}) const;

@@ -261,6 +261,7 @@ void ShardCore::pass(std::uint64_t ticket) {
 }
 
 void ShardCore::set_cluster(ClusterView view) {
+  fleet().flush();
   view.is_late = is_late_ || settings_.rules.is_incomplete;
   const ClusterView before = std::exchange(settings_.cluster, std::move(view));
   before.each_node([&](MemberNumber node) {

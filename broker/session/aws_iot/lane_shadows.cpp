@@ -131,6 +131,7 @@ ShadowVerdict LaneShadows::change(const AwsRequest& request, BytesView body, std
     context_.output.answered.push_back({number, true});
     return {};
   }
+  context_.notify(&DeviceEvents::flush);
   UnitDraft unit{context_.units};
   Verdict verdict = serve(request, body, AwsMessage{body}, nullptr, unit);
   if (unit.empty()) {

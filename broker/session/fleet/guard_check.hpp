@@ -9,14 +9,15 @@
 #include "broker/device/state_condition.hpp"
 #include "broker/session/fleet/lane_device_states.hpp"
 #include "broker/session/fleet/lane_presence.hpp"
+#include "broker/session/fleet/lane_telemetry.hpp"
 
 namespace naru::broker {
 
 class GuardCheck {
  public:
   GuardCheck(const LaneContext& context, const LaneDeviceStates& states,
-             const LanePresence& presence)
-      : context_(context), states_(states), presence_(presence) {}
+             const LaneTelemetry& telemetry, const LanePresence& presence)
+      : context_(context), states_(states), telemetry_(telemetry), presence_(presence) {}
 
   // Returns why the guard does not hold now, or an empty string.
   Bytes check(LaneState& lane, BytesView device, const CommandGuard& guard) const;
@@ -36,6 +37,7 @@ class GuardCheck {
 
   const LaneContext& context_;
   const LaneDeviceStates& states_;
+  const LaneTelemetry& telemetry_;
   const LanePresence& presence_;
   DoubtedTimes doubted_;
 };

@@ -2,15 +2,13 @@
 #include "broker/session/fleet/lane_device_states.hpp"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "broker/device/device_topics.hpp"
 #include "broker/rules/device_json.hpp"
 #include "broker/rules/json_object_writer.hpp"
-#include "broker/rules/report_note.hpp"
+#include "broker/session/fleet/state_merge.hpp"
 #include "broker/session/leader/lane_clients.hpp"
-#include "broker/session/leader/lane_streams.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -18,49 +16,10 @@ namespace {
 
 using StateVerdict = LaneDeviceStates::Verdict;
 
-constexpr unsigned state_ok = 200, state_is_full = 507;
-
-StateVerdict verdict_of(const Error& error) {
-  return {error.code == Errc::no_space ? 413u : 400u, error.text};
-}
+constexpr unsigned state_ok = 200, state_is_full = StateVerdict::no_room;
 
 StateVerdict no_state(BytesView device) {
   return {404, "device '" + Bytes{device} + "' has no state"};
-}
-
-Result<StateUpdate> parse_telemetry(BytesView payload) {
-  const std::array<JsonPath, 1> whole;
-  std::array<JsonSpan, 1> found;
-  Result<Bytes> repaired;
-  if (!scan_device_json(payload, whole, found, repaired)) return repaired.error();
-  if (found[0].kind != JsonSpan::Kind::object) {
-    return Error{Errc::invalid, "the payload is not a JSON object"};
-  }
-  std::vector<Bytes> empty_objects;
-  auto leaves = flatten_patch(found[0], false, &empty_objects);
-  if (!leaves) return leaves.error();
-  return StateUpdate{std::move(*leaves), {}, {}, std::move(empty_objects)};
-}
-
-// Returns true if the time is that of a clock that was reset, to 1970, 1980 or 2000. The report
-// would count as late, however new it is.
-bool is_clock_reset(WallMillis time, const StateSection& reported) {
-  constexpr WallMillis year_2010 = 1'262'304'000'000;
-  return time != 0 && time < year_2010 &&
-         std::ranges::any_of(
-             reported.leaves(), [](const StateLeaf& leaf) { return leaf.at >= year_2010; });
-}
-
-// `time` is that of the data, or 0 if the message does not say.
-bool merge_message(DeviceState& state, const StateUpdate& update, const hop::StreamAppend& append,
-                   WallMillis time) {
-  const storage::MessageView& view = append.message.message->view();
-  const WallMillis at = time != 0 ? time : view.stamp.received_at;
-  state.reported.note_clock(view.stamp.received_at);
-  if (view.sender != append.key || view.stamp.publish == 0) {
-    return state.merge(update, at, StateSection::Order::wins_ties);
-  }
-  return state.merge_own(update, {view.stamp.epoch, view.stamp.publish, at}, time != 0);
 }
 
 }  // namespace
@@ -144,6 +103,7 @@ void LaneDeviceStates::send_delta(LaneState& lane, BytesView device) {
 
 StateVerdict LaneDeviceStates::update(BytesView device, const StateUpdate& update,
                                       std::uint64_t request) {
+  context_.notify(&DeviceEvents::flush);
   Draft draft = open(device);
   draft.state.merge(update, context_.wall, StateSection::Order::always_wins);
   StateVerdict verdict = check(draft, update.version);
@@ -159,6 +119,7 @@ StateVerdict LaneDeviceStates::update(BytesView device, const StateUpdate& updat
 }
 
 StateVerdict LaneDeviceStates::erase(BytesView device, std::uint64_t request) {
+  context_.notify(&DeviceEvents::flush);
   const Draft draft = open(device);
   if (draft.state.version == 0 && !draft.is_unreadable) {
     context_.output.answered.push_back({request, false});
@@ -180,38 +141,6 @@ bool LaneDeviceStates::refuse_if_disk_full(const hop::StreamAppend& append) {
   ++context_.counters.refused_disk_full;
   context_.units.refuse(append.reply);
   return true;
-}
-
-void LaneDeviceStates::on_telemetry(hop::StreamAppend& append) {
-  if (refuse_if_disk_full(append)) return;
-  if (context_.settings.fleet.devices_per_lane == 0) return context_.units.accept(append.reply);
-  const ReportNote note = ReportNote::parse(append.note_text);
-  UnitDraft unit{context_.units};
-  const StateVerdict verdict = note.is_unmerged ? StateVerdict{} : merge_report(append, note, unit);
-  if (note.is_unmerged || verdict.status != state_ok)
-    note_unmerged(append, note.is_ahead ? 0 : note.time, unit);
-  if (verdict.status == state_ok) return acknowledge(append, unit);
-  unit.submit(true);  // Before the dead letter, whose commit acknowledges the report.
-  if (verdict.status == state_is_full) return streams_.reject_key(std::move(append));
-  streams_.to_dead_letters(std::move(append), StreamNote::wrong_type, verdict.text);
-}
-
-StateVerdict LaneDeviceStates::merge_report(const hop::StreamAppend& append, const ReportNote& note,
-                                            UnitDraft& unit) {
-  auto update = parse_telemetry(append.message.message->view().payload);
-  if (!update) return verdict_of(update.error());
-  if (note.is_ahead) fitness_.note_clock_ahead(append.key, update->reported);
-  if (note.time == 0) StateFitness::distrust_if_resent(append, update->reported);
-  Draft draft = open(append.key);
-  if (merge_message(draft.state, *update, append, note.time)) {
-    StateVerdict verdict = check(draft, std::nullopt);
-    if (verdict.status != state_ok) return verdict;
-    write_and_announce(draft, unit);
-  } else if (!draft.is_unreadable) {
-    fitness_.store(draft.lane, draft.device, draft.state.reported, unit);
-  }
-  if (is_clock_reset(note.time, draft.state.reported)) note_unmerged(append, 0, unit);
-  return {};
 }
 
 void LaneDeviceStates::note_unmerged(const hop::StreamAppend& report, WallMillis time,
@@ -241,10 +170,10 @@ void LaneDeviceStates::acknowledge(const hop::StreamAppend& append, UnitDraft& u
 void LaneDeviceStates::on_update(const hop::StreamAppend& append) {
   if (refuse_if_disk_full(append)) return;
   const Result<Bytes> json = repair_device_json(append.message.message->view().payload);
-  if (!json) return reject(append, verdict_of(json.error()));
+  if (!json) return reject(append, Verdict::of(json.error()));
   const BytesView request = *json;
   auto update = parse_state_update(request);
-  if (!update) return reject(append, verdict_of(update.error()));
+  if (!update) return reject(append, Verdict::of(update.error()));
   StateFitness::distrust_if_resent(append, update->reported);
   Draft draft = open(append.key);
   const storage::Stamp& stamp = append.message.message->view().stamp;

@@ -1,7 +1,7 @@
 // broker/session/fleet/lane_device_states.hpp
 //
 // LaneDeviceStates changes the state documents of a shard's devices: for the API, for the device's
-// own requests over MQTT, and for rules that merge telemetry.
+// own requests over MQTT, and for LaneTelemetry and the device protocols.
 //
 // Requests and telemetry arrive as appends to the stream `$state`, keyed by the device. They
 // therefore reach the lane, are resent and are acknowledged like any stream record. Responses and
@@ -21,23 +21,25 @@
 namespace naru::broker {
 
 class LaneClients;
-class LaneStreams;
-
-struct ReportNote;
 
 class LaneDeviceStates {
  public:
   struct Verdict {
     unsigned status = 200;  // As in HTTP.
     Bytes text;             // The document, or the error message.
+
+    static constexpr unsigned no_room = 507;
+    static Verdict of(const Error& error) {
+      return {error.code == Errc::no_space ? 413u : 400u, error.text};
+    }
   };
 
   LaneDeviceStates(LaneContext& context, DeviceRows& rows, const LaneClients& clients,
-                   LaneStreams& streams, DeviceReplies& replies, const DeviceProtocols& protocols)
+                   DeviceReplies& replies, const DeviceProtocols& protocols)
       : context_(context),
         rows_(rows),
         clients_(clients),
-        streams_(streams),
+
         replies_(replies),
         protocols_(protocols),
         fitness_(context, rows) {}
@@ -48,7 +50,6 @@ class LaneDeviceStates {
   Verdict erase(BytesView device, std::uint64_t request);
 
   // Each answers the append.
-  void on_telemetry(hop::StreamAppend& append);
   void on_update(const hop::StreamAppend& append);
   void on_get(const hop::StreamAppend& append);
   // Publishes the device's delta if it has one.
@@ -60,7 +61,7 @@ class LaneDeviceStates {
   // The same for a rejected update, if it may have had reported values.
   void note_rejected(const hop::StreamAppend& request, UnitDraft& unit);
 
-  // For the classic shadow, which is the same document, and for LoRaWAN events.
+  // For LaneTelemetry and the device protocols.
   // A document between the start of a change and its write.
   struct Draft {
     LaneState& lane;
@@ -77,21 +78,18 @@ class LaneDeviceStates {
   void write(Draft& draft, UnitDraft& unit);
   // Writes, and reports the change to the device protocols.
   void write_and_announce(Draft& draft, UnitDraft& unit);
-
- private:
-  bool is_watched(BytesView device) const;
+  bool is_watched(BytesView device) const;  // See DeviceProtocol::watches_state().
   bool refuse_if_disk_full(const hop::StreamAppend& append);
-  void publish_delta(BytesView device, const DeviceState& state, BytesView delta);
-  // Returns a status of 200 unless the report is to become a dead letter.
-  Verdict merge_report(const hop::StreamAppend& append, const ReportNote& note, UnitDraft& unit);
   // Answers the append when the unit is committed, or at once if the unit is empty.
   void acknowledge(const hop::StreamAppend& append, UnitDraft& unit);
+
+ private:
+  void publish_delta(BytesView device, const DeviceState& state, BytesView delta);
   void reject(const hop::StreamAppend& append, const Verdict& verdict);
 
   LaneContext& context_;
   DeviceRows& rows_;
   const LaneClients& clients_;
-  LaneStreams& streams_;
   DeviceReplies& replies_;
   const DeviceProtocols& protocols_;
 

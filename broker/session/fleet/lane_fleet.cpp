@@ -28,7 +28,8 @@ LaneFleet::LaneFleet(LaneContext& context, DeviceRows& rows, const LaneClients& 
       commands_(commands),
       replies_(context, publisher),
       presence_(context, rows, clients, streams, outboxes, publisher, enabled_),
-      states_(context, rows, clients, streams, replies_, enabled_) {}
+      states_(context, rows, clients, replies_, enabled_),
+      telemetry_(context, streams, states_) {}
 
 void LaneFleet::connect(DeviceProtocols all, DeviceProtocols enabled) {
   all_ = std::move(all);
@@ -44,8 +45,9 @@ void LaneFleet::connect(DeviceProtocols all, DeviceProtocols enabled) {
 void LaneFleet::on(hop::StreamAppend& append) {
   if (context_.units.is_behind_failed(append.reply)) return context_.units.refuse(append.reply);
   const DeviceRequest request = request_in(append);
+  if (request != DeviceRequest::telemetry) flush();
   switch (request) {
-    case DeviceRequest::telemetry: return states_.on_telemetry(append);
+    case DeviceRequest::telemetry: return telemetry_.on(append);
     case DeviceRequest::get: return states_.on_get(append);
     case DeviceRequest::update: return states_.on_update(append);
     case DeviceRequest::delta: return states_.send_delta(context_.led(append.lane), append.key);

@@ -29,8 +29,12 @@ class LaneFleet final : public DeviceEvents, public CommandDelivery {
 
   void on_lane_begun(LaneState& lane) override { presence_.begin(lane); }
   void on_tick() override;
+  void flush() override { telemetry_.flush(); }
   void on_connected(const Presence& presence) override;
-  void on_disconnected(const hop::Detach& detach) override { presence_.on_disconnected(detach); }
+  void on_disconnected(const hop::Detach& detach) override {
+    flush();
+    presence_.on_disconnected(detach);
+  }
   void on_row_settled(LaneState& lane, DeviceRowName name, bool has_failed) override;
   void on_clock_doubted(WallMillis until) override { guards_.doubt_times(until); }
   void on_clock_trusted() override { guards_.trust_clock(); }
@@ -46,7 +50,8 @@ class LaneFleet final : public DeviceEvents, public CommandDelivery {
   DeviceReplies replies_;
   LanePresence presence_;
   LaneDeviceStates states_;
-  GuardCheck guards_{context_, states_, presence_};
+  LaneTelemetry telemetry_;
+  GuardCheck guards_{context_, states_, telemetry_, presence_};
 };
 
 }  // namespace naru::broker

@@ -19,6 +19,8 @@ class DeviceEvents {
 
   virtual void on_lane_begun(LaneState& /*lane*/) {}
   virtual void on_tick() {}  // Every 50 ms, unless commits are failing.
+  // Submits the changes that were gathered in this event loop iteration.
+  virtual void flush() {}
 
   // Called before LaneClients lists the new connection.
   virtual void on_connected(const Presence& /*presence*/) {}

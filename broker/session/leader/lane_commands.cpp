@@ -545,6 +545,7 @@ PendingUnit* LaneCommands::pending_step(BytesView device, BytesView id) {
 }
 
 void LaneCommands::on(hop::CommandReply& reply) {
+  context_.notify(&DeviceEvents::flush);  // The result must not be visible before the state.
   LaneState& lane = context_.led(cluster::lane_of(reply.device));
   if (!check_room(lane, reply.device, reply.id, reply.result).empty()) {
     ++context_.counters.refused_results;

@@ -22,6 +22,7 @@ std::vector<RouteChange> changes_of(const LoadedLane& lane, bool add) {
 // ---- going -------------------------------------------------------------------------------------
 
 void LaneHandover::close(const std::vector<LaneId>& lanes) {
+  context_.notify(&DeviceEvents::flush);
   for (const LaneId id : lanes) {
     if (context_.lanes[id]) context_.closed.set(id);
   }

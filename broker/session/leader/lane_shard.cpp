@@ -54,6 +54,7 @@ void LaneShard::put_meta(BytesView key, BytesView value, std::uint64_t request) 
 // ---- outcomes of commits -----------------------------------------------------------------------
 
 void LaneShard::on_committed(const std::vector<CommitOutcome>& outcomes, LiveSink& live) {
+  context_.notify(&DeviceEvents::flush);  // They rest on earlier units, and must fail with them.
   LaneUnits& units = context_.units;
   for (const CommitOutcome& outcome : outcomes) {
     PendingUnit pending = units.take(outcome);
@@ -212,6 +213,7 @@ bool LaneShard::decides(BytesView key, std::uint64_t request) {
 
 void LaneShard::await_commits(BytesView key, std::uint64_t request) {
   if (!decides(key, request)) return;
+  context_.notify(&DeviceEvents::flush);
   UnitDraft unit{context_.units};
   unit.follow_earlier(context_.led(cluster::lane_of(key)));
   if (!context_.units.is_replicated()) {
@@ -303,6 +305,7 @@ void LaneShard::retry_failed(Instant now) {
 }
 
 bool LaneShard::end_turn(LiveSink& live) {
+  context_.notify(&DeviceEvents::flush);
   const bool is_left = parts_.outboxes.end_turn(live);
   parts_.queues.end_turn();
   parts_.spool.end_turn();

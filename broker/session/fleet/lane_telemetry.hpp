@@ -1,0 +1,56 @@
+// broker/session/fleet/lane_telemetry.hpp
+//
+// LaneTelemetry merges the messages of rules with `to $state` into the devices' state documents.
+//
+// It keeps a changed document decoded and writes it once for each event loop iteration, so a
+// device's backlog of small messages does not write a large document for each. Every message still
+// raises the version, and is answered after the commit that holds its change. A change that a
+// device or a subscriber must hear of is written at once. The device's command replies and its
+// disconnect stay behind the write, but its records in streams and queues can get ahead.
+//
+// No IO. Used on one shard. Owned by LaneFleet. Bounded by open_max documents.
+#pragma once
+
+#include <boost/container/small_vector.hpp>
+#include <map>
+#include "broker/session/fleet/lane_device_states.hpp"
+
+namespace naru::broker {
+
+class LaneStreams;
+struct ReportNote;
+
+class LaneTelemetry {
+ public:
+  static constexpr std::size_t open_max = 32;
+
+  LaneTelemetry(LaneContext& context, LaneStreams& streams, LaneDeviceStates& states)
+      : context_(context), streams_(streams), states_(states) {}
+
+  void on(hop::StreamAppend& append);
+  // Returns the device's document if it has changes that are not written yet, or else null.
+  const DeviceState* unwritten(BytesView device) const;
+  // Call before anything else writes state. REQUIRES: no unit with records is being drafted.
+  void flush();
+
+ private:
+  struct OpenDocument {
+    LaneDeviceStates::Draft draft;  // Its device is the key in open_.
+    std::size_t bytes = 0;          // At least its size.
+    std::uint64_t changes = 0;
+    boost::container::small_vector<ReplyTo, 1> replies{};
+  };
+  using OpenDocuments = std::map<Bytes, OpenDocument, std::less<>>;
+
+  OpenDocuments::iterator open(BytesView device);
+  // Returns a status of 200 if it has taken the report, and will answer it.
+  LaneDeviceStates::Verdict merge(const hop::StreamAppend& append, const ReportNote& note);
+  void write(OpenDocuments::iterator document);
+
+  LaneContext& context_;
+  LaneStreams& streams_;
+  LaneDeviceStates& states_;
+  OpenDocuments open_;
+};
+
+}  // namespace naru::broker
