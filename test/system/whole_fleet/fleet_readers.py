@@ -336,3 +336,10 @@ def stopped_store(read, model):
     rows = read.text("store dump", "--data", read.node.data, "--limit", 0)
     for device in model.devices.values():
         assert [name for name in device.commands if name not in rows] == []
+    device = read.sample("car")
+    selection = ("--client", device.name, "--limit", 0, "--json")
+    own = read.text("store dump", "--data", read.node.data, *selection)
+    by_kind = {row["kind"]: row for row in map(json.loads, own.splitlines())}
+    assert "presence" in by_kind and "sink" not in by_kind
+    assert modelled(json.loads(by_kind["state"]["reported"])) == device.reported
+    assert "\tapi_record\t" in rows

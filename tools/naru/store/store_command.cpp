@@ -140,9 +140,11 @@ Outcome run_check(const Invocation& invocation, const StoreOptions& options) {
 
 // A JSON value in one cell: "a=1 b=x", nested ones as JSON.
 std::string row_cell(const Json& row) {
+  const bool is_decoded = row.contains("sink") && row.at("kind") != "sink";
   std::string text;
   for (const auto& [key, value] : row.items()) {
     if (key == "family" || key == "kind" || key == "lane" || key == "client_id") continue;
+    if (is_decoded && (key == "stream" || key == "sink" || key == "cursor")) continue;
     if (!text.empty()) text += ' ';
     text += key + "=" + cell(value);
   }

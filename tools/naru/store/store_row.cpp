@@ -12,13 +12,12 @@
 #include "storage/tables/schema.hpp"
 #include "tools/naru/cli/message_text.hpp"
 #include "tools/naru/cli/time_argument.hpp"
+#include "tools/naru/store/table_rows.hpp"
 
 namespace naru::tools {
 
 using storage::Family;
 using storage::SessionNumber;
-
-namespace {
 
 Json text_or_base64(BytesView bytes) {
   if (mqtt::is_utf8(bytes)) return bytes;
@@ -26,6 +25,8 @@ Json text_or_base64(BytesView bytes) {
 }
 
 Json time_text(WallMillis at) { return at == 0 ? Json{} : Json(format_time(at)); }
+
+namespace {
 
 Json message_json(BytesView encoded, About& about) {
   const auto message = storage::Message::decode(Bytes{encoded});
@@ -100,13 +101,8 @@ bool read_session(const RowView& row, Json& out, About& about) {
     return true;
   }
   if (tag == 'd') {
-    out["kind"] = "device";
-    out["row"] = text_or_base64(key.bytes(1));
-    out["client_id"] = text_or_base64(key.rest().substr(0, key.rest().find('\0')));
-    about.add(out["client_id"]);
-    out["id"] = text_or_base64(key.rest());
-    out["value"] = text_or_base64(row.value);
-    return key.ok();
+    const storage::DeviceRowName name{static_cast<storage::DeviceRowKind>(key.u8()), key.rest()};
+    return key.ok() && read_device_row(name, row.value, out, about);
   }
   storage::SessionRow session;
   if (!key.ok() || tag != 's' || !storage::decode_row(row.value, session)) return false;
@@ -223,7 +219,8 @@ bool read_ledger(const RowView& row, Json& out, About& about) {
 bool read_stream(const RowView& row, Json& out, About& about) {
   ByteReader key{row.key};
   out["lane"] = key.u16();
-  out["stream"] = key.bytes(key.u8());
+  const BytesView stream = key.bytes(key.u8());
+  out["stream"] = stream;
   const char tag = static_cast<char>(key.u8());
   if (!key.ok()) return false;
   if (tag == 'c') {
@@ -237,6 +234,11 @@ bool read_stream(const RowView& row, Json& out, About& about) {
     out["kind"] = is_sink ? "sink" : "consumer";
     out[is_sink ? "sink" : "consumer"] = name.substr(is_sink ? 1 : 0);
     out["cursor"] = text_or_base64(row.value);
+    // Programs may read these two fields of a table's row, so the JSON keeps them.
+    if (const auto device = storage::device_row_name(stream, name))
+      return read_device_row(*device, row.value, out, about);
+    if (const auto record = storage::parse_record_row(stream, name, row.value))
+      read_record_row(*record, out);
     return true;
   }
   if (tag == 'm') {

@@ -40,6 +40,9 @@ struct About {
   }
 };
 
+Json text_or_base64(BytesView bytes);
+Json time_text(WallMillis at);  // Null for 0.
+
 struct FamilyRow {
   storage::Family family;
   const char* name;

@@ -1,0 +1,75 @@
+// tools/naru/store/table_rows.cpp
+#include "tools/naru/store/table_rows.hpp"
+
+#include <algorithm>
+
+#include "broker/session/device_row_types.hpp"
+
+namespace naru::tools {
+
+namespace {
+
+void describe_row(const broker::PresenceRow& row, Json& out) {
+  out["connected"] = row.connected;
+  out["connected_at"] = time_text(row.connected_at);
+  out["last_seen"] = time_text(row.last_seen);
+  out["address"] = row.address;
+  out["identity"] = text_or_base64(row.identity);
+}
+
+// The sections stay JSON text, so that numbers keep their digits.
+void describe_row(const broker::DeviceState& row, Json& out) {
+  out["version"] = row.version;
+  out["updated_at"] = time_text(row.updated_at);
+  out["reported"] = text_or_base64(broker::values_json(row.reported.leaves()));
+  out["desired"] = text_or_base64(broker::values_json(row.desired.leaves()));
+}
+
+void describe_row(const broker::CommandGuard& row, Json& out) {
+  out["condition"] = text_or_base64(row.condition);
+  out["max_age_s"] = row.max_age_s;
+}
+
+void describe_row(const broker::HoldRow& row, Json& out) {
+  out["backup_at"] = time_text(row.backup_at);
+}
+
+void describe_row(const broker::ShadowIndex& row, Json& out) { out["names"] = row.names(); }
+
+void describe_row(const broker::LorawanRow& row, Json& out) {
+  out["application"] = row.application;
+  Json& downlinks = out["downlinks"] = Json::array();
+  for (const auto& each : row.downlinks) downlinks.push_back(each.command);
+}
+
+void describe_row(const broker::UnfitValues& row, Json& out) {
+  out["before"] = time_text(row.before);
+  Json& fields = out["fields"] = Json::array();
+  for (Bytes path : row.paths) {
+    std::ranges::replace(path, '\0', '.');
+    fields.push_back(text_or_base64(BytesView{path}.substr(0, path.size() - 1)));
+  }
+}
+
+}  // namespace
+
+bool read_device_row(storage::DeviceRowName name, BytesView value, Json& out, About& about) {
+  out["client_id"] = text_or_base64(name.device());
+  about.add(out["client_id"]);
+  if (name.id != name.device())
+    out["name"] = text_or_base64(name.id.substr(name.device().size() + 1));
+  return broker::decode_device_row(name.kind, value, [&](const char* kind, const auto& row) {
+    out["kind"] = kind;
+    describe_row(row, out);
+  });
+}
+
+void read_record_row(const storage::RecordRow& row, Json& out) {
+  out["kind"] = row.name.empty() ? "record_set" : "api_record";
+  out["version"] = row.version;
+  if (row.name.empty()) return;
+  out["name"] = text_or_base64(row.name);
+  out["value"] = text_or_base64(row.value);
+}
+
+}  // namespace naru::tools
