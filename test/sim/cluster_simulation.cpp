@@ -288,7 +288,7 @@ bool ClusterSimulation::is_nothing_in_doubt() const {
   for (const auto& member : members_) {
     for (std::uint16_t shard = 0; shard < member->node->shards(); ++shard) {
       if (member->node->shard(shard).lanes().spool().size() != 0) return false;
-      if (member->node->shard(shard).publisher().relay().has_resends()) return false;
+      if (member->node->shard(shard).publisher().router().has_resends()) return false;
     }
     // A row whose erasure is not committed yet is sent again after a restart.
     const Bytes spool = storage::spool_key(0, 0).substr(0, sizeof(LaneId));

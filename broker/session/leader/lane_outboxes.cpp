@@ -279,9 +279,9 @@ bool LaneOutboxes::end_turn(LiveSink& live) {
 }
 
 void LaneOutboxes::retry_now() {
-context_.each_lane([this](const LaneState& lane) {
-for (const std::uint64_t id : failed_[lane.lane()]) retry_.emplace_back(lane.lane(), id);
-});
+  context_.each_lane([this](const LaneState& lane) {
+    for (const std::uint64_t id : failed_[lane.lane()]) retry_.emplace_back(lane.lane(), id);
+  });
 }
 
 void LaneOutboxes::restart(LaneState& lane, LiveSink& live) {

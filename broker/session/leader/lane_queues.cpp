@@ -7,6 +7,7 @@
 #include "broker/session/context/retained_search.hpp"
 #include "broker/session/hop/subscription_options.hpp"
 #include "broker/session/leader/lane_parts.hpp"
+#include "broker/session/publish/lane_relay.hpp"
 
 namespace naru::broker {
 

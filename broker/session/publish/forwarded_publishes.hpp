@@ -6,7 +6,7 @@
 //
 //   (new) --begin--> under way --end--> stored in its lanes, or in some of them
 //
-// Sans-IO. Lives on one shard; not thread-safe. Owned by Publisher. Bounded: what is forgotten,
+// Sans-IO. Lives on one shard; not thread-safe. Owned by OpenPublishes. Bounded: what is forgotten,
 // the oldest first, may be stored twice.
 #pragma once
 

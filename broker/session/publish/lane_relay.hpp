@@ -6,8 +6,8 @@
 //
 // A part's number changes each time it is sent, so an answer to an earlier attempt is ignored.
 //
-// No IO. Used on one shard. Owned by Publisher. Bounded by the publishes in flight, and for lanes
-// without a leader by ShardSettings::spool_bytes and by leaderless_max.
+// No IO. Used on one shard. Owned by ReplicatedRouter. Bounded by the publishes in flight, and for
+// lanes without a leader by ShardSettings::spool_bytes and by leaderless_max.
 #pragma once
 
 #include <deque>
@@ -22,13 +22,13 @@
 #include "broker/session/context/failed_publishes.hpp"
 #include "broker/session/context/shard_output.hpp"
 #include "broker/session/context/shard_settings.hpp"
+#include "broker/session/publish/lane_router.hpp"
 
 namespace naru::broker {
 
 class LaneRelay {
  public:
-  // Its `reply` names the open publish that it belongs to.
-  using Part = std::variant<hop::Enqueue, hop::StreamAppend, hop::CommandReply, hop::PublishLater>;
+  using Part = LaneHop;
 
   // A lane that has had no leader for this long is unavailable.
   static constexpr StoreMillis leaderless_max = 10'000;

@@ -3,7 +3,7 @@
 // OpenPublish is a publish of which something has yet to be stored: who waits for it, and which
 // other nodes are to answer.
 //
-// Sans-IO data. Lives on the shard. Owned by Publisher, for as long as a part is open.
+// Sans-IO data. Lives on the shard. Owned by OpenPublishes, for as long as a part is open.
 #pragma once
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 // broker/session/publish/publish_spool.hpp
 //
-// PublishSpool is what Publisher needs of the spool, which stores hops for unreachable nodes on
+// PublishSpool is what DirectRouter needs of the spool, which stores hops for unreachable nodes on
 // this node's disk. session/leader/spool.hpp implements it.
 //
 // No IO. Used on one shard's thread.

@@ -9,7 +9,8 @@
 #include "broker/session/context/origin_node.hpp"
 #include "broker/session/hop/live_batch.hpp"
 #include "broker/session/hop/subscription_options.hpp"
-#include "broker/session/publish/publish_spool.hpp"
+#include "broker/session/publish/direct_router.hpp"
+#include "broker/session/publish/replicated_router.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/check.hpp"
 
@@ -66,10 +67,14 @@ Publisher::Publisher(const ShardSettings& settings, const RouteTable& routes, co
       rules_(settings, rules, counters),
       targets_(settings.shards),
       durable_(settings.shards),
-      base_(std::uint64_t{settings.incarnation} << 32 | 1),
+
       last_origin_{origin_node(settings.node, rng.next()), settings.incarnation, settings.shard,
                    0} {
-  relay_.follow_leaders();
+  if (settings.cluster.is_replicated) {
+    router_ = std::make_unique<ReplicatedRouter>(settings, output, counters, open_, remote_);
+  } else {
+    router_ = std::make_unique<DirectRouter>(settings, output, counters, open_, remote_);
+  }
 }
 
 std::uint16_t Publisher::shard_of_topic(BytesView topic) const {
@@ -164,8 +169,9 @@ void Publisher::sort_out(const MessageView& view, MessageRef& kept, const Route&
       rule_hits_.push_back(static_cast<std::size_t>(route.owner));
       continue;
     }
-    if (route.kind == Route::Kind::node || route.kind == Route::Kind::lane) {
-      add_far(view, route, attempt);
+    if (route.kind == Route::Kind::node) {
+      if (goes_live(attempt) && settings_.cluster.reaches(route.place))
+        remote_.direct.try_emplace(route.place);
       continue;
     }
     if ((route.options & no_local) != 0 && route.same_owner(from)) continue;
@@ -179,7 +185,7 @@ void Publisher::sort_out(const MessageView& view, MessageRef& kept, const Route&
       continue;
     }
     if (attempt == Attempt::first && settings_.cluster.is_replicated) {
-      if (!is_repeat) is_repeat = !undelivered_.once.is_first(view.origin, LiveOnce::connections);
+      if (!is_repeat) is_repeat = !live_once_.is_first(view.origin, LiveOnce::connections);
       if (*is_repeat) continue;
     }
     if (view.retain) watch_.came_live({route.place, route.owner}, view.topic);
@@ -197,31 +203,22 @@ void Publisher::sort_out(const MessageView& view, MessageRef& kept, const Route&
 void Publisher::send(const MessageView& view, const MessageRef& kept, Repeat repeat, bool retains,
                      const ReplyTo& reply, Open& open) {
   const auto to_place = [&](Place place) {
-    return ReplyTo{reply.place, reply.number, reply.publisher, heard_.tell(reply.publisher, place)};
+    return ReplyTo{reply.place, reply.number, reply.publisher,
+                   open_.heard().tell(reply.publisher, place)};
   };
   const auto put_in_lane = [&](LaneId lane, auto hop) {
-    if (settings_.cluster.is_replicated && view.qos != 0) {
-      hop.reply = reply;
-      if (waits_for_lane(lane, repeat, open)) relay_.send(lane, std::move(hop));
-      return;
-    }
-    const MemberNumber node = waits_for(view, repeat, lane);
-    const Place place = node != 0 ? settings_.place() : settings_.leader_of(lane);
-    if (place == nowhere) {
-      remote_.away = remote_.away || view.qos != 0;
-      return;
-    }
-    if (view.qos == 0 && settings_.cluster.is_slow(member_of(place))) {
-      ++counters_.dropped_node_slow;
-      return;
-    }
     if (view.qos != 0) {
-      hop.reply = to_place(place);
-      open.wait_for(place, settings_.cluster.member);
-      if (keeps(place, repeat)) keep(hop, open);
+      hop.reply = reply;
+      if (!router_->send(lane, std::move(hop), repeat, true, open)) remote_.is_refused = true;
+      return;
     }
-    if (node != 0) return spool(node, spool_->reserve(), std::move(hop));
-    output_.hops[place].emplace_back(std::move(hop));
+    const Place place = settings_.leader_of(lane);
+    if (place == nowhere) return;
+    if (settings_.cluster.is_slow(member_of(place))) {
+      ++counters_.dropped_node_slow;
+    } else {
+      output_.hops[place].emplace_back(std::move(hop));
+    }
   };
   for (std::uint16_t shard = 0; shard < settings_.shards; ++shard) {
     if (targets_[shard].empty()) continue;
@@ -252,21 +249,11 @@ void Publisher::send(const MessageView& view, const MessageRef& kept, Repeat rep
   }
 }
 
-Repeat Publisher::repeat_of(Attempt attempt) {
-  switch (attempt) {
-    case Attempt::only: return Repeat::none;
-    case Attempt::first:
-    case Attempt::repeat: return Repeat::owed;
-    case Attempt::in_doubt: return Repeat::in_doubt;
-  }
-  return Repeat::none;
-}
-
 void Publisher::begin_turn(StoreMillis now) {
   budget_.begin_turn();
   rules_.on_time(now);
-  undelivered_.live.on_time(now);
-  if (settings_.cluster.is_replicated) fail_unavailable(now);
+  missed_live_.on_time(now);
+  router_->on_time(now);
 }
 
 Publisher::Outcome Publisher::publish(const MessageView& view, const TopicClass& topic,
@@ -277,20 +264,11 @@ Publisher::Outcome Publisher::publish(const MessageView& view, const TopicClass&
   if (topic.is_appended()) appended_ = &topic;
   const bool matched = !matches_.routes.empty() || command_reply_ || topic.is_appended();
   if (!matched) ++counters_.no_match;
-  if (attempt == Attempt::repeat) {
-    if (const auto* const lanes = undelivered_.owed_lanes.find(view.origin)) {
-      count_unwanted({lanes->begin(), lanes->end()});
-      undelivered_.owed_lanes.erase(view.origin);
-    }
-  }
+  if (attempt == Attempt::repeat) router_->on_repeat(view, matches_);
   Open open;
   open.waiter = waiter;
-  const bool overtakes =
-      view.qos != 0 && !missed_.empty() && missed_.contains({from.place, from.owner});
+  const bool overtakes = view.qos != 0 && open_.has_missed({from.place, from.owner});
   if (overtakes) {
-    appended_ = nullptr;
-    command_reply_.reset();
-    remote_.away = true;
     // An outbox repeats only what is stored, so clean sessions get its message now or never.
     std::erase_if(matches_.routes, [attempt](const Route& route) {
       const bool is_live = route.kind == Route::Kind::connection || route.kind == Route::Kind::node;
@@ -300,10 +278,15 @@ Publisher::Outcome Publisher::publish(const MessageView& view, const TopicClass&
   for (const MemberNumber node : settings_.cluster.unknown) {
     const bool is_live = attempt == Attempt::first || (attempt == Attempt::only && !overtakes);
     if (is_live && view.qos != 0 && node != settings_.cluster.member)
-      undelivered_.live.note(node, view.topic);
+      missed_live_.note(node, view.topic);
   }
-  settings_.cluster.is_replicated ? take_replicated_lanes() : join_what_waits(view, attempt);
-  const bool is_refused = !remote_.replicated.empty() && refuse_if_too_large(view, attempt);
+  const bool is_refused = !router_->take_lanes(view, attempt, matches_);
+  if (is_refused) matches_.routes.clear();
+  if (is_refused || overtakes) {  // No stored part may go out, or each retry would repeat it.
+    appended_ = nullptr;
+    command_reply_.reset();
+    remote_.is_refused = true;
+  }
   sort_out(view, kept, from, attempt, live);
   const bool retains = view.retain && !overtakes && !topic.skips_subscribers() && !is_refused;
   return {matched, hand_on(view, std::move(kept), from, attempt, retains, std::move(open))};
@@ -326,25 +309,24 @@ bool Publisher::hand_on(const MessageView& view, MessageRef kept, const Route& f
   const bool may_be_repeated = attempt == Attempt::first && settings_.cluster.is_replicated;
   if (!view.retain && !may_be_repeated) pass_live(view);
   const bool hops = retains || !rule_hits_.empty() || appended_ != nullptr || command_reply_ ||
-                    remote_.away || !remote_.direct.empty() || !remote_.spooled.empty() ||
-                    !remote_.replicated.empty() ||
+                    remote_.is_refused || !remote_.direct.empty() || remote_.has_queues ||
                     std::ranges::any_of(targets_, [](const auto& list) { return !list.empty(); });
   if (!hops) return false;
   if (!kept) kept = storage::Message::make(view);
   const Repeat repeat = repeat_of(attempt);
-  const ReplyTo reply{settings_.place(), base_ + open_.size(), {from.place, from.owner}, 0};
+  const ReplyTo reply{settings_.place(), open_.next_number(), {from.place, from.owner}, 0};
   send(view, kept, repeat, retains, reply, open);
-  if (!remote_.replicated.empty()) relay_to_queues(kept, from, attempt, reply, open);
+  if (std::exchange(remote_.has_queues, false))
+    router_->send_to_queues(kept, from, attempt, reply, open);
   if (!remote_.direct.empty()) send_far(view, kept, from, attempt, reply, open);
-  if (!remote_.spooled.empty()) spool(kept, from, reply, open);
+
   open.publisher = reply.publisher;
-  if (std::exchange(remote_.away, false)) {
-    ++open.parts;
-    miss(open);
-    output_.hops[settings_.place()].emplace_back(hop::Refused{reply.number});
+  if (std::exchange(remote_.is_refused, false)) {
+    open_.miss(open);
+    refuse(open, reply.number);
   }
   if (open.parts == 0) return false;
-  open_.push_back(std::move(open));
+  open_.add(std::move(open));
   return true;
 }
 
@@ -356,24 +338,26 @@ void Publisher::publish_later(hop::PublishLater later, const Waiter& waiter) {
     const PublisherId publisher = later.session != 0
                                       ? PublisherId{later.lane, later.session}
                                       : PublisherId{settings_.place(), later.connection};
-    later.reply = {settings_.place(), base_ + open_.size(), publisher, 0};
-    Open& open = open_.emplace_back();
+    later.reply = {settings_.place(), open_.next_number(), publisher, 0};
+    Open& open = open_.add({});
     open.waiter = waiter;
     open.publisher = publisher;
-    if (settings_.cluster.is_replicated && relay_.accepts(later.lane)) {
-      ++open.parts;
-      const LaneId lane = later.lane;
-      return relay_.send(lane, std::move(later));
-    }
-    later.reply.heard = heard_.tell(publisher, place);
-    if (place == nowhere) {
-      ++open.parts;
-      output_.hops[settings_.place()].emplace_back(hop::Refused{later.reply.number});
-    } else {
-      open.wait_for(place, settings_.cluster.member);
-      output_.hops[place].emplace_back(std::move(later));
-    }
+    const LaneId lane = later.lane;
+    const std::uint64_t number = later.reply.number;
+    if (!router_->send(lane, std::move(later), Repeat::none, false, open)) refuse(open, number);
   }
+}
+
+void Publisher::refuse(Open& open, std::uint64_t number) {
+  ++open.parts;
+  output_.hops[settings_.place()].emplace_back(hop::Refused{number});
+}
+
+void Publisher::send_spooled(const SpooledHop& hop, const Waiter& waiter) {
+  const std::uint64_t number = open_.next_number();
+  Open& open = open_.add({});
+  open.waiter = waiter;
+  router_->send_spooled(hop, number, open);
 }
 
 bool Publisher::admits_late(Late what, const AclSubject& subject, BytesView topic) {
@@ -408,82 +392,38 @@ Redriven Publisher::redrive(const std::vector<DeadLetter>& letters, const Waiter
 void Publisher::append(std::vector<hop::StreamAppend> appends, const Waiter& waiter) {
   Open open;
   open.waiter = waiter;
-  const ReplyTo reply{settings_.place(), base_ + open_.size(), {}, 0};
+  const ReplyTo reply{settings_.place(), open_.next_number(), {}, 0};
   const auto is_away = [&](const hop::StreamAppend& append) {
     return settings_.leader_of(append.lane) == nowhere;
   };
   if (std::ranges::any_of(appends, is_away)) {  // Then none, so that none is stored twice.
-    ++open.parts;
-    output_.hops[settings_.place()].emplace_back(hop::Refused{reply.number});
+    refuse(open, reply.number);
     appends.clear();
   }
   for (hop::StreamAppend& append : appends) {
-    const Place place = settings_.leader_of(append.lane);
+    const LaneId lane = append.lane;
     append.reply = reply;
-    if (settings_.cluster.is_replicated) {
-      ++open.parts;
-      const LaneId lane = append.lane;
-      relay_.send(lane, std::move(append));
-      continue;
-    }
-    open.wait_for(place, settings_.cluster.member);
-    output_.hops[place].emplace_back(std::move(append));
+    if (!router_->send(lane, std::move(append), Repeat::none, false, open))
+      refuse(open, reply.number);
   }
-  open_.push_back(std::move(open));
-}
-
-Publisher::Open* Publisher::find_open(std::uint64_t number) {
-  if (number < base_ || number - base_ >= open_.size()) return nullptr;
-  return &open_[static_cast<std::size_t>(number - base_)];
+  open_.add(std::move(open));
 }
 
 void Publisher::on(const hop::Committed& committed, LiveSink& live) {
-  const bool is_relayed = LaneRelay::is_its_number(committed.number);
-  if (is_relayed && committed.failure != 0 && committed.publisher.owner != 0) {
-    for (const std::uint64_t later : relay_.doom_later(committed.number, committed.publisher)) {
-      miss(*find_open(later));
-    }
-  }
-  Open* const open =
-      find_open(is_relayed ? relay_.take_answer(committed.number) : committed.number);
+  Open* const open = router_->on(committed);
   if (open == nullptr) return;
-  if (!is_relayed && member_of(committed.by) != settings_.cluster.member) {
-    if (!open->answered_by(member_of(committed.by))) return;  // Given up with its node already.
-  }
   if (committed.failure != 0) {
-    heard_.hear(committed.publisher, committed.by, committed.failure);
+    open_.heard().hear(committed.publisher, committed.by, committed.failure);
     open->failed_by.push_back(committed.by);
   }
-  settle(*open, live);
+  open_.settle(*open, live);
 }
 
 void Publisher::on(const hop::Refused& refused, LiveSink& live) {
-  const bool is_relayed = LaneRelay::is_its_number(refused.number);
-  Open* const open = find_open(is_relayed ? relay_.take_answer(refused.number) : refused.number);
+  Open* const open = router_->on(refused);
   if (open == nullptr) return;
   open->refused = true;
-  settle(*open, live);
-}
-
-void Publisher::settle(Open& open, LiveSink& live) {
-  NARU_CHECK(open.parts > 0);
-  if (--open.parts > 0) return;
-  const Open done = std::move(open);
-  for (const Place place : done.failed_by) heard_.pass_on(done.publisher, place);
-  while (!open_.empty() && open_.front().parts == 0) {
-    open_.pop_front();
-    ++base_;
-  }
-  const bool failed = done.refused || !done.failed_by.empty();
-  if (done.away) {
-    const auto missed = missed_.find(done.publisher);
-    if (missed != missed_.end() && --missed->second == 0) missed_.erase(missed);
-  }
-  if (done.forwarded.number != 0) {
-    note_stored(done);
-    return answer(done.forwarded, failed);
-  }
-  if (done.waiter.kind != Waiter::Kind::nobody) live.on_published(done.waiter, failed);
+  open_.settle(*open, live);
 }
 
 }  // namespace naru::broker

@@ -10,40 +10,26 @@
 // Bounded by: the publishes that wait for a commit, which back-pressure bounds.
 #pragma once
 
-#include <deque>
-#include <map>
+#include <memory>
 #include <optional>
-#include <set>
-
-#include <boost/unordered/unordered_flat_map.hpp>
 
 #include "broker/auth/gate.hpp"
 #include "broker/routing/route_table.hpp"
-#include "broker/session/context/failed_publishes.hpp"
 #include "broker/session/context/retained_watch.hpp"
 #include "broker/session/context/shard_output.hpp"
 #include "broker/session/context/turn_budget.hpp"
 #include "broker/session/hop/live_sink.hpp"
-#include "broker/session/publish/forwarded_publishes.hpp"
-#include "broker/session/publish/lane_relay.hpp"
+#include "broker/session/publish/lane_router.hpp"
 #include "broker/session/publish/live_once.hpp"
 #include "broker/session/publish/missed_publishes.hpp"
-#include "broker/session/publish/open_publish.hpp"
 #include "broker/session/publish/rule_engine.hpp"
 #include "storage/base/rng.hpp"
 
 namespace naru::broker {
 
-class PublishSpool;
-
 class Publisher {
  public:
-  enum class Attempt : std::uint8_t {
-    only,      // There will not be another.
-    first,     // It may come again, with the same origin, and lanes count it once.
-    repeat,    // Whoever took it at once has it: only what is stored is tried again.
-    in_doubt,  // The same, from the spool of another node.
-  };
+  using Attempt = SendAttempt;
   struct Outcome {
     bool matched = false;  // Somebody wants it.
     bool waits = false;    // on_published() will follow; false: done already.
@@ -79,9 +65,12 @@ class Publisher {
   void use_gate(const Gate& gate) { gate_ = &gate; }
   // What cannot reach its node waits there; before use_lanes() it fails. Failures are the lanes'.
   void use_lanes(PublishSpool& spool, FailedPublishers& failed) {
-    spool_ = &spool, failed_ = &failed;
+    router_->use_spool(spool);
+    open_.use_failures(failed);
   }
-  bool can_send(const SpooledHop& hop) const;  // All its lanes have a leader.
+  bool can_send(const SpooledHop& hop) const {
+    return router_->can_send(hop);
+  }  // All its lanes have a leader.
   void send_spooled(const SpooledHop& hop, const Waiter& waiter);
   bool admits_late(Late what, const AclSubject& subject, BytesView topic);
 
@@ -101,9 +90,11 @@ class Publisher {
   std::vector<hop::PublishTo> expand(const hop::Enqueue& enqueue, LiveSink& live);
   // Removes the deliveries that are not stored and that an earlier leader's attempt has made.
   void drop_repeated_live(hop::PublishTo& publish);
-  const LaneRelay& relay() const { return relay_; }
+  const LaneRouter& router() const { return *router_; }
   // In a replicated cluster, sends publishes again to new leaders. Call after each change of view.
-  void follow_leaders(const ClusterView& before, LiveSink& live);
+  void follow_leaders(const ClusterView& before, LiveSink& live) {
+    router_->follow_leaders(before, live);
+  }
   // It cannot be reached any more: what it has not answered has failed.
   void lose(MemberNumber node, LiveSink& live);
   // Sends a MissedReport to each node that is known again. Call after each change of the view.
@@ -118,48 +109,21 @@ class Publisher {
 
  private:
   using Open = OpenPublish;
-  static bool goes_live(Attempt attempt) {
-    return attempt == Attempt::only || attempt == Attempt::first;
-  }
-  static Repeat repeat_of(Attempt attempt);
-  Open* find_open(std::uint64_t number);
-  void settle(Open& open, LiveSink& live);  // One part of it.
-  void match(BytesView topic);              // Into matches_.
+  void match(BytesView topic);  // Into matches_.
   void merge_owners();
   bool hand_on(const storage::MessageView& view, storage::MessageRef kept, const Route& from,
                Attempt attempt, bool retains, Open open);
   void sort_out(const storage::MessageView& view, storage::MessageRef& kept, const Route& from,
                 Attempt attempt, LiveSink& live);
-  void add_far(const storage::MessageView& view, const Route& route, Attempt attempt);
   void pass_live(const storage::MessageView& view);
   void add_target(const storage::MessageView& view, const Route& route, std::uint8_t options);
   void send(const storage::MessageView& view, const storage::MessageRef& kept, Repeat repeat,
             bool retains, const ReplyTo& reply, Open& open);
   void send_far(const storage::MessageView& view, const storage::MessageRef& kept,
                 const Route& from, Attempt attempt, const ReplyTo& reply, Open& open);
-  void relay_spooled(const SpooledHop& hop, std::uint64_t number, Open& open);
-  void fail_unavailable(StoreMillis now);
-  void take_replicated_lanes();  // Out of matches_.
-  bool refuse_if_too_large(const storage::MessageView& view, Attempt attempt);
-  void relay_to_queues(const storage::MessageRef& kept, const Route& from, Attempt attempt,
-                       const ReplyTo& reply, Open& open);
-  // Returns false if the publish fails because the lane is unavailable.
-  bool waits_for_lane(LaneId lane, Repeat repeat, Open& open);
-  void answer(const ReplyTo& forwarded, bool failed);
-  // Counts the inherited lanes among these in which nothing in matches_ wants the message any more.
-  void count_unwanted(const std::vector<LaneId>& lanes);
+  // Fails the publish in a later step of this turn.
+  void refuse(Open& open, std::uint64_t number);
   void note_missed(MemberNumber node, const storage::MessageView& view);
-  void note_stored(const Open& done);  // Of a publish that another node has forwarded.
-  void join_what_waits(const storage::MessageView& view, Attempt attempt);
-  MemberNumber waits_for(const storage::MessageView& view, Repeat repeat, LaneId lane) const;
-  void spool(const storage::MessageRef& kept, const Route& from, const ReplyTo& reply, Open& open);
-  // Its reply knows who waits. number: its place there.
-  void spool(MemberNumber node, std::uint64_t number, SpooledHop hop);
-  void spool_unanswered(MemberNumber node, std::uint64_t number, const SpooledHop& hop, Open& open);
-  void keep(const SpooledHop& hop, Open& open);
-  bool keeps(Place place, Repeat repeat) const;  // What goes there, until it is stored.
-  std::map<Place, SpooledHop> ways_of(const SpooledHop& hop) const;
-  void miss(Open& open);  // Somebody who was to store it cannot be reached.
   std::uint16_t shard_of_topic(BytesView topic) const;
 
   const ShardSettings& settings_;
@@ -178,29 +142,12 @@ class Publisher {
   const TopicClass* appended_ =
       nullptr;  // Set during publish() if the topic itself asks for an append.
   std::optional<hop::CommandReply> command_reply_;
-  struct RemoteTargets {  // Of the current publish: its lanes, by node.
-    std::map<MemberNumber, std::vector<LaneId>> direct;
-    std::map<MemberNumber, std::vector<LaneId>> spooled;
-    std::vector<LaneId> replicated;  // In a replicated cluster, all its lanes.
-    bool away = false;               // Somebody's lane has no leader now.
-  } remote_;
-  struct Undelivered {
-    // The unreachable lanes that an outbox's message is for. Only to count what is lost with them.
-    RecentMap<storage::Origin, std::set<LaneId>> owed_lanes{16'384};
-    MissedPublishes live;
-    LiveOnce once;
-  } undelivered_;
-  PublishSpool* spool_ = nullptr;
-  std::deque<Open> open_;  // open_[0] has number base_.
-  std::uint64_t base_;     // No answer to an earlier start fits a number from here on.
+  RemoteTargets remote_;
+  MissedPublishes missed_live_;
+  LiveOnce live_once_;
+  OpenPublishes open_{settings_, output_};
   storage::Origin last_origin_;
-  HeardFailures heard_;
-  LaneRelay relay_{settings_, output_, heard_};
-  FailedPublishers* failed_ = nullptr;
-  ForwardedPublishes forwarded_;
-  // Who has not been told yet that somebody could not be reached, and how often that was: what it
-  // sent behind that must not overtake it where the way is open again.
-  boost::unordered_flat_map<PublisherId, std::uint32_t> missed_;
+  std::unique_ptr<LaneRouter> router_;
 };
 
 }  // namespace naru::broker
