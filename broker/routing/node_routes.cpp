@@ -147,6 +147,15 @@ void NodeRoutes::compare(Heard& heard, BytesView sum) {
   heard.is_whole = false;
 }
 
+std::optional<NodeRoutes::Past> NodeRoutes::hear_all(MemberNumber from,
+                                                     const std::vector<RouteNews>& news) {
+  for (const RouteNews& each : news) {
+    if (each.kind == RouteNews::Kind::all_told) return past_of_told(from);
+    hear(from, each);
+  }
+  return std::nullopt;
+}
+
 void NodeRoutes::lose(MemberNumber node) { forget_all(*this, past_of_lost(node)); }
 
 void NodeRoutes::forget(const Past& past, std::size_t part) {

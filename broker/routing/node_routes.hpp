@@ -18,6 +18,7 @@
 // the news their order. Bounded by: filters of this node and of the others.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -89,6 +90,8 @@ class NodeRoutes final : public RouteTable {
   Past past_of_lost(MemberNumber node) const { return {node, round_of(node) + 1, false}; }
   Past past_of_told(MemberNumber node) const { return {node, round_of(node), true}; }
   void forget(const Past& past, std::size_t part);
+  // If the updates end a whole table, returns the routes that the caller must now forget.
+  std::optional<Past> hear_all(MemberNumber from, const std::vector<RouteNews>& news);
   // True, once: what was heard of it is not what it says that it wants, and is to be told anew.
   bool take_wrong(MemberNumber node) {
     return node < heard_.size() && std::exchange(heard_[node].is_wrong, false);

@@ -21,6 +21,7 @@
 #include "broker/session/hop/node_mail.hpp"
 #include "broker/session/peer/peer_clock.hpp"
 #include "broker/session/peer/peer_liveness.hpp"
+#include "broker/session/peer/route_sync.hpp"
 #include "broker/session/shard_core.hpp"
 #include "broker/session/state/recovery.hpp"
 #include "storage/tables/horizon.hpp"
@@ -130,7 +131,7 @@ class SimNode final : private broker::LivenessHost {
     LinkEnds* links = nullptr;
     cluster::Directory fixed;  // The members of a cluster without SimClusterFile.
     std::map<broker::MemberNumber, broker::PeerClock> clocks;
-    std::set<broker::MemberNumber> informed;               // They get the route updates.
+    std::unique_ptr<broker::RouteSync<broker::NodeRoutes>> routes;
     std::map<broker::MemberNumber, std::uint32_t> losses;  // As ClusterView has them.
     std::size_t pending_views = 0;
     Instant check_at;
@@ -185,6 +186,7 @@ class SimNode final : private broker::LivenessHost {
   void on_directory(const cluster::Directory& directory);
   void place(const cluster::Directory& directory);
   void tell_news();
+  void forget_routes();
   void send(std::uint16_t from, broker::Place place, std::vector<broker::Hop> hops, Instant now);
 
   storage::FaultKv& disk_;

@@ -27,6 +27,11 @@ const cluster::Directory& SimNode::directory() const {
 }
 
 void SimNode::start_peers() {
+  const auto send_mail = [this](MemberNumber to, Bytes mail) {
+    away_.emplace_back(to, std::move(mail));
+  };
+  peers_.routes = std::make_unique<broker::RouteSync<broker::NodeRoutes>>(
+      routes_, send_mail, broker::NodeRoutes::parts / 2, options_.settings.planted);
   static LinkEnds ideal;
   peers_.links = &ideal;
   if (options_.leads != nullptr)
@@ -60,7 +65,7 @@ void SimNode::meet(MemberNumber peer) {
 void SimNode::lose(MemberNumber peer) {
   std::erase_if(away_, [peer](const auto& each) { return each.first == peer; });
   peers_.clocks.erase(peer);
-  peers_.informed.erase(peer);
+  peers_.routes->stop_sending(peer);
   if (replication_ && member(id_of(peer)) == nullptr) replication_->lose(peer);
   liveness_.on_link_lost(id_of(peer));
 }
@@ -133,13 +138,10 @@ void SimNode::on_greeted(MemberNumber peer) {
 void SimNode::on_lost(const cluster::DirectoryMember& peer) {
   ++peers_.losses[peer.number];
   if (replication_) replication_->lose(peer.number);
-  routes_.lose(peer.number);
-  if (options_.settings.planted == broker::PlantedFault::forget_lost_lanes) {
-    using Kind = broker::RouteNews::Kind;
-    for (const Kind kind : {Kind::all, Kind::all_told}) {
-      routes_.hear(peer.number, {.kind = kind, .filter = {}});
-    }
-  }
+  peers_.routes->forget(routes_.past_of_lost(peer.number));
+  if (options_.settings.planted == broker::PlantedFault::forget_lost_lanes)
+    peers_.routes->remove_member(peer.number);
+  forget_routes();
   use_view();
 }
 

@@ -49,15 +49,12 @@ void SimNode::send(std::uint16_t from, Place place, std::vector<Hop> hops, Insta
 
 // Before any hop that may rely on them.
 void SimNode::tell_news() {
-  if (!routes_.has_news()) return;
-  std::vector<RouteNews> news = routes_.take_news_and_sum();
-  const auto planted = options_.settings.planted;
-  if (planted == PlantedFault::reorder_news) std::ranges::reverse(news);
-  if (planted == PlantedFault::keep_unwanted) {
-    std::erase_if(news, [](const auto& each) { return each.kind == RouteNews::Kind::unwanted; });
+  if (routes_.has_news()) peers_.routes->send_updates(true);
+}
+
+void SimNode::forget_routes() {
+  while (peers_.routes->forget_step()) {
   }
-  const Bytes mail = encode_mail(mail::Routes{std::move(news)});
-  for (const MemberNumber peer : peers_.informed) away_.emplace_back(peer, mail);
 }
 
 void SimNode::use_view(std::function<void()> done) {
@@ -154,10 +151,9 @@ void SimNode::on_replicated_directory(const cluster::Directory& directory) {
 
 void SimNode::forget_removed(const cluster::Directory& directory) {
   for (const cluster::DirectoryMember& each : directory.members) {
-    if (!each.removed) continue;
-    routes_.hear(each.number, {.kind = RouteNews::Kind::all, .filter = {}});
-    routes_.hear(each.number, {.kind = RouteNews::Kind::all_told, .filter = {}});
+    if (each.removed) peers_.routes->remove_member(each.number);
   }
+  forget_routes();
 }
 
 // As NodeCluster does: others hear of it ahead of what rests on it.
@@ -177,8 +173,7 @@ void SimNode::on_directory(const cluster::Directory& directory) {
   states().view().each_node([&](MemberNumber peer) { away_.emplace_back(peer, placed); });
   const auto announce = [this] {
     tell_news();
-    for (const MemberNumber peer : peers_.informed)
-      away_.emplace_back(peer, encode_mail(mail::Routes{}));
+    peers_.routes->confirm_lanes();
   };
   use_view([=, this] {
     forget_removed(directory);
@@ -205,8 +200,9 @@ void SimNode::tell_all(MemberNumber peer) {
     const Bytes directory = cluster::encode_directory(options_.file->directory);
     away_.emplace_back(peer, encode_mail(mail::Placed{directory}));
   }
-  away_.emplace_back(peer, encode_mail(mail::Routes{routes_.tell_all()}));
-  peers_.informed.insert(peer);
+  peers_.routes->begin_table(peer, 0);
+  while (peers_.routes->send_step([](MemberNumber) { return true; })) {
+  }
 }
 
 void SimNode::hear(MemberNumber peer, BytesView bytes, Instant at) {
@@ -226,8 +222,8 @@ void SimNode::hear(MemberNumber peer, BytesView bytes, Instant at) {
   if (const auto* const greeting = std::get_if<mail::Greeting>(&mail)) {
     liveness_.on_greeting(id_of(peer), greeting->shards);
   } else if (const auto* const routes = std::get_if<mail::Routes>(&mail)) {
-    for (const RouteNews& news : routes->news) routes_.hear(peer, news);
-    if (!routes->news.empty() && routes->news.back().kind != RouteNews::Kind::all_told) return;
+    if (!peers_.routes->receive(peer, routes->news)) return;
+    forget_routes();
     states().told(peer);
     use_view();
   } else if (const auto* const placed = std::get_if<mail::Placed>(&mail)) {

@@ -37,6 +37,7 @@
 #include "broker/http/http_server.hpp"
 #include "broker/net/shard/shared_routes.hpp"
 #include "broker/session/peer/peer_liveness.hpp"
+#include "broker/session/peer/route_sync.hpp"
 #include "cluster/lanes/founding.hpp"
 #include "cluster/net/gossip_socket.hpp"
 #include "cluster/net/peers.hpp"
@@ -96,7 +97,6 @@ class NodeCluster final : public cluster::PeersHost, private LivenessHost {
   void link_reset(const cluster::NodeId& node) override;
 
  private:
-  using Telling = std::pair<MemberNumber, MemberNumber>;  // Whom, of whose wishes; 0: of ours.
   Result<void> listen();
   void begin();
   Result<std::string> found_alone();
@@ -113,13 +113,11 @@ class NodeCluster final : public cluster::PeersHost, private LivenessHost {
   void on_mail(const cluster::NodeId& node, MemberNumber peer, NodeMail& mail, std::size_t bytes);
   const cluster::NodeId& node_of(MemberNumber member) const;
   void tell_what_is_wanted();
-  void tell_all(MemberNumber peer, MemberNumber of);
-  void tell_on();
-  void hear(MemberNumber from, const std::vector<RouteNews>& news);
-  void forget(const NodeRoutes::Past& past, std::size_t part);
+  void send_route_table(MemberNumber peer, MemberNumber of);
+  void send_route_step();
+  void forget_routes();
   void use_view(std::function<void()> done = [] {});
   void put(MemberNumber to, Bytes mail);
-  void put_news(bool with_sum = false);
   void flush();
   void put_far(const cluster::NodeId& node, mail::Hops&& mail, std::size_t bytes);
   void on_time();
@@ -129,7 +127,6 @@ class NodeCluster final : public cluster::PeersHost, private LivenessHost {
   void on_clock_probe(const cluster::NodeId& node, BytesView probe);
   void look_around();
   void ask_for_unheard(Instant now);
-  void hear_of(const cluster::NodeId& from, const mail::RoutesOf& routes);
   void note_facts();
   void hear_call(const cluster::NodeId& node, BytesView message);
   PeerStates& states() { return liveness_.states(); }
@@ -168,7 +165,7 @@ class NodeCluster final : public cluster::PeersHost, private LivenessHost {
   std::vector<Bytes> keys_;
   ClusterRow row_;
   cluster::founding::Kept kept_;  // Until founding_ has it.
-  cluster::NodeId self_, asked_;  // The latter for the routes of a dead member.
+  cluster::NodeId self_;
   cluster::ClusterId cluster_;
   cluster::Address listens_at_, here_;  // The latter is where the others reach it.
   std::unique_ptr<HttpServer> door_;    // While it belongs to no cluster.
@@ -181,7 +178,9 @@ class NodeCluster final : public cluster::PeersHost, private LivenessHost {
   std::unique_ptr<cluster::Founding> founding_;
   std::set<cluster::NodeId> control_linked_;  // Peers with an open control link.
   PeerLiveness liveness_{*this};
-  std::map<Telling, std::size_t> telling_;  // And the part that is next.
+  // Its sending calls need mutex_.
+  RouteSync<SharedRoutes> sync_{routes_,
+                                [this](MemberNumber to, Bytes mail) { put(to, std::move(mail)); }};
   PeerTraffic traffic_;
   std::vector<cluster::NodeId> slow_;  // As our shards know.
   NodeCalls calls_;
@@ -192,7 +191,7 @@ class NodeCluster final : public cluster::PeersHost, private LivenessHost {
   NodeReplication* replication_ = nullptr;
   bool facts_changed_ = true;  // Since note_facts().
   struct Deadlines {
-    Instant look, ask, health, leave = Instant::never();
+    Instant look, health, leave = Instant::never();
   } due_;
   // Of several threads.
   std::atomic<bool> stopping_ = false;
@@ -201,7 +200,6 @@ class NodeCluster final : public cluster::PeersHost, private LivenessHost {
   std::condition_variable changed_;
   std::optional<cluster::Directory> joined_;
   std::vector<std::pair<MemberNumber, Bytes>> outbox_;
-  std::set<MemberNumber> told_;                   // Who has all routes or gets them, and the news.
   std::map<MemberNumber, std::uint32_t> losses_;  // As ClusterView has them.
   std::vector<MemberFacts> facts_;
   std::thread thread_;

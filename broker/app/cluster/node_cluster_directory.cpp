@@ -150,11 +150,10 @@ void NodeCluster::on_replicated_directory(const cluster::Directory& directory) {
 }
 
 void NodeCluster::forget_removed(const cluster::Directory& directory) {
-  const std::vector<RouteNews> nothing_wanted{{.kind = RouteNews::Kind::all, .filter = {}},
-                                              {.kind = RouteNews::Kind::all_told, .filter = {}}};
   for (const cluster::DirectoryMember& each : directory.members) {
-    if (each.removed) hear(each.number, nothing_wanted);
+    if (each.removed) sync_.remove_member(each.number);
   }
+  forget_routes();
 }
 
 // Every shard has the new view. Until then a publish had to match the routes of a removed member,
@@ -234,7 +233,7 @@ void NodeCluster::serve(ClusterHost& host, NodeReplication& replication,
   };
   cluster.send_mail = [this](MemberNumber to, Bytes mail) {
     const std::lock_guard lock{mutex_};
-    put_news();
+    sync_.send_updates();
     put(to, std::move(mail));
   };
   cluster.use_leaders = [this](const std::vector<MemberNumber>& leaders, bool is_paused,
@@ -292,10 +291,7 @@ FormatVersion NodeCluster::format_version() const {
 // everything hears it in the end.
 void NodeCluster::tell_what_is_wanted() {
   const std::lock_guard lock{mutex_};
-  put_news();
-  for (const MemberNumber peer : told_) {
-    if (!telling_.contains({peer, 0})) put(peer, encode_mail(mail::Routes{}));
-  }
+  sync_.confirm_lanes();
 }
 
 void NodeCluster::give_up(MemberNumber number, bool is_forced) {

@@ -38,7 +38,7 @@ void NodeCluster::peer_opened(const NodeId& node, LinkClass kind, std::uint32_t)
 }
 
 void NodeCluster::peer_acknowledged(const NodeId&) {
-  tell_on();
+  send_route_step();
   if (replication_ != nullptr) replication_->on_acknowledged();
 }
 
@@ -85,11 +85,10 @@ void NodeCluster::peer_lost(const NodeId& node, LinkClass kind) {
 }
 
 void NodeCluster::on_lost(const cluster::DirectoryMember& peer) {
-  std::erase_if(telling_, [&](const auto& each) { return each.first.first == peer.number; });
   {
     const std::lock_guard lock{mutex_};
     ++losses_[peer.number];
-    told_.erase(peer.number);
+    sync_.stop_sending(peer.number);
     std::erase_if(outbox_, [&](const auto& each) { return each.first == peer.number; });
   }
   log(Severity::notice, "peer lost", {{"number", peer.number}, {"node", to_text(peer.at.node)}});
@@ -97,7 +96,10 @@ void NodeCluster::on_lost(const cluster::DirectoryMember& peer) {
   // Its routes go when every shard knows that it is lost. Until then a publish must match them, or
   // nothing would record that its subscribers missed the message.
   use_view([this, past = routes_.past_of_lost(peer.number)] {
-    asio::post(context_, [this, past] { forget(past, 0); });
+    asio::post(context_, [this, past] {
+      sync_.forget(past);
+      forget_routes();
+    });
   });
 }
 
@@ -131,23 +133,26 @@ void NodeCluster::peer_message(const NodeId& node, LinkClass kind, BytesView mes
 void NodeCluster::on_mail(const NodeId& node, MemberNumber peer, NodeMail& mail,
                           std::size_t bytes) {
   if (const auto* const routes = std::get_if<mail::Routes>(&mail)) {
-    hear(peer, routes->news);
+    const bool is_complete = sync_.receive(peer, routes->news);
     if (routes_.take_wrong(peer)) {
       log(Severity::error, "routes of a node are not what it wants, and are asked for anew",
           {{"number", peer}, {"node", to_text(node)}});
       traffic_.send(node, encode_mail(mail::RoutesAsk{0}));
     }
-    const bool has_new_lanes = routes->news.empty();
-    if (!has_new_lanes) {
-      if (routes->news.back().kind != RouteNews::Kind::all_told) return;
+    if (!is_complete) return;
+    forget_routes();
+    if (!routes->news.empty())
       log(Severity::notice, "peer known", {{"number", peer}, {"node", to_text(node)}});
-    }
     states().told(peer);
     use_view();
   } else if (const auto* const ask = std::get_if<mail::RoutesAsk>(&mail)) {
-    if (ask->of == 0 || states().can_tell_of(ask->of)) tell_all(peer, ask->of);
+    if (ask->of == 0 || states().can_tell_of(ask->of)) send_route_table(peer, ask->of);
   } else if (const auto* const others = std::get_if<mail::RoutesOf>(&mail)) {
-    hear_of(node, *others);
+    if (others->of != states().unheard() || !sync_.receive_answer(peer, *others, now())) return;
+    forget_routes();
+    log(Severity::notice, "dead member known", {{"number", others->of}, {"by", to_text(node)}});
+    states().heard_of(others->of);
+    use_view();
   } else if (const auto* const placed = std::get_if<mail::Placed>(&mail)) {
     cluster::founding::Told told;
     if (!cluster::decode_directory(placed->directory, told.directory)) {
@@ -189,61 +194,34 @@ void NodeCluster::put_far(const NodeId& node, mail::Hops&& mail, std::size_t byt
 // First our shards count it in: a fence from then on goes there, too. Then it gets what there is.
 void NodeCluster::on_greeted(MemberNumber peer) {
   if (replication_ != nullptr) replication_->core().meet(peer);
-  use_view([this, peer] { asio::post(context_, [this, peer] { tell_all(peer, 0); }); });
+  use_view([this, peer] { asio::post(context_, [this, peer] { send_route_table(peer, 0); }); });
 }
 
-void NodeCluster::tell_all(MemberNumber peer, MemberNumber of) {
+void NodeCluster::send_route_table(MemberNumber peer, MemberNumber of) {
   {
     const std::lock_guard lock{mutex_};
-    put_news();
-    // Whether that has what lanes want which are on their way here, the other has to know.
-    if (of == 0) {
+    // The peer must know whether the routes include those of lanes that are moving here.
+    if (of == 0)
       put(peer, encode_mail(mail::Placed{cluster::encode_directory(*founding_->directory())}));
-    }
-    put(peer, std::move(encode_routes({{.kind = RouteNews::Kind::all, .filter = {}}}, of).front()));
-    if (of == 0) told_.insert(peer);
+    sync_.begin_table(peer, of);
   }
-  telling_[{peer, of}] = 0;
-  tell_on();
+  send_route_step();
 }
 
-// The next part, as long as the peer takes them: there may be more than fits anywhere, a look at
-// all of them would take longer than others wait for a word of this thread, and on a slow link all
-// else would wait behind them. News of what changes meanwhile go between the parts.
-void NodeCluster::tell_on() {
-  const auto next = std::ranges::find_if(
-      telling_, [&](const auto& each) { return traffic_.is_near_mark(node_of(each.first.first)); });
-  if (next == telling_.end()) return;
-  const NodeId node = node_of(next->first.first);
-  const auto [peer, of] = next->first;
-  const std::size_t part = next->second++;
-  const bool is_last = part + 1 == NodeRoutes::parts;
-  if (is_last) telling_.erase(next);
-  std::size_t bytes = 0;
-  {
-    const std::lock_guard lock{mutex_};
-    put_news();
-    std::vector<RouteNews> news = routes_.tell_part(part, of);
-    if (is_last) news.push_back({.kind = RouteNews::Kind::all_told, .filter = {}});
-    for (Bytes& mail : encode_routes(std::move(news), of)) {
-      bytes += mail.size();
-      put(peer, std::move(mail));
-    }
-  }
+void NodeCluster::send_route_step() {
+  std::unique_lock lock{mutex_};
+  const auto sent =
+      sync_.send_step([this](MemberNumber peer) { return traffic_.is_near_mark(node_of(peer)); });
+  lock.unlock();
+  if (!sent) return;
+  const NodeId node = node_of(sent->peer);
   flush();
-  traffic_.mark(node, bytes);
-  asio::post(context_, [this] { tell_on(); });
+  traffic_.mark(node, sent->bytes);
+  asio::post(context_, [this] { send_route_step(); });
 }
 
-void NodeCluster::hear(MemberNumber from, const std::vector<RouteNews>& news) {
-  if (const auto past = routes_.hear(from, news)) forget(*past, 0);
-}
-
-// In steps, for the same reason.
-void NodeCluster::forget(const NodeRoutes::Past& past, std::size_t part) {
-  routes_.forget(past, part);
-  if (part + 1 == NodeRoutes::parts) return;
-  asio::post(context_, [this, past, part] { forget(past, part + 1); });
+void NodeCluster::forget_routes() {
+  if (sync_.forget_step()) asio::post(context_, [this] { forget_routes(); });
 }
 
 void NodeCluster::use_view(std::function<void()> done) {
@@ -266,25 +244,17 @@ void NodeCluster::use_view(std::function<void()> done) {
 
 // ---- what is sent ------------------------------------------------------------------------------
 
-// REQUIRES: mutex_ is held, here and in put_news(): what is in the outbox is in order.
+// REQUIRES: mutex_ is held: what is in the outbox is in order.
 void NodeCluster::put(MemberNumber to, Bytes mail) {
   if (outbox_.empty()) asio::post(context_, [this] { flush(); });
   outbox_.emplace_back(to, std::move(mail));
-}
-
-void NodeCluster::put_news(bool with_sum) {
-  std::vector<RouteNews> news = with_sum ? routes_.take_news_and_sum() : routes_.take_news();
-  if (news.empty()) return;
-  for (const Bytes& mail : encode_routes(std::move(news))) {
-    for (const MemberNumber peer : told_) put(peer, mail);
-  }
 }
 
 // A shard that has not heard yet that the link was lost may go on behind what was lost with it.
 void NodeCluster::send(Place place, std::uint32_t losses, std::vector<Hop>& hops, StoreMillis now) {
   std::vector<Bytes> mails = encode_hops(place, now, hops);
   const std::lock_guard lock{mutex_};
-  put_news();
+  sync_.send_updates();
   // Adds no entry: the cluster's thread, as the only one that writes there, reads without the lock.
   const auto counted = losses_.find(member_of(place));
   if (losses != (counted == losses_.end() ? 0 : counted->second)) return;

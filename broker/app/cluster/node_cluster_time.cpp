@@ -20,7 +20,6 @@ namespace {
 
 constexpr Seconds look_around_every{10};
 constexpr Seconds health_every{1};
-constexpr Seconds ask_again{1};
 
 }  // namespace
 
@@ -56,7 +55,7 @@ void NodeCluster::on_time() {
   }
   if (host_ != nullptr) {
     const std::lock_guard lock{mutex_};
-    put_news();
+    sync_.send_updates();
   }
   if (std::exchange(facts_changed_, false)) note_facts();
   timer_.expires_after(PeerLiveness::tick_interval);
@@ -94,7 +93,7 @@ void NodeCluster::on_clock_probe(const NodeId& node, BytesView probe) {
 }
 
 void NodeCluster::follow_traffic(Instant now) {
-  if (traffic_.go_on()) tell_on();
+  if (traffic_.go_on()) send_route_step();
   for (const NodeId& node : std::set{liveness_.linked()}) {
     traffic_.time_link(node, now);
     if (*traffic_.unreadable(node)) peers_->refuse(node);
@@ -105,7 +104,7 @@ void NodeCluster::follow_traffic(Instant now) {
 void NodeCluster::look_around() {
   if (host_ != nullptr) {
     const std::lock_guard lock{mutex_};
-    put_news(true);
+    sync_.send_updates(true);
   }
   facts_changed_ = true;  // Who has left is forgotten one day, and nobody tells of that.
   finder_.look_up_again([this] { tell_seeds(); });
@@ -121,20 +120,13 @@ void NodeCluster::look_around() {
 void NodeCluster::ask_for_unheard(Instant now) {
   const MemberNumber of = liveness_.is_started() ? states().unheard() : MemberNumber{0};
   const std::set<NodeId>& linked = liveness_.linked();
-  if (of == 0 || now < due_.ask || linked.empty()) return;
-  due_.ask = now + ask_again;
-  asked_ = *std::next(linked.begin(), static_cast<std::ptrdiff_t>(rng_.below(linked.size())));
-  traffic_.send(asked_, encode_mail(mail::RoutesAsk{of}));
-}
-
-void NodeCluster::hear_of(const NodeId& from, const mail::RoutesOf& routes) {
-  if (from != asked_ || routes.of != states().unheard() || routes.news.empty()) return;
-  due_.ask = clock_.now() + ask_again;  // There is more.
-  hear(routes.of, routes.news);
-  if (routes.news.back().kind != RouteNews::Kind::all_told) return;
-  log(Severity::notice, "dead member known", {{"number", routes.of}, {"by", to_text(from)}});
-  states().heard_of(routes.of);
-  use_view();
+  if (of == 0 || !sync_.may_ask(now) || linked.empty()) return;
+  const NodeId asked =
+      *std::next(linked.begin(), static_cast<std::ptrdiff_t>(rng_.below(linked.size())));
+  const cluster::DirectoryMember* const known = member(asked);
+  if (known == nullptr) return;
+  sync_.note_asked(known->number, now);
+  traffic_.send(asked, encode_mail(mail::RoutesAsk{of}));
 }
 
 // ---- for operators -----------------------------------------------------------------------------

@@ -77,14 +77,9 @@ class SharedRoutes final : public RouteTable {
     const std::shared_lock lock{mutex_};
     return routes_.far(query);
   }
-  // What it says is to be forgotten part by part; nothing where the telling has not ended.
-  std::optional<NodeRoutes::Past> hear(MemberNumber from, const std::vector<RouteNews>& news) {
+  std::optional<NodeRoutes::Past> hear_all(MemberNumber from, const std::vector<RouteNews>& news) {
     const std::unique_lock lock{mutex_};
-    for (const RouteNews& each : news) {
-      if (each.kind == RouteNews::Kind::all_told) return routes_.past_of_told(from);
-      routes_.hear(from, each);
-    }
-    return std::nullopt;
+    return routes_.hear_all(from, news);
   }
   bool take_wrong(MemberNumber node) {
     const std::unique_lock lock{mutex_};
