@@ -6,6 +6,7 @@
 #include "broker/auth/text_file.hpp"
 #include "broker/mqtt/filters.hpp"
 #include "broker/mqtt/topics.hpp"
+#include "broker/text/take_until.hpp"
 #include "storage/base/limits.hpp"
 #include "storage/base/options.hpp"
 
@@ -25,13 +26,6 @@ constexpr AccessWord access_words[] = {
     {"readwrite", bit(Access::read) | bit(Access::write)},
     {"deny", 0},
 };
-
-std::string_view take_word(std::string_view& text) {
-  text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
-  const std::string_view word = text.substr(0, text.find_first_of(" \t"));
-  text.remove_prefix(word.size());
-  return word;
-}
 
 std::string in_quotes(std::string_view text) { return "'" + std::string{text} + "'"; }
 

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "broker/rules/json_scan.hpp"
+#include "broker/text/ascii_case.hpp"
 
 namespace naru::broker {
 
@@ -15,21 +16,13 @@ constexpr auto decision_fields = std::to_array<BytesView>({"result", "ok", "allo
 constexpr auto denial_words =
     std::to_array<BytesView>({"deny", "denied", "false", "ignore", "next"});
 
-Bytes lower_case(BytesView text) {
-  Bytes lower{text};
-  for (char& c : lower) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  return lower;
-}
-
 bool is_denial_word(BytesView word) {
-  return std::ranges::find(denial_words, lower_case(word)) != denial_words.end();
+  return std::ranges::find(denial_words, ascii_lower(word)) != denial_words.end();
 }
 
 Bytes member_name(const JsonWalk::Entry& member) {
   Bytes scratch;
-  return lower_case(said({.kind = JsonSpan::Kind::text, .raw = member.name}, scratch));
+  return ascii_lower(said({.kind = JsonSpan::Kind::text, .raw = member.name}, scratch));
 }
 
 // Returns true for false, a denial word, and an object with an "error" that is not empty.
@@ -49,7 +42,7 @@ bool is_denial_value(const JsonSpan& value) {
 
 bool object_denies(BytesView object) {
   // One badly encoded message in the object must not hide its denial.
-  if (!is_json(object)) return lower_case(object).find("deny") != Bytes::npos;
+  if (!is_json(object)) return ascii_lower(object).find("deny") != Bytes::npos;
   JsonWalk::Entry member;
   for (JsonWalk walk{object}; walk.next(member);) {
     const bool is_decision =

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/mqtt/topics.hpp"
+#include "broker/text/take_until.hpp"
 
 namespace naru::broker {
 
@@ -16,13 +17,6 @@ constexpr std::array<std::pair<BytesView, TopicRule::Direction>, 3> directions =
     {"in", TopicRule::Direction::in},
     {"both", TopicRule::Direction::both},
 }};
-
-BytesView take_word(BytesView& text) {
-  text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
-  const BytesView word = text.substr(0, text.find_first_of(" \t"));
-  text.remove_prefix(word.size());
-  return word;
-}
 
 // Behind the pattern, which may be '#', a word that begins so is a comment, as in mosquitto.
 BytesView take_next(BytesView& text) {

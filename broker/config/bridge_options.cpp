@@ -15,6 +15,7 @@
 #include "broker/config/access_options.hpp"
 #include "broker/config/config.hpp"
 #include "broker/mqtt/topics.hpp"
+#include "broker/text/ascii_case.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {
@@ -183,11 +184,6 @@ namespace {
 
 constexpr std::size_t connection_name_bytes = 256;  // Beside a host's name in a client id.
 
-std::string in_lower_case(std::string text) {
-  for (char& c : text) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return text;
-}
-
 }  // namespace
 
 std::string remote_id(const BridgeConfig& bridge) {
@@ -232,7 +228,7 @@ std::vector<ConfigFault> faults_between(const std::vector<BridgeConfig>& bridges
     for (const std::string& line : one.addresses) {
       bool is_alone = true;
       for (const HostPort& to : parse_hosts(line).value_or(std::vector<HostPort>{})) {
-        const std::string broker = in_lower_case(to.host) + ":" + std::to_string(to.port);
+        const std::string broker = ascii_lower(to.host) + ":" + std::to_string(to.port);
         is_alone =
             is_alone && claim(one, broker + '\n' + there, "at " + broker, there, "remote_clientid");
       }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "broker/config/cluster_config.hpp"
+#include "broker/text/ascii_case.hpp"
 #include "cluster/lanes/directory.hpp"
 
 namespace naru::broker {
@@ -25,7 +26,7 @@ std::string canonical(int family, const std::string& text) {
 
 // In lower case; empty: it is none. One that ends in a number would be a mistyped IPv4 address.
 std::string host_name(std::string text) {
-  for (char& c : text) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  text = ascii_lower(text);
   constexpr std::string_view digits = "0123456789";
   constexpr std::string_view allowed = "abcdefghijklmnopqrstuvwxyz0123456789-_.";
   const std::string_view last = std::string_view{text}.substr(text.rfind('.') + 1);

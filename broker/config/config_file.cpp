@@ -14,6 +14,7 @@
 #include "broker/config/mosquitto_values.hpp"
 #include "broker/config/path_notice.hpp"
 #include "broker/text/saved_text.hpp"
+#include "broker/text/take_until.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/config/config.hpp"
+#include "broker/text/take_until.hpp"
 #include "storage/base/options.hpp"
 
 namespace naru::broker {
@@ -41,13 +42,6 @@ std::string fault_of_line(const ConfigLine& line) {
 std::string at_column(std::string_view key, const SourceLine& place, const TextFault& fault) {
   return std::string{key} + ", column " + std::to_string(place.column + fault.at) + ": " +
          fault.text;
-}
-
-std::string_view take_word(std::string_view& text) {
-  text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
-  const std::string_view word = text.substr(0, text.find_first_of(" \t"));
-  text.remove_prefix(word.size());
-  return word;
 }
 
 std::string in_quotes(std::string_view text) { return "'" + std::string{text} + "'"; }

@@ -26,8 +26,6 @@ std::vector<ConfigLine> lines_of(const SourceFile& file);
 std::string fault_of_line(const ConfigLine& line);
 // "KEY, column N: TEXT", of a fault in the key's value.
 std::string at_column(std::string_view key, const SourceLine& place, const TextFault& fault);
-// Takes the next word off the text.
-std::string_view take_word(std::string_view& text);
 std::string in_quotes(std::string_view text);
 // "line 3 of FILE"
 std::string in_words(const SourceLine& place);

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "broker/text/take_until.hpp"
+
 namespace naru::broker {
 namespace {
 

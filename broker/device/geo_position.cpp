@@ -2,9 +2,10 @@
 #include "broker/device/geo_position.hpp"
 
 #include <algorithm>
-#include <cctype>
 #include <charconv>
 #include <cmath>
+
+#include "broker/text/ascii_case.hpp"
 
 namespace naru::broker {
 namespace {
@@ -21,9 +22,7 @@ std::optional<double> degrees_of(const StateLeaf& leaf, std::initializer_list<By
   const std::size_t start = parent_of(leaf).size();
   const BytesView name = BytesView{leaf.path}.substr(start, leaf.path.size() - start - 1);
   const auto is_name = [name](BytesView lower) {
-    return std::ranges::equal(name, lower, {}, [](char each) {
-      return static_cast<char>(std::tolower(static_cast<unsigned char>(each)));
-    });
+    return std::ranges::equal(name, lower, {}, lower_letter);
   };
   if (std::ranges::none_of(names, is_name)) return std::nullopt;
   const std::size_t quotes = leaf.value.starts_with('"') ? 1 : 0;

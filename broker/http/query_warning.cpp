@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "broker/http/target.hpp"
+#include "broker/text/percent.hpp"
 
 namespace naru::broker {
 
@@ -15,17 +16,7 @@ constexpr auto flag_names = std::to_array<BytesView>({"connected", "force", "loc
 // Returns the start of the name in single quotes, percent-encoded so that it cannot end the header.
 Bytes quoted_name(BytesView name) {
   constexpr std::size_t shown_max = 64;
-  constexpr BytesView hex = "0123456789ABCDEF";
-  Bytes text = "'";
-  for (const char c : name.substr(0, shown_max)) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (byte > ' ' && byte < 0x7f && BytesView{"\"\\%',"}.find(c) == BytesView::npos) {
-      text += c;
-    } else {
-      text += {'%', hex[byte / 16U], hex[byte % 16U]};
-    }
-  }
-  return text + "'";
+  return "'" + percent_encode(name.substr(0, shown_max), "!#$&()*+/:;<=>?@[]^`{|}") + "'";
 }
 
 // Returns what is doubtful about the value of a known parameter, or an empty string.

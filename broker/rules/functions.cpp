@@ -8,6 +8,7 @@
 
 #include "broker/mqtt/properties.hpp"
 #include "broker/rules/time_text.hpp"
+#include "broker/text/ascii_case.hpp"
 #include "broker/text/hex.hpp"
 #include "storage/base/base64.hpp"
 
@@ -20,7 +21,6 @@ using Kind = Value::Kind;
 
 constexpr std::size_t arguments_max = 32;
 
-char lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; }
 char upper(char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 32) : c; }
 
 Value mapped(Scope& scope, BytesView text, char (*map)(char)) {
@@ -211,7 +211,7 @@ constexpr FunctionRow rows[] = {
    [](Scope&, Arguments a) { return is_integer(a[0]) ? a[0] : whole(std::floor(a[0].number())); }},
   {"min", "min(NUMBER, ...)", "the smallest argument", "n*", [](Scope&, Arguments a) { return extreme(a, -1); }},
   {"max", "max(NUMBER, ...)", "the largest argument", "n*", [](Scope&, Arguments a) { return extreme(a, 1); }},
-  {"lower", "lower(TEXT)", "A to Z in lower case", "t", [](Scope& s, Arguments a) { return mapped(s, a[0].text, lower); }},
+  {"lower", "lower(TEXT)", "A to Z in lower case", "t", [](Scope& s, Arguments a) { return mapped(s, a[0].text, lower_letter); }},
   {"upper", "upper(TEXT)", "a to z in upper case", "t", [](Scope& s, Arguments a) { return mapped(s, a[0].text, upper); }},
   {"starts_with", "starts_with(TEXT, START)", "true if TEXT starts with START", "tt",
    [](Scope&, Arguments a) { return Value::of(a[0].text.starts_with(a[1].text)); }},

@@ -16,4 +16,12 @@ inline BytesView take_until(BytesView& text, char separator) {
   return taken;
 }
 
+// Removes the next word, with the spaces and tabs before it, and returns the word.
+inline BytesView take_word(BytesView& text) {
+  text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
+  const BytesView word = text.substr(0, text.find_first_of(" \t"));
+  text.remove_prefix(word.size());
+  return word;
+}
+
 }  // namespace naru::broker

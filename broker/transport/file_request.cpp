@@ -5,7 +5,7 @@
 #include <array>
 #include <string>
 
-#include "broker/text/hex.hpp"
+#include "broker/text/percent.hpp"
 
 namespace naru::transport {
 namespace {
@@ -35,15 +35,8 @@ Bytes response_head(BytesView status, BytesView type, std::size_t size) {
 
 std::optional<Bytes> file_path_of(BytesView target) {
   target = target.substr(0, target.find_first_of("?#"));
-  Bytes path;
-  while (!target.empty()) {
-    const bool is_escape = target.front() == '%';
-    const std::optional<Bytes> byte =
-        is_escape ? broker::decode_hex(target.substr(1, 2)) : Bytes{target.front()};
-    if (!byte || byte->empty() || static_cast<unsigned char>(byte->front()) < ' ') return {};
-    path += *byte;
-    target.remove_prefix(is_escape ? 3 : 1);
-  }
+  Bytes path = broker::percent_decode(target).value_or("");
+  if (std::ranges::any_of(path, [](unsigned char each) { return each < ' '; })) return std::nullopt;
   if (!path.starts_with('/') || path.find("/.") != Bytes::npos) return std::nullopt;
   if (path.ends_with('/')) path += "index.html";
   return path.substr(path.find_first_not_of('/'));

@@ -6,6 +6,7 @@
 #include <charconv>
 #include <optional>
 
+#include "broker/text/take_until.hpp"
 #include "storage/base/crc32c.hpp"
 #include "storage/base/limits.hpp"
 
@@ -24,12 +25,6 @@ constexpr std::size_t head_bytes_2 = 16;
 bool may_begin(BytesView bytes, BytesView signature) {
   const std::size_t n = std::min(bytes.size(), signature.size());
   return bytes.substr(0, n) == signature.substr(0, n);
-}
-
-BytesView take_word(BytesView& text) {
-  const BytesView word = text.substr(0, text.find(' '));
-  text.remove_prefix(std::min(word.size() + 1, text.size()));
-  return word;
 }
 
 std::optional<std::uint16_t> port_of(BytesView word) {
@@ -57,13 +52,13 @@ ProxyVerdict decode_line(BytesView bytes, ProxyHeader& out) {
   out.size = end + 2;
   if (end < signature_1.size()) return malformed;
   BytesView line = bytes.substr(signature_1.size(), end - signature_1.size());
-  const BytesView kind = take_word(line);
+  const BytesView kind = broker::take_until(line, ' ');
   if (kind == "UNKNOWN") return complete;
   if (kind != "TCP4" && kind != "TCP6") return malformed;
   const int family = kind == "TCP4" ? AF_INET : AF_INET6;
-  const Bytes source = canonical(family, take_word(line));
-  const Bytes destination = canonical(family, take_word(line));
-  const auto port = port_of(take_word(line));
+  const Bytes source = canonical(family, broker::take_until(line, ' '));
+  const Bytes destination = canonical(family, broker::take_until(line, ' '));
+  const auto port = port_of(broker::take_until(line, ' '));
   if (source.empty() || destination.empty() || !port || !port_of(line)) return malformed;
   out.address = source + ':' + std::to_string(*port);
   return complete;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "broker/text/ascii_case.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/check.hpp"
 #include "storage/base/limits.hpp"
@@ -36,10 +37,11 @@ const RefusalRow& row_of(UpgradeVerdict verdict) {
   return *row;
 }
 
-char lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + ('a' - 'A')) : c; }
+using broker::lower_letter;
 
 bool same_word(BytesView a, BytesView b) {
-  return std::ranges::equal(a, b, [](char x, char y) { return lower(x) == lower(y); });
+  return std::ranges::equal(a, b,
+                            [](char x, char y) { return lower_letter(x) == lower_letter(y); });
 }
 
 BytesView trimmed(BytesView text) {
@@ -97,8 +99,8 @@ bool take_header(BytesView line, Headers& headers) {
 bool is_key(BytesView key) {
   return key.size() == 24 && key.ends_with("==") &&
          std::all_of(key.begin(), key.end() - 2, [](char c) {
-           return (lower(c) >= 'a' && lower(c) <= 'z') || (c >= '0' && c <= '9') || c == '+' ||
-                  c == '/';
+           return (lower_letter(c) >= 'a' && lower_letter(c) <= 'z') || (c >= '0' && c <= '9') ||
+                  c == '+' || c == '/';
          });
 }
 
@@ -129,7 +131,7 @@ UpgradeVerdict decode_upgrade(BytesView bytes, const std::vector<Bytes>& origins
   if (end == BytesView::npos) {
     if (bytes.size() >= limits::upgrade_bytes) return too_large;
     // What does not begin with a method is not waited for to become a request.
-    const auto is_letter = [](char c) { return lower(c) >= 'a' && lower(c) <= 'z'; };
+    const auto is_letter = [](char c) { return lower_letter(c) >= 'a' && lower_letter(c) <= 'z'; };
     const BytesView method = bytes.substr(0, bytes.find(' '));
     return std::ranges::all_of(method, is_letter) ? incomplete : malformed;
   }

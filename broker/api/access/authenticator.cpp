@@ -6,6 +6,7 @@
 #include "broker/auth/claim_path.hpp"
 #include "broker/auth/digest.hpp"
 #include "broker/net/aws/sigv4.hpp"
+#include "broker/text/percent.hpp"
 #include "broker/text/take_until.hpp"
 
 namespace naru::broker {

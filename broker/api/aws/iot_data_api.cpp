@@ -7,6 +7,8 @@
 
 #include "broker/http/query_warning.hpp"
 #include "broker/net/http_client/http_transport.hpp"
+#include "broker/text/ascii_case.hpp"
+#include "broker/text/percent.hpp"
 #include "storage/base/base64.hpp"
 
 namespace naru::broker {

@@ -2,7 +2,6 @@
 #include "broker/api/fleet/device_list.hpp"
 
 #include <algorithm>
-#include <cctype>
 #include <map>
 
 #include <nlohmann/json.hpp>
@@ -10,6 +9,7 @@
 #include "broker/api/fleet/position_list.hpp"
 #include "broker/api/query/page_budget.hpp"
 #include "broker/session/fleet/lane_fleet.hpp"
+#include "broker/text/ascii_case.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -38,8 +38,7 @@ std::uint64_t queue_depth(ShardCore& core, LaneState& lane, BytesView device,
 }
 
 bool contains_in_any_case(BytesView id, BytesView part) {
-  const auto lower = [](char each) { return std::tolower(static_cast<unsigned char>(each)); };
-  return part.empty() || !std::ranges::search(id, part, {}, lower, lower).empty();
+  return part.empty() || !std::ranges::search(id, part, {}, lower_letter, lower_letter).empty();
 }
 
 Json page_json(Json devices, const Bytes* next) {

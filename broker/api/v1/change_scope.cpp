@@ -5,7 +5,8 @@
 
 #include "broker/api/v1/api_schemas.hpp"
 #include "broker/http/query_warning.hpp"
-#include "broker/rules/json_scan.hpp"
+#include "broker/json/json_scan.hpp"
+#include "broker/text/ascii_case.hpp"
 #include "broker/text/take_until.hpp"
 
 namespace naru::broker {
@@ -40,7 +41,7 @@ Bytes common_spelling(BytesView name) {
   Bytes spelling;
   for (const char each : name.substr(0, name.find_first_of(".["))) {
     const auto byte = static_cast<unsigned char>(each);
-    if (std::isalnum(byte) != 0) spelling += static_cast<char>(std::tolower(byte));
+    if (std::isalnum(byte) != 0) spelling += lower_letter(static_cast<char>(byte));
   }
   return spelling;
 }

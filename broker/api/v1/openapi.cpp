@@ -8,6 +8,7 @@
 #include "broker/api/query/control.hpp"
 #include "broker/api/v1/api_schemas.hpp"
 #include "broker/api/v1/route_table.hpp"
+#include "broker/text/ascii_case.hpp"
 
 namespace naru::broker {
 namespace {
@@ -85,8 +86,7 @@ Bytes openapi_document(const std::string& version) {
   document["security"].push_back({{"bearer", Json::array()}});
   for (const RouteRow& row : route_table()) {
     if (row.role == Role::peer) continue;
-    Bytes method{row.method};
-    for (char& each : method) each = static_cast<char>(std::tolower(each));
+    const Bytes method = ascii_lower(row.method);
     document["paths"]["/" + Bytes{row.pattern}][method] = operation_of(row);
   }
   document["components"]["securitySchemes"]["bearer"] = {{"type", "http"}, {"scheme", "bearer"}};

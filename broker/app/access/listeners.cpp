@@ -192,7 +192,7 @@ bool may_accept_devices(const ListenerConfig& listener, const TlsContext& contex
 
 // Stays null where the listener has no TLS. What is wrong comes back, with its place.
 std::vector<std::string> make_tls(const Config& config, const ListenerConfig& listener,
-                                  const Bytes& ticket_secret,
+                                  const Bytes& ticket_secret, const std::string& device_ca,
                                   std::shared_ptr<const TlsContext>& made) {
   if (!listener.has_tls()) return {};
   TlsSettings settings;
@@ -210,7 +210,7 @@ std::vector<std::string> make_tls(const Config& config, const ListenerConfig& li
   settings.only_version_1_3 = listener.tls_version == TlsVersion::v1_3;
   settings.require_certificate = listener.require_certificate;
   settings.has_aws_protocols = serves_aws_devices(config, listener);
-  settings.device_ca = device_ca_name(config);
+  settings.device_ca = device_ca;
   std::vector<TlsFault> faults;
   made = TlsContext::make(settings, faults);
   std::vector<std::string> texts;
@@ -229,10 +229,11 @@ void OpenListener::remove_path() const {
 std::vector<std::string> make_tls_contexts(const Config& config, TlsContexts& made) {
   std::vector<std::string> faults;
   const Bytes tickets = ticket_secret_of(config);
+  const std::string device_ca = device_ca_name(config);
   for (const ListenerConfig& listener : config.listeners) {
     made.emplace_back();
     if (!faults_of(listener).empty()) continue;  // Its lines do not fit together, and that is told.
-    for (std::string& each : make_tls(config, listener, tickets, made.back()))
+    for (std::string& each : make_tls(config, listener, tickets, device_ca, made.back()))
       faults.push_back(std::move(each));
   }
   return faults;
@@ -286,6 +287,7 @@ std::vector<std::string> tls_problems(const Config& config,
 Result<std::vector<OpenListener>> open_listeners(const Config& config, std::uint16_t shards) {
   std::vector<OpenListener> all;
   const Bytes tickets = ticket_secret_of(config);
+  const std::string device_ca = device_ca_name(config);
   for (const ListenerConfig& listener : config.listeners) {
     const std::size_t first = all.size();
     const std::uint16_t sockets = listener.is_api() ? 1 : shards;
@@ -309,7 +311,7 @@ Result<std::vector<OpenListener>> open_listeners(const Config& config, std::uint
       shared->http_dir = std::make_shared<HttpDirectory>(listener.http_dir);
     shared->max_qos = static_cast<mqtt::Qos>(listener.max_qos);
     std::shared_ptr<const TlsContext> tls;
-    const std::vector<std::string> faults = make_tls(config, listener, tickets, tls);
+    const std::vector<std::string> faults = make_tls(config, listener, tickets, device_ca, tls);
     if (!faults.empty()) return Error{Errc::invalid, faults.front()};
     shared->set_tls(std::move(tls));
     shared->identity_from = listener.use_identity_as_username  ? IdentityFrom::common_name

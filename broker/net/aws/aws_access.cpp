@@ -2,6 +2,7 @@
 #include "broker/net/aws/aws_access.hpp"
 
 #include "broker/net/http_client/http_transport.hpp"
+#include "broker/text/percent.hpp"
 
 namespace naru::broker {
 

@@ -7,6 +7,7 @@
 
 #include "broker/rules/json_scan.hpp"
 #include "broker/rules/time_text.hpp"
+#include "broker/text/ascii_case.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/options.hpp"
 

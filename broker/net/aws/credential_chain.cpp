@@ -9,6 +9,7 @@
 
 #include "broker/auth/text_file.hpp"
 #include "broker/net/aws/aws_documents.hpp"
+#include "broker/text/percent.hpp"
 
 namespace naru::broker {
 namespace {

@@ -5,6 +5,7 @@
 
 #include <curl/curl.h>
 
+#include "broker/text/ascii_case.hpp"
 #include "storage/base/options.hpp"
 
 namespace naru::broker {

@@ -56,30 +56,6 @@ HttpUrl HttpUrl::below(BytesView subpath, Bytes new_query) const {
   return url;
 }
 
-Bytes percent_encode(BytesView text, BytesView kept) {
-  constexpr BytesView digits = "0123456789ABCDEF", marks = "-._~";
-  Bytes out;
-  for (const char c : text) {
-    const bool is_alphanumeric =
-        (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-    if (is_alphanumeric || marks.find(c) != BytesView::npos || kept.find(c) != BytesView::npos) {
-      out.push_back(c);
-    } else {
-      const auto byte = static_cast<unsigned char>(c);
-      out.append({'%', digits[byte >> 4], digits[byte & 15]});
-    }
-  }
-  return out;
-}
-
-Bytes ascii_lower(BytesView text) {
-  Bytes out{text};
-  for (char& c : out) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  return out;
-}
-
 BytesView HttpReply::header(BytesView name) const {
   const auto found = std::ranges::find(headers, name, &HttpHeaders::value_type::first);
   return found == headers.end() ? BytesView{} : BytesView{found->second};

@@ -26,10 +26,6 @@ struct HttpUrl {
   HttpUrl below(BytesView subpath, Bytes new_query = {}) const;
 };
 
-// Encodes all but the unreserved characters of RFC 3986 and those in `kept`.
-Bytes percent_encode(BytesView text, BytesView kept = {});
-Bytes ascii_lower(BytesView text);
-
 using HttpHeaders = std::vector<std::pair<Bytes, Bytes>>;
 
 struct HttpCall {

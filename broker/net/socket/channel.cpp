@@ -6,6 +6,7 @@
 
 #include "broker/net/socket/http_directory.hpp"
 #include "broker/transport/proxy_header.hpp"
+#include "storage/base/base64.hpp"
 
 namespace naru::broker {
 
@@ -19,9 +20,7 @@ Bytes accept_of(BytesView key) {
   unsigned char digest[EVP_MAX_MD_SIZE];
   unsigned size = 0;
   EVP_Digest(text.data(), text.size(), digest, &size, EVP_sha1(), nullptr);
-  unsigned char encoded[2 * EVP_MAX_MD_SIZE];
-  const int length = EVP_EncodeBlock(encoded, digest, static_cast<int>(size));
-  return {reinterpret_cast<const char*>(encoded), static_cast<std::size_t>(length)};
+  return encode_base64({reinterpret_cast<const char*>(digest), size});
 }
 
 }  // namespace

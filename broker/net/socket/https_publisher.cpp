@@ -8,7 +8,7 @@
 #include "broker/mqtt/encoder.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/net/socket/request_parser.hpp"
-#include "broker/text/hex.hpp"
+#include "broker/text/percent.hpp"
 #include "broker/text/take_prefix.hpp"
 #include "broker/text/take_until.hpp"
 
@@ -47,17 +47,6 @@ std::pair<int, BytesView> outcome_of_reason(mqtt::ReasonCode reason) {
     case server_unavailable: return {503, mqtt::name(reason)};
     default: return {400, mqtt::name(reason)};
   }
-}
-
-std::optional<Bytes> percent_decode(BytesView text) {
-  Bytes decoded;
-  for (std::size_t at = text.find('%'); at != BytesView::npos; at = text.find('%')) {
-    const auto byte = decode_hex(text.substr(at + 1, 2));
-    if (!byte || byte->size() != 1) return std::nullopt;
-    decoded.append(text.substr(0, at)).append(*byte);
-    text.remove_prefix(at + 3);
-  }
-  return decoded.append(text);
 }
 
 std::unique_ptr<RequestParser> make_https_parser() {

@@ -44,7 +44,7 @@ std::string client_cell(const Json& client, std::string_view path) {
 }
 
 std::string client_path(const std::string& client_id) {
-  return "/v1/clients/" + url_encode(client_id);
+  return "/v1/clients/" + percent_encode(client_id);
 }
 
 // What is shown of one client: times for people.
@@ -77,7 +77,7 @@ Outcome run_show(const Invocation& invocation, const ClientsOptions& options) {
 Outcome run_explain(const Invocation& invocation, const ClientsOptions& options) {
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
-  const std::string query = options.topic.empty() ? "" : "?topic=" + url_encode(options.topic);
+  const std::string query = options.topic.empty() ? "" : "?topic=" + percent_encode(options.topic);
   const auto client = broker->get(client_path(options.client_id) + query);
   const bool known = client.has_value();
   if (!known && client.error().code != Errc::not_found) return client.error();
@@ -133,7 +133,7 @@ Outcome run_kick(const Invocation& invocation, const ClientsOptions& options) {
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   std::string path = client_path(options.client_id) + "/connection";
-  if (!options.reason.empty()) path += "?reason=" + url_encode(options.reason);
+  if (!options.reason.empty()) path += "?reason=" + percent_encode(options.reason);
   const auto answer = broker->call({.method = "DELETE", .path = std::move(path)});
   if (!answer) return with_remedy(answer.error(), who_is_there);
   if (invocation.json) {
@@ -163,9 +163,9 @@ Outcome run_subscriptions(const Invocation& invocation, const ClientsOptions& op
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   std::string path = "/v1/subscriptions?";
-  if (!options.filter.empty()) path += "filter=" + url_encode(options.filter) + "&";
-  if (!options.topic.empty()) path += "topic=" + url_encode(options.topic) + "&";
-  if (!options.client_id.empty()) path += "client=" + url_encode(options.client_id) + "&";
+  if (!options.filter.empty()) path += "filter=" + percent_encode(options.filter) + "&";
+  if (!options.topic.empty()) path += "topic=" + percent_encode(options.topic) + "&";
+  if (!options.client_id.empty()) path += "client=" + percent_encode(options.client_id) + "&";
   const auto list =
       collect_pages(*broker, {.path = path, .name = "subscriptions", .limit = options.limit});
   if (!list) return list.error();

@@ -21,7 +21,7 @@ Outcome run_retire(const Invocation& invocation, const std::string& number) {
   const bool is_json = output_shape(invocation.json) == Shape::json;
   for (std::string printed;; std::this_thread::sleep_for(retire_poll_interval)) {
     const auto step = broker->call({.method = "POST",
-                                    .path = "/v1/nodes/" + url_encode(number) + "/retire",
+                                    .path = "/v1/nodes/" + percent_encode(number) + "/retire",
                                     .limit = repair_call_time});
     if (!step) return step.error();
     if (find_member(*step, "retired") == Json(true)) {

@@ -43,7 +43,7 @@ struct CommandOptions {
 };
 
 std::string commands_path(const std::string& device) {
-  return "/v1/devices/" + url_encode(device) + "/commands";
+  return "/v1/devices/" + percent_encode(device) + "/commands";
 }
 
 bool is_end(std::string_view state) {
@@ -102,7 +102,7 @@ Outcome follow_command(ControlClient& broker, Json command, Instant deadline, bo
     }
     const auto wait = std::clamp(std::chrono::ceil<Seconds>(left), Seconds{1}, poll_wait);
     const auto next = broker.call({.path = commands_path(text_of(command, "device")) + "/" +
-                                           url_encode(text_of(command, "id")) +
+                                           percent_encode(text_of(command, "id")) +
                                            "?wait=" + std::to_string(wait.count()) +
                                            "&version=" + find_member(command, "version").dump(),
                                    .wait = wait});
@@ -198,7 +198,7 @@ Outcome run_one(const Invocation& invocation, const CommandOptions& options, con
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto command = broker->call(
-      {.method = method, .path = commands_path(options.device) + "/" + url_encode(options.id)});
+      {.method = method, .path = commands_path(options.device) + "/" + percent_encode(options.id)});
   if (!command) {
     const std::string remedy = "`naru cmd list " + printable(options.device) + "` lists them";
     return with_remedy(command.error(), remedy.c_str());

@@ -31,7 +31,7 @@ std::string node_cell(std::uint64_t node) { return node == 0 ? "this one" : std:
 Outcome run_lanes(const Invocation& invocation, const std::string& key) {
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
-  const auto answer = broker->get("/v1/lanes" + (key.empty() ? "" : "?of=" + url_encode(key)));
+  const auto answer = broker->get("/v1/lanes" + (key.empty() ? "" : "?of=" + percent_encode(key)));
   if (!answer) return answer.error();
   const Json lanes = find_member(*answer, "lanes");
   const Shape shape = output_shape(invocation.json);

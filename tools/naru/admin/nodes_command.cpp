@@ -14,9 +14,9 @@ namespace {
 Outcome run_forget(const Invocation& invocation, const std::string& number, bool is_forced) {
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
-  const auto told =
-      broker->call({.method = "DELETE",
-                    .path = "/v1/nodes/" + url_encode(number) + (is_forced ? "?force=true" : "")});
+  const auto told = broker->call(
+      {.method = "DELETE",
+       .path = "/v1/nodes/" + percent_encode(number) + (is_forced ? "?force=true" : "")});
   if (!told) return told.error();
   if (told->contains("replicas")) {
     const bool was_forced = find_member(*told, "forced") == Json(true);

@@ -34,7 +34,7 @@ Outcome run_list(const Invocation& invocation, const RetainedOptions& options) {
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   std::string path = "/v1/retained?";
-  if (!options.filter.empty()) path += "filter=" + url_encode(options.filter) + "&";
+  if (!options.filter.empty()) path += "filter=" + percent_encode(options.filter) + "&";
   const auto list =
       collect_pages(*broker, {.path = path, .name = "retained", .limit = options.limit});
   if (!list) return list.error();
@@ -48,7 +48,7 @@ Outcome run_clear(const Invocation& invocation, const RetainedOptions& options) 
   if (!broker) return broker.error();
   const auto list =
       collect_pages(*broker, {.method = options.yes ? "DELETE" : "GET",
-                              .path = "/v1/retained?filter=" + url_encode(options.filter) + "&",
+                              .path = "/v1/retained?filter=" + percent_encode(options.filter) + "&",
                               .name = "retained"});
   if (!list) return list.error();
   print_retained(*list, invocation.json);

@@ -21,7 +21,7 @@ struct RoutesOptions {
 std::string path_of(const RoutesOptions& options) {
   std::string path = "/v1/routes?";
   if (options.node != 0) path += "node=" + std::to_string(options.node) + "&";
-  if (!options.topic.empty()) path += "topic=" + url_encode(options.topic) + "&";
+  if (!options.topic.empty()) path += "topic=" + percent_encode(options.topic) + "&";
   return path;
 }
 

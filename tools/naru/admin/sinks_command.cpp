@@ -70,7 +70,7 @@ Outcome run_change(const Invocation& invocation, const std::string& name, const 
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto told =
-      broker->call({.method = "POST", .path = "/v1/sinks/" + url_encode(name) + "/" + change});
+      broker->call({.method = "POST", .path = "/v1/sinks/" + percent_encode(name) + "/" + change});
   if (!told) return told.error();
   warn_of_missing(*told);
   if (find_member(*told, "stored") == Json(false))
@@ -82,8 +82,9 @@ Outcome run_change(const Invocation& invocation, const std::string& name, const 
 Outcome run_sink_test(const Invocation& invocation, const std::string& name, const char*) {
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
-  const auto answer = broker->call(
-      {.method = "POST", .path = "/v1/sinks/" + url_encode(name) + "/test", .limit = Seconds{120}});
+  const auto answer = broker->call({.method = "POST",
+                                    .path = "/v1/sinks/" + percent_encode(name) + "/test",
+                                    .limit = Seconds{120}});
   if (!answer) return with_remedy(answer.error(), "naru sinks");
   const bool is_ok = find_member(*answer, "ok") == true;
   if (output_shape(invocation.json) == Shape::json) {

@@ -70,12 +70,12 @@ Outcome run_consumers(const Invocation& invocation, const std::string& name,
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   if (!forgotten.empty()) {
-    const auto told = broker->call(
-        {.method = "DELETE",
-         .path = "/v1/streams/" + url_encode(name) + "/consumers/" + url_encode(forgotten)});
+    const auto told = broker->call({.method = "DELETE",
+                                    .path = "/v1/streams/" + percent_encode(name) + "/consumers/" +
+                                            percent_encode(forgotten)});
     if (!told) return with_remedy(told.error(), "`naru stream consumers NAME` lists them");
   }
-  const auto answer = broker->get("/v1/streams/" + url_encode(name) + "/consumers");
+  const auto answer = broker->get("/v1/streams/" + percent_encode(name) + "/consumers");
   if (!answer) return with_remedy(answer.error(), which_streams);
   const Json consumers = find_member(*answer, "consumers");
   const Shape shape = output_shape(invocation.json);
@@ -107,8 +107,8 @@ Outcome run_clear(const Invocation& invocation, const std::string& name, bool is
     }
     return with_remedy(Error{Errc::not_found, "there is no stream '" + name + "'"}, which_streams);
   }
-  const auto told =
-      broker->call({.method = "DELETE", .path = "/v1/streams/" + url_encode(name) + "/records"});
+  const auto told = broker->call(
+      {.method = "DELETE", .path = "/v1/streams/" + percent_encode(name) + "/records"});
   if (!told) return with_remedy(told.error(), which_streams);
   warn_of_missing(*told);
   if (invocation.json) {
@@ -183,9 +183,9 @@ class Tail {
     std::uint64_t limit = page_records;
     if (options_.limit > 0) limit = std::min(limit, options_.limit - printed_);
     std::string path =
-        "/v1/streams/" + url_encode(options_.name) + "/records?limit=" + std::to_string(limit);
-    if (!from_.empty()) path += "&from=" + url_encode(from_);
-    if (!options_.consumer.empty()) path += "&consumer=" + url_encode(options_.consumer);
+        "/v1/streams/" + percent_encode(options_.name) + "/records?limit=" + std::to_string(limit);
+    if (!from_.empty()) path += "&from=" + percent_encode(from_);
+    if (!options_.consumer.empty()) path += "&consumer=" + percent_encode(options_.consumer);
     const Seconds wait = options_.follow && caught_up_ ? follow_wait : Seconds{0};
     if (wait.count() > 0) path += "&wait=" + std::to_string(wait.count());
     auto page = ask({.path = std::move(path), .wait = wait});
@@ -212,8 +212,8 @@ class Tail {
   Outcome commit() {
     if (options_.consumer.empty()) return ExitCode::done;
     const auto answer = ask({.method = "PUT",
-                             .path = "/v1/streams/" + url_encode(options_.name) + "/consumers/" +
-                                     url_encode(options_.consumer),
+                             .path = "/v1/streams/" + percent_encode(options_.name) +
+                                     "/consumers/" + percent_encode(options_.consumer),
                              .body = Json{{"cursor", from_}}.dump()});
     if (!answer) return answer.error();
     return ExitCode::done;

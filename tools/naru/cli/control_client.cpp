@@ -139,22 +139,6 @@ Error with_remedy(Error error, const char* remedy) {
   return error;
 }
 
-std::string url_encode(std::string_view text) {
-  static constexpr char digits[] = "0123456789ABCDEF";
-  std::string out;
-  for (const char c : text) {
-    const bool plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-                       c == '-' || c == '_' || c == '.' || c == '~';
-    if (plain) {
-      out += c;
-    } else {
-      const auto byte = static_cast<unsigned char>(c);
-      out += {'%', digits[byte >> 4], digits[byte & 15u]};
-    }
-  }
-  return out;
-}
-
 ControlClient::ControlClient(std::string socket, std::optional<RemoteApi> remote)
     : socket_(std::move(socket)),
       remote_(std::move(remote)),

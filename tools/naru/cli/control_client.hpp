@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 
+#include "broker/text/percent.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/base/result.hpp"
 #include "tools/naru/cli/api_address.hpp"
@@ -23,8 +24,7 @@ namespace naru::tools {
 // /var/lib/naru/naru.sock, the first that exists. The error tells what was tried, how to start.
 Result<std::string> find_socket(const std::string& given);
 
-// One segment of a path, or the value in a query, with everything unusual percent-encoded.
-std::string url_encode(std::string_view text);
+using broker::percent_encode;
 
 // A not_found with the command behind it that lists what there is; other errors as they are.
 Error with_remedy(Error error, const char* remedy);

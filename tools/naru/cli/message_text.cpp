@@ -5,6 +5,7 @@
 
 #include "broker/mqtt/properties.hpp"
 #include "broker/mqtt/topics.hpp"
+#include "storage/base/base64.hpp"
 #include "tools/naru/cli/output.hpp"
 
 namespace naru::tools {
@@ -20,7 +21,7 @@ std::string_view property_name(std::uint8_t id) {
 Json property_value(const mqtt::Property& property) {
   if (property.id == mqtt::property::user_property) return Bytes{property.value};
   if (property.bytes.empty()) return property.number;
-  if (!mqtt::valid_utf8(property.bytes)) return base64(property.bytes);
+  if (!mqtt::valid_utf8(property.bytes)) return encode_base64(property.bytes);
   return Bytes{property.bytes};
 }
 
@@ -51,26 +52,9 @@ std::string message_text(const mqtt::Publish& message, const MessageForm& form, 
   if (mqtt::valid_utf8(message.payload)) {
     line["payload"] = Bytes{message.payload};
   } else {
-    line["payload_base64"] = base64(message.payload);
+    line["payload_base64"] = encode_base64(message.payload);
   }
   return json_text(line) + "\n";
-}
-
-std::string base64(BytesView bytes) {
-  static constexpr char digits[] =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  std::string out;
-  for (std::size_t i = 0; i < bytes.size(); i += 3) {
-    const std::size_t n = std::min<std::size_t>(3, bytes.size() - i);
-    std::uint32_t group = 0;
-    for (std::size_t k = 0; k < 3; ++k) {
-      group = group << 8 | (k < n ? static_cast<unsigned char>(bytes[i + k]) : 0u);
-    }
-    for (std::size_t k = 0; k < 4; ++k) {
-      out += k <= n ? digits[group >> (18 - 6 * k) & 63u] : '=';
-    }
-  }
-  return out;
 }
 
 }  // namespace naru::tools

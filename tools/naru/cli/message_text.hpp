@@ -21,7 +21,4 @@ struct MessageForm {
 // Ends in a newline. As text the payload is written byte by byte, as it came.
 std::string message_text(const mqtt::Publish& message, const MessageForm& form, WallMillis now);
 
-// Standard base64 with padding, for payloads that are not UTF-8.
-std::string base64(BytesView bytes);
-
 }  // namespace naru::tools

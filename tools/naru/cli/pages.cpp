@@ -30,7 +30,7 @@ Result<Json> collect_pages(ControlClient& broker, const PagedRequest& request) {
   while (list.size() < request.limit) {
     const std::uint64_t page = std::min(request.limit - list.size(), request.page_max);
     std::string path = request.path + "limit=" + std::to_string(page);
-    if (!after.empty()) path += "&after=" + url_encode(after);
+    if (!after.empty()) path += "&after=" + percent_encode(after);
     const auto answer = broker.call({.method = request.method, .path = std::move(path)});
     if (!answer) return answer.error();
     for (const Json& element : find_member(*answer, request.name)) list.push_back(element);

@@ -176,9 +176,9 @@ constexpr const char* disabled_help =
 Outcome run_change(const Invocation& invocation, const std::string& name, bool enabled) {
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
-  const auto told =
-      broker->call({.method = "POST",
-                    .path = "/v1/rules/" + url_encode(name) + (enabled ? "/enable" : "/disable")});
+  const auto told = broker->call(
+      {.method = "POST",
+       .path = "/v1/rules/" + percent_encode(name) + (enabled ? "/enable" : "/disable")});
   if (!told) return with_remedy(told.error(), which_rules);
   for (const Json& node : find_member(*told, "missing")) {
     print_error("node " + cell(node) + " is unreachable: it applies the change when it returns");

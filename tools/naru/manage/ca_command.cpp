@@ -84,7 +84,7 @@ Result<Json> call_identity(ControlClient& broker, const CaOptions& options, cons
     if (options.is_claim) body["claim"] = true;
   }
   auto answer = broker.call({.method = body.is_object() ? "POST" : "DELETE",
-                             .path = "/v1/ca/identities/" + url_encode(options.name) + rest,
+                             .path = "/v1/ca/identities/" + percent_encode(options.name) + rest,
                              .body = body.is_object() ? json_text(body) : "",
                              .limit = cluster_change_time});
   if (answer) warn_of_unreached_nodes(*answer);
@@ -143,7 +143,7 @@ Outcome create_enrollment_token(ControlClient& broker, bool json, const CaOption
 Outcome revoke_certificates(ControlClient& broker, bool json, const CaOptions& options) {
   const auto answer = call_identity(
       broker, options,
-      options.id.empty() ? "/certificates" : "/certificates/" + url_encode(options.id));
+      options.id.empty() ? "/certificates" : "/certificates/" + percent_encode(options.id));
   if (!answer) return answer.error();
   const char* const what = options.id.empty() ? "all credentials of " : "one certificate of ";
   json ? print_json(*answer) : print("revoked " + (what + options.name) + "\n");
@@ -158,7 +158,7 @@ Outcome remove_identity(ControlClient& broker, bool json, const CaOptions& optio
 }
 
 Outcome list_certificates(ControlClient& broker, bool json, const CaOptions& options) {
-  std::string path = "/v1/ca/certificates?name=" + url_encode(options.name) + "&";
+  std::string path = "/v1/ca/certificates?name=" + percent_encode(options.name) + "&";
   if (options.expiring_s) path += "expires_within_s=" + std::to_string(*options.expiring_s) + "&";
   const auto certificates = collect_pages(broker, {.path = path, .name = "certificates"});
   if (!certificates) return certificates.error();

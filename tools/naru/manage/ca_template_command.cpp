@@ -18,7 +18,7 @@ struct TemplateOptions {
 Outcome change_template(ControlClient& broker, bool json, const std::string& name,
                         const Json& body) {
   const auto answer = broker.call({.method = body.is_null() ? "DELETE" : "PUT",
-                                   .path = "/v1/ca/templates/" + url_encode(name),
+                                   .path = "/v1/ca/templates/" + percent_encode(name),
                                    .body = body.is_null() ? "" : json_text(body),
                                    .limit = cluster_change_time});
   if (!answer) return with_remedy(answer.error(), "`naru ca template list` lists them");

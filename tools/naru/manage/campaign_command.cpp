@@ -28,7 +28,7 @@ struct CampaignChoice {
   bool waits = false;
 };
 
-std::string campaign_path(const std::string& id) { return "/v1/campaigns/" + url_encode(id); }
+std::string campaign_path(const std::string& id) { return "/v1/campaigns/" + percent_encode(id); }
 
 std::uint64_t total_of(const Json& campaign, std::initializer_list<const char*> states) {
   std::uint64_t total = 0;
@@ -152,7 +152,7 @@ Outcome cancel_campaign(ControlClient& broker, bool json, const CampaignChoice& 
 
 Outcome list_results(ControlClient& broker, bool json, const CampaignChoice& choice) {
   const std::string path =
-      campaign_path(choice.id) + "/results?state=" + url_encode(choice.state) + "&";
+      campaign_path(choice.id) + "/results?state=" + percent_encode(choice.state) + "&";
   const auto results = collect_pages(broker, {.path = path, .name = "results"});
   if (!results) return results.error();
   print_list(*results,

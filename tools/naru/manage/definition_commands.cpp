@@ -21,7 +21,7 @@ struct DefinitionOptions {
   std::map<std::string, std::vector<std::string>> fields{};
   bool scram = false;
 
-  std::string path() const { return "/v1/" + collection + "/" + url_encode(name); }
+  std::string path() const { return "/v1/" + collection + "/" + percent_encode(name); }
 };
 
 struct DefinitionField {

@@ -22,7 +22,7 @@ constexpr const char* devices_remedy = "`naru devices list` lists them";
 
 Outcome list_devices(ControlClient& broker, bool json, const DevicesOptions& options) {
   std::string path =
-      "/v1/devices?prefix=" + url_encode(options.prefix) + "&sort=" + options.sort + "&";
+      "/v1/devices?prefix=" + percent_encode(options.prefix) + "&sort=" + options.sort + "&";
   if (options.connected || options.offline)
     path += options.connected ? "connected=true&" : "connected=false&";
   const auto devices =
@@ -41,15 +41,16 @@ Outcome list_devices(ControlClient& broker, bool json, const DevicesOptions& opt
 }
 
 Outcome show_device(ControlClient& broker, bool json, const DevicesOptions& options) {
-  const auto device = broker.get("/v1/devices/" + url_encode(options.device));
+  const auto device = broker.get("/v1/devices/" + percent_encode(options.device));
   if (!device) return with_remedy(device.error(), devices_remedy);
   print_object(*device, json);
   return ExitCode::done;
 }
 
 Outcome run_state(ControlClient& broker, bool json, const DevicesOptions& options) {
-  ControlClient::Request request{.method = options.deletes ? "DELETE" : "GET",
-                                 .path = "/v1/devices/" + url_encode(options.device) + "/state"};
+  ControlClient::Request request{
+      .method = options.deletes ? "DELETE" : "GET",
+      .path = "/v1/devices/" + percent_encode(options.device) + "/state"};
   Json update;
   for (const auto& [name, text] :
        {std::pair{"desired", options.desired}, {"reported", options.reported}}) {

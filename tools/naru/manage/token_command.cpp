@@ -58,7 +58,7 @@ Outcome list_tokens(ControlClient& broker, bool json) {
 
 Outcome revoke_token(ControlClient& broker, bool json, const TokenOptions& options) {
   const auto answer = broker.call({.method = "DELETE",
-                                   .path = "/v1/tokens/" + url_encode(options.name),
+                                   .path = "/v1/tokens/" + percent_encode(options.name),
                                    .limit = cluster_change_time});
   if (!answer) return with_remedy(answer.error(), "`naru token list` lists them");
   json ? print_json(*answer) : print("token " + options.name + " is revoked\n");

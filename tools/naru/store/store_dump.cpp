@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "storage/base/base64.hpp"
 #include "storage/base/byte_reader.hpp"
 #include "storage/tables/schema.hpp"
 #include "tools/naru/cli/message_text.hpp"
@@ -62,8 +63,8 @@ Result<void> dump_rows(const storage::KvStore& store, const DumpChoice& choice,
       if (!family.read({rows->key(), rows->value(), *owners}, row, about)) {
         row = Json{{"family", family.name},
                    {"unreadable", true},
-                   {"key", {{"base64", base64(rows->key())}}},
-                   {"value", {{"base64", base64(rows->value())}}}};
+                   {"key", {{"base64", encode_base64(rows->key())}}},
+                   {"value", {{"base64", encode_base64(rows->value())}}}};
       }
       if (is_chosen(choice, row, about) && !show(row)) return {};
     }

@@ -5,6 +5,7 @@
 #include "broker/mqtt/topics.hpp"
 #include "broker/rules/rule.hpp"
 #include "broker/session/leader/spool.hpp"
+#include "storage/base/base64.hpp"
 #include "storage/base/byte_reader.hpp"
 #include "storage/tables/journal.hpp"
 #include "storage/tables/meta.hpp"
@@ -21,7 +22,7 @@ using storage::SessionNumber;
 
 Json text_or_base64(BytesView bytes) {
   if (mqtt::is_utf8(bytes)) return bytes;
-  return Json{{"base64", base64(bytes)}};
+  return Json{{"base64", encode_base64(bytes)}};
 }
 
 Json time_text(WallMillis at) { return at == 0 ? Json{} : Json(format_time(at)); }

@@ -7,7 +7,9 @@
 #include "broker/connector/record_json.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/net/aws/aws_documents.hpp"
+#include "broker/text/ascii_case.hpp"
 #include "broker/text/format_utc.hpp"
+#include "broker/text/percent.hpp"
 
 namespace naru::broker {
 namespace {

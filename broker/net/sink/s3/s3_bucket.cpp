@@ -4,6 +4,7 @@
 #include "broker/auth/digest.hpp"
 #include "broker/net/aws/aws_documents.hpp"
 #include "broker/text/hex.hpp"
+#include "broker/text/percent.hpp"
 
 namespace naru::broker {
 namespace {

@@ -7,6 +7,7 @@
 #include "broker/mqtt/topics.hpp"
 #include "broker/net/sink/series/point_layout.hpp"
 #include "broker/rules/expansion.hpp"
+#include "broker/text/percent.hpp"
 #include "storage/base/crc32c.hpp"
 
 namespace naru::broker {

@@ -6,6 +6,7 @@
 
 #include "broker/rules/device_json.hpp"
 #include "broker/rules/unix_time.hpp"
+#include "broker/text/percent.hpp"
 
 namespace naru::broker {
 namespace {

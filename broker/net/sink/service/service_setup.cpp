@@ -4,6 +4,9 @@
 #include <algorithm>
 #include <array>
 
+#include "broker/text/ascii_case.hpp"
+#include "broker/text/percent.hpp"
+
 namespace naru::broker {
 
 std::optional<std::pair<Bytes, Bytes>> parse_header_option(BytesView line) {

@@ -5,6 +5,7 @@
 
 #include "broker/net/aws/aws_documents.hpp"
 #include "broker/net/sink/service/service_setup.hpp"
+#include "broker/text/ascii_case.hpp"
 #include "storage/base/base64.hpp"
 
 namespace naru::broker {
