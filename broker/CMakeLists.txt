@@ -3,6 +3,7 @@
 # ---- cores: no IO
 naru_library(mqtt)
 naru_library(text)
+naru_library(json USES nlohmann_json::nlohmann_json)
 naru_library(transport APART websocket_upgrade.cpp)
 naru_library(routing)
 naru_library(bridge)

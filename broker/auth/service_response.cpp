@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "broker/rules/json_scan.hpp"
+#include "broker/json/json_scan.hpp"
 #include "broker/text/ascii_case.hpp"
 
 namespace naru::broker {

@@ -3,7 +3,7 @@
 
 #include <charconv>
 
-#include "broker/rules/device_json.hpp"
+#include "broker/json/device_json.hpp"
 
 namespace naru::broker {
 

@@ -5,7 +5,7 @@
 // No IO. It borrows nothing. Its views are valid while it lives and is not moved.
 #pragma once
 
-#include "broker/rules/json_object_writer.hpp"
+#include "broker/json/json_object_writer.hpp"
 #include "storage/base/clock.hpp"
 
 namespace naru::broker {

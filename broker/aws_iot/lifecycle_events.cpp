@@ -4,8 +4,8 @@
 #include <algorithm>
 
 #include "broker/device/device_topics.hpp"
+#include "broker/json/json_object_writer.hpp"
 #include "broker/mqtt/types.hpp"
-#include "broker/rules/json_object_writer.hpp"
 
 namespace naru::broker {
 namespace {

@@ -2,7 +2,7 @@
 #include "broker/command/command_event.hpp"
 
 #include "broker/command/ledger.hpp"
-#include "broker/rules/json_object_writer.hpp"
+#include "broker/json/json_object_writer.hpp"
 
 namespace naru::broker {
 

@@ -6,8 +6,8 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/config/builtin_streams.hpp"
+#include "broker/json/exact_json.hpp"
 #include "broker/mqtt/topics.hpp"
-#include "broker/rules/exact_json.hpp"
 #include "broker/rules/rule.hpp"
 #include "storage/base/limits.hpp"
 

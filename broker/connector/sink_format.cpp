@@ -5,8 +5,8 @@
 #include <charconv>
 
 #include "broker/connector/record_json.hpp"
+#include "broker/json/device_json.hpp"
 #include "broker/mqtt/topics.hpp"
-#include "broker/rules/device_json.hpp"
 #include "broker/rules/expression_parser.hpp"
 #include "storage/base/base64.hpp"
 

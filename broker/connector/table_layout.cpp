@@ -6,8 +6,8 @@
 #include <cmath>
 
 #include "broker/connector/record_json.hpp"
+#include "broker/json/device_json.hpp"
 #include "broker/mqtt/topics.hpp"
-#include "broker/rules/device_json.hpp"
 #include "broker/rules/unix_time.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/base64.hpp"

@@ -6,8 +6,8 @@
 #include <charconv>
 #include <tuple>
 
-#include "broker/rules/device_json.hpp"
-#include "broker/rules/json_object_writer.hpp"
+#include "broker/json/device_json.hpp"
+#include "broker/json/json_object_writer.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {

@@ -1,9 +1,9 @@
 // broker/device/presence_row.cpp
 #include "broker/device/presence_row.hpp"
 
+#include "broker/json/json_object_writer.hpp"
 #include "broker/mqtt/types.hpp"
 #include "broker/routing/place.hpp"
-#include "broker/rules/json_object_writer.hpp"
 
 namespace naru::broker {
 

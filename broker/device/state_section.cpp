@@ -7,7 +7,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/rules/exact_json.hpp"
+#include "broker/json/exact_json.hpp"
 #include "broker/rules/report_note.hpp"
 
 namespace naru::broker {

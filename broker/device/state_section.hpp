@@ -14,7 +14,7 @@
 #include <span>
 #include <vector>
 
-#include "broker/rules/json_scan.hpp"
+#include "broker/json/json_scan.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/base/result.hpp"
 

@@ -2,8 +2,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/json/exact_json.hpp"
 #include "broker/mqtt/topics.hpp"
-#include "broker/rules/exact_json.hpp"
 #include "storage/base/base64.hpp"
 
 namespace naru::broker {

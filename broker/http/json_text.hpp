@@ -20,7 +20,7 @@ using Json = nlohmann::ordered_json;
 inline constexpr int json_depth_max = 64;
 
 // Nothing where the text is not JSON or nests deeper than that. Numbers keep their digits if the
-// document is written with dump(); see broker/rules/exact_json.hpp.
+// document is written with dump(); see broker/json/exact_json.hpp.
 std::optional<Json> parse_json(BytesView text);
 // Bytes that are not UTF-8 become replacement characters.
 Bytes dump(const Json& json);

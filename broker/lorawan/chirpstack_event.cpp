@@ -5,7 +5,7 @@
 #include <array>
 
 #include "broker/auth/digest.hpp"
-#include "broker/rules/json_object_writer.hpp"
+#include "broker/json/json_object_writer.hpp"
 #include "broker/rules/report_note.hpp"
 #include "broker/rules/time_text.hpp"
 #include "storage/base/byte_reader.hpp"

@@ -5,7 +5,7 @@
 #include <charconv>
 
 #include "broker/auth/digest.hpp"
-#include "broker/rules/json_object_writer.hpp"
+#include "broker/json/json_object_writer.hpp"
 #include "broker/rules/time_text.hpp"
 #include "broker/text/hex.hpp"
 #include "storage/base/base64.hpp"

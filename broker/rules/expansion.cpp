@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/rules/json_scan.hpp"
+#include "broker/json/json_scan.hpp"
 #include "broker/rules/stream_note.hpp"
 #include "storage/tables/message.hpp"
 

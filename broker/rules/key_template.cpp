@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "broker/rules/device_json.hpp"
+#include "broker/json/device_json.hpp"
 #include "broker/rules/expression_parser.hpp"
 
 namespace naru::broker {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "broker/rules/number_text.hpp"
+#include "broker/json/number_text.hpp"
 #include "broker/text/csv_table.hpp"
 #include "broker/text/saved_text.hpp"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "broker/rules/device_json.hpp"
+#include "broker/json/device_json.hpp"
 #include "broker/rules/expansion.hpp"
 #include "broker/rules/expression_parser.hpp"
 #include "broker/rules/report_note.hpp"

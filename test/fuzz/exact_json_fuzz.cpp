@@ -6,9 +6,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/rules/exact_json.hpp"
-#include "broker/rules/json_scan.hpp"
-#include "broker/rules/number_text.hpp"
+#include "broker/json/exact_json.hpp"
+#include "broker/json/json_scan.hpp"
+#include "broker/json/number_text.hpp"
 #include "storage/base/check.hpp"
 
 namespace naru::broker {

@@ -8,7 +8,7 @@
 
 #include "broker/auth/password_file.hpp"
 #include "broker/auth/psk_file.hpp"
-#include "broker/rules/device_json.hpp"
+#include "broker/json/device_json.hpp"
 #include "broker/rules/lookup_table.hpp"
 #include "broker/rules/time_text.hpp"
 #include "broker/text/csv_table.hpp"

@@ -5,7 +5,7 @@
 
 #include "broker/auth/digest.hpp"
 #include "broker/aws_iot/aws_topics.hpp"
-#include "broker/rules/device_json.hpp"
+#include "broker/json/device_json.hpp"
 #include "broker/rules/payload_json.hpp"
 #include "broker/text/take_prefix.hpp"
 #include "broker/text/take_until.hpp"

@@ -7,7 +7,7 @@
 #include "broker/api/query/command_request.hpp"
 #include "broker/api/v1/list_pieces.hpp"
 #include "broker/api/v1/queued_reason.hpp"
-#include "broker/rules/exact_json.hpp"
+#include "broker/json/exact_json.hpp"
 #include "broker/session/shard_core.hpp"
 #include "cluster/lanes/lane_id.hpp"
 

@@ -5,7 +5,7 @@
 
 #include <pugixml.hpp>
 
-#include "broker/rules/json_scan.hpp"
+#include "broker/json/json_scan.hpp"
 #include "broker/rules/time_text.hpp"
 #include "broker/text/ascii_case.hpp"
 #include "broker/text/take_until.hpp"

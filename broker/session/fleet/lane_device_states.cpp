@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "broker/device/device_topics.hpp"
-#include "broker/rules/device_json.hpp"
-#include "broker/rules/json_object_writer.hpp"
+#include "broker/json/device_json.hpp"
+#include "broker/json/json_object_writer.hpp"
 #include "broker/session/fleet/state_merge.hpp"
 #include "broker/session/leader/lane_clients.hpp"
 #include "storage/tables/schema.hpp"

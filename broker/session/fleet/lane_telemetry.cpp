@@ -5,7 +5,7 @@
 #include <array>
 #include <optional>
 #include <utility>
-#include "broker/rules/device_json.hpp"
+#include "broker/json/device_json.hpp"
 #include "broker/rules/report_note.hpp"
 #include "broker/session/fleet/state_merge.hpp"
 #include "broker/session/leader/lane_streams.hpp"

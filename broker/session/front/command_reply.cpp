@@ -3,7 +3,7 @@
 #include <array>
 
 #include "broker/command/ledger.hpp"
-#include "broker/rules/device_json.hpp"
+#include "broker/json/device_json.hpp"
 
 namespace naru::broker {
 

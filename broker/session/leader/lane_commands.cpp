@@ -7,8 +7,8 @@
 
 #include "broker/command/command_event.hpp"
 #include "broker/device/device_topics.hpp"
-#include "broker/rules/exact_json.hpp"
-#include "broker/rules/json_object_writer.hpp"
+#include "broker/json/exact_json.hpp"
+#include "broker/json/json_object_writer.hpp"
 #include "broker/session/context/command_route.hpp"
 #include "broker/session/leader/command_quota.hpp"
 #include "broker/session/leader/device_event.hpp"

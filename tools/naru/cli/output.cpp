@@ -8,7 +8,7 @@
 
 #include <unistd.h>
 
-#include "broker/rules/exact_json.hpp"
+#include "broker/json/exact_json.hpp"
 
 namespace naru::tools {
 namespace {

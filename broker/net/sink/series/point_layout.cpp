@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <cmath>
 
-#include "broker/rules/device_json.hpp"
+#include "broker/json/device_json.hpp"
 #include "broker/rules/unix_time.hpp"
 #include "broker/text/percent.hpp"
 

@@ -1,4 +1,4 @@
-// broker/rules/exact_json.hpp
+// broker/json/exact_json.hpp
 //
 // Parses and writes JSON documents without changing their numbers. nlohmann::json alone rounds a
 // number to a double, and rejects a number that is too large for one.

@@ -1,4 +1,4 @@
-// broker/rules/json_object_writer.hpp
+// broker/json/json_object_writer.hpp
 //
 // JsonObjectWriter writes one JSON object as text, member by member, without building a document.
 //
@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-#include "broker/rules/json_scan.hpp"
+#include "broker/json/json_scan.hpp"
 
 namespace naru::broker {
 

@@ -1,11 +1,11 @@
 // Tests that parsing and writing JSON changes no number, and accepts nothing but JSON.
 
-#include "broker/rules/exact_json.hpp"
+#include "broker/json/exact_json.hpp"
 
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 
-#include "broker/rules/number_text.hpp"
+#include "broker/json/number_text.hpp"
 
 namespace naru::broker::exact_json_test {
 

@@ -1,4 +1,4 @@
-#include "broker/rules/exact_json.hpp"
+#include "broker/json/exact_json.hpp"
 
 #include <algorithm>
 #include <numeric>
@@ -7,8 +7,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/rules/json_scan.hpp"
-#include "broker/rules/number_text.hpp"
+#include "broker/json/json_scan.hpp"
+#include "broker/json/number_text.hpp"
 
 namespace naru::broker {
 

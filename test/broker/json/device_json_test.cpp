@@ -1,8 +1,8 @@
-// test/broker/rules/device_json_test.cpp
+// test/broker/json/device_json_test.cpp
 //
 // Goal: rules read what firmware sends: JSON with zero bytes or nan, binary payloads, and times in
 // common spellings. Method: tables of inputs.
-#include "broker/rules/device_json.hpp"
+#include "broker/json/device_json.hpp"
 
 #include <catch2/catch.hpp>
 

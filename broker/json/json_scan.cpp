@@ -1,6 +1,7 @@
-#include "broker/rules/json_scan.hpp"
+#include "broker/json/json_scan.hpp"
 
 #include <array>
+#include <charconv>
 
 #include "storage/base/check.hpp"
 
@@ -22,22 +23,11 @@ constexpr auto plain_bytes = [] {
   return table;
 }();
 
-int hex_value(char c) {
-  if (is_json_digit(c)) return c - '0';
-  const char lower = static_cast<char>(c | 0x20);
-  return lower >= 'a' && lower <= 'f' ? lower - 'a' + 10 : -1;
-}
-
 // The code of \uXXXX behind its 'u'; -1: it is none.
 int read_hex4(const char* at, const char* end) {
   if (end - at < 4) return -1;
-  int code = 0;
-  for (int i = 0; i < 4; ++i) {
-    const int digit = hex_value(at[i]);
-    if (digit < 0) return -1;
-    code = code << 4 | digit;
-  }
-  return code;
+  std::uint16_t code = 0;
+  return std::from_chars(at, at + 4, code, 16).ptr == at + 4 ? code : -1;
 }
 
 constexpr bool is_high_surrogate(int code) { return code >= 0xd800 && code < 0xdc00; }

@@ -1,4 +1,4 @@
-// broker/rules/number_text.hpp
+// broker/json/number_text.hpp
 //
 // Operations on JSON numbers as they are written, for numbers that no machine type can hold.
 //

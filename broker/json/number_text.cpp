@@ -1,4 +1,4 @@
-#include "broker/rules/number_text.hpp"
+#include "broker/json/number_text.hpp"
 
 #include <algorithm>
 #include <charconv>

@@ -1,4 +1,4 @@
-// broker/rules/device_json.hpp
+// broker/json/device_json.hpp
 //
 // Repairs the JSON that firmware writes with printf and sends with sizeof: it may start with a byte
 // order mark, end with zero bytes, and hold a bare nan or inf, which becomes null.
@@ -8,7 +8,7 @@
 
 #include <algorithm>
 
-#include "broker/rules/json_scan.hpp"
+#include "broker/json/json_scan.hpp"
 #include "storage/base/bytes.hpp"
 #include "storage/base/result.hpp"
 

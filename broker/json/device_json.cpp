@@ -1,5 +1,5 @@
-// broker/rules/device_json.cpp
-#include "broker/rules/device_json.hpp"
+// broker/json/device_json.cpp
+#include "broker/json/device_json.hpp"
 
 #include <algorithm>
 #include <array>

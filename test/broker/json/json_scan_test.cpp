@@ -1,9 +1,9 @@
-// test/broker/rules/json_scan_test.cpp
+// test/broker/json/json_scan_test.cpp
 //
 // Goal: a scan takes what is JSON and nothing else, and finds the fields that a path names. Method:
 // tables of texts, each prefix of one, and nlohmann's opinion of all of them.
 
-#include "broker/rules/json_scan.hpp"
+#include "broker/json/json_scan.hpp"
 
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>

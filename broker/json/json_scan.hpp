@@ -1,4 +1,4 @@
-// broker/rules/json_scan.hpp
+// broker/json/json_scan.hpp
 //
 // Checks a JSON text in one pass and finds wanted fields in it, without building the document and
 // without allocating: what a rule asks of a message costs one look at its bytes.
