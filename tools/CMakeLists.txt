@@ -7,11 +7,11 @@ precompiled_header(cli <CLI/CLI.hpp> <nlohmann/json.hpp>)
 
 naru_library(naru/cli COLD PCH cli USES CURL::libcurl)
 naru_library(naru/client PCH cli USES OpenSSL::SSL)
-naru_library(naru/manage COLD PCH cli)
+naru_library(naru/manage WITH tools_naru_cli)
 naru_library(naru/admin COLD PCH cli)
 naru_library(naru/config COLD PCH cli)
 naru_library(naru/store COLD PCH cli)
-naru_library(naru/import COLD PCH cli)
+naru_library(naru/import WITH tools_naru_store)
 naru_library(naru/bench PCH cli)
 naru_library(naru/fleet COLD PCH cli)
 

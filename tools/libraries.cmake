@@ -65,17 +65,19 @@ endfunction()
 set(LAYERS ${PROJECT_SOURCE_DIR}/tools/layers.txt)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${LAYERS})
 
-# naru_library(FOLDER [COLD] [PCH NAME] [USES LIBRARY...] [APART FILE...] [EXCEPT FILE...])
+# naru_library(FOLDER [COLD] [PCH NAME] [WITH LIBRARY] [USES LIBRARY...] [APART FILE...]
+#              [EXCEPT FILE...])
 #
 # Makes a library of the folder's .cpp files: broker/session/front becomes broker_session_front.
 # It links the folders that tools/layers.txt lets it include.
 #   COLD    see optimize_less()
 #   PCH     its precompiled header; `standard` by default
+#   WITH    compiles it in that library's translation unit, which saves a small folder the headers
 #   USES    external libraries
 #   APART   files that are not part of the library's one translation unit
 #   EXCEPT  files that belong to another target
 function(naru_library folder)
-  cmake_parse_arguments(LIB "COLD" "PCH" "USES;APART;EXCEPT" ${ARGN})
+  cmake_parse_arguments(LIB "COLD" "PCH;WITH" "USES;APART;EXCEPT" ${ARGN})
   set(directory ${CMAKE_CURRENT_SOURCE_DIR}/${folder})
   file(REAL_PATH ${directory} real)
   file(REAL_PATH ${PROJECT_SOURCE_DIR} root)
@@ -86,12 +88,20 @@ function(naru_library folder)
   list(TRANSFORM LIB_EXCEPT PREPEND ${directory}/)
   list(TRANSFORM LIB_APART PREPEND ${directory}/)
   list(REMOVE_ITEM sources ${LIB_EXCEPT})
-  add_library(${name} STATIC ${sources})
 
   file(STRINGS ${LAYERS} lines REGEX "^${path}:")
   string(REGEX REPLACE "${path}:" "" edges "${lines}")
   string(REPLACE / _ edges "${edges}")
   string(REGEX MATCHALL "[a-z0-9_]+" edges "${edges}")
+  if(LIB_WITH)
+    list(REMOVE_ITEM edges ${LIB_WITH})
+    target_sources(${LIB_WITH} PRIVATE ${sources})
+    target_link_libraries(${LIB_WITH} PUBLIC ${edges} PRIVATE ${LIB_USES})
+    add_library(${name} INTERFACE)
+    target_link_libraries(${name} INTERFACE ${LIB_WITH})
+    return()
+  endif()
+  add_library(${name} STATIC ${sources})
   target_link_libraries(${name} PUBLIC ${edges} PRIVATE ${LIB_USES})
 
   if(NOT LIB_PCH)

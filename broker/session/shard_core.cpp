@@ -4,7 +4,10 @@
 #include <utility>
 
 #include "broker/session/context/planted_fault.hpp"
+#include "broker/session/front/front.hpp"
 #include "broker/session/hop/live_batch.hpp"
+#include "broker/session/leader/lane_groups.hpp"
+#include "broker/session/leader/spool.hpp"
 #include "broker/session/peer/far_hops.hpp"
 #include "broker/session/shard_fleet.hpp"
 #include "storage/base/check.hpp"
@@ -21,12 +24,14 @@ ShardCore::ShardCore(ShardSettings settings, RouteTable& routes, const Gate& gat
                      const RuleSet& rules, Rng rng)
     : settings_(std::move(settings)),
       routes_(routes),
-      publisher_(settings_, routes, rules, output_, counters_, watch_, rng),
-      lanes_(settings_, routes_, publisher_, output_, counters_, watch_),
-      devices_(std::make_unique<ShardFleet>(lanes_.context(), lanes_.parts(), publisher_)),
-      front_(settings_, routes_, gate, publisher_, output_, counters_, retained_, rng) {
+      publisher_(
+          std::make_unique<Publisher>(settings_, routes, rules, output_, counters_, watch_, rng)),
+      lanes_(settings_, routes_, *publisher_, output_, counters_, watch_),
+      devices_(std::make_unique<ShardFleet>(lanes_.context(), lanes_.parts(), *publisher_)),
+      front_(std::make_unique<Front>(settings_, routes_, gate, *publisher_, output_, counters_,
+                                     retained_, rng)) {
   output_.hops.begin(settings_.cluster.member, settings_.shards);
-  publisher_.use_gate(gate);
+  publisher_->use_gate(gate);
 }
 
 ShardCore::~ShardCore() = default;
@@ -40,11 +45,10 @@ void ShardCore::begin_turn(Instant now, StoreMillis store_now, WallMillis wall) 
   const bool is_late = now > routes_.good_until();
   look_at_ = is_late ? now + look_again : Instant::never();
   if (std::exchange(is_late_, is_late) != is_late) set_cluster(settings_.cluster);
-  publisher_.begin_turn(store_now);
+  publisher_->begin_turn(store_now);
   routes_.begin_turn();
-  front_.on_time(now, store_now, wall);
+  front_->on_time(now, store_now, wall);
   lanes_.on_time(now, store_now, wall);
-  wall_ = wall;
   for (walked_ = 0; !walks_.empty() && walked_ < limits::retained_walks_of_turn;) {
     answer(walks_.front().query, walks_.front().asker);
     walks_.pop_front();
@@ -67,14 +71,14 @@ void ShardCore::reload(const ShardSettings& settings) {
   settings_.stream_keys = settings.stream_keys;
   settings_.fleet = settings.fleet;
   devices_->configure(settings_.fleet);
-  front_.reload();
+  front_->reload();
   if (lasts_otherwise) lanes_.reload();
 }
 
 void ShardCore::use_rules(const RuleSnapshot& rules) {
   if (rules.version <= settings_.rules.version) return;
   const RuleSnapshot before = std::exchange(settings_.rules, rules);
-  if (rules.rules != before.rules) publisher_.use_rules(*rules.rules);
+  if (rules.rules != before.rules) publisher_->use_rules(*rules.rules);
   if (rules.is_incomplete != before.is_incomplete) set_cluster(settings_.cluster);
 }
 
@@ -82,7 +86,7 @@ void ShardCore::set_room(DiskRoom room, bool low_memory) {
   settings_.low_memory = low_memory;
   if (low_memory) room.streams = room.sessions = false;
   lanes_.set_room(room);
-  front_.disconnector().set_disk_space(room == DiskRoom{});
+  front_->disconnector().set_disk_space(room == DiskRoom{});
 }
 
 void ShardCore::on_committed(const std::vector<storage::CommitOutcome>& outcomes) {
@@ -116,13 +120,19 @@ bool ShardCore::end_turn(unsigned rounds) {
   const std::size_t pending = lanes_.pending_bytes();
   if (pending > limits::uncommitted_bytes_per_shard) is_disk_behind_ = true;
   if (pending < limits::uncommitted_bytes_per_shard / 2) is_disk_behind_ = false;
-  const bool all_read = front_.resume_paused(node_pressure_ | (is_disk_behind_ ? on_disk : 0));
+  const bool all_read = front_->resume_paused(node_pressure_ | (is_disk_behind_ ? on_disk : 0));
   if (is_left || !waiting.empty() || !walks_.empty() || routes_.has_abandoned()) return true;
-  return !all_read && publisher_.budget().has_run_out();
+  return !all_read && publisher_->budget().has_run_out();
 }
 
 Instant ShardCore::next_deadline() const {
-  return std::min({front_.next_deadline(), lanes_.next_deadline(), look_at_});
+  return std::min({front_->next_deadline(), lanes_.next_deadline(), look_at_});
+}
+
+void ShardCore::Live::deliver(ConnectionId connection, const storage::MessageView& view,
+                              storage::MessageRef& kept, std::uint8_t options,
+                              const std::vector<std::uint32_t>& ids) {
+  shard_.front_->outbound().deliver(connection, view, kept, options, ids);
 }
 
 void ShardCore::Live::on_published(const Waiter& waiter, bool failed) {
@@ -140,16 +150,16 @@ void ShardCore::Live::on_published(const Waiter& waiter, bool failed) {
                             : Hop{hop::Completed{waiter.owner, packet_id, true}};
     shard_.output_.hops[place_of(waiter.owner)].push_back(word);
   } else {
-    shard_.front_.inbound().on_published(waiter, failed);
+    shard_.front_->inbound().on_published(waiter, failed);
   }
 }
 
 void ShardCore::tell(const std::vector<BrokerTopic>& news) {
   for (const BrokerTopic& each : news) {
     const storage::MessageRef message =
-        broker_topics_.change(each, publisher_.next_origin(), wall_);
-    if (!message || !publisher_.is_wanted(each.topic)) continue;
-    publisher_.publish(message->view(), message, {}, Publisher::Attempt::only, {}, live_);
+        broker_topics_.change(each, publisher_->next_origin(), lanes_.context().wall);
+    if (!message || !publisher_->is_wanted(each.topic)) continue;
+    publisher_->publish(message->view(), message, {}, Publisher::Attempt::only, {}, live_);
   }
 }
 
@@ -181,9 +191,9 @@ void ShardCore::on(hop::RetainedFound& found) {
     if (first && place_of(connection) != home) watch_.asked(who, 1);  // Its front was.
     lanes_.on(found);
   } else {
-    front_.outbound().on(found);
+    front_->outbound().on(found);
   }
-  if (watch_.answered(who, first)) front_.subscriptions().on_retained_started(connection);
+  if (watch_.answered(who, first)) front_->subscriptions().on_retained_started(connection);
 }
 
 // ---- other nodes -------------------------------------------------------------------------------
@@ -215,9 +225,9 @@ void ShardCore::on(hop::RoutesAdded& added) {
 void ShardCore::on(hop::Forward& forward) {
   if (is_missed_report(forward)) {
     const auto report = read_missed_report(forward.message.message->view().payload);
-    if (report) front_.missed_subscribers().on(*report);
+    if (report) front_->missed_subscribers().on(*report);
   }
-  publisher_.on(forward, live_);
+  publisher_->on(forward, live_);
 }
 
 void ShardCore::on(hop::StreamAppend& append) {
@@ -226,11 +236,11 @@ void ShardCore::on(hop::StreamAppend& append) {
 }
 
 void ShardCore::on(const hop::Enqueue& enqueue) {
-  for (hop::PublishTo& part : publisher_.expand(enqueue, live_)) on(part);
+  for (hop::PublishTo& part : publisher_->expand(enqueue, live_)) on(part);
 }
 
 void ShardCore::on(hop::PublishTo& publish) {
-  publisher_.drop_repeated_live(publish);
+  publisher_->drop_repeated_live(publish);
   lanes_.on(publish, live_);
 }
 
@@ -238,7 +248,7 @@ void ShardCore::on(hop::PublishTo& publish) {
 void ShardCore::on(hop::LentQuery& query) {
   hop::LentFound found{settings_.place(), query.number, {}, {}};
   if (!lanes_.groups().find_lent(query, found)) return;
-  for (const auto& c : front_.connections()) {
+  for (const auto& c : front_->connections()) {
     const auto add = [&](AnswerKind kind, const GroupPlace& place, mqtt::PacketId id) {
       if (place.number == 0 || !std::ranges::binary_search(query.lanes, place.lane)) return;
       found.held.push_back({place, kind, c->id, id, 0, 0, 0});
@@ -255,7 +265,7 @@ void ShardCore::on(hop::LentQuery& query) {
 void ShardCore::pass(std::uint64_t ticket) {
   if (ticket == 0) return;
   const auto announced = announced_.find(ticket);
-  if (announced == announced_.end()) return front_.subscriptions().on_fences_passed(ticket);
+  if (announced == announced_.end()) return front_->subscriptions().on_fences_passed(ticket);
   output_.hops[announced->second.to].emplace_back(word_of(std::move(announced->second.then)));
   announced_.erase(announced);
 }
@@ -268,7 +278,7 @@ void ShardCore::set_cluster(ClusterView view) {
     if (settings_.cluster.reaches(node)) return;
     output_.hops.lose(node);  // Of this turn: what was said to it before them is lost.
     std::erase_if(walks_, [&](const Walk& walk) { return member_of(walk.asker) == node; });
-    publisher_.lose(node, live_);
+    publisher_->lose(node, live_);
     for (const std::uint64_t ticket : fences_.lose(node)) pass(ticket);
     lanes_.lose(node);
     watch_.lose(node);
@@ -276,10 +286,10 @@ void ShardCore::set_cluster(ClusterView view) {
   settings_.cluster.each_node([&](MemberNumber node) {
     if (!before.reaches(node)) lanes_.find(node, before);
   });
-  publisher_.report_missed();
-  publisher_.follow_leaders(before, live_);
+  publisher_->report_missed();
+  publisher_->follow_leaders(before, live_);
   lanes_.leaders_changed(before, live_);
-  front_.leaders_changed(before);
+  front_->leaders_changed(before);
   let_in();
 }
 
@@ -295,7 +305,7 @@ void ShardCore::let_in() {
 void ShardCore::on_far_hop(Hop& hop, MemberNumber sender) {
   // It gets no answer: its sender loses the lane, or sends it again on a new link.
   if (is_from_deposed_leader(hop, sender, settings_.cluster)) return;
-  if (front_.resumption().is_stale_answer(hop, sender)) return;
+  if (front_->resumption().is_stale_answer(hop, sender)) return;
   if (is_for_shard(hop, settings_)) return dispatch(hop);
   if (!settings_.cluster.is_replicated) ++counters_.misdirected;
   lanes_.handover().refuse(hop);
@@ -307,34 +317,34 @@ void ShardCore::dispatch(Hop& hop) {
     ShardCore& shard;
     void operator()(hop::PublishTo& h) const { shard.on(h); }
     void operator()(const hop::PublishLive& h) const { unpack_live(h.packed, shard.live_); }
-    void operator()(hop::Committed& h) const { shard.publisher_.on(h, shard.live_); }
-    void operator()(hop::Refused& h) const { shard.publisher_.on(h, shard.live_); }
+    void operator()(hop::Committed& h) const { shard.publisher_->on(h, shard.live_); }
+    void operator()(hop::Refused& h) const { shard.publisher_->on(h, shard.live_); }
     void operator()(hop::Forward& h) const { shard.on(h); }
     void operator()(hop::Enqueue& h) const { shard.on(h); }
     void operator()(hop::RetainedStore& h) const { shard.lanes_.on(h); }
     void operator()(hop::RetainedStored& h) const { shard.lanes_.on(h); }
     void operator()(hop::RetainedFound& h) const { shard.on(h); }
-    void operator()(hop::RetainedRest& h) const { shard.front_.outbound().on(h); }
-    void operator()(hop::Attached& h) const { shard.front_.handshake().on(h); }
-    void operator()(hop::Evict& h) const { shard.front_.disconnector().on(h); }
-    void operator()(hop::Subscribed& h) const { shard.front_.subscriptions().on(h); }
-    void operator()(hop::Unsubscribed& h) const { shard.front_.subscriptions().on(h); }
-    void operator()(hop::QueueDeliver& h) const { shard.front_.outbound().on(h); }
-    void operator()(hop::QueueRelease& h) const { shard.front_.outbound().on(h); }
-    void operator()(hop::Received& h) const { shard.front_.inbound().on(h); }
-    void operator()(hop::Completed& h) const { shard.front_.inbound().on(h); }
-    void operator()(hop::CommandDeliver& h) const { shard.front_.outbound().on(h); }
+    void operator()(hop::RetainedRest& h) const { shard.front_->outbound().on(h); }
+    void operator()(hop::Attached& h) const { shard.front_->handshake().on(h); }
+    void operator()(hop::Evict& h) const { shard.front_->disconnector().on(h); }
+    void operator()(hop::Subscribed& h) const { shard.front_->subscriptions().on(h); }
+    void operator()(hop::Unsubscribed& h) const { shard.front_->subscriptions().on(h); }
+    void operator()(hop::QueueDeliver& h) const { shard.front_->outbound().on(h); }
+    void operator()(hop::QueueRelease& h) const { shard.front_->outbound().on(h); }
+    void operator()(hop::Received& h) const { shard.front_->inbound().on(h); }
+    void operator()(hop::Completed& h) const { shard.front_->inbound().on(h); }
+    void operator()(hop::CommandDeliver& h) const { shard.front_->outbound().on(h); }
     void operator()(hop::Attach& h) const { shard.lanes_.on(h); }
     void operator()(hop::Detach& h) const { shard.lanes_.on(h); }
     void operator()(hop::DetachAgain& h) const { shard.lanes_.on(h); }
     void operator()(hop::Present& h) const { shard.lanes_.on(h); }
     void operator()(hop::Resume& h) const { shard.lanes_.on(h); }
-    void operator()(hop::ReleasePending& h) const { shard.front_.resumption().on(h); }
-    void operator()(hop::Resumed& h) const { shard.front_.resumption().on(h); }
+    void operator()(hop::ReleasePending& h) const { shard.front_->resumption().on(h); }
+    void operator()(hop::Resumed& h) const { shard.front_->resumption().on(h); }
     void operator()(hop::Subscribe& h) const { shard.lanes_.on(h); }
     void operator()(hop::Unsubscribe& h) const { shard.lanes_.on(h); }
     void operator()(hop::FiltersQuery& h) const { shard.lanes_.on(h); }
-    void operator()(hop::FiltersFound& h) const { shard.front_.authorizer().on(h); }
+    void operator()(hop::FiltersFound& h) const { shard.front_->authorizer().on(h); }
     void operator()(hop::QueueAck& h) const { shard.lanes_.on(h); }
     void operator()(hop::Receive& h) const { shard.lanes_.on(h); }
     void operator()(hop::Release& h) const { shard.lanes_.on(h, shard.live_); }
@@ -358,15 +368,15 @@ void ShardCore::dispatch(Hop& hop) {
     void operator()(hop::RoutesAdded& h) const { shard.on(h); }
     void operator()(hop::GroupMember& h) const { shard.lanes_.on(h); }
     void operator()(hop::GroupAnswer& h) const { shard.lanes_.on(h); }
-    void operator()(hop::GroupLend& h) const { shard.front_.outbound().on(h); }
-    void operator()(hop::GroupJoined& h) const { shard.front_.subscriptions().on(h); }
+    void operator()(hop::GroupLend& h) const { shard.front_->outbound().on(h); }
+    void operator()(hop::GroupJoined& h) const { shard.front_->subscriptions().on(h); }
     void operator()(hop::LentQuery& h) const { shard.on(h); }
     void operator()(hop::LentFound& h) const { shard.lanes_.groups().on(h); }
     void operator()(hop::GroupTaken& h) const {
       if (h.session != 0) {
         shard.lanes_.on(h);
       } else {
-        shard.front_.outbound().on(h);
+        shard.front_->outbound().on(h);
       }
     }
   };

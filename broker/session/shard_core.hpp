@@ -16,12 +16,16 @@
 #include <memory>
 
 #include "broker/session/context/fences.hpp"
+#include "broker/session/context/pressure.hpp"
 #include "broker/session/front/broker_topics.hpp"
-#include "broker/session/front/front.hpp"
+#include "broker/session/front/retained_asker.hpp"
 #include "broker/session/leader/lane_shard.hpp"
+#include "storage/base/rng.hpp"
 
 namespace naru::broker {
 
+class Front;
+class Gate;
 class LaneFleet;
 class LaneShadows;
 struct ShardFleet;
@@ -55,12 +59,12 @@ class ShardCore {
 
   Instant next_deadline() const;
   ShardOutput& output() { return output_; }
-  Front& front() { return front_; }
+  Front& front() { return *front_; }
   LaneShard& lanes() { return lanes_; }
   LaneFleet& fleet();
   LaneShadows& shadows();
   const ShardCounters& counters() const { return counters_; }
-  Publisher& publisher() { return publisher_; }
+  Publisher& publisher() { return *publisher_; }
   const ShardSettings& settings() const { return settings_; }
   // What the broker says of itself, to whom it concerns now and later. On shard 0.
   void tell(const std::vector<BrokerTopic>& news);
@@ -94,9 +98,7 @@ class ShardCore {
     explicit Live(ShardCore& shard) : shard_(shard) {}
     void deliver(ConnectionId connection, const storage::MessageView& view,
                  storage::MessageRef& kept, std::uint8_t options,
-                 const std::vector<std::uint32_t>& ids) override {
-      shard_.front_.outbound().deliver(connection, view, kept, options, ids);
-    }
+                 const std::vector<std::uint32_t>& ids) override;
     void on_published(const Waiter& waiter, bool failed) override;
 
    private:
@@ -127,15 +129,15 @@ class ShardCore {
   ShardCounters counters_;
   ShardOutput output_;
   RetainedWatch watch_;
-  Publisher publisher_;
+  // The large parts are held by pointer, so that a change to one does not recompile every user.
+  const std::unique_ptr<Publisher> publisher_;
   Fences fences_{settings_, output_};
   std::map<std::uint64_t, hop::RoutesAdded> announced_;  // By ticket.
   RetainedAsker retained_{settings_, output_, watch_, fences_};
   LaneShard lanes_;
   const std::unique_ptr<ShardFleet> devices_;
-  Front front_;
+  const std::unique_ptr<Front> front_;
   BrokerTopics broker_topics_;
-  WallMillis wall_ = 0;
   bool is_late_ = false;  // As ClusterView has it.
   bool is_disk_behind_ = false;
   Pressure node_pressure_ = 0;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "broker/session/leader/spool.hpp"
+#include "broker/session/publish/publisher.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/tables/schema.hpp"
 #include "test/sim/device_check.hpp"

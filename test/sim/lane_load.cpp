@@ -4,6 +4,7 @@
 
 #include "broker/rules/rule.hpp"
 #include "broker/rules/stream_note.hpp"
+#include "broker/session/leader/lane_streams.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/check.hpp"
 

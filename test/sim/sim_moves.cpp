@@ -5,7 +5,9 @@
 #include <utility>
 
 #include "broker/session/hop/node_mail.hpp"
+#include "broker/session/leader/lane_groups.hpp"
 #include "broker/session/leader/lane_loading.hpp"
+#include "broker/session/publish/publisher.hpp"
 #include "cluster/lanes/lane_places.hpp"
 #include "storage/base/check.hpp"
 #include "test/sim/sim_node.hpp"

@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "broker/session/context/connection_id.hpp"
+#include "broker/session/front/front.hpp"
+#include "broker/session/leader/spool.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/check.hpp"
 #include "storage/base/tagged.hpp"

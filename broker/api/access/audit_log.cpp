@@ -8,6 +8,7 @@
 
 #include "broker/api/query/control.hpp"
 #include "broker/http/no_throw.hpp"
+#include "broker/session/publish/publisher.hpp"
 #include "broker/session/shard_core.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/log.hpp"

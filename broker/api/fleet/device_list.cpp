@@ -9,6 +9,7 @@
 #include "broker/api/fleet/position_list.hpp"
 #include "broker/api/query/page_budget.hpp"
 #include "broker/session/fleet/lane_fleet.hpp"
+#include "broker/session/front/front.hpp"
 #include "broker/text/ascii_case.hpp"
 #include "storage/tables/schema.hpp"
 

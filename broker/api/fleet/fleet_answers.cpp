@@ -10,6 +10,7 @@
 #include "broker/api/query/command_request.hpp"
 #include "broker/session/fleet/lane_fleet.hpp"
 #include "broker/session/front/connection_values.hpp"
+#include "broker/session/front/front.hpp"
 
 namespace naru::broker {
 namespace {

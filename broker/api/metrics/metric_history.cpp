@@ -11,6 +11,7 @@
 #include "broker/api/query/counters.hpp"
 #include "broker/api/query/sink_json.hpp"
 #include "broker/http/no_throw.hpp"
+#include "broker/session/front/front.hpp"
 #include "broker/session/shard_core.hpp"
 
 namespace naru::broker {

@@ -8,6 +8,7 @@
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/context/command_obstacle.hpp"
 #include "broker/session/front/connection_values.hpp"
+#include "broker/session/front/front.hpp"
 #include "broker/session/shard_core.hpp"
 #include "cluster/lanes/lane_id.hpp"
 

@@ -7,6 +7,7 @@
 #include <set>
 
 #include "broker/api/query/lane_tally.hpp"
+#include "broker/session/front/front.hpp"
 #include "broker/session/shard_core.hpp"
 #include "cluster/lanes/lane_id.hpp"
 

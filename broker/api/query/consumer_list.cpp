@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "broker/connector/sink_feed.hpp"
 #include "broker/session/shard_core.hpp"
 
 namespace naru::broker {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/session/publish/publisher.hpp"
 #include "broker/session/shard_core.hpp"
 
 namespace naru::broker {

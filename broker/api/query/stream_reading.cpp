@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/query/ask.hpp"
+#include "broker/session/leader/lane_streams.hpp"
 #include "broker/session/shard_core.hpp"
 
 namespace naru::broker {

@@ -6,6 +6,7 @@
 #include "broker/api/v1/api_schemas.hpp"
 #include "broker/http/query_warning.hpp"
 #include "broker/json/json_scan.hpp"
+#include "broker/text/ascii_case.hpp"
 #include "broker/text/take_until.hpp"
 
 namespace naru::broker {

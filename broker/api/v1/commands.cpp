@@ -8,6 +8,7 @@
 #include "broker/api/v1/list_pieces.hpp"
 #include "broker/api/v1/queued_reason.hpp"
 #include "broker/json/exact_json.hpp"
+#include "broker/session/leader/lane_guards.hpp"
 #include "broker/session/shard_core.hpp"
 #include "cluster/lanes/lane_id.hpp"
 

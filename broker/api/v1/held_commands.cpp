@@ -11,6 +11,7 @@
 #include "broker/api/query/replication_facts.hpp"
 #include "broker/api/v1/routes.hpp"
 #include "broker/http/json_text.hpp"
+#include "broker/session/leader/lane_commands.hpp"
 #include "broker/session/shard_core.hpp"
 #include "storage/base/log.hpp"
 

@@ -11,6 +11,7 @@
 #include "broker/api/query/control.hpp"
 #include "broker/api/query/replication_facts.hpp"
 #include "broker/api/v1/routes.hpp"
+#include "broker/session/leader/spool.hpp"
 #include "broker/session/shard_core.hpp"
 #include "cluster/lanes/lane_id.hpp"
 

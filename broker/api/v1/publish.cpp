@@ -9,6 +9,7 @@
 #include "broker/aws_iot/aws_topics.hpp"
 #include "broker/session/context/topic_class.hpp"
 #include "broker/session/front/delayed_topic.hpp"
+#include "broker/session/publish/publisher.hpp"
 #include "broker/session/shard_core.hpp"
 
 namespace naru::broker {

@@ -8,6 +8,10 @@
 #include "broker/session/context/command_obstacle.hpp"
 #include "broker/session/context/command_route.hpp"
 #include "broker/session/fleet/lane_fleet.hpp"
+#include "broker/session/front/front.hpp"
+#include "broker/session/leader/lane_commands.hpp"
+#include "broker/session/leader/lane_guards.hpp"
+#include "broker/session/publish/publisher.hpp"
 #include "broker/session/shard_core.hpp"
 
 namespace naru::broker {

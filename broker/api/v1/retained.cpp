@@ -11,6 +11,7 @@
 #include "broker/api/query/page_budget.hpp"
 #include "broker/api/v1/routes.hpp"
 #include "broker/mqtt/topics.hpp"
+#include "broker/routing/retained_index.hpp"
 #include "broker/session/shard_core.hpp"
 
 namespace naru::broker {

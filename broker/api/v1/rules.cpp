@@ -9,6 +9,7 @@
 #include "broker/api/query/rule_totals.hpp"
 #include "broker/api/query/stream_reading.hpp"
 #include "broker/api/v1/routes.hpp"
+#include "broker/session/publish/publisher.hpp"
 #include "broker/session/shard_core.hpp"
 #include "storage/base/base64.hpp"
 

@@ -13,6 +13,7 @@
 #include "broker/api/records/record_mirror.hpp"
 #include "broker/api/v1/api.hpp"
 #include "broker/api/v1/routes.hpp"
+#include "broker/session/leader/lane_streams.hpp"
 #include "broker/session/shard_core.hpp"
 
 namespace naru::broker {

@@ -13,6 +13,7 @@
 #include "broker/api/v1/list_pieces.hpp"
 #include "broker/api/v1/memory_check.hpp"
 #include "broker/mqtt/topics.hpp"
+#include "broker/session/leader/lane_streams.hpp"
 #include "broker/session/shard_core.hpp"
 
 namespace naru::broker {

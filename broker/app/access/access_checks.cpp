@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/session/front/denials.hpp"
+#include "broker/session/front/front.hpp"
 
 namespace naru::broker {
 

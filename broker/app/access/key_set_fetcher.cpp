@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <thread>
 
+#include "broker/session/front/front.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {

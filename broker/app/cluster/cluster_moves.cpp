@@ -6,6 +6,8 @@
 #include <boost/asio/post.hpp>
 
 #include "broker/session/hop/node_mail.hpp"
+#include "broker/session/leader/lane_groups.hpp"
+#include "broker/session/publish/publisher.hpp"
 #include "cluster/lanes/lane_places.hpp"
 #include "storage/base/log.hpp"
 

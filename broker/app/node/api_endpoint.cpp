@@ -10,6 +10,7 @@
 #include "broker/api/v1/api_guard.hpp"
 #include "broker/config/builtin_streams.hpp"
 #include "broker/dashboard/dashboard_files.hpp"
+#include "broker/session/front/front.hpp"
 
 namespace naru::broker {
 namespace {

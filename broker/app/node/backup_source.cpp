@@ -12,6 +12,8 @@
 #include "broker/api/query/ask.hpp"
 #include "broker/app/store/backup_files.hpp"
 #include "broker/app/store/restored_store.hpp"
+#include "broker/session/leader/lane_outboxes.hpp"
+#include "broker/session/leader/spool.hpp"
 
 namespace naru::broker {
 

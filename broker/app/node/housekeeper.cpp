@@ -8,6 +8,7 @@
 
 #include "broker/api/v1/routes.hpp"
 #include "broker/app/store/stream_keeper.hpp"
+#include "broker/session/leader/lane_commands.hpp"
 #include "storage/base/log.hpp"
 #include "storage/tables/schema.hpp"
 

@@ -16,6 +16,8 @@
 #include "broker/session/context/bridge_lock_id.hpp"
 #include "broker/session/device_row_check.hpp"
 #include "broker/session/fleet/lane_fleet.hpp"
+#include "broker/session/leader/lane_commands.hpp"
+#include "broker/session/leader/spool.hpp"
 #include "broker/session/state/recovery.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "cluster/lanes/lane_places.hpp"

@@ -9,6 +9,7 @@
 
 #include "broker/app/pipeline/sink_plans.hpp"
 #include "broker/http/json_text.hpp"
+#include "broker/session/leader/lane_streams.hpp"
 #include "broker/session/shard_core.hpp"
 #include "storage/base/log.hpp"
 #include "storage/tables/meta.hpp"

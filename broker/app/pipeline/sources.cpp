@@ -8,6 +8,7 @@
 
 #include "broker/api/query/command_request.hpp"
 #include "broker/mqtt/bridge_path.hpp"
+#include "broker/session/publish/publisher.hpp"
 #include "broker/session/shard_core.hpp"
 #include "cluster/lanes/lane_id.hpp"
 

@@ -3,6 +3,7 @@
 #include <map>
 #include <mutex>
 
+#include "broker/session/leader/lane_streams.hpp"
 #include "broker/session/shard_core.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/log.hpp"

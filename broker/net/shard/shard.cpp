@@ -12,6 +12,7 @@
 #include "broker/net/shard/connection_log.hpp"
 #include "broker/net/shard/denial_log.hpp"
 #include "broker/session/fleet/lane_fleet.hpp"
+#include "broker/session/front/front.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {

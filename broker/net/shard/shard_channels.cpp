@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "broker/net/shard/shard.hpp"
+#include "broker/session/front/front.hpp"
 
 namespace naru::broker {
 

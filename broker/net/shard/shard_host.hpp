@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "broker/net/shard/mailbox.hpp"
+#include "broker/session/context/provisioning_request.hpp"
 #include "broker/session/front/connection_quota.hpp"
 #include "broker/session/shard_core.hpp"
 

@@ -11,6 +11,7 @@
 
 #include "broker/net/shard/shard.hpp"
 #include "broker/session/context/connection_id.hpp"
+#include "broker/session/front/front.hpp"
 
 namespace naru::broker {
 

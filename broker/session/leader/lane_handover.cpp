@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/mqtt/topics.hpp"
+#include "broker/session/leader/lane_parts.hpp"
 #include "broker/session/peer/far_hops.hpp"
 
 namespace naru::broker {

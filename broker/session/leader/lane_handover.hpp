@@ -20,10 +20,13 @@
 #include <vector>
 
 #include "broker/session/context/shard_routes.hpp"
-#include "broker/session/leader/lane_parts.hpp"
+#include "broker/session/hop/live_sink.hpp"
+#include "broker/session/leader/lane_context.hpp"
 #include "broker/session/state/arrived.hpp"
 
 namespace naru::broker {
+
+struct LaneParts;
 
 // A lane as it was read back, that no shard has led yet.
 struct LoadedLane {

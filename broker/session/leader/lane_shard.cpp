@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/mqtt/topics.hpp"
+#include "broker/session/leader/lane_parts.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -18,9 +19,13 @@ constexpr Duration sweep_every{50'000};  // How late an expiry may be noticed.
 
 LaneShard::LaneShard(const ShardSettings& settings, ShardRoutes& routes, Publisher& publisher,
                      ShardOutput& output, ShardCounters& counters, RetainedWatch& watch)
-    : context_(settings, output, counters, watch), parts_(context_, publisher), routes_(routes) {
+    : context_(settings, output, counters, watch),
+      parts_(std::make_unique<LaneParts>(context_, publisher)),
+      routes_(routes) {
   context_.units.on_failed = [this](PendingUnit& pending) { fail(pending); };
 }
+
+LaneShard::~LaneShard() = default;
 
 LaneShard::JournalNeed LaneShard::journal_need() const {
   const std::uint64_t committed = context_.units.journal_committed();
@@ -40,7 +45,7 @@ bool LaneShard::waits_for_time() const {
     for (const auto& [name, stream] : lane.streams()) has_records |= stream.records() != 0;
   });
   const bool has_messages = journal_need().needed != std::numeric_limits<std::uint64_t>::max() ||
-                            parts_.spool.size() != 0;
+                            parts_->spool.size() != 0;
   return has_records || has_messages || !context_.dues.empty() || retained().has_expiring();
 }
 
@@ -94,72 +99,72 @@ void LaneShard::apply(PendingUnit& pending, LiveSink& live) {
 // What follows a committed record beyond the state it changed.
 void LaneShard::follow(LaneState& lane, const Record& record, LiveSink& live) {
   if (const auto* cursor = std::get_if<CursorPut>(&record.body)) {
-    parts_.queues.cursor_committed(lane, *cursor);
+    parts_->queues.cursor_committed(lane, *cursor);
   } else if (const auto* opened = std::get_if<SessionPut>(&record.body)) {
-    parts_.clients.committed(lane, opened->client_id);
+    parts_->clients.committed(lane, opened->client_id);
   } else if (const auto* ended = std::get_if<SessionErased>(&record.body)) {
-    parts_.clients.committed(lane, ended->client_id);
+    parts_->clients.committed(lane, ended->client_id);
   } else if (const auto* command = command_of(record)) {
-    parts_.commands.committed(lane, *command);
+    parts_->commands.committed(lane, *command);
   } else if (const auto* fewer = std::get_if<FiltersErased>(&record.body)) {
-    parts_.filters.settled(lane, fewer->session);
+    parts_->filters.settled(lane, fewer->session);
   } else if (const auto* more = std::get_if<FiltersPut>(&record.body)) {
-    parts_.filters.settled(lane, more->session);
+    parts_->filters.settled(lane, more->session);
     if (Session* const session = lane.find_session(more->session)) {
-      parts_.commands.queue_all(lane, session->client_id);
+      parts_->commands.queue_all(lane, session->client_id);
     }
   } else if (const auto* appended = std::get_if<StreamAppended>(&record.body)) {
-    parts_.streams.appended(lane, *appended);
+    parts_->streams.appended(lane, *appended);
   } else if (const auto row = device_row_name(record.body)) {
     settle_row(lane, *row, false);
   }
-  parts_.outboxes.committed(lane, record, live);
+  parts_->outboxes.committed(lane, record, live);
 }
 
 void LaneShard::fail(PendingUnit& pending) {
   ++context_.counters.failed_commits;
   for (const PendingRecord& each : pending.records) fail(each);
   context_.units.answer_failed(pending);
-  if (!pending.retained.empty()) parts_.retained.failed(std::move(pending.retained));
-  if (pending.spooled) parts_.spool.failed(*pending.spooled);
+  if (!pending.retained.empty()) parts_->retained.failed(std::move(pending.retained));
+  if (pending.spooled) parts_->spool.failed(*pending.spooled);
 }
 
 void LaneShard::fail(const PendingRecord& each) {
   LaneState& lane = context_.led(each.record.head.lane);
   const Body& body = each.record.body;
   if (const auto* cursor = std::get_if<CursorPut>(&body)) {
-    parts_.queues.cursor_failed(lane, cursor->session);
+    parts_->queues.cursor_failed(lane, cursor->session);
   } else if (const auto* put = std::get_if<SessionPut>(&body)) {
-    parts_.clients.failed(lane, put->client_id);
+    parts_->clients.failed(lane, put->client_id);
   } else if (const auto* erased = std::get_if<SessionErased>(&body)) {
-    parts_.clients.failed(lane, erased->client_id);
+    parts_->clients.failed(lane, erased->client_id);
   } else if (const auto* queued = std::get_if<Enqueued>(&body)) {
     for (const Reference& reference : queued->references) {
       if ((reference.options & lent_flag) == 0) continue;
-      parts_.groups.answer(answer_of(place_of(each.message->view().origin), AnswerKind::failed,
-                                     lane.lane(), reference.session));
+      parts_->groups.answer(answer_of(place_of(each.message->view().origin), AnswerKind::failed,
+                                      lane.lane(), reference.session));
     }
   } else if (const auto* command = command_of(each.record)) {
-    parts_.commands.failed(lane, *command);
+    parts_->commands.failed(lane, *command);
   } else if (const auto* origin = std::get_if<OriginForgotten>(&body)) {
-    parts_.origins.failed(*origin, lane.lane());
+    parts_->origins.failed(*origin, lane.lane());
   } else if (std::holds_alternative<StreamAppended>(body)) {
-    parts_.streams.failed(each.record, each.message);
-    parts_.streams.paces().failed();
+    parts_->streams.failed(each.record, each.message);
+    parts_->streams.paces().failed();
   } else if (const auto* more = std::get_if<FiltersPut>(&body)) {
-    parts_.filters.settled(lane, more->session);
+    parts_->filters.settled(lane, more->session);
   } else if (const auto* fewer = std::get_if<FiltersErased>(&body)) {
-    parts_.filters.settled(lane, fewer->session);
+    parts_->filters.settled(lane, fewer->session);
   } else if (const auto row = device_row_name(body)) {
     settle_row(lane, *row, true);
   }
-  parts_.outboxes.failed(lane, each);
+  parts_->outboxes.failed(lane, each);
 }
 
 void LaneShard::settle_row(LaneState& lane, DeviceRowName name, bool has_failed) {
-  parts_.rows.settle(lane.lane(), name);
+  parts_->rows.settle(lane.lane(), name);
   if (name.kind == DeviceRowKind::hold && !has_failed)
-    parts_.commands.on_hold_erased(lane, name.id);
+    parts_->commands.on_hold_erased(lane, name.id);
   context_.notify(&DeviceEvents::on_row_settled, lane, name, has_failed);
 }
 
@@ -173,8 +178,8 @@ void LaneShard::take_effects(LaneState& lane) {
       if (change.add && session != nullptr) {
         state = session->connection != 0 ? MemberState::connected : MemberState::away;
       }
-      parts_.groups.tell(state, lane.lane(), route.owner,
-                         {change.filter, route.options, route.subscription_id});
+      parts_->groups.tell(state, lane.lane(), route.owner,
+                          {change.filter, route.options, route.subscription_id});
     } else if (context_.units.is_replicated()) {
       continue;  // The lane's replica has changed the routes already.
     } else if (change.add || effects_.ended.empty()) {
@@ -188,21 +193,21 @@ void LaneShard::take_effects(LaneState& lane) {
     context_.output.horizon.push_back(
         {HorizonChange::Kind::session_ended, lane.lane(), number, 0, {}});
   }
-  for (const hop::GroupAnswer& each : effects_.returned) parts_.groups.answer(each);
+  for (const hop::GroupAnswer& each : effects_.returned) parts_->groups.answer(each);
   for (const GroupPlace& place : effects_.forfeited) {
-    parts_.groups.answer(answer_of(place, AnswerKind::done));
+    parts_->groups.answer(answer_of(place, AnswerKind::done));
   }
   context_.counters.dropped_group_ended += effects_.forfeited.size() + effects_.dropped_with_groups;
-  for (const hop::GroupAnswer& each : effects_.received) parts_.groups.confirm(each);
+  for (const hop::GroupAnswer& each : effects_.received) parts_->groups.confirm(each);
   for (const SessionNumber number : effects_.sendable) {
-    if (Session* const session = lane.find_session(number)) parts_.queues.touch(lane, *session);
+    if (Session* const session = lane.find_session(number)) parts_->queues.touch(lane, *session);
   }
   effects_.clear();
 }
 
 void LaneShard::on_fetched(const Fetched& fetched, LiveSink& live) {
-  if (fetched.request.session == 0) return parts_.outboxes.on_fetched(fetched, live);
-  parts_.queues.on_fetched(fetched);
+  if (fetched.request.session == 0) return parts_->outboxes.on_fetched(fetched, live);
+  parts_->queues.on_fetched(fetched);
 }
 
 bool LaneShard::decides(BytesView key, std::uint64_t request) {
@@ -229,22 +234,23 @@ void LaneShard::await_commits(BytesView key, std::uint64_t request) {
 void LaneShard::leaders_changed(const ClusterView& before, LiveSink& live) {
   handover_.follow(before, live);
   on_replicated({}, live);  // Abandoned units no longer hold up those after them.
-  parts_.origins.leaders_changed(before);
-  if (!before.can_publish() && context_.settings.cluster.can_publish()) parts_.outboxes.retry_now();
-  parts_.groups.leaders_changed(before);
+  parts_->origins.leaders_changed(before);
+  if (!before.can_publish() && context_.settings.cluster.can_publish())
+    parts_->outboxes.retry_now();
+  parts_->groups.leaders_changed(before);
 }
 
 void LaneShard::lose(MemberNumber node) {
   handover_.lose(node);
-  parts_.clients.lose(node);
-  parts_.filters.lose();
-  parts_.groups.lose(node);
-  parts_.retained.lose(node);
+  parts_->clients.lose(node);
+  parts_->filters.lose();
+  parts_->groups.lose(node);
+  parts_->retained.lose(node);
 }
 
 void LaneShard::find(MemberNumber node, const ClusterView& before) {
-  parts_.retained.find(node, before);
-  parts_.groups.find(node);
+  parts_->retained.find(node, before);
+  parts_->groups.find(node);
 }
 
 // ---- time --------------------------------------------------------------------------------------
@@ -262,8 +268,8 @@ void LaneShard::on_time(Instant now, StoreMillis store_now, WallMillis wall) {
   next_sweep_ = now + sweep_every;
   if (context_.units.failing()) return;  // It would fail at once, and be due again at once.
   while (const auto next = context_.dues.take(store_now)) due(*next);
-  parts_.retained.expire();
-  parts_.retained.forget_cleared();
+  parts_->retained.expire();
+  parts_->retained.forget_cleared();
   context_.notify(&DeviceEvents::on_tick);
   retry_failed(now);
 }
@@ -276,39 +282,39 @@ void LaneShard::due(const Due& due) {
   if (!context_.decides(due.lane)) return;
   switch (due.kind) {
     case DueKind::expiry:
-    case DueKind::will: return parts_.clients.due(due.kind, lane, due.name);
-    case DueKind::command: return parts_.commands.due(lane, due.name);
-    case DueKind::outbox: return parts_.outboxes.due(due.lane, due.name);
-    case DueKind::pace: return parts_.streams.paces().due(lane, due.name);
+    case DueKind::will: return parts_->clients.due(due.kind, lane, due.name);
+    case DueKind::command: return parts_->commands.due(lane, due.name);
+    case DueKind::outbox: return parts_->outboxes.due(due.lane, due.name);
+    case DueKind::pace: return parts_->streams.paces().due(lane, due.name);
   }
 }
 
 void LaneShard::load(const Arrived& arrived) {
   if (arrived.stream.empty()) {
-    parts_.queues.load(arrived);
+    parts_->queues.load(arrived);
   } else {
-    parts_.streams.load(arrived);
+    parts_->streams.load(arrived);
   }
 }
 
 // Comes back to what the disk had no room for.
 void LaneShard::retry_failed(Instant now) {
-  parts_.spool.retry(now);
+  parts_->spool.retry(now);
   if (context_.closed.any()) return;  // Their logs take nothing, and are closed for a moment.
-  parts_.queues.retry();
-  parts_.origins.retry();
-  parts_.commands.retry();
-  parts_.retained.retry();
-  parts_.groups.retry();
-  parts_.clients.retry();
-  parts_.streams.paces().retry();
+  parts_->queues.retry();
+  parts_->origins.retry();
+  parts_->commands.retry();
+  parts_->retained.retry();
+  parts_->groups.retry();
+  parts_->clients.retry();
+  parts_->streams.paces().retry();
 }
 
 bool LaneShard::end_turn(LiveSink& live) {
   context_.notify(&DeviceEvents::flush);
-  const bool is_left = parts_.outboxes.end_turn(live);
-  parts_.queues.end_turn();
-  parts_.spool.end_turn();
+  const bool is_left = parts_->outboxes.end_turn(live);
+  parts_->queues.end_turn();
+  parts_->spool.end_turn();
   routes_.set_uncommitted(context_.units.filters());
   return is_left;
 }
@@ -322,7 +328,7 @@ void LaneShard::date_streams(const std::function<StoreMillis(WallMillis)>& store
 void LaneShard::start(LiveSink& live) {
   context_.each_lane(
       [&](LaneState& lane) { handover_.begin(lane, live, context_.settings.was_stopped); });
-  parts_.groups.started();
+  parts_->groups.started();
 }
 
 }  // namespace naru::broker

@@ -17,76 +17,77 @@
 
 namespace naru::broker {
 
+class LaneCommands;
+class LaneGroups;
+class LaneGuards;
+class LaneOutboxes;
+class LaneStreams;
+class Publisher;
+class RetainedIndex;
+class Spool;
+
 class LaneShard {
  public:
   LaneShard(const ShardSettings& settings, ShardRoutes& routes, Publisher& publisher,
             ShardOutput& output, ShardCounters& counters, RetainedWatch& watch);
+  ~LaneShard();
 
   // ---- from fronts and from the leaders of other lanes, in order for each ----
-  void on(hop::Attach& attach) { parts_.clients.on(attach); }
-  void on(hop::Detach& detach) { parts_.clients.on(detach); }
-  void on(hop::DetachAgain& again) { parts_.clients.on(again); }
-  void on(hop::Present& present) { parts_.clients.on(present); }
-  void on(hop::Resume& resume) { parts_.clients.on(resume); }
-  void on(hop::Subscribe& subscribe) { parts_.filters.on(subscribe); }
-  void on(hop::Unsubscribe& unsubscribe) { parts_.filters.on(unsubscribe); }
-  void on(const hop::FiltersQuery& query) { parts_.filters.on(query); }
-  void on(hop::PublishTo& publish, LiveSink& live) { parts_.queues.on(publish, live); }
-  void on(hop::RetainedFound& found) { parts_.queues.on(found); }  // For a lasting session.
-  void on(const hop::QueueAck& ack) { parts_.queues.on(ack); }
-  void on(hop::Receive& receive) { parts_.outboxes.on(receive); }
-  void on(const hop::Release& release, LiveSink& live) { parts_.outboxes.on(release, live); }
-  void on(hop::PublishLater& later) { parts_.outboxes.on(later); }
-  void on(const hop::OriginForget& forget) { parts_.origins.forget({forget.origin}); }
-  void on(const hop::OriginsForget& forget) { parts_.origins.forget(forget.origins); }
-  void on(const hop::OriginsAsk& ask) { parts_.origins.on(ask); }
-  void on(hop::StreamAppend& append) { parts_.streams.on(append); }
-  void on(const hop::CommandOffer& offer) { parts_.commands.on(offer); }
-  void on(const hop::CommandAcked& acked) { parts_.commands.on(acked); }
-  void on(hop::CommandReply& reply) { parts_.commands.on(reply); }
-  template <class Word>  // Of retained messages.
-    requires requires(LaneRetained& retained, Word& word) { retained.on(word); }
-  void on(Word& word) {
-    parts_.retained.on(word);
-  }
-  hop::RetainedFound find(const hop::RetainedQuery& query, std::size_t topics) const {
-    return parts_.retained.find(query, topics);
-  }
-  void on(const hop::RouteFence& fence) { parts_.retained.catch_up().pass(fence); }
-  LaneGroups& groups() { return parts_.groups; }
-  void on(hop::GroupMember& member) { parts_.groups.on(member); }
-  void on(const hop::GroupAnswer& answer) { parts_.groups.on(answer); }
-  void on(const hop::GroupTaken& taken) { parts_.groups.on(taken); }
+  void on(hop::Attach& attach);
+  void on(hop::Detach& detach);
+  void on(hop::DetachAgain& again);
+  void on(hop::Present& present);
+  void on(hop::Resume& resume);
+  void on(hop::Subscribe& subscribe);
+  void on(hop::Unsubscribe& unsubscribe);
+  void on(const hop::FiltersQuery& query);
+  void on(hop::PublishTo& publish, LiveSink& live);
+  void on(hop::RetainedFound& found);  // For a lasting session.
+  void on(const hop::QueueAck& ack);
+  void on(hop::Receive& receive);
+  void on(const hop::Release& release, LiveSink& live);
+  void on(hop::PublishLater& later);
+  void on(const hop::OriginForget& forget);
+  void on(const hop::OriginsForget& forget);
+  void on(const hop::OriginsAsk& ask);
+  void on(hop::StreamAppend& append);
+  void on(const hop::CommandOffer& offer);
+  void on(const hop::CommandAcked& acked);
+  void on(hop::CommandReply& reply);
+  void on(hop::RetainedPut& message);
+  void on(hop::RetainedStore& message);
+  void on(hop::RetainedStored& message);
+  void on(hop::RetainedCopy& message);
+  void on(const hop::RetainedWalk& message);
+  void on(hop::RetainedWalked& message);
+  void on(hop::RetainedCleared& message);
+  void on(hop::RetainedHeard& message);
+  hop::RetainedFound find(const hop::RetainedQuery& query, std::size_t topics) const;
+  void on(const hop::RouteFence& fence);
+  LaneGroups& groups();
+  void on(hop::GroupMember& member);
+  void on(const hop::GroupAnswer& answer);
+  void on(const hop::GroupTaken& taken);
 
   // ---- from the API; `request` comes back in ShardOutput::answered ----
   // Returns false if no command was created, for instance because its id is taken.
-  bool submit(const NewCommand& command, std::uint64_t request) {
-    return decides(command.device, request) && parts_.commands.submit(command, request);
-  }
-  Bytes check_room(const NewCommand& command) { return parts_.commands.check_room(command); }
-  bool cancel(BytesView device, BytesView id, std::uint64_t request) {  // False: it has ended.
-    return !decides(device, request) || parts_.commands.cancel(device, id, request);
-  }
-  bool clear_retained(const std::vector<Bytes>& topics, std::uint64_t request) {  // False: none.
-    return parts_.retained.clear(topics, request);
-  }
-  LaneStreams& streams() { return parts_.streams; }  // For consumers and sinks.
+  bool submit(const NewCommand& command, std::uint64_t request);
+  Bytes check_room(const NewCommand& command);
+  bool cancel(BytesView device, BytesView id, std::uint64_t request);  // False: it has ended.
+  bool clear_retained(const std::vector<Bytes>& topics, std::uint64_t request);  // False: none.
+  LaneStreams& streams();  // For consumers and sinks.
   RecordSet& records() { return records_; }
-  const LaneGuards& guards() { return parts_.commands.guards(); }
-  LaneCommands& commands() { return parts_.commands; }
-  LaneOutboxes& outboxes() { return parts_.outboxes; }
+  const LaneGuards& guards();
+  LaneCommands& commands();
+  LaneOutboxes& outboxes();
   // Returns false, and fails the request, if this shard cannot change the key's lane now.
   bool decides(BytesView key, std::uint64_t request);
   // Completes the request when all that this shard has submitted so far is committed or has failed.
   void await_commits(BytesView key, std::uint64_t request);
 
   // Of a client that is away, as if its time were over. False: it has none, or is not away.
-  bool end_session(BytesView client_id, std::uint64_t request) {
-    return !decides(client_id, request) || parts_.clients.end_session(client_id, request);
-  }
-  std::uint32_t session_expiry(BytesView client_id, const storage::SessionRow& row) const {
-    return parts_.clients.expiry_of(client_id, row);
-  }
+  bool end_session(BytesView client_id, std::uint64_t request);
+  std::uint32_t session_expiry(BytesView client_id, const storage::SessionRow& row) const;
 
   // ---- from the edge ----
   void lose(MemberNumber node);  // It cannot be reached any more.
@@ -95,9 +96,9 @@ class LaneShard {
   void leaders_changed(const ClusterView& before, LiveSink& live);
   // For the fleet, whose classes take the parts that they call.
   LaneContext& context() { return context_; }
-  LaneParts& parts() { return parts_; }
+  LaneParts& parts();
   LaneHandover& handover() { return handover_; }
-  void reload() { parts_.clients.reload(); }  // session_expiry_max_s has changed.
+  void reload();  // session_expiry_max_s has changed.
   void on_committed(const std::vector<storage::CommitOutcome>& outcomes, LiveSink& live);
   // In a replicated cluster, the edge takes these at the end of each turn.
   std::vector<LaneProposal> take_proposals() {
@@ -105,9 +106,7 @@ class LaneShard {
   }
   void on_replicated(const std::vector<LaneCommit>& commits, LiveSink& live);
   void on_fetched(const Fetched& fetched, LiveSink& live);
-  void on_outbox_published(LaneId lane, std::uint64_t id, bool failed) {
-    parts_.outboxes.on_published(lane, id, failed);
-  }
+  void on_outbox_published(LaneId lane, std::uint64_t id, bool failed);
   // Once at the beginning of every turn; expiries are looked at every 50 ms.
   void on_time(Instant now, StoreMillis store_now, WallMillis wall);
   Instant next_deadline() const { return next_sweep_; }
@@ -119,18 +118,16 @@ class LaneShard {
   // From the next input on, what finds no room is refused as if its commit had failed.
   void set_room(DiskRoom room) { context_.room = room; }
   // Marks every stream so that the next start reads little; then nothing more is appended.
-  void mark_streams() { parts_.streams.mark_all(); }
-  void save_sent() { parts_.queues.stop_sending(); }  // So that the next run knows it.
+  void mark_streams();
+  void save_sent();  // So that the next run knows it.
   // request: who is told when it is on disk; 0: nobody.
   void put_meta(BytesView key, BytesView value, std::uint64_t request = 0);
   void load(const Arrived& arrived);
-  void load_retained(BytesView topic, std::uint64_t version, storage::MessageRef message) {
-    parts_.retained.load(topic, version, std::move(message));
-  }
+  void load_retained(BytesView topic, std::uint64_t version, storage::MessageRef message);
 
-  const PresenceSet& present_in(LaneId lane) const { return parts_.clients.present_in(lane); }
-  const Presence* present(BytesView client_id) const { return parts_.clients.find(client_id); }
-  const RetainedIndex& retained() const { return parts_.retained.index(); }
+  const PresenceSet& present_in(LaneId lane) const;
+  const Presence* present(BytesView client_id) const;
+  const RetainedIndex& retained() const;
   // Which part of the journal this shard has done with: everything below `needed`. What will be
   // committed from now on has numbers above `committed`.
   struct JournalNeed {
@@ -149,8 +146,8 @@ class LaneShard {
   bool idle() const { return context_.units.empty(); }
   bool is_saved() const { return idle() && !context_.units.failing(); }
   std::size_t pending_bytes() const { return context_.units.bytes(); }
-  Spool& spool() { return parts_.spool; }
-  std::uint64_t delayed() const { return parts_.outboxes.delayed(); }
+  Spool& spool();
+  std::uint64_t delayed() const;
   // Who listens to every committed record: a lane that is copied to another node, and tests.
   std::function<void(const storage::Record&)> on_applied;
 
@@ -165,10 +162,10 @@ class LaneShard {
   void retry_failed(Instant now);
 
   LaneContext context_;
-  LaneParts parts_;
+  const std::unique_ptr<LaneParts> parts_;  // By pointer, so that users of this header see no part.
   RecordSet records_{context_};
   ShardRoutes& routes_;
-  LaneHandover handover_{context_, parts_, routes_};
+  LaneHandover handover_{context_, *parts_, routes_};
   Effects effects_;
   Instant next_sweep_;
 };

@@ -8,6 +8,7 @@
 
 #include <map>
 
+#include "broker/session/front/front.hpp"
 #include "test/broker/session/front_dialogue.hpp"
 #include "test/broker/session/half_shard.hpp"
 

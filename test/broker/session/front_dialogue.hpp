@@ -11,6 +11,7 @@
 #include <catch2/catch.hpp>
 
 #include "broker/mqtt/encoder.hpp"
+#include "broker/session/front/front.hpp"
 #include "broker/session/shard_core.hpp"
 #include "storage/base/base64.hpp"
 

@@ -8,6 +8,7 @@
 #include <catch2/catch.hpp>
 
 #include "broker/mqtt/encoder.hpp"
+#include "broker/session/front/front.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/limits.hpp"
 #include "test/broker/session/half_shard.hpp"

@@ -8,6 +8,7 @@
 
 #include <openssl/x509.h>
 
+#include "broker/session/front/front.hpp"
 #include "test/broker/session/front_dialogue.hpp"
 
 namespace naru::broker::connection_values_test {

@@ -4,6 +4,7 @@
 // not, and nothing of it counts before. Method: dialogues in MQTT packets; each fails once at every
 // step.
 
+#include "broker/session/front/front.hpp"
 #include "test/broker/session/front_dialogue.hpp"
 
 namespace naru::broker::front_admission_test {

@@ -3,6 +3,7 @@
 // Goal: a client that breaks the protocol hears what was wrong, is counted once, and has a line in
 // the log; so has one that is silent too long. Method: dialogues in MQTT packets.
 
+#include "broker/session/front/front.hpp"
 #include "test/broker/session/front_dialogue.hpp"
 
 namespace naru::broker::front_faults_test {

@@ -3,6 +3,7 @@
 // Goal: a client beyond a limit hears the right code, is counted and named in the log, and holds
 // nothing. Method: dialogues in MQTT packets.
 
+#include "broker/session/front/front.hpp"
 #include "test/broker/session/front_dialogue.hpp"
 
 namespace naru::broker::front_limits_test {

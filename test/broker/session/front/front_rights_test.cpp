@@ -3,6 +3,7 @@
 // Goal: what needs a right that has to be asked for waits for the answer, in its order, and does
 // nothing before. Method: dialogues in MQTT packets with answers in every order.
 
+#include "broker/session/front/front.hpp"
 #include "test/broker/session/front_dialogue.hpp"
 
 namespace naru::broker::front_rights_test {

@@ -5,6 +5,7 @@
 // for a commit is answered by hand.
 
 #include "broker/mqtt/decoder.hpp"
+#include "broker/session/front/front.hpp"
 #include "test/broker/session/front_dialogue.hpp"
 #include "test/broker/session/half_shard.hpp"
 

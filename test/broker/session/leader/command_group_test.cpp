@@ -3,6 +3,7 @@
 // Goal: of the commands of a group the newest alone is open, on disk and towards the device.
 // Method: the core of one shard and one connection; commits are answered when the test says so.
 
+#include "broker/session/front/front.hpp"
 #include "test/broker/session/leader/command_dialogue.hpp"
 
 namespace naru::broker::command_group_test {

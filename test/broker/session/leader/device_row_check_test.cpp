@@ -7,6 +7,7 @@
 
 #include "broker/session/aws_iot/lane_shadows.hpp"
 #include "broker/session/fleet/lane_fleet.hpp"
+#include "broker/session/leader/lane_guards.hpp"
 #include "test/broker/session/leader/command_dialogue.hpp"
 
 namespace naru::broker::device_row_check_test {

@@ -6,6 +6,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "broker/session/leader/lane_groups.hpp"
 #include "test/broker/session/half_shard.hpp"
 
 namespace naru::broker::lane_group_test {

@@ -7,6 +7,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "broker/session/publish/publisher.hpp"
 #include "test/broker/session/half_shard.hpp"
 
 namespace naru::broker::owed_queue_test {

@@ -7,6 +7,8 @@
 #include <catch2/catch.hpp>
 
 #include "broker/mqtt/encoder.hpp"
+#include "broker/session/front/front.hpp"
+#include "broker/session/leader/spool.hpp"
 #include "storage/tables/schema.hpp"
 #include "test/broker/session/half_shard.hpp"
 

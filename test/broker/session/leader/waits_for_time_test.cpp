@@ -6,6 +6,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "broker/session/leader/lane_streams.hpp"
 #include "test/broker/session/half_shard.hpp"
 
 namespace naru::broker::waits_for_time_test {

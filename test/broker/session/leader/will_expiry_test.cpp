@@ -3,6 +3,7 @@
 // Goal: a will expires as a publish does, its interval counted from when it is published. Method: a
 // client of MQTT 5 leaves a will and is lost; the message that the broker then owes is looked at.
 
+#include "broker/session/front/front.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "test/broker/session/front_dialogue.hpp"
 
