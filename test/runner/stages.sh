@@ -145,7 +145,12 @@ stage_planted_faults() {
 # ---- real processes
 
 stage_system() {
-  needs $RELEASE/narud $RELEASE/naru && run_pytest "$WORKERS" "${FUNCTIONAL[@]}" -m 'not flood'
+  needs $RELEASE/narud $RELEASE/naru &&
+    run_pytest "$WORKERS" "${FUNCTIONAL[@]}" -m 'not (flood or long)'
+}
+
+stage_system_rest() {
+  needs $RELEASE/narud $RELEASE/naru && run_pytest $((2 * JOBS)) "${FUNCTIONAL[@]}" -m long
 }
 
 stage_raft_node() {
@@ -267,7 +272,7 @@ stage_floods_asan() { with_asan_on_one_shard sanitized_floods asan; }
 
 # The test chooses its own number of shards.
 stage_whole_fleet_asan() {
-  NARU_WAIT=30 NARU_MIN_WAIT=30 with_asan pytest_against asan 0 $WHOLE_FLEET --timeout 600
+  NARU_WAIT=30 NARU_MIN_WAIT=30 with_asan pytest_against asan 0 $WHOLE_FLEET --timeout 600 -m 'not long'
 }
 
 sanitized_sinks() { pytest_against "$1" $((2 * JOBS)) $SINKS -m 'not long'; }

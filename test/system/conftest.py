@@ -37,7 +37,7 @@ MARKS = {
     "measures": "has an upper bound on time or memory, asserted only with NARU_MEASURE=1",
     "flood": "a flood or storm; not in the gate; runs alone with NARU_MEASURE=1",
     "heavy": "needs both cores under a sanitizer, and then runs alone with the floods",
-    "long": "a test of a sink that the gate leaves to `--long sinks`",
+    "long": "left to `--long sinks`, `--long system-rest` or `--long whole-fleet`",
     "smoke": "one of the few Kafka and network fault tests that the gate runs",
     "unreplicated": "its cluster fixtures are unreplicated; overrides both_modes",
     "both_modes": "runs with replicated cluster fixtures, the default, and with unreplicated ones",

@@ -4,10 +4,15 @@ import subprocess
 from narud_server import Server
 
 # The kernel's clock counts as synchronized while narud's working directory has the file `ntp`.
+# Timers bypass libfaketime: with a fast clock, it makes Asio's deadline for "now" negative.
 NTP_BY_FILE = """
+#include <sys/syscall.h>
 #include <sys/timex.h>
 #include <unistd.h>
 int adjtimex(struct timex* state) { return access("ntp", F_OK) == 0 ? TIME_OK : TIME_ERROR; }
+int timerfd_settime(int timer, int flags, const void* next, void* last) {
+  return syscall(SYS_timerfd_settime, timer, flags, next, last);
+}
 """
 
 
