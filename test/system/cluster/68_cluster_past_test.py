@@ -147,6 +147,7 @@ def test_who_was_on_a_node_that_stands_still_comes_in_by_another(own_cluster, jo
 
 
 @pytest.mark.unsanitized
+@pytest.mark.long
 def test_a_node_joins_that_more_filters_are_for_than_a_link_holds(own_cluster, join, dial):
     """B39: 80 MB of them are no slow consumer."""
     keeper, *_ = own_cluster.nodes

@@ -3,6 +3,8 @@ import json
 import shutil
 import subprocess
 
+import pytest
+
 from narud_server import naru_binary
 
 
@@ -26,6 +28,7 @@ def test_a_replicated_drill_changes_leaders_and_loses_nothing():
     assert result["leader_changes"] > 0 and result["links_lost"] > 0
 
 
+@pytest.mark.long
 def test_without_a_seed_it_says_which_it_took():
     told = drill("--nodes", 3, "--minutes", 1)
     assert drill("--nodes", 3, "--minutes", 1, "--seed", told["seed"])["events"] == told["events"]

@@ -103,6 +103,7 @@ def test_a_stream_has_no_latest_position_while_lanes_have_no_leader(three_nodes)
         assert survivor.api(method, path + query)[0] == 503
 
 
+@pytest.mark.long
 def test_a_leader_with_damaged_stream_records_is_refilled(three_nodes, join):
     nodes = damaged, lost, intact = three_nodes()
     [car] = names_on(damaged, "car")

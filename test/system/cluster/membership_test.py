@@ -76,6 +76,7 @@ def test_only_a_new_node_replaces_a_member_and_by_its_name(found, dial):
     assert sleepers.wake(late) == dict.fromkeys(CARS, b"kept")
 
 
+@pytest.mark.long
 def test_three_of_five_nodes_are_lost(found, dial, join):
     nodes = found(ReplicatedCluster(5, "shards 1")).nodes
     sleepers = with_data(dial, nodes)
@@ -114,6 +115,7 @@ def test_three_of_five_nodes_are_lost(found, dial, join):
     assert new["lane"] == old["lane"] and new["offset"] > old["offset"]
 
 
+@pytest.mark.long
 def test_emptied_nodes_and_the_last_old_member_both_name_the_way_out(found, dial):
     nodes = found(ReplicatedCluster()).nodes
     sleepers = with_data(dial, nodes)

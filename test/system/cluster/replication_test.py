@@ -316,6 +316,7 @@ def test_a_will_and_a_shared_subscription_move_to_the_next_leader(nodes, join):
     assert watcher.take(60).payload == b"gone"
 
 
+@pytest.mark.long
 def test_every_disk_is_lost_in_turn_under_load(nodes, start_travellers):
     travellers = start_travellers(nodes)
     for node in nodes:
@@ -528,6 +529,7 @@ def test_the_last_node_goes_on_only_by_force(nodes, join):
     assert take(wake(join, survivor, car), 5) == list(range(5))
 
 
+@pytest.mark.long
 def test_two_nodes_and_a_witness_survive_the_loss_of_any_one(found, join):
     nodes = found(ReplicatedCluster(own_lines=["", "", "cluster_witness true"])).nodes
     first, second, witness = nodes
