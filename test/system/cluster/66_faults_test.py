@@ -108,9 +108,10 @@ def test_s6_the_network_is_split(lan, travellers, join, split):
         if lan.is_replicated:
             for number in MINORITIES[split]:
                 await_isolation(lan.nodes[number - 1])
+        # Where only the link between nodes 1 and 2 is cut, one of them steps aside.
+        refusing = (MINORITIES[split] or (1, 2)) if lan.is_replicated else ()
         clients = {node.number: join(node, V5, f"visitor{node.number}")
-                   for node in lan.nodes
-                   if not (lan.is_replicated and node.number in MINORITIES[split])}
+                   for node in lan.nodes if node.number not in refusing}
         lan.network.heal()
         lan.await_whole(60)
         for number, client in clients.items():
