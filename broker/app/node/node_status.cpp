@@ -58,11 +58,26 @@ std::vector<std::string> gather_own_problems(const NodeStatus& node) {
   return problems;
 }
 
+// A member that loses its disk before its name is recorded cannot be replaced by that name. Some
+// members may have no name at all, so this holds only briefly.
+bool awaits_member_names(const NodeStatus& node) {
+  constexpr Seconds naming_time{10};
+  if (node.config.cluster.node_name.empty() || node.store.node.incarnation != 1 ||
+      node.config.max_format_version == base_format_version || node.clock.uptime() > naming_time)
+    return false;
+  return std::ranges::any_of(node.membership.members(),
+                             [](const MemberFacts& each) { return each.details.name.empty(); });
+}
+
 std::vector<std::string> gather_problems(const NodeStatus& node) {
   std::vector<std::string> problems = gather_own_problems(node);
   std::ranges::move(member_problems(node.membership.members()), std::back_inserter(problems));
-  if (const auto status = node.membership.status())
+  if (const auto status = node.membership.status()) {
     std::ranges::move(replication_problems(*status), std::back_inserter(problems));
+    if (awaits_member_names(node))
+      problems.emplace_back(
+          "the names of the members are not recorded yet; this takes a few seconds");
+  }
   return problems;
 }
 
