@@ -88,6 +88,10 @@ target_link_libraries(naru_stream_store PRIVATE broker_session)
 # The cheapest possible MQTT relay, which the benchmarks compare narud with.
 add_executable(naru_relay bench/relay.cpp)
 
+# The cars of bench/main_job.py.
+add_executable(naru_fleet_load bench/fleet_load.cpp)
+target_link_libraries(naru_fleet_load PRIVATE storage_base)
+
 # One libFuzzer target for each *_fuzz.cpp.
 if(NARU_FUZZ)
   file(GLOB FUZZ_SOURCES CONFIGURE_DEPENDS fuzz/*_fuzz.cpp)

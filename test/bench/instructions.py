@@ -42,6 +42,8 @@ SCENARIOS = {
 
 RECORDED = pathlib.Path(__file__).with_suffix(".json")
 STREAM = "stream bench\nretention 1h\n\nrule bench\nfrom bench/+/data\nto bench\n"
+STATE = "\nrule state\nfrom bench/+/data\nto $state\n"
+REPORT = json.dumps({f"field_{n}": 10.5 + n for n in range(12)}, separators=",:").encode()
 FAN_IN = {"publishers": 100, "subscribers": 1, "window": 4}
 PAIRS = {"publishers": 50, "subscribers": 50, "window": 4, "pairs": True}
 FAN_OUT = {"publishers": 1, "subscribers": 100, "window": 8}
@@ -56,6 +58,8 @@ CHECKED_SCENARIOS = {
     "persistent sessions QoS 1": lockstep.Scenario(qos=1, rounds=30, persistent=True, **PAIRS),
     "stream QoS 1": lockstep.Scenario(qos=1, rounds=20, publishers=100, subscribers=0, window=4,
                                       config=STREAM),
+    "main job": lockstep.Scenario(qos=1, rounds=20, publishers=200, subscribers=0, window=1,
+                                  config=STREAM + STATE, payload=REPORT),
 }
 
 

@@ -45,6 +45,7 @@ class Scenario:
     persistent: bool = False  # The subscribers have persistent sessions.
     mqtt5: bool = False
     config: str = ""  # Additional lines of narud.conf.
+    payload: bytes = PAYLOAD
 
 
 def encode_packet(first_byte, body):
@@ -105,11 +106,11 @@ class Client:
         if self.receive(SUBACK)[-1] != qos:
             raise LoadError(f"narud did not grant QoS {qos} to {self.name}")
 
-    def encode_publish(self, topic, qos):
+    def encode_publish(self, topic, qos, payload):
         self.last_packet_id = self.last_packet_id % 0xFFFF + 1
         packet_id = struct.pack(">H", self.last_packet_id) if qos else b""
         return encode_packet(PUBLISH | qos << 1,
-                             encode_string(topic) + packet_id + self.properties + PAYLOAD)
+                             encode_string(topic) + packet_id + self.properties + payload)
 
     def receive_publishes(self, count, qos):
         """Returns the packet identifiers of the next `count` messages (meaningless at QoS 0)."""
@@ -209,7 +210,8 @@ def run_round(broker, scenario, publishers, subscribers):
         return {client: client.receive_acks(first_byte, count) for client in clients}
 
     broker.send_batch({
-        client: b"".join(client.encode_publish(f"bench/{index}/data", qos) for _ in range(window))
+        client: b"".join(client.encode_publish(f"bench/{index}/data", qos, scenario.payload)
+                         for _ in range(window))
         for index, client in enumerate(publishers)})
     if qos == 1:
         receive_acks(publishers, PUBACK, window)
