@@ -1,6 +1,6 @@
 // broker/session/leader/lane_guards.hpp
 //
-// LaneGuards stores the guards of commands, has them checked,  and knows which commands a waiting
+// LaneGuards stores the guards of commands, has them checked, and knows which commands a waiting
 // guard holds back. Such a command is in no queue, so it delays no other message.
 //
 // No IO. Used on one shard. Owned by LaneCommands. Bounded by the ledger.

@@ -42,7 +42,7 @@ class LaneShard {
   void on(hop::Unsubscribe& unsubscribe);
   void on(const hop::FiltersQuery& query);
   void on(hop::PublishTo& publish, LiveSink& live);
-  void on(hop::RetainedFound& found);  // For a lasting session.
+  void on(hop::RetainedFound& found);  // For a persistent session.
   void on(const hop::QueueAck& ack);
   void on(hop::Receive& receive);
   void on(const hop::Release& release, LiveSink& live);
