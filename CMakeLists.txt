@@ -32,6 +32,7 @@ find_package(CLI11 REQUIRED)
 find_library(ROCKSDB_LIBRARY rocksdb REQUIRED)
 find_library(RDKAFKA_LIBRARY rdkafka REQUIRED)
 find_library(ZSTD_LIBRARY zstd REQUIRED)
+find_library(LZ4_LIBRARY lz4 REQUIRED)
 find_library(PUGIXML_LIBRARY pugixml REQUIRED)
 find_library(PQ_LIBRARY pq REQUIRED)
 

@@ -8,6 +8,7 @@
 #include "storage/tables/journal.hpp"
 #include "storage/tables/lane_reader.hpp"
 #include "storage/tables/schema.hpp"
+#include "storage/tables/stream_packs.hpp"
 
 namespace naru::broker {
 
@@ -19,7 +20,8 @@ LaneSnapshot::LaneSnapshot(const storage::KvStore& store, const LaneState& lane,
   const Bytes prefix = storage::lane_prefix(lane_);
   for (const Family family : {Family::session, Family::cursor, Family::ledger, Family::stream}) {
     if (family == Family::stream && !with_streams) continue;
-    rows_.push_back({family, store.scan(family, prefix, storage::end_of_prefix(prefix))});
+    rows_.push_back(
+        {family, storage::scan_unpacked(store, family, prefix, storage::end_of_prefix(prefix))});
   }
   for (const Seen& step : lane.seen()) origins_.push_back(OriginRow::of(step));
   for (const Arrived& each : arrivals) {

@@ -33,6 +33,7 @@ void StreamLane::apply(OffsetGaps gaps) {
 }
 
 void StreamLane::rewind() {
+  reserved_first_ = 0;
   reserved_ = end() - 1;
   for (auto& [key, sequence] : keys_) sequence.reserved = sequence.applied;
   is_forgetting_ = false;
@@ -192,7 +193,10 @@ std::uint64_t StreamLane::seek(WallMillis since) const {
 
 storage::StreamMarked StreamLane::mark(BytesView stream, std::uint64_t most) const {
   // A mark stands on a record, from which the next start takes the age of those before it.
-  storage::StreamMarked mark{Bytes{stream}, gaps_.previous(std::min(applied_, most)), first(), {}};
+  storage::StreamMarked mark{Bytes{stream},
+                             gaps_.previous(std::min(applied_, most)),
+                             std::max(first(), gaps_.next(reserved_first_)),
+                             {}};
   mark.forgotten_sequence = forgotten_sequence_;
   mark.keys.reserve(keys_.size());
   for (const auto& [key, sequence] : keys_) {

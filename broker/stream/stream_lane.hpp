@@ -32,6 +32,9 @@ class StreamLane {
   // Skips all offsets up to `floor` and returns the gaps to store. Returns nothing if the stream is
   // past it. REQUIRES: they are stored, or everything is rewound.
   std::optional<OffsetGaps> reserve_gap(std::uint64_t floor);
+  // Later marks state this first offset. A start relies on them, since a trim can leave a part of a
+  // pack. REQUIRES: the trim is appended, or everything is rewound.
+  void reserve_trim(std::uint64_t first) { reserved_first_ = std::max(reserved_first_, first); }
   void rewind();
   bool knows(BytesView key) const { return keys_.contains(key); }
   std::size_t keys() const { return keys_.size(); }
@@ -103,6 +106,7 @@ class StreamLane {
   TextMap<Sequence> keys_;
   std::deque<TimeMark> times_;
   std::uint64_t first_ = 1;
+  std::uint64_t reserved_first_ = 0;
   OffsetGaps gaps_;
   std::uint64_t applied_ = 0;  // The newest committed record; never in a gap.
   std::uint64_t reserved_ = 0;

@@ -15,7 +15,7 @@
 //             0xffff node number                         a hop that waits for that node
 //   retained  topic                                      storage/tables/retained.hpp
 //   ledger    lane device 0 id                           CommandRow
-//   stream    lane name 'r' offset                       StreamRow
+//   stream    lane name 'r' offset                       StreamRow, or a pack (stream_packs.hpp)
 //             lane name 'm'                              StreamMarked
 //             lane name 'c' consumer                     cursor token
 //             lane name 'p' key                          PaceRow

@@ -7,6 +7,7 @@
 #include "broker/device/device_state.hpp"
 #include "broker/session/leader/device_rows.hpp"
 #include "storage/tables/schema.hpp"
+#include "storage/tables/stream_packs.hpp"
 
 namespace naru::test {
 namespace {
@@ -52,8 +53,8 @@ std::vector<std::string> check_devices(const std::vector<const storage::KvStore*
       storage::consumer_key(0, storage::device_rows_stream, Bytes{'\0', 's'}).substr(lane_bytes);
   DeviceFindings found;
   for (const storage::KvStore* const store : stores) {
-    for (const auto rows = store->scan(storage::Family::stream, {}, {}); rows->valid();
-         rows->next()) {
+    for (const auto rows = storage::scan_unpacked(*store, storage::Family::stream, {}, {});
+         rows->valid(); rows->next()) {
       const BytesView key = rows->key().substr(lane_bytes);
       const Bytes value{rows->value()};
       if (has_all_events && key.starts_with(events)) found.read_event(value);

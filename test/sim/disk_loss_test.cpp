@@ -16,6 +16,7 @@
 #include "broker/mqtt/fixed_header.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/tables/schema.hpp"
+#include "storage/tables/stream_packs.hpp"
 #include "test/sim/peer_network.hpp"
 #include "test/sim/sim_node.hpp"
 #include "test/sim/stream_check.hpp"
@@ -52,9 +53,9 @@ struct StreamReader {
   void read(const storage::KvStore& disk) {
     for (std::uint64_t number = 0; number < topics; ++number) {
       const LaneId lane = cluster::lane_of(std::to_string(number));
-      const auto rows =
-          disk.scan(storage::Family::stream, storage::stream_key(lane, "telemetry", next[lane]),
-                    storage::stream_key(lane, "telemetry", ~std::uint64_t{0}));
+      const auto rows = storage::scan_unpacked(
+          disk, storage::Family::stream, storage::stream_key(lane, "telemetry", next[lane]),
+          storage::stream_key(lane, "telemetry", ~std::uint64_t{0}));
       for (; rows->valid(); rows->next()) {
         storage::StreamRow row;
         REQUIRE(storage::decode_row(rows->value(), row));

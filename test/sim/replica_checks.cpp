@@ -6,6 +6,7 @@
 
 #include "storage/kv/mem_kv.hpp"
 #include "storage/tables/schema.hpp"
+#include "storage/tables/stream_packs.hpp"
 #include "test/sim/cluster_simulation.hpp"
 
 namespace naru::test {
@@ -71,7 +72,8 @@ void ClusterSimulation::check_replicated_stream(const Timeline& timeline) {
     }
     const Bytes prefix = storage::lane_prefix(lane);
     const storage::KvStore& disk = holders[rng_.below(holders.size())]->disk;
-    auto row = disk.scan(storage::Family::stream, prefix, storage::end_of_prefix(prefix));
+    auto row = storage::scan_unpacked(disk, storage::Family::stream, prefix,
+                                      storage::end_of_prefix(prefix));
     for (; row->valid(); row->next()) rows.put(storage::Family::stream, row->key(), row->value());
   }
   storage::MemKv merged;

@@ -5,6 +5,7 @@
 
 #include "storage/base/check.hpp"
 #include "storage/tables/schema.hpp"
+#include "storage/tables/stream_packs.hpp"
 
 namespace naru::test {
 
@@ -18,7 +19,7 @@ class Telemetry {
   explicit Telemetry(const Timeline& run) : run_(run) {}
 
   void read(const storage::KvStore& store) {
-    const auto rows = store.scan(storage::Family::stream, {}, {});
+    const auto rows = storage::scan_unpacked(store, storage::Family::stream, {}, {});
     for (; rows->valid(); rows->next()) {
       const BytesView key = rows->key().substr(3);  // Behind lane and size of the name.
       if (!key.starts_with(stream_name) || key[stream_name.size()] != 'r') continue;

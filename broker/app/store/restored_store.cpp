@@ -11,6 +11,7 @@
 #include "storage/tables/meta.hpp"
 #include "storage/tables/retained.hpp"
 #include "storage/tables/schema.hpp"
+#include "storage/tables/stream_packs.hpp"
 
 namespace naru::broker {
 
@@ -41,7 +42,7 @@ Result<RestoredStore> RestoredStore::open(const std::string& directory) {
 template <class Visitor>
 Result<void> RestoredStore::each_row(const storage::KvStore& from, Family family,
                                      const Visitor& visit) {
-  const auto row = from.scan(family, {}, {});
+  const auto row = storage::scan_unpacked(from, family, {}, {});
   for (; row->valid(); row->next()) {
     if (!visit(row->key(), row->value()))
       return Error{Errc::corrupt, "the backup has a row that this release cannot read"};

@@ -185,14 +185,13 @@ void LaneStreams::enforce_retention(BytesView stream, KeepSince since) {
 }
 
 void LaneStreams::trim(LaneState& lane, BytesView stream, std::uint64_t point, UnitDraft& unit) {
-  const StreamLane& known = lane.stream(stream);
+  StreamLane& known = lane.stream(stream);
   const std::uint64_t most = lane.markable(stream);
   point = std::min(point, most + 1);
   if (point <= known.first()) return;
   unit.add(lane, StreamTrimmed{Bytes{stream}, point});
-  storage::StreamMarked mark = known.mark(stream, most);
-  mark.first_offset = point;
-  unit.add(lane, std::move(mark));
+  known.reserve_trim(point);
+  unit.add(lane, known.mark(stream, most));
 }
 
 bool LaneStreams::clear(BytesView stream, std::uint64_t request) {

@@ -12,6 +12,7 @@
 #include "storage/tables/journal.hpp"
 #include "storage/tables/retained.hpp"
 #include "storage/tables/schema.hpp"
+#include "storage/tables/stream_packs.hpp"
 
 namespace naru::broker {
 
@@ -38,7 +39,7 @@ class Loader {
  private:
   template <class Visitor>
   Result<void> each(Family family, BytesView from, BytesView to, Visitor&& visit) {
-    const auto rows = store_.scan(family, from, to);
+    const auto rows = scan_unpacked(store_, family, from, to);
     for (; rows->valid(); rows->next()) {
       if (!visit(rows->key(), rows->value())) ++result_.unreadable;
     }
@@ -373,7 +374,7 @@ class Loader {
     if (!has_mark) return each(Family::stream, begin, end, load);
     // The oldest one dates the beginning, the one at the mark all up to it.
     std::uint64_t bytes_each = 0;
-    const auto oldest = store_.scan(Family::stream, begin, end);
+    const auto oldest = scan_unpacked(store_, Family::stream, begin, end);
     if (oldest->valid()) {
       const std::uint64_t offset = ByteReader{oldest->key().substr(oldest->key().size() - 8)}.u64();
       if (const auto at = received_at(oldest->value())) {
@@ -386,7 +387,7 @@ class Loader {
       mark.first_offset = mark.offset + 1;
     }
     stream.apply(mark);
-    const auto newest = store_.get(Family::stream, stream_key(lane_id, name, mark.offset));
+    const auto newest = get_unpacked(store_, stream_key(lane_id, name, mark.offset));
     if (!newest) return newest.error();
     const auto at = *newest ? received_at(**newest) : std::nullopt;
     if (at) {

@@ -10,13 +10,14 @@
 #include "storage/kv/rocks_look.hpp"
 #include "storage/tables/meta.hpp"
 #include "storage/tables/schema.hpp"
+#include "storage/tables/stream_packs.hpp"
 
 namespace naru::tools {
 namespace {
 
 // A start reads streams from their last mark on; here every record is looked at.
 Result<void> check_streams(const storage::KvStore& store, StoreFindings& found) {
-  const auto rows = store.scan(storage::Family::stream, {}, {});
+  const auto rows = storage::scan_unpacked(store, storage::Family::stream, {}, {});
   for (; rows->valid(); rows->next()) {
     ByteReader key{rows->key()};
     static_cast<void>(key.u16());

@@ -6,6 +6,7 @@
 #include "storage/base/base64.hpp"
 #include "storage/base/byte_reader.hpp"
 #include "storage/tables/schema.hpp"
+#include "storage/tables/stream_packs.hpp"
 #include "tools/naru/cli/message_text.hpp"
 #include "tools/naru/store/store_row.hpp"
 
@@ -56,7 +57,7 @@ Result<void> dump_rows(const storage::KvStore& store, const DumpChoice& choice,
   for (const FamilyRow& family : family_rows) {
     if (!choice.family.empty() && choice.family != family.name) continue;
     known = true;
-    const auto rows = store.scan(family.family, {}, {});
+    const auto rows = storage::scan_unpacked(store, family.family, {}, {});
     for (; rows->valid(); rows->next()) {
       Json row{{"family", family.name}};
       About about;

@@ -1,0 +1,36 @@
+// storage/tables/compression.cpp
+#include "storage/tables/compression.hpp"
+
+#include <lz4.h>
+#include "storage/base/byte_reader.hpp"
+#include "storage/base/byte_writer.hpp"
+#include "storage/base/check.hpp"
+
+namespace naru::storage {
+
+void append_compressed(BytesView plain, Bytes& out) {
+  NARU_CHECK(!plain.empty() && plain.size() <= compressible_bytes_max);
+  ByteWriter{out}.leb(plain.size());
+  const std::size_t start = out.size();
+  const int size = static_cast<int>(plain.size()), bound = LZ4_compressBound(size);
+  out.resize(start + static_cast<std::size_t>(bound));
+  const int written = LZ4_compress_default(&plain.front(), &out[start], size, bound);
+  NARU_CHECK(written > 0);
+  out.resize(start + static_cast<std::size_t>(written));
+}
+
+std::optional<Bytes> decompress(BytesView compressed) {
+  constexpr std::uint64_t ratio_max = 255;  // Of the LZ4 block format.
+  ByteReader in{compressed};
+  const std::uint64_t size = in.leb();
+  if (in.empty() || size > compressible_bytes_max || size > ratio_max * in.left() ||
+      in.left() > 2 * compressible_bytes_max)
+    return std::nullopt;
+  Bytes plain(static_cast<std::size_t>(size), '\0');
+  const int read = LZ4_decompress_safe(&in.rest().front(), plain.data(),
+                                       static_cast<int>(in.left()), static_cast<int>(size));
+  if (read != static_cast<int>(size)) return std::nullopt;
+  return plain;
+}
+
+}  // namespace naru::storage

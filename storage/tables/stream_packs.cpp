@@ -1,0 +1,115 @@
+// storage/tables/stream_packs.cpp
+#include "storage/tables/stream_packs.hpp"
+
+#include <vector>
+#include "storage/tables/compression.hpp"
+#include "storage/tables/schema.hpp"
+
+namespace naru::storage {
+
+namespace {
+
+constexpr char plain_row_version = 1, pack_version = 2;
+
+class UnpackingIterator final : public KvIterator {
+ public:
+  UnpackingIterator(std::unique_ptr<KvIterator> rows, BytesView from, BytesView to)
+      : rows_(std::move(rows)), to_(to) {
+    unpack();
+    while (valid() && key() < from) next();
+  }
+
+  bool valid() const override { return rows_->valid() && (to_.empty() || key() < to_); }
+  BytesView key() const override { return records_.empty() ? rows_->key() : key_; }
+  BytesView value() const override { return records_.empty() ? rows_->value() : records_[at_]; }
+  Result<void> status() const override { return rows_->status(); }
+  void next() override {
+    if (++at_ < records_.size()) return set_key();
+    rows_->next();
+    unpack();
+  }
+
+ private:
+  void unpack() {
+    records_.clear();
+    at_ = 0;
+    if (!rows_->valid() || !rows_->value().starts_with(pack_version)) return;
+    const std::optional<StreamRecordKey> last = StreamRecordKey::parse(rows_->key());
+    if (!last) return;
+    ByteReader pack{rows_->value().substr(1)};
+    const std::uint64_t count = pack.leb();
+    plain_ = decompress(pack.rest()).value_or(Bytes{});
+    ByteReader in{plain_};
+    while (!in.empty()) records_.push_back(in.block());
+    if (!in.ok() || records_.size() != count || count > last->offset) records_.clear();
+    first_ = last->offset + 1 - count;
+    key_ = rows_->key();
+    set_key();
+  }
+
+  void set_key() {
+    key_.resize(key_.size() - sizeof first_);
+    ByteWriter{key_}.u64(first_ + at_);
+  }
+
+  const std::unique_ptr<KvIterator> rows_;
+  const Bytes to_;
+  Bytes plain_, key_;
+  std::vector<BytesView> records_;  // In plain_. Empty unless the current row is a pack.
+  std::size_t at_ = 0;
+  std::uint64_t first_ = 0;  // The offset of records_[0].
+};
+
+}  // namespace
+
+std::optional<StreamRecordKey> StreamRecordKey::parse(BytesView key) {
+  ByteReader in{key};
+  StreamRecordKey parsed{in.u16(), in.bytes(in.u8())};
+  if (in.u8() != 'r') return std::nullopt;
+  parsed.offset = in.u64();
+  return in.done() ? std::optional{parsed} : std::nullopt;
+}
+
+void StreamPacker::add(std::uint64_t offset, BytesView fields) {
+  if (offset != last_.offset + 1 || plain_.size() + fields.size() > bytes_max_) flush();
+  ByteWriter writer{plain_};
+  writer.leb(1 + fields.size());
+  writer.u8(plain_row_version);
+  writer.bytes(fields);
+  last_.offset = offset;
+  ++count_;
+}
+
+void StreamPacker::flush() {
+  if (count_ == 0) return;
+  const Bytes key = stream_key(last_.lane, last_.stream, last_.offset);
+  if (count_ == 1) {
+    rows_.put(Family::stream, key, ByteReader{plain_}.block());
+  } else {
+    Bytes pack{pack_version};
+    ByteWriter{pack}.leb(count_);
+    append_compressed(plain_, pack);
+    rows_.put(Family::stream, key, pack);
+  }
+  plain_.clear();
+  count_ = 0;
+}
+
+std::unique_ptr<KvIterator> scan_unpacked(const KvStore& store, Family family, BytesView from,
+                                          BytesView to) {
+  if (family != Family::stream) return store.scan(family, from, to);
+  // A pack whose key is beyond the range can begin inside it.
+  const std::optional<StreamRecordKey> end = StreamRecordKey::parse(to);
+  const Bytes bound = end ? stream_key(end->lane, end->stream, ~std::uint64_t{0}) : Bytes{to};
+  return std::make_unique<UnpackingIterator>(store.scan(family, from, bound), from, to);
+}
+
+Result<std::optional<Bytes>> get_unpacked(const KvStore& store, BytesView key) {
+  const auto rows = scan_unpacked(store, Family::stream, key,
+                                  end_of_prefix(key.substr(0, key.size() - sizeof(std::uint64_t))));
+  if (const auto status = rows->status(); !status) return status.error();
+  if (!rows->valid() || rows->key() != key) return std::optional<Bytes>{};
+  return std::optional<Bytes>{rows->value()};
+}
+
+}  // namespace naru::storage

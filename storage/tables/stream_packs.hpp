@@ -1,0 +1,56 @@
+// storage/tables/stream_packs.hpp
+//
+// A pack is one row that holds consecutive records of a lane's stream. Only replicas write packs,
+// from format version 3 on, and each replica packs in its own way.
+//
+//   key     that of its last record, so a seek finds it and a trim erases only whole packs
+//   value   2, the number of records, and compressed: the row of each record with its length
+//
+// Reads through KvStore only. Any thread.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include "storage/kv/kv_store.hpp"
+
+namespace naru::storage {
+
+struct StreamRecordKey {
+  std::uint16_t lane = 0;
+  BytesView stream;
+  std::uint64_t offset = 0;
+  // Returns nothing for any other key of Family::stream.
+  static std::optional<StreamRecordKey> parse(BytesView key);
+};
+
+// Writes the records of one stream of one lane. The arguments must outlive it.
+class StreamPacker {
+ public:
+  // JSON of this size compresses to less than RocksDB puts into blob files.
+  static constexpr std::size_t pack_bytes = std::size_t{8} << 10;
+
+  // With a `bytes_max` of 0, each record gets a plain row.
+  StreamPacker(Batch& rows, std::uint16_t lane, BytesView stream, std::size_t bytes_max)
+      : rows_(rows), last_{lane, stream}, bytes_max_(bytes_max) {}
+
+  // `fields` is an encoded StreamRow without its version.
+  void add(std::uint64_t offset, BytesView fields);
+  // Call after the last record.
+  void flush();
+
+ private:
+  Batch& rows_;
+  StreamRecordKey last_;
+  const std::size_t bytes_max_;
+  Bytes plain_;
+  std::uint64_t count_ = 0;
+};
+
+// As KvStore::scan(), but returns a row for each record of a pack. A malformed pack is returned as
+// it is, and no decoder of rows accepts it.
+std::unique_ptr<KvIterator> scan_unpacked(const KvStore& store, Family family, BytesView from,
+                                          BytesView to);
+// As KvStore::get(), for the key of a stream record.
+Result<std::optional<Bytes>> get_unpacked(const KvStore& store, BytesView key);
+
+}  // namespace naru::storage
