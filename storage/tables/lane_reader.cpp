@@ -22,6 +22,9 @@ std::optional<Body> session_body(ByteReader key, BytesView value) {
   } else if (tag == 'd') {
     DevicePut body{key.u8(), Bytes{key.rest()}, Bytes{value}};
     if (key.ok()) return body;
+  } else if (tag == 'x') {
+    StatesChanged body{key.u64(), Bytes{value}};
+    if (key.done()) return body;
   } else if (tag == 'f') {
     FiltersPut body{key.u64(), {{}}};
     body.filters.front().filter = Bytes{key.rest()};

@@ -4,6 +4,7 @@
 #include <utility>
 #include "storage/base/byte_reader.hpp"
 #include "storage/base/byte_writer.hpp"
+#include "storage/tables/state_changes.hpp"
 
 namespace naru::storage {
 
@@ -27,6 +28,10 @@ std::optional<DeviceRowName> device_row_name(const Body& body) {
     return device_row_name(row->stream, row->consumer);
   if (const auto* const row = std::get_if<DevicePut>(&body))
     return DeviceRowName{static_cast<DeviceRowKind>(row->kind), row->id};
+  if (const auto* const logged = std::get_if<StatesChanged>(&body)) {
+    const StateChange change = StateChange::first_of(logged->changes);
+    if (change.version != 0) return DeviceRowName{DeviceRowKind::state, change.device};
+  }
   return std::nullopt;
 }
 

@@ -43,7 +43,7 @@ struct DeviceRowName {
 
 // An empty value deletes the row.
 Body device_row_body(DeviceRowName name, Bytes value);
-// Each returns nothing unless it is given a device's row.
+// Each returns nothing unless it is given a device's row, or a leader's change to one.
 std::optional<DeviceRowName> device_row_name(BytesView stream, BytesView consumer);
 std::optional<DeviceRowName> device_row_name(const Body& body);
 

@@ -32,7 +32,8 @@ struct RecordHead {
 using Body = std::variant<SessionPut, SessionErased, FiltersPut, FiltersErased, Enqueued, CursorPut,
                           OutboxPut, OutboxReleased, OutboxErased, OriginForgotten, CommandPut,
                           CommandErased, StreamAppended, StreamTrimmed, StreamMarked, ConsumerPut,
-                          DelayedPut, DelayedPutAs, CommandPutIn, PacePut, PacePassed, DevicePut>;
+                          DelayedPut, DelayedPutAs, CommandPutIn, PacePut, PacePassed, DevicePut,
+                          StatesChanged, StatesCompacted>;
 
 // Origin and stamp of a record are those of the message it carries, encoded inside it.
 struct Record {

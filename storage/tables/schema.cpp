@@ -3,6 +3,7 @@
 #include "storage/base/byte_writer.hpp"
 #include "storage/base/limits.hpp"
 #include "storage/tables/journal.hpp"
+#include "storage/tables/lane_rows.hpp"
 
 namespace naru::storage {
 
@@ -110,6 +111,17 @@ struct RowWriter {
     if (!body.value.empty()) return unit.rows.put(Family::session, key, body.value);
     unit.rows.erase(Family::session, key);
   }
+  void operator()(const StatesChanged& body) const {
+    unit.rows.put(Family::session, state_changes_key(head.lane, body.number), body.changes);
+  }
+  void operator()(const StatesCompacted& body) const {
+    for (const StatesCompacted::State& state : body.states)
+      (*this)(
+          std::get<ConsumerPut>(device_row_body({DeviceRowKind::state, state.id}, state.value)));
+    if (body.through == 0) return;
+    unit.rows.erase_range(Family::session, state_changes_key(head.lane, 0),
+                          state_changes_key(head.lane, body.through + 1));
+  }
   // Two rows, so that each step writes a few bytes and not the envelope.
   void operator()(const PacePut& body) const {
     unit.rows.put(Family::stream, pace_key(head.lane, body.stream, body.key), encode_row(body.row));
@@ -194,6 +206,10 @@ Bytes filter_key(std::uint16_t lane, SessionNumber session, BytesView filter) {
 
 Bytes device_key(std::uint16_t lane, std::uint8_t kind, BytesView id) {
   return (lane_prefix(lane) + 'd' + static_cast<char>(kind)).append(id);
+}
+
+Bytes state_changes_key(std::uint16_t lane, std::uint64_t number) {
+  return keyed(lane, 'x', number);
 }
 
 Bytes cursor_key(std::uint16_t lane, SessionNumber session) { return keyed(lane, 0, session); }

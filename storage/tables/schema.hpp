@@ -9,6 +9,7 @@
 //   session   lane 's' client id                         SessionRow
 //             lane 'f' session filter                    options, subscription id
 //             lane 'd' kind id                           the value of a DevicePut
+//             lane 'x' number                            storage/tables/state_changes.hpp
 //   cursor    lane session                               CursorRow
 //   inbound   lane id                                    journal number, OutboxRow
 //             lane id 'r'                                empty: it is released
@@ -36,6 +37,7 @@ Bytes session_key(std::uint16_t lane, BytesView client_id);
 Bytes filter_prefix(std::uint16_t lane, SessionNumber session);
 Bytes filter_key(std::uint16_t lane, SessionNumber session, BytesView filter);
 Bytes device_key(std::uint16_t lane, std::uint8_t kind, BytesView id);
+Bytes state_changes_key(std::uint16_t lane, std::uint64_t number);
 Bytes cursor_key(std::uint16_t lane, SessionNumber session);
 Bytes outbox_key(std::uint16_t lane, std::uint64_t id);
 // Of what waits for another node. Its number rises, and no two shards give the same.

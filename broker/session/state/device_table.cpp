@@ -39,13 +39,69 @@ void DeviceTable::put(DeviceRowName name, BytesView value) {
   if (name.kind == DeviceRowKind::presence) {
     replace_counted(device.presence, value, presence_rows_);
   } else if (name.kind == DeviceRowKind::state) {
-    replace_counted(device.state, value, state_rows_);
+    set_state(device, value, false);
   } else if (value.empty()) {
     if (others_[name.kind].erase(Bytes{name.id}) != 0) --device.other_rows;
   } else if (others_[name.kind].insert_or_assign(Bytes{name.id}, Bytes{value}).second) {
     ++device.other_rows;
   }
   erase_if_empty(entry);
+}
+
+void DeviceTable::set_state(Device& device, BytesView value, bool has_changes) {
+  if (std::exchange(device.has_changes, has_changes)) log_.state_bytes -= device.state.size();
+  if (has_changes) log_.state_bytes += value.size();
+  replace_counted(device.state, value, state_rows_);
+}
+
+bool DeviceTable::apply(const storage::StateChange& change) {
+  using Outcome = storage::StateChange::Outcome;
+  const auto found = devices_.find(change.device);
+  if (found == devices_.end()) return false;
+  Bytes changed;
+  const Outcome outcome = change.apply(found->second.state, changed);
+  if (outcome == Outcome::applied) set_state(found->second, changed, true);
+  return outcome != Outcome::invalid;
+}
+
+bool DeviceTable::apply_all(std::span<const storage::StatesChanged> records) {
+  const auto changes = storage::parse_state_changes(records);
+  if (!changes) return false;
+  bool is_valid = true;
+  for (const storage::StateChange& each : *changes) is_valid = apply(each) && is_valid;
+  return is_valid;
+}
+
+void DeviceTable::note_logged(const storage::StatesChanged& record) {
+  log_.last = record.number;
+  log_.bytes += record.changes.size();
+}
+
+void DeviceTable::apply(const storage::StatesCompacted& record) {
+  for (const auto& [id, value] : record.states) put({DeviceRowKind::state, id}, value);
+  if (record.through == 0) return;
+  std::erase_if(deferred_,
+                [&](const storage::StatesChanged& each) { return each.number <= record.through; });
+  log_.bytes = deferred_bytes_ = 0;
+  for (const storage::StatesChanged& each : deferred_) deferred_bytes_ += each.changes.size();
+}
+
+void DeviceTable::defer(storage::StatesChanged record) {
+  constexpr std::size_t bytes_per_state = 1'536, states_max = 96;
+  note_logged(record);
+  deferred_bytes_ += record.changes.size();
+  deferred_.push_back(std::move(record));
+  if (deferred_bytes_ > bytes_per_state * std::min(state_rows_, states_max)) apply_deferred();
+}
+
+void DeviceTable::apply_deferred() {
+  deferred_bytes_ = 0;
+  apply_all(std::exchange(deferred_, {}));
+}
+
+bool DeviceTable::apply(std::span<const storage::StatesChanged> records) {
+  for (const storage::StatesChanged& each : records) note_logged(each);
+  return apply_all(records);
 }
 
 void DeviceTable::set_client(BytesView id, bool has_client) {
@@ -61,7 +117,7 @@ DeviceTable::Devices::iterator DeviceTable::find_or_add(BytesView id) {
 }
 
 void DeviceTable::erase_if_empty(Devices::iterator device) {
-  const auto& [presence, state, other_rows, has_client] = device->second;
+  const auto& [presence, state, other_rows, has_client, has_changes] = device->second;
   if (presence.empty() && state.empty() && other_rows == 0 && !has_client) devices_.erase(device);
 }
 

@@ -153,6 +153,8 @@ struct LaneState::Applier {
     lane.load_consumer(body.stream, body.consumer, body.cursor);
   }
   void operator()(const DevicePut& body) const { lane.load_device_row(body); }
+  void operator()(const StatesChanged& body) const { lane.devices_.apply(std::span{&body, 1}); }
+  void operator()(const StatesCompacted& body) const { lane.devices_.apply(body); }
   void operator()(const PacePut& body) const {
     lane.paces_[name_in(body.stream, body.key)].applied = body.row;
   }
@@ -264,6 +266,7 @@ std::uint64_t LaneState::oldest_journal_number() const {
 std::unique_ptr<LaneState> LaneState::copy() const {
   auto lane = std::make_unique<LaneState>(lane_);
   lane->devices_ = devices_;
+  lane->devices_.apply_deferred();
   for (const auto& [client_id, client] : clients_) {
     lane->load_client(client_id, client.row);
     if (!client.session) continue;

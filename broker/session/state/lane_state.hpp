@@ -120,6 +120,7 @@ class LaneState {
   TextMap<StreamLane>& streams() { return streams_; }
   const TextMap<Bytes>& consumers() const { return consumers_; }
   const DeviceTable& devices() const { return devices_; }
+  DeviceTable& devices() { return devices_; }
   const RecordTable& records() const { return records_; }
   TextMap<Pace>& paces() { return paces_; }  // By name_in().
 

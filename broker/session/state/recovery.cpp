@@ -28,7 +28,7 @@ class Loader {
   Result<Recovered> run() {
     for (const auto step : {&Loader::load_sessions, &Loader::load_cursors, &Loader::load_outboxes,
                             &Loader::load_journal, &Loader::load_ledger, &Loader::load_streams,
-                            &Loader::load_retained}) {
+                            &Loader::load_state_changes, &Loader::load_retained}) {
       const auto done = (this->*step)();
       if (!done) return done.error();
     }
@@ -86,6 +86,10 @@ class Loader {
           target_.horizon.open_session(lane, row.number);
         }
         target_.lane(lane).load_client(Bytes{in.rest()}, std::move(row));
+        return true;
+      }
+      if (tag == 'x') {
+        with_state_changes_.insert(lane);
         return true;
       }
       if (tag == 'd') {
@@ -398,6 +402,16 @@ class Loader {
     return each(Family::stream, stream_key(lane_id, name, mark.offset + 1), end, load);
   }
 
+  // After the streams, which have the state documents.
+  Result<void> load_state_changes() {
+    for (const LaneId lane : with_state_changes_) {
+      const auto changes = read_state_changes(store_, lane);
+      if (!changes) return changes.error();
+      if (!target_.lane(lane).devices().apply(*changes)) ++result_.unreadable;
+    }
+    return {};
+  }
+
   Result<void> load_retained() {
     if (only_ != nullptr) return {};
     return each(Family::retained, {}, {}, [&](BytesView key, BytesView value) {
@@ -433,6 +447,7 @@ class Loader {
   Recovered result_;
   QueueLoader queues_;
   bool has_spool_ = false;
+  std::set<LaneId> with_state_changes_;
   std::map<std::uint64_t, std::size_t> lent_bytes_;  // The size of each lender's payload.
   std::vector<LoadedCursor> cursors_;  // In the order of their keys, so of their places.
   std::set<Origin, OriginLess> open_origins_;

@@ -149,6 +149,7 @@ void check_keys() {
       {"filter_prefix", "key filters", filter_prefix(0x1f, number)},
       {"filter_key", "key filter", filter_key(0x1f, number, "a/#")},
       {"device_key", "key device", device_key(0x1f, 'u', "car")},
+      {"state_changes_key", "key state changes", state_changes_key(0x1f, 300)},
       {"cursor_key", "key cursor", cursor_key(0x1f, number)},
       {"outbox_key", "key outbox", outbox_key(0x1f, number)},
       {"ledger_key", "key command", ledger_key(0x1f, "car", "c1")},

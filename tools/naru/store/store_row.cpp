@@ -11,6 +11,7 @@
 #include "storage/tables/meta.hpp"
 #include "storage/tables/retained.hpp"
 #include "storage/tables/schema.hpp"
+#include "storage/tables/state_changes.hpp"
 #include "tools/naru/cli/message_text.hpp"
 #include "tools/naru/cli/time_argument.hpp"
 #include "tools/naru/store/table_rows.hpp"
@@ -100,6 +101,13 @@ bool read_session(const RowView& row, Json& out, About& about) {
     if (!storage::decode_filter(row.value, filter)) return false;
     out["qos"] = filter.options & 3;
     return true;
+  }
+  if (tag == 'x') {
+    const storage::StatesChanged logged{key.u64(), Bytes{row.value}};
+    out["kind"] = "state_changes";
+    out["number"] = logged.number;
+    out["bytes"] = logged.changes.size();
+    return key.done() && storage::parse_state_changes({&logged, 1}).has_value();
   }
   if (tag == 'd') {
     const storage::DeviceRowName name{static_cast<storage::DeviceRowKind>(key.u8()), key.rest()};
