@@ -84,19 +84,19 @@ bool DeviceState::merge(const StateUpdate& update, WallMillis at, StateSection::
   return desired.merge(update.desired, at, order) || is_reported;
 }
 
-bool DeviceState::merge_own(const StateUpdate& update, Position message, bool has_own_time) {
+StateSection::Order DeviceState::place_own(Position& message, bool has_own_time) {
   // A lane that was restored from a backup can give lower epochs, so only the clock can make a
   // message of another connection late.
   if (message.epoch == newest.epoch && message.publish < newest.publish) {
     if (!has_own_time) message.at = std::min(message.at, newest.at);
-    return merge(update, message.at, StateSection::Order::loses_ties);
+    return StateSection::Order::loses_ties;
   }
   const bool follows =
       std::tie(message.epoch, message.publish) >= std::tie(newest.epoch, newest.publish);
   if (follows && !has_own_time && !reported.is_in_future(newest.at))
     message.at = std::max(message.at, newest.at);
   if (follows || message.at > newest.at) newest = message;
-  return merge(update, message.at, StateSection::Order::wins_ties);
+  return StateSection::Order::wins_ties;
 }
 
 Bytes DeviceState::json(BytesView device, BytesView client_token) const {

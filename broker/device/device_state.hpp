@@ -45,9 +45,10 @@ struct DeviceState {
 
   // Merges an update that was made at `at`. Returns false if it has changed nothing.
   bool merge(const StateUpdate& update, WallMillis at, StateSection::Order order);
-  // Merges a message of the device itself, whose place among its messages is known. Unless it has
+  // Notes a message of the device itself, whose place among its messages is known. Unless it has
   // a time of its own, that place overrules the clocks of the nodes that received them.
-  bool merge_own(const StateUpdate& update, Position message, bool has_own_time);
+  // Returns how to merge the message, and corrects its time.
+  StateSection::Order place_own(Position& message, bool has_own_time);
 
   std::size_t bytes() const { return reported.bytes() + desired.bytes(); }
   bool is_too_large() const { return bytes() > state_bytes_max; }

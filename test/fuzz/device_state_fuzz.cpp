@@ -9,9 +9,34 @@
 
 #include "broker/device/geo_position.hpp"
 #include "broker/device/state_condition.hpp"
+#include "broker/device/state_differ.hpp"
 #include "broker/rules/report_note.hpp"
 #include "storage/base/check.hpp"
 #include "storage/tables/schema.hpp"
+#include "storage/tables/state_changes.hpp"
+
+namespace {
+
+// If the line is an ordinary report, its change must give the row that a merge gives.
+void check_change(naru::broker::DeviceState state, naru::BytesView line) {
+  using namespace naru;
+  state.version = 1;
+  const Bytes row = storage::encode_row(state);
+  Bytes changed;
+  storage::StateChange{"car", 1, line}.apply(row, changed);
+  const storage::StatesChanged logged{1, Bytes{line}};
+  storage::parse_state_changes({&logged, 1});
+  broker::StateDiffer differ;
+  differ.diff(line, state, R"({"a":1})", 5);
+  const auto edits = differ.diff(row, state, line, 5);
+  if (!edits) return;
+  state.merge(broker::parse_state_update(R"({"reported":)" + Bytes{line} + '}').value(), 5,
+              broker::StateSection::Order::wins_ties);
+  storage::StateChange{"car", 1, *edits}.apply(row, changed);
+  NARU_CHECK(changed == storage::encode_row(state));
+}
+
+}  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace naru::broker;
@@ -25,6 +50,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     if (const auto update = parse_state_update(line)) {
       state.merge(*update, 1 + line.size() % 7, StateSection::Order::wins_ties);
     }
+    check_change(state, line);
     const ReportNote note = ReportNote::parse(line);
     NARU_CHECK(ReportNote::parse(note.text("rule")).time == note.time);
     if (note.is_unmerged) state.reported.note_unmerged(note.time, true);

@@ -36,6 +36,7 @@ struct DeviceFindings {
 void turn_devices_on(SimNodeOptions& options) {
   constexpr WallMillis day = 86'400'000;
   options.settings.fleet = {100, day, "presence", "commands", 0, nullptr};
+  options.settings.state_log_bytes = 100;  // Compactions are frequent, and take several steps.
   broker::RuleText rule;
   rule.name = "state";
   rule.from = {Bytes{state_filter}};

@@ -33,6 +33,11 @@ Bytes timeless_digest(const broker::LaneState& lane) {
   for (const auto& [name, stream] : lane.streams()) {
     if (stream.end() > 1) Encoder{parts["stream " + name]}(stream.first(), stream.end());
   }
+  broker::DeviceTable devices = lane.devices();
+  devices.apply_deferred();
+  for (const auto& [id, device] : devices.devices()) {
+    if (!device.state.empty()) parts["state " + id] = device.state;
+  }
   Bytes digest;
   for (const auto& [name, bytes] : parts) Encoder{digest}(name, bytes);
   return digest;

@@ -106,10 +106,8 @@ std::vector<Bytes> LaneShadows::names(const LaneState& lane, BytesView thing) {
 // ---- requests ----------------------------------------------------------------------------------
 
 void LaneShadows::on(const hop::StreamAppend& append, const AwsRequest& request) {
-  if (request.kind == AwsRequest::Kind::shadow_update && !context_.room.sessions) {
-    ++context_.counters.refused_disk_full;
-    return context_.units.refuse(append.reply);
-  }
+  if (request.kind == AwsRequest::Kind::shadow_update && states_.refuse_if_disk_full(append))
+    return;
   const storage::MessageView& view = append.message.message->view();
   const AwsMessage message{view.payload};
   const bool is_own = view.sender == request.thing && view.stamp.publish != 0;

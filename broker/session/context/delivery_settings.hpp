@@ -16,6 +16,8 @@ namespace naru::broker {
 struct DeliverySettings {
   // The replicated lanes that queue a payload of at least this size share one copy of it.
   std::uint32_t shared_payload_min = 8 << 10;
+  // A lane's log of state changes is compacted only above this size, and in steps of this size.
+  std::uint32_t state_log_bytes = 32 << 10;
   // Returns the QoS with which a subscription gets a message.
   std::uint8_t delivery_qos(std::uint8_t published, std::uint8_t subscribed) const {
     return upgrades_qos ? subscribed : std::min(published, subscribed);

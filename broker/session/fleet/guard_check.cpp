@@ -8,9 +8,9 @@
 namespace naru::broker {
 
 Bytes GuardCheck::check(LaneState& lane, BytesView device, const CommandGuard& guard) const {
-  LaneDeviceStates::Draft draft = states_.open(device);
+  const LaneDeviceStates::Draft* const unwritten = telemetry_.unwritten(device);
+  const LaneDeviceStates::Draft draft = unwritten != nullptr ? *unwritten : states_.open(device);
   if (draft.is_unreadable) return unreadable_state;
-  if (const DeviceState* const newer = telemetry_.unwritten(device)) draft.state = *newer;
   const auto connection = guard.waits ? presence_.describe(lane, device) : std::nullopt;
   Bytes failure = check_guard(guard, device, draft.state.reported, context_.wall,
                               connection ? connection->connected_at : 0);

@@ -8,6 +8,7 @@
 #include "broker/json/device_json.hpp"
 #include "broker/json/json_object_writer.hpp"
 #include "broker/session/fleet/state_merge.hpp"
+#include "broker/session/hop/state_request.hpp"
 #include "broker/session/leader/lane_clients.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -77,6 +78,29 @@ void LaneDeviceStates::write_and_announce(Draft& draft, UnitDraft& unit) {
     protocol->on_state_written(draft.device, previous ? &*previous : nullptr, draft.state,
                                draft.state.delta_json() != draft.old_delta);
   }
+}
+
+bool LaneDeviceStates::log_report(const hop::StreamAppend& report, WallMillis time) {
+  if (context_.settings.cluster.format_version < device_records_version) return false;
+  if (time == 0 ? report.note == resent_report_note : time < year_2010) return false;
+  LaneState& lane = context_.led(cluster::lane_of(report.key));
+  const Bytes* const row = rows_.latest(lane, {DeviceRowKind::state, report.key});
+  if (row == nullptr || is_watched(report.key)) return false;
+  DeviceState head;
+  if (ByteReader in{*row}; !StateDiffer::read_head(in, head)) return false;
+  head.reported.note_clock(context_.wall);
+  const auto [at, order] = place_message(head, report, time);
+  if (order != StateSection::Order::wins_ties || !fitness_.is_all_fit(lane, report.key, at))
+    return false;
+  const std::uint64_t version = head.version++;
+  head.updated_at = context_.wall;
+  const auto edits = differ_.diff(*row, head, report.message.message->view().payload, at);
+  if (!edits) return false;
+  UnitDraft unit{context_.units};
+  rows_.change_state(lane, *row, {report.key, version, *edits}, unit);
+  replies_.begin_write(report.key);
+  acknowledge(report, unit);
+  return true;
 }
 
 bool LaneDeviceStates::is_watched(BytesView device) const {

@@ -13,6 +13,7 @@
 #pragma once
 
 #include "broker/device/device_state.hpp"
+#include "broker/device/state_differ.hpp"
 #include "broker/session/fleet/device_protocol.hpp"
 #include "broker/session/fleet/device_replies.hpp"
 #include "broker/session/fleet/state_fitness.hpp"
@@ -78,6 +79,9 @@ class LaneDeviceStates {
   void write(Draft& draft, UnitDraft& unit);
   // Writes, and reports the change to the device protocols.
   void write_and_announce(Draft& draft, UnitDraft& unit);
+  // Logs a report as a change and answers it. `time` is its own, or 0. Returns false, and does
+  // nothing, unless the report is ordinary for StateDiffer and nothing watches the document.
+  bool log_report(const hop::StreamAppend& report, WallMillis time);
   bool is_watched(BytesView device) const;  // See DeviceProtocol::watches_state().
   bool refuse_if_disk_full(const hop::StreamAppend& append);
   // Answers the append when the unit is committed, or at once if the unit is empty.
@@ -94,6 +98,7 @@ class LaneDeviceStates {
   const DeviceProtocols& protocols_;
 
   StateFitness fitness_;
+  StateDiffer differ_;
 };
 
 }  // namespace naru::broker

@@ -37,6 +37,9 @@ void LaneTelemetry::on(hop::StreamAppend& append) {
   if (states_.refuse_if_disk_full(append)) return;
   if (context_.settings.fleet.devices_per_lane == 0) return context_.units.accept(append.reply);
   const ReportNote note = ReportNote::parse(append.note_text);
+  if (!note.is_unmerged && !note.is_ahead && !open_.contains(append.key) &&
+      states_.log_report(append, note.time))
+    return;
   const Verdict verdict = note.is_unmerged ? Verdict{} : merge(append, note);
   if (!note.is_unmerged && verdict.status == report_taken) return;
   flush();
@@ -111,9 +114,9 @@ void LaneTelemetry::flush() {
   while (!open_.empty()) write(open_.begin());
 }
 
-const DeviceState* LaneTelemetry::unwritten(BytesView device) const {
+const LaneDeviceStates::Draft* LaneTelemetry::unwritten(BytesView device) const {
   const auto found = open_.find(device);
-  return found == open_.end() ? nullptr : &found->second.draft.state;
+  return found == open_.end() ? nullptr : &found->second.draft;
 }
 
 }  // namespace naru::broker

@@ -2,11 +2,14 @@
 //
 // LaneTelemetry merges the messages of rules with `to $state` into the devices' state documents.
 //
-// It keeps a changed document decoded and writes it once for each event loop iteration, so a
-// device's backlog of small messages does not write a large document for each. Every message still
-// raises the version, and is answered after the commit that holds its change. A change that a
-// device or a subscriber must hear of is written at once. The device's command replies and its
-// disconnect stay behind the write, but its records in streams and queues can get ahead.
+// An ordinary report is only logged as a change; see StateDiffer.
+//
+// After any other report, it keeps the document decoded and writes it once for each event loop
+// iteration, so a device's backlog of small messages does not write a large document for each.
+// Every message still raises the version, and is answered after the commit that holds its change. A
+// change that a device or a subscriber must hear of is written at once. The device's command
+// replies and its disconnect stay behind the write, but its records in streams and queues can get
+// ahead.
 //
 // No IO. Used on one shard. Owned by LaneFleet. Bounded by open_max documents.
 #pragma once
@@ -29,7 +32,7 @@ class LaneTelemetry {
 
   void on(hop::StreamAppend& append);
   // Returns the device's document if it has changes that are not written yet, or else null.
-  const DeviceState* unwritten(BytesView device) const;
+  const LaneDeviceStates::Draft* unwritten(BytesView device) const;
   // Call before anything else writes state. REQUIRES: no unit with records is being drafted.
   void flush();
 

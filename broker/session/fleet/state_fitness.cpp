@@ -12,13 +12,23 @@ constexpr std::size_t clocks_logged_max = 100;
 
 }  // namespace
 
+const Bytes* StateFitness::find_row(const LaneState& lane, BytesView device) const {
+  const Bytes* const row = rows_.latest(lane, {DeviceRowKind::unfit_values, device});
+  if (row != nullptr || unstored_.empty()) return row;
+  const auto found = unstored_.find(device);
+  return found == unstored_.end() ? nullptr : &found->second;
+}
+
+bool StateFitness::is_all_fit(const LaneState& lane, BytesView device, WallMillis at) const {
+  const Bytes* const row = find_row(lane, device);
+  UnfitValues values;
+  return row == nullptr ||
+         (storage::decode_row(*row, values) && values.paths.empty() && at >= values.before);
+}
+
 void StateFitness::load(const LaneState& lane, BytesView device, StateSection& reported) const {
-  const Bytes* row = rows_.latest(lane, {DeviceRowKind::unfit_values, device});
-  if (row == nullptr) {
-    const auto found = unstored_.find(device);
-    if (found == unstored_.end()) return;
-    row = &found->second;
-  }
+  const Bytes* const row = find_row(lane, device);
+  if (row == nullptr) return;
   UnfitValues values;
   if (storage::decode_row(*row, values)) {
     reported.set_unfit(values);

@@ -21,6 +21,8 @@ class StateFitness {
 
   // Marks the unfit values of a section that was just decoded.
   void load(const LaneState& lane, BytesView device, StateSection& reported) const;
+  // Returns true if the device has no unfit value, and one of this time would be fit too.
+  bool is_all_fit(const LaneState& lane, BytesView device, WallMillis at) const;
   // Adds a record to the unit if the marks have changed.
   void store(LaneState& lane, BytesView device, const StateSection& reported, UnitDraft& unit);
 
@@ -35,6 +37,8 @@ class StateFitness {
   std::vector<Bytes> take_clocks_ahead() { return std::exchange(unlogged_, {}); }
 
  private:
+  const Bytes* find_row(const LaneState& lane, BytesView device) const;
+
   LaneContext& context_;
   DeviceRows& rows_;
   TextMap<Bytes> unstored_;  // Encoded UnfitValues, by device.

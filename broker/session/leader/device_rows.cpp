@@ -14,7 +14,20 @@ void DeviceRows::put(LaneState& lane, DeviceRowName name, Bytes value, UnitDraft
   Pending& pending = pending_[lane.lane()][{name.kind, Bytes{name.id}}];
   pending.value = value;
   ++pending.writes;
+  if (name.kind == DeviceRowKind::state && value.empty())
+    changes_.void_changes(lane, name.id, unit);
   unit.add(lane, storage::device_row_body(name, std::move(value)));
+}
+
+void DeviceRows::change_state(LaneState& lane, BytesView row, const storage::StateChange& change,
+                              UnitDraft& unit) {
+  Bytes changed;
+  const storage::StateChange::Outcome outcome = change.apply(row, changed);
+  NARU_CHECK(outcome == storage::StateChange::Outcome::applied);
+  Pending& pending = pending_[lane.lane()][{DeviceRowKind::state, Bytes{change.device}}];
+  pending.value = std::move(changed);
+  ++pending.writes;
+  changes_.add(lane, change, unit);
 }
 
 std::size_t DeviceRows::count(const LaneState& lane, DeviceRowKind kind) const {

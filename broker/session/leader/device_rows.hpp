@@ -9,17 +9,22 @@
 #include <map>
 #include <utility>
 #include "broker/session/leader/lane_context.hpp"
+#include "broker/session/leader/state_change_log.hpp"
 
 namespace naru::broker {
 
 class DeviceRows {
  public:
-  explicit DeviceRows(LaneContext& context) : pending_(context.leading) {}
+  explicit DeviceRows(LaneContext& context) : pending_(context.leading), changes_(context, *this) {}
 
   // Returns null if there is no such row. A later write invalidates the pointer.
   const Bytes* latest(const LaneState& lane, DeviceRowName name) const;
   // An empty value deletes the row.
   void put(LaneState& lane, DeviceRowName name, Bytes value, UnitDraft& unit);
+  // Writes a state as a change to `row`, which is its latest(). It needs device_records_version.
+  void change_state(LaneState& lane, BytesView row, const storage::StateChange& change,
+                    UnitDraft& unit);
+  StateChangeLog& changes() { return changes_; }
   // Returns the number of rows that latest() finds.
   std::size_t count(const LaneState& lane, DeviceRowKind kind) const;
   // Call when the row's record was applied, or has failed.
@@ -37,6 +42,7 @@ class DeviceRows {
   };
 
   LaneLocal<std::map<std::pair<DeviceRowKind, Bytes>, Pending, KeyOrder>> pending_;
+  StateChangeLog changes_;
 };
 
 }  // namespace naru::broker

@@ -115,6 +115,8 @@ void LaneShard::follow(LaneState& lane, const Record& record, LiveSink& live) {
     }
   } else if (const auto* appended = std::get_if<StreamAppended>(&record.body)) {
     parts_->streams.appended(lane, *appended);
+  } else if (const auto* compacted = std::get_if<StatesCompacted>(&record.body)) {
+    parts_->rows.changes().settle(lane.lane(), *compacted, false);
   } else if (const auto row = device_row_name(record.body)) {
     settle_row(lane, *row, false);
   }
@@ -155,6 +157,8 @@ void LaneShard::fail(const PendingRecord& each) {
     parts_->filters.settled(lane, more->session);
   } else if (const auto* fewer = std::get_if<FiltersErased>(&body)) {
     parts_->filters.settled(lane, fewer->session);
+  } else if (const auto* compacted = std::get_if<StatesCompacted>(&body)) {
+    parts_->rows.changes().settle(lane.lane(), *compacted, true);
   } else if (const auto row = device_row_name(body)) {
     settle_row(lane, *row, true);
   }

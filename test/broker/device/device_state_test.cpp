@@ -89,13 +89,18 @@ TEST_CASE("A device's own order overrules the clocks of the nodes", "[device]") 
     return parse_state_update(R"({"reported":{"speed":)" + std::to_string(value) + "}}").value();
   };
   DeviceState state;
-  state.merge_own(speed(1), {7, 1, 1'000}, false);
-  state.merge_own(speed(2), {7, 2, 1'000}, false);
-  CHECK(!state.merge_own(speed(1), {7, 1, 1'000}, false));  // Resent.
+  const auto merge_own = [&](const StateUpdate& update, DeviceState::Position message,
+                             bool has_own_time) {
+    const StateSection::Order order = state.place_own(message, has_own_time);
+    return state.merge(update, message.at, order);
+  };
+  merge_own(speed(1), {7, 1, 1'000}, false);
+  merge_own(speed(2), {7, 2, 1'000}, false);
+  CHECK(!merge_own(speed(1), {7, 1, 1'000}, false));  // Resent.
   CHECK(reported(state) == R"({"speed":2})");
-  state.merge_own(speed(3), {8, 1, 900}, false);  // Through a node whose clock is behind.
+  merge_own(speed(3), {8, 1, 900}, false);  // Through a node whose clock is behind.
   CHECK(reported(state) == R"({"speed":3})");
-  CHECK(!state.merge_own(speed(4), {8, 2, 500}, true));  // Measured earlier.
+  CHECK(!merge_own(speed(4), {8, 2, 500}, true));  // Measured earlier.
 }
 
 TEST_CASE("The delta has the desired values that are not reported", "[device]") {

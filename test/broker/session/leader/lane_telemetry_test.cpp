@@ -22,7 +22,8 @@ struct TelemetryBench : command_dialogue::Bench {
     state();
     core.lanes().on_applied = [this](const storage::Record& record) {
       const auto row = storage::device_row_name(record.body);
-      if (row && row->kind == DeviceRowKind::state) ++writes;
+      const bool is_whole = std::holds_alternative<storage::ConsumerPut>(record.body);
+      if (is_whole && row && row->kind == DeviceRowKind::state) ++writes;
     };
   }
   void report(BytesView payload) {
@@ -40,18 +41,20 @@ struct TelemetryBench : command_dialogue::Bench {
     return decode_state(lane().devices().find({DeviceRowKind::state, device})).value();
   }
 
-  int writes = 0;
+  int writes = 0;  // Of the whole document.
 };
 
 }  // namespace
 
-TEST_CASE("a backlog of reports is one write and many versions", "[session]") {
+TEST_CASE("a backlog of reports is at most one write, and many versions", "[session]") {
   TelemetryBench bench;
+  const bool is_ordinary = GENERATE(false, true);
   for (int speed = 1; speed <= 100; ++speed)
-    bench.report(R"({"speed":)" + std::to_string(speed) + '}');
+    bench.report(R"({"speed":)" + std::to_string(speed) +
+                 (is_ordinary ? "}" : R"(,"fault":null})"));
   CHECK(bench.core.lanes().guards().check(bench.lane(), device, {"speed = 100", 0}).empty());
   CHECK(bench.state().version == 101);
-  CHECK(bench.writes == 1);
+  CHECK(bench.writes == (is_ordinary ? 0 : 1));
 }
 
 TEST_CASE("other changes of a turn keep the reports before them", "[session]") {
