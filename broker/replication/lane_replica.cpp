@@ -68,6 +68,7 @@ std::uint64_t outbox_id(const storage::RecordHead& head) {
 
 LoadedLane LaneReplica::lead(raft::Term term) {
   led_term_ = term;
+  reported_ = 0;
   LoadedLane loaded{state_->copy(), {}, context_.arrivals.of_lane(lane()), term};
   if (context_.settings.planted == PlantedFault::forget_arrivals) loaded.arrived.clear();
   return loaded;
@@ -93,7 +94,8 @@ bool LaneReplica::prepare_entry(BytesView data, StoreMillis proposed_at) {
   // The entry may be older than this node's store time, so the shift names a later moment.
   const StoreMillis later = static_cast<std::int64_t>(proposed_at) < 1 ? 1 - proposed_at : 0;
   const storage::TimeShift shift{entry.time() + later, proposed_at + later};
-  return entry.each([&](BytesView record) { return prepare_record(record, shift); });
+  return entry.each(
+      [&](BytesView record) { return prepare_telemetry(record) || prepare_record(record, shift); });
 }
 
 bool LaneReplica::prepare_chunk(BytesView bytes, const storage::TimeShift& shift) {
@@ -107,8 +109,20 @@ bool LaneReplica::prepare_chunk(BytesView bytes, const storage::TimeShift& shift
   }
   return chunk.records.each([&, &incoming = *incoming_](BytesView record) {
     const std::optional<NamingRecord> naming = NamingRecord::parse(record);
-    return naming ? prepare_broadcast(*naming, shift, incoming) : prepare_record(record, shift);
+    return naming ? prepare_broadcast(*naming, shift, incoming)
+                  : prepare_telemetry(record) || prepare_record(record, shift);
   });
+}
+
+// Returns false if no run takes the record.
+bool LaneReplica::prepare_telemetry(BytesView bytes) {
+  const std::optional<storage::RecordView> record = storage::RecordView::parse(bytes);
+  if (!record || record->head.lane != lane()) return false;
+  if (!prepared_.empty() && !prepared_.back().run.empty()) return prepared_.back().run.add(*record);
+  TelemetryRun run;
+  if (!run.add(*record)) return false;
+  prepared_.emplace_back().run = std::move(run);
+  return true;
 }
 
 bool LaneReplica::prepare_broadcast(const NamingRecord& naming, const storage::TimeShift& shift,
@@ -212,6 +226,10 @@ void LaneReplica::write(std::vector<storage::CommitUnit>& units) const {
     }
   }
   for (const Prepared& each : prepared_) {
+    if (!each.run.empty()) {
+      each.run.write(units.emplace_back().rows, context_.packs_streams);
+      continue;
+    }
     storage::write_record(each.record, units.emplace_back());
     units.back().lender = each.lender;
   }
@@ -229,7 +247,6 @@ void LaneReplica::apply(std::span<const storage::CommitOutcome> outcomes) {
   }
   new_origins_.clear();
   stale_origins_.clear();
-  LaneCommit commit{lane(), led_term_, {}};
 
   for (std::size_t i = 0; i < prepared_.size(); ++i) {
     const std::uint64_t number = outcomes[i].journal_number;
@@ -238,11 +255,25 @@ void LaneReplica::apply(std::span<const storage::CommitOutcome> outcomes) {
       if (number != 0) incoming_->entries.push_back(number);
       continue;
     }
-    apply_record(prepared_[i], number);
-    if (prepared_[i].record.head.term == led_term_) commit.journal_numbers.push_back(number);
+    if (const TelemetryRun& run = prepared_[i].run; !run.empty()) {
+      run.apply(*state_, context_.arrivals, context_.host.store_now());
+      for (const storage::RecordHead& head : run.heads()) report(head, 0);
+    } else {
+      apply_record(prepared_[i], number);
+      report(prepared_[i].record.head, number);
+    }
   }
   prepared_.clear();
-  if (!commit.journal_numbers.empty()) context_.commits.push_back(std::move(commit));
+}
+
+void LaneReplica::report(const storage::RecordHead& head, std::uint64_t journal_number) {
+  if (head.term != led_term_ || head.index <= reported_) return;
+  NARU_CHECK(head.index == reported_ + 1);
+  reported_ = head.index;
+  std::vector<LaneCommit>& commits = context_.commits;
+  if (commits.empty() || commits.back().lane != lane() || commits.back().term != led_term_)
+    commits.push_back({lane(), led_term_, {}});
+  commits.back().journal_numbers.push_back(journal_number);
 }
 
 void LaneReplica::apply_record(const Prepared& prepared, std::uint64_t journal_number) {

@@ -17,6 +17,8 @@
 #include "broker/replication/recent_arrivals.hpp"
 #include "broker/replication/refill_payloads.hpp"
 #include "broker/replication/replication_host.hpp"
+#include "broker/replication/stream_tails.hpp"
+#include "broker/replication/telemetry_run.hpp"
 #include "broker/session/context/shard_routes.hpp"
 
 namespace naru::broker {
@@ -30,9 +32,11 @@ struct LaneReplicaContext {
   const storage::KvStore* store = nullptr;  // Set when the store is open for writing.
   const PayloadPool* payloads = nullptr;    // Set when the logs are read.
   RecentArrivals arrivals{};
+  StreamTails tails{};
   RefillPayloads refill_payloads{horizon};
   std::vector<LaneCommit> commits{};    // For the shards; the owner takes them.
   std::uint64_t journal_committed = 0;  // The highest number written.
+  bool packs_streams = false;           // Set from format version 3 on.
 };
 
 // The data of a lane's Raft entry.
@@ -71,6 +75,7 @@ class LaneReplica final : public StateMachine {
     storage::Record record;
     storage::MessageRef message;  // Null if the record carries none.
     std::uint64_t lender = 0;     // See storage::JournalEntry.
+    TelemetryRun run{};           // Unless it is empty, it stands in place of the other members.
   };
   // A snapshot that is being received.
   struct Incoming {
@@ -81,6 +86,8 @@ class LaneReplica final : public StateMachine {
   };
 
   bool prepare_record(BytesView bytes, const storage::TimeShift& shift);
+  bool prepare_telemetry(BytesView bytes);
+  void report(const storage::RecordHead& head, std::uint64_t journal_number);
   bool prepare_broadcast(const NamingRecord& naming, const storage::TimeShift& shift,
                          Incoming& incoming);
   void apply_record(const Prepared& prepared, std::uint64_t journal_number);
@@ -93,7 +100,9 @@ class LaneReplica final : public StateMachine {
   LaneReplicaContext& context_;
   std::unique_ptr<LaneState> state_;
   raft::Term led_term_ = 0;
-  bool erases_ = false;                   // The next write starts by erasing the lane's rows.
+  std::uint64_t reported_ =
+      0;                 // The index of the last record of that term that its shard knows of.
+  bool erases_ = false;  // The next write starts by erasing the lane's rows.
   std::vector<OriginRow> new_origins_;    // Prepared.
   std::vector<OriginRow> stale_origins_;  // Forgotten; their rows go with the next write.
   std::vector<Prepared> prepared_;

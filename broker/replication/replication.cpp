@@ -196,6 +196,7 @@ void Replication::tick() {
 }
 
 void Replication::pump() {
+  parts_->context.packs_streams = directory_.is_above_base_format();
   std::vector<LaneCommit>& commits = parts_->context.commits;
   if (!commits.empty()) host().report_commits(std::exchange(commits, {}));
   leadership_.update(replicas_.flush());

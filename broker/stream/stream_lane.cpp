@@ -59,20 +59,26 @@ std::optional<storage::StreamMarked> StreamLane::forget_keys(BytesView stream, s
 }
 
 void StreamLane::apply(const storage::StreamAppended& record, WallMillis received_at) {
-  if (record.offset <= applied_) return;
-  applied_ = record.offset;
+  const storage::StreamRow& row = record.row;
+  apply({record.offset, row.sequence}, row.key, row.message ? row.message->size() : 0, received_at);
+}
+
+void StreamLane::apply(Place place, BytesView key, std::size_t message_bytes,
+                       WallMillis received_at) {
+  if (place.offset <= applied_) return;
+  applied_ = place.offset;
   reserved_ = std::max(reserved_, end() - 1);
-  auto found = keys_.find(record.row.key);
-  if (found == keys_.end()) found = keys_.emplace(record.row.key, Sequence{}).first;
+  auto found = keys_.find(key);
+  if (found == keys_.end()) found = keys_.emplace(Bytes{key}, Sequence{}).first;
   Sequence& sequence = found->second;
-  sequence.applied = std::max(sequence.applied, record.row.sequence);
+  sequence.applied = std::max(sequence.applied, place.sequence);
   sequence.reserved = std::max(sequence.reserved, sequence.applied);
-  sequence.last = record.offset;
-  bytes_ += record.row.key.size() + (record.row.message ? record.row.message->size() : 0);
-  if (times_.empty()) return times_.push_back({record.offset, received_at});
+  sequence.last = place.offset;
+  bytes_ += key.size() + message_bytes;
+  if (times_.empty()) return times_.push_back({place.offset, received_at});
   const WallMillis last = times_.back().received_at;
   const WallMillis apart = received_at > last ? received_at - last : last - received_at;
-  if (apart >= time_mark_every) times_.push_back({record.offset, received_at});
+  if (apart >= time_mark_every) times_.push_back({place.offset, received_at});
 }
 
 void StreamLane::apply(const storage::StreamTrimmed& trim) {

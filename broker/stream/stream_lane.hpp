@@ -45,6 +45,7 @@ class StreamLane {
 
   // Durable side. Records come in the order of offsets; older ones change nothing.
   void apply(const storage::StreamAppended& record, WallMillis received_at);
+  void apply(Place place, BytesView key, std::size_t message_bytes, WallMillis received_at);
   void apply(const storage::StreamTrimmed& trim);
   void apply(const storage::StreamMarked& mark);
   void apply(OffsetGaps gaps);

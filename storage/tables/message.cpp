@@ -83,28 +83,28 @@ void Message::point_into_encoded() {
 
 MessageRef Message::decode(Bytes encoded) {
   auto message = std::make_shared<Message>(Private{}, std::move(encoded));
-  return message->read() ? message : nullptr;
+  return decode_message(message->encoded_, message->view_) ? message : nullptr;
 }
 
-bool Message::read() {
-  ByteReader in{encoded_};
+bool decode_message(BytesView encoded, MessageView& view) {
+  ByteReader in{encoded};
   if (in.u8() != message_version) return false;
   const std::uint8_t flags = in.u8();
-  view_.qos = flags & 3;
-  view_.retain = (flags & retain_flag) != 0;
-  view_.expires_at = in.leb();
-  view_.origin.node = in.u64();
-  view_.origin.incarnation = static_cast<std::uint32_t>(in.leb());
-  view_.origin.shard = static_cast<std::uint16_t>(in.leb());
-  view_.origin.number = in.leb();
-  view_.stamp.epoch = in.leb();
-  view_.stamp.publish = in.leb();
-  view_.stamp.received_at = in.leb();
-  view_.sender = in.block();
-  view_.topic = in.block();
-  view_.properties = in.block();
-  view_.payload = in.rest();
-  return in.ok() && flags <= (retain_flag | 2) && view_.qos <= 2;
+  view.qos = flags & 3;
+  view.retain = (flags & retain_flag) != 0;
+  view.expires_at = in.leb();
+  view.origin.node = in.u64();
+  view.origin.incarnation = static_cast<std::uint32_t>(in.leb());
+  view.origin.shard = static_cast<std::uint16_t>(in.leb());
+  view.origin.number = in.leb();
+  view.stamp.epoch = in.leb();
+  view.stamp.publish = in.leb();
+  view.stamp.received_at = in.leb();
+  view.sender = in.block();
+  view.topic = in.block();
+  view.properties = in.block();
+  view.payload = in.rest();
+  return in.ok() && flags <= (retain_flag | 2) && view.qos <= 2;
 }
 
 }  // namespace naru::storage

@@ -94,7 +94,6 @@ class Message {
   Message(Private, Bytes encoded) : encoded_(std::move(encoded)) {}
 
  private:
-  bool read();
   void point_into_encoded();
 
   Bytes encoded_;
@@ -102,5 +101,7 @@ class Message {
 };
 
 void encode_message(const MessageView& view, Bytes& out);
+// The view borrows the bytes. Returns false if they are malformed.
+bool decode_message(BytesView encoded, MessageView& view);
 
 }  // namespace naru::storage

@@ -33,6 +33,7 @@ void NodeReplication::use(
     std::function<void(const std::vector<storage::CommitOutcome>&)> on_written,
     std::function<void()> on_applied) {
   writing_.on_applied = std::move(on_applied);
+  writing_.reader = std::make_unique<ReplicaReader>(*store_.kv, recovery_->context.tails);
   clients_.carrier = &carrier;
   writing_.committer = &committer;
   writing_.source = committer.add_source(

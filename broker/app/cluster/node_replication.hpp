@@ -65,6 +65,8 @@ class NodeReplication final : public ReplicationHost, public LaneControl {
   void propose(std::vector<LaneProposal> proposals);
   // Calls `then` on the cluster's thread.
   void ask_journal_need(std::function<void(LaneShard::JournalNeed)> then);
+  // Readers of streams must use this in place of the store.
+  const storage::KvStore& reader() const { return *writing_.reader; }
   // Returns 0 while the lane has no leader.
   MemberNumber leader_of(LaneId lane) const;
   // Returns true while this node rejects clients because of a partition or a broken link.
@@ -82,6 +84,7 @@ class NodeReplication final : public ReplicationHost, public LaneControl {
     storage::Committer* committer = nullptr;
     std::size_t source = 0;
     std::function<void()> on_applied;
+    std::unique_ptr<ReplicaReader> reader;
   };
   struct Clients {
     LaneCarrier* carrier = nullptr;

@@ -60,6 +60,11 @@ Result<void> ClusterMembership::join(const Config& config, const NodeStore& stor
   return {};
 }
 
+const storage::KvStore& ClusterMembership::reader_of(const NodeStore& store) const {
+  if (replication) return replication->reader();
+  return *store.kv;
+}
+
 Result<void> ClusterMembership::open_replicas(const Config& config, NodeStore& store,
                                               SharedRoutes& routes, const Shards& shards) {
   if (!directory || !directory->is_replicated()) {

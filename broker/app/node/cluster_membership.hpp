@@ -26,6 +26,8 @@ struct ClusterMembership {
   // Reads the Raft logs, if the cluster is replicated. REQUIRES: join() has succeeded.
   Result<void> open_replicas(const Config& config, NodeStore& store, SharedRoutes& routes,
                              const Shards& shards);
+  // Returns the store as readers of streams must see it.
+  const storage::KvStore& reader_of(const NodeStore& store) const;
   // Returns null on a single node.
   LaneControl* lanes() const;
   // Returns the lane moves that were in progress when the last run ended.

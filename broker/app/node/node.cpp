@@ -349,7 +349,8 @@ void Node::serve_cluster(const Recovered& recovered) {
 Result<void> Node::start_pipeline() {
   auto step = bridges_.start(config_, store_, membership_.cluster != nullptr);
   if (step)
-    step = sinks_.start(config_, *store_.kv, store_.node.node, membership_.replication != nullptr);
+    step = sinks_.start(config_, membership_.reader_of(store_), store_.node.node,
+                        membership_.replication != nullptr);
   if (!step) return step;
   sources_.prepare(
       config_, store_.node.node, [this] { return clock_.store_now(); },

@@ -86,7 +86,8 @@ awaitable<bool> NodeControl::commit(std::uint16_t shard,
 }
 
 awaitable<void> NodeControl::read(std::function<void(const storage::KvStore&)> f) {
-  return run_on(node_.threads.reader.get(), [this, f = std::move(f)] { f(*node_.store.kv); });
+  return run_on(node_.threads.reader.get(),
+                [this, f = std::move(f)] { f(node_.membership.reader_of(node_.store)); });
 }
 
 // ---- this node ---------------------------------------------------------------------------------

@@ -14,6 +14,8 @@
 #include <cstdint>
 #include <vector>
 
+#include <boost/container/small_vector.hpp>
+
 #include "broker/auth/certificate_fields.hpp"
 #include "broker/auth/gate.hpp"
 #include "broker/mqtt/types.hpp"
@@ -129,7 +131,8 @@ struct LaneProposal {
 struct LaneCommit {
   LaneId lane = 0;
   std::uint32_t term = 0;
-  std::vector<std::uint64_t> journal_numbers;  // One for each record; 0 if it has no entry.
+  // One for each record; 0 if it has no entry.
+  boost::container::small_vector<std::uint64_t, 6> journal_numbers;
 };
 
 struct ShardOutput {
