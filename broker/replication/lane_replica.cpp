@@ -60,7 +60,15 @@ bool opens_outbox(const storage::Body& body) {
          std::holds_alternative<storage::DelayedPutAs>(body);
 }
 
-std::uint64_t outbox_id(const storage::RecordHead& head) {
+// Returns true if the record takes no journal number and changes no route. Until this replica
+// leads, only readers of streams need its effect.
+bool can_defer(const storage::RecordView& record) {
+  return record.is<storage::StreamAppended>() || record.is<storage::StatesChanged>() ||
+         record.is<storage::StatesCompacted>() || record.is<storage::ConsumerPut>() ||
+         record.is<storage::DevicePut>();
+}
+
+std::uint64_t packed_position(const storage::RecordHead& head) {
   return cluster::LanePosition{head.term, head.index}.packed();
 }
 
@@ -88,6 +96,19 @@ std::uint64_t LaneReplica::oldest_journal_number() const {
 }
 
 // ---- preparing ---------------------------------------------------------------------------------
+
+bool LaneReplica::defer_entry(const SharedBytes& data) {
+  storage::RecordHead last;
+  const bool can_wait = TimedBlocks{*data}.each([&](BytesView bytes) {
+    const std::optional<storage::RecordView> record = storage::RecordView::parse(bytes);
+    if (record) last = record->head;
+    return record && can_defer(*record);
+  });
+  if (!can_wait || last.term != led_term_) return can_wait;
+  context_.tails.add(lane(), {packed_position(last), data});
+  while (reported_ < last.index) report({lane(), led_term_, reported_ + 1}, 0);
+  return true;
+}
 
 bool LaneReplica::prepare_entry(BytesView data, StoreMillis proposed_at) {
   TimedBlocks entry{data};
@@ -168,7 +189,7 @@ bool LaneReplica::prepare_record(BytesView bytes, const storage::TimeShift& shif
     const auto* const queued = std::get_if<storage::Enqueued>(&body);
     const auto* const appended = std::get_if<storage::StreamAppended>(&body);
     if (opens_outbox(body)) {
-      context_.horizon.open_outbox(lane(), outbox_id(next.record.head), view.origin);
+      context_.horizon.open_outbox(lane(), packed_position(next.record.head), view.origin);
     } else if (queued != nullptr && queued->once) {
       new_origins_.push_back(
           OriginRow::of({view.origin, {}, {}, 0, cluster::lane_of(view.sender)}));
@@ -194,6 +215,7 @@ void LaneReplica::prepare_erase() {
   }
   context_.routes.forget(lane());
   state_ = std::make_unique<LaneState>(lane());
+  context_.tails.drop_through(lane(), UINT64_MAX);
   erases_ = true;
   led_term_ = 0;
   new_origins_.clear();
@@ -263,6 +285,11 @@ void LaneReplica::apply(std::span<const storage::CommitOutcome> outcomes) {
       report(prepared_[i].record.head, number);
     }
   }
+  if (!prepared_.empty()) {
+    const Prepared& last = prepared_.back();
+    context_.tails.drop_through(
+        lane(), packed_position(last.run.empty() ? last.record.head : last.run.heads().back()));
+  }
   prepared_.clear();
 }
 
@@ -300,7 +327,8 @@ void LaneReplica::apply_record(const Prepared& prepared, std::uint64_t journal_n
   } else if (const auto* const appended = std::get_if<storage::StreamAppended>(&body)) {
     state_->stream(appended->stream).date(appended->offset, context_.host.store_now());
   } else if (opens_outbox(body) && !std::holds_alternative<storage::OutboxPut>(body)) {
-    state_->find_outbox(outbox_id(head))->message = nullptr;  // Delayed: read again when it is due.
+    state_->find_outbox(packed_position(head))->message =
+        nullptr;  // Delayed: read again when it is due.
   }
 }
 

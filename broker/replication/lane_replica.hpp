@@ -62,6 +62,7 @@ class LaneReplica final : public StateMachine {
   // Returns 0 if it needs none.
   std::uint64_t oldest_journal_number() const;
 
+  bool defer_entry(const SharedBytes& data) override;
   bool prepare_entry(BytesView data, StoreMillis proposed_at) override;
   void prepare_erase() override;
   bool prepare_chunk(BytesView chunk, const storage::TimeShift& shift) override;

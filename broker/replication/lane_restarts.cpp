@@ -49,7 +49,7 @@ std::optional<StuckLane> LaneRestarts::find_heir(LaneId lane,
   const auto members =
       std::ranges::count(directory.members, false, &cluster::DirectoryMember::removed);
   StuckLane stuck{lane, directory.lanes[lane].home, false};
-  raft::Index newest = 0;
+  raft::Position newest;
   for (const cluster::DirectoryMember& member : directory.members) {
     if (member.removed) continue;
     const peer::Report* const report = reports_.find(member.number);
@@ -58,8 +58,8 @@ std::optional<StuckLane> LaneRestarts::find_heir(LaneId lane,
     const auto copy =
         std::ranges::lower_bound(report->leaderless, lane, {}, &peer::Report::Leaderless::lane);
     if (copy == report->leaderless.end() || copy->lane != lane) return std::nullopt;
-    if (copy->applied > newest) stuck = {lane, member.number, true};
-    newest = std::max(newest, copy->applied);
+    if (copy->last > newest) stuck = {lane, member.number, true};
+    newest = std::max(newest, copy->last);
   }
   if (directory.roles[stuck.heir - 1u].is_witness) return std::nullopt;
   return stuck;

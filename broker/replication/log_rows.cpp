@@ -1,10 +1,13 @@
 // broker/replication/log_rows.cpp
 #include "broker/replication/log_rows.hpp"
 
+#include "storage/tables/compression.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
 namespace {
+
+constexpr char compressed_block_version = 2;
 
 Error damaged_log(const std::string& what) {
   return {Errc::corrupt, "the replication log is damaged: " + what};
@@ -12,6 +15,11 @@ Error damaged_log(const std::string& what) {
 
 bool read_block(std::uint64_t number, BytesView value, StoredLogs& logs) {
   if (logs.is_new()) logs.first_block = logs.next_block = number;
+  Bytes plain;
+  if (value.starts_with(compressed_block_version)) {
+    plain = storage::decompress(value.substr(1)).value_or(Bytes{});
+    value = plain;
+  }
   LogBlock block;
   if (number != logs.next_block++ || !storage::decode_row(value, block)) return false;
   logs.bytes += value.size();
@@ -82,6 +90,14 @@ Bytes encode_block(const LogBlock& block) {
   row.reserve(bytes);
   encode_fields(block, row);
   return row;
+}
+
+void compress_block(Bytes& row) {
+  constexpr std::size_t page_bytes = 4'096;  // A sync writes at least this much.
+  if (row.size() < page_bytes || row.size() > storage::compressible_bytes_max) return;
+  Bytes compressed{compressed_block_version};
+  storage::append_compressed(row, compressed);
+  if (compressed.size() < row.size()) row = std::move(compressed);
 }
 
 Bytes block_key(std::uint64_t number) {

@@ -4,7 +4,7 @@
 //
 //   key                             value
 //   'a' lane                        the recent arrivals that the lane's last snapshot brought
-//   'b' number                      a LogBlock
+//   'b' number                      a LogBlock; from format 3 on, it can be compressed
 //   'd'                             the directory, as the cluster log has applied it
 //   'o' lane origin stream 0 rule   a remembered origin, with its offset and its outbox's lane
 //   'p' name                        a payload that entries share; from format 3 on
@@ -78,6 +78,8 @@ struct ArrivalsRow {
 inline constexpr BytesView directory_key = "d";
 inline constexpr BytesView witness_key = "w";
 Bytes encode_block(const LogBlock& block);
+// Replaces the row by one of version 2, unless that would not pay.
+void compress_block(Bytes& row);
 Bytes block_key(std::uint64_t number);
 Bytes payload_key(BytesView name);
 Bytes arrivals_key(LaneId lane);

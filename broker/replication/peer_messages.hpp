@@ -110,10 +110,10 @@ struct Report {
   };
   struct Leaderless {
     cluster::LaneId lane = 0;
-    cluster::raft::Index applied = 0;  // By the sender's copy of the lane; 0 if it has none.
+    cluster::raft::Position last;  // Of the log of the sender's copy; 0 if it has none.
     template <class Archive>
     void fields(Archive& a) {
-      a(lane, applied);
+      a(lane, last);
     }
   };
 

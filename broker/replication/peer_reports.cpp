@@ -50,7 +50,9 @@ void PeerReports::update_own(const cluster::Directory& directory) {
     const bool is_elected =
         !settings_.is_witness && replicas_[lane].group.role() == raft::Group::Role::leader;
     if (leadership_.known(lane).leader == 0 && !is_elected)
-      own_.leaderless.push_back({lane, replicas_.applied_to_copy(lane)});
+      own_.leaderless.push_back({lane, replicas_.applied_to_copy(lane) == 0
+                                           ? raft::Position{}
+                                           : replicas_[lane].group.log().last()});
   }
 }
 

@@ -26,9 +26,23 @@ struct Replica {
     bool empty() const { return !erases && !chunk && when_idle.empty(); }
   };
 
+  // Committed entries after `applied` whose rows wait, so that they are written together.
+  struct Deferred {
+    raft::Index through = 0;  // At most the commit index.
+    std::size_t bytes = 0;
+    bool is_due = false;  // Set when they are too many or too old; cleared when they are prepared.
+  };
+
+  // Followers alone can commit an entry, but a leader's backup must have all that it acknowledged.
+  raft::Index deferrable() const { return std::min(group.commit(), group.log().synced()); }
+  bool must_apply() const {
+    return group.commit() > applied && (deferred.is_due || deferred.through < deferrable());
+  }
+
   raft::Group group;
   StateMachine& machine;
   raft::Index applied = 0;
+  Deferred deferred{};
   Work work{};
   // On the leader: the entry that it is waiting to commit, and since when.
   raft::Index awaited = 0;

@@ -102,7 +102,6 @@ std::vector<GroupId> ReplicaSet::flush() {
     writer_.mark(id);
   }
   outbox_.flush();
-  writer_.write();
   return touched;
 }
 

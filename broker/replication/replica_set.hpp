@@ -28,13 +28,16 @@ class ReplicaSet {
   // Gives up this node's copy of the group.
   void erase(GroupId id);
 
+  void compress_blocks() { writer_.compress_blocks(); }
   PayloadExchange& payloads() { return payloads_; }
   bool admit(const raft::Append& append) { return writer_.admit(append); }
   void on_outcomes(const std::vector<storage::CommitOutcome>& outcomes);
   void suspect(MemberNumber peer);
   void tick();
-  // Returns the groups that were touched since the last call.
+  // Sends the groups' output. Returns the groups that were touched since the last call.
   std::vector<GroupId> flush();
+  // Starts a write of what the flushed groups have to store, unless one is in progress.
+  void write() { writer_.write(); }
   bool is_idle() const { return writer_.is_idle(); }
   std::uint64_t ticks() const { return ticks_; }
   bool is_stalled() const { return writer_.waited() > settings_.raft.election_timeout; }

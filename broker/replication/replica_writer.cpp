@@ -22,15 +22,43 @@ ReplicaWriter::ReplicaWriter(ReplicationHost& host, const ReplicationSettings& s
     : host_(host),
       settings_(settings),
       replicas_(replicas),
-      first_block_(logs.first_block),
-      next_block_(logs.next_block),
-      block_bytes_(logs.bytes),
+      blocks_{logs.first_block, logs.next_block, logs.bytes},
       payloads_(logs) {}
 
+void ReplicaWriter::defer_entries(Replica& replica) {
+  Replica::Deferred& deferred = replica.deferred;
+  deferred.through = std::max(deferred.through, replica.applied);
+  for (; deferred.through < replica.deferrable(); ++deferred.through) {
+    const raft::Entry& entry = replica.group.log().at(deferred.through + 1);
+    if (!entry.data || !replica.machine.defer_entry(entry.data)) break;
+    deferred.bytes += entry.bytes();
+    deferring_.is_busy = true;
+  }
+  if (deferred.bytes > settings_.log_bytes / 16 / cluster::lane_count) deferred.is_due = true;
+}
+
+// The lanes take turns, so that no write is large.
+void ReplicaWriter::age_deferred() {
+  constexpr std::size_t ticks_max = 10;
+  const bool is_busy = std::exchange(deferring_.is_busy, false);
+  const std::size_t turn = ++deferring_.ticks % ticks_max;
+  for (std::size_t id = 0; id < replicas_.size(); ++id) {
+    Replica& replica = replicas_[id];
+    if (replica.deferred.through > replica.applied && (!is_busy || id % ticks_max == turn))
+      replica.deferred.is_due = true;
+  }
+}
+
+bool ReplicaWriter::is_idle() const {
+  const auto is_behind = [](const Replica& each) { return each.group.commit() > each.applied; };
+  return !write_ && marked_.empty() && std::ranges::none_of(replicas_, is_behind);
+}
+
 void ReplicaWriter::mark(GroupId id) {
-  const Replica& replica = replicas_[id];
-  const bool has_work = replica.group.has_unsaved() || replica.group.commit() > replica.applied ||
-                        !replica.work.empty();
+  Replica& replica = replicas_[id];
+  defer_entries(replica);
+  const bool has_work =
+      replica.group.has_unsaved() || replica.must_apply() || !replica.work.empty();
   if (!has_work || is_marked_.test(id)) return;
   is_marked_.set(id);
   marked_.push_back(id);
@@ -66,13 +94,14 @@ void ReplicaWriter::write() {
   if (is_checkpoint) {
     cut_longest_logs(settings_.log_bytes / 8, &raft::Group::not_pinned);
     add_checkpoint(block);
-    next.rows.erase_range(storage::Family::log, block_key(first_block_), block_key(next_block_));
-    first_block_ = next_block_;
-    block_bytes_ = 0;
+    next.rows.erase_range(storage::Family::log, block_key(blocks_.first), block_key(blocks_.next));
+    blocks_.first = blocks_.next;
+    blocks_.bytes = 0;
   }
   next.block = encode_block(block);
-  block_bytes_ += next.block.size() + payloads_.write(block, is_checkpoint, next.rows);
-  ++next_block_;
+  blocks_.bytes += next.block.size() + payloads_.write(block, is_checkpoint, next.rows);
+  if (blocks_.are_compressed) compress_block(next.block);
+  ++blocks_.next;
   submit(write_.emplace(std::move(next)), false);
 }
 
@@ -82,7 +111,7 @@ bool ReplicaWriter::prepare(Part& part, GroupSave& save, EntryBytes& applying) {
   for (const auto& each : std::exchange(replica.work.when_idle, {})) each();
   if (!replica.is_loading) prepare_work(replica, part);
   if (std::exchange(replica.is_newly_loaded, false)) part.applied = replica.applied;
-  if (replica.group.is_complete()) prepare_entries(replica, part, applying);
+  if (replica.group.is_complete() && replica.must_apply()) prepare_entries(replica, part, applying);
   if (!part.has_rows && !part.applied && !replica.group.has_unsaved()) {
     mark(part.id);  // It may have found the budget used up.
     return false;
@@ -98,6 +127,7 @@ void ReplicaWriter::prepare_work(Replica& replica, Part& part) {
   if (std::exchange(work.erases, false)) {
     replica.machine.prepare_erase();
     replica.applied = 0;
+    replica.deferred = {};
     part.has_rows = true;
   } else if (work.chunk) {
     if (work.stores_payloads && std::exchange(stores_payloads_, true)) return mark(part.id);
@@ -137,15 +167,16 @@ void ReplicaWriter::prepare_entries(Replica& replica, Part& part, EntryBytes& ap
           {Errc::newer, "group " + std::to_string(part.id) + " has an unreadable log entry"});
     }
   }
+  if (part.applied >= replica.deferred.through) replica.deferred = {replica.deferred.through};
 }
 
 // Every commit waits for a checkpoint, so it must be small. Long logs get time to be sent to their
 // followers before they are cut for one.
 bool ReplicaWriter::is_checkpoint_due() const {
   if (log_bytes_ > settings_.log_bytes / 8) {
-    return block_bytes_ > 2 * (log_bytes_ + settings_.log_bytes);
+    return blocks_.bytes > 2 * (log_bytes_ + settings_.log_bytes);
   }
-  return block_bytes_ > 2 * log_bytes_ + settings_.log_bytes / 32;
+  return blocks_.bytes > 4 * log_bytes_ + settings_.log_bytes / 32;
 }
 
 // Replaces the saves in the block by every group as a whole.
@@ -180,7 +211,7 @@ void ReplicaWriter::submit(Write& write, bool resumes) {
   }
   for (storage::CommitUnit& unit : units) unit.joins_next = true;
   units.emplace_back().rows = write.rows;
-  units.back().rows.put(storage::Family::log, block_key(next_block_ - 1), write.block);
+  units.back().rows.put(storage::Family::log, block_key(blocks_.next - 1), write.block);
   last_units_ = write.units = units.size();
   write.has_failed = false;
   host_.submit(std::move(units), resumes);
@@ -211,6 +242,7 @@ std::vector<GroupId> ReplicaWriter::on_outcomes(
 
 void ReplicaWriter::tick() {
   if (write_ && write_->has_failed) submit(*write_, true);
+  age_deferred();
   compact();
 }
 

@@ -4,6 +4,9 @@
 // their committed entries. Each write is one atomic batch, and one is in progress at a time, so the
 // rows always match the applied index in the log. A write that finds the disk full is repeated.
 //
+// The rows of telemetry are deferred for up to a second. Its entries are synced in the log, which
+// is cut only up to the applied index, so a restart applies them again.
+//
 // It also bounds the logs. Entries stay in memory until every replica has them or the budget is
 // used up. When most of the stored blocks are obsolete, it stores what remains anew and erases
 // them.
@@ -40,7 +43,9 @@ class ReplicaWriter {
 
   // Returns how long the write in progress has taken, or 0.
   Duration waited() const;
-  bool is_idle() const { return !write_ && marked_.empty(); }
+  bool is_idle() const;
+  // It needs format version 3.
+  void compress_blocks() { blocks_.are_compressed = true; }
 
  private:
   struct Part {
@@ -49,6 +54,15 @@ class ReplicaWriter {
     bool has_rows = false;
     std::function<void()> on_chunk;
     std::size_t units = 0;
+  };
+  struct StoredBlocks {
+    std::uint64_t first = 0, next = 0;
+    std::size_t bytes = 0;  // Before compression.
+    bool are_compressed = false;
+  };
+  struct Deferring {
+    std::size_t ticks = 0;
+    bool is_busy = false;  // Set if an entry was deferred since the last tick.
   };
   struct Write {
     std::vector<Part> parts;
@@ -61,6 +75,8 @@ class ReplicaWriter {
     std::vector<std::size_t> order{};  // From group_by_message(), if it shares messages.
   };
 
+  void defer_entries(Replica& replica);
+  void age_deferred();
   bool prepare(Part& part, GroupSave& save, EntryBytes& applying);
   void prepare_work(Replica& replica, Part& part);
   void prepare_entries(Replica& replica, Part& part, EntryBytes& applying);
@@ -77,8 +93,8 @@ class ReplicaWriter {
   std::vector<GroupId> marked_;
   std::bitset<cluster::group_count> is_marked_;
   std::optional<Write> write_;
-  std::uint64_t first_block_, next_block_;
-  std::size_t block_bytes_;     // Of the stored blocks.
+  StoredBlocks blocks_;
+  Deferring deferring_;
   std::size_t last_units_ = 0;  // Of the previous write; the next is likely to have as many.
   std::size_t log_bytes_ = 0;   // Of the entries and payloads in memory, as of the last tick.
   // Set once the write has a chunk with a new payload. Others wait, so that they can borrow it.

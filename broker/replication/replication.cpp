@@ -195,11 +195,16 @@ void Replication::tick() {
   leadership_.tick(has_majority());
 }
 
-void Replication::pump() {
-  parts_->context.packs_streams = directory_.is_above_base_format();
+void Replication::pump(bool starts_write) {
+  if (directory_.is_above_base_format()) {
+    parts_->context.packs_streams = true;
+    replicas_.compress_blocks();
+  }
+  const std::vector<GroupId> touched = replicas_.flush();
   std::vector<LaneCommit>& commits = parts_->context.commits;
   if (!commits.empty()) host().report_commits(std::exchange(commits, {}));
-  leadership_.update(replicas_.flush());
+  if (starts_write) replicas_.write();
+  leadership_.update(touched);
 }
 
 std::uint64_t Replication::journal_needed() const {
@@ -267,8 +272,8 @@ ReplicationStatus Replication::status() const {
         std::max({status.highest_term, own.term(), claim.term, directory_.groups[id].restart.term});
     const raft::Configuration& configuration =
         claim.term == 0 && own.is_complete() ? own.log().configuration() : claim.configuration;
-    status.groups.push_back(
-        {leader, configuration.voters, claim.in_sync, is_complete, replicas_.applied_to_copy(id)});
+    status.groups.push_back({leader, configuration.voters, claim.in_sync, is_complete,
+                             replicas_.applied_to_copy(id), own.commit()});
   }
   return status;
 }

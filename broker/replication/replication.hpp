@@ -5,6 +5,8 @@
 //
 //   shard --propose()--> Raft log, on a majority --> rows --> LaneReplica --LaneCommit--> shard
 //
+// Telemetry is reported at its commit, and its rows follow; see ReplicaWriter.
+//
 // The owner passes inputs in, calls pump() after them, and tick() every tick_interval.
 //
 // No IO: everything goes through ReplicationHost. Used on one thread.
@@ -54,7 +56,8 @@ class Replication {
   Controller& controller() { return controller_; }
 
   void tick();
-  void pump();
+  // Without `starts_write`, it must be called again soon.
+  void pump(bool starts_write = true);
 
   ReplicationStatus status() const;
   // Returns true if no write and no snapshot is in progress.

@@ -18,7 +18,8 @@ struct LaneStatus {
   std::vector<cluster::MemberNumber> in_sync;
   bool is_complete = false;  // It has a leader, and exactly the planned replicas are in sync.
 
-  cluster::raft::Index applied = 0;  // By this node's copy of the lane; 0 if it has none.
+  cluster::raft::Index applied = 0;    // By this node's copy of the lane; 0 if it has none.
+  cluster::raft::Index committed = 0;  // As far as this node knows.
   bool operator==(const LaneStatus&) const = default;
 };
 

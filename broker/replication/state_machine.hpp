@@ -39,6 +39,9 @@ class StateMachine {
  public:
   virtual ~StateMachine() = default;
 
+  // Offers a committed entry before it is prepared. Returns true if its rows can wait, and the
+  // state machine has then reported the commit. REQUIRES: earlier entries are applied or deferred.
+  virtual bool defer_entry(const SharedBytes& /*data*/) { return false; }
   // A committed entry, proposed at this time by this node's clock. Returns false if it is
   // malformed.
   virtual bool prepare_entry(BytesView data, StoreMillis proposed_at) = 0;

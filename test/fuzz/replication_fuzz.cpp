@@ -10,10 +10,13 @@
 #include "broker/app/store/cluster_restore.hpp"
 #include "broker/replication/log_rows.hpp"
 #include "broker/replication/peer_messages.hpp"
+#include "broker/replication/telemetry_run.hpp"
 #include "broker/replication/timed_blocks.hpp"
 #include "broker/session/peer/cluster_clock.hpp"
 #include "storage/base/check.hpp"
 #include "storage/kv/mem_kv.hpp"
+#include "storage/tables/schema.hpp"
+#include "storage/tables/stream_packs.hpp"
 
 namespace naru::broker {
 namespace {
@@ -26,6 +29,23 @@ void as_frame(BytesView bytes) {
     NARU_CHECK(group < cluster::group_count);
     return true;
   });
+}
+
+void as_telemetry(BytesView bytes) {
+  storage::Batch rows;
+  rows.put(storage::Family::stream, storage::stream_key(0, "s", 9), bytes);
+  const auto record = storage::RecordView::parse(bytes);
+  if (TelemetryRun run; record && run.add(*record)) {
+    storage::Record decoded;
+    NARU_CHECK(storage::decode_record(bytes, decoded));
+    run.write(rows, true);
+  }
+  storage::MemKv store;
+  NARU_CHECK(store.commit(rows, storage::Durability::synced).has_value());
+  const Bytes end = storage::stream_key(0, "s", 8);
+  for (const auto at = storage::scan_unpacked(store, storage::Family::stream, {}, end); at->valid();
+       at->next())
+    NARU_CHECK(at->key() < end);
 }
 
 void as_log(BytesView bytes) {
@@ -45,6 +65,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const BytesView bytes{reinterpret_cast<const char*>(data), size};
   broker::as_frame(bytes);
   broker::as_log(bytes);
+  broker::as_telemetry(bytes);
   std::set<Bytes> missing;
   NARU_CHECK(broker::PayloadPool{}.attach(bytes, missing) == nullptr);
   broker::ClusterClock clock{1, {{2, 0}}};

@@ -130,23 +130,25 @@ awaitable<HttpResponse> BackupSource::pause() {
   co_return refuse(503, "it is waiting for another node");
 }
 
-std::vector<std::uint64_t> BackupSource::applied(bool only_led) {
+std::vector<std::uint64_t> BackupSource::indexes_of(Position position) {
   std::vector<std::uint64_t> indexes(cluster::lane_count);
   const std::optional<ReplicationStatus> status = control_.replication();
   for (LaneId lane = 0; lane < cluster::lane_count; ++lane) {
     const MemberNumber leader =
         status ? status->groups[lane].leader : node_.membership.cluster->home_of(lane);
-    if (leader == node_.membership.member || (status && !only_led))
-      indexes[lane] = status ? status->groups[lane].applied : 1;
+    if (status && position == Position::written) {
+      indexes[lane] = status->groups[lane].applied;
+    } else if (leader == node_.membership.member) {
+      indexes[lane] = status ? status->groups[lane].committed : 1;
+    }
   }
   return indexes;
 }
 
-// A leader acknowledges only what it has applied.
 awaitable<HttpResponse> BackupSource::positions() {
   auto waiting = await_fresh_status(&control_);
   co_await std::move(waiting);
-  Json body{{"applied", applied(true)}};
+  Json body{{"applied", indexes_of(Position::acknowledged)}};
   auto asking = ask_all<std::uint32_t>(&control_, highest_term_on);
   const std::vector<std::uint32_t> terms = co_await std::move(asking);
   body["term"] = std::ranges::max(terms);
@@ -157,12 +159,13 @@ awaitable<HttpResponse> BackupSource::checkpoint(std::vector<std::uint64_t> need
   std::vector<std::uint64_t> any_copy = needed;
   for (std::uint64_t& each : any_copy) each = std::min<std::uint64_t>(each, 1);
   const Patience patience{HttpRequest{}, backup_wait_seconds};
-  while (lanes_at(applied(false), needed) != lanes_at(applied(false), any_copy) &&
+  while (lanes_at(indexes_of(Position::written), needed) !=
+             lanes_at(indexes_of(Position::written), any_copy) &&
          !patience.over()) {
     auto moment = Patience::pause();
     co_await std::move(moment);
   }
-  std::vector<std::uint16_t> lanes = lanes_at(applied(false), needed);
+  std::vector<std::uint16_t> lanes = lanes_at(indexes_of(Position::written), needed);
   MakeCopy make;
   if (!lanes.empty())
     make = [this](const std::string& directory) { return node_.store.kv->checkpoint(directory); };
@@ -197,7 +200,8 @@ awaitable<HttpResponse> BackupSource::reply_with_copy(MakeCopy make,
   // A lane may have left this node meanwhile.
   auto waiting = await_fresh_status(&control_);
   co_await std::move(waiting);
-  std::erase_if(lanes, [now = applied(false)](LaneId lane) { return now[lane] == 0; });
+  std::erase_if(lanes,
+                [now = indexes_of(Position::written)](LaneId lane) { return now[lane] == 0; });
   body["lanes"] = lanes;
   body["files"] = *files;
   co_return reply(body);

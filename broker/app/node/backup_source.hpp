@@ -51,8 +51,12 @@ class BackupSource {
   awaitable<void> set_pause(StoreMillis until);
   awaitable<void> end();
   awaitable<void> end_when_silent(std::uint64_t id);
-  // By lane; 0 if this node has no copy. Without replication, a lane's one copy is always at 1.
-  std::vector<std::uint64_t> applied(bool only_led);
+  enum class Position : std::uint8_t {
+    acknowledged,  // 0 unless this node leads the lane.
+    written,       // 0 unless this node has the lane's rows.
+  };
+  // By lane. An unreplicated lane's index is 1.
+  std::vector<std::uint64_t> indexes_of(Position position);
 
   Control& control_;
   const NodeStatus& node_;

@@ -127,7 +127,7 @@ struct LaneProposal {
   std::vector<std::pair<std::size_t, storage::MessageRef>> detached{};
 };
 
-// The lane's next records are committed, and their rows are on this node's disk.
+// The lane's next records are committed, and this node can read them.
 struct LaneCommit {
   LaneId lane = 0;
   std::uint32_t term = 0;

@@ -12,6 +12,7 @@ namespace naru::broker::replica_rig {
 // Holds the chunks that were written since the last erasure.
 class ChunkMachine final : public StateMachine {
  public:
+  bool defer_entry(const SharedBytes& data) override { return data->starts_with('d'); }
   bool prepare_entry(BytesView, StoreMillis) override { return true; }
   void prepare_erase() override { written.clear(); }
   bool prepare_chunk(BytesView chunk, const storage::TimeShift&) override {
@@ -80,9 +81,11 @@ struct ReplicaRig {
   void finish_write() {
     replicas.on_outcomes(std::vector<storage::CommitOutcome>(std::exchange(host.unanswered, 0)));
     replicas.flush();
+    replicas.write();
   }
   void finish_writes() {
     replicas.flush();
+    replicas.write();
     while (host.unanswered != 0) finish_write();
   }
 

@@ -33,7 +33,7 @@ std::vector<peer::Message> sample_messages() {
           peer::Remove{4},
           peer::PreferLeader{{7, 200}, 2},
           peer::Name{"naru-0"},
-          peer::Report{{3, 1}, 2, false, true, {{7, 900}}, {{256, 3, true}}},
+          peer::Report{{3, 1}, 2, false, true, {{7, {2, 900}}}, {{256, 3, true}}},
           peer::RestartLanes{{{7, {70'000, 2}}}},
           peer::SharedPayload{"name", "bytes"},
           peer::PayloadMissing{"name"},

@@ -14,6 +14,7 @@ TEST_CASE("A snapshot is not mistaken for another leader's with the same number"
   const auto offer = [&](MemberNumber leader, raft::Term term, BytesView data) {
     rig.receiver.on(leader, 0, {term, {term, 10}, three_voters, 7, 0, true, Bytes{data}}, {});
     rig.replicas.flush();
+    rig.replicas.write();
   };
   offer(1, 1, "first");
   rig.finish_write();
