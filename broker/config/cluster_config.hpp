@@ -35,6 +35,7 @@ struct ClusterConfig {
   std::string node_name, zone;
   bool witness = false;
   Millis replace_after{};
+  Millis batch_interval{};
   KeyPlaces places;  // "cluster" is the line that opens the section.
 
   const HostPort& reached_at() const { return advertise ? *advertise : address; }

@@ -36,12 +36,14 @@ ShardCore::ShardCore(ShardSettings settings, RouteTable& routes, const Gate& gat
 
 ShardCore::~ShardCore() = default;
 
+TelemetryBeat& ShardCore::beat() { return lanes_.context().units.beat(); }
 LaneFleet& ShardCore::fleet() { return devices_->fleet; }
 LaneShadows& ShardCore::shadows() { return devices_->shadows; }
 
 // What clients have sent while this process stood still is read before anybody else can say that
 // the word of other nodes is overdue. Until they have answered, or are given up, it waits.
 void ShardCore::begin_turn(Instant now, StoreMillis store_now, WallMillis wall) {
+  beat().begin_turn(now, wall);
   const bool is_late = now > routes_.good_until();
   look_at_ = is_late ? now + look_again : Instant::never();
   if (std::exchange(is_late_, is_late) != is_late) set_cluster(settings_.cluster);
@@ -231,6 +233,7 @@ void ShardCore::on(hop::Forward& forward) {
 }
 
 void ShardCore::on(hop::StreamAppend& append) {
+  beat().note(append);
   if (append.stream == state_stream) return fleet().on(append);
   lanes_.on(append);
 }
@@ -271,6 +274,7 @@ void ShardCore::pass(std::uint64_t ticket) {
 }
 
 void ShardCore::set_cluster(ClusterView view) {
+  beat().hurry();  // Leadership relies on the hops of a view being sent with its turn.
   fleet().flush();
   view.is_late = is_late_ || settings_.rules.is_incomplete;
   const ClusterView before = std::exchange(settings_.cluster, std::move(view));

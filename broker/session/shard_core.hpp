@@ -62,6 +62,7 @@ class ShardCore {
   Front& front() { return *front_; }
   LaneShard& lanes() { return lanes_; }
   LaneFleet& fleet();
+  TelemetryBeat& beat();
   LaneShadows& shadows();
   const ShardCounters& counters() const { return counters_; }
   Publisher& publisher() { return *publisher_; }

@@ -30,6 +30,8 @@ struct CommitUnit {
   bool joins_next = false;
   std::uint64_t lender =
       0;  // If set, the journal entry that has the payload which `message` lacks.
+  bool gathers =
+      false;  // Set if other publishers will soon add to its batch, however small the last one was.
 };
 
 struct CommitOutcome {

@@ -31,6 +31,7 @@ struct Submission {
   std::vector<CommitUnit> units;
   std::size_t bytes = 0;
   bool urgent = false;
+  bool is_hurried = false;  // An urgent unit of it does not gather.
   bool resume = false;
   TimePoint arrived;
   std::size_t next = 0;  // The first unit that is in no batch yet.
@@ -44,6 +45,7 @@ Submission make_submission(std::size_t source, std::vector<CommitUnit>&& units) 
     if (unit.message && unit.message.get() != last_message) made.bytes += unit.message->size();
     last_message = unit.message.get();
     made.urgent = made.urgent || unit.urgent;
+    made.is_hurried = made.is_hurried || (unit.urgent && !unit.gathers);
   }
   return made;
 }
@@ -53,10 +55,12 @@ struct Waiting {
   std::size_t bytes = 0;
   std::optional<TimePoint> since;
   std::optional<TimePoint> urgent_since;
+  bool is_hurried = false;
 
   void add(const Submission& submission) {
     if (submission.units.empty()) return;
     bytes += submission.bytes;
+    is_hurried = is_hurried || submission.is_hurried;
     if (!since) since = submission.arrived;
     if (submission.urgent && !urgent_since) urgent_since = submission.arrived;
   }
@@ -163,7 +167,7 @@ void Committer::Loop::enter(Submission&& submission) {
     // Only what brings the next commit forward is worth a wake-up.
     wake = asleep_ &&
            (waiting_.since != before.since || waiting_.urgent_since != before.urgent_since ||
-            waiting_.bytes >= options_.batch_bytes_max);
+            waiting_.is_hurried != before.is_hurried || waiting_.bytes >= options_.batch_bytes_max);
     if (wake) asleep_ = false;
   }
   if (wake) wake_.notify_one();
@@ -223,7 +227,7 @@ std::optional<TimePoint> Committer::Loop::due() const {
   if (!waiting_.since) return {};
   if (waiting_.bytes >= options_.batch_bytes_max) return TimePoint{};
   if (!waiting_.urgent_since) return *waiting_.since + options_.lazy_max;
-  if (last_units_ < few_units) return TimePoint{};
+  if (waiting_.is_hurried && last_units_ < few_units) return TimePoint{};
   return std::min(last_end_ + options_.gather, *waiting_.urgent_since + options_.gather_max);
 }
 

@@ -8,7 +8,7 @@
 // Owned by the composition root. The store must outlive it, and so must what Done refers to.
 // Bounded by what callers have in flight: back-pressure is theirs, nothing is refused here.
 //
-//   idle      few units in the last batch: commit at once
+//   idle      few units in the last batch, and one that does not gather: commit at once
 //   busy      gather until `gather` after the last commit, or batch_bytes_max
 //   lazy      nobody waits: up to lazy_max for a unit that cannot
 //

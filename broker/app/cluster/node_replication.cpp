@@ -26,6 +26,7 @@ NodeReplication::NodeReplication(boost::asio::io_context& context,
       shards_(shards),
       recovery_(std::make_unique<ReplicaRecovery>(*this, settings, store.horizon, routes)) {
   shared_.status.groups.resize(cluster::group_count);
+  writing_.release = std::make_unique<boost::asio::steady_timer>(context_);
 }
 
 void NodeReplication::use(
@@ -58,7 +59,7 @@ Replication& NodeReplication::core() {
   if (!std::exchange(is_pump_posted_, true)) {
     boost::asio::post(context_, [this] {
       is_pump_posted_ = false;
-      core_->pump();
+      core_->pump(!writing_.is_held);
     });
   }
   return *core_;
@@ -94,7 +95,21 @@ void NodeReplication::on_acknowledged() {
 }
 
 void NodeReplication::propose(std::vector<LaneProposal> proposals) {
-  post([this, moved = std::move(proposals)]() mutable { core_->propose(std::move(moved)); });
+  post([this, moved = std::move(proposals)]() mutable {
+    hold_write(moved.front().is_on_beat);
+    core_->propose(std::move(moved));
+  });
+}
+
+void NodeReplication::hold_write(bool is_on_beat) {
+  constexpr Millis frame_time{2};
+  if (std::exchange(writing_.is_held, is_on_beat) || !is_on_beat) return;
+  writing_.release->expires_after(frame_time);
+  writing_.release->async_wait([this](const boost::system::error_code& error) {
+    if (error) return;
+    writing_.is_held = false;
+    core_->pump();
+  });
 }
 
 void NodeReplication::ask_journal_need(std::function<void(LaneShard::JournalNeed)> then) {

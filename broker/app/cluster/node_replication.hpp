@@ -10,6 +10,7 @@
 #pragma once
 
 #include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
 #include <boost/asio/thread_pool.hpp>
 #include <memory>
 #include <mutex>
@@ -85,6 +86,9 @@ class NodeReplication final : public ReplicationHost, public LaneControl {
     std::size_t source = 0;
     std::function<void()> on_applied;
     std::unique_ptr<ReplicaReader> reader;
+    // Set for a moment after a beat, so that one sync covers the entries of all leaders.
+    bool is_held = false;
+    std::unique_ptr<boost::asio::steady_timer> release;
   };
   struct Clients {
     LaneCarrier* carrier = nullptr;
@@ -120,6 +124,7 @@ class NodeReplication final : public ReplicationHost, public LaneControl {
   // Runs the work on the cluster's thread, and pumps the core afterwards.
   void post(std::function<void()> work);
   void obey(std::function<void(Controller&)> request);
+  void hold_write(bool is_on_beat);
   void follow_status();
   void steer_clients(const ReplicationStatus& status);
 

@@ -37,6 +37,12 @@ std::uint16_t shard_count(const Config& config) {
   return static_cast<std::uint16_t>(config.shards != 0 ? config.shards : processors);
 }
 
+Millis beat_of(const Config& config, bool is_replicated) {
+  if (!is_replicated) return config.commit_interval;
+  const Millis interval = config.cluster.batch_interval;
+  return interval.count() == 0 ? interval : std::max(interval, config.commit_interval);
+}
+
 // `name` is a literal, which debuggers and top show.
 std::unique_ptr<asio::thread_pool> start_thread(const char* name) {
   auto pool = std::make_unique<asio::thread_pool>(1);
@@ -92,6 +98,8 @@ std::string Node::stuck_part(Duration limit) {
 ShardSettings Node::settings_of(const Config& config, std::uint16_t shard) const {
   ShardSettings settings;
   static_cast<DeliverySettings&>(settings) = delivery_settings(config);
+  settings.beat_ms =
+      static_cast<std::uint32_t>(beat_of(config_, membership_.replication != nullptr).count());
   settings.node = store_.node.node;
   settings.incarnation = store_.node.incarnation;
   settings.was_stopped = store_.last_run.was_stopped;

@@ -109,6 +109,7 @@ class Shard {
   void open_turn();
   void flush();
   bool carry_out();
+  void propose();
   void deliver(Place place, std::vector<Hop>& hops);
   void take_mail();
   void send_all();

@@ -18,6 +18,7 @@ struct DeliverySettings {
   std::uint32_t shared_payload_min = 8 << 10;
   // A lane's log of state changes is compacted only above this size, and in steps of this size.
   std::uint32_t state_log_bytes = 32 << 10;
+  std::uint32_t beat_ms = 0;  // See TelemetryBeat; 0 turns it off.
   // Returns the QoS with which a subscription gets a message.
   std::uint8_t delivery_qos(std::uint8_t published, std::uint8_t subscribed) const {
     return upgrades_qos ? subscribed : std::min(published, subscribed);

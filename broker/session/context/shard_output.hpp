@@ -118,13 +118,15 @@ struct Denial {
   std::uint64_t more = 0;  // Of the same client, user and kind, since the last that was told.
 };
 
-// The records that a lane's leader has made in one turn. They become one entry of its Raft log.
+// The records that a lane's leader has made in one turn or beat. They become one entry of its Raft
+// log.
 struct LaneProposal {
   LaneId lane = 0;
   std::uint32_t term = 0;
   Blocks records;  // Each encoded.
   // The records, by their position, whose message was encoded without its payload.
   std::vector<std::pair<std::size_t, storage::MessageRef>> detached{};
+  bool is_on_beat = false;  // Set if the other leaders propose at the same moment.
 };
 
 // The lane's next records are committed, and this node can read them.

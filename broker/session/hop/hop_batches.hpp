@@ -42,6 +42,7 @@ class HopBatches {
   }
   std::vector<Batch>& here() { return here_; }  // By shard of this node.
   // By place on other nodes, and `nowhere`.
+  std::map<Place, Batch>& away() { return away_; }
   std::map<Place, Batch> take_away() { return std::exchange(away_, {}); }
   void lose(MemberNumber node) {
     std::erase_if(away_, [&](const auto& batch) { return member_of(batch.first) == node; });

@@ -5,6 +5,7 @@
 
 #include "broker/session/context/planted_fault.hpp"
 #include "storage/base/check.hpp"
+#include "storage/tables/lane_rows.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -13,6 +14,21 @@ using namespace storage;  // NOLINT: the records are the vocabulary of this file
 
 namespace {
 constexpr std::size_t unit_bytes = 512;  // What is kept of any besides: its records and replies.
+
+// Returns true if only the senders of appends wait for the unit. TelemetryBeat has seen those.
+bool answers_appends(const PendingUnit& unit) {
+  const auto is_of_append = [](const PendingRecord& each) {
+    const Body& body = each.record.body;
+    if (std::holds_alternative<StreamAppended>(body) ||
+        std::holds_alternative<StatesChanged>(body) ||
+        std::holds_alternative<StatesCompacted>(body))
+      return true;
+    const std::optional<DeviceRowName> row = device_row_name(body);
+    return row && row->kind == DeviceRowKind::state;
+  };
+  return unit.request == 0 && !unit.records.empty() &&
+         std::ranges::all_of(unit.records, is_of_append);
+}
 }  // namespace
 
 // ---- a unit that is being put together ---------------------------------------------------------
@@ -67,6 +83,7 @@ LaneUnits::LaneUnits(const ShardSettings& settings, ShardOutput& output)
 void LaneUnits::submit(PendingUnit pending, CommitUnit unit, bool urgent) {
   const bool is_proposed = is_replicated() && !pending.records.empty();
   if (failing_ && !is_proposed) return on_failed(pending);
+  if (urgent && beat_.is_gathering() && !answers_appends(pending)) beat_.hurry();
   if (settings_.planted ==
       (is_proposed ? PlantedFault::ack_before_majority : PlantedFault::ack_before_commit)) {
     std::erase_if(pending.replies, [this](PendingReply& reply) {
@@ -86,6 +103,7 @@ void LaneUnits::submit(PendingUnit pending, CommitUnit unit, bool urgent) {
   if (is_proposed) return replicated_.add(std::move(pending));
   unit.ticket = ++submitted_;
   unit.urgent = urgent;
+  unit.gathers = beat_.is_gathering();
   output_.units.push_back(std::move(unit));
   pending_.push_back(std::move(pending));
 }

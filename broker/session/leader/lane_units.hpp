@@ -19,6 +19,7 @@
 
 #include "broker/session/context/failed_publishes.hpp"
 #include "broker/session/context/shard_output.hpp"
+#include "broker/session/context/telemetry_beat.hpp"
 #include "broker/session/leader/pending_unit.hpp"
 #include "broker/session/leader/replicated_units.hpp"
 #include "broker/session/state/lane_state.hpp"
@@ -38,6 +39,7 @@ class LaneUnits {
   PendingUnit take(const storage::CommitOutcome& outcome);
   // In a replicated cluster, units with records go there instead of to the committer.
   bool is_replicated() const { return settings_.cluster.is_replicated; }
+  TelemetryBeat& beat() { return beat_; }
   ReplicatedUnits& replicated() { return replicated_; }
   std::optional<PendingUnit> take_replicated();
   // Tells whoever waits for it.
@@ -88,6 +90,7 @@ class LaneUnits {
   std::uint64_t journal_committed_ = 0;
   FailedPublishers failed_;
   ReplicatedUnits replicated_;
+  TelemetryBeat beat_{settings_};
   bool failing_ = false;
 };
 

@@ -25,9 +25,10 @@ namespace naru::broker {
 
 class ReplicatedUnits {
  public:
-  // Adds the unit's records to this turn's proposals. Returns their encoded size. Queued payloads
+  // Adds the unit's records to the next proposals. Returns their encoded size. Queued payloads
   // of at least `detached_min` bytes are not copied, and count once for consecutive units.
   std::size_t propose(const PendingUnit& unit, std::size_t detached_min);
+  bool has_proposals() const { return !proposals_.empty(); }
   std::vector<LaneProposal> take_proposals() { return std::exchange(proposals_, {}); }
   // A unit without records finishes after all earlier ones.
   void add(PendingUnit unit);

@@ -357,6 +357,21 @@ TEST_CASE("Committer gathers under load until the batch is full", "[committer]")
   CHECK(bench.store.counts().commits == 3);
 }
 
+TEST_CASE("Committer lets a unit that gathers wait for one that does not", "[committer]") {
+  Committer::Options options;
+  options.gather = options.gather_max = never;
+  Bench bench{options};
+  bench.committer.submit(bench.a, many(1));
+  bench.from_a.await(1);
+  std::vector<CommitUnit> gathering = list(row_unit(1, "k", "v"));
+  gathering.front().gathers = true;
+  bench.committer.submit(bench.b, std::move(gathering));
+  std::this_thread::sleep_for(Millis{20});
+  bench.committer.submit(bench.b, list(row_unit(2, "k", "v")));
+  bench.from_b.await(2);
+  CHECK(bench.store.counts().commits == 2);
+}
+
 TEST_CASE("Committer gathers no longer than an urgent unit may wait", "[committer]") {
   Committer::Options options;
   options.gather = GENERATE(Duration{Millis{1}}, never);
