@@ -9,7 +9,7 @@
 namespace naru::cluster::raft {
 
 Log::Log(Position base, Configuration configuration, std::deque<Entry> entries)
-    : base_(base), configurations_{std::move(configuration)} {
+    : base_(base), last_(base), configurations_{std::move(configuration)} {
   for (Entry& entry : entries) append(std::move(entry));
   synced_ = saving_ = last().index;
 }
@@ -20,6 +20,7 @@ std::size_t Log::offset_of(Index index) const {
 }
 
 Position Log::position_at(Index index) const {
+  if (index == last_.index) return last_;
   return index == base_.index ? base_ : Position{at(index).term, index};
 }
 
@@ -46,6 +47,7 @@ void Log::append(Entry entry) {
     configurations_.push_back(*entry.configuration);
   }
   bytes_ += entry.bytes();
+  last_ = {entry.term, last_.index + 1};
   entries_.push_back(std::move(entry));
 }
 
@@ -54,6 +56,7 @@ void Log::truncate(Index index) {
     if (entries_.back().configuration) configurations_.pop_back();
     bytes_ -= entries_.back().bytes();
     entries_.pop_back();
+    last_ = entries_.empty() ? base_ : Position{entries_.back().term, last_.index - 1};
   }
   synced_ = std::min(synced_, index);
   saving_ = std::min(saving_, index);

@@ -22,7 +22,7 @@ class Log {
   Log(Position base, Configuration configuration, std::deque<Entry> entries = {});
 
   Position base() const { return base_; }
-  Position last() const { return position_at(base_.index + entries_.size()); }
+  Position last() const { return last_; }
   // REQUIRES: base().index <= index <= last().index.
   Position position_at(Index index) const;
   // REQUIRES: base().index < index <= last().index.
@@ -52,7 +52,7 @@ class Log {
  private:
   std::size_t offset_of(Index index) const;
 
-  Position base_;
+  Position base_, last_;
   std::deque<Entry> entries_;
   std::vector<Configuration> configurations_;  // The one at the base, then those of the entries.
   std::size_t bytes_ = 0;

@@ -29,7 +29,10 @@ class RecentMap {
   // The value of that key, made if there is none.
   Value& put(const Key& key) {
     if (Value* const found = find(key)) return *found;
-    if (recent_.size() >= most_) older_ = std::exchange(recent_, {});
+    if (recent_.size() >= most_) {
+      older_.swap(recent_);
+      recent_.clear();
+    }
     return recent_[key];
   }
   void erase(const Key& key) {

@@ -88,6 +88,7 @@ class Batch {
     const auto value_size = static_cast<std::uint32_t>(value.size());
     std::memcpy(head + 2, &key_size, sizeof key_size);
     std::memcpy(head + 6, &value_size, sizeof value_size);
+    if (raw_.empty()) raw_.reserve(sizeof head + key.size() + value.size());
     raw_.append(head, sizeof head).append(key).append(value);
     ++count_;
   }

@@ -8,14 +8,16 @@ namespace {
 constexpr std::uint8_t record_version = 1;
 }  // namespace
 
-Bytes encode_record(const Record& record) {
-  Bytes head;
-  encode_fields(record.head, head);
-  Bytes out;
-  ByteWriter writer{out};
-  writer.u8(record_version);
-  writer.block(head);
+void encode_record(const Record& record, Bytes& out) {
+  out.assign({static_cast<char>(record_version), '\0'});
+  encode_fields(record.head, out);
+  out[1] = static_cast<char>(out.size() - 2);  // The head's length, which is below 128.
   encode_variant(record.body, out);
+}
+
+Bytes encode_record(const Record& record) {
+  Bytes out;
+  encode_record(record, out);
   return out;
 }
 

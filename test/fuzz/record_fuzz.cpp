@@ -94,7 +94,7 @@ constexpr void (*decoders[])(BytesView) = {
     row<StreamMarked>,
     variant<Body>,
     variant<broker::Hop>,
-    row<Record, decode_record, encode_record>,
+    row<Record, decode_record, static_cast<Bytes (*)(const Record&)>(encode_record)>,
     row<FilterRow, decode_filter, encode_filter>,
     row<PaceRow>,
     row<NodeRow>,

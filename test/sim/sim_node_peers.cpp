@@ -39,7 +39,8 @@ void SimNode::send(std::uint16_t from, Place place, std::vector<Hop> hops, Insta
   if (member != options_.member) {
     const std::uint32_t known = shards_[from]->settings().cluster.losses_of(member);
     if (known != peers_.losses[member]) return;
-    for (Bytes& mail : encode_hops(place, own_store(now), hops)) {
+    for (Bytes& mail : encode_hops(place, own_store(now), hops,
+                                   shards_[from]->settings().cluster.is_above_base_format())) {
       away_.emplace_back(member, std::move(mail));
     }
     return;

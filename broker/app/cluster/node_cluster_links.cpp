@@ -252,7 +252,7 @@ void NodeCluster::put(MemberNumber to, Bytes mail) {
 
 // A shard that has not heard yet that the link was lost may go on behind what was lost with it.
 void NodeCluster::send(Place place, std::uint32_t losses, std::vector<Hop>& hops, StoreMillis now) {
-  std::vector<Bytes> mails = encode_hops(place, now, hops);
+  std::vector<Bytes> mails = encode_hops(place, now, hops, format_version() > base_format_version);
   const std::lock_guard lock{mutex_};
   sync_.send_updates();
   // Adds no entry: the cluster's thread, as the only one that writes there, reads without the lock.

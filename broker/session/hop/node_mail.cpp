@@ -53,8 +53,19 @@ struct HasItsMessages {
 // Puts a hop behind the others of a mail, without a message that one of them has.
 class Packer {
  public:
+  explicit Packer(bool joins_appends) : joins_appends_(joins_appends) {}
+
   void add(const Hop& hop, mail::Hops& mail) {
     const auto place = static_cast<std::uint32_t>(mail.hops.size());
+    const auto* const append = joins_appends_ ? std::get_if<hop::StreamAppend>(&hop) : nullptr;
+    const hop::StreamAppend* const previous = std::exchange(last_append_, append);
+    if (append != nullptr && previous != nullptr && place != 0 &&
+        append->message.message == previous->message.message) {
+      hop::StreamAppend light = *append;
+      light.message = {};
+      put(Hop{std::move(light)}, mail);
+      return mail.shared.push_back({place, place - 1});
+    }
     const auto* const deliver = std::get_if<hop::QueueDeliver>(&hop);
     if (deliver == nullptr) return put(hop, mail);
     const auto [first, is_new] = places_.try_emplace(deliver->message.message.get(), place);
@@ -73,17 +84,25 @@ class Packer {
     mail.hops.add(encoded_);
   }
 
+  const bool joins_appends_;
+  const hop::StreamAppend* last_append_ = nullptr;  // Null unless the last hop is an append.
   Bytes encoded_;
   boost::unordered_flat_map<const storage::Message*, std::uint32_t> places_;
 };
+
+Carried* shareable_message(Hop& hop) {
+  if (auto* const deliver = std::get_if<hop::QueueDeliver>(&hop)) return &deliver->message;
+  auto* const append = std::get_if<hop::StreamAppend>(&hop);
+  return append == nullptr ? nullptr : &append->message;
+}
 
 // False: there is no such hop, or none with a message.
 bool share(const std::vector<mail::SharedMessage>& shared, std::span<Hop> hops) {
   return std::ranges::all_of(shared, [&](const mail::SharedMessage& each) {
     if (each.hop >= hops.size() || each.from >= each.hop) return false;
-    auto* const to = std::get_if<hop::QueueDeliver>(&hops[each.hop]);
-    const auto* const from = std::get_if<hop::QueueDeliver>(&hops[each.from]);
-    if (to != nullptr && from != nullptr) to->message = from->message;
+    auto* const to = shareable_message(hops[each.hop]);
+    const auto* const from = shareable_message(hops[each.from]);
+    if (to != nullptr && from != nullptr) *to = *from;
     return to != nullptr && from != nullptr;
   });
 }
@@ -96,10 +115,11 @@ Bytes encode_mail(const NodeMail& mail) {
   return bytes;
 }
 
-std::vector<Bytes> encode_hops(Place to, StoreMillis now, const std::vector<Hop>& hops) {
+std::vector<Bytes> encode_hops(Place to, StoreMillis now, const std::vector<Hop>& hops,
+                               bool joins_appends) {
   std::vector<Bytes> mails;
   mail::Hops mail{shard_in(to), now, {}, {}};
-  Packer packer;
+  Packer packer{joins_appends};
   for (const Hop& hop : hops) {
     packer.add(hop, mail);
     if (mail.hops.bytes().size() < mail_bytes && &hop != &hops.back()) continue;

@@ -38,7 +38,7 @@ struct Routes {
     a(news);
   }
 };
-// Several sessions get one message, which goes with the first of them.
+// Several sessions or streams get one message, which goes with the first of them.
 struct SharedMessage {
   std::uint32_t hop = 0;   // Lacks it.
   std::uint32_t from = 0;  // Has it, and comes before.
@@ -114,7 +114,10 @@ using NodeMail =
                  mail::Placed, mail::Moving, mail::Busy, mail::Leading>;
 
 Bytes encode_mail(const NodeMail& mail);
-std::vector<Bytes> encode_hops(Place to, StoreMillis now, const std::vector<Hop>& hops);
+// With `joins_appends`, the appends of several rules carry their message once. That needs format
+// version 3.
+std::vector<Bytes> encode_hops(Place to, StoreMillis now, const std::vector<Hop>& hops,
+                               bool joins_appends = false);
 // of: whose they are; 0: the sender's own.
 std::vector<Bytes> encode_routes(std::vector<RouteNews> news, MemberNumber of = 0);
 bool decode_mail(BytesView bytes, NodeMail& mail);

@@ -34,11 +34,16 @@ std::size_t ReplicatedUnits::propose(const PendingUnit& unit, std::size_t detach
       if (std::exchange(last_detached_, each.message).lock() != each.message)
         bytes += each.message->view().payload.size();
     }
-    const Bytes encoded =
-        detaches ? encode_without_payload(each) : storage::encode_record(each.record);
-    proposals_[at].records.add(encoded);
-    bytes += encoded.size();
+    if (detaches) {
+      encoded_ = encode_without_payload(each);
+    } else {
+      storage::encode_record(each.record, encoded_);
+    }
+    proposals_[at].records.add(encoded_);
+    bytes += encoded_.size();
   }
+  constexpr std::size_t kept_bytes = std::size_t{64} << 10;
+  if (encoded_.capacity() > kept_bytes) Bytes{}.swap(encoded_);
   return bytes;
 }
 

@@ -54,6 +54,7 @@ class ReplicatedUnits {
   PendingUnit take(Unit unit);
 
   std::vector<LaneProposal> proposals_;
+  Bytes encoded_;  // Reused for each record.
   std::weak_ptr<const storage::Message> last_detached_;
   std::list<PendingUnit> units_;
   std::vector<LaneId> changed_;  // Their oldest unit may have finished.

@@ -91,7 +91,8 @@ void check_records() {
     REQUIRE(records[tag].record.body.index() == tag);
     const Bytes bytes = encode_record(records[tag].record);
     compare("record " + records[tag].name, bytes);
-    check_exact<Record>(bytes, decode_record, encode_record);
+    check_exact<Record>(bytes, decode_record,
+                        [](const Record& whole) { return encode_record(whole); });
   }
   Bytes unknown = encode_record(records[0].record);
   unknown[0] = 2;  // A later version.

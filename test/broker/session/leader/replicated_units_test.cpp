@@ -17,7 +17,7 @@ struct Units {
     units.add(std::move(unit));
   }
   Requests commit(LaneId lane, std::size_t records) {
-    units.on_committed({lane, 1, std::vector<std::uint64_t>(records)});
+    units.on_committed({lane, 1, decltype(LaneCommit::journal_numbers)(records)});
     Requests finished;
     while (const auto unit = units.take_finished()) finished.push_back(unit->request);
     return finished;
