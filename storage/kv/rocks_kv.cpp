@@ -218,6 +218,7 @@ void RocksKv::Parts::add(const Batch::Change& change) {
     case Batch::Op::erase_range:
       // RocksDB takes a range with crossed ends for damage.
       if (change.key >= change.value) return;
+      NARU_CHECK(!is_in_sequence(change.family, change.key));
       status = batch.DeleteRange(into, to_slice(change.key), to_slice(change.value));
       break;
     case Batch::Op::put_numbered: NARU_CHECK(change.op != Batch::Op::put_numbered);

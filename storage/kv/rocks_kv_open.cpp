@@ -4,6 +4,7 @@
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/memtablerep.h>
+#include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 
 #include <algorithm>
@@ -12,6 +13,7 @@
 #include <filesystem>
 #include <limits>
 
+#include "storage/base/byte_reader.hpp"
 #include "storage/kv/rocks_kv_parts.hpp"
 
 namespace naru::storage {
@@ -63,6 +65,25 @@ class OwnRecovery final : public rocksdb::EventListener {
   }
 };
 
+constexpr std::size_t key_number_bytes = 8;
+
+// RocksDB remembers where it last inserted into each sequence, and need not search its skip list.
+class KeySequences final : public rocksdb::SliceTransform {
+ public:
+  explicit KeySequences(Family family) : family_(family) {}
+
+  const char* Name() const override { return "naru.KeySequences"; }
+  bool InDomain(const rocksdb::Slice& key) const override {
+    return is_in_sequence(family_, to_view(key));
+  }
+  rocksdb::Slice Transform(const rocksdb::Slice& key) const override {
+    return {key.data(), key.size() - key_number_bytes};
+  }
+
+ private:
+  const Family family_;
+};
+
 rocksdb::CompressionType best_compression() {
   const auto supported = rocksdb::GetSupportedCompressions();
   return std::ranges::count(supported, rocksdb::kLZ4Compression) != 0 ? rocksdb::kLZ4Compression
@@ -88,6 +109,10 @@ rocksdb::ColumnFamilyOptions family_options(const RocksOptions& options, const S
   // Read at the start alone, so it is sorted once, when it is flushed, and not with every row.
   if (family == Family::retained) {
     cf.memtable_factory = std::make_shared<rocksdb::VectorRepFactory>();
+  }
+
+  if (family == Family::stream || family == Family::session) {
+    cf.memtable_insert_with_hint_prefix_extractor = std::make_shared<KeySequences>(family);
   }
 
   rocksdb::BlockBasedTableOptions table;
@@ -135,6 +160,16 @@ bool lost_its_manifest(const rocksdb::Status& status, const std::string& directo
 }
 
 }  // namespace
+
+bool is_in_sequence(Family family, BytesView key) {
+  if (key.size() <= key_number_bytes) return false;
+  ByteReader end{key.substr(key.size() - key_number_bytes - 1)};
+  const std::uint8_t tag = end.u8();
+  const std::uint64_t number = end.u64();
+  const bool is_number = number != 0 && number >> 56 == 0;  // Text has no zero byte.
+  return is_number &&
+         ((family == Family::stream && tag == 'r') || (family == Family::session && tag == 'x'));
+}
 
 Sizes sizes_for(const RocksOptions& options) {
   std::error_code ignored;

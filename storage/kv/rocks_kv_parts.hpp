@@ -86,4 +86,9 @@ struct RocksKv::Parts {
   bool broken = false;  // A commit failed in a way that leaves the log's end in doubt.
 };
 
+// Returns true for the key of a stream record or a state change, which is inserted with a hint.
+// An erased range must not begin at such a key, so ranges begin at number 0: older RocksDB releases
+// would put the deletion into the wrong skip list (facebook/rocksdb#12558).
+bool is_in_sequence(Family family, BytesView key);
+
 }  // namespace naru::storage

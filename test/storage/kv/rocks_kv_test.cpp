@@ -13,6 +13,7 @@
 
 #include "storage/base/crc32c.hpp"
 #include "storage/kv/power_loss_fs.hpp"
+#include "storage/tables/schema.hpp"
 #include "test/storage/kv/small_store.hpp"
 
 namespace naru::storage::rocks_kv_test {
@@ -273,6 +274,20 @@ TEST_CASE("RocksKv drops what the filter no longer wants when it flushes", "[roc
     CHECK_FALSE(has(family, 2));
   }
   CHECK(has(Family::session, 2));  // Not asked about other families.
+}
+
+TEST_CASE("RocksKv erases ranges among the keys that it inserts with a hint", "[rocks]") {
+  const ScratchDirectory scratch;
+  const auto store = open(small_options(scratch));
+  for (std::uint64_t number = 1; number < 50; ++number) {
+    Batch rows;
+    rows.put(Family::stream, stream_key(1, "s", number), "row");
+    rows.erase_range(Family::stream, stream_key(1, "s", 0), stream_key(1, "s", number));
+    REQUIRE(store->commit(rows, Durability::written).has_value());
+    const auto first = store->scan(Family::stream, {}, {});
+    REQUIRE(first->valid());
+    CHECK(first->key() == stream_key(1, "s", number));
+  }
 }
 
 TEST_CASE("RocksKv drops what the filter no longer wants when it compacts", "[rocks]") {
