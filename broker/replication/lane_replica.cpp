@@ -319,8 +319,7 @@ void LaneReplica::apply_record(const Prepared& prepared, std::uint64_t journal_n
   if (const auto* const put = std::get_if<storage::CursorPut>(&body)) {
     release({Change::session_passed, lane(), put->session, put->cursor.acked_through, {}});
     if (Session* const session = state_->find_session(put->session)) {
-      erase_if(session->lent,
-               [&](const auto& each) { return !session->queue.is_open(each.first); });
+      session->lent.erase_if([&](const auto& each) { return !session->queue.is_open(each.first); });
     }
   } else if (const auto* const erased = std::get_if<storage::OutboxErased>(&body)) {
     release({Change::outbox_closed, lane(), erased->id, 0, origin_of(erased->origin)});

@@ -70,6 +70,7 @@ void LaneClients::part(LaneState& lane, Session& session) {
   session.queue.detach();
   parts_.groups.give_back_lent(lane, session);
   parts_.groups.tell_all(lane, session);
+  session.free_unused();
 }
 
 // What a connection changes in its client's row, whether the session is new or goes on.

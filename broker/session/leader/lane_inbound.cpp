@@ -41,7 +41,7 @@ void LaneOutboxes::on(hop::Receive& receive) {
   // what an earlier session has left put off, whose bytes count against no bound any more.
   constexpr std::uint64_t newest = std::numeric_limits<std::uint64_t>::max();
   const bool inherits = session->volatile_bytes == 0 && put_off_.has_client(session->client_id);
-  const bool behind = !session->inbound.empty() || !session->receiving.empty() || inherits ||
+  const bool behind = !session->inbound.empty() || !session->receiving->empty() || inherits ||
                       is_behind_failed(lane, newest, session->client_id);
   if (!receive.durable && !behind && !context_.units.is_replicated()) {
     return context_.to_front(
@@ -52,7 +52,7 @@ void LaneOutboxes::on(hop::Receive& receive) {
     ++context_.counters.refused_disk_full;
     return context_.to_front(receive.connection, failed);
   }
-  if (!session->receiving.insert(id).second) return;  // Its PUBREC is on the way.
+  if (!session->receiving.edit().insert(id).second) return;  // Its PUBREC is on the way.
   UnitDraft unit{context_.units};
   owe(lane, {OutboxKind::inbound, session->client_id, session->number, id, false, 0},
       receive.message.message, unit);
@@ -67,7 +67,7 @@ bool LaneOutboxes::save_received(LaneState& lane) {
     Session& session = *client.session;
     for (const auto& [id, message] : session.volatile_inbound) {
       has_some = true;
-      if (!session.receiving.insert(id).second) continue;
+      if (!session.receiving.edit().insert(id).second) continue;
       UnitDraft unit{context_.units};
       owe(lane, {OutboxKind::inbound, client_id, session.number, id, false, 0}, message, unit);
       unit.submit(true);

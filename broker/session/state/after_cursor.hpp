@@ -14,32 +14,44 @@
 #include <utility>
 #include <vector>
 
+#include "storage/base/lazy.hpp"
+
 namespace naru::broker {
 
 template <class Word>
 class AfterCursor {
  public:
-  void add(const Word& word) { next_.push_back(word); }
+  void add(const Word& word) { lists_.edit().next.push_back(word); }
   // The cursor on its way says it already. REQUIRES: one is.
-  void add_to_current(const Word& word) { current_.push_back(word); }
+  void add_to_current(const Word& word) { lists_.edit().current.push_back(word); }
   // The next cursor leaves. True: somebody waits for it. REQUIRES: none is on its way.
   bool begin() {
-    current_ = std::exchange(next_, {});
-    return !current_.empty();
+    if (!lists_.is_allocated()) return false;
+    auto& [next, current] = lists_.edit();
+    current = std::exchange(next, {});
+    return !current.empty();
   }
-  std::vector<Word> take_committed() { return std::exchange(current_, {}); }
+  std::vector<Word> take_committed() {
+    if (!lists_.is_allocated()) return {};
+    return std::exchange(lists_.edit().current, {});
+  }
   void put_back() {
-    next_.insert(next_.begin(), current_.begin(), current_.end());
-    current_.clear();
+    if (!lists_.is_allocated()) return;
+    auto& [next, current] = lists_.edit();
+    next.insert(next.begin(), current.begin(), current.end());
+    current.clear();
   }
   // All, in order, of a session that is gone.
   void append_to(std::vector<Word>& words) const {
-    words.insert(words.end(), current_.begin(), current_.end());
-    words.insert(words.end(), next_.begin(), next_.end());
+    words.insert(words.end(), lists_->current.begin(), lists_->current.end());
+    words.insert(words.end(), lists_->next.begin(), lists_->next.end());
   }
 
  private:
-  std::vector<Word> next_, current_;
+  struct Lists {
+    std::vector<Word> next, current;
+  };
+  Lazy<Lists> lists_;
 };
 
 }  // namespace naru::broker

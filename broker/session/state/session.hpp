@@ -16,32 +16,42 @@
 #include "broker/session/context/filter_list.hpp"
 #include "broker/session/hop/hop.hpp"
 #include "broker/session/state/group.hpp"
+#include "broker/session/state/session_map.hpp"
 #include "broker/session/state/session_queue.hpp"
 
 namespace naru::broker {
 
+// Every replica holds one for each offline device, so rarely used members are allocated on demand.
 struct Session {
+  // Frees the tables that are empty. Call when the client disconnects.
+  void free_unused() {
+    inbound.free_if_empty();
+    volatile_inbound.free_if_empty();
+    commands.free_if_empty();
+    lent.free_if_empty();
+    if (receiving->empty()) receiving.reset();
+  }
+
   SessionNumber number = 0;
   Bytes client_id;
   FilterList filters;
   SessionQueue queue;
-  boost::unordered_flat_map<std::uint16_t, std::uint64_t> inbound;  // Packet id -> outbox id.
+  SessionMap<std::uint16_t, std::uint64_t> inbound;  // Packet id -> outbox id.
 
   // The leader's own, not part of the durable state.
   ConnectionId connection = 0;
   std::uint64_t epoch = 0;
-  std::uint16_t window = 0;  // What the client and we let be in flight.
+  std::uint32_t walks = 0;  // Over retained topics, of which a step is still to come.
   std::uint8_t cursors_in_flight = 0;
   bool fetching = false, dirty = false;
-  // QoS 2 before PUBREL that only connected clients wanted: the session's, but only in memory.
-  boost::unordered_flat_map<std::uint16_t, storage::MessageRef> volatile_inbound;
-  std::uint64_t volatile_bytes = 0;                          // Of them, until they are out.
-  boost::unordered_flat_set<std::uint16_t> receiving;        // Inbound ids being committed.
-  boost::unordered_flat_map<std::uint64_t, Bytes> commands;  // Queue number -> command id.
   bool filters_in_flight = false;  // A record of them is on its way; what is asked next waits:
-  std::vector<std::variant<hop::Subscribe, hop::Unsubscribe>> filter_hops;
-  std::uint32_t walks = 0;  // Over retained topics, of which a step is still to come.
-  boost::unordered_flat_map<std::uint64_t, Lent> lent;  // Queue number -> whose it is.
+  Lazy<std::vector<std::variant<hop::Subscribe, hop::Unsubscribe>>> filter_hops;
+  // QoS 2 before PUBREL that only connected clients wanted: the session's, but only in memory.
+  SessionMap<std::uint16_t, storage::MessageRef> volatile_inbound;
+  std::uint64_t volatile_bytes = 0;                          // Of them, until they are out.
+  Lazy<boost::unordered_flat_set<std::uint16_t>> receiving;  // Inbound ids being committed.
+  SessionMap<std::uint64_t, Bytes> commands;                 // Queue number -> command id.
+  SessionMap<std::uint64_t, Lent> lent;                      // Queue number -> whose it is.
   // QoS 2 that it gives back: nobody else may have it before.
   AfterCursor<hop::GroupAnswer> returns;
   std::unique_ptr<Group> group;  // Set where the session is a group's.

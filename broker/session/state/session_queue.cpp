@@ -16,10 +16,11 @@ void SessionQueue::enqueue(std::uint64_t number, Entry entry,
   if (number <= last_) return;
   NARU_CHECK(number == last_ + 1);
   if (!subscription_ids.empty()) {
-    if (id_lists_.empty()) id_lists_.emplace_back();
-    const auto same = std::ranges::find(id_lists_, subscription_ids);
-    entry.ids = static_cast<std::uint32_t>(same - id_lists_.begin());
-    if (same == id_lists_.end()) id_lists_.push_back(std::move(subscription_ids));
+    auto& lists = id_lists_.edit();
+    if (lists.empty()) lists.emplace_back();
+    const auto same = std::ranges::find(lists, subscription_ids);
+    entry.ids = static_cast<std::uint32_t>(same - lists.begin());
+    if (same == lists.end()) lists.push_back(std::move(subscription_ids));
   }
   last_ = number;
   reserved_ = std::max(reserved_, last_);
@@ -60,11 +61,13 @@ void SessionQueue::apply(const storage::CursorRow& cursor) {
   for (const std::uint64_t number : cursor.released) {
     if (number <= acked_through_ || number > last_) continue;
     Entry& entry = at(number);
-    if (entry.state == State::releasing) releasing_.push_back(number);
+    if (entry.state == State::releasing) releasing_.edit().push_back(number);
     if (entry.state != State::done) entry.state = State::released;
     entry.message.reset();
     moved_through_ = std::max(moved_through_, number);
   }
+  // A follower has no connection, so detach() never frees its entries.
+  if (!attached() && entries_.empty()) entries_.shrink_to_fit();
   dirty_ = was_dirty;  // What came from the disk need not go there.
 }
 
@@ -91,6 +94,10 @@ void SessionQueue::detach() {
   dropped_through_ = 0;
   window_ = 0;
   for (std::size_t i = head_; i < entries_.size(); ++i) entries_[i].message.reset();
+  if (releasing_->empty()) releasing_.reset();
+  if (!entries_.empty()) return;
+  entries_.shrink_to_fit();
+  id_lists_.reset();
 }
 
 std::uint64_t SessionQueue::next_to_send() const {
@@ -117,7 +124,7 @@ const SessionQueue::Entry& SessionQueue::at(std::uint64_t number) const {
 
 const std::vector<std::uint32_t>& SessionQueue::subscription_ids(const Entry& entry) const {
   static const std::vector<std::uint32_t> none;
-  return entry.ids == 0 ? none : id_lists_[entry.ids];
+  return entry.ids == 0 ? none : (*id_lists_)[entry.ids];
 }
 
 void SessionQueue::on_sent(std::uint64_t number) {
@@ -165,7 +172,7 @@ bool SessionQueue::on_puback(std::uint64_t number) {
 bool SessionQueue::on_pubrec(std::uint64_t number) {
   Entry& entry = at(number);
   if (entry.state == State::released) {  // The client asks again for the PUBREL.
-    releasing_.push_back(number);
+    releasing_.edit().push_back(number);
     return true;
   }
   if (entry.state == State::releasing) return true;
@@ -235,7 +242,7 @@ void SessionQueue::trim() {
   if (head_ == entries_.size()) {
     entries_.clear();
     head_ = 0;
-    id_lists_.clear();
+    if (id_lists_.is_allocated()) id_lists_.edit().clear();
   } else if (head_ >= trim_at && head_ * 2 >= entries_.size()) {
     entries_.erase(entries_.begin(), entries_.begin() + static_cast<std::ptrdiff_t>(head_));
     head_ = 0;
@@ -267,7 +274,10 @@ storage::CursorRow SessionQueue::cursor() const {
   return cursor;
 }
 
-std::vector<std::uint64_t> SessionQueue::take_released() { return std::exchange(releasing_, {}); }
+std::vector<std::uint64_t> SessionQueue::take_released() {
+  if (!releasing_.is_allocated()) return {};
+  return std::exchange(releasing_.edit(), {});
+}
 
 void SessionQueue::encode_durable(Bytes& out) const {
   Encoder encode{out};

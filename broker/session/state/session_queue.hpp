@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "storage/base/clock.hpp"
+#include "storage/base/lazy.hpp"
 #include "storage/tables/message.hpp"
 #include "storage/tables/records.hpp"
 
@@ -129,7 +130,7 @@ class SessionQueue {
 
   std::vector<Entry> entries_;  // entries_[head_] has number acked_through_ + 1.
   std::size_t head_ = 0;
-  std::vector<std::vector<std::uint32_t>> id_lists_;
+  Lazy<std::vector<std::vector<std::uint32_t>>> id_lists_;
   std::uint64_t acked_through_ = 0;
   std::uint64_t last_ = 0;
   std::uint64_t reserved_ = 0;
@@ -147,7 +148,7 @@ class SessionQueue {
   bool dirty_ = false;
   bool urgent_ = false;
   bool sent_dirty_ = false;  // No cursor has been taken since more was sent than ever before.
-  std::vector<std::uint64_t> releasing_;
+  Lazy<std::vector<std::uint64_t>> releasing_;
 };
 
 }  // namespace naru::broker

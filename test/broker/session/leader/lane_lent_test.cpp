@@ -305,7 +305,8 @@ TEST_CASE("A session of a run before keeps lent QoS 2 messages and lets go of th
   two.options = 2 | lent_flag;
   session.queue.enqueue(1, one, {});
   session.queue.enqueue(2, two, {});
-  session.lent = {{1, {first_place}}, {2, {second_place}}};
+  session.lent[1] = {first_place};
+  session.lent[2] = {second_place};
   bench.core.start();
   bench.core.end_turn();
   CHECK(session.queue.size() == 1);
