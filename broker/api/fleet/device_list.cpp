@@ -11,7 +11,6 @@
 #include "broker/session/fleet/lane_fleet.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/text/ascii_case.hpp"
-#include "storage/tables/schema.hpp"
 
 namespace naru::broker {
 namespace {
@@ -30,11 +29,11 @@ Bytes position_of(DeviceOrder order, BytesView id, bool is_connected, WallMillis
 }
 
 // A clean session's queue is known only to the node of its connection.
-std::uint64_t queue_depth(ShardCore& core, LaneState& lane, BytesView device,
-                          const PresenceRow& row) {
+std::uint64_t queue_depth(ShardCore& core, LaneState& lane, BytesView device) {
   const Client* const client = lane.find_client(device);
   if (client != nullptr && client->session) return client->session->queue.waiting();
-  const Connection* const c = row.connected ? core.front().find(row.connection) : nullptr;
+  const Presence* const present = core.lanes().present(device);
+  const Connection* const c = present != nullptr ? core.front().find(present->connection) : nullptr;
   return c == nullptr ? 0 : c->outbound.waiting.size() + c->outbound.window.in_flight();
 }
 
@@ -60,29 +59,29 @@ class PageCollector {
  public:
   PageCollector(ShardCore& core, const DeviceQuery& query) : core_(core), query_(query) {}
 
-  void offer(BytesView id) {
-    if (!id.starts_with(query_.prefix) || !contains_in_any_case(id, query_.search)) return;
-    if (query_.order == DeviceOrder::id && !can_enter(id)) return;
-    if (query_.connected && *query_.connected != (core_.lanes().present(id) != nullptr)) return;
-    LaneState& lane = core_.lanes().lane(cluster::lane_of(id));
-    const std::optional<PresenceRow> row = core_.fleet().presence().describe(lane, id);
-    if (!row) return;
-    const std::uint64_t queued =
-        query_.order == DeviceOrder::queued ? queue_depth(core_, lane, id, *row) : 0;
-    Bytes position = position_of(query_.order, id, row->connected, row->last_seen, queued);
-    if (!can_enter(position)) return;
-    ids_.emplace(std::move(position), Listed{id, row->last_seen});
-    if (ids_.size() > query_.limit + 1) ids_.erase(std::prev(ids_.end()));
+  // Offers the devices whose rank is not the lowest: those that were seen, or that have a queue.
+  void offer_ranked(LaneState& lane) {
+    if (query_.order == DeviceOrder::last_seen) {
+      offer_group(lane, Group::connected);
+      offer_group(lane, Group::offline);
+    } else if (query_.order == DeviceOrder::queued) {
+      offer_queues(lane);
+    }
   }
 
-  void offer_lane(const LaneState& lane) {
-    const bool is_by_id = query_.order == DeviceOrder::id;
+  // Offers the remaining devices, which follow in the order of their ids.
+  void offer_unranked(LaneState& lane) {
+    // The row of a device that has just connected is not committed yet.
+    if (query_.order != DeviceOrder::last_seen) offer_group(lane, Group::connected);
+    if (!wants_connected(false)) return;
+    const Bytes rank = position_of(query_.order, {}, false, 0, 0);
+    const BytesView after =
+        query_.after.starts_with(rank) ? BytesView{query_.after}.substr(rank.size()) : BytesView{};
     const DeviceTable::Devices& devices = lane.devices().devices();
-    auto at = is_by_id && query_.after >= query_.prefix ? devices.upper_bound(query_.after)
-                                                        : devices.lower_bound(query_.prefix);
+    auto at = devices.lower_bound(std::max(after, BytesView{query_.prefix}));
     for (; at != devices.end() && at->first.starts_with(query_.prefix); ++at) {
-      if (is_by_id && !can_enter(at->first)) return;
-      if (!is_too_old(at->second.presence)) offer(at->first);
+      if (is_full() && is_beyond_page(Bytes{rank}.append(at->first))) return;
+      if (matches(at->first)) offer(lane, at->first);
     }
   }
 
@@ -90,39 +89,85 @@ class PageCollector {
     Json devices = Json::array();
     PageBudget budget;
     const Bytes* last = nullptr;
-    for (const auto& [position, each] : ids_) {
+    for (const auto& [position, id] : ids_) {
       if (devices.size() == query_.limit || (query_.may_end_early && budget.is_spent())) {
         return page_json(std::move(devices), last);
       }
-      devices.push_back(device_json(core_, each.id));
-      budget.add_entry(listing_bytes(core_, each.id, devices.back()));
+      devices.push_back(device_json(core_, id));
+      budget.add_entry(listing_bytes(core_, id, devices.back()));
       last = &position;
     }
     return page_json(std::move(devices), nullptr);
   }
 
  private:
-  struct Listed {
-    BytesView id;
-    WallMillis last_seen = 0;
-  };
+  using Group = DeviceIndex::Group;
+  using Key = DeviceIndex::Key;
+  using Step = DeviceIndex::Step;
 
-  // Returns true if the stored row shows that the device was seen before all of a full page.
-  bool is_too_old(BytesView stored) {
-    return query_.order == DeviceOrder::last_seen && ids_.size() > query_.limit &&
-           storage::decode_row(stored, scratch_) && !scratch_.connected &&
-           scratch_.last_seen < ids_.rbegin()->second.last_seen;
+  // Finds the device's position itself, so an outdated or repeated offer is harmless.
+  void offer(LaneState& lane, BytesView id) {
+    if (query_.connected && *query_.connected != (core_.lanes().present(id) != nullptr)) return;
+    const std::optional<PresenceRow> row = core_.fleet().presence().describe(lane, id);
+    if (!row) return;
+    const std::uint64_t queued =
+        query_.order == DeviceOrder::queued ? queue_depth(core_, lane, id) : 0;
+    Bytes position = position_of(query_.order, id, row->connected, row->last_seen, queued);
+    if (!can_enter(position)) return;
+    ids_.emplace(std::move(position), id);
+    if (ids_.size() > query_.limit + 1) ids_.erase(std::prev(ids_.end()));
   }
 
+  void offer_group(LaneState& lane, Group group) {
+    const bool is_connected = group == Group::connected;
+    if (!wants_connected(is_connected)) return;
+    const auto position = [&](Key key) {
+      return position_of(query_.order, key.id, is_connected, key.last_seen, 0);
+    };
+    const auto is_before = [&](Key key) {
+      return !query_.after.empty() && position(key) <= query_.after;
+    };
+    core_.fleet().index().scan(lane, group, is_before, [&](Key key) {
+      if (is_full() && is_beyond_page(position(key))) return Step::stop;
+      if (!matches(key.id)) return Step::skipped;
+      offer(lane, key.id);
+      return Step::used;
+    });
+  }
+
+  // Depths change with each message, so no index sorts by them.
+  void offer_queues(LaneState& lane) {
+    const auto visit = [&](Key key) {
+      if (!matches(key.id)) return Step::skipped;
+      const std::uint64_t queued = queue_depth(core_, lane, key.id);
+      if (queued == 0) return Step::used;  // The index erases it.
+      if (!can_enter(position_of(query_.order, key.id, false, 0, queued))) return Step::skipped;
+      offer(lane, key.id);
+      return Step::used;
+    };
+    if (wants_connected(false)) {
+      core_.fleet().index().scan(lane, Group::queued, [](Key /*key*/) { return false; }, visit);
+    }
+    if (!wants_connected(true)) return;
+    for (const auto& client : core_.lanes().present_in(lane.lane())) visit({0, client->client_id});
+  }
+
+  bool wants_connected(bool is_connected) const {
+    return query_.connected.value_or(is_connected) == is_connected;
+  }
+  bool matches(BytesView id) const {
+    return id.starts_with(query_.prefix) && contains_in_any_case(id, query_.search);
+  }
+  bool is_full() const { return ids_.size() > query_.limit; }
+  // REQUIRES: is_full().
+  bool is_beyond_page(BytesView position) const { return position >= ids_.rbegin()->first; }
   bool can_enter(BytesView position) const {
-    return position > query_.after &&
-           (ids_.size() <= query_.limit || position < ids_.rbegin()->first);
+    return position > query_.after && (!is_full() || !is_beyond_page(position));
   }
 
   ShardCore& core_;
   const DeviceQuery& query_;
-  std::map<Bytes, Listed> ids_;  // By position.
-  PresenceRow scratch_;
+  std::map<Bytes, Bytes> ids_;  // By position.
 };
 
 }  // namespace
@@ -170,19 +215,15 @@ Json device_json(ShardCore& core, BytesView device) {
   json["protocol"] = text(row->protocol != 0 ? protocol_name(row->protocol) : "");
   json["identity"] = text(row->identity);
   json["disconnect_reason"] = text(has_ended ? disconnect_reason_name(row->reason) : "");
-  json["queued"] = queue_depth(core, lane, device, *row);
+  json["queued"] = queue_depth(core, lane, device);
   json["position"] = position_json(lane.devices().find({DeviceRowKind::state, device}));
   return json;
 }
 
 Json device_page(ShardCore& core, const DeviceQuery& query) {
   PageCollector page{core, query};
-  core.lanes().each_lane([&](LaneState& lane) {
-    page.offer_lane(lane);
-    // The row of a device that has just connected is not committed yet.
-    for (const auto& presence : core.lanes().present_in(lane.lane()))
-      page.offer(presence->client_id);
-  });
+  core.lanes().each_lane([&](LaneState& lane) { page.offer_ranked(lane); });
+  core.lanes().each_lane([&](LaneState& lane) { page.offer_unranked(lane); });
   return page.finish();
 }
 

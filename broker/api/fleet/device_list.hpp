@@ -5,7 +5,8 @@
 // A page is sorted by each device's position: its id, preceded by its rank in other orders. `next`
 // is the last position, so a page needs no state on the server.
 //
-// device_page() runs on a shard, where it seeks by id and scans in other orders. The rest is pure.
+// device_page() runs on a shard, where it seeks in each lane's table and DeviceIndex. The order by
+// queue depth also checks each device that is connected or has a queue. The rest is pure.
 #pragma once
 
 #include "broker/http/reply.hpp"

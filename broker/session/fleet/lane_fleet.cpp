@@ -28,6 +28,7 @@ LaneFleet::LaneFleet(LaneContext& context, DeviceRows& rows, const LaneClients& 
       commands_(commands),
       replies_(context, publisher),
       presence_(context, rows, clients, streams, outboxes, publisher, enabled_),
+      index_(context, clients, presence_),
       states_(context, rows, clients, replies_, enabled_),
       telemetry_(context, streams, states_) {}
 
@@ -66,10 +67,14 @@ void LaneFleet::on_tick() {
 
 void LaneFleet::on_connected(const Presence& presence) {
   presence_.on_connected(presence);
-  states_.send_delta(context_.led(cluster::lane_of(presence.client_id)), presence.client_id);
+  const LaneId lane = cluster::lane_of(presence.client_id);
+  index_.note_change(lane, presence.client_id, DeviceIndex::Group::connected);
+  states_.send_delta(context_.led(lane), presence.client_id);
 }
 
 void LaneFleet::on_row_settled(LaneState& lane, DeviceRowName name, bool has_failed) {
+  if (name.kind == DeviceRowKind::presence)
+    index_.note_change(lane.lane(), name.id, DeviceIndex::Group::offline);
   if (name.kind != DeviceRowKind::state && name.kind != DeviceRowKind::shadow) return;
   replies_.settle(name.device(), has_failed);
   if (has_failed || !context_.decides(lane.lane())) return;

@@ -6,6 +6,7 @@
 // No IO. Used on one shard. Owned by ShardFleet.
 #pragma once
 
+#include "broker/session/fleet/device_index.hpp"
 #include "broker/session/fleet/guard_check.hpp"
 
 namespace naru::broker {
@@ -24,16 +25,27 @@ class LaneFleet final : public DeviceEvents, public CommandDelivery {
   void on(hop::StreamAppend& append);
 
   LanePresence& presence() { return presence_; }
+  DeviceIndex& index() { return index_; }
   LaneDeviceStates& states() { return states_; }
   DeviceReplies& replies() { return replies_; }
 
-  void on_lane_begun(LaneState& lane) override { presence_.begin(lane); }
+  void on_lane_begun(LaneState& lane) override {
+    index_.clear(lane.lane());
+    presence_.begin(lane);
+  }
   void on_tick() override;
   void flush() override { telemetry_.flush(); }
   void on_connected(const Presence& presence) override;
   void on_disconnected(const hop::Detach& detach) override {
     flush();
     presence_.on_disconnected(detach);
+    index_.note_change(cluster::lane_of(detach.client_id), detach.client_id);
+  }
+  void on_session_settled(LaneState& lane, BytesView client_id) override {
+    index_.note_change(lane.lane(), client_id);
+  }
+  void on_queued_offline(LaneState& lane, BytesView client_id) override {
+    index_.note_change(lane.lane(), client_id, DeviceIndex::Group::queued);
   }
   void on_row_settled(LaneState& lane, DeviceRowName name, bool has_failed) override;
   void on_clock_doubted(WallMillis until) override { guards_.doubt_times(until); }
@@ -49,6 +61,7 @@ class LaneFleet final : public DeviceEvents, public CommandDelivery {
   DeviceProtocols all_, enabled_;
   DeviceReplies replies_;
   LanePresence presence_;
+  DeviceIndex index_;
   LaneDeviceStates states_;
   LaneTelemetry telemetry_;
   GuardCheck guards_{context_, states_, telemetry_, presence_};

@@ -28,6 +28,10 @@ class DeviceEvents {
   // A new leader has learned of the connection. The device may have missed notifications.
   virtual void on_resumed(BytesView /*device*/) {}
   virtual void on_row_settled(LaneState& /*lane*/, DeviceRowName /*name*/, bool /*has_failed*/) {}
+  // A record that stores or erases the client's session was applied, or has failed.
+  virtual void on_session_settled(LaneState& /*lane*/, BytesView /*client_id*/) {}
+  // A message was committed to the queue of a session that has no connection.
+  virtual void on_queued_offline(LaneState& /*lane*/, BytesView /*client_id*/) {}
 
   // Each write is followed by one on_command_settled(), unless the lane is given up first.
   virtual void on_command_written(LaneState& /*lane*/, const CommandRow& /*command*/,

@@ -102,8 +102,10 @@ void LaneShard::follow(LaneState& lane, const Record& record, LiveSink& live) {
     parts_->queues.cursor_committed(lane, *cursor);
   } else if (const auto* opened = std::get_if<SessionPut>(&record.body)) {
     parts_->clients.committed(lane, opened->client_id);
+    context_.notify(&DeviceEvents::on_session_settled, lane, opened->client_id);
   } else if (const auto* ended = std::get_if<SessionErased>(&record.body)) {
     parts_->clients.committed(lane, ended->client_id);
+    context_.notify(&DeviceEvents::on_session_settled, lane, ended->client_id);
   } else if (const auto* command = command_of(record)) {
     parts_->commands.committed(lane, *command);
   } else if (const auto* fewer = std::get_if<FiltersErased>(&record.body)) {
@@ -138,8 +140,10 @@ void LaneShard::fail(const PendingRecord& each) {
     parts_->queues.cursor_failed(lane, cursor->session);
   } else if (const auto* put = std::get_if<SessionPut>(&body)) {
     parts_->clients.failed(lane, put->client_id);
+    context_.notify(&DeviceEvents::on_session_settled, lane, put->client_id);
   } else if (const auto* erased = std::get_if<SessionErased>(&body)) {
     parts_->clients.failed(lane, erased->client_id);
+    context_.notify(&DeviceEvents::on_session_settled, lane, erased->client_id);
   } else if (const auto* queued = std::get_if<Enqueued>(&body)) {
     for (const Reference& reference : queued->references) {
       if ((reference.options & lent_flag) == 0) continue;
@@ -204,7 +208,11 @@ void LaneShard::take_effects(LaneState& lane) {
   context_.counters.dropped_group_ended += effects_.forfeited.size() + effects_.dropped_with_groups;
   for (const hop::GroupAnswer& each : effects_.received) parts_->groups.confirm(each);
   for (const SessionNumber number : effects_.sendable) {
-    if (Session* const session = lane.find_session(number)) parts_->queues.touch(lane, *session);
+    Session* const session = lane.find_session(number);
+    if (session == nullptr) continue;
+    if (session->connection == 0 && !session->group)
+      context_.notify(&DeviceEvents::on_queued_offline, lane, session->client_id);
+    parts_->queues.touch(lane, *session);
   }
   effects_.clear();
 }

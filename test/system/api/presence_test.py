@@ -59,6 +59,38 @@ def reasons_of(events):
     return [each.get("reason", each["event"]) for each in events]
 
 
+@pytest.mark.parametrize("max_devices", [0, 200_000])
+def test_each_order_follows_changes_between_pages(start_broker, join, max_devices):
+    broker = start_broker(with_api(f"max_api_request_rate 0\nmax_devices {max_devices}"))
+    viewer = client_of(broker, "viewer")
+    names = (f"car-{number:05}" for number in itertools.count())
+    ids = list(itertools.islice((name for name in names if lane_of(name) == 7), 6))
+    ranks = {"id": lambda each: 0, "queued": lambda each: -each["queued"],
+             "last_seen": lambda each: -2**64 if each["connected"] else -each["last_seen"]}
+
+    def is_in_order():
+        devices = [broker.get(path_of(device)) for device in ids]
+        return all(listed(viewer, 2, prefix="car-", sort=order)
+                   == [each["id"] for each in sorted(devices, key=rank)]
+                   for order, rank in ranks.items())
+
+    assert not any(listed(viewer, prefix="car-", sort=order) for order in ranks)
+    sender = join(broker)
+    cars = {device: join(broker, V5, device, **keep(V5)) for device in ids}
+    for device in reversed(ids):
+        cars[device].subscribe(f"orders/{device}", 1)
+        cars[device].disconnect()
+        await_offline(broker, device)
+        wait_until(is_in_order, 20, f"the order without {device}")
+    sender.publish(f"orders/{ids[5]}", b"x", 1)
+    assert is_in_order()
+    car = join(broker, V5, ids[4], **keep(V5))
+    assert is_in_order()
+    car.disconnect()
+    await_offline(broker, ids[4])
+    wait_until(is_in_order, 20, "the order after a second disconnect")
+
+
 def test_the_list_is_filtered_sorted_and_paged(api, broker, join):
     ids = [f"list-{number:02}" for number in range(24)]
     online, offline = ids[::2], ids[1::2]
