@@ -78,7 +78,7 @@ awaitable<HttpResponse> change_identity(Call call, CaChange change, IdentityEdit
     if (value && !identity) return Error{Errc::newer, "a newer release has written '" + name + "'"};
     if (auto edited = edit(identity, answer); !edited) return edited;
     if (identity && !value && registry->size() >= DeviceRegistry::identities_max) {
-      return Error{Errc::no_space, "the device CA has 90,000 names; remove some"};
+      return Error{Errc::no_space, "the device CA has 1,500,000 names; remove some"};
     }
     value.reset();
     if (!identity) return {};

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <mutex>
-#include <ranges>
 
 #include "broker/auth/digest.hpp"
 #include "broker/text/hex.hpp"
@@ -76,11 +75,17 @@ bool DeviceRegistry::put_identity(const Bytes& name, BytesView json) {
         names_.erase(owner);
       }
     });
+    for (const RegisteredCertificate& each : old->second.certificates) {
+      by_expiry_.erase({list_position(each), name});
+    }
     identities_.erase(old);
   }
   if (!next) return withdraws;
   if (!had_certificate && !next->certificates.empty()) ++names_version_;
   each_id(*next, [&](const Bytes& id) { names_[id] = name; });
+  for (const RegisteredCertificate& each : next->certificates) {
+    by_expiry_.emplace(list_position(each), name);
+  }
   identities_.emplace(name, std::move(*next));
   return withdraws;
 }
@@ -177,25 +182,25 @@ std::size_t DeviceRegistry::count_users(BytesView template_name) const {
 
 std::vector<ListedCertificate> DeviceRegistry::list(const CertificateQuery& query) const {
   const std::shared_lock lock{mutex_};
-  std::map<Bytes, ListedCertificate> first;
-  const auto [begin, end] = query.name.empty() ? std::pair{identities_.begin(), identities_.end()}
-                                               : identities_.equal_range(query.name);
-  for (const auto& [name, identity] : std::ranges::subrange{begin, end}) {
-    for (const RegisteredCertificate& each : identity.certificates) {
-      if (query.expires_by &&
-          (each.expires_at > *query.expires_by || &each != last_to_expire(identity))) {
-        continue;
-      }
-      const Bytes position = list_position(each);
-      const bool is_full = first.size() > query.limit;
-      if (position <= query.after || (is_full && position > first.rbegin()->first)) continue;
-      if (is_full) first.erase(std::prev(first.end()));
-      first[position] = {position, name, identity.template_name, identity.is_claim, each};
+  std::set<std::pair<Bytes, Bytes>> of_name;
+  if (const auto named = identities_.find(query.name); named != identities_.end()) {
+    for (const RegisteredCertificate& each : named->second.certificates) {
+      of_name.emplace(list_position(each), query.name);
     }
   }
+  const auto& sorted = query.name.empty() ? by_expiry_ : of_name;
   std::vector<ListedCertificate> page;
-  page.reserve(first.size());
-  for (auto& [position, each] : first) page.push_back(std::move(each));
+  for (auto at = sorted.lower_bound({query.after, Bytes{}});
+       at != sorted.end() && page.size() <= query.limit; ++at) {
+    const auto& [position, name] = *at;
+    if (position == query.after) continue;
+    const DeviceIdentity& identity = identities_.at(name);
+    const RegisteredCertificate& each =
+        *std::ranges::find(identity.certificates, position, list_position);
+    if (query.expires_by && each.expires_at > *query.expires_by) break;
+    if (query.expires_by && &each != last_to_expire(identity)) continue;
+    page.push_back({position, name, identity.template_name, identity.is_claim, each});
+  }
   return page;
 }
 

@@ -8,6 +8,7 @@
 // identities_max.
 #pragma once
 
+#include <set>
 #include <shared_mutex>
 
 #include "broker/api/ca/device_identity.hpp"
@@ -37,7 +38,7 @@ Bytes enrollment_token_id(BytesView secret);
 class DeviceRegistry final : public DeviceCredentials {
  public:
   // Leaves room in the record set for tokens and definitions.
-  static constexpr std::size_t identities_max = 90'000;
+  static constexpr std::size_t identities_max = 1'500'000;
 
   explicit DeviceRegistry(DeviceAuthority authority) : authority_(std::move(authority)) {}
 
@@ -74,6 +75,7 @@ class DeviceRegistry final : public DeviceCredentials {
   std::uint64_t names_version_ = 0;
   TextMap<DeviceIdentity> identities_;
   TextMap<Bytes> names_;  // By the id of a certificate, a token, or an imported certificate's key.
+  std::set<std::pair<Bytes, Bytes>> by_expiry_;  // The position and name of each certificate.
   TextMap<DeviceTemplate> templates_;
 };
 

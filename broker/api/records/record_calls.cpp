@@ -78,7 +78,7 @@ awaitable<HttpResponse> answer_with_page(Call call, Bytes kind, const char* list
 
 HttpResponse refuse_change(RecordSet::Outcome outcome) {
   if (outcome == RecordSet::Outcome::full) {
-    return refuse(507, "the record set has 100,000 records; delete some");
+    return refuse(507, "the record set is full; delete some records");
   }
   return refuse(429, "too many changes of the record set at once; try again");
 }

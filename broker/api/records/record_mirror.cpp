@@ -132,6 +132,13 @@ std::size_t RecordMirror::count_after(const Records& fetched, bool is_whole) con
 }
 
 awaitable<bool> RecordMirror::copy() {
+  // Each concurrent refresh would otherwise fetch and hold the whole device registry.
+  while (!long_copy_.expired()) {
+    if (is_stopped_) co_return false;
+    auto pausing = Patience::pause();
+    co_await std::move(pausing);
+  }
+  const std::shared_ptr<void> running = std::make_shared<bool>();
   const std::uint64_t base_version = version_;
   std::uint64_t since = base_version;
   Records fetched;
@@ -149,7 +156,10 @@ awaitable<bool> RecordMirror::copy() {
     }
     if (newest > since) {
       since = merge_changes(*page, fetched);
-      if (since < newest) continue;
+      if (since < newest) {
+        long_copy_ = running;
+        continue;
+      }
     }
     const bool is_whole = copies != 0, has_news = is_whole || since != base_version;
     // A concurrent refresh may have got further.

@@ -8,7 +8,7 @@
 // records written and deleted since the last one. The leader remembers only recent deletions, so if
 // its count differs afterwards, everything is fetched again.
 //
-// Used on shard 0. Owned by ApiEndpoint. In memory only, and bounded by RecordSet::capacity.
+// Used on shard 0. Owned by ApiEndpoint. In memory only, and bounded by RecordSet::own_capacity.
 #pragma once
 
 #include <map>
@@ -66,6 +66,7 @@ class RecordMirror {
   Instant behind_since_ = Instant::never();  // Set while the leader has an older version.
   std::shared_ptr<const Records> applied_;   // The last ones whose definitions are in force.
   std::weak_ptr<void> lock_;
+  std::weak_ptr<void> long_copy_;  // Alive while a copy of several pages runs.
   bool is_stopped_ = false;
 };
 

@@ -11,6 +11,15 @@ RecordSet::Entry entry_of(BytesView name, const RecordTable::Record* record) {
   return {Bytes{name}, record->version, record->value};
 }
 
+bool has_capacity_for(const RecordTable& table, BytesView name, const ClusterView& view) {
+  // An earlier release may still lead the lane, and counts all records together.
+  if (!view.is_above_base_format()) return table.records().size() < RecordSet::capacity;
+  const std::size_t own = table.own_records().size();
+  return name.starts_with(RecordSet::own_kind_mark)
+             ? own < RecordSet::own_capacity
+             : table.records().size() - own < RecordSet::capacity;
+}
+
 }  // namespace
 
 LaneState* RecordSet::open(std::uint64_t request) {
@@ -42,7 +51,8 @@ RecordSet::Verdict RecordSet::change(const Change& change, std::uint64_t request
   if (lane == nullptr) return {};
   const RecordTable& table = lane->records();
   const Bytes name = record_name(change.kind, change.name);
-  const std::uint64_t current = entry_of({}, table.find(name)).version;
+  const RecordTable::Record* const stored = table.find(name);
+  const std::uint64_t current = stored != nullptr ? stored->version : 0;
   const std::uint64_t newest = table.newest(), count = table.records().size();
   const auto refuse = [&](Outcome outcome) {
     confirm(*lane, request);
@@ -50,7 +60,8 @@ RecordSet::Verdict RecordSet::change(const Change& change, std::uint64_t request
   };
   if (change.if_version.value_or(current) != current) return refuse(Outcome::conflict);
   if (current == 0 && !change.value) return refuse(Outcome::missing);
-  if (current == 0 && count >= capacity) return refuse(Outcome::full);
+  if (current == 0 && !has_capacity_for(table, name, context_.settings.cluster))
+    return refuse(Outcome::full);
   if (is_busy(*lane)) return refuse(Outcome::busy);
 
   storage::RecordRow row{name};
@@ -109,6 +120,8 @@ std::optional<RecordSet::OwnChanges> RecordSet::own_changes(std::uint64_t since,
   }
   const RecordTable::NamesByVersion& deleted = table.own_deletions();
   for (auto at = deleted.upper_bound(since); since != 0 && at != deleted.end(); ++at) {
+    // A full page leaves later deletions to the next page.
+    if (changes.entries.size() == limit && at->first > changes.entries.back().version) break;
     if (table.find(at->second) == nullptr) changes.deleted.push_back(at->second);
   }
   return changes;

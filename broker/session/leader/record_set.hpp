@@ -8,7 +8,7 @@
 // like any lane, on one node and on many. Every call is linearizable: in a replicated cluster, one
 // that writes nothing commits an empty record, which a deposed leader cannot do.
 //
-// No IO. Used on the shard that leads its lane. Owned by LaneShard. Bounded by `capacity`.
+// No IO. Used on the shard that leads its lane. Owned by LaneShard. Bounded by its capacities.
 #pragma once
 
 #include <optional>
@@ -22,7 +22,9 @@ class RecordSet {
  public:
   static constexpr BytesView key =
       storage::record_rows_stream;  // Its lane is the lane of this key.
+  // The broker's own records are counted apart, because the device CA has one for each device.
   static constexpr std::size_t capacity = 100'000;
+  static constexpr std::size_t own_capacity = 1'600'000;
   // Starts the kinds that the broker itself reads. The public routes reject such a kind.
   static constexpr BytesView own_kind_mark = RecordTable::own_kind_mark;
 

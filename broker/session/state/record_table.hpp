@@ -3,7 +3,7 @@
 // RecordTable has the committed rows of the record set, ordered by name. It also indexes the
 // broker's own records by version, so that a node's mirror can follow their changes.
 //
-// No IO. A value, owned by LaneState. Bounded by RecordSet::capacity and deletions_max.
+// No IO. A value, owned by LaneState. Bounded by RecordSet's capacities and deletions_max.
 #pragma once
 
 #include <map>
