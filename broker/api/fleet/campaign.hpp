@@ -12,7 +12,7 @@
 
 namespace naru::broker {
 
-inline constexpr std::size_t campaign_devices_max = 500'000;
+inline constexpr std::size_t campaign_devices_max = 1'500'000;
 
 struct CampaignRequest {
   Bytes id;  // Empty if none was given.

@@ -14,7 +14,7 @@ namespace naru::broker {
 namespace {
 
 // A few lanes at a time keep a shard responsive and an answer small.
-constexpr std::size_t lanes_per_selection = 4, lanes_per_count = 32, ids_per_lookup = 2'000;
+constexpr std::size_t lanes_per_selection = 2, lanes_per_count = 32, ids_per_lookup = 2'000;
 constexpr std::uint64_t fleet_call_seconds = 10;
 
 awaitable<std::optional<Json>> call_peer(Control* control, std::uint16_t node, Bytes body) {

@@ -161,7 +161,7 @@ Answer post_campaign(Call call) {
   }
   if (!devices) co_return lane_unreachable();
   if (devices->size() > campaign_devices_max)
-    co_return refuse(413, "a campaign can reach at most 500,000 devices; narrow it");
+    co_return refuse(413, "a campaign can reach at most 1,500,000 devices; narrow it");
   if (request->is_dry_run) {
     campaign->devices = devices->size();
     campaign->created_at = call.control->wall();

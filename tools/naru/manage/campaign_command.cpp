@@ -185,7 +185,7 @@ void add_campaign_options(CLI::App& send, CampaignOptions& options) {
                                  ->check(CLI::Range(1, 100));
   send.add_option("--abort-after", options.abort_min_results,
                   "Wait for this many results before aborting (default: 1)")
-      ->check(CLI::Range(1, 500'000))
+      ->check(CLI::Range(1, 1'500'000))
       ->needs(abort);
   send.add_flag("--dry-run", options.is_dry_run,
                 "Print how many devices the campaign would reach, and send nothing");
