@@ -90,7 +90,7 @@ add_executable(naru_relay bench/relay.cpp)
 
 # The cars of bench/main_job.py.
 add_executable(naru_fleet_load bench/fleet_load.cpp)
-target_link_libraries(naru_fleet_load PRIVATE storage_base)
+target_link_libraries(naru_fleet_load PRIVATE storage_base OpenSSL::SSL)
 
 # One libFuzzer target for each *_fuzz.cpp.
 if(NARU_FUZZ)
