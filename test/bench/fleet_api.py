@@ -5,6 +5,7 @@ Prints a Markdown table. The nodes run on loopback and share the machine's proce
 the load. Nothing else should run. --small only shows that each part works.
 """
 import contextlib
+import itertools
 import pathlib
 import statistics
 import subprocess
@@ -77,8 +78,9 @@ def telemetry(node, rate):
         fleet.wait()
 
 
-def command_latencies(nodes, count):
-    """Returns the milliseconds from each request to the device's PUBACK."""
+@contextlib.contextmanager
+def command_timer(nodes):
+    """Yields a function that sends a command and returns the milliseconds until its PUBACK."""
     api = client_of(nodes[0], "commander")
     with contextlib.ExitStack() as stack:
         connection = stack.enter_context(contextlib.closing(api.connection()))
@@ -93,10 +95,21 @@ def command_latencies(nodes, count):
             api.send(connection, "POST", f"/v1/devices/{car.client_id}/commands", UNLOCK)
             car.take()
 
-        times = []
-        for number in range(count):
-            times.append(milliseconds_of(command, cars[number % len(cars)]))
+        turns = itertools.cycle(cars)
+
+        def time_command():
+            milliseconds = milliseconds_of(command, next(turns))
             api.receive(connection).expect(201)
+            return milliseconds
+
+        yield time_command
+
+
+def command_latencies(nodes, count):
+    with command_timer(nodes) as time_command:
+        times = []
+        for _ in range(count):
+            times.append(time_command())
             time.sleep(0.005)
         return times
 
