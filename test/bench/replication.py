@@ -21,9 +21,10 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system" / "harness"))
 
-from cluster_actions import lane_of, number_of
+from cluster_actions import await_format, lane_of, number_of
 from narud_server import DEFAULT_SECTIONS, Server, naru_binary, wait_until
 from nats_cluster import three_nats_nodes
+from node_usage import written_bytes
 from raw_mqtt import V5, V311, Client, Kind, connect_packet, keep, subscribe_packet
 from replicated_cluster import ReplicatedCluster, await_balance, await_green, wipe
 
@@ -203,6 +204,22 @@ def measure_idle(small):
         "written", "2 %, none")
 
 
+def measure_broadcast(small):
+    size = 20_000 if small else 1_000_000
+    names = {lane_of(name): name for name in map("sleeper{}".format, range(5_000))}
+    with three_nodes("") as nodes, contextlib.closing(Client(nodes[0].port, V5)) as client:
+        sleep(await_format(nodes)[0], dict.fromkeys(names.values(), "all"))
+        client.connect("")
+        time.sleep(2)
+        before = written_bytes(nodes)
+        client.publish_unanswered("all", os.urandom(size))
+        assert client.receive(60).code == 0
+        time.sleep(1 if small else 10)  # Rows can be written after the PUBACK.
+        disk = written_bytes(nodes) - before
+    row(f"Disk bytes per node for a broadcast to sessions in {len(names)} lanes, over its size",
+        f"{disk:,.0f} / {size:,} = {disk / size:.1f}", "4")
+
+
 def run_parts(description, parts):
     parser = argparse.ArgumentParser(description=description)
     parser.add_argument("--small", action="store_true")
@@ -218,4 +235,5 @@ def run_parts(description, parts):
 
 if __name__ == "__main__":
     run_parts(__doc__, {"cpu": measure_cpu, "nats": measure_nats, "failover": measure_failover,
-                        "refill": measure_refill, "idle": measure_idle})
+                        "refill": measure_refill, "idle": measure_idle,
+                        "broadcast": measure_broadcast})
