@@ -57,26 +57,6 @@ void look_at_lanes(ShardCore& core, const ClientQuery& query, Look& look) {
   }
 }
 
-// Some thousand entries of a set. An entry's place in it holds until it grows; then the walk begins
-// again. False: there are more.
-template <class Key, class All, class Place, class Visit>
-bool walk(const All& all, std::optional<Place>& from, Look& look, const Visit& visit) {
-  auto at = from ? all.find(*from) : all.begin();
-  if (from && (at == all.end() || look.buckets != all.bucket_count())) {
-    look.restarted = true;
-    at = all.begin();
-  }
-  for (std::size_t entries = 0; at != all.end(); ++at, ++entries) {
-    if (entries >= entries_a_step && !look.whole) {
-      from = Place{Key{}(*at)};
-      look.buckets = all.bucket_count();
-      return false;
-    }
-    visit(**at);
-  }
-  return true;
-}
-
 // Who is connected with a clean session is in the registry alone.
 void look_at_present(ShardCore& core, const ClientQuery& query, Look& look) {
   const Front& front = core.front();
@@ -102,15 +82,27 @@ void look_at_present(ShardCore& core, const ClientQuery& query, Look& look) {
 
 // What guests want the home of their lane does not know.
 void look_at_guests(ShardCore& core, const ClientQuery& query, Look& look) {
-  const auto visit = [&](const Connection& connection) {
+  const auto& all = core.front().connections().by_id();
+  auto at = look.guest ? all.find(*look.guest) : all.begin();
+  // An entry keeps its place only until the set grows.
+  if (look.guest && (at == all.end() || look.buckets != all.bucket_count())) {
+    look.restarted = true;
+    at = all.begin();
+  }
+  for (std::size_t entries = 0; at != all.end(); ++at, ++entries) {
+    const Connection& connection = **at;
+    if (entries >= entries_a_step && !look.whole) {
+      look.guest = connection.id;
+      look.buckets = all.bucket_count();
+      return;
+    }
     const bool is_wanted =
         is_guest(core, connection) && fits(query, connection.subscriptions.filters);
     if (is_wanted && is_in_page(query, look, connection.client_id)) {
       look.ids.push_back(connection.client_id);
     }
-  };
-  look.done =
-      walk<KeyOf<&Connection::id>>(core.front().connections().by_id(), look.guest, look, visit);
+  }
+  look.done = true;
 }
 
 Look look_once(ShardCore& core, const ClientQuery& query, Look look) {

@@ -67,8 +67,7 @@ awaitable<std::optional<std::size_t>> decide_here(Control* control, bool release
   const auto count = std::make_shared<std::size_t>(0);
   const std::function<bool(ShardCore&, std::uint64_t)> decide =
       [count, releases](ShardCore& core, std::uint64_t request) {
-        const CommandHolds::Names held = core.lanes().commands().holds().names();
-        const Bytes device = held.empty() ? Bytes{} : held.begin()->first;
+        const Bytes device = core.lanes().commands().holds().find_any_device();
         *count += core.lanes().commands().decide_held(releases);
         if (!device.empty()) core.lanes().await_commits(device, request);
         return !device.empty();

@@ -73,6 +73,14 @@ CommandHolds::Names CommandHolds::names() const {
   return all;
 }
 
+Bytes CommandHolds::find_any_device() const {
+  Bytes device;
+  names_.each([&](const Names& of_lane) {
+    if (device.empty() && !of_lane.empty()) device = of_lane.begin()->first;
+  });
+  return device;
+}
+
 void CommandHolds::count_change(std::ptrdiff_t change) const {
   if (start_.held != nullptr) *start_.held += static_cast<std::size_t>(change);
 }

@@ -63,6 +63,8 @@ class CommandHolds {
   void note(const LaneState& lane, const CommandRow& command);
   const Names& names_in(LaneId lane) const { return names_[lane]; }
   Names names() const;
+  // Returns a device that has a held command, or an empty string.
+  Bytes find_any_device() const;
 
  private:
   void count_change(std::ptrdiff_t change) const;

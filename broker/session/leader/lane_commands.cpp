@@ -25,12 +25,6 @@ namespace {
 constexpr std::uint8_t response_topic = 0x08;
 constexpr std::uint8_t correlation_data = 0x09;
 
-Bytes ledger_name(BytesView device, BytesView id) {
-  Bytes name{device};
-  name.push_back('\0');
-  return name.append(id);
-}
-
 const CommandRow* find_by_name(const LaneState& lane, BytesView name) {
   const std::size_t zero = name.find('\0');
   return lane.ledger().find(name.substr(0, zero), name.substr(zero + 1));
@@ -85,7 +79,7 @@ MessageRef LaneCommands::message_of(const CommandRow& row) {
 
 // The command as it will be once everything appended is committed.
 const CommandRow* LaneCommands::latest(LaneState& lane, BytesView device, BytesView id) {
-  const auto found = latest_[lane.lane()].find(ledger_name(device, id));
+  const auto found = latest_[lane.lane()].find(name_in(device, id));
   return found != latest_[lane.lane()].end() ? &found->second.row : lane.ledger().find(device, id);
 }
 
@@ -96,12 +90,12 @@ bool LaneCommands::is_ending(LaneState& lane, const CommandRow& row) {
 
 void LaneCommands::forget_latest(const CommandRow& row) {
   auto& pending = latest_.of(row.device);
-  const auto found = pending.find(ledger_name(row.device, row.id));
+  const auto found = pending.find(name_in(row.device, row.id));
   if (found != pending.end() && --found->second.in_flight == 0) pending.erase(found);
 }
 
 void LaneCommands::put(LaneState& lane, CommandRow row, UnitDraft& unit, MessageRef message) {
-  LatestCommand& latest = latest_[lane.lane()][ledger_name(row.device, row.id)];
+  LatestCommand& latest = latest_[lane.lane()][name_in(row.device, row.id)];
   latest.row = row;
   ++latest.in_flight;
   context_.notify(&DeviceEvents::on_command_written, lane, row, unit);
@@ -129,7 +123,7 @@ MessageRef LaneCommands::reserve_in_session(LaneState& lane, CommandRow& row) {
 
 Ledger::Usage LaneCommands::usage_of(const LaneState& lane, BytesView device) const {
   Ledger::Usage usage = lane.ledger().usage_of(device);
-  const Bytes first = ledger_name(device, {});
+  const Bytes first = name_in(device, {});
   for (auto at = latest_[lane.lane()].lower_bound(first);
        at != latest_[lane.lane()].end() && at->first.starts_with(first); ++at) {
     const CommandRow* const stored = lane.ledger().find(device, at->second.row.id);
@@ -255,7 +249,7 @@ void LaneCommands::supersede(LaneState& lane, const CommandRow& by, UnitDraft& u
   for (const CommandRow* row : lane.ledger().open_of(by.device)) {
     if (row->group == by.group) ids.insert(row->id);
   }
-  const Bytes first = ledger_name(by.device, {});
+  const Bytes first = name_in(by.device, {});
   for (auto at = latest_[lane.lane()].lower_bound(first); at != latest_[lane.lane()].end(); ++at) {
     if (!at->first.starts_with(first)) break;
     if (at->second.row.group == by.group) ids.insert(at->second.row.id);
@@ -301,7 +295,7 @@ void LaneCommands::withdraw(LaneState& lane, Session& session, const CommandRow&
 }
 
 void LaneCommands::follow(LaneState& lane, const CommandRow& row) {
-  const Bytes name = ledger_name(row.device, row.id);
+  const Bytes name = name_in(row.device, row.id);
   holds_.note(lane, row);
   Session* const session = session_of(lane, row);
   if (has_ended(state_of(row))) {
@@ -537,7 +531,7 @@ void LaneCommands::on(const hop::CommandAcked& acked) {
 
 // What has the newest step of a command on its way to the disk; nullptr: nothing has.
 PendingUnit* LaneCommands::pending_step(BytesView device, BytesView id) {
-  if (!latest_.of(device).contains(ledger_name(device, id))) return nullptr;
+  if (!latest_.of(device).contains(name_in(device, id))) return nullptr;
   return context_.units.newest_with([&](const Record& record) {
     const CommandRow* const row = command_of(record);
     return row != nullptr && row->device == device && row->id == id;
