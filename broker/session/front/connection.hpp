@@ -49,12 +49,12 @@ struct Connection {
   InboundState inbound;
 
   std::uint64_t epoch = 0;  // Orders the connections of one client id.
-  LaneId lane = 0;
   Peer peer;
   Bytes client_id;
   Bytes identity;  // The user name.
   HandshakeState handshake;
-  SubscriptionState subscriptions;
+  [[no_unique_address]] SubscriptionState subscriptions;  // Its padding holds the next member.
+  LaneId lane = 0;
 };
 
 }  // namespace naru::broker

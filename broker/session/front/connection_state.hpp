@@ -105,14 +105,15 @@ struct AccessState {
 
 // Belongs to Outbound. Mostly for clean sessions: a persistent session's queue is in its lane.
 struct OutboundState {
-  SendWindow window;
-  WaitingMessages waiting;                     // For room in the window or in the output buffer.
-  LazyMap<mqtt::PacketId, Lent> lent;          // Messages of groups that are in flight.
+  [[no_unique_address]] SendWindow window;  // Its padding holds the next member.
+  bool has_deferred_commands = false;       // Set when a command found the window full.
+  bool connack_sent = false;           // Set when the socket has taken the CONNACK; never cleared.
+  WaitingMessages waiting;             // For room in the window or in the output buffer.
+  LazyMap<mqtt::PacketId, Lent> lent;  // Messages of groups that are in flight.
   LazyMap<mqtt::PacketId, Bytes> commands;     // The ids of the commands that are in flight.
   std::unique_ptr<WrittenDeliveries> written;  // Of a persistent session in a replicated cluster.
   // Queued QoS 0 messages that the lane counts as in flight until the output has drained.
   std::unique_ptr<std::vector<mqtt::PacketId>> unsent_qos0;
-  bool has_deferred_commands = false;  // Set when a command found the window full.
 
   WrittenDeliveries& written_deliveries() {
     if (!written) written = std::make_unique<WrittenDeliveries>();

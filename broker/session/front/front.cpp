@@ -147,6 +147,11 @@ void Front::sending(ConnectionId id) {
 void Front::drained(ConnectionId id) {
   Connection* const c = context_.connections.find(id);
   if (c == nullptr) return;
+  if (!c->outbound.connack_sent && c->is_live()) {
+    // Many clients get only acknowledgements from now on, which fit without an allocation.
+    c->outbound.connack_sent = true;
+    c->output.shrink_to_fit();
+  }
   outbound_.send_queued(*c);
   read_gate_.on_output_drained(*c);
 }

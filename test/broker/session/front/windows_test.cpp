@@ -9,6 +9,7 @@
 #include <catch2/catch.hpp>
 
 #include "broker/session/front/ack_ring.hpp"
+#include "broker/session/front/connection.hpp"
 #include "broker/session/front/send_window.hpp"
 #include "storage/base/rng.hpp"
 
@@ -63,6 +64,10 @@ TEST_CASE("In whatever order they complete, acknowledgements leave in order", "[
     REQUIRE(released.size() == 200);
     REQUIRE(std::is_sorted(released.begin(), released.end()));
   }
+}
+
+TEST_CASE("A connection stays within its memory budget", "[session]") {
+  CHECK(sizeof(Connection) <= 504);
 }
 
 TEST_CASE("A clean session's window follows both handshakes", "[window]") {
