@@ -63,19 +63,10 @@ class ByteReader {
   }
   // Unsigned LEB128 up to 64 bits, the integer of our own records.
   std::uint64_t leb() {
-    constexpr std::size_t bytes_max = 10;  // The last of them has the highest bit alone.
-    std::uint64_t value = 0;
-    for (std::size_t i = 0; i < rest_.size() && i < bytes_max; ++i) {
-      const auto byte = static_cast<std::uint8_t>(rest_[i]);
-      if (i + 1 == bytes_max && byte > 1) break;
-      value |= std::uint64_t{byte & 0x7fu} << 7 * i;
-      if (byte < 0x80) {
-        rest_.remove_prefix(i + 1);
-        return value;
-      }
-    }
-    fail();
-    return 0;
+    if (rest_.empty() || static_cast<std::uint8_t>(rest_.front()) >= 0x80) return long_leb();
+    const auto value = static_cast<std::uint8_t>(rest_.front());
+    rest_.remove_prefix(1);
+    return value;
   }
   // Bytes with a 16-bit length in front (MQTT strings and binary data).
   BytesView block16() { return bytes(u16()); }
@@ -90,6 +81,23 @@ class ByteReader {
   }
 
  private:
+  // Apart, so that the common case of one byte is inlined.
+  [[gnu::noinline]] std::uint64_t long_leb() {
+    constexpr std::size_t bytes_max = 10;  // The last of them has the highest bit alone.
+    std::uint64_t value = 0;
+    for (std::size_t i = 0; i < rest_.size() && i < bytes_max; ++i) {
+      const auto byte = static_cast<std::uint8_t>(rest_[i]);
+      if (i + 1 == bytes_max && byte > 1) break;
+      value |= std::uint64_t{byte & 0x7fu} << 7 * i;
+      if (byte < 0x80) {
+        rest_.remove_prefix(i + 1);
+        return value;
+      }
+    }
+    fail();
+    return 0;
+  }
+
   template <std::size_t n>
   std::uint64_t big_endian() {
     const BytesView taken = bytes(n);
