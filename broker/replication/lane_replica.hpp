@@ -9,6 +9,7 @@
 // No IO. Used on the replication thread. Owned by Replication.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <vector>
 
@@ -34,9 +35,9 @@ struct LaneReplicaContext {
   RecentArrivals arrivals{};
   StreamTails tails{};
   RefillPayloads refill_payloads{horizon};
-  std::vector<LaneCommit> commits{};    // For the shards; the owner takes them.
-  std::uint64_t journal_committed = 0;  // The highest number written.
-  bool packs_streams = false;           // Set from format version 3 on.
+  std::vector<LaneCommit> commits{};       // For the shards; the owner takes them.
+  std::uint64_t journal_committed = 0;     // The highest number written.
+  std::atomic<bool> packs_streams{false};  // Set from format version 3 on.
 };
 
 // The data of a lane's Raft entry.

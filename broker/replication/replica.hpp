@@ -36,7 +36,7 @@ struct Replica {
   // Followers alone can commit an entry, but a leader's backup must have all that it acknowledged.
   raft::Index deferrable() const { return std::min(group.commit(), group.log().synced()); }
   bool must_apply() const {
-    return group.commit() > applied && (deferred.is_due || deferred.through < deferrable());
+    return deferrable() > applied && (deferred.is_due || deferred.through < deferrable());
   }
 
   raft::Group group;

@@ -98,11 +98,45 @@ void ReplicaWriter::write() {
     blocks_.first = blocks_.next;
     blocks_.bytes = 0;
   }
-  next.block = encode_block(block);
-  blocks_.bytes += next.block.size() + payloads_.write(block, is_checkpoint, next.rows);
-  if (blocks_.are_compressed) compress_block(next.block);
+  blocks_.bytes += payloads_.write(block, is_checkpoint, next.rows);
   ++blocks_.next;
-  submit(write_.emplace(std::move(next)), false);
+  std::size_t bytes = applying.total();
+  for (const GroupSave& save : block.saves) {
+    for (const raft::Entry& entry : save.raft.entries) bytes += entry.bytes();
+  }
+  next.saves = std::move(block);
+  encode(write_.emplace(std::move(next)), bytes);
+}
+
+void ReplicaWriter::encode(Write& write, std::size_t bytes) {
+  const auto work = [this, &write, compresses = blocks_.are_compressed](std::size_t job) {
+    if (job != 0) return encode_part(write.parts[job - 1]);
+    write.block = encode_block(write.saves);
+    write.plain_bytes = write.block.size();
+    if (compresses) compress_block(write.block);
+  };
+  const auto finish = [this, &write] {
+    for (const Part& part : write.parts) {
+      if (!part.is_readable)
+        host_.fail(
+            {Errc::newer, "group " + std::to_string(part.id) + " has an unreadable log entry"});
+    }
+    write.saves = {};  // Only this thread may release shared payloads.
+    blocks_.bytes += write.plain_bytes;
+    submit(write, false);
+  };
+  const std::size_t jobs = 1 + write.parts.size();
+  if (bytes > settings_.parallel_bytes) return host_.run_in_parallel(jobs, work, finish);
+  for (std::size_t job = 0; job < jobs; ++job) work(job);
+  finish();
+}
+
+void ReplicaWriter::encode_part(Part& part) const {
+  if (part.deferred.empty()) return;
+  StateMachine& machine = replicas_[part.id].machine;
+  for (const auto& [data, time] : std::exchange(part.deferred, {}))
+    part.is_readable = part.is_readable && machine.prepare_entry(*data, time);
+  machine.write(part.encoded);
 }
 
 // Returns false if the group has nothing to write.
@@ -140,10 +174,11 @@ void ReplicaWriter::prepare_work(Replica& replica, Part& part) {
 }
 
 void ReplicaWriter::prepare_entries(Replica& replica, Part& part, EntryBytes& applying) {
+  const bool are_deferred = replica.deferred.through >= replica.deferrable();
+  const raft::Index last = are_deferred ? replica.deferred.through : replica.group.commit();
   // A lane that is a little short of a payload of this write goes on to it, beyond the budget.
   raft::Index shared_through = 0;
-  const raft::Index last_near =
-      std::min(replica.group.commit(), replica.applied + shared_lookahead);
+  const raft::Index last_near = std::min(last, replica.applied + shared_lookahead);
   for (raft::Index index = replica.applied + 1; index <= last_near && applying.has_payloads();
        ++index) {
     const raft::Entry& entry = replica.group.log().at(index);
@@ -154,17 +189,17 @@ void ReplicaWriter::prepare_entries(Replica& replica, Part& part, EntryBytes& ap
     }
   }
   for (raft::Index index = replica.applied + 1;
-       index <= replica.group.commit() &&
-       (applying.total() < applied_bytes_max || index <= shared_through);
+       index <= last && (applying.total() < applied_bytes_max || index <= shared_through);
        ++index) {
     const raft::Entry& entry = replica.group.log().at(index);
     applying.add(entry);
     part.applied = index;
     if (!entry.data) continue;
     part.has_rows = true;
-    if (!replica.machine.prepare_entry(*entry.data, entry.time)) {
-      host_.fail(
-          {Errc::newer, "group " + std::to_string(part.id) + " has an unreadable log entry"});
+    if (are_deferred) {
+      part.deferred.emplace_back(entry.data, entry.time);
+    } else if (!replica.machine.prepare_entry(*entry.data, entry.time)) {
+      part.is_readable = false;
     }
   }
   if (part.applied >= replica.deferred.through) replica.deferred = {replica.deferred.through};
@@ -201,7 +236,8 @@ void ReplicaWriter::submit(Write& write, bool resumes) {
   units.reserve(last_units_ + last_units_ / 4);
   for (Part& part : write.parts) {
     const std::size_t before = units.size();
-    if (part.has_rows) replicas_[part.id].machine.write(units);
+    if (part.has_rows && part.encoded.empty()) replicas_[part.id].machine.write(units);
+    std::ranges::move(std::exchange(part.encoded, {}), std::back_inserter(units));
     part.units = units.size() - before;
   }
   if (write.shares_messages) {

@@ -5,7 +5,8 @@
 // rows always match the applied index in the log. A write that finds the disk full is repeated.
 //
 // The rows of telemetry are deferred for up to a second. Its entries are synced in the log, which
-// is cut only up to the applied index, so a restart applies them again.
+// is cut only up to the applied index, so a restart applies them again. Parsing, packing and
+// compressing run on other threads if the write is large.
 //
 // It also bounds the logs. Entries stay in memory until every replica has them or the budget is
 // used up. When most of the stored blocks are obsolete, it stores what remains anew and erases
@@ -54,6 +55,11 @@ class ReplicaWriter {
     bool has_rows = false;
     std::function<void()> on_chunk;
     std::size_t units = 0;
+    // The data and times of entries that encode_part() prepares, and the units that it makes of
+    // them.
+    std::vector<std::pair<SharedBytes, StoreMillis>> deferred;
+    std::vector<storage::CommitUnit> encoded;
+    bool is_readable = true;
   };
   struct StoredBlocks {
     std::uint64_t first = 0, next = 0;
@@ -73,6 +79,8 @@ class ReplicaWriter {
     bool has_failed = false;
     bool shares_messages = false;
     std::vector<std::size_t> order{};  // From group_by_message(), if it shares messages.
+    LogBlock saves{};                  // Until they are encoded.
+    std::size_t plain_bytes = 0;       // Of the block, before compression.
   };
 
   void defer_entries(Replica& replica);
@@ -82,6 +90,9 @@ class ReplicaWriter {
   void prepare_entries(Replica& replica, Part& part, EntryBytes& applying);
   bool is_checkpoint_due() const;
   void add_checkpoint(LogBlock& block);
+  // Makes the block and the rows of deferred entries, and then submits the write.
+  void encode(Write& write, std::size_t bytes);
+  void encode_part(Part& part) const;
   void submit(Write& write, bool resumes);
   void compact();
   // Compacts the longest logs, each up to its `limit`, until all logs together have `bytes`.

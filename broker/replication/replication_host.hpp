@@ -28,6 +28,8 @@ struct ReplicationSettings {
   std::size_t log_bytes = std::size_t{256} << 20;
   // Of the entries that a follower accepts while one write is in progress.
   std::size_t unsaved_bytes = std::size_t{16} << 20;
+  // A write with more entries than this is encoded on other threads.
+  std::size_t parallel_bytes = std::size_t{64} << 10;
   std::size_t snapshot_chunk_bytes = std::size_t{256} << 10;
   std::size_t shared_payload_min = DeliverySettings{}.shared_payload_min;
   // A member that is unreachable for this long loses its replicas to the others.
@@ -60,6 +62,11 @@ class ReplicationHost {
   virtual void submit(std::vector<storage::CommitUnit> units, bool resumes) = 0;
   // Runs `work` on a thread that may read the disk, and then `then` on this one.
   virtual void run_in_background(std::function<void()> work, std::function<void()> then) = 0;
+
+  // Runs work(0) to work(count - 1), on any threads and at the same time, and then `then` on this
+  // one. It can do all that before it returns.
+  virtual void run_in_parallel(std::size_t count, std::function<void(std::size_t)> work,
+                               std::function<void()> then) = 0;
 
   // These reach the shards in the order of the calls.
   virtual void prepare_lane(std::shared_ptr<LoadedLane> lane) = 0;

@@ -41,6 +41,7 @@ class StateMachine {
 
   // Offers a committed entry before it is prepared. Returns true if its rows can wait, and the
   // state machine has then reported the commit. REQUIRES: earlier entries are applied or deferred.
+  // If all entries of a write were deferred, another thread may call prepare_entry() and write().
   virtual bool defer_entry(const SharedBytes& /*data*/) { return false; }
   // A committed entry, proposed at this time by this node's clock. Returns false if it is
   // malformed.

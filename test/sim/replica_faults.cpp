@@ -50,6 +50,7 @@ void ClusterSimulation::tune_replica(Member& member) {
   // The lanes of a large run would take minutes in the smallest chunks.
   settings.snapshot_chunk_bytes = rng_.chance(0.5) ? (is_small() ? 500 : 5'000) : 100'000;
   if (options_.seed % 7 == 0) settings.unsaved_bytes = 50'000;
+  if (options_.seed % 4 == 1) settings.parallel_bytes = 1'000;
   settings.settle_time = Seconds{2};
   if (options_.seed % 2 == 1)
     settings.shared_payload_min = member.options.settings.shared_payload_min = 1;

@@ -65,6 +65,14 @@ void SimReplication::run_in_background(std::function<void()> work, std::function
   later_.push_back(std::move(then));
 }
 
+void SimReplication::run_in_parallel(std::size_t count, std::function<void(std::size_t)> work,
+                                     std::function<void()> then) {
+  later_.emplace_back([count, work = std::move(work), then = std::move(then)] {
+    for (std::size_t job = count; job != 0; --job) work(job - 1);
+    then();
+  });
+}
+
 void SimReplication::prepare_lane(std::shared_ptr<broker::LoadedLane> lane) {
   node_.post(lane->state->lane(), [lane](broker::ShardCore& core) {
     core.lanes().handover().prepare(std::move(*lane));
@@ -77,7 +85,8 @@ void SimReplication::discard_lane(broker::LaneId lane) {
 
 void SimReplication::report_commits(std::vector<broker::LaneCommit> commits) {
   for (const broker::LaneCommit& each : commits) {
-    node_.post(each.lane, [each](broker::ShardCore& core) { core.on_replicated({each}); });
+    node_.post(each.lane,
+               [own = std::vector{each}](broker::ShardCore& core) { core.on_replicated(own); });
   }
 }
 

@@ -61,6 +61,8 @@ class SimReplication final : public broker::ReplicationHost {
     node_.submit(std::move(units), resumes);
   }
   void run_in_background(std::function<void()> work, std::function<void()> then) override;
+  void run_in_parallel(std::size_t count, std::function<void(std::size_t)> work,
+                       std::function<void()> then) override;
   void prepare_lane(std::shared_ptr<broker::LoadedLane> lane) override;
   void discard_lane(broker::LaneId lane) override;
   void report_commits(std::vector<broker::LaneCommit> commits) override;

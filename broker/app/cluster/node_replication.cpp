@@ -35,6 +35,7 @@ void NodeReplication::use(
     std::function<void()> on_applied) {
   writing_.on_applied = std::move(on_applied);
   writing_.reader = std::make_unique<ReplicaReader>(*store_.kv, recovery_->context.tails);
+  writing_.workers = std::make_unique<boost::asio::thread_pool>(shards_.size());
   clients_.carrier = &carrier;
   writing_.committer = &committer;
   writing_.source = committer.add_source(
@@ -42,6 +43,11 @@ void NodeReplication::use(
         on_written(outcomes);
         post([this, written = std::move(outcomes)] { core_->on_outcomes(written); });
       });
+}
+
+void NodeReplication::stop() {
+  background_.join();
+  if (writing_.workers) writing_.workers->join();
 }
 
 void NodeReplication::start(Cluster cluster, const cluster::Directory& directory) {
@@ -130,6 +136,28 @@ void NodeReplication::run_in_background(std::function<void()> work, std::functio
     work();
     post(std::move(then));
   });
+}
+
+void NodeReplication::run_in_parallel(std::size_t count, std::function<void(std::size_t)> work,
+                                      std::function<void()> then) {
+  struct Jobs {
+    std::function<void(std::size_t)> work;
+    std::function<void()> then;
+    std::atomic<std::size_t> next{0}, finished{0};
+  };
+  const auto jobs = std::make_shared<Jobs>();
+  jobs->work = std::move(work);
+  jobs->then = std::move(then);
+  for (std::size_t worker = 0; worker < std::min(count, shards_.size()); ++worker) {
+    boost::asio::post(*writing_.workers, [this, jobs, count] {
+      [[maybe_unused]] thread_local const int named =
+          pthread_setname_np(pthread_self(), "naru-encode");
+      for (std::size_t job = jobs->next++; job < count; job = jobs->next++) {
+        jobs->work(job);
+        if (++jobs->finished == count) post(std::move(jobs->then));
+      }
+    });
+  }
 }
 
 void NodeReplication::prepare_lane(std::shared_ptr<LoadedLane> lane) {

@@ -50,7 +50,7 @@ class NodeReplication final : public ReplicationHost, public LaneControl {
            std::function<void(const std::vector<storage::CommitOutcome>&)> on_written,
            std::function<void()> on_applied);
   // REQUIRES: the cluster's thread has ended.
-  void stop() { background_.join(); }
+  void stop();
 
   // ---- on the cluster's thread
   void start(Cluster cluster, const cluster::Directory& directory);
@@ -89,6 +89,7 @@ class NodeReplication final : public ReplicationHost, public LaneControl {
     // Set for a moment after a beat, so that one sync covers the entries of all leaders.
     bool is_held = false;
     std::unique_ptr<boost::asio::steady_timer> release;
+    std::unique_ptr<boost::asio::thread_pool> workers;  // One thread for each shard.
   };
   struct Clients {
     LaneCarrier* carrier = nullptr;
@@ -113,6 +114,8 @@ class NodeReplication final : public ReplicationHost, public LaneControl {
   void send_mail(MemberNumber to, Bytes mail) override { cluster_.send_mail(to, std::move(mail)); }
   void submit(std::vector<storage::CommitUnit> units, bool resumes) override;
   void run_in_background(std::function<void()> work, std::function<void()> then) override;
+  void run_in_parallel(std::size_t count, std::function<void(std::size_t)> work,
+                       std::function<void()> then) override;
   void prepare_lane(std::shared_ptr<LoadedLane> lane) override;
   void discard_lane(LaneId lane) override;
   void report_commits(std::vector<LaneCommit> commits) override;

@@ -45,6 +45,11 @@ class WritingHost final : public ReplicationHost {
     largest_block = std::max(largest_block, units.back().rows.size_bytes());
   }
   void run_in_background(std::function<void()>, std::function<void()>) override {}
+  void run_in_parallel(std::size_t count, std::function<void(std::size_t)> work,
+                       std::function<void()> then) override {
+    for (std::size_t job = 0; job < count; ++job) work(job);
+    then();
+  }
   void prepare_lane(std::shared_ptr<LoadedLane>) override {}
   void discard_lane(LaneId) override {}
   void report_commits(std::vector<LaneCommit>) override {}
