@@ -9,7 +9,7 @@ namespace naru::broker {
 namespace {
 
 // Each transfer costs a commit for every connected persistent session, so they are spread out.
-constexpr std::size_t transfers_per_tick = 8;
+constexpr std::size_t transfers_per_tick = 8, sessions_per_transfer = 8;
 // A removed replica keeps announcing its routes for longer than a route lease. By then every peer
 // that may still publish has them from the other replicas.
 constexpr Seconds erase_delay{3};
@@ -26,11 +26,11 @@ bool steps_aside(const PeerReports& reports, MemberNumber member) {
 }  // namespace
 
 void ReplicaSteering::tick(const cluster::Directory& directory) {
-  std::size_t transfers = 0;
+  transfer_load_ -= std::min(transfer_load_, transfers_per_tick);
   for (GroupId id = 0; id < cluster::group_count; ++id) {
     const raft::Group& group = replicas_[id].group;
     if (group.accepts_proposals()) {
-      steer(id, directory, transfers);
+      steer(id, directory);
     } else {
       erase_if_removed(id);
       if (replicas_[id].is_damaged) erase_if_replaceable(id, directory);
@@ -38,18 +38,23 @@ void ReplicaSteering::tick(const cluster::Directory& directory) {
   }
 }
 
-void ReplicaSteering::steer(GroupId id, const cluster::Directory& directory,
-                            std::size_t& transfers) {
+void ReplicaSteering::steer(GroupId id, const cluster::Directory& directory) {
   raft::Group& group = replicas_.touch(id).group;
   if (auto next = next_configuration(group, directory.groups[id].replicas)) {
     group.change_configuration(std::move(*next), host_.now());
     return;
   }
   // A lane that a witness leads is served by nobody, so it does not wait for its turn.
-  if (transfers >= transfers_per_tick && !settings_.is_witness) return;
+  if (transfer_load_ >= transfers_per_tick && !settings_.is_witness) return;
   if (const MemberNumber to = successor(id, directory)) {
     group.transfer(to, host_.now());
-    ++transfers;
+    // A lane that this node could go on serving is in no hurry, and counts by its size.
+    const bool can_stay = cluster::may_lead(directory, settings_.self()) &&
+                          handicap(id, settings_.self(), directory) == 0;
+    transfer_load_ +=
+        1 + (can_stay ? std::min(replicas_[id].machine.sessions() / sessions_per_transfer,
+                                 3 * transfers_per_tick)
+                      : 0);
   }
 }
 

@@ -31,7 +31,7 @@ class ReplicaSteering {
  private:
   using Members = std::vector<MemberNumber>;
 
-  void steer(GroupId id, const cluster::Directory& directory, std::size_t& transfers);
+  void steer(GroupId id, const cluster::Directory& directory);
   std::optional<raft::Configuration> next_configuration(const raft::Group& group,
                                                         const Members& wanted) const;
   // Of two voters, the one with the lower handicap is the better leader.
@@ -50,6 +50,7 @@ class ReplicaSteering {
   const PeerTimes& peers_;
   const PeerReports& reports_;
   std::map<GroupId, Instant> removed_since_;
+  std::size_t transfer_load_ = 0;  // Of recent transfers. Each tick works some of it off.
 };
 
 }  // namespace naru::broker

@@ -55,6 +55,8 @@ class StateMachine {
   // `outcomes` are those of write()'s units.
   virtual void apply(std::span<const storage::CommitOutcome> outcomes) = 0;
 
+  // A measure of what a change of leader costs.
+  virtual std::size_t sessions() const { return 0; }
   // Returns null if this node has no state to give. REQUIRES: nothing is prepared.
   virtual std::shared_ptr<SnapshotSource> open_snapshot() = 0;
   // Reads back the chunks, once all are applied. Nothing may be prepared until `done` is called.
