@@ -44,6 +44,7 @@ RouteNews NodeRoutes::news_of(RouteNews::Kind kind, BytesView filter, const Rout
 bool NodeRoutes::add(BytesView filter, const Route& route) {
   const bool is_new = index_.add(filter, route);
   if (!tells_ || !is_new || !is_told(route)) return is_new;
+  if (route.kind == Route::Kind::connection) ++connection_routes_;
   const auto alike = [&](const Route& each) { return is_alike(each, route); };
   if (index_.count(filter, alike) == 1) {
     own_.add(news_.emplace_back(news_of(RouteNews::Kind::wanted, filter, route)));
@@ -54,6 +55,7 @@ bool NodeRoutes::add(BytesView filter, const Route& route) {
 bool NodeRoutes::remove(BytesView filter, const Route& owner) {
   const bool was_there = index_.remove(filter, owner);
   if (!tells_ || !was_there || !is_told(owner)) return was_there;
+  if (owner.kind == Route::Kind::connection) --connection_routes_;
   const auto alike = [&](const Route& each) { return is_alike(each, owner); };
   if (index_.count(filter, alike) == 0) {
     own_.remove(news_.emplace_back(news_of(RouteNews::Kind::unwanted, filter, owner)));

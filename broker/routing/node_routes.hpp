@@ -65,6 +65,7 @@ class NodeRoutes final : public RouteTable {
   Instant good_until() const override { return good_until_; }
   void set_good_until(Instant until) { good_until_ = until; }
 
+  bool has_clean_subscribers() const { return connection_routes_ != 0; }  // On this node.
   bool has_news() const { return !news_.empty(); }
   std::vector<RouteNews> take_news() { return std::exchange(news_, {}); }
   std::vector<RouteNews> take_news_and_sum();
@@ -115,6 +116,7 @@ class NodeRoutes final : public RouteTable {
   Instant good_until_ = Instant::never();
   std::vector<RouteNews> news_;
   RouteSum own_;
+  std::size_t connection_routes_ = 0;
   // By member. Of those rows, Route::subscription_id is the round in which they were heard.
   std::vector<Heard> heard_;
   std::uint64_t wrong_sums_ = 0;

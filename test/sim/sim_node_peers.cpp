@@ -202,6 +202,8 @@ void SimNode::tell_all(MemberNumber peer) {
     away_.emplace_back(peer, encode_mail(mail::Placed{directory}));
   }
   peers_.routes->begin_table(peer, 0);
+  if (replication_ && options_.file->directory.is_above_base_format())
+    peers_.routes->describe_table(peer);
   while (peers_.routes->send_step([](MemberNumber) { return true; })) {
   }
 }
@@ -235,6 +237,9 @@ void SimNode::hear(MemberNumber peer, BytesView bytes, Instant at) {
   } else if (const auto* const moving = std::get_if<mail::Moving>(&mail)) {
     if (moves_) return moves_->on_message(peer, moving->message, peers_.clocks[peer], now);
     NARU_CHECK(replication_->core().on_frame(peer, moving->message));
+  } else if (std::holds_alternative<mail::OnlyLaneRoutes>(mail)) {
+    states().has_only_lane_routes(peer);
+    use_view();
   } else if (const auto* const leading = std::get_if<mail::Leading>(&mail)) {
     NARU_CHECK(replication_->core().on_mail(peer, leading->message));
   } else {

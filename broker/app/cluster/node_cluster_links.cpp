@@ -10,6 +10,7 @@
 #include "broker/app/cluster/node_replication.hpp"
 #include "broker/http/reply.hpp"
 #include "cluster/lanes/lane_places.hpp"
+#include "cluster/net/addresses.hpp"
 #include "storage/base/log.hpp"
 #include "storage/base/tagged.hpp"
 
@@ -161,6 +162,9 @@ void NodeCluster::on_mail(const NodeId& node, MemberNumber peer, NodeMail& mail,
     if (!told.directory.is_replicated()) states().placed(peer, cluster::homes_of(told.directory));
     founding_->on_message(node, told, clock_.now());
     carry_out();
+  } else if (std::holds_alternative<mail::OnlyLaneRoutes>(mail)) {
+    states().has_only_lane_routes(peer);
+    use_view();
   } else if (const auto* const busy = std::get_if<mail::Busy>(&mail)) {
     traffic_.said(node, busy->is_busy);
     use_view();
@@ -204,6 +208,8 @@ void NodeCluster::send_route_table(MemberNumber peer, MemberNumber of) {
     if (of == 0)
       put(peer, encode_mail(mail::Placed{cluster::encode_directory(*founding_->directory())}));
     sync_.begin_table(peer, of);
+    if (of == 0 && replication_ != nullptr && founding_->directory()->is_above_base_format())
+      sync_.describe_table(peer);
   }
   send_route_step();
 }

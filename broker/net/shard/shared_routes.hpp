@@ -72,6 +72,10 @@ class SharedRoutes final : public RouteTable {
     const std::shared_lock lock{mutex_};
     return routes_.tell_part(part, of);
   }
+  bool has_clean_subscribers() const {
+    const std::shared_lock lock{mutex_};
+    return routes_.has_clean_subscribers();
+  }
   // Walks over all there are: filters that come meanwhile wait, and matches behind them.
   FarRoutes far(const FarQuery& query) const {
     const std::shared_lock lock{mutex_};

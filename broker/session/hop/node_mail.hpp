@@ -90,6 +90,11 @@ struct Busy {  // The sender's shards are behind with what they have been sent, 
     a(is_busy);
   }
 };
+// The table that the sender has begun has only routes of lanes. It needs format version 3.
+struct OnlyLaneRoutes {
+  template <class Archive>
+  void fields(Archive& /*a*/) {}
+};
 struct Leading {  // broker/replication/leader_messages.hpp
   Bytes message;
 
@@ -111,7 +116,7 @@ struct Moving {  // cluster/lanes/move_messages.hpp
 
 using NodeMail =
     std::variant<mail::Greeting, mail::Routes, mail::Hops, mail::RoutesAsk, mail::RoutesOf,
-                 mail::Placed, mail::Moving, mail::Busy, mail::Leading>;
+                 mail::Placed, mail::Moving, mail::Busy, mail::Leading, mail::OnlyLaneRoutes>;
 
 Bytes encode_mail(const NodeMail& mail);
 // With `joins_appends`, the appends of several rules carry their message once. That needs format

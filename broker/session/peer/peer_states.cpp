@@ -49,6 +49,15 @@ void PeerStates::told(MemberNumber number) {
   peer.known = peer.heard_of = true;
 }
 
+void PeerStates::has_only_lane_routes(MemberNumber number) {
+  const auto is_known = [this](MemberNumber leader) {
+    const auto found = peers_.find(leader);
+    return leader == self_ ||
+           (found != peers_.end() && found->second.known && !found->second.quiet);
+  };
+  if (is_replicated_ && std::ranges::all_of(homes_, is_known)) peers_[number].known = true;
+}
+
 bool PeerStates::is_dead(MemberNumber peer) const {
   const auto found = peers_.find(peer);
   return found != peers_.end() && found->second.dead;

@@ -50,6 +50,9 @@ class PeerStates {
     peers_[peer].homes = std::move(homes);
   }
   void told(MemberNumber peer);
+  // The peer's table has only routes of lanes. If the leaders of all lanes have sent theirs, it
+  // adds nothing, and publishes need not wait for it: that takes seconds in a large fleet.
+  void has_only_lane_routes(MemberNumber peer);
   void quiet(MemberNumber peer, bool is_quiet) { peers_[peer].quiet = is_quiet; }
   void lost(MemberNumber peer) {
     const Peer& it = peers_[peer];

@@ -62,6 +62,11 @@ class RouteSync {
     next_parts_[{peer, of}] = 0;
   }
 
+  // Call after begin_table() of this node's own routes, from format version 3 on.
+  void describe_table(MemberNumber peer) {
+    if (!table_.has_clean_subscribers()) send_(peer, encode_mail(mail::OnlyLaneRoutes{}));
+  }
+
   // Continues a table for a peer for which has_room(peer) is true. Returns nothing if there is
   // none.
   template <class HasRoom>

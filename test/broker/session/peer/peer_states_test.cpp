@@ -36,6 +36,18 @@ TEST_CASE("A peer is known when it has told what it wants, and doubted while it 
   CHECK(states.view().knows_all);
 }
 
+TEST_CASE("Publishes do not wait for the lane routes of a peer that leads nothing", "[peers]") {
+  cluster::Directory directory;
+  directory.feature_level = cluster::replicated_level;
+  PeerStates states{self, 1};
+  states.place(directory);
+  states.greeted(peer, 1);
+  const MemberNumber leader = GENERATE(MemberNumber{0}, MemberNumber{self}, MemberNumber{peer});
+  states.use_leaders({self, leader});
+  states.has_only_lane_routes(peer);
+  CHECK(states.view().knows_all == (leader == self));
+}
+
 TEST_CASE("Of a dead peer what it wanted has to be known", "[peers]") {
   PeerStates states = two_nodes();
   SECTION("it told so itself before") {
