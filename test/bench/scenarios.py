@@ -181,7 +181,7 @@ ROWS = (
         "all", connections=18100),
     Row("idle connection, 10,000, one subscription each",
         bench("idle --subscribers 10000 --connect-rate 5000 --hold 2s"),
-        (Figure("bytes_per_connection", most(1280), unit="bytes"),), connections=10000),
+        (Figure("bytes_per_connection", most(1024), unit="bytes"),), connections=10000),
     Row("idle TLS connection, 10,000, one subscription each",
         bench("idle --subscribers 10000 --connect-rate 1500 --hold 2s"),
         (Figure("bytes_per_connection", most(18432), unit="bytes"),), tls=True,
