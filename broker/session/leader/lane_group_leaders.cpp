@@ -28,15 +28,20 @@ bool is_twice(const Session& session, std::uint64_t number) {
 
 }  // namespace
 
+std::vector<Session*> LaneGroups::tracked_in(LaneState& lane) const {
+  std::vector<Session*> sessions;
+  for (const SessionNumber number : tracked_[lane.lane()]) {
+    if (Session* const session = lane.find_session(number)) sessions.push_back(session);
+  }
+  return sessions;
+}
+
 void LaneGroups::each_group(const std::function<void(LaneState&, Session&)>& visit) {
   context_.each_lane([&](LaneState& lane) {
     if (context_.closed.test(lane.lane())) return;
-    std::vector<SessionNumber> groups;
-    for (const auto& [client_id, client] : lane.clients()) {
-      if (client.session && client.session->group) groups.push_back(client.session->number);
+    for (Session* const session : tracked_in(lane)) {
+      if (session->group) visit(lane, *session);
     }
-    std::ranges::sort(groups);
-    for (const SessionNumber number : groups) visit(lane, *lane.find_session(number));
   });
 }
 
@@ -114,9 +119,8 @@ bool LaneGroups::find_lent(hop::LentQuery& query, hop::LentFound& found) {
   context_.each_lane([&](LaneState& lane) {
     if (!context_.decides(lane.lane())) return;
     found.lanes.push_back(lane.lane());
-    for (const auto& [client_id, client] : lane.clients()) {
-      if (!client.session) continue;
-      const Session& session = *client.session;
+    for (const Session* const tracked : tracked_in(lane)) {
+      const Session& session = *tracked;
       const auto add = [&](AnswerKind kind, const GroupPlace& place, std::uint64_t number) {
         if (!std::ranges::binary_search(query.lanes, place.lane)) return;
         found.held.push_back({place, kind, 0, 0, lane.lane(), session.number, number});
@@ -239,13 +243,11 @@ void LaneGroups::find(MemberNumber node) {
 
 void LaneGroups::tell_groups(const std::function<bool(LaneId)>& is_led_anew) {
   context_.each_lane([&](LaneState& lane) {
-    for (const auto& [client_id, client] : lane.clients()) {
-      if (!client.session) continue;
-      const bool is_member =
-          std::ranges::any_of(client.session->filters, [&](const FilterView& row) {
-            return mqtt::is_shared(row.filter) && is_led_anew(lane_of_group(row.filter));
-          });
-      if (is_member) tell_all(lane, *client.session);
+    for (Session* const session : tracked_in(lane)) {
+      const bool is_member = std::ranges::any_of(session->filters, [&](const FilterView& row) {
+        return mqtt::is_shared(row.filter) && is_led_anew(lane_of_group(row.filter));
+      });
+      if (is_member) tell_all(lane, *session);
     }
   });
 }

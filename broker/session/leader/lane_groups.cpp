@@ -279,6 +279,7 @@ void LaneGroups::answer(const hop::GroupAnswer& answer) {
 }
 
 void LaneGroups::tell(MemberState state, LaneId lane, SessionNumber session, const FilterRow& row) {
+  if (state != MemberState::left) track(lane, session);
   hop::GroupMember member{row.filter,  Route::Kind::session, lane, session, state,
                           row.options, row.subscription_id,  0,    0,       0};
   if (state == MemberState::connected) {
@@ -392,6 +393,7 @@ void LaneGroups::recall_from_stalled_members() {
 // After a start. The group has kept what it had lent; only a QoS 2 message that the client may know
 // stays with it, and what became of the others is not for this session to say any more.
 void LaneGroups::restart(LaneState& lane, Session& session) {
+  if (session.group || !session.lent.empty()) track(lane.lane(), session.number);
   for (auto at = session.lent.begin(); at != session.lent.end();) {
     const std::uint64_t number = at->first;
     const bool open = session.queue.is_open(number);

@@ -11,6 +11,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -82,6 +83,11 @@ class LaneGroups {
   void give_back_lent(LaneState& lane, Session& session);
   void restart(LaneState& lane, Session& session);
 
+  // Call for a group's session, and for one that is a member or holds a group's message. Only those
+  // are visited when a leader changes.
+  void track(LaneId lane, SessionNumber session) { tracked_[lane].insert(session); }
+  void on_session_ended(LaneId lane, SessionNumber session) { tracked_[lane].erase(session); }
+
  private:
   // A connected session with a group's message that has not been sent yet.
   struct Backlog {
@@ -100,6 +106,7 @@ class LaneGroups {
   void lose(const IsHolder& is_gone);
   void lose_unreachable();
   void wait_for_members();  // Some may still say that they are that, and what they have.
+  std::vector<Session*> tracked_in(LaneState& lane) const;  // By number.
   void ask(Place place);
   void doubt(LaneState& lane, Session& session);
   void settle();
@@ -112,6 +119,7 @@ class LaneGroups {
   LaneContext& context_;
   LaneParts& parts_;
   LaneLocal<TextMap<std::deque<ClientHop>>> failed_{context_.leading};
+  LaneLocal<std::set<SessionNumber>> tracked_{context_.leading};
   std::vector<std::pair<LaneId, SessionNumber>> stalled_;
   std::map<std::pair<LaneId, SessionNumber>, Backlog> backlogs_;
   std::uint64_t questions_ = 0;

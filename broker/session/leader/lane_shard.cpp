@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/mqtt/topics.hpp"
+#include "broker/session/context/group_identity.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -101,6 +102,7 @@ void LaneShard::follow(LaneState& lane, const Record& record, LiveSink& live) {
   if (const auto* cursor = std::get_if<CursorPut>(&record.body)) {
     parts_->queues.cursor_committed(lane, *cursor);
   } else if (const auto* opened = std::get_if<SessionPut>(&record.body)) {
+    if (is_group(opened->client_id)) parts_->groups.track(lane.lane(), opened->row.number);
     parts_->clients.committed(lane, opened->client_id);
     context_.notify(&DeviceEvents::on_session_settled, lane, opened->client_id);
   } else if (const auto* ended = std::get_if<SessionErased>(&record.body)) {
@@ -198,6 +200,7 @@ void LaneShard::take_effects(LaneState& lane) {
   }
   if (!changes.empty()) routes_.change(changes);
   for (const SessionNumber number : effects_.ended) {
+    parts_->groups.on_session_ended(lane.lane(), number);
     context_.output.horizon.push_back(
         {HorizonChange::Kind::session_ended, lane.lane(), number, 0, {}});
   }
@@ -212,6 +215,7 @@ void LaneShard::take_effects(LaneState& lane) {
     if (session == nullptr) continue;
     if (session->connection == 0 && !session->group)
       context_.notify(&DeviceEvents::on_queued_offline, lane, session->client_id);
+    if (!session->lent.empty()) parts_->groups.track(lane.lane(), number);
     parts_->queues.touch(lane, *session);
   }
   effects_.clear();
