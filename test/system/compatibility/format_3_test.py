@@ -1,8 +1,9 @@
-"""Stores of format version 3 open, and their guards decide as before."""
+"""Stores of format version 3 open, with their guards and their telemetry."""
 
 import pytest
 from feature_fixture import KINDS, opened_archive
 from format_3_fixture import STEM, use_guards
+from telemetry_fixture import TELEMETRY_STEM, check_telemetry
 
 
 @pytest.mark.parametrize("kind", KINDS)
@@ -10,3 +11,9 @@ def test_a_stored_guard_waits_and_a_stored_state_stays_unfit(kind, servers, join
     with opened_archive(STEM, kind, servers) as (node, _):
         assert node.status()["format_version"] >= 3
         use_guards(node, join)
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_stream_packs_and_state_changes_are_read(kind, servers):
+    with opened_archive(TELEMETRY_STEM, kind, servers) as (node, _):
+        check_telemetry(node)
