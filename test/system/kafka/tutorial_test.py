@@ -114,19 +114,23 @@ def site(kafka):
 @pytest.mark.smoke
 def test_a_car_reports_to_kafka_and_is_unlocked(site):
     site.follow([2, 3, 4, 5, 6, 8])
-    assert len(list(site.workstation.glob("monday-*/backup.json"))) == 3
+    assert len(list(site.workstation.glob("monday/node-*"))) == 3
+    assert "sink kafka" in (site.workstation / "fleet.conf").read_text()
 
 
 def test_all_steps_and_a_restore_of_one_node(site):
     steps = [int(number) for number in re.findall(r"^## (\d+)\.", TUTORIAL, re.MULTILINE)]
     restore = blocks((GUIDE / "backup.md").read_text(), "Restoring a node")
+    restore = restore.replace("monday", "tuesday").replace(" --hold-commands", "")  # A replica.
     site.follow(
         steps[1:],
-        f"""ssh root@10.0.0.1 {shlex.quote(restore)}
+        f"""ssh root@10.0.0.1 naru store backup /backup/tuesday
+        naru ca issue car-0002 --template car
+        ssh root@10.0.0.1 {shlex.quote(restore)}
         until naru status | grep 'health.*green'; do sleep 1; done
         naru cmd show car-0001 drill
         naru ca list""",
     )
-    # Both happened after the backup.
+    assert site.output("last").split("green")[-1].count("car-0002") == 1, "issued after the backup"
     assert "succeeded" in site.output("last")
     assert "revoked" in site.output("last")
