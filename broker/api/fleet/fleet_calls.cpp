@@ -14,7 +14,7 @@ namespace naru::broker {
 namespace {
 
 // A few lanes at a time keep a shard responsive and an answer small.
-constexpr std::size_t lanes_per_selection = 2, lanes_per_count = 32, ids_per_lookup = 2'000;
+constexpr std::size_t lanes_per_count = 32, ids_per_lookup = 2'000;
 constexpr std::uint64_t fleet_call_seconds = 10;
 
 awaitable<std::optional<Json>> call_peer(Control* control, std::uint16_t node, Bytes body) {
@@ -52,17 +52,31 @@ const std::vector<Bytes>& key_of_each_lane() {
   return keys;
 }
 
+// Follows a change of leader, which is likely during the seconds that a large fleet takes.
+awaitable<std::optional<Json>> call_leader(Control* control, std::size_t lane, Json call) {
+  constexpr std::uint64_t handover_seconds = 2;
+  call["lanes"] = std::vector{lane};
+  const Patience patience{HttpRequest{}, handover_seconds};
+  while (true) {
+    auto calling = call_node(control, control->home_elsewhere(key_of_each_lane()[lane]), call);
+    std::optional<Json> answer = co_await std::move(calling);
+    if (answer || patience.over()) co_return answer;
+    auto moment = Patience::pause();
+    co_await std::move(moment);
+  }
+}
+
 struct LaneGroup {
   std::uint16_t node = 0;
   std::vector<std::size_t> lanes;
 };
 
-std::vector<LaneGroup> group_lanes(const Control& control, std::size_t lanes_max) {
+std::vector<LaneGroup> group_lanes(const Control& control) {
   std::vector<LaneGroup> groups;
   for (std::size_t lane = 0; lane < cluster::lane_count; ++lane) {
     const std::uint16_t node = control.home_elsewhere(key_of_each_lane()[lane]);
     auto open = std::ranges::find_if(groups, [&](const LaneGroup& each) {
-      return each.node == node && each.lanes.size() < lanes_max;
+      return each.node == node && each.lanes.size() < lanes_per_count;
     });
     if (open == groups.end()) open = groups.insert(open, {node, {}});
     open->lanes.push_back(lane);
@@ -74,12 +88,10 @@ std::vector<LaneGroup> group_lanes(const Control& control, std::size_t lanes_max
 
 awaitable<std::optional<std::vector<Bytes>>> select_devices(Control* control, Bytes pattern,
                                                             Bytes condition, std::size_t limit) {
-  Json call{{"op", "select"}, {"pattern", pattern}, {"condition", condition}};
+  const Json call{{"op", "select"}, {"pattern", pattern}, {"condition", condition}};
   std::vector<Bytes> ids;
-  const std::vector<LaneGroup> groups = group_lanes(*control, lanes_per_selection);
-  for (const LaneGroup& group : groups) {
-    call["lanes"] = group.lanes;
-    auto calling = call_node(control, group.node, call);
+  for (std::size_t lane = 0; lane < cluster::lane_count; ++lane) {
+    auto calling = call_leader(control, lane, call);
     const std::optional<Json> answer = co_await std::move(calling);
     if (!answer) co_return std::nullopt;
     for (const Json& id : answer->at("ids")) ids.push_back(id.get<Bytes>());
@@ -92,7 +104,7 @@ awaitable<std::optional<std::vector<Bytes>>> select_devices(Control* control, By
 awaitable<std::optional<CommandCounts>> count_commands(Control* control, Bytes id) {
   Json call{{"op", "count"}, {"id", id}};
   CommandCounts counts;
-  const std::vector<LaneGroup> groups = group_lanes(*control, lanes_per_count);
+  const std::vector<LaneGroup> groups = group_lanes(*control);
   for (const LaneGroup& group : groups) {
     call["lanes"] = group.lanes;
     auto calling = call_node(control, group.node, call);

@@ -7,7 +7,7 @@ import threading
 
 import pytest
 
-from cluster_actions import await_format, naru
+from cluster_actions import await_format, lane_of, naru, number_of
 from narud_server import DEFAULT_SECTIONS, STATE_RULE
 from raw_mqtt import V5
 from replicated_cluster import ReplicatedCluster, await_balance, await_leaders, wipe
@@ -111,3 +111,20 @@ def test_a_deleted_state_gets_none_of_its_old_changes(start_broker, join, rounds
     assert [versions[name] for name in CARS] == [state["version"] for state in before]
     node.start()
     assert [node.get(f"/v1/devices/{name}/state") for name in CARS] == before
+
+
+@pytest.mark.long
+def test_a_campaign_selects_its_devices_while_lanes_move(found, join):
+    nodes = found(ReplicatedCluster(3, "shards 1", RULES)).nodes
+    await_balance(nodes)
+    Fleet(join, nodes[0]).report(1)
+    lanes = nodes[0].get("/v1/lanes")["lanes"]
+    keeper = lanes[lane_of("$records")]["node"]  # It runs the campaigns.
+    drained = next(node for node in nodes[1:] if number_of(node) != keeper)
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        draining = pool.submit(naru, drained, "drain")
+        for number in range(8):
+            campaign = {"id": f"lock{number}", "match": "car*", "command": {"name": "lock"}}
+            status, answer = nodes[0].api("POST", "/v1/campaigns", campaign)
+            assert (status, answer.get("devices")) == (201, len(CARS)), answer
+        draining.result()
