@@ -27,13 +27,13 @@ RuleSet rules() {
   set.push_back({"telemetry", {"load/+/0"}, "telemetry", std::move(*key)});
   set.push_back({"broken", {"state/+/1"}, "states", std::move(*never)});
   RuleText state;
-state.name = "state";
-state.from = {"load/#"};
-state.stream = state_stream;
-state.key = "${topic[1]}";
-state.select = {"client_id as sender"};
-set.push_back(make_rule(state).value());
-return set;
+  state.name = "state";
+  state.from = {"load/#"};
+  state.stream = state_stream;
+  state.key = "${topic[1]}";
+  state.select = {"client_id as sender"};
+  set.push_back(make_rule(state).value());
+  return set;
 }
 
 Weather weather() {
@@ -61,8 +61,8 @@ LaneLoad::LaneLoad(std::uint64_t seed, std::uint16_t shards)
   options_.encode_hops = seed % 2 == 0;
   options_.rules = rules();
   options_.settings.limits.command_retention = 100;
-options_.settings.fleet.devices_per_lane = 100;
-options_.settings.state_log_bytes = 100;
+  options_.settings.fleet.devices_per_lane = 100;
+  options_.settings.state_log_bytes = 100;
   if (seed % 3 == 0) {
     options_.settings.max_queued_messages = 40;
     options_.settings.drop_oldest = true;
