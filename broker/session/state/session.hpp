@@ -44,7 +44,9 @@ struct Session {
   std::uint32_t walks = 0;  // Over retained topics, of which a step is still to come.
   std::uint8_t cursors_in_flight = 0;
   bool fetching = false, dirty = false;
-  bool filters_in_flight = false;  // A record of them is on its way; what is asked next waits:
+  // Set when a change of subscriptions is submitted; cleared when it is committed or has failed.
+  // Later requests wait in filter_hops.
+  bool filters_in_flight = false;
   Lazy<std::vector<std::variant<hop::Subscribe, hop::Unsubscribe>>> filter_hops;
   // QoS 2 before PUBREL that only connected clients wanted: the session's, but only in memory.
   SessionMap<std::uint16_t, storage::MessageRef> volatile_inbound;
