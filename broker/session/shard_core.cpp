@@ -127,6 +127,20 @@ bool ShardCore::end_turn(unsigned rounds) {
   return !all_read && publisher_->budget().has_run_out();
 }
 
+std::vector<LaneProposal> ShardCore::take_proposals() {
+  if (!output_.fences.empty() || is_disk_behind_) beat().hurry();
+  const bool has_proposals = lanes_.context().units.replicated().has_proposals();
+  if (beat().holds(TelemetryBeat::Stage::proposals, has_proposals) || !has_proposals) return {};
+  std::vector<LaneProposal> proposals = lanes_.take_proposals();
+  for (LaneProposal& each : proposals) each.is_on_beat = beat().is_gathering();
+  return proposals;
+}
+
+std::map<Place, HopBatches::Batch> ShardCore::take_remote_hops() {
+  return settings_.cluster.is_replicated ? beat().take_hops(output_.hops)
+                                         : output_.hops.take_away();
+}
+
 Instant ShardCore::next_deadline() const {
   return std::min({front_->next_deadline(), lanes_.next_deadline(), look_at_});
 }

@@ -59,6 +59,9 @@ class ShardCore {
 
   Instant next_deadline() const;
   ShardOutput& output() { return output_; }
+  // Each leaves out the telemetry that waits for the beat. Call them in this order.
+  std::vector<LaneProposal> take_proposals();
+  std::map<Place, HopBatches::Batch> take_remote_hops();
   Front& front() { return *front_; }
   LaneShard& lanes() { return lanes_; }
   LaneFleet& fleet();

@@ -309,9 +309,10 @@ bool SimNode::carry_out(std::uint16_t shard) {
   if (std::exchange(output.resume_commits, false)) committer_->resume(shard);
   submitted_[shard] += output.units.size();
   if (!output.units.empty()) committer_->submit(shard, std::exchange(output.units, {}));
-  if (replication_) replication_->core().propose(shards_[shard]->lanes().take_proposals());
+  if (replication_) replication_->core().propose(shards_[shard]->take_proposals());
   tell_news();
-  for (auto& [place, hops] : output.hops.take_away()) send(shard, place, std::move(hops), now_);
+  for (auto& [place, hops] : shards_[shard]->take_remote_hops())
+    send(shard, place, std::move(hops), now_);
   for (std::uint16_t to = 0; to < options_.shards; ++to) {
     if (to == shard) continue;
     for (Hop& hop : std::exchange(output.hops.here()[to], {})) {

@@ -191,13 +191,9 @@ void Shard::deliver(Place place, std::vector<Hop>& hops) {
 }
 
 void Shard::propose() {
-  TelemetryBeat& beat = core_.beat();
-  if (stopping_ || !core_.output().fences.empty() || core_.is_disk_behind()) beat.hurry();
-  const bool has_proposals = core_.lanes().context().units.replicated().has_proposals();
-  if (beat.holds(TelemetryBeat::Stage::proposals, has_proposals) || !has_proposals) return;
-  std::vector<LaneProposal> proposals = core_.lanes().take_proposals();
-  for (LaneProposal& each : proposals) each.is_on_beat = beat.is_gathering();
-  host_.propose(std::move(proposals));
+  if (stopping_) core_.beat().hurry();
+  std::vector<LaneProposal> proposals = core_.take_proposals();
+  if (!proposals.empty()) host_.propose(std::move(proposals));
 }
 
 // What the core asks for, in the order ShardOutput promises. True: it has had new input from it.
@@ -211,15 +207,13 @@ bool Shard::carry_out() {
   std::vector<HopBatches::Batch>& hops = output.hops.here();
   if (std::exchange(output.resume_commits, false)) host_.resume_commits(self);
   if (!output.units.empty()) host_.submit(self, std::exchange(output.units, {}));
-  const bool is_replicated = core_.settings().cluster.is_replicated;
-  if (is_replicated) propose();
+  if (core_.settings().cluster.is_replicated) propose();
   for (std::uint16_t shard = 0; shard < hops.size(); ++shard) {
     if (shard == self || hops[shard].empty()) continue;
     deliver(place_of(core_.settings().cluster.member, shard), hops[shard]);
     HopBatches::clear(hops[shard]);
   }
-  for (auto& [place, away] :
-       is_replicated ? core_.beat().take_hops(output.hops) : output.hops.take_away()) {
+  for (auto& [place, away] : core_.take_remote_hops()) {
     if (place != nowhere) deliver(place, away);
   }
   for (const hop::RouteFence& fence : std::exchange(output.fences, {})) {

@@ -18,6 +18,14 @@ void TelemetryBeat::begin_turn(Instant now, WallMillis wall) {
   second_ = {wall};
 }
 
+// A publish is answered at once, or after the next beat if its proposal was held.
+bool TelemetryBeat::follows_answer(WallMillis published_at) const {
+  if (wall_ - published_at < hurried_within) return true;
+  const WallMillis beat = settings_.beat_ms;
+  if (!settings_.cluster.is_replicated || beat == 0) return false;
+  return wall_ - (published_at / beat + 1) * beat < hurried_within;
+}
+
 void TelemetryBeat::note(const hop::StreamAppend& append) {
   constexpr std::size_t slots = 2'048;
   if (append.note_text.empty()) return hurry();  // No rule has made it, so it is a request.
@@ -28,7 +36,7 @@ void TelemetryBeat::note(const hop::StreamAppend& append) {
   const Sender last = std::exchange(senders_[sender.hash % slots], sender);
   const bool is_known = last.hash == sender.hash;
   if (is_known && last.message == sender.message) return;  // Another rule's append.
-  if (is_known && view.qos != 0 && wall_ - last.at < hurried_within) return hurry();
+  if (is_known && view.qos != 0 && follows_answer(last.at)) return hurry();
   ++second_.messages;
   if (!is_known || last.at < second_.start) ++second_.publishers;
 }

@@ -52,6 +52,8 @@ class TelemetryBeat {
     std::size_t messages = 0, publishers = 0;
   };
 
+  bool follows_answer(WallMillis published_at) const;
+
   const ShardSettings& settings_;
   Instant now_;
   WallMillis wall_ = 0;

@@ -58,6 +58,15 @@ TEST_CASE("a long beat does not keep a report from its guards", "[beat]") {
   CHECK(rig.sent_at(2'020) == 1);
 }
 
+TEST_CASE("a client that waits for each PUBACK leaves a long beat", "[beat]") {
+  BeatRig rig{500};
+  rig.settings.cluster.is_replicated = true;
+  rig.settings.beat_ms = 200;
+  CHECK(rig.sent_at(2'002, "a") == 0);
+  CHECK(rig.sent_at(2'020) == 1);
+  CHECK(rig.sent_at(2'210, "a") == 1);
+}
+
 TEST_CASE("nothing waits for few publishers, at a low rate or after a pause", "[beat]") {
   CHECK(BeatRig{3}.sent_at(2'002, "a") == 1);
   CHECK(BeatRig{500, 50}.sent_at(2'002, "a") == 1);
