@@ -8,7 +8,7 @@ namespace naru::storage {
 std::optional<RecordView> RecordView::parse(BytesView encoded) {
   ByteReader in{encoded};
   RecordView view;
-  if (in.u8() != 1 || !decode_fields(in.block(), view.head)) return std::nullopt;
+  if (in.u8() != record_version || !decode_fields(in.block(), view.head)) return std::nullopt;
   view.tag = in.u8();
   view.fields = in.rest();
   return in.ok() ? std::optional{view} : std::nullopt;

@@ -11,6 +11,8 @@
 
 namespace naru::storage {
 
+inline constexpr std::uint8_t record_version = 1;
+
 struct RecordView {
   RecordHead head;
   std::size_t tag = 0;

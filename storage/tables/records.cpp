@@ -1,12 +1,9 @@
 #include "storage/tables/records.hpp"
 
 #include "storage/base/tagged.hpp"
+#include "storage/tables/record_views.hpp"
 
 namespace naru::storage {
-
-namespace {
-constexpr std::uint8_t record_version = 1;
-}  // namespace
 
 void encode_record(const Record& record, Bytes& out) {
   out.assign({static_cast<char>(record_version), '\0'});
@@ -22,10 +19,10 @@ Bytes encode_record(const Record& record) {
 }
 
 bool decode_record(BytesView bytes, Record& record) {
-  ByteReader in{bytes};
-  if (in.u8() != record_version) return false;
-  const BytesView head = in.block();
-  return in.ok() && decode_fields(head, record.head) && decode_variant(in.rest(), record.body);
+  const std::optional<RecordView> view = RecordView::parse(bytes);
+  if (!view) return false;
+  record.head = view->head;
+  return decode_variant(bytes.substr(bytes.size() - view->fields.size() - 1), record.body);
 }
 
 }  // namespace naru::storage

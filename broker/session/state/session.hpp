@@ -16,8 +16,8 @@
 #include "broker/session/context/filter_list.hpp"
 #include "broker/session/hop/hop.hpp"
 #include "broker/session/state/group.hpp"
-#include "broker/session/state/session_map.hpp"
 #include "broker/session/state/session_queue.hpp"
+#include "storage/base/lazy_map.hpp"
 
 namespace naru::broker {
 
@@ -36,7 +36,7 @@ struct Session {
   Bytes client_id;
   FilterList filters;
   SessionQueue queue;
-  SessionMap<std::uint16_t, std::uint64_t> inbound;  // Packet id -> outbox id.
+  LazyMap<std::uint16_t, std::uint64_t> inbound;  // Packet id -> outbox id.
 
   // The leader's own, not part of the durable state.
   ConnectionId connection = 0;
@@ -49,11 +49,11 @@ struct Session {
   bool filters_in_flight = false;
   Lazy<std::vector<std::variant<hop::Subscribe, hop::Unsubscribe>>> filter_hops;
   // QoS 2 before PUBREL that only connected clients wanted: the session's, but only in memory.
-  SessionMap<std::uint16_t, storage::MessageRef> volatile_inbound;
+  LazyMap<std::uint16_t, storage::MessageRef> volatile_inbound;
   std::uint64_t volatile_bytes = 0;                          // Of them, until they are out.
   Lazy<boost::unordered_flat_set<std::uint16_t>> receiving;  // Inbound ids being committed.
-  SessionMap<std::uint64_t, Bytes> commands;                 // Queue number -> command id.
-  SessionMap<std::uint64_t, Lent> lent;                      // Queue number -> whose it is.
+  LazyMap<std::uint64_t, Bytes> commands;                    // Queue number -> command id.
+  LazyMap<std::uint64_t, Lent> lent;                         // Queue number -> whose it is.
   // QoS 2 that it gives back: nobody else may have it before.
   AfterCursor<hop::GroupAnswer> returns;
   std::unique_ptr<Group> group;  // Set where the session is a group's.

@@ -23,13 +23,13 @@ TEST_CASE("A Lazy allocates only when it is edited", "[base]") {
   CHECK(copy->at(0) == 7);
 }
 
-TEST_CASE("A copy of a SessionMap is independent", "[session]") {
-  SessionMap<int, int> map;
+TEST_CASE("A copy of a LazyMap is independent", "[session]") {
+  LazyMap<int, int> map;
   CHECK((map.find(1) == map.end()));
   map.erase(1);
   map[1] = 10;
   map[2] = 20;
-  SessionMap<int, int> copy;
+  LazyMap<int, int> copy;
   copy = map;
   map.erase_if([](const auto& each) { return each.first == 1; });
   CHECK_FALSE(map.contains(1));
