@@ -1,5 +1,6 @@
 // broker/session/state/device_table.cpp
 #include "broker/session/state/device_table.hpp"
+#include "storage/base/check.hpp"
 
 namespace naru::broker {
 
@@ -96,7 +97,8 @@ void DeviceTable::defer(storage::StatesChanged record) {
 
 void DeviceTable::apply_deferred() {
   deferred_bytes_ = 0;
-  apply_all(std::exchange(deferred_, {}));
+  const bool fits = apply_all(std::exchange(deferred_, {}));
+  NARU_CHECK(fits);  // Otherwise this replica has diverged, and guards would read stale values.
 }
 
 bool DeviceTable::apply(std::span<const storage::StatesChanged> records) {

@@ -153,7 +153,10 @@ struct LaneState::Applier {
     lane.load_consumer(body.stream, body.consumer, body.cursor);
   }
   void operator()(const DevicePut& body) const { lane.load_device_row(body); }
-  void operator()(const StatesChanged& body) const { lane.devices_.apply(std::span{&body, 1}); }
+  void operator()(const StatesChanged& body) const {
+    const bool fits = lane.devices_.apply(std::span{&body, 1});
+    NARU_CHECK(fits);
+  }
   void operator()(const StatesCompacted& body) const { lane.devices_.apply(body); }
   void operator()(const PacePut& body) const {
     lane.paces_[name_in(body.stream, body.key)].applied = body.row;
