@@ -128,9 +128,9 @@ bool LaneReplica::prepare_chunk(BytesView bytes, const storage::TimeShift& shift
     context_.arrivals.add(each.arrived(lane()));
     incoming_->arrivals.arrivals.push_back(std::move(each));
   }
-  return chunk.records.each([&, &incoming = *incoming_](BytesView record) {
+  return chunk.records.each([&](BytesView record) {
     const std::optional<NamingRecord> naming = NamingRecord::parse(record);
-    return naming ? prepare_broadcast(*naming, shift, incoming)
+    return naming ? prepare_broadcast(*naming, shift)
                   : prepare_telemetry(record) || prepare_record(record, shift);
   });
 }
@@ -146,9 +146,8 @@ bool LaneReplica::prepare_telemetry(BytesView bytes) {
   return true;
 }
 
-bool LaneReplica::prepare_broadcast(const NamingRecord& naming, const storage::TimeShift& shift,
-                                    Incoming& incoming) {
-  const RefillPayloads::Known* const payload = context_.refill_payloads.find(naming.name);
+bool LaneReplica::prepare_broadcast(const NamingRecord& naming, const storage::TimeShift& shift) {
+  const LentPayloads::Known* const payload = context_.lent_payloads.find(naming.name);
   if (payload == nullptr || !prepare_record(naming.record, shift)) return false;
   Prepared& prepared = prepared_.back();
   auto* const queued = std::get_if<storage::Enqueued>(&prepared.record.body);
@@ -163,9 +162,25 @@ bool LaneReplica::prepare_broadcast(const NamingRecord& naming, const storage::T
     context_.horizon.borrow_payload(payload->lender, lane(), queued->references);
   } else {
     queued->message = std::make_shared<const Bytes>(*queued->message + payload->bytes);
-    incoming.new_payloads.emplace(prepared_.size() - 1, naming.name);
+    prepared.payload_name = naming.name;
   }
   return true;
+}
+
+// Each leader commits its lanes' part of a broadcast at another time. Only the first write stores
+// the payload.
+void LaneReplica::share_payload(BytesView name, Prepared& prepared) {
+  auto& queued = std::get<storage::Enqueued>(prepared.record.body);
+  if (queued.once || !context_.horizon.is_queued(lane(), queued.references)) return;
+  const LentPayloads::Known* const known = context_.lent_payloads.find(name);
+  if (known == nullptr || known->lender == 0) {
+    prepared.payload_name = name;
+    return;
+  }
+  prepared.lender = known->lender;
+  context_.horizon.borrow_payload(known->lender, lane(), queued.references);
+  queued.message = std::make_shared<const Bytes>(
+      *queued.message, 0, queued.message->size() - prepared.message->view().payload.size());
 }
 
 // The horizon must know a session or an outbox before a journal entry names it.
@@ -180,6 +195,7 @@ bool LaneReplica::prepare_record(BytesView bytes, const storage::TimeShift& shif
     if (!decode_with_payload(next.record, context_.payloads->find(naming->name).get(), shift,
                              next.message))
       return false;
+    share_payload(naming->name, next);
   } else {
     storage::shift_times(next.record, shift);
     if (!decode_carried(next.record.body, next.message)) return false;
@@ -261,9 +277,12 @@ void LaneReplica::apply(std::span<const storage::CommitOutcome> outcomes) {
   // Until the erasure is synced, a restart would still need the lane's journal entries.
   if (std::exchange(erases_, false)) context_.horizon.forget_lane(lane());
   outcomes = outcomes.last(prepared_.size());
+  // Before a record of this write lets the sessions pass the lender.
+  for (std::size_t i = 0; i < prepared_.size(); ++i) {
+    if (!prepared_[i].payload_name.empty())
+      context_.lent_payloads.on_stored(prepared_[i].payload_name, outcomes[i].journal_number);
+  }
   if (incoming_) {
-    for (const auto& [index, name] : std::exchange(incoming_->new_payloads, {}))
-      context_.refill_payloads.on_stored(name, outcomes[index].journal_number);
     incoming_->origins.insert(incoming_->origins.end(), new_origins_.begin(), new_origins_.end());
     incoming_->arrivals = {};
   }

@@ -14,9 +14,9 @@
 #include <vector>
 
 #include "broker/replication/lane_snapshot.hpp"
+#include "broker/replication/lent_payloads.hpp"
 #include "broker/replication/payload_pool.hpp"
 #include "broker/replication/recent_arrivals.hpp"
-#include "broker/replication/refill_payloads.hpp"
 #include "broker/replication/replication_host.hpp"
 #include "broker/replication/stream_tails.hpp"
 #include "broker/replication/telemetry_run.hpp"
@@ -34,7 +34,7 @@ struct LaneReplicaContext {
   const PayloadPool* payloads = nullptr;    // Set when the logs are read.
   RecentArrivals arrivals{};
   StreamTails tails{};
-  RefillPayloads refill_payloads{horizon};
+  LentPayloads lent_payloads{horizon};
   std::vector<LaneCommit> commits{};       // For the shards; the owner takes them.
   std::uint64_t journal_committed = 0;     // The highest number written.
   std::atomic<bool> packs_streams{false};  // Set from format version 3 on.
@@ -78,21 +78,21 @@ class LaneReplica final : public StateMachine {
     storage::Record record;
     storage::MessageRef message;  // Null if the record carries none.
     std::uint64_t lender = 0;     // See storage::JournalEntry.
+    Bytes payload_name{};         // Set if other lanes may borrow its payload.
     TelemetryRun run{};           // Unless it is empty, it stands in place of the other members.
   };
   // A snapshot that is being received.
   struct Incoming {
     std::vector<OriginRow> origins;
-    ArrivalsRow arrivals;                       // Until they are written.
-    std::vector<std::uint64_t> entries;         // Of the journal, ascending.
-    std::map<std::size_t, Bytes> new_payloads;  // Their names, by index in prepared_.
+    ArrivalsRow arrivals;                // Until they are written.
+    std::vector<std::uint64_t> entries;  // Of the journal, ascending.
   };
 
   bool prepare_record(BytesView bytes, const storage::TimeShift& shift);
   bool prepare_telemetry(BytesView bytes);
+  void share_payload(BytesView name, Prepared& prepared);
   void report(const storage::RecordHead& head, std::uint64_t journal_number);
-  bool prepare_broadcast(const NamingRecord& naming, const storage::TimeShift& shift,
-                         Incoming& incoming);
+  bool prepare_broadcast(const NamingRecord& naming, const storage::TimeShift& shift);
   void apply_record(const Prepared& prepared, std::uint64_t journal_number);
   void note_arrival(const Prepared& prepared);
   void take_effects();

@@ -20,7 +20,7 @@ Replication::Replication(std::unique_ptr<ReplicaRecovery> recovery, const storag
       outbox_(host()),
       replicas_(host(), settings(), outbox_, parts_->logs, machines(), rng),
       sender_(host(), settings(), replicas_, outbox_),
-      receiver_(host(), replicas_, outbox_, parts_->context.refill_payloads),
+      receiver_(host(), replicas_, outbox_, parts_->context.lent_payloads),
       leadership_(host(), settings(), replicas_, parts_->lanes),
       reports_(host(), settings(), replicas_, outbox_, leadership_, peers_),
       restarts_(host(), settings(), replicas_, receiver_, reports_),

@@ -12,7 +12,7 @@
 
 #include <map>
 
-#include "broker/replication/refill_payloads.hpp"
+#include "broker/replication/lent_payloads.hpp"
 #include "broker/replication/replica_set.hpp"
 
 namespace naru::broker {
@@ -20,7 +20,7 @@ namespace naru::broker {
 class SnapshotReceiver {
  public:
   SnapshotReceiver(ReplicationHost& host, ReplicaSet& replicas, FrameOutbox& outbox,
-                   RefillPayloads& payloads)
+                   LentPayloads& payloads)
       : host_(host), replicas_(replicas), outbox_(outbox), payloads_(payloads) {}
 
   // `shift` converts the sender's store time.
@@ -46,7 +46,7 @@ class SnapshotReceiver {
   ReplicationHost& host_;
   ReplicaSet& replicas_;
   FrameOutbox& outbox_;
-  RefillPayloads& payloads_;
+  LentPayloads& payloads_;
   Instant last_chunk_at_;
   std::map<GroupId, Transfer> transfers_;
   std::uint64_t last_serial_ = 0;

@@ -58,7 +58,7 @@ class SnapshotSender {
   FrameOutbox& outbox_;
   std::map<std::uint64_t, Transfer> transfers_;  // By id.
   std::map<MemberNumber, Instant> link_lost_at_;
-  // The names of the payloads that each node is believed to have. See RefillPayloads.
+  // The names of the payloads that each node is believed to have. See LentPayloads.
   std::map<MemberNumber, std::set<Bytes>> sent_payloads_;
   std::uint64_t last_id_;  // Starts from the clock, so that no id of an earlier run returns.
 };

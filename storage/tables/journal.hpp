@@ -7,7 +7,7 @@
 //         | version 2, lender, message without its payload, part, part, ...
 //   part  = lane, term, index, kind, references
 //
-// Version 2 needs store format 3. A refill writes it for a broadcast that an earlier entry, the
+// Version 2 needs store format 3. A replica writes it for a broadcast that an earlier entry, the
 // lender, holds already. Horizon keeps the lender for as long as such an entry is needed.
 //
 // Reads through KvStore only. Views borrow the entry.

@@ -1,7 +1,8 @@
-// broker/replication/refill_payloads.hpp
+// broker/replication/lent_payloads.hpp
 //
-// RefillPayloads knows the payloads of broadcasts that came with snapshots. The first lane that
-// names a payload writes it to the journal, and the entries of later lanes borrow it from there.
+// LentPayloads knows the payloads of recent broadcasts, from snapshots and logs. The first lane
+// that names a payload writes it to the journal, and the entries of later lanes borrow it from
+// there.
 //
 // No IO. Used on the replication thread. Owned by LaneReplicaContext. Bounded by the payloads of
 // the unwritten chunks, and by a name for each queued broadcast until the refill ends.
@@ -15,14 +16,14 @@
 
 namespace naru::broker {
 
-class RefillPayloads {
+class LentPayloads {
  public:
   struct Known {
     Bytes bytes;               // Until it is stored.
     std::uint64_t lender = 0;  // Its journal entry, once it is stored.
   };
 
-  explicit RefillPayloads(storage::Horizon& horizon) : horizon_(horizon) {}
+  explicit LentPayloads(storage::Horizon& horizon) : horizon_(horizon) {}
 
   // Returns false if a payload is neither included nor known.
   bool can_resolve(const std::vector<peer::SharedPayload>& payloads) const;

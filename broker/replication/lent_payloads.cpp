@@ -1,5 +1,5 @@
-// broker/replication/refill_payloads.cpp
-#include "broker/replication/refill_payloads.hpp"
+// broker/replication/lent_payloads.cpp
+#include "broker/replication/lent_payloads.hpp"
 
 #include <algorithm>
 #include <set>
@@ -7,7 +7,7 @@
 
 namespace naru::broker {
 
-bool RefillPayloads::can_resolve(const std::vector<peer::SharedPayload>& payloads) const {
+bool LentPayloads::can_resolve(const std::vector<peer::SharedPayload>& payloads) const {
   std::set<BytesView> included;
   return std::ranges::all_of(payloads, [&](const peer::SharedPayload& each) {
     if (!each.bytes.empty()) included.insert(each.name);
@@ -15,7 +15,7 @@ bool RefillPayloads::can_resolve(const std::vector<peer::SharedPayload>& payload
   });
 }
 
-bool RefillPayloads::add(std::vector<peer::SharedPayload> payloads) {
+bool LentPayloads::add(std::vector<peer::SharedPayload> payloads) {
   bool has_unstored = false;
   for (peer::SharedPayload& each : payloads) {
     const auto known = known_.try_emplace(std::move(each.name), Known{std::move(each.bytes)}).first;
@@ -24,20 +24,20 @@ bool RefillPayloads::add(std::vector<peer::SharedPayload> payloads) {
   return has_unstored;
 }
 
-const RefillPayloads::Known* RefillPayloads::find(BytesView name) const {
+const LentPayloads::Known* LentPayloads::find(BytesView name) const {
   const auto found = known_.find(name);
   return found == known_.end() ? nullptr : &found->second;
 }
 
-void RefillPayloads::on_stored(BytesView name, std::uint64_t journal_number) {
-  const auto found = known_.find(name);
-  if (found == known_.end() || found->second.lender != 0) return;
+void LentPayloads::on_stored(BytesView name, std::uint64_t journal_number) {
+  const auto found = known_.try_emplace(Bytes{name}).first;
+  if (found->second.lender != 0) return;
   Bytes{}.swap(found->second.bytes);
   found->second.lender = journal_number;
   horizon_.offer_payload(journal_number, true);
 }
 
-void RefillPayloads::clear() {
+void LentPayloads::clear() {
   for (const auto& [name, each] : std::exchange(known_, {})) {
     if (each.lender != 0) horizon_.offer_payload(each.lender, false);
   }
