@@ -84,6 +84,7 @@ ClusterSimulation::ClusterSimulation(SimOptions options) : options_(options), rn
     if (has_devices(options.seed)) turn_devices_on(member.options);
     member.options.settings.planted = options.planted;
     member.options.settings.clears_kept = 2'000;
+    if (options.seed % 3 == 0) member.options.settings.beat_ms = 100;
     member.options.clock =
         some_clock(rng_, is_set_wrong && rng_.chance(0.5) ? wall_off_most : Millis{});
     if (commands != 0)

@@ -104,7 +104,7 @@ struct ReplicaRig {
       host, settings, outbox, logs, std::vector<StateMachine*>(cluster::group_count, &machine),
       rng};
   storage::Horizon refill_horizon;
-  RefillPayloads payloads{refill_horizon};
+  LentPayloads payloads{refill_horizon};
   SnapshotReceiver receiver{host, replicas, outbox, payloads};
 };
 
