@@ -39,6 +39,20 @@ def test_a_broadcast_is_not_copied_for_each_lane(found, dial, join):
     assert sleepers.wake(nodes[1], some) == dict.fromkeys(some, payload)
 
 
+def test_a_broadcast_outlives_the_sessions_that_got_it_first(found, dial):
+    nodes = found(ReplicatedCluster()).nodes
+    await_balance(await_format(nodes))
+    groups = [names_on(node, "car", 10) for node in nodes]
+    sleepers = Sleepers(dial, nodes[0], (name for group in groups for name in group))
+    payload = os.urandom(MEGABYTE // 2)
+    assert sleepers.publish(nodes[0], payload) == 0
+    for group in groups:
+        assert sleepers.wake(nodes[0], group) == dict.fromkeys(group, payload)
+        for node in nodes:
+            node.kill9()
+        await_leaders([node.start() for node in nodes])
+
+
 def test_a_refill_stores_a_broadcast_once(found, dial, tmp_path):
     cluster = found(ReplicatedCluster(1, own_lines=["cluster_replicas 3"]))
     [first] = await_format(cluster.nodes)

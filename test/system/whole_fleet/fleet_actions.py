@@ -56,6 +56,16 @@ def report(fleet):
     fleet.report(fleet.pick(), values)
 
 
+@action()
+def report_in_a_rush(fleet):
+    """Several cars keep the node busy, and one logs enough changes for a compaction."""
+    cars = fleet.model.of_kind("car")
+    for number in range(12):
+        for car in cars[:4]:
+            fleet.report(car, {"trace": str(number % 10) * (4_000 if car is cars[0] else 1)})
+    fleet.report(cars[0], {"trace": "0"})
+
+
 @action(3)
 def desire(fleet):
     device = fleet.pick()
