@@ -143,6 +143,8 @@ class Evaluation {
       case Op::choose: return choose(node);
       case Op::first: return first(node);
       case Op::call: return call(node);
+      case Op::element: return element(node);
+      case Op::member: return member(node);
       default: return comparison(node);
     }
   }
@@ -257,6 +259,32 @@ class Evaluation {
       if (!found.is_null() || (scope_.is_strict && each.op != Op::field)) return found;
     }
     return {};
+  }
+
+  Value element(const Node& node) {
+    const Value array = value(node.operands[0]), index = number(node.operands[1]);
+    if (index.kind != Kind::integer) return {};
+    std::int64_t place = index.integer;
+    if (node.operands[0].op == Op::topic) {
+      if (place < 0) place += std::ranges::count(array.text, '/') + 1;
+      const auto level = topic_level(array.text, static_cast<std::size_t>(place));
+      return place >= 0 && level ? Value::of(*level) : Value{};
+    }
+    if (array.kind != Kind::json || !array.text.starts_with('[')) return {};
+    JsonWalk::Entry each;
+    for (JsonWalk walk{array.text}; index.integer < 0 && walk.next(each);) ++place;
+    for (JsonWalk walk{array.text}; place >= 0 && walk.next(each); --place) {
+      if (place == 0) return value_of(each.value, scope_.texts);
+    }
+    return {};
+  }
+
+  Value member(const Node& node) {
+    const Value object = value(node.operands[0]);
+    const JsonPath path{node.text};
+    JsonSpan found;
+    if (object.kind != Kind::json || !scan_json(object.text, {&path, 1}, {&found, 1})) return {};
+    return value_of(found, scope_.texts);
   }
 
   Value call(const Node& node) {

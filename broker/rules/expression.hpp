@@ -30,6 +30,7 @@ class FieldList {
   void ask_column(Bytes name) { columns_.push_back(std::move(name)); }
   void ask_username() { of_publisher_ = "username"; }
   void ask_property(BytesView name);
+  void ask_computed_name() { of_publisher_ = "a name in ${}"; }
   std::optional<TextFault> fault_in_sink() const;  // Nothing: it can tell all of it.
   const std::vector<Bytes>& columns() const { return columns_; }
 
@@ -70,6 +71,9 @@ class Expression {
     choose,
     first,
     call,
+    element,  // Of an array, at a computed or negative index.
+    member,   // Of a computed object.
+
   };
   struct Node {
     Op op = Op::constant;

@@ -299,7 +299,7 @@ Expression::Node ExpressionParser::word() {
                         {"retain", Op::retain, {}}};
   const std::size_t begin = token_.at;
   const std::size_t behind = text_.find_first_not_of(" \t", at_);
-  if (behind != BytesView::npos && text_[behind] == '(') return call(begin);
+  if (behind != BytesView::npos && text_[behind] == '(') return steps(call(begin));
   if (take("topic")) return topic(begin);
   for (const Word& each : words) {
     if (!take(each.text)) continue;
@@ -369,7 +369,7 @@ std::size_t ExpressionParser::place_in_brackets() {
 }
 
 Expression::Node ExpressionParser::topic(std::size_t begin) {
-  if (!take("[")) return node(Op::topic, begin, {});
+  if (!take_fixed_index()) return steps(node(Op::topic, begin, {}));
   const std::size_t level = place_in_brackets();
   if (level >= limits::topic_levels) fail_at(begin, "the topic level is too large");
   Node made = node(Op::topic_level, begin, {});
@@ -385,7 +385,7 @@ Expression::Node ExpressionParser::field(std::size_t begin) {
   while (!fault_) {
     if (take(".")) {
       path.emplace_back(name());
-    } else if (take("[")) {
+    } else if (take_fixed_index()) {
       path.emplace_back(place_in_brackets());
     } else {
       break;
@@ -397,7 +397,32 @@ Expression::Node ExpressionParser::field(std::size_t begin) {
   if (fields_.paths().size() > scan_paths_max) {
     fail_at(begin, "a rule can use " + std::to_string(scan_paths_max) + " fields at most");
   }
-  return made;
+  return steps(std::move(made));
+}
+
+// Takes a '[' if only a number follows. The scanner finds such an element without a second pass.
+bool ExpressionParser::take_fixed_index() {
+  const std::size_t after = text_.find_first_not_of("0123456789. \t", at_);
+  return (after == BytesView::npos || text_[after] == ']') && take("[");
+}
+
+// The indexes and member names after a computed value.
+Expression::Node ExpressionParser::steps(Node base) {
+  for (const std::size_t begin = base.begin;;) {
+    const bool is_member = base.op != Op::topic && take(".");
+    if (!is_member && !take("[")) return base;
+    std::vector<Node> operands;
+    operands.push_back(std::move(base));
+    Bytes member_name = is_member ? name() : Bytes{};
+    if (!is_member) {
+      ++depth_;
+      operands.push_back(sum());
+      --depth_;
+      if (!take("]")) fail_here("]");
+    }
+    base = node(is_member ? Op::member : Op::element, begin, std::move(operands));
+    base.text = std::move(member_name);
+  }
 }
 
 }  // namespace naru::broker

@@ -7,7 +7,7 @@
 //   sum     = product {+ - product}             | sum [not] like 'PATTERN' | sum [not] in (LIST)
 //   product = sign {* / % sign}                 | sum is [not] null
 //   sign    = [-] sign | value                value   = 12.5 | 'text' | (either) | name(LIST) |
-//   path path    = name {.name | [N]}, where a name with other signs, or a reserved one, is in
+//   path path    = name {.name | [sum]}, where a name with other signs, or a reserved one, is in
 //   "quotes"
 //
 // Sans-IO. Used once for a text; fails sticky: after the first fault nothing it returns counts.
@@ -72,6 +72,8 @@ class ExpressionParser {
   Node topic(std::size_t begin);
   std::vector<Node> list();
   std::size_t place_in_brackets();
+  bool take_fixed_index();
+  Node steps(Node base);
 
   BytesView text_;
   FieldList& fields_;

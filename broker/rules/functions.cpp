@@ -7,6 +7,7 @@
 #include <numbers>
 
 #include "broker/mqtt/properties.hpp"
+#include "broker/rules/decoding_functions.hpp"
 #include "broker/rules/time_text.hpp"
 #include "broker/text/ascii_case.hpp"
 #include "broker/text/hex.hpp"
@@ -222,6 +223,15 @@ constexpr FunctionRow rows[] = {
   {"concat", "concat(VALUE, ...)", "the values joined into one string", "a*", concat},
   {"length", "length(VALUE)", "the number of characters in a string or elements in an array", "a", length},
   {"number", "number(VALUE)", "a string converted to a number; null if it is not a number", "a", as_number},
+  {"split", "split(TEXT, SEPARATOR)", "the parts of TEXT, as an array", "tt", split_text},
+  {"topic_from", "topic_from(LEVEL[, SEPARATOR])", "the topic from that level on, with SEPARATOR in place of each /", "n[t]", topic_from},
+  {"unwrap", "unwrap(VALUE)", "the value of an object's only member, as in a Protobuf oneof; any other value unchanged", "a", unwrap_member},
+  {"base64_hex", "base64_hex(TEXT)", "bytes in base64 converted to hexadecimal", "t", base64_to_hex},
+  {"uint_be", "uint_be(HEX, OFFSET, SIZE)", "the unsigned big-endian integer in SIZE bytes from byte OFFSET", "tnn", [](Scope& s, Arguments a) { return read_integer(s, a, {.is_signed = false, .is_big_endian = true}); }},
+  {"uint_le", "uint_le(HEX, OFFSET, SIZE)", "the unsigned little-endian integer in SIZE bytes from byte OFFSET", "tnn", [](Scope& s, Arguments a) { return read_integer(s, a, {.is_signed = false, .is_big_endian = false}); }},
+  {"int_be", "int_be(HEX, OFFSET, SIZE)", "the signed big-endian integer in SIZE bytes from byte OFFSET", "tnn", [](Scope& s, Arguments a) { return read_integer(s, a, {.is_signed = true, .is_big_endian = true}); }},
+  {"int_le", "int_le(HEX, OFFSET, SIZE)", "the signed little-endian integer in SIZE bytes from byte OFFSET", "tnn", [](Scope& s, Arguments a) { return read_integer(s, a, {.is_signed = true, .is_big_endian = false}); }},
+  {"bits", "bits(INTEGER, FROM[, COUNT])", "COUNT bits, or one, from bit FROM; bit 0 is the lowest", "nn[n]", take_bits},
 };
 // clang-format on
 
