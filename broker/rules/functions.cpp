@@ -153,8 +153,8 @@ Value iso_time(Scope& scope, Arguments a) {
   });
 }
 
-Value parse_time(Scope&, Arguments a) {
-  const auto millis = parse_time_text(a[0].text);
+Value parse_time(Scope& scope, Arguments a) {
+  const auto millis = parse_time_text(a[0].text, scope.local_time());
   return millis ? Value::of(*millis) : Value{};
 }
 
@@ -181,6 +181,7 @@ Value property(Scope& scope, Arguments a) {
 }
 
 Value lookup(Scope& scope, Arguments a) {
+  scope.has_missed_row = scope.row == nullptr;
   return scope.row == nullptr ? Value{} : scope.table->cell(*scope.row, a[0].text, scope.texts);
 }
 
@@ -199,7 +200,7 @@ constexpr FunctionRow rows[] = {
   {"payload_base64", "payload_base64()", "the bytes of the payload in base64", "", encoded_payload<encode_base64>},
   {"payload_hex", "payload_hex()", "the bytes of the payload in hexadecimal", "", encoded_payload<encode_hex>},
   {"lookup", "lookup(COLUMN)", "that column of the message's row in the rule's lookup table", "t", lookup},
-  {"parse_time", "parse_time(TEXT)", "a date and time converted to Unix milliseconds; UTC if it has no zone", "t", parse_time},
+  {"parse_time", "parse_time(TEXT)", "a date and time converted to Unix milliseconds; without a zone, in the rule's time_zone or UTC", "t", parse_time},
   {"iso_time", "iso_time(MILLIS[, ZONE])", "Unix milliseconds as ISO 8601; ZONE is an offset such as '+09:00'", "n[t]", iso_time},
   {"hour", "hour(MILLIS[, ZONE])", "0 to 23", "n[t]",
    [](Scope&, Arguments a) { return at_zone(a, [](auto t, auto zone) { return Value::of(civil_time(t, zone).hour()); }); }},

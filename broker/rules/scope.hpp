@@ -10,6 +10,7 @@
 #include <span>
 
 #include "broker/rules/lookup_table.hpp"
+#include "broker/rules/time_text.hpp"
 #include "broker/rules/value.hpp"
 #include "storage/tables/message.hpp"
 
@@ -25,6 +26,13 @@ struct Scope {
   // Set for guards. A value of an unexpected type then makes a comparison null, and neither if()
   // nor coalesce() turns that null into a value.
   bool is_strict = false;
+  const TimeZone* zone = nullptr;
+  bool has_missed_row = false;  // Set when lookup() is called without a row.
+  Bytes odd_field{};  // The first fault that has cost only one field; see Selection::Mode.
+
+  LocalTime local_time() const {
+    return {zone, static_cast<std::int64_t>(message.stamp.received_at)};
+  }
 
   void fail(Bytes text) {
     if (!fault) fault = std::move(text);

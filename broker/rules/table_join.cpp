@@ -5,6 +5,7 @@
 
 #include "broker/rules/expression_parser.hpp"
 #include "broker/rules/key_template.hpp"
+#include "broker/text/csv_table.hpp"
 #include "broker/text/saved_text.hpp"
 
 namespace naru::broker {
@@ -67,6 +68,21 @@ Value TableJoin::value_for(const Candidate& candidate, Scope& scope, BytesView j
     if (!value.is_null()) return value;
   }
   return member_in_any_case(json, candidate.folded_name, scope.texts);
+}
+
+Bytes TableJoin::describe_miss(Scope& scope, BytesView json) const {
+  std::vector<Bytes> names;
+  for (const Candidate& candidate : candidates_) {
+    names.push_back(candidate.name);
+    const Value value = value_for(candidate, scope, json);
+    if (value.is_null()) continue;
+    Bytes text;
+    append_plain(text, value);
+    return "the lookup table has no row whose " + list_cells({candidate.name}) + " is " +
+           list_cells({text});
+  }
+  return "the message has no field " + list_cells(names) +
+         ", the key of the lookup table; set lookup_key, or rename that column";
 }
 
 void TableJoin::find_row(Scope& scope, BytesView json) const {

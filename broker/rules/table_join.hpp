@@ -23,6 +23,8 @@ class TableJoin {
   // Sets scope.row, or scope.fault if the message has only a key that the table cannot serve.
   // `json` is the scanned payload, or empty. REQUIRES: scope.table is set.
   void find_row(Scope& scope, BytesView json) const;
+  // Says which key find_row() has looked for.
+  Bytes describe_miss(Scope& scope, BytesView json) const;
 
  private:
   struct Candidate {

@@ -170,18 +170,25 @@ std::optional<std::int64_t> parse_zone(BytesView text) {
   return is_west ? -zone : zone;
 }
 
-std::optional<std::int64_t> parse_time_text(BytesView text) {
+std::optional<std::int64_t> parse_time_text(BytesView text) { return parse_time_text(text, {}); }
+
+std::optional<std::int64_t> parse_time_text(BytesView text, const LocalTime& local) {
+  const auto from_local = [&](std::int64_t time) {
+    return local.zone != nullptr && *local.zone ? (*local.zone)(time, local.near) : time;
+  };
   text = trim(text);
   // Without this, a Unix time such as 1701011201 would be read as a date and an hour.
   const bool is_number = std::ranges::all_of(text, is_time_digit);
   const bool is_recent = text.starts_with("19") || text.starts_with("20");
   if (is_number && (!is_recent || (text.size() != 8 && text.size() != 14))) return std::nullopt;
   const auto date = take_date(text);
-  if (!date || text.empty()) return date;
+  if (!date) return std::nullopt;
+  if (text.empty()) return from_local(*date);
   take(text, ',');
   if (!take_time_word(text, "t") && !take(text, ' ')) take(text, '_');
   const auto clock = take_time_of_day(text);
   if (!clock) return std::nullopt;
+  if (text.empty()) return from_local(*date + *clock);
   if (!take_time_word(text, "utc")) take_time_word(text, "gmt");
   const auto zone = text.empty() ? std::optional<std::int64_t>{0} : parse_zone(text);
   if (!zone) return std::nullopt;

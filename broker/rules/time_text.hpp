@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 
 #include "storage/base/bytes.hpp"
@@ -15,6 +16,17 @@ namespace naru::broker {
 // Reads ISO 8601 and common spellings such as "2026/11/22 9:01", "20261122T090100Z", "22.11.2026"
 // and "Sun, 22 Nov 2026 09:01:00 GMT". Without a zone the time is UTC.
 std::optional<std::int64_t> parse_time_text(BytesView text);
+
+// Converts a local time to UTC. Of a time that occurs twice, it takes the one closer to `near`.
+// All are in milliseconds since 1970. An empty function stands for UTC.
+using TimeZone = std::function<std::int64_t(std::int64_t local, std::int64_t near)>;
+
+// How to read a time that states no zone.
+struct LocalTime {
+  const TimeZone* zone = nullptr;
+  std::int64_t near = 0;
+};
+std::optional<std::int64_t> parse_time_text(BytesView text, const LocalTime& local);
 // "+09:00", "-0330" or "Z", in minutes.
 std::optional<std::int64_t> parse_zone(BytesView text);
 

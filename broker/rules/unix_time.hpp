@@ -11,16 +11,18 @@
 namespace naru::broker {
 
 // Accepts the texts of parse_time_text(), and Unix times in seconds, milliseconds, microseconds or
-// nanoseconds. Each limit is the year 5138 in its unit, and 1973 in the next.
-inline std::optional<double> unix_millis_of(const Value& value) {
-  if (value.is_number()) {
-    const double number = value.number();
-    if (number < 1e11) return number * 1e3;
-    if (number < 1e14) return number;
-    return number / (number < 1e17 ? 1e3 : 1e6);
+// nanoseconds, also as text. Each limit is the year 5138 in its unit, and 1973 in the next.
+inline std::optional<double> unix_millis_of(Value value, const LocalTime& local = {}) {
+  if (value.kind == Value::Kind::text) {
+    if (const auto millis = parse_time_text(value.text, local)) return static_cast<double>(*millis);
+    value.is_cell = true;
+    value = number_in_cell(value);
   }
-  const auto millis = value.kind == Value::Kind::text ? parse_time_text(value.text) : std::nullopt;
-  return millis ? std::optional{static_cast<double>(*millis)} : std::nullopt;
+  if (!value.is_number()) return std::nullopt;
+  const double number = value.number();
+  if (number < 1e11) return number * 1e3;
+  if (number < 1e14) return number;
+  return number / (number < 1e17 ? 1e3 : 1e6);
 }
 
 }  // namespace naru::broker
