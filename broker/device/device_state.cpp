@@ -78,6 +78,11 @@ Bytes client_token_of(BytesView request) {
 }
 
 bool DeviceState::merge(const StateUpdate& update, WallMillis at, StateSection::Order order) {
+  if (can_end_fix(update.reported)) {
+    std::optional<GeoPosition> fix = find_position(reported.leaves());
+    if (fix && !(earlier_fix && earlier_fix->is_better_than(*fix))) earlier_fix = std::move(fix);
+  }
+  for (const Bytes& path : update.left_out) reported.distrust(path, at);
   bool is_reported = reported.merge(update.reported, at, order);
   for (const Bytes& path : update.empty_objects)
     is_reported = reported.note_object(path, at) || is_reported;

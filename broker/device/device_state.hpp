@@ -6,6 +6,7 @@
 // No IO. Values. The fields of DeviceState are a stored format. Bounded by state_bytes_max.
 #pragma once
 
+#include "broker/device/geo_position.hpp"
 #include "broker/device/state_section.hpp"
 
 namespace naru::broker {
@@ -14,6 +15,7 @@ struct StateUpdate {
   StateLeaves reported, desired;
   std::optional<std::uint64_t> version;  // The document must have it; 0 if it must not exist.
   std::vector<Bytes> empty_objects{};    // See flatten_patch().
+  std::vector<Bytes> left_out{};  // Paths that were reported, and whose values cannot be merged.
 };
 
 // Parses {"reported": ..., "desired": ..., "version": N, "client_token": "..."}.
@@ -37,6 +39,8 @@ struct DeviceState {
   Position newest;        // Of the messages that were merged.
   Position last_request;  // The last update over MQTT, which a failover may repeat.
   StateSection reported, desired;
+  // The position before a merge that may have ended the fix. Not stored with the document.
+  std::optional<GeoPosition> earlier_fix{};
 
   template <class Archive>
   void fields(Archive& a) {

@@ -5,52 +5,141 @@
 #include <charconv>
 #include <cmath>
 
+#include "broker/rules/report_note.hpp"
 #include "broker/text/ascii_case.hpp"
+#include "broker/text/take_until.hpp"
+#include "storage/tables/records.hpp"
 
 namespace naru::broker {
+
 namespace {
 
-// Returns the path of the object that has the leaf.
-BytesView parent_of(const StateLeaf& leaf) {
-  const BytesView path = BytesView{leaf.path}.substr(0, leaf.path.size() - 1);
-  return path.substr(0, path.rfind('\0') + 1);
+constexpr BytesView word_ends{"\0._", 3};
+
+// A path without its last word, and that word: "gps." and "lat".
+struct LastWord {
+  explicit LastWord(BytesView path) {
+    if (path.empty()) return;
+    path.remove_suffix(1);
+    before = path.substr(0, path.find_last_of(word_ends) + 1);
+    word = path.substr(before.size());
+  }
+  bool is_among(std::initializer_list<BytesView> names) const {
+    return std::ranges::any_of(names, [this](BytesView lower) {
+      return std::ranges::equal(word, lower, {}, lower_letter);
+    });
+  }
+  bool is_latitude() const { return is_among({"lat", "latitude"}); }
+  bool is_longitude() const { return is_among({"lon", "lng", "long", "longitude"}); }
+  bool is_pair() const { return is_among({"latlng", "latlon", "latlong"}); }
+  bool is_receiver() const { return is_among({"gps", "gnss"}); }
+  bool is_place() const {
+    return is_receiver() ||
+           is_among({"position", "pos", "location", "loc", "geo", "coords", "coordinates"});
+  }
+
+  BytesView before, word;
+};
+
+// Returns nothing if the names say that the device is not there.
+std::optional<std::uint8_t> rank_under(BytesView parent) {
+  if (parent.starts_with(own_position_name)) return 0;
+  const Bytes lower = ascii_lower(parent);
+  for (const BytesView other :
+       {"destination", "active_route", "target", "waypoint", "originlocation"}) {
+    if (lower.find(other) != Bytes::npos) return std::nullopt;
+  }
+  const LastWord name{parent};
+  if (parent.empty() || (name.before.empty() && name.is_receiver())) return 1;
+  if (!name.is_place()) return 4;
+  return name.before.empty() || name.is_receiver() ? 2 : 3;
 }
 
-// Returns the leaf's value if it has one of the names, and is a number or a string with one.
-std::optional<double> degrees_of(const StateLeaf& leaf, std::initializer_list<BytesView> names,
-                                 double limit) {
-  const std::size_t start = parent_of(leaf).size();
-  const BytesView name = BytesView{leaf.path}.substr(start, leaf.path.size() - start - 1);
-  const auto is_name = [name](BytesView lower) {
-    return std::ranges::equal(name, lower, {}, lower_letter);
-  };
-  if (std::ranges::none_of(names, is_name)) return std::nullopt;
-  const std::size_t quotes = leaf.value.starts_with('"') ? 1 : 0;
-  const char* const end = leaf.value.data() + leaf.value.size() - quotes;
+BytesView bare_degrees(BytesView text) {
+  text.remove_prefix(std::min(text.find_first_not_of("\" +"), text.size()));
+  return text.substr(0, text.find_last_not_of("\" ") + 1);
+}
+
+std::optional<double> degrees_of(BytesView text, double limit) {
+  text = bare_degrees(text);
   double value = 0;
-  const auto read = std::from_chars(leaf.value.data() + quotes, end, value);
-  const bool is_valid = read.ec == std::errc{} && read.ptr == end && std::abs(value) <= limit;
+  const auto read = std::from_chars(text.data(), text.data() + text.size(), value);
+  const bool is_valid =
+      read.ec == std::errc{} && read.ptr == text.data() + text.size() && std::abs(value) <= limit;
   return is_valid ? std::optional{value} : std::nullopt;
+}
+
+// If the coordinates come one by one, a single 0 is half of "no fix".
+std::optional<GeoPosition> fix_of(BytesView latitude, BytesView longitude, bool are_together) {
+  const auto north = degrees_of(latitude, 90), east = degrees_of(longitude, 180);
+  if (!north || !east) return std::nullopt;
+  if (are_together ? *north == 0 && *east == 0 : *north == 0 || *east == 0) return std::nullopt;
+  return GeoPosition{Bytes{bare_degrees(latitude)}, Bytes{bare_degrees(longitude)}};
+}
+
+std::optional<GeoPosition> fix_in_text(BytesView value) {
+  const BytesView latitude = take_until(value, ',');
+  return fix_of(latitude, take_until(value, ','), true);
+}
+
+std::optional<GeoPosition> fix_beside(const StateLeaf& latitude, BytesView parent,
+                                      const StateLeaves& reported) {
+  auto each = std::ranges::lower_bound(reported, parent, {},
+                                       [](const StateLeaf& leaf) { return BytesView{leaf.path}; });
+  for (; each != reported.end() && each->path.starts_with(parent); ++each) {
+    const LastWord name{each->path};
+    if (name.before != parent || !name.is_longitude()) continue;
+    if (auto fix = fix_of(latitude.value, each->value, latitude.at == each->at)) return fix;
+  }
+  return std::nullopt;
 }
 
 }  // namespace
 
+double GeoPosition::lat() const { return degrees_of(latitude, 90).value_or(0); }
+double GeoPosition::lon() const { return degrees_of(longitude, 180).value_or(0); }
+
 std::optional<GeoPosition> find_position(const StateLeaves& reported) {
-  constexpr std::size_t candidates_max = 16;  // Keeps the search linear.
-  std::optional<GeoPosition> newest;
-  std::size_t candidates = 0;
-  for (const StateLeaf& first : reported) {
-    const auto latitude = degrees_of(first, {"lat", "latitude"}, 90);
-    if (!latitude || (newest && newest->at >= first.at)) continue;
-    if (++candidates > candidates_max) break;
-    for (const StateLeaf& second : reported) {
-      const auto longitude = degrees_of(second, {"lon", "lng", "long", "longitude"}, 180);
-      if (!longitude || parent_of(second) != parent_of(first)) continue;
-      if (*latitude != 0 || *longitude != 0) newest = {*latitude, *longitude, first.at};
-      break;
-    }
+  std::optional<GeoPosition> best;
+  std::array<int, 5> searches_left{16, 16, 16, 16, 16};  // By rank. Keeps the search linear.
+  for (const StateLeaf& leaf : reported) {
+    const LastWord name{leaf.path};
+    const bool is_text = leaf.value.starts_with('"') && (name.is_pair() || name.is_place());
+    if (!is_text && !name.is_latitude()) continue;
+    const auto rank = rank_under(name.is_place() ? BytesView{leaf.path} : name.before);
+    if (!rank || --searches_left[*rank] < 0) continue;
+    std::optional<GeoPosition> found =
+        is_text ? fix_in_text(leaf.value) : fix_beside(leaf, name.before, reported);
+    if (!found) continue;
+    found->at = leaf.at;
+    found->rank = *rank;
+    if (!best || found->is_better_than(*best)) best = std::move(found);
   }
-  return newest;
+  return best;
+}
+
+std::optional<GeoPosition> find_position(const StateLeaves& reported, const Bytes* last_fix_row) {
+  std::optional<GeoPosition> current = find_position(reported);
+  GeoPosition last;
+  if (last_fix_row != nullptr && storage::decode_row(*last_fix_row, last) &&
+      (!current || last.is_better_than(*current)))
+    return last;
+  return current;
+}
+
+bool can_end_fix(BytesView path, BytesView value) {
+  // Most values end here: a number from 1 to below 90 is a valid coordinate.
+  if (value.size() > 2 && value[0] > '0' && value[0] < '9' && (value[1] == '.' || value[2] == '.'))
+    return false;
+  const LastWord name{path};
+  if (name.is_latitude() || name.is_longitude())
+    return degrees_of(value, name.is_latitude() ? 90 : 180).value_or(0) == 0;
+  return path.empty() || ((name.is_pair() || name.is_place()) && !fix_in_text(value));
+}
+
+bool can_end_fix(const StateLeaves& patch) {
+  return std::ranges::any_of(
+      patch, [](const StateLeaf& each) { return can_end_fix(each.path, each.value); });
 }
 
 }  // namespace naru::broker

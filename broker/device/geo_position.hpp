@@ -9,13 +9,32 @@
 
 namespace naru::broker {
 
+// Its fields are a stored format.
 struct GeoPosition {
-  double latitude = 0, longitude = 0;
+  Bytes latitude, longitude;  // Decimal numbers, as they were reported.
   WallMillis at = 0;
+  std::uint8_t rank = 0;  // Lower for names that more likely mean the device itself.
+  template <class Archive>
+  void fields(Archive& a) {
+    a(latitude, longitude, at, rank);
+  }
+
+  double lat() const;
+  double lon() const;
+  bool is_better_than(const GeoPosition& other) const {
+    return rank != other.rank ? rank < other.rank : at > other.at;
+  }
 };
 
-// Looks for a field `lat` or `latitude` beside a field `lon`, `lng`, `long` or `longitude`, in any
-// letter case and at any depth. Of several pairs it returns the newest. 0, 0 means no fix.
+// Looks for a latitude beside a longitude, or both in one text. The position that a rule has named
+// goes first, then a pair at the top or under a name such as `gps`. A destination never counts, and
+// 0, 0 means no fix.
 std::optional<GeoPosition> find_position(const StateLeaves& reported);
+// The same, or the position in the row of the last fix if that is better. The row may be null.
+std::optional<GeoPosition> find_position(const StateLeaves& reported, const Bytes* last_fix_row);
+
+// Returns true if this change, given as in StateLeaf, can leave a state without its position.
+bool can_end_fix(BytesView path, BytesView value);
+bool can_end_fix(const StateLeaves& patch);
 
 }  // namespace naru::broker

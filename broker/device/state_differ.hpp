@@ -3,8 +3,8 @@
 // StateDiffer turns an ordinary report into a storage::StateChange, without decoding the document.
 //
 // A report is ordinary if it only replaces values that exist and are not newer, and leaves the
-// delta as it is. The change then gives the same row as DeviceState::merge(), which takes all
-// others.
+// delta and the fix as they are. The change then gives the same row as DeviceState::merge(), which
+// takes all others.
 //
 // No IO. Used on one thread, and reused so that it stops allocating. Bounded by state_bytes_max.
 #pragma once

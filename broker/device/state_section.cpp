@@ -276,6 +276,17 @@ bool StateSection::note_object(BytesView path, WallMillis at) {
   return path.starts_with(leaf.path) && leaf.at <= at && !std::exchange(leaf.is_unfit, true);
 }
 
+void StateSection::distrust(BytesView path, WallMillis at) {
+  const Range range = overlapping(path);
+  for (StateLeaf& leaf : std::span{leaves_}.subspan(range.first, range.last - range.first))
+    leaf.is_unfit = leaf.is_unfit || leaf.at <= at;
+}
+
+bool StateSection::has(BytesView path) const {
+  const Range range = overlapping(path);
+  return range.first != range.last && leaves_[range.first].path == path;
+}
+
 UnfitValues StateSection::unfit() const {
   UnfitValues values{{}, unfit_before_};
   for (const StateLeaf& leaf : leaves_) {

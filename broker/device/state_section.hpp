@@ -87,6 +87,9 @@ class StateSection {
   void note_unmerged(WallMillis at, bool is_own_time);
   // Makes a value unfit that has since been reported as an object. Returns false if there is none.
   bool note_object(BytesView path, WallMillis at);
+  // Makes the values at, below or around the path unfit, unless they are newer.
+  void distrust(BytesView path, WallMillis at);
+  bool has(BytesView path) const;
   UnfitValues unfit() const;
   void set_unfit(const UnfitValues& values);
 

@@ -31,7 +31,8 @@ enum class DeviceRowKind : char {
   // These need device_records_version.
   unfit_values = 'u',
   waiting_guard = 'w',
-  hold = 'h'
+  hold = 'h',
+  last_fix = 'f'
 };
 
 struct DeviceRowName {

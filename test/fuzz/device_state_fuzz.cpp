@@ -59,7 +59,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     NARU_CHECK(is_json(state.json("car", client_token_of(line))));
   }
   if (const auto position = find_position(state.reported.leaves())) {
-    NARU_CHECK(std::abs(position->latitude) <= 90 && std::abs(position->longitude) <= 180);
+    NARU_CHECK(std::abs(position->lat()) <= 90 && std::abs(position->lon()) <= 180);
   }
   const naru::Bytes row = naru::storage::encode_row(state);
   NARU_CHECK(decode_state(&row).value().json("car") == state.json("car"));

@@ -216,7 +216,7 @@ Json device_json(ShardCore& core, BytesView device) {
   json["identity"] = text(row->identity);
   json["disconnect_reason"] = text(has_ended ? disconnect_reason_name(row->reason) : "");
   json["queued"] = queue_depth(core, lane, device);
-  json["position"] = position_json(lane.devices().find({DeviceRowKind::state, device}));
+  json["position"] = position_json(lane.devices(), device);
   return json;
 }
 

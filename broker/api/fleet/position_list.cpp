@@ -17,11 +17,12 @@ Json positions_json(Json positions, std::size_t next_lane) {
 
 }  // namespace
 
-Json position_json(const Bytes* state_row) {
-  const Result<DeviceState> state = decode_state(state_row);
-  const auto position = state ? find_position(state->reported.leaves()) : std::nullopt;
+Json position_json(const DeviceTable& devices, BytesView device) {
+  const Result<DeviceState> state = decode_state(devices.find({DeviceRowKind::state, device}));
+  const Bytes* const last_fix = devices.find({DeviceRowKind::last_fix, device});
+  const auto position = state ? find_position(state->reported.leaves(), last_fix) : std::nullopt;
   if (!position) return {};
-  return {{"lat", position->latitude}, {"lon", position->longitude}, {"at", position->at}};
+  return {{"lat", position->lat()}, {"lon", position->lon()}, {"at", position->at}};
 }
 
 Json position_page(ShardCore& core, std::size_t first_lane, std::size_t documents) {
@@ -34,7 +35,7 @@ Json position_page(ShardCore& core, std::size_t first_lane, std::size_t document
       const Bytes& row = device.state;
       if (row.empty()) continue;
       read += 1 + row.size() / usual_state_bytes;
-      Json entry = position_json(&row);
+      Json entry = position_json(state.devices(), id);
       if (entry.is_null()) continue;
       entry["id"] = id;
       entry["connected"] = core.lanes().present(id) != nullptr;

@@ -14,7 +14,7 @@
 namespace naru::broker {
 
 // Returns {"lat": ..., "lon": ..., "at": ...}, or null if the device has reported no position.
-Json position_json(const Bytes* state_row);
+Json position_json(const DeviceTable& devices, BytesView device);
 
 // Starts at `first_lane`, and ends with the lane in which it has read `documents` state documents.
 Json position_page(ShardCore& core, std::size_t first_lane, std::size_t documents);

@@ -240,7 +240,7 @@ ShadowVerdict LaneShadows::erase(ShadowName shadow, const AwsMessage& message,
     index.note_deleted(shadow.name, version, context_.wall);
     put_index(shadow.thing, index, unit);
   }
-  if (shadow.name.empty()) states_.fitness().store(draft.lane, shadow.thing, {}, unit);
+  if (shadow.name.empty()) states_.erase_companions(draft, unit);
   put(shadow, {}, unit);
   return accept(shadow, "delete", shadow_deleted_json(version, message, context_.wall));
 }

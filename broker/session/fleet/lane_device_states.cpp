@@ -61,6 +61,7 @@ void LaneDeviceStates::write(Draft& draft, UnitDraft& unit) {
   ++draft.state.version;
   draft.state.updated_at = context_.wall;
   fitness_.store(draft.lane, draft.device, draft.state.reported, unit);
+  keep_last_fix(draft, unit);
   rows_.put(draft.lane, {DeviceRowKind::state, draft.device}, storage::encode_row(draft.state),
             unit);
   replies_.begin_write(draft.device);
@@ -68,6 +69,25 @@ void LaneDeviceStates::write(Draft& draft, UnitDraft& unit) {
   if (delta != draft.old_delta && clients_.find(draft.device) != nullptr) {
     publish_delta(draft.device, draft.state, delta);
   }
+}
+
+void LaneDeviceStates::keep_last_fix(const Draft& draft, UnitDraft& unit) {
+  const std::optional<GeoPosition>& earlier = draft.state.earlier_fix;
+  if (!earlier || context_.settings.cluster.format_version < device_records_version) return;
+  const DeviceRowName name{DeviceRowKind::last_fix, draft.device};
+  const auto known = find_position(draft.state.reported.leaves(), rows_.latest(draft.lane, name));
+  if (!known || earlier->is_better_than(*known))
+    rows_.put(draft.lane, name, storage::encode_row(*earlier), unit);
+}
+
+void LaneDeviceStates::forget_last_fix(const Draft& draft, UnitDraft& unit) {
+  const DeviceRowName name{DeviceRowKind::last_fix, draft.device};
+  if (rows_.latest(draft.lane, name) != nullptr) rows_.put(draft.lane, name, {}, unit);
+}
+
+void LaneDeviceStates::erase_companions(const Draft& draft, UnitDraft& unit) {
+  fitness_.store(draft.lane, draft.device, {}, unit);
+  forget_last_fix(draft, unit);
 }
 
 void LaneDeviceStates::write_and_announce(Draft& draft, UnitDraft& unit) {
@@ -136,6 +156,8 @@ StateVerdict LaneDeviceStates::update(BytesView device, const StateUpdate& updat
     return verdict;
   }
   UnitDraft unit{context_.units};
+  draft.state.earlier_fix.reset();  // An operator who removes a position wants it gone.
+  if (can_end_fix(update.reported)) forget_last_fix(draft, unit);
   write_and_announce(draft, unit);
   unit.request(request);
   unit.submit(true);
@@ -150,7 +172,7 @@ StateVerdict LaneDeviceStates::erase(BytesView device, std::uint64_t request) {
     return no_state(device);
   }
   UnitDraft unit{context_.units};
-  fitness_.store(draft.lane, device, {}, unit);
+  erase_companions(draft, unit);
   rows_.put(draft.lane, {DeviceRowKind::state, device}, {}, unit);
   replies_.begin_write(device);
   unit.request(request);

@@ -77,6 +77,8 @@ class LaneDeviceStates {
   // Returns a status of 200 if the changed document may be stored.
   Verdict check(const Draft& draft, std::optional<std::uint64_t> version);
   void write(Draft& draft, UnitDraft& unit);
+  // Call when the document is deleted. Deletes the rows that belong to it.
+  void erase_companions(const Draft& draft, UnitDraft& unit);
   // Writes, and reports the change to the device protocols.
   void write_and_announce(Draft& draft, UnitDraft& unit);
   // Logs a report as a change and answers it. `time` is its own, or 0. Returns false, and does
@@ -88,6 +90,8 @@ class LaneDeviceStates {
   void acknowledge(const hop::StreamAppend& append, UnitDraft& unit);
 
  private:
+  void keep_last_fix(const Draft& draft, UnitDraft& unit);
+  void forget_last_fix(const Draft& draft, UnitDraft& unit);
   void publish_delta(BytesView device, const DeviceState& state, BytesView delta);
   void reject(const hop::StreamAppend& append, const Verdict& verdict);
 
