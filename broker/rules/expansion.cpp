@@ -88,6 +88,15 @@ Envelope judge_envelope(BytesView payload, BytesView field, std::size_t beside) 
   return fits ? Envelope::good : Envelope::too_large;
 }
 
+BytesView each_part(BytesView payload, BytesView field,
+                    const std::function<bool(Bytes, BytesView)>& visit) {
+  const Parted parted = take_apart(payload.substr(payload.find('{')), field);
+  for (const JsonSpan& element : parted.elements) {
+    if (!visit(make_part(parted, element), element.raw)) break;
+  }
+  return parted.array.value.raw;
+}
+
 SomeParts expand(const StreamRow& row, std::size_t from, std::size_t end) {
   const MessageRef message = row.message ? Message::decode(*row.message) : nullptr;
   const BytesView object = message ? object_in(message->view().payload) : BytesView{};

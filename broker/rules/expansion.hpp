@@ -13,6 +13,7 @@
 // Bounded by: parts_max records and expanded_bytes_max for one envelope; beyond is a dead letter.
 #pragma once
 
+#include <functional>
 #include <vector>
 
 #include "storage/tables/records.hpp"
@@ -33,6 +34,11 @@ struct SomeParts {
 };
 // Those from one place, from 0, up to another. REQUIRES: it is an envelope.
 SomeParts expand(const storage::StreamRow& row, std::size_t from, std::size_t end);
+
+// Calls visit(part, element) for each element until that returns false. Returns the array.
+// REQUIRES: judge_envelope() has found one.
+BytesView each_part(BytesView payload, BytesView field,
+                    const std::function<bool(Bytes, BytesView)>& visit);
 
 enum class Envelope : std::uint8_t {
   good,

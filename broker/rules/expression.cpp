@@ -346,6 +346,13 @@ std::vector<Expression> Expression::parts_without_payload() const {
   return parts;
 }
 
+bool Expression::holds(Scope& scope, BytesView option) const {
+  const Value value = evaluate(scope);
+  if (value.kind != Kind::boolean && !value.is_null())
+    scope.fail(Bytes{option} + " is " + Bytes{name(value.kind)});
+  return !scope.fault && value.truth;
+}
+
 Value Expression::evaluate(Scope& scope) const { return Evaluation{text_, scope}.value(root_); }
 
 }  // namespace naru::broker

@@ -92,6 +92,8 @@ class Expression {
   std::vector<Expression> parts_without_payload() const;
   // Where it finds what does not fit, scope.fault says so and the value means nothing.
   Value evaluate(Scope& scope) const;
+  // Returns true if the value is true. Any value but a boolean or null is a fault of this option.
+  bool holds(Scope& scope, BytesView option) const;
   const Node& root() const { return root_; }
   BytesView text() const { return BytesView{text_}.substr(root_.begin, root_.end - root_.begin); }
 

@@ -425,4 +425,12 @@ Expression::Node ExpressionParser::steps(Node base) {
   }
 }
 
+std::optional<TextFault> parse_whole(BytesView text, FieldList& fields,
+                                     std::optional<Expression>& out) {
+  ExpressionParser parser{text, fields};
+  out = parser.expression();
+  parser.end();
+  return parser.fault();
+}
+
 }  // namespace naru::broker

@@ -84,4 +84,8 @@ class ExpressionParser {
   std::optional<TextFault> fault_;
 };
 
+// Parses a text that is one expression.
+std::optional<TextFault> parse_whole(BytesView text, FieldList& fields,
+                                     std::optional<Expression>& out);
+
 }  // namespace naru::broker

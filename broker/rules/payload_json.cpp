@@ -14,7 +14,8 @@ namespace naru::broker {
 
 namespace {
 
-constexpr std::array<BytesView, 4> payload_kind_names = {"JSON", "CBOR", "MessagePack", "text"};
+constexpr std::array<BytesView, 5> payload_kind_names = {"JSON", "CBOR", "MessagePack", "text",
+                                                         "Protobuf"};
 
 // The digits of the CBOR integers that reach the decoder as floating point numbers. The key is the
 // index among all floating point numbers of the payload.

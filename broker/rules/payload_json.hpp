@@ -14,11 +14,11 @@
 namespace naru::broker {
 
 // In the order of the words in the option.
-enum class PayloadKind : std::uint8_t { json, cbor, msgpack, raw };
+enum class PayloadKind : std::uint8_t { json, cbor, msgpack, raw, protobuf };
 BytesView name(PayloadKind kind);
 
 // Binary values become base64. Of raw it is a text, and null where that is no UTF-8. Nothing: the
-// payload is not what it is said to be. REQUIRES: not json.
+// payload is not what it is said to be. REQUIRES: neither json nor protobuf.
 std::optional<Bytes> json_of(PayloadKind kind, BytesView payload);
 
 }  // namespace naru::broker

@@ -11,8 +11,11 @@
 #include <optional>
 #include <vector>
 
+#include "broker/rules/element_rule.hpp"
+#include "broker/rules/expansion.hpp"
 #include "broker/rules/key_template.hpp"
 #include "broker/rules/payload_json.hpp"
+#include "broker/rules/rule_input.hpp"
 #include "broker/rules/selection.hpp"
 #include "broker/rules/table_join.hpp"
 
@@ -30,7 +33,9 @@ struct Rule {
   std::uint64_t pace = 0;  // Milliseconds between the records that it makes; 0: none.
   PayloadKind payload = PayloadKind::json;
   TableJoin join = {};
-  std::optional<Expression> time = {};  // When the values were true, for a device's state.
+  ReportFields report = {};  // Unless the rule splits.
+  RuleInput input = {};
+  std::optional<ElementRule> elements = {};  // Set if the rule itself looks at each element.
   FieldList fields = {};  // That all of these ask for, the key's first. None: only the key's.
 
   struct Outcome {
@@ -39,7 +44,9 @@ struct Rule {
     StreamNote note = StreamNote::none;
     Bytes note_text;               // "RULE", or "RULE: TEXT" where there is a note.
     std::optional<Bytes> payload;  // Where it is another than the message's.
-    bool is_skipped = false;  // Set if a state rule does not take it because it is not an object.
+    bool is_skipped =
+        false;  // Set if a state rule leaves out a sample, or a payload that is no object.
+    RuleFindings findings{};
   };
   Outcome judge(const storage::MessageView& message, const LookupTable* table) const;
   // Returns the key of a message that judge() did not take, or its sender if the key is unknown.
@@ -54,8 +61,16 @@ struct Rule {
   Outcome dead(const storage::MessageView& message, StreamNote why, BytesView text) const;
   void note_envelope(Outcome& outcome) const;
   Outcome make_state(const storage::MessageView& message, Scope& scope, Outcome outcome) const;
-  // All that `where` has let pass. `json` is the converted or repaired payload, or empty.
-  Outcome make(const storage::MessageView& message, Scope& scope, BytesView json) const;
+  // Decodes and scans the payload. `found` has room for each path.
+  Result<void> read(DecodedPayload& decoded, std::span<JsonSpan> found) const;
+  const std::vector<JsonPath>& paths() const {
+    return (fields.paths().empty() ? key.fields() : fields).paths();
+  }
+  // All that `where` has let pass.
+  Outcome make(const DecodedPayload& decoded, Scope& scope) const;
+  Outcome make_parts(Scope& scope, Outcome outcome) const;
+  std::optional<Outcome> reject_envelope(const storage::MessageView& message,
+                                         Envelope envelope) const;
 };
 
 using RuleSet = std::vector<Rule>;
@@ -71,6 +86,12 @@ struct RuleText {
   const LookupTable* table = nullptr;  // Null also where it has not been read.
   std::uint64_t pace = 0;              // Milliseconds.
   Bytes time = {};
+  Bytes position = {};
+  struct Each {
+    Bytes where;
+    std::vector<Bytes> select;
+  } each = {};
+  RuleInput input = {};
 };
 // at: its option that is wrong, where that is one by itself.
 Result<Rule> make_rule(const RuleText& text, BytesView* at = nullptr);

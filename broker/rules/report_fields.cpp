@@ -1,0 +1,38 @@
+// broker/rules/report_fields.cpp
+#include "broker/rules/report_fields.hpp"
+
+#include "broker/rules/expression_parser.hpp"
+#include "broker/rules/report_note.hpp"
+#include "broker/rules/unix_time.hpp"
+
+namespace naru::broker {
+
+std::optional<TextFault> ReportFields::parse_time(BytesView line, FieldList& fields) {
+  return parse_whole(line, fields, time_);
+}
+
+std::optional<TextFault> ReportFields::parse_position(BytesView line, FieldList& fields) {
+  ExpressionParser parser{line, fields};
+  Expression first = parser.expression();
+  const bool is_pair = parser.take(",");
+  position_.add(is_pair ? "lat" : "latlng", std::move(first));
+  if (is_pair) position_.add("lon", parser.expression());
+  parser.end();
+  return parser.fault();
+}
+
+std::optional<double> ReportFields::time_of(Scope& scope) const {
+  const Value value = time_ ? time_->evaluate(scope) : Value{};
+  if (scope.fault || value.is_null()) return std::nullopt;
+  const std::optional<double> millis = unix_millis_of(value, scope.local_time());
+  if (!millis) scope.fail("time is not a Unix or ISO 8601 time");
+  return millis;
+}
+
+void ReportFields::add_position(Scope& scope, Bytes& report) const {
+  if (position_.empty()) return;
+  Bytes position = position_.make(scope, Selection::Mode::report);
+  if (position != "{}") add_to_object(report, {Bytes{own_position_name}, std::move(position)});
+}
+
+}  // namespace naru::broker

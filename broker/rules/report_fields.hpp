@@ -1,0 +1,29 @@
+// broker/rules/report_fields.hpp
+//
+// ReportFields is the `time` and the `position` of a rule with `to $state`.
+//
+// No IO. It never changes once it is made, so any thread may use it.
+#pragma once
+
+#include "broker/rules/selection.hpp"
+
+namespace naru::broker {
+
+class ReportFields {
+ public:
+  std::optional<TextFault> parse_time(BytesView line, FieldList& fields);
+  std::optional<TextFault> parse_position(BytesView line, FieldList& fields);
+
+  bool has_time() const { return time_.has_value(); }
+  bool has_position() const { return !position_.empty(); }
+  // Returns Unix milliseconds, or nothing if the time is null or scope.fault is set.
+  std::optional<double> time_of(Scope& scope) const;
+  // Adds own_position_name unless the message lacks the position. REQUIRES: a JSON object.
+  void add_position(Scope& scope, Bytes& report) const;
+
+ private:
+  std::optional<Expression> time_;
+  Selection position_;
+};
+
+}  // namespace naru::broker

@@ -1,0 +1,18 @@
+// broker/rules/rule_findings.hpp
+//
+// RuleFindings is what a rule has noticed in a message without rejecting it.
+//
+// No IO. A value.
+#pragma once
+
+#include "storage/base/bytes.hpp"
+
+namespace naru::broker {
+
+struct RuleFindings {
+  Bytes lookup_miss;               // The first key that had no row; empty if there was none.
+  Bytes odd_field;                 // The first fault that has cost a field or a sample.
+  std::size_t unknown_fields = 0;  // Of Protobuf.
+};
+
+}  // namespace naru::broker
