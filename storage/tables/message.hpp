@@ -58,6 +58,9 @@ struct MessageView {
   BytesView user{};
   std::optional<std::uint32_t> expires_in{};
   bool is_resent = false;  // The DUP flag of the PUBLISH. Not part of the message either.
+
+  // A will has its connection's epoch and no publish number, as do the broker's events under '$'.
+  bool is_will() const { return stamp.publish == 0 && stamp.epoch != 0 && !topic.starts_with('$'); }
 };
 
 class Message;

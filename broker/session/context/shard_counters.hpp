@@ -28,6 +28,7 @@ struct TrafficCounters {
 struct SessionCounters {
   std::uint64_t expired_sessions = 0, unreadable_replies = 0;
   std::uint64_t unmerged_reports = 0, future_reports = 0, refused_results = 0;
+  std::uint64_t late_reports = 0, empty_reports = 0, non_object_reports = 0;
 };
 
 // Plain counters; summed over shards when somebody asks (storage/base/metrics.hpp).
@@ -55,6 +56,9 @@ struct ShardCounters : DropCounters, TrafficCounters, SessionCounters {
 struct RuleCounts {
   std::uint64_t matched = 0, taken = 0, dead_letters = 0;
   std::uint64_t passed_over = 0;  // Came while it was disabled; not among the matched.
+  std::uint64_t skipped = 0;      // By a state rule, because they were no JSON object.
+  std::uint64_t lookup_misses = 0, odd_fields = 0,
+                unknown_fields = 0;  // Messages; see RuleFindings.
 };
 
 }  // namespace naru::broker

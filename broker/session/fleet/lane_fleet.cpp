@@ -48,7 +48,7 @@ void LaneFleet::on(hop::StreamAppend& append) {
   const DeviceRequest request = request_in(append);
   if (request != DeviceRequest::telemetry) flush();
   switch (request) {
-    case DeviceRequest::telemetry: return telemetry_.on(append);
+    case DeviceRequest::telemetry: presence_.on_report(append); return telemetry_.on(append);
     case DeviceRequest::get: return states_.on_get(append);
     case DeviceRequest::update: return states_.on_update(append);
     case DeviceRequest::delta: return states_.send_delta(context_.led(append.lane), append.key);

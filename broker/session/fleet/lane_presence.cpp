@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/device/device_topics.hpp"
+#include "broker/rules/report_note.hpp"
 #include "broker/session/leader/device_event.hpp"
 #include "broker/session/leader/lane_clients.hpp"
 #include "broker/session/leader/lane_outboxes.hpp"
@@ -138,10 +139,34 @@ bool LanePresence::on_uplink(LaneState& lane, BytesView device, WallMillis at) {
   PresenceRow row;
   row.protocol = PresenceRow::lorawan;
   row.last_seen = at;
+  put_alone(lane, device, row);
+  return true;
+}
+
+void LanePresence::on_report(const hop::StreamAppend& report) {
+  constexpr WallMillis resolution = 10'000;
+  const storage::MessageView& message = report.message.message->view();
+  if (message.sender == report.key || message.is_will() || !context_.room.sessions ||
+      context_.settings.fleet.devices_per_lane == 0)
+    return;
+  LaneState& lane = context_.led(report.lane);
+  std::optional<PresenceRow> row = latest(lane, report.key);
+  if (row && (row->connected || row->last_seen + resolution > message.stamp.received_at)) return;
+  if (!row) {
+    // Publishers choose the keys, so these rows never displace another.
+    if (rows_.count(lane, DeviceRowKind::presence) >= context_.settings.fleet.devices_per_lane ||
+        ReportNote::parse(report.note_text).is_unmerged)
+      return;
+    row.emplace();
+  }
+  row->last_seen = message.stamp.received_at;
+  put_alone(lane, report.key, *row);
+}
+
+void LanePresence::put_alone(LaneState& lane, BytesView device, const PresenceRow& row) {
   UnitDraft unit{context_.units};
   rows_.put(lane, {DeviceRowKind::presence, device}, storage::encode_row(row), unit);
   unit.submit(false);
-  return true;
 }
 
 void LanePresence::make_room(LaneState& lane) {

@@ -42,6 +42,8 @@ class LanePresence {
   void on_disconnected(const hop::Detach& detach);
   // Notes that a LoRaWAN device was heard, in a unit of its own. Returns false if presence is off.
   bool on_uplink(LaneState& lane, BytesView device, WallMillis at);
+  // Notes that a device behind a gateway was heard, at most once in ten seconds.
+  void on_report(const hop::StreamAppend& report);
   // Call when this shard starts to lead the lane.
   void begin(LaneState& lane);
   // Call every 50 ms. It checks each lane about once a minute.
@@ -66,6 +68,7 @@ class LanePresence {
   // Ends a row that says connected, of a connection that is gone without a Detach.
   void mark_lost(const LaneState& lane, PresenceRow& row) const;
   void record(LaneState& lane, BytesView device, const PresenceRow& row);
+  void put_alone(LaneState& lane, BytesView device, const PresenceRow& row);
   void make_room(LaneState& lane);
   void sweep(LaneState& lane);
 

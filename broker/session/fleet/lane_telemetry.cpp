@@ -5,7 +5,7 @@
 #include <array>
 #include <optional>
 #include <utility>
-#include "broker/json/device_json.hpp"
+#include "broker/device/report.hpp"
 #include "broker/rules/report_note.hpp"
 #include "broker/session/fleet/state_merge.hpp"
 #include "broker/session/leader/lane_streams.hpp"
@@ -14,20 +14,23 @@ namespace naru::broker {
 
 namespace {
 
-constexpr unsigned report_taken = 200;
+constexpr unsigned report_taken = 200, report_taken_in_part = 206, state_too_large = 413;
 
-Result<StateUpdate> parse_telemetry(BytesView payload) {
-  const std::array<JsonPath, 1> whole;
-  std::array<JsonSpan, 1> found;
-  Result<Bytes> repaired;
-  if (!scan_device_json(payload, whole, found, repaired)) return repaired.error();
-  if (found[0].kind != JsonSpan::Kind::object) {
-    return Error{Errc::invalid, "the payload is not a JSON object"};
+// A will states the time of its CONNECT, but follows all that its connection has reported. Its own
+// arrival would be too late: the next connection's first values can be older.
+void date_will(Report& will, const StateSection& reported) {
+  WallMillis newest = 0;
+  for (const StateLeaf& leaf : reported.leaves()) newest = std::max(newest, leaf.at);
+  for (Report::Sample& each : will.samples) {
+    each.note = {.time = each.note.time == 0 ? 0 : newest, .is_untimed = true};
   }
-  std::vector<Bytes> empty_objects;
-  auto leaves = flatten_patch(found[0], false, &empty_objects);
-  if (!leaves) return leaves.error();
-  return StateUpdate{std::move(*leaves), {}, {}, std::move(empty_objects)};
+}
+
+bool has_reported_since(const DeviceState& state, const hop::StreamAppend& will) {
+  constexpr WallMillis recently = 60'000;  // Epochs can start again after a restore.
+  const storage::MessageView& view = will.message.message->view();
+  return view.sender == will.key && state.newest.epoch > view.stamp.epoch &&
+         state.updated_at + recently > view.stamp.received_at;
 }
 
 }  // namespace
@@ -37,14 +40,16 @@ void LaneTelemetry::on(hop::StreamAppend& append) {
   if (states_.refuse_if_disk_full(append)) return;
   if (context_.settings.fleet.devices_per_lane == 0) return context_.units.accept(append.reply);
   const ReportNote note = ReportNote::parse(append.note_text);
-  if (!note.is_unmerged && !note.is_ahead && !open_.contains(append.key) &&
-      states_.log_report(append, note.time))
-    return;
+  const bool is_plain = !note.is_unmerged && !note.is_ahead && !note.is_untimed && !note.is_batch &&
+                        !append.message.message->view().is_will();
+  if (is_plain && !open_.contains(append.key) && states_.log_report(append, note.time)) return;
   const Verdict verdict = note.is_unmerged ? Verdict{} : merge(append, note);
   if (!note.is_unmerged && verdict.status == report_taken) return;
+
   flush();
   UnitDraft unit{context_.units};
-  states_.note_unmerged(append, note.is_ahead ? 0 : note.time, unit);
+  if (verdict.status != report_taken_in_part)
+    states_.note_unmerged(append, note.is_ahead || note.is_batch ? 0 : note.time, unit);
   if (note.is_unmerged) return states_.acknowledge(append, unit);
   unit.submit(true);  // Before the dead letter, whose commit acknowledges the report.
   if (verdict.status == Verdict::no_room) return streams_.reject_key(std::move(append));
@@ -61,36 +66,73 @@ LaneTelemetry::OpenDocuments::iterator LaneTelemetry::open(BytesView device) {
   return added;
 }
 
-LaneDeviceStates::Verdict LaneTelemetry::merge(const hop::StreamAppend& append,
-                                               const ReportNote& note) {
-  auto update = parse_telemetry(append.message.message->view().payload);
-  if (!update) return LaneDeviceStates::Verdict::of(update.error());
-  if (note.is_ahead) states_.fitness().note_clock_ahead(append.key, update->reported);
-  if (note.time == 0) StateFitness::distrust_if_resent(append, update->reported);
+void LaneTelemetry::mark_unfit(const hop::StreamAppend& append, Report& report) {
+  for (auto& [note, update, bytes] : report.samples) {
+    if (note.is_ahead) states_.fitness().note_clock_ahead(append.key, update.reported);
+    if (note.time == 0) StateFitness::distrust_if_resent(append, update.reported);
+    for (StateLeaf& leaf : update.reported) leaf.is_unfit = leaf.is_unfit || note.is_untimed;
+  }
+}
 
-  const auto document = open(append.key);
-  auto& [draft, bytes, changes, replies] = document->second;
-  for (const StateLeaf& leaf : update->reported) bytes += leaf.path.size() + leaf.value.size();
-  const bool is_new = draft.state.version == 0;
+LaneDeviceStates::Verdict LaneTelemetry::merge_samples(OpenDocument& document,
+                                                       const hop::StreamAppend& append,
+                                                       const Report& report) {
+  DeviceState& state = document.draft.state;
   std::optional<DeviceState> before;  // Kept only if the result can be refused.
-  if (is_new || bytes > state_bytes_max) before = draft.state;
-  const bool is_changed = merge_message(draft.state, *update, append, note.time);
+  if (state.version == 0 || document.bytes + report.bytes > state_bytes_max) before = state;
+  bool is_changed = false;
+  for (const Report::Sample& each : report.samples) {
+    is_changed = merge_message(state, each.update, append, each.note.time) || is_changed;
+    document.bytes += each.bytes;
+    if (document.bytes > state_bytes_max) document.bytes = state.bytes();
+    if (document.bytes > state_bytes_max) break;
+  }
   if (is_changed && before) {
-    LaneDeviceStates::Verdict verdict = states_.check(draft, std::nullopt);
+    LaneDeviceStates::Verdict verdict = states_.check(document.draft, std::nullopt);
     if (verdict.status != report_taken) {
-      draft.state = std::move(*before);
+      state = std::move(*before);
       return verdict;
     }
-    bytes = draft.state.bytes();
   }
-  if (is_changed) ++changes;
-  if (is_clock_reset(note.time, draft.state.reported)) {
+  if (is_changed) ++document.changes;
+  if (!is_changed)
+    ++(report.has_values() ? context_.counters.late_reports : context_.counters.empty_reports);
+  if (is_clock_reset(report.samples.front().note.time, state.reported)) {
     ++context_.counters.unmerged_reports;
-    draft.state.reported.note_unmerged(append.message.message->view().stamp.received_at, false);
+    state.reported.note_unmerged(append.message.message->view().stamp.received_at, false);
   }
-  if (append.reply.number != 0) replies.push_back(append.reply);
+  return {};
+}
+
+LaneDeviceStates::Verdict LaneTelemetry::merge(const hop::StreamAppend& append,
+                                               const ReportNote& note) {
+  const storage::MessageView& message = append.message.message->view();
+  Result<Report> report = Report::parse(message.payload, note);
+  if (!report) return LaneDeviceStates::Verdict::of(report.error());
+  const auto document = open(append.key);
+  const LaneDeviceStates::Draft& draft = document->second.draft;
+  if (message.is_will()) date_will(*report, draft.state.reported);
+  mark_unfit(append, *report);
+
+  LaneDeviceStates::Verdict verdict;
+  if (message.is_will() && has_reported_since(draft.state, append)) {
+    ++context_.counters.late_reports;
+  } else {
+    verdict = merge_samples(document->second, append, *report);
+  }
+  if (verdict.status == state_too_large) {
+    report->fault = verdict.text;
+    report->keep_known(draft.state.reported);
+    if (report->has_values()) verdict = merge_samples(document->second, append, *report);
+  }
+  if (verdict.status != report_taken) return verdict;
+  if (!report->fault.empty())
+    return {report_taken_in_part, report->fault + "; the other fields were merged"};
+
+  if (append.reply.number != 0) document->second.replies.push_back(append.reply);
   // A new document must count towards max_devices before the next one is checked.
-  if (is_new || draft.state.delta_json() != draft.old_delta || states_.is_watched(append.key))
+  if (draft.state.version == 0 || draft.state.delta_json() != draft.old_delta ||
+      states_.is_watched(append.key))
     write(document);
   return {};
 }

@@ -21,6 +21,7 @@
 namespace naru::broker {
 
 class LaneStreams;
+struct Report;
 struct ReportNote;
 
 class LaneTelemetry {
@@ -48,6 +49,10 @@ class LaneTelemetry {
   OpenDocuments::iterator open(BytesView device);
   // Returns a status of 200 if it has taken the report, and will answer it.
   LaneDeviceStates::Verdict merge(const hop::StreamAppend& append, const ReportNote& note);
+  void mark_unfit(const hop::StreamAppend& append, Report& report);
+  // Leaves the document unchanged unless it returns a status of 200.
+  LaneDeviceStates::Verdict merge_samples(OpenDocument& document, const hop::StreamAppend& append,
+                                          const Report& report);
   void write(OpenDocuments::iterator document);
 
   LaneContext& context_;

@@ -31,10 +31,32 @@ void date_unmerged(hop::StreamAppend& notice, std::span<const hop::StreamAppend>
   ReportNote note{.is_unmerged = true};
   for (const hop::StreamAppend& other : others) {
     if (other.stream != state_stream || other.key != notice.key) continue;
+    // A batch with a lost sample says nothing about that sample's time.
+    if (parse_note_text(other.note_text).rule == parse_note_text(notice.note_text).rule) continue;
     const WallMillis time = ReportNote::parse(other.note_text).time;
     if (time != 0 && (note.time == 0 || time < note.time)) note.time = time;
   }
   notice.note_text = note.text(parse_note_text(notice.note_text).rule);
+}
+
+// A leader of an earlier release takes one sample at a time.
+void unpack_batches(std::vector<hop::StreamAppend>& appends) {
+  const auto is_batch = [](const hop::StreamAppend& each) {
+    return each.stream == state_stream && ReportNote::parse(each.note_text).is_batch;
+  };
+  if (std::ranges::none_of(appends, is_batch)) return;
+  for (const hop::StreamAppend& append : std::exchange(appends, {})) {
+    if (!is_batch(append)) {
+      appends.push_back(append);
+      continue;
+    }
+    MessageView view = append.message.message->view();
+    for (const BatchSample& sample : decode_batch(view.payload)) {
+      view.payload = sample.json;
+      appends.emplace_back(append).message = Carried{storage::Message::make(view)};
+      appends.back().note_text = sample.note.text(parse_note_text(append.note_text).rule);
+    }
+  }
 }
 
 std::optional<hop::StreamAppend> mark_ingested(std::optional<hop::StreamAppend> append) {
@@ -102,6 +124,13 @@ std::optional<hop::StreamAppend> RuleEngine::ask(std::size_t place, const Messag
   Rule::Outcome outcome = rule.judge(view, table);
   if (outcome.is_skipped || is_dead(outcome.note)) report_unmerged();
   ++counts.matched;
+  if (!outcome.findings.lookup_miss.empty()) ++counts.lookup_misses;
+  if (!outcome.findings.odd_field.empty()) ++counts.odd_fields;
+  if (outcome.findings.unknown_fields != 0) ++counts.unknown_fields;
+  if (outcome.is_skipped && outcome.findings.odd_field.empty()) {
+    ++counts.skipped;
+    ++counters_.non_object_reports;
+  }
   if (!outcome.is_taken) return std::nullopt;
   ++(is_dead(outcome.note) ? counts.dead_letters : counts.taken);
   if (is_dead(outcome.note)) ++counters_.dead_letters;
@@ -136,6 +165,7 @@ std::span<hop::StreamAppend> RuleEngine::ask_all(std::span<const std::size_t> pl
       if (each.stream == state_stream) each.note = resent_report_note;
     }
   }
+  if (settings_.cluster.format_version < device_records_version) unpack_batches(appends_);
   return appends_;
 }
 
