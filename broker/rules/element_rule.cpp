@@ -44,13 +44,13 @@ class SampleList {
   }
 
   std::vector<BatchSample> in_time_order(WallMillis arrival) {
-    date_untimed();
+    const bool is_doubtful = date_untimed();
     std::ranges::stable_sort(samples_, {},
                              [](const Sample& each) { return each.time.value_or(0); });
     std::vector<BatchSample> batch;
     for (const Sample& each : samples_) {
       ReportNote note = each.time ? ReportNote::of_time(*each.time, arrival) : ReportNote{};
-      note.is_untimed = note.is_untimed || each.is_untimed;
+      note.is_untimed = note.is_untimed || is_doubtful;
       batch.push_back({note, each.json});
     }
     return batch;
@@ -60,7 +60,6 @@ class SampleList {
   struct Sample {
     std::optional<double> time;
     Bytes json;
-    bool is_untimed = false;  // Set if `time` is that of a neighbour.
   };
   struct Group {
     std::size_t sample = 0;
@@ -84,15 +83,16 @@ class SampleList {
   }
 
   // With the time of arrival, a sample from before the clock was set would beat all later ones.
-  void date_untimed() {
+  // So it gets its predecessor's time. Returns true if there is one, since it may be the newest.
+  bool date_untimed() {
     const auto is_timed = [](const Sample& each) { return each.time > 0; };
     const auto first = std::ranges::find_if(samples_, is_timed);
-    if (first == samples_.end()) return;
+    if (first == samples_.end() || std::ranges::all_of(samples_, is_timed)) return false;
     for (std::optional<double> previous = first->time; Sample & each : samples_) {
-      each.is_untimed = !is_timed(each);
-      if (each.is_untimed) each.time = previous;
+      if (!is_timed(each)) each.time = previous;
       previous = each.time;
     }
+    return true;
   }
 
   const ElementRule& rule_;
