@@ -1,7 +1,6 @@
 """A guard that cannot know the device's present values says no."""
 import contextlib
 import datetime
-import itertools
 import json
 import time
 
@@ -9,6 +8,7 @@ import pytest
 
 from cluster_actions import await_format, names_on
 from command_devices import await_command, send_command, take_commands
+from guarded_cars import publish, verdict
 from narud_server import STATE_RULE, wait_until
 from raw_mqtt import V5, Kind, publish_packet
 from replicated_cluster import await_leaders
@@ -30,26 +30,6 @@ key ${{vin}}
 time ts
 """
 TELEMETRY = "vehicles/CAR/telemetry"
-numbers = itertools.count()
-
-
-def publish(car, topic, payload, sender=None):
-    text = payload if isinstance(payload, str) else json.dumps(payload)
-    name = car.client_id
-    ack = (sender or car).publish(topic.replace("CAR", name), text.replace("CAR", name), 1)
-    assert ack.code == 0
-
-
-def verdict(broker, car, condition="speed = 0"):
-    """Sends a guarded command. Returns "sent", or why it was rejected."""
-    name = f"c{next(numbers)}"
-    send_command(broker, car.client_id, name, guard={"condition": condition, "max_age_s": 600})
-
-    def decided():
-        command = broker.get(f"/v1/devices/{car.client_id}/commands/{name}")
-        return command["state"] != "queued" and command
-    command = wait_until(decided, 30, "the guard's decision")
-    return command["result"]["reason"] if command["state"] == "rejected" else command["state"]
 
 
 @pytest.fixture
@@ -64,11 +44,11 @@ def car(broker, join):
 @pytest.mark.parametrize(("topic", "payload"), [
     pytest.param(TELEMETRY, '{"speed": 90', id="cut off"),
     pytest.param(TELEMETRY, [{"speed": 90}], id="an array"),
-    pytest.param(TELEMETRY, '{"speed": 90, "a": [[[[[[[[[1]]]]]]]]]}', id="deep"),
-    pytest.param(TELEMETRY, {"speed": 90, "more": "x" * 20_000}, id="state too large"),
+    pytest.param(TELEMETRY, '{"a": [[[[[[[[[1]]]]]]]]]}', id="deep"),
+    pytest.param(TELEMETRY, {"more": "x" * 20_000}, id="state too large"),
     pytest.param("timed/CAR", '{"speed": 90', id="cut off in the rule"),
     pytest.param("timed/CAR", {"speed": 90, "ts": "noon"}, id="bad time"),
-    pytest.param("timed/CAR", {"speed": 90, "ts": 0}, id="clock reset"),
+    pytest.param("timed/CAR", {"speed": 90, "ts": 60}, id="clock reset"),
     pytest.param("gateway", {"speed": 90}, id="no key"),
     pytest.param("$state/CAR/update", {"reported": {"speed": 90}, "version": 9}, id="conflict"),
     pytest.param("$aws/things/CAR/shadow/update", {"reported": {"speed": 90}}, id="shadow"),

@@ -4,6 +4,8 @@ An action changes the broker and the model alike, and takes its random choices f
 `fleet.choices`. It must work in any state that the other actions leave.
 """
 
+import functools
+
 from fleet_clients import PASSWORD
 from fleet_driver import GUARD_AGE_SECONDS
 from fleet_model import Command, merge
@@ -155,8 +157,22 @@ def drive_with_unmergeable_report(fleet):
     car, too_deep = park_a_car(fleet), 1
     for _ in range(12):
         too_deep = {"part": too_deep}
-    fleet.publish_report(car, {"speed": 90, "faults": too_deep})
-    car.speed_is_fit = False
+    fleet.publish_report(car, {"lat": 33, "speed": too_deep})
+    car.reported["lat"], car.speed_is_fit = 33, False
+    fleet.send_command(car, fleet.new_guard())
+
+
+@action(2)
+def upload_batch_through_tunnel(fleet):
+    car = fleet.pick("car")
+    client = fleet.clients[car.name]
+    fleet.settle(car)
+    for samples in ([{"speed": 90}, {"lat": 0, "lon": 0}], [{"lat": 31, "lon": 128}, {"speed": 0}]):
+        shown = fleet.site.call("GET", f"/v1/devices/{car.name}")["position"]
+        assert shown["lat"] == car.reported["lat"]
+        client.link.run(functools.partial(client.upload, samples))
+    car.report({"lat": 31, "lon": 128, "speed": 0})
+    fleet.settle(car)
     fleet.send_command(car, fleet.new_guard())
 
 

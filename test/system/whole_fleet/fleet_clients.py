@@ -4,6 +4,7 @@ Each kind has report(), receive() and finish(). receive() returns once the expec
 arrived, and gives the ids of all that have.
 """
 
+import gzip
 import json
 import time
 
@@ -106,6 +107,12 @@ class Car:
         measured_at = (next_millisecond() - 1000 * age_s) * ticks_per_second // 1000
         payload = {**values, "serial": serial, "measured_at": measured_at}
         self.link.publish(f"{self.prefix}/telemetry", json.dumps(payload))
+
+    def upload(self, samples):
+        """Sends a compressed batch, newest sample first."""
+        timed = [{**each, "measured_at": next_millisecond()} for each in samples]
+        payload = json.dumps({"samples": timed[::-1]}).encode()
+        self.link.publish(f"{self.prefix}/batch", gzip.compress(payload))
 
     def receive(self, expected):
         for message in self.link.take_messages(lambda: expected <= self.received):

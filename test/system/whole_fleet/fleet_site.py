@@ -19,7 +19,7 @@ password_file {directory}/empty
 acl_file {directory}/empty
 command_signing_key {directory}/commands.key
 """
-FILE_RULES = {"telemetry", "last-state", "uplinks"}
+FILE_RULES = {"telemetry", "last-state", "batches", "uplinks"}
 FILE_STREAMS = {"telemetry", "uplinks", "dead-letter", "presence", "commands", "audit"}
 SECTIONS = """
 stream telemetry
@@ -32,6 +32,14 @@ key ${topic[1]}
 
 rule last-state
 from vehicles/+/telemetry
+to $state
+key ${topic[1]}
+time measured_at
+
+rule batches
+from vehicles/+/batch
+compression gzip
+split samples
 to $state
 key ${topic[1]}
 time measured_at
