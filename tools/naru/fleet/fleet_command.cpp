@@ -36,6 +36,7 @@ struct FleetOptions {
   double connect_rate = 1000;
   std::uint32_t session_expiry_s = 86'400;
   std::string command_key;
+  std::string compression = "none";
 };
 
 Result<std::vector<Recording>> load_file(const std::filesystem::path& path) {
@@ -97,9 +98,9 @@ class Fleet final : public ClientOwner {
       : loop_(loop), plan_(plan), shape_(shape), started_(loop.now()) {}
 
   void add(ClientSettings settings, std::unique_ptr<SignalSource> source) {
-    vehicles_.push_back(std::make_unique<Vehicle>(Vehicle::Context{loop_, plan_, counters_},
-                                                  std::move(settings), std::move(source),
-                                                  vehicles_.size() + 1));
+    vehicles_.push_back(
+        std::make_unique<Vehicle>(Vehicle::Context{loop_, plan_, counters_, compressor_},
+                                  std::move(settings), std::move(source), vehicles_.size() + 1));
   }
 
   Outcome run(Duration duration, double connect_rate) {
@@ -237,6 +238,7 @@ class Fleet final : public ClientOwner {
   std::uint64_t unacknowledged_ = 0;  // At the last finish timer.
   bool given_up_ = false;
   FleetCounters counters_;
+  broker::Compressor compressor_{plan_.compression, broker::Compressor::Effort::fastest};
   std::vector<std::unique_ptr<Vehicle>> vehicles_;
 };
 
@@ -273,6 +275,8 @@ Outcome run_fleet(const Invocation& invocation, const FleetOptions& options) {
   plan.interval = Duration{static_cast<std::int64_t>(1e6 / (options.rate * options.speed))};
   plan.is_shared = options.profile == "sharing";
   plan.speed = options.speed;
+  if (options.compression == "gzip") plan.compression = broker::FileCompression::gzip;
+  if (options.compression == "zstd") plan.compression = broker::FileCompression::zstd;
   plan.answers = !options.no_answers;
   plan.seed = options.seed;
   if (!options.command_key.empty()) {
@@ -308,6 +312,9 @@ void add_fleet_options(CLI::App& fleet, FleetOptions& options) {
                   "Replay these CSV files, or those in a directory (default: generated drives)")
       ->type_name("PATH")
       ->check(refuse_empty);
+  fleet.add_option("--compression", options.compression, "Compress each report and batch")
+      ->check(CLI::IsMember({"none", "gzip", "zstd"}))
+      ->capture_default_str();
   fleet.add_option("--rate", options.rate, "Telemetry messages per second per vehicle")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();

@@ -162,7 +162,9 @@ void Vehicle::sample(Instant now) {
     return;
   }
   const std::string& id = connection_.core().settings().client_id;
-  const std::string payload = reports_ ? report_.payload : telemetry();
+  Bytes payload;
+  context_.compressor.write(reports_ ? report_.payload : telemetry(), payload);
+  context_.compressor.finish(payload);
   const std::string topic =
       reports_ ? "report/" + id : context_.plan.prefix + "/" + id + "/telemetry";
   connection_.core().publish({.topic = topic,

@@ -4,7 +4,7 @@
 // pace, keeps it while it has no connection, comes back with growing pauses, and obeys commands.
 //
 // Edge: a client of the loop. Lives on the loop's thread.
-// Owned by: the fleet; borrows the fleet's plan and counters.
+// Owned by: the fleet; borrows the fleet's plan, counters and compressor.
 // Bounded by: backlog_max messages that wait for acknowledgement; beyond it the car does not
 // sample, and what it skipped is counted.
 #pragma once
@@ -12,6 +12,7 @@
 #include <memory>
 #include <optional>
 
+#include "broker/connector/encoding/compressor.hpp"
 #include "tools/naru/client/client_loop.hpp"
 #include "tools/naru/client/latency_histogram.hpp"
 #include "tools/naru/fleet/car_reports.hpp"
@@ -43,6 +44,7 @@ struct FleetPlan {
   Duration interval{1'000'000};
   bool is_shared = false;  // Cars report as those of a car-sharing fleet.
   double speed = 1;        // So many times faster they do that.
+  broker::FileCompression compression = broker::FileCompression::none;
   bool answers = true;
   std::uint64_t seed = 1;
   std::vector<broker::CommandKey> command_keys{};  // If there are any, commands must be signed.
@@ -54,6 +56,7 @@ class Vehicle final : public ClientOwner {
     ClientLoop& loop;
     const FleetPlan& plan;
     FleetCounters& counters;
+    broker::Compressor& compressor;  // For telemetry. Replies to commands stay plain.
   };
 
   Vehicle(Context context, ClientSettings settings, std::unique_ptr<SignalSource> source,
