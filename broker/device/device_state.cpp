@@ -78,7 +78,8 @@ Bytes client_token_of(BytesView request) {
 }
 
 bool DeviceState::merge(const StateUpdate& update, WallMillis at, StateSection::Order order) {
-  if (can_end_fix(update.reported)) {
+  const auto removes = [](const StateLeaf& each) { return each.value.empty(); };
+  if (can_end_fix(update.reported) || std::ranges::any_of(update.reported, removes)) {
     std::optional<GeoPosition> fix = find_position(reported.leaves());
     if (fix && !(earlier_fix && earlier_fix->is_better_than(*fix))) earlier_fix = std::move(fix);
   }

@@ -9,29 +9,39 @@ namespace naru::broker {
 
 namespace {
 
-// Flattens each member on its own. Returns false if the others are too many, or there are none.
-bool take_sound_members(BytesView object, StateUpdate& update) {
-  constexpr std::size_t member_bytes_max = 4'096, left_out_max = 64;
-  std::size_t bytes = 0;
-  JsonWalk walk{object};
-  Bytes scratch;
-  for (JsonWalk::Entry each; walk.next(each);) {
-    const Bytes alone = Bytes{"{"}.append(each.name).append(":").append(each.value.raw) + '}';
-    Result<StateLeaves> leaves = Error{};
-    if (alone.size() <= member_bytes_max)
-      leaves = flatten_patch({JsonSpan::Kind::object, alone}, false, &update.empty_objects);
-    if (leaves) {
-      for (const StateLeaf& leaf : *leaves) bytes += leaf.path.size() + leaf.value.size();
-      std::ranges::move(*leaves, std::back_inserter(update.reported));
-    } else {
-      update.left_out.push_back(Bytes{said({JsonSpan::Kind::text, each.name}, scratch)} + '\0');
+// Flattens each value on its own, for an object that flatten_patch() has refused.
+struct SoundValues {
+  // Returns false if there are too many values.
+  // NOLINTNEXTLINE(misc-no-recursion): bounded by depth.
+  bool take(BytesView object, const Bytes& opening, const Bytes& parent, std::size_t depth) {
+    constexpr std::size_t value_bytes_max = 4'096;
+    JsonWalk walk{object};
+    Bytes scratch;
+    for (JsonWalk::Entry each; walk.next(each);) {
+      const Bytes path =
+          Bytes{parent}.append(said({JsonSpan::Kind::text, each.name}, scratch)) + '\0';
+      Bytes alone = Bytes{opening}.append("{").append(each.name).append(":");
+      bytes += path.size();
+      if (bytes > state_bytes_max) return false;
+      if (each.value.kind == JsonSpan::Kind::object &&
+          each.value.raw.find('"') != BytesView::npos && depth < state_depth_max) {
+        if (!take(each.value.raw, alone, path, depth + 1)) return false;
+        continue;
+      }
+      const auto leaves =
+          flatten_patch({JsonSpan::Kind::object, alone.append(each.value.raw).append(depth, '}')});
+      if (leaves && !leaves->empty() && each.value.raw.size() <= value_bytes_max) {
+        bytes += update.reported.emplace_back(leaves->front()).value.size();
+      } else {
+        update.left_out.push_back(path);
+      }
     }
-    if (bytes > state_bytes_max || update.left_out.size() > left_out_max ||
-        update.empty_objects.size() > member_bytes_max)
-      return false;
+    return true;
   }
-  return !update.reported.empty();
-}
+
+  StateUpdate& update;
+  std::size_t bytes = 0;
+};
 
 Result<void> add_sample(Report& report, const BatchSample& source) {
   Report::Sample& sample = report.samples.emplace_back(Report::Sample{source.note, {}});
@@ -39,14 +49,15 @@ Result<void> add_sample(Report& report, const BatchSample& source) {
   auto leaves = flatten_patch({JsonSpan::Kind::object, source.json}, false, &update.empty_objects);
   if (leaves) {
     update.reported = std::move(*leaves);
-  } else if (take_sound_members(source.json, update)) {
+  } else if (SoundValues{update}.take(source.json, {}, {}, 1)) {
     report.fault = leaves.error().text;
   } else {
     return leaves.error();
   }
   for (const StateLeaf& leaf : update.reported)
     sample.bytes += leaf.path.size() + leaf.value.size();
-  for (const Bytes& path : update.empty_objects) sample.bytes += path.size();
+  std::ranges::remove_copy(update.empty_objects, std::back_inserter(update.left_out), Bytes{});
+  for (const Bytes& path : update.left_out) sample.bytes += path.size();
   report.bytes += sample.bytes;
   if (report.bytes > report_bytes_max)
     return Error{Errc::no_space, "the names and values of the batch exceed 4 MiB"};
@@ -72,6 +83,7 @@ Result<Report> Report::parse(BytesView payload, const ReportNote& note) {
   for (const BatchSample& each : sources) {
     if (const Result<void> added = add_sample(report, each); !added) return added.error();
   }
+  if (!report.fault.empty() && !report.has_values()) return Error{Errc::invalid, report.fault};
   return report;
 }
 

@@ -278,6 +278,7 @@ bool StateSection::note_object(BytesView path, WallMillis at) {
 
 void StateSection::distrust(BytesView path, WallMillis at) {
   const Range range = overlapping(path);
+  if (range.first != range.last) unfit_before_ = std::max(unfit_before_, at);
   for (StateLeaf& leaf : std::span{leaves_}.subspan(range.first, range.last - range.first))
     leaf.is_unfit = leaf.is_unfit || leaf.at <= at;
 }

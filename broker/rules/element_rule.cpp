@@ -37,14 +37,19 @@ class SampleList {
   bool empty() const { return samples_.empty(); }
   std::size_t bytes() const { return bytes_; }
 
+  bool has_order() const {
+    return !rule_.report.has_time() || samples_.size() == 1 ||
+           std::ranges::all_of(samples_, is_timed);
+  }
+
   Bytes array() const {
     Bytes out;
     for (const Sample& each : samples_) out.append(out.empty() ? "[" : ",").append(each.json);
     return out + ']';
   }
 
-  std::vector<BatchSample> in_time_order(WallMillis arrival) {
-    const bool is_doubtful = date_untimed();
+  std::vector<BatchSample> in_time_order(WallMillis arrival, bool is_doubtful) {
+    date_untimed();
     std::ranges::stable_sort(samples_, {},
                              [](const Sample& each) { return each.time.value_or(0); });
     std::vector<BatchSample> batch;
@@ -66,6 +71,8 @@ class SampleList {
     std::set<Bytes> names;
   };
 
+  static bool is_timed(const Sample& sample) { return sample.time > 0; }
+
   void pivot(const Sample& shared, const std::vector<Selection::Member>& members) {
     if (members.empty()) return;
     Group& group = groups_[{shared.time, shared.json}];
@@ -83,16 +90,14 @@ class SampleList {
   }
 
   // With the time of arrival, a sample from before the clock was set would beat all later ones.
-  // So it gets its predecessor's time. Returns true if there is one, since it may be the newest.
-  bool date_untimed() {
-    const auto is_timed = [](const Sample& each) { return each.time > 0; };
+  // So it gets its predecessor's time.
+  void date_untimed() {
     const auto first = std::ranges::find_if(samples_, is_timed);
-    if (first == samples_.end() || std::ranges::all_of(samples_, is_timed)) return false;
+    if (first == samples_.end()) return;
     for (std::optional<double> previous = first->time; Sample & each : samples_) {
       if (!is_timed(each)) each.time = previous;
       previous = each.time;
     }
-    return true;
   }
 
   const ElementRule& rule_;
@@ -123,6 +128,7 @@ Result<ElementRule::Made> ElementRule::apply(BytesView envelope, const Scope& ou
     scope.zone = outer.zone;
     std::ranges::fill(found, JsonSpan{});
     if (!found.empty()) scan_json(part, fields.paths(), found);
+    if (is_state) null_below_scalars(part, fields.paths(), found);
     if (scope.table != nullptr && !fields.columns().empty()) join.find_row(scope, part);
     if (!scope.fault && (!where || where->holds(scope, "each_where")))
       samples.add(scope, is_state ? BytesView{part} : element);
@@ -140,7 +146,11 @@ Result<ElementRule::Made> ElementRule::apply(BytesView envelope, const Scope& ou
   if (error) return *error;
   if (samples.empty()) return made;
   if (is_state) {
-    const std::vector<BatchSample> batch = samples.in_time_order(message.stamp.received_at);
+    made.is_incomplete = made.is_incomplete || !samples.has_order();
+    if (made.is_incomplete && findings.odd_field.empty())
+      findings.odd_field = "a sample has no time";
+    const std::vector<BatchSample> batch =
+        samples.in_time_order(message.stamp.received_at, made.is_incomplete);
     made.payload = encode_batch(batch);
     made.oldest = batch.front().note.time;
   } else if (select.empty()) {

@@ -27,7 +27,7 @@ struct ElementRule {
   struct Made {
     Bytes payload;               // An envelope, or for state a batch. Empty if no element is left.
     WallMillis oldest = 0;       // The time of a batch's first sample, or 0.
-    bool is_incomplete = false;  // Set if a fault has cost a batch a sample.
+    bool is_incomplete = false;  // Set if a sample is lost or has no time. It may be the newest.
   };
   // `outer` is the scope of the whole message. REQUIRES: the envelope has the array.
   Result<Made> apply(BytesView envelope, const Scope& outer, RuleFindings& findings) const;

@@ -35,4 +35,21 @@ void ReportFields::add_position(Scope& scope, Bytes& report) const {
   if (position != "{}") add_to_object(report, {Bytes{own_position_name}, std::move(position)});
 }
 
+void null_below_scalars(BytesView json, std::span<const JsonPath> paths,
+                        std::span<JsonSpan> found) {
+  using Kind = JsonSpan::Kind;
+  for (std::size_t i = 0; i < paths.size(); ++i) {
+    if (found[i].kind != Kind::missing || paths[i].size() < 2) continue;
+    std::vector<JsonPath> parents;
+    for (auto end = paths[i].begin() + 1; end != paths[i].end(); ++end)
+      parents.emplace_back(paths[i].begin(), end);
+    std::vector<JsonSpan> values(parents.size());
+    scan_json(json, parents, values);
+    for (const JsonSpan& each : values) {
+      if (each.kind != Kind::missing && each.kind != Kind::object && each.kind != Kind::array)
+        found[i] = {Kind::null, "null"};
+    }
+  }
+}
+
 }  // namespace naru::broker

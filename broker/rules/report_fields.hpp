@@ -26,4 +26,8 @@ class ReportFields {
   Selection position_;
 };
 
+// `gps.speed` is not just missing from {"gps": null}, so a state must not keep it. Makes such
+// fields null. REQUIRES: `found` is the result of scanning `json`.
+void null_below_scalars(BytesView json, std::span<const JsonPath> paths, std::span<JsonSpan> found);
+
 }  // namespace naru::broker

@@ -87,6 +87,7 @@ Rule::Outcome Rule::judge(const MessageView& message, const LookupTable* table) 
   if (const Result<void> done = read(decoded, found); !done)
     return dead(message, StreamNote::not_json, done.error().text);
   const BytesView scanned = found.empty() ? BytesView{} : decoded.json();
+  if (!found.empty() && stream == state_stream) null_below_scalars(scanned, paths(), found);
   Texts texts;
   Scope scope{decoded.message(), found, texts, table};
   scope.zone = &input.zone;
@@ -147,9 +148,13 @@ std::optional<Rule::Outcome> Rule::reject_envelope(const MessageView& message,
 
 Rule::Outcome Rule::make_parts(Scope& scope, Outcome outcome) const {
   const MessageView& message = scope.message;
-  const BytesView whole = outcome.payload ? BytesView{*outcome.payload} : message.payload;
+  BytesView whole = outcome.payload ? BytesView{*outcome.payload} : message.payload;
   Envelope envelope = judge_envelope(whole, split, beside(message));
   if (auto rejected = reject_envelope(message, envelope)) return std::move(*rejected);
+  if (envelope == Envelope::empty && stream == state_stream) {  // Its other members still count.
+    add_to_object(outcome.payload.emplace(Bytes{whole}), {split, "[{}]"});
+    whole = *outcome.payload;
+  }
   if (elements) {
     Result<ElementRule::Made> made = elements->apply(whole, scope, outcome.findings);
     if (!made)

@@ -14,6 +14,7 @@ from replicated_cluster import await_leaders
 
 RULES = {
     "plain": "time ts",
+    "nested": "select gps.speed",
     "batch": "split samples\neach_where hdop is null or hdop < 5\ntime ts",
     "chosen": "select sp / 10 as speed, gear\nposition y / 100, x / 100",
 }
@@ -146,3 +147,17 @@ def test_a_device_behind_a_gateway_has_a_last_seen_time(broker, car):
     publish(car, "plain/trailer", {"speed": 0, "ts": time.time() - 3600})
     trailer = broker.get("/v1/devices/trailer")
     assert not trailer["connected"] and trailer["last_seen"] >= before
+
+
+@pytest.mark.parametrize(("topic", "payload"), [
+    ("batch/CAR", {"speed": 90, "samples": []}),
+    ("batch/CAR", {"samples": [{"speed": 90}, {"speed": 0}]}),
+    ("batch/CAR", {"samples": [{"ts": 1_700_000_000}, {"ts": 0, "speed": 90}]}),
+    ("nested/CAR", {"gps": "no fix"}),
+    ("plain/CAR", {"speed": {}}),
+])
+def test_a_late_report_does_not_undo_a_doubt(broker, car, topic, payload):
+    publish(car, "plain/CAR", {"speed": 0, "ts": time.time() - 60})
+    publish(car, topic, payload)
+    publish(car, "plain/CAR", {"speed": 0, "ts": time.time() - 30})
+    assert verdict(broker, car) != "sent"
