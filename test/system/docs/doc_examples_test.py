@@ -167,6 +167,8 @@ def configurations():
 def test_configuration_passes_check(text, etc, tmp_path):
     text = re.sub(r"/(var/lib|run)/naru", str(tmp_path), text.replace("/etc/naru", str(etc)))
     (tmp_path / "example.conf").write_text(text)
+    for file in EXAMPLES.glob("trackers/fleetwise.*"):  # Its configuration has relative paths.
+        (tmp_path / file.name).symlink_to(file)
     shell(f"{shlex.quote(os.path.abspath(narud_binary()))} --check -c example.conf", tmp_path)
 
 

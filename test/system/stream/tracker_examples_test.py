@@ -1,0 +1,113 @@
+"""Each example of deploy/examples/trackers reaches the state, the map, a guard and Parquet."""
+
+import collections
+import re
+import uuid
+
+import duckdb
+import pytest
+
+from command_devices import await_command, send_command, take_commands
+from narud_server import ROOT, wait_until
+
+EXAMPLES = ROOT / "deploy" / "examples" / "trackers"
+MEASURED_AT = 1_767_258_000_000  # Of the newest sample, in each format that has times.
+
+Car = collections.namedtuple("Car", "id field speed lat lon rows")
+CARS = {
+    "fleetwise": Car("suv1", "speed", 12.5, 47.6205, -122.3493, 2),
+    "flespi": Car("350000000000002", "position.speed", 73, 59.437, 24.7536, 1),
+    "ovms": Car("LEAF1", "v_p_speed", 41.5, 51.5027, -0.1527, 7),
+    "owntracks": Car("fleet-van1", "vel", 27, 48.8656, 2.3212, 1),
+    "ruptela": Car("860000000000001", "speed", 38, 54.6872, 25.2797, 1),
+    "socar": Car("car-0001", "speed", 18, 37.5445, 127.0443, 3),
+    "tesla": Car("5YJ3EXAMPLE000001", "VehicleSpeed", 35.5, 37.7694, -122.4862, 2),
+    "tesla-mqtt": Car("5YJ3EXAMPLE000002", "VehicleSpeed", "22.5", 30.2669, -97.7729, 4),
+    "teslamate": Car("tesla-1", "speed", 64, 52.5145, 13.3501, 8),
+    "teltonika": Car("350000000000001", "speed", 52, -33.4372, -70.6344, 1),
+    "traccar": Car("350000000000003", "speed", 46.3, -36.8485, 174.7633, 1),
+}
+UNTIMED = {"ovms", "tesla-mqtt", "teslamate"}
+
+
+def messages(name):
+    if name == "fleetwise":
+        return [("fleetwise/vehicles/suv1/signals", (EXAMPLES / "fleetwise.bin").read_bytes())]
+    lines = (EXAMPLES / f"{name}.txt").read_text().splitlines()
+    return [line.partition(" ")[::2] for line in lines]
+
+
+@pytest.fixture
+def play(start_broker, join):
+    """play(name) returns a broker with that configuration, which has received the messages."""
+
+    def start(name):
+        text = (EXAMPLES / f"{name}.conf").read_text()
+        text = text.replace("listener 1883 127.0.0.1\nallow_anonymous true\n", "")
+        text = re.sub(r"(?m)^(lookup|proto_file) ", rf"\g<0>{EXAMPLES}/", text)
+        broker = start_broker("", text.replace("rotate_after 10s", "rotate_after 1s"))
+        gateway = join(broker)
+        for topic, payload in messages(name):
+            gateway.publish(topic, payload, 1)
+        assert broker.records("dead-letter") == []
+        return broker
+
+    return start
+
+
+def expect_guard(broker, car, condition, state):
+    command = uuid.uuid4().hex
+    send_command(broker, car.id, command, guard={"condition": condition})
+    await_command(broker, car.id, command, state)
+
+
+def read_lake(broker, rows):
+    files = list(map(str, broker.directory.rglob("[!.]*.parquet")))
+    database = duckdb.connect()
+    if not files:
+        return None
+    database.sql(f"create table lake as from read_parquet({files})")
+    return database if database.sql("select count(*) from lake").fetchone() == (rows,) else None
+
+
+@pytest.mark.parametrize("name", sorted(file.stem for file in EXAMPLES.glob("*.conf")))
+def test_an_example_reaches_state_map_guard_and_columns(play, join, name):
+    broker, car = play(name), CARS[name]
+    assert broker.get(f"/v1/devices/{car.id}/state")["reported"][car.field] == car.speed
+    [position] = broker.get("/v1/positions")["positions"]
+    assert (position["id"], position["lat"], position["lon"]) == (car.id, car.lat, car.lon)
+    wait_until(lambda: broker.get(f"/v1/devices/{car.id}")["last_seen"], what="last_seen")
+
+    take_commands(join(broker, client_id=car.id))
+    expect_guard(broker, car, f'number("{car.field}") = 0', "rejected")
+    expect_guard(broker, car, f'number("{car.field}") = {car.speed}', "sent")
+
+    wait_until(lambda: any(broker.directory.rglob("[!.]*.parquet")), 30, "a Parquet file")
+    lake = wait_until(lambda: read_lake(broker, car.rows), 30, f"{car.rows} rows")
+    values = lake.sql("select max(speed), max(lat), max(lon), count(payload) from lake")
+    assert values.types[:3] == ["DOUBLE"] * 3
+    assert values.fetchone() == (float(car.speed), car.lat, car.lon, 0)
+    if name not in UNTIMED:
+        assert position["at"] == MEASURED_AT
+        assert lake.sql("select epoch_ms(max(measured_at)) from lake").fetchone() == (MEASURED_AT,)
+
+
+@pytest.mark.parametrize(
+    ("name", "condition", "changes"),
+    [
+        ("tesla", "Locked = true", {"TimeToFullCharge": "Locked"}),
+        ("tesla", "Location.latitude > 0", {'"Location"': '"A"', "TimeToFullCharge": "Location"}),
+        ("teltonika", "speed >= 0", {'"sat":11,"sp":52': '"sat":0,"sp":0'}),
+        ("traccar", "speed >= 0", {'"valid":true': '"valid":false'}),
+    ],
+)
+def test_a_signal_without_a_reading_satisfies_no_guard(play, join, name, condition, changes):
+    broker, car = play(name), CARS[name]
+    take_commands(join(broker, client_id=car.id))
+    expect_guard(broker, car, condition, "sent")
+    topic, payload = messages(name)[-1]
+    for old, new in changes.items():
+        payload = payload.replace(old, new)
+    join(broker).publish(topic, payload, 1)
+    expect_guard(broker, car, condition, "rejected")
+    assert broker.get(f"/v1/devices/{car.id}")["position"]["lat"] == car.lat
