@@ -3,20 +3,44 @@ import json
 import subprocess
 
 import duckdb
+import pytest
 
 from narud_server import ROOT, naru_binary, wait_until
 
 EXAMPLE = ROOT / "deploy" / "examples" / "socar"
 
 
-def test_a_fleet_reports_into_files(start_broker, tmp_path):
+@pytest.fixture
+def example(start_broker, tmp_path):
     text = (EXAMPLE / "files.conf").read_text()
     for ours, theirs in (("listener 1883", ""), ("allow_anonymous true", ""),
                          ("/var/lib/naru", str(tmp_path)),
-                         ("compression", "rotate_after 1s\ncompression")):
+                         ("directory", "rotate_after 1s\ndirectory")):
         assert ours in text
         text = text.replace(ours, theirs)
-    broker = start_broker("", text)
+    return start_broker("", text)
+
+
+@pytest.mark.parametrize(("compression", "magic"), [("gzip", "1f8b"), ("zstd", "28b52ffd")])
+def test_compressed_batches_put_the_cars_on_the_map(example, join, compression, magic):
+    watcher = join(example)
+    watcher.subscribe("report/car-0001", 0)
+    subprocess.run([naru_binary(), "fleet", "--profile", "sharing", "-n", "3", "--speed", "600",
+                    "--duration", "2s", "--compression", compression, "-p", str(example.port)],
+                   check=True, timeout=60, capture_output=True)
+    assert watcher.receive().payload.hex().startswith(magic)
+    assert example.records("dead-letter") == []
+    newest = {each["key"]: json.loads(each["payload"]) for each in example.records("seconds")}
+    positions = example.get("/v1/positions")["positions"]
+    assert len(positions) == 3
+    for each in positions:
+        sample = newest[each["id"]]
+        assert (each["lat"], each["lon"]) == (sample["lat"], sample["lon"])
+        assert example.get(f"/v1/devices/{each['id']}/state")["reported"] == sample
+
+
+def test_a_fleet_reports_into_files(example, tmp_path):
+    broker = example
     done = subprocess.run([naru_binary(), "--json", "fleet", "--profile", "sharing", "-n", "30",
                            "--speed", "600", "--duration", "5s", "-p", str(broker.port)],
                           text=True, check=False, stdout=subprocess.PIPE)
