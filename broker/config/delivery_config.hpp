@@ -1,6 +1,6 @@
 // broker/config/delivery_config.hpp
 //
-// DeliveryConfig has mosquitto's options that change how messages are queued and sent.
+// DeliveryConfig has the options that change how messages are queued and sent.
 //
 // No IO. A value, part of Config.
 #pragma once
@@ -13,10 +13,13 @@
 
 namespace naru::broker {
 
+enum class SharingStrategy : std::uint8_t { round_robin, by_publisher };
+
 struct DeliveryConfig {
   bool queue_qos0_messages = false;
   bool upgrade_outgoing_qos = false;
   std::uint32_t max_inflight_bytes = 0;
+  SharingStrategy shared_subscription_strategy = SharingStrategy::round_robin;
 
   bool operator==(const DeliveryConfig&) const = default;
 };

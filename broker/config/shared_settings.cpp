@@ -80,6 +80,9 @@ std::map<std::string, std::string> shared_setting_digests(const Config& config) 
   if (!config.commands) digests["command_prefix"] = "off";
   if (config.aws_iot) digests["aws_iot"] = "on";
   if (config.chirpstack) digests["chirpstack"] = "on";
+  if (config.shared_subscription_strategy == SharingStrategy::by_publisher) {
+    digests["shared_subscription_strategy"] = "by_publisher";
+  }
   for (const RuleConfig& rule : config.rules) {
     digests["rule " + rule.name] = section_digest(rule, rule_options());
   }

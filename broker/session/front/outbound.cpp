@@ -286,8 +286,10 @@ void Outbound::on(hop::GroupLend& lend) {
   }
   WaitingMessages& queue = c->outbound.waiting;
   const bool is_qos0 = (lend.options & 3) == 0;
+  // A later message could overtake a requeued one. PublisherAffinity limits the bytes instead.
   const bool is_slow = is_qos0 ? is_output_full(*c)
-                               : !queue.empty() && queue.bytes() > context_.settings.max_waiting;
+                               : !queue.empty() && queue.bytes() > context_.settings.max_waiting &&
+                                     !context_.settings.shares_by_publisher;
   if (is_slow) return answer_group(by, lend.place, AnswerKind::failed);  // The group retries.
   if (is_qos0) {
     write(*c, view, 0, lend.options, false, lend.subscription_ids);

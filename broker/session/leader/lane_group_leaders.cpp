@@ -11,6 +11,7 @@
 
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/leader/lane_parts.hpp"
+#include "broker/session/state/publisher_affinity.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
 namespace naru::broker {
@@ -18,6 +19,7 @@ namespace naru::broker {
 namespace {
 
 constexpr StoreMillis members_wait = 60'000;  // Longer than a view takes to get everywhere.
+constexpr StoreMillis members_collection_max = 5'000;
 constexpr std::uint64_t any_question = ~std::uint64_t{0};
 
 bool is_unknown(const Group::Holder& holder) { return holder.kind == Route::Kind::rule; }
@@ -69,6 +71,11 @@ void LaneGroups::lose_unreachable() {
 }
 
 void LaneGroups::wait_for_members() { doubts_until_ = context_.store_now + members_wait; }
+
+bool LaneGroups::is_collecting_members() const {
+  return !asked_.empty() &&
+         context_.store_now + members_wait < doubts_until_ + members_collection_max;
+}
 
 void LaneGroups::lose(const IsHolder& is_gone) {
   const auto is_lost = [&](const Group::Holder& each) {
@@ -173,6 +180,7 @@ void LaneGroups::on(const hop::LentFound& found) {
 // A lane begins, and somebody may have what its group had lent. What lies further behind was not.
 void LaneGroups::doubt(LaneState& lane, Session& session) {
   const SessionQueue& queue = session.queue;
+  session.group->affinity.reset();
   session.group->may_have_lent(queue.last());
   const std::uint64_t last = std::min(queue.last(), queue.acked_through() + queue_packet_ids);
   for (std::uint64_t number = queue.acked_through() + 1; number <= last; ++number) {
@@ -207,7 +215,8 @@ void LaneGroups::settle() {
       if (!is_all && !has_failed_over && is_twice(session, number)) continue;
       on(answer_of({lane.lane(), session.number, number}, AnswerKind::returned));
     }
-    if (is_all && session.group->has_refusals()) parts_.queues.touch(lane, session);
+    if (session.group->affinity || (is_all && session.group->has_refusals()))
+      parts_.queues.touch(lane, session);
     // A lane without a leader cannot announce its members.
     const bool ends = is_all && session.group->empty() && !cluster.has_leaderless_lane();
     if (ends && !parts_.clients.is_busy(session.client_id)) end(lane, session);

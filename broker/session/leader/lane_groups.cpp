@@ -8,6 +8,7 @@
 #include "broker/session/hop/subscription_options.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 #include "broker/session/leader/session_owner.hpp"
+#include "broker/session/state/publisher_affinity.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
 namespace naru::broker {
@@ -106,15 +107,43 @@ void LaneGroups::retry() {
     if (question == 0) ask(place);
   }
   recall_from_stalled_members();
+  if (context_.settings.shares_by_publisher) {
+    each_group([&](LaneState& lane, Session& session) {
+      affinity_of(*session.group).tick(context_.store_now);
+      if (session.queue.stored() != 0) parts_.queues.touch(lane, session);
+    });
+  }
   if (context_.store_now >= doubts_until_) settle();
 }
 
 // ---- messages to members -----------------------------------------------------------------------
 
+PublisherAffinity& LaneGroups::affinity_of(Group& group) const {
+  if (!group.affinity)
+    group.affinity = std::make_unique<PublisherAffinity>(group, context_.store_now);
+  return *group.affinity;
+}
+
+Group::Turn LaneGroups::next_by_publisher(LaneState& lane, Session& session) {
+  PublisherAffinity& affinity = affinity_of(*session.group);
+  // The first member to be announced would otherwise get every publisher.
+  if (is_collecting_members()) return {};
+  while (true) {
+    const Group::Turn turn = affinity.next_turn(session.queue, doubts_until_ != 0);
+    if (turn.number != 0 || !session.group->has_taker()) return turn;
+    const std::uint64_t unread = affinity.next_unread(session.queue);
+    if (unread == 0) return {};
+    parts_.queues.fetch(lane, session, unread);
+    if (!session.queue.at(unread).message) return {};
+  }
+}
+
 void LaneGroups::dispatch(LaneState& lane, Session& session) {
   Group& group = *session.group;
   while (!group.stalled) {
-    const auto [number, to] = group.next_turn(session.queue, doubts_until_ != 0);
+    const auto [number, to] = context_.settings.shares_by_publisher
+                                  ? next_by_publisher(lane, session)
+                                  : group.next_turn(session.queue, doubts_until_ != 0);
     if (number == 0) return;
     if (to == nullptr) {
       ++context_.counters.dropped_unfit;
@@ -160,8 +189,14 @@ void LaneGroups::pass_on(Session& session, const Carried& message, std::uint8_t 
   Group& group = *session.group;
   const MessageView& view = message.message->view();
   const std::optional<GroupOffer> declined = offer_of(view.origin);
-  const Group::Member* const member =
-      declined ? group.next_after(*declined) : group.next_connected();
+  const Group::Member* member = nullptr;
+  if (declined) {
+    member = group.next_after(*declined);
+  } else if (context_.settings.shares_by_publisher) {
+    member = affinity_of(group).member_for(view);
+  } else {
+    member = group.next_connected();
+  }
   if (member == nullptr) {
     if (declined) ++context_.counters.dropped_unfit;
     return;
@@ -206,6 +241,7 @@ void LaneGroups::on(const hop::GroupAnswer& answer) {
   SessionQueue& queue = session->queue;
   const bool is_over = answer.kind == AnswerKind::done || answer.kind == AnswerKind::received;
   if (!is_over && group.is_anothers(place.number, holder_of(answer))) return;
+  if (group.affinity) group.affinity->on_answer(place.number, answer.kind);
   if (answer.kind == AnswerKind::unfit) group.refuse(place.number);
   if (answer.kind == AnswerKind::absent) group.miss_holder(place.number);
   if (answer.kind == AnswerKind::stalled) group.skip_turn(holder_of(answer));
@@ -236,7 +272,7 @@ void LaneGroups::on(const hop::GroupAnswer& answer) {
       if (goes_on && context_.settings.planted != PlantedFault::forget_given_back) {
         group.give_back(place.number);
       }
-      if (answer.kind != AnswerKind::failed || group.stalled) break;
+      if (answer.kind != AnswerKind::failed || group.stalled || group.affinity) break;
       group.stalled = true;
       stalled_.emplace_back(place.lane, place.group);
       break;

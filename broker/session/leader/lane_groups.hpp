@@ -113,6 +113,12 @@ class LaneGroups {
   void tell_groups(const std::function<bool(LaneId)>& is_led_anew);
   void open(const Bytes& client_id, hop::GroupMember& member);
   void end(LaneState& lane, Session& session);
+  PublisherAffinity& affinity_of(Group& group) const;  // Creates it on first use.
+  // Returns the next turn of the strategy by_publisher, and fetches the messages that it must read.
+  Group::Turn next_by_publisher(LaneState& lane, Session& session);
+  // Returns true while shards announce their members after a change of leader, for a few seconds at
+  // most.
+  bool is_collecting_members() const;
   void lend(LaneState& lane, Session& session, std::uint64_t number, Group::Member& to);
   void to_member(const Group::Member& to, Carried message, int options);
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/session/leader/lane_parts.hpp"
+#include "broker/session/state/publisher_affinity.hpp"
 #include "storage/base/check.hpp"
 
 namespace naru::broker {
@@ -17,6 +18,11 @@ constexpr std::uint64_t fetch_at_once = 256;          // Messages of one session
 
 std::size_t recent_place(std::uint64_t journal_number) {
   return static_cast<std::size_t>(journal_number % recent_messages);
+}
+
+// A message that a member holds is read only to learn its publisher.
+bool needs_message(const Group& group, std::uint64_t number) {
+  return !group.is_held(number) || (group.affinity && !group.affinity->has_read(number));
 }
 }  // namespace
 
@@ -170,7 +176,7 @@ void LaneQueues::fetch(LaneState& lane, Session& session, std::uint64_t number) 
     SessionQueue::Entry& entry = session.queue.at(each);
     bytes += entry.size;
     if (entry.state != SessionQueue::State::waiting || entry.message) continue;
-    if (session.group && session.group->is_held(each)) continue;
+    if (session.group && !needs_message(*session.group, each)) continue;
     const auto& recent = recent_[recent_place(entry.journal_number)];
     if (recent.first == entry.journal_number && recent.second) {
       entry.message = recent.second;

@@ -2,9 +2,12 @@
 
 #include <algorithm>
 
-#include "storage/base/limits.hpp"
+#include "broker/session/state/publisher_affinity.hpp"
 
 namespace naru::broker {
+
+Group::Group() = default;
+Group::~Group() = default;
 
 // ---- members -----------------------------------------------------------------------------------
 
@@ -13,6 +16,7 @@ void Group::put(hop::GroupMember member) {
   Member* const known = find(holder);
   if (member.state == MemberState::left) {
     if (known != nullptr) members_.erase(members_.begin() + (known - members_.data()));
+    if (affinity) affinity->on_members_changed();
     return;
   }
   // It may have come back with another limit, or with other rights.
@@ -25,6 +29,7 @@ void Group::put(hop::GroupMember member) {
         std::ranges::count_if(held_, [&](const auto& each) { return each.second.by == holder; });
     members_.push_back({std::move(member), static_cast<std::uint32_t>(holds), ++joins_});
   }
+  if (affinity) affinity->on_members_changed();
 }
 
 Group::Holder Group::holder_of(const Member& member) {
@@ -76,10 +81,7 @@ void Group::skip_turn(const Holder& holder) {
 
 namespace {
 
-bool may_take(const Group::Member& member) {
-  const auto most = std::min(member.says.window, limits::lent_at_once);
-  return member.connected() && member.holds < most;
-}
+bool may_take(const Group::Member& member) { return member.has_capacity(); }
 
 }  // namespace
 
@@ -127,6 +129,12 @@ void Group::lend(std::uint64_t number, Member& to, std::uint64_t question) {
   ++to.holds;
 }
 
+std::optional<Group::Holder> Group::find_holder(std::uint64_t number) const {
+  const auto held = held_.find(number);
+  if (held == held_.end()) return std::nullopt;
+  return held->second.by;
+}
+
 bool Group::is_anothers(std::uint64_t number, const Holder& holder) const {
   constexpr auto unknown = Route::Kind::rule;
   const auto held = held_.find(number);
@@ -140,6 +148,7 @@ void Group::hold(std::uint64_t number, const Holder& holder, std::uint64_t quest
   forget_returned(number);
   held_[number] = {holder, question};
   if (Member* const member = find(holder)) ++member->holds;
+  if (affinity) affinity->on_holder_changed(number);
 }
 
 std::vector<std::uint64_t> Group::held_by(const std::function<bool(const Holder&)>& is_one,
@@ -164,7 +173,9 @@ bool Group::take_back(std::uint64_t number) {
 void Group::miss_holder(std::uint64_t number) {
   const auto held = held_.find(number);
   Member* const member = held == held_.end() ? nullptr : find(held->second.by);
-  if (member != nullptr) member->says.state = MemberState::away;
+  if (member == nullptr || !member->connected()) return;
+  member->says.state = MemberState::away;
+  if (affinity) affinity->on_members_changed();
 }
 
 const Group::Holders& Group::refused_by(std::uint64_t number) const {
@@ -198,6 +209,7 @@ void Group::forget(std::uint64_t number) {
 
 void Group::forget(const std::function<bool(const Holder&)>& is_one) {
   std::erase_if(members_, [&](const Member& each) { return is_one(holder_of(each)); });
+  if (affinity) affinity->on_members_changed();
 }
 
 void Group::lose(const std::function<bool(const Holder&)>& is_gone) {
@@ -205,6 +217,7 @@ void Group::lose(const std::function<bool(const Holder&)>& is_gone) {
   for (Member& each : members_) {
     if (is_gone(holder_of(each))) each.says.state = MemberState::away;
   }
+  if (affinity) affinity->on_members_changed();
 }
 
 void Group::may_fit_again(const Holder& member) {

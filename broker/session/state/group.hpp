@@ -20,7 +20,10 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
+#include <optional>
 #include <set>
+#include <span>
 #include <vector>
 
 #include <boost/unordered/unordered_flat_map.hpp>
@@ -29,8 +32,11 @@
 #include "broker/session/hop/hops_of_groups.hpp"
 #include "broker/session/state/after_cursor.hpp"
 #include "broker/session/state/session_queue.hpp"
+#include "storage/base/limits.hpp"
 
 namespace naru::broker {
+
+class PublisherAffinity;
 
 class Group {
  public:
@@ -39,6 +45,9 @@ class Group {
     std::uint32_t holds = 0;
     std::uint32_t serial = 0;  // Rises in the order of joining.
     bool connected() const { return says.state == MemberState::connected; }
+    bool has_capacity() const {
+      return connected() && holds < std::min(says.window, limits::lent_at_once);
+    }
   };
 
   struct Holder {
@@ -47,6 +56,18 @@ class Group {
     std::uint16_t place = 0;
     auto operator<=>(const Holder&) const = default;
   };
+  using Holders = std::vector<Holder>;  // In order.
+
+  Group();
+  ~Group();
+
+  static Holder holder_of(const Member& member);
+  Member* find(const Holder& holder);  // Null if the holder is not a member.
+  std::span<Member> members() { return members_; }
+  // Returns nothing if the message is not held.
+  std::optional<Holder> find_holder(std::uint64_t number) const;
+  // Returns the members that cannot take the message.
+  const Holders& refused_by(std::uint64_t number) const;
 
   // Takes over what a member says of itself.
   void put(hop::GroupMember member);
@@ -101,18 +122,16 @@ class Group {
 
   bool stalled = false;                    // A member's lane found no room: to be tried again.
   AfterCursor<hop::GroupAnswer> receipts;  // PUBRECs whose PUBREL waits for a cursor.
+  // Replaces next_turn() and next_connected() for the strategy by_publisher; otherwise null.
+  std::unique_ptr<PublisherAffinity> affinity;
 
  private:
   struct Holding {
     Holder by;
     std::uint64_t question = 0;
   };
-  using Holders = std::vector<Holder>;  // In order.
-  static Holder holder_of(const Member& member);
-  Member* find(const Holder& holder);
   template <class Fits>
   Member* next_member(const Fits& fits);
-  const Holders& refused_by(std::uint64_t number) const;
   void forget_returned(std::uint64_t number);
   void may_fit_again(const Holder& member);
 
