@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "broker/json/device_json.hpp"
+#include "broker/json/number_text.hpp"
 
 namespace naru::broker {
 
@@ -39,7 +40,11 @@ Bytes AwsMessage::text(const Bytes& name) const {
 bool AwsMessage::read_number(const Bytes& name, std::optional<std::uint64_t>& number) const {
   const JsonSpan found = member(name);
   if (found.kind == JsonSpan::Kind::missing) return true;
-  const Bytes digits = found.kind == JsonSpan::Kind::text ? text(name) : Bytes{found.raw};
+  if (found.kind == JsonSpan::Kind::number) {
+    number = parse_whole_number(found.raw);
+    return number.has_value();
+  }
+  const Bytes digits = text(name);
   const char* const end = digits.data() + digits.size();
   const auto read = std::from_chars(digits.data(), end, number.emplace());
   return read.ec == std::errc{} && read.ptr == end;

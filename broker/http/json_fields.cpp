@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/http/query_warning.hpp"
+#include "broker/json/exact_json.hpp"
 
 namespace naru::broker {
 
@@ -38,9 +39,9 @@ std::optional<Bytes> JsonFields::text(const char* name) {
 std::optional<std::uint64_t> JsonFields::number(const char* name, std::uint64_t min,
                                                 std::uint64_t max) {
   const Json* const value = find(name);
-  if (value != nullptr && value->is_number_unsigned()) {
-    const auto number = value->get<std::uint64_t>();
-    if (number >= min && number <= max) return number;
+  if (value != nullptr) {
+    const auto number = as_whole_number(*value);
+    if (number && *number >= min && *number <= max) return number;
   }
   require(value == nullptr, Bytes{name} + " must be a whole number from " + std::to_string(min) +
                                 " to " + std::to_string(max));

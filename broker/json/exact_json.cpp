@@ -191,6 +191,18 @@ Bytes dump_exact_json(const Document& json) {
   return text;
 }
 
+std::optional<std::uint64_t> as_whole_number(const Document& value) {
+  if (value.is_number_unsigned()) return value.get<std::uint64_t>();
+  if (!value.is_number() && !value.is_binary()) return std::nullopt;
+  return parse_whole_number(dump_exact_json(value));
+}
+
+void normalize_whole_numbers(Document& object) {
+  for (Document& member : object) {
+    if (const auto number = as_whole_number(member)) member = *number;
+  }
+}
+
 bool is_same_json(const Document& a, const Document& b) {
   const auto is_number = [](const Document& each) { return each.is_number() || each.is_binary(); };
   if (is_number(a) && is_number(b)) {

@@ -10,6 +10,7 @@
 // Sans-IO; pure. Any thread. Bounded by the text and by the caller's depth limit.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 
 #include <nlohmann/json_fwd.hpp>
@@ -23,6 +24,12 @@ std::optional<nlohmann::ordered_json> parse_exact_json(BytesView text, int depth
 
 // Returns compact JSON. Bytes that are not UTF-8 become replacement characters.
 Bytes dump_exact_json(const nlohmann::ordered_json& json);
+
+// Returns the value of a whole number from 0 to 2^64 - 1 in any notation, or else nothing.
+std::optional<std::uint64_t> as_whole_number(const nlohmann::ordered_json& value);
+
+// Rewrites the object's own members that are whole numbers as integers: 600.0 becomes 600.
+void normalize_whole_numbers(nlohmann::ordered_json& object);
 
 // Returns true if the documents differ at most in how their numbers are written: 1.5 and 1.50.
 bool is_same_json(const nlohmann::ordered_json& a, const nlohmann::ordered_json& b);

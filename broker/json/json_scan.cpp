@@ -181,8 +181,7 @@ class Scanner {
 
   bool escape() {
     if (at_ == end_) return false;
-    const char c = *at_++;
-    if (c != 'u') return BytesView{"\"\\/bfnrt"}.find(c) != BytesView::npos;
+    if (!take('u')) return BytesView{"\"\\/bfnrt"}.find(*at_) != BytesView::npos && take(*at_);
     const int code = read_hex4(at_, end_);
     if (code < 0 || is_low_surrogate(code)) return false;
     at_ += 4;

@@ -58,6 +58,22 @@ Bytes canonical_number(BytesView number) {
   return (decimal.sign < 0 ? "-" : "") + decimal.digits + "e" + std::to_string(decimal.exponent);
 }
 
+std::optional<std::uint64_t> parse_whole_number(BytesView number) {
+  constexpr std::int64_t uint64_digits = 20;
+  Decimal decimal = read_decimal(number);
+  if (decimal.sign == 0) return 0;
+  Bytes& digits = decimal.digits;
+  if (decimal.sign < 0 || decimal.exponent < std::ssize(digits) ||
+      decimal.exponent > uint64_digits) {
+    return std::nullopt;
+  }
+  digits.resize(static_cast<std::size_t>(decimal.exponent), '0');
+  std::uint64_t value = 0;
+  const auto read = std::from_chars(digits.data(), digits.data() + digits.size(), value);
+  if (read.ec != std::errc{}) return std::nullopt;
+  return value;
+}
+
 double nearest_double(BytesView number) {
   double value = 0;
   const auto read = std::from_chars(number.data(), number.data() + number.size(), value);

@@ -5,6 +5,9 @@
 // Sans-IO; pure. Any thread. Linear in the digits. REQUIRES: each argument is a JSON number.
 #pragma once
 
+#include <cstdint>
+#include <optional>
+
 #include "storage/base/bytes.hpp"
 
 namespace naru::broker {
@@ -20,6 +23,10 @@ int compare_number_texts(BytesView a, BytesView b);
 
 // Returns the same text for equal numbers, such as 7, 7.0 and 0.7e1.
 Bytes canonical_number(BytesView number);
+
+// Returns the value of a whole number in any notation, such as 600, 600.0 or 6e2. Returns nothing
+// if the number has a fraction, is negative or exceeds 64 bits.
+std::optional<std::uint64_t> parse_whole_number(BytesView number);
 
 // Returns the double that is nearest to the number: infinity or zero if it is out of range.
 double nearest_double(BytesView number);

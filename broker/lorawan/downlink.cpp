@@ -2,10 +2,10 @@
 #include "broker/lorawan/downlink.hpp"
 
 #include <array>
-#include <charconv>
 
 #include "broker/auth/digest.hpp"
 #include "broker/json/json_object_writer.hpp"
+#include "broker/json/number_text.hpp"
 #include "broker/rules/time_text.hpp"
 #include "broker/text/hex.hpp"
 #include "storage/base/base64.hpp"
@@ -14,12 +14,6 @@ namespace naru::broker {
 namespace {
 
 constexpr std::size_t frame_payload_bytes_max = 242;  // At the highest data rate of any region.
-
-bool is_application_port(BytesView json) {
-  unsigned port = 0;
-  const auto read = std::from_chars(json.data(), json.data() + json.size(), port);
-  return read.ptr == json.data() + json.size() && port >= 1 && port <= 255;
-}
 
 bool is_frame_payload(const JsonSpan& data) {
   Bytes scratch;
@@ -50,7 +44,10 @@ Result<Bytes> downlink_json(const storage::CommandRow& command) {
   if ((data.kind == missing) == (values.kind == missing)) {
     return fail(R"(a downlink needs either data or object, as in {"fPort":10,"data":"AQ=="})");
   }
-  if (!is_application_port(port.raw)) return fail("fPort must be a whole number from 1 to 255");
+  const std::uint64_t port_number =
+      port.kind == number ? parse_whole_number(port.raw).value_or(0) : 0;
+  if (port_number < 1 || port_number > 255)
+    return fail("fPort must be a whole number from 1 to 255");
   if (data.kind != missing && !is_frame_payload(data)) {
     return fail("data must be at most 242 bytes in base64");
   }
@@ -64,7 +61,7 @@ Result<Bytes> downlink_json(const storage::CommandRow& command) {
   downlink.text("id", downlink_id(command));
   downlink.text("devEui", command.device);
   downlink.raw("confirmed", is_confirmed(command) ? "true" : "false");
-  downlink.raw("fPort", port.raw);
+  downlink.number("fPort", port_number);
   data.kind != missing ? downlink.raw("data", data.raw) : downlink.raw("object", values.raw);
   downlink.text("expiresAt", expiry);
   return downlink.finish();

@@ -8,6 +8,7 @@
 
 #include "broker/command/ledger.hpp"
 #include "broker/http/json_fields.hpp"
+#include "broker/json/exact_json.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "storage/base/limits.hpp"
 
@@ -106,9 +107,8 @@ Result<CommandRequest> parse_command(BytesView body) {
   command.payload = payload != json->end() ? dump(*payload) : "null";
   const auto expires = json->find("expires_s");
   if (expires != json->end()) {
-    if (expires->is_number_unsigned()) command.expires_s = expires->get<std::uint64_t>();
-    if (!expires->is_number_unsigned() || command.expires_s == 0 ||
-        command.expires_s > command_expiry_s_max) {
+    command.expires_s = as_whole_number(*expires).value_or(0);
+    if (command.expires_s == 0 || command.expires_s > command_expiry_s_max) {
       return invalid("expires_s must be a whole number of seconds from 1 to " +
                      std::to_string(command_expiry_s_max));
     }

@@ -7,6 +7,7 @@
 #include "broker/api/access/audit_log.hpp"
 #include "broker/api/v1/change_scope.hpp"
 #include "broker/api/v1/format_check.hpp"
+#include "broker/api/v1/json_body.hpp"
 #include "broker/http/query_warning.hpp"
 
 namespace naru::broker {
@@ -98,6 +99,7 @@ Answer dispatch(Call call, AuditLog* audit) {
     co_return refuse_route(call.request, std::move(choice.allow));
   }
   const RouteRow& row = *choice.row;
+  std::optional<HttpResponse> malformed = check_json_body(row, call.request.body);
   if (auto refusal = refuse_ignored_scope(row, call.request)) co_return std::move(*refusal);
   // The node that the client asked makes the warning; a forwarded response carries none.
   Bytes warning = query_warning(call.request.target, row.parameters);
@@ -115,8 +117,13 @@ Answer dispatch(Call call, AuditLog* audit) {
   if (audit != nullptr)
     audited = audit->begin(call.request, row.operation.id, row.route != put_record);
   Call after = steps.after != nullptr ? call : Call{};
-  Answer running = run_route(std::move(call), &row);
-  HttpResponse response = co_await std::move(running);
+  HttpResponse response;
+  if (malformed) {
+    response = std::move(*malformed);  // Audited like a refusal by the route.
+  } else {
+    Answer running = run_route(std::move(call), &row);
+    response = co_await std::move(running);
+  }
   if (audited) {
     auto auditing = audit->finish(std::move(*audited), &response);
     co_await std::move(auditing);

@@ -11,6 +11,7 @@
 #include "broker/api/v1/api.hpp"
 #include "broker/auth/digest.hpp"
 #include "broker/http/json_fields.hpp"
+#include "broker/json/exact_json.hpp"
 #include "broker/session/context/device_names.hpp"
 #include "broker/session/shard_core.hpp"
 #include "broker/text/hex.hpp"
@@ -237,6 +238,7 @@ Answer put_template(Call call) {
     if (const auto checked = check_ca_name(name); !checked) return checked.error();
     Json json = parse_json(body).value_or(Json{});
     if (json.is_object() && json.value("name", Json{}) == Json(name)) json.erase("name");
+    normalize_whole_numbers(json);
     const Bytes text = dump(json);
     if (const auto parsed = parse_template(name, text); !parsed) return parsed.error();
     value = text;

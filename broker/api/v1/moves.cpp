@@ -11,6 +11,7 @@
 #include "broker/api/query/control.hpp"
 #include "broker/api/query/replication_facts.hpp"
 #include "broker/api/v1/routes.hpp"
+#include "broker/json/exact_json.hpp"
 #include "broker/session/leader/spool.hpp"
 #include "broker/session/shard_core.hpp"
 #include "cluster/lanes/lane_id.hpp"
@@ -29,14 +30,18 @@ struct Wanted {
 std::optional<Wanted> parse_wanted(BytesView body) {
   const auto json = parse_json(body);
   const auto is_small = [](const Json& value) {
-    return value.is_number_unsigned() && value.get<std::uint64_t>() <= 0xffff;
+    const auto number = as_whole_number(value);
+    return number && *number <= 0xffff;
+  };
+  const auto read_small = [](const Json& value) {
+    return static_cast<std::uint16_t>(as_whole_number(value).value_or(0));
   };
   const bool fits = json && json->is_object() && json->contains("to") && is_small(json->at("to")) &&
                     json->contains("lanes") && json->at("lanes").is_array() &&
                     !json->at("lanes").empty() && std::ranges::all_of(json->at("lanes"), is_small);
   if (!fits) return std::nullopt;
-  Wanted wanted{{}, json->at("to").get<std::uint16_t>()};
-  for (const Json& lane : json->at("lanes")) wanted.lanes.push_back(lane.get<std::uint16_t>());
+  Wanted wanted{{}, read_small(json->at("to"))};
+  for (const Json& lane : json->at("lanes")) wanted.lanes.push_back(read_small(lane));
   return wanted;
 }
 

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/query/command_request.hpp"
+#include "broker/json/exact_json.hpp"
 #include "broker/mqtt/bridge_path.hpp"
 #include "broker/session/publish/publisher.hpp"
 #include "broker/session/shard_core.hpp"
@@ -50,6 +51,10 @@ Bytes body_of(const SourceRecord& record, WallMillis now, Bytes& fault) {
   auto json = parse_json(record.payload);
   if (!json || !json->is_object()) return record.payload;  // That is refused with a reason.
   if (!json->contains("id")) (*json)["id"] = record.id;
+  if (json->contains("expires_s")) {
+    if (const auto seconds = as_whole_number(json->at("expires_s")))
+      (*json)["expires_s"] = *seconds;
+  }
   const auto lasting = json->find("expires_s");
   const bool is_number = lasting != json->end() && lasting->is_number_unsigned();
   if (lasting != json->end() && !is_number) return dump(*json);  // The same.
