@@ -3,11 +3,12 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
+
 #include <tuple>
 
 #include "broker/json/device_json.hpp"
 #include "broker/json/json_object_writer.hpp"
+#include "broker/json/number_text.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -31,10 +32,9 @@ Result<void> read_update_member(BytesView name, const JsonSpan& value, StateUpda
     if (!leaves) return leaves.error();
     (name == "reported" ? update.reported : update.desired) = std::move(*leaves);
   } else if (name == "version") {
-    const char* const begin = value.raw.data();
-    const char* const end = begin + value.raw.size();
-    const auto read = std::from_chars(begin, end, update.version.emplace());
-    if (read.ec != std::errc{} || read.ptr != end) {
+    update.version =
+        value.kind == JsonSpan::Kind::number ? parse_whole_number(value.raw) : std::nullopt;
+    if (!update.version) {
       return invalid_update("version must be a whole number, or 0 for a document that is new");
     }
   } else if (name != "client_token") {
