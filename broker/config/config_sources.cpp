@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/config/config_file.hpp"
+#include "broker/config/rule_schema.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {
@@ -18,6 +19,20 @@ bool is_before(const std::string& one, const std::string& other) {
     return std::pair{c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c, c};
   };
   return std::ranges::lexicographical_compare(one, other, {}, rank, rank);
+}
+
+// A schema is part of its rule, so a reload replaces a rule whose files have changed.
+void add_rule_schemas(ConfigOutcome& outcome) {
+  for (RuleConfig& rule : outcome.config.rules) {
+    if (rule.proto_file.empty()) continue;
+    if (Result<RuleSchema> schema = read_rule_schema(rule)) {
+      rule.schema = std::move(*schema);
+    } else {
+      const SourceLine& place = rule.places.by_key["proto_file"];
+      outcome.problems.push_back({Problem::Kind::error, place.file, place.line,
+                                  "proto_file " + rule.proto_file + ": " + schema.error().text});
+    }
+  }
 }
 
 }  // namespace
@@ -65,8 +80,10 @@ Result<std::vector<SourceFile>> read_directory(const std::string& directory) {
 
 ConfigOutcome load_config(const std::string& path) {
   const auto file = read_source(path);
-  if (file) return parse_config(*file);
-  return {{}, {{Problem::Kind::error, path, 0, file.error().text}}};
+  if (!file) return {{}, {{Problem::Kind::error, path, 0, file.error().text}}};
+  ConfigOutcome outcome = parse_config(*file);
+  add_rule_schemas(outcome);
+  return outcome;
 }
 
 }  // namespace naru::broker

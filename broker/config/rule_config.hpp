@@ -7,12 +7,14 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "broker/config/access_config.hpp"
+#include "broker/payload/decompress.hpp"
 #include "broker/rules/payload_json.hpp"
 #include "broker/rules/text_fault.hpp"
 #include "storage/base/clock.hpp"
@@ -21,21 +23,42 @@
 namespace naru::broker {
 
 class LookupTable;
+class ProtobufSchema;
 struct RuleText;
 
-struct RuleConfig {
+struct RuleSchema {
+  std::shared_ptr<const ProtobufSchema> compiled;  // Null if there is none, or it is not read yet.
+  Bytes digest;                                    // Of the source and its imports.
+
+  bool operator==(const RuleSchema& other) const { return digest == other.digest; }
+};
+
+// How a rule's messages are encoded.
+struct RuleInputConfig {
+  PayloadKind payload = PayloadKind::json;
+  PayloadCompression compression = PayloadCompression::none;
+  std::string proto_file, proto_message;
+  RuleSchema schema;      // Set by load_config() and parse_rule_definition().
+  std::string time_zone;  // Empty for UTC.
+
+  bool operator==(const RuleInputConfig&) const = default;
+};
+
+struct RuleConfig : RuleInputConfig {
   std::string name;
   std::vector<std::string> from;    // Filters; at least one.
   std::string where;                // An expression; empty: all of them.
   std::vector<std::string> select;  // What a record has; none: the payload as it is.
   std::string split;                // A member whose elements become records; empty: none.
   Millis pace{0};                   // Between those records; 0: none.
-  PayloadKind payload = PayloadKind::json;
+  std::string each_where;           // Like `where` and `select`, for each element.
+  std::vector<std::string> each_select;
   std::string lookup;      // A file with a table; empty: none.
   std::string lookup_key;  // Its key column; empty: chosen by the table.
   std::string to;          // The name of a stream.
   std::string key;         // A template such as ${topic[1]}.
   std::string time;        // An expression; empty for the time of arrival.
+  std::string position;    // One or two expressions; empty to find it by name.
   KeyPlaces places;
 
   bool operator==(const RuleConfig&) const = default;

@@ -7,8 +7,10 @@
 
 #include "broker/config/config.hpp"
 #include "broker/config/config_line.hpp"
+#include "broker/config/time_zone.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/rules/rule.hpp"
+#include "storage/base/base_option.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {
@@ -20,12 +22,13 @@ namespace {
 constexpr std::int64_t year_millis = 365 * 24 * 3600 * 1000LL;
 
 bool has_wrong_line(const RuleConfig& rule) {
-  return fault_in_rule("key", rule.key) ||
-         (!rule.where.empty() && fault_in_rule("where", rule.where)) ||
-         (!rule.time.empty() && fault_in_rule("time", rule.time)) ||
-         std::ranges::any_of(rule.select, [](const std::string& line) {
-           return fault_in_rule("select", line).has_value();
-         });
+  for (const OptionRow<RuleConfig>& row : rule_options()) {
+    for (const OptionValue& value : row.get(rule)) {
+      const auto* const line = std::get_if<std::string>(&value);
+      if (line != nullptr && fault_in_rule(row.spec.key, *line)) return true;
+    }
+  }
+  return false;
 }
 
 }  // namespace
@@ -36,13 +39,20 @@ const std::vector<OptionRow<RuleConfig>>& rule_options() {
     option<&RuleConfig::from>({.key = "from", .repeats = true, .help = "Topic filter that selects the rule's messages."}),
     option<&RuleConfig::where>({.key = "where", .help = "Condition that a message must satisfy. The rules guide describes the expression syntax."}),
     option<&RuleConfig::select>({.key = "select", .repeats = true, .help = "Fields of the JSON record, separated by commas: '*' for the whole payload, or 'EXPRESSION as NAME'. If not set, the payload is stored unchanged."}),
-    option<&RuleConfig::split>({.key = "split", .help = "Name of an array in the stored record. Readers get one record per element, with the other fields repeated."}),
+    option<&RuleConfig::split>({.key = "split", .help = "Name of an array in the stored record. Readers get one record per element, with the other fields repeated. With 'to $state', the elements are merged in the order of their times."}),
     option<&RuleConfig::pace>({.key = "pace", .type = duration, .default_text = "0", .max = 3'600'000, .help = "Interval at which split records appear in the stream, such as 1s for one sample per second. With 0 they all appear at once."}),
-    option<&RuleConfig::payload>({.key = "payload", .type = word, .default_text = "json", .words = "json cbor msgpack raw", .help = "Payload format. raw is a string, which expressions refer to as 'payload'."}),
+    option<&RuleConfig::each_where>({.key = "each_where", .help = "With split: condition that an element must satisfy. It sees the element's fields and the message's other fields."}),
+    option<&RuleConfig::each_select>({.key = "each_select", .repeats = true, .help = "With split: fields of each element's record, written as in select. With 'VALUE as ${EXPRESSION}', a list of names and values becomes one record."}),
+    access_option<&RuleConfig::payload, RuleConfig>({.key = "payload", .type = word, .default_text = "json", .words = "json cbor msgpack raw protobuf", .help = "Payload format. raw is a string, which expressions refer to as 'payload'. protobuf requires proto_file."}),
+    access_option<&RuleConfig::compression, RuleConfig>({.key = "compression", .type = word, .default_text = "none", .words = "none auto gzip zstd lz4 snappy", .help = "Compression of the payload, which may expand to 1 MiB. auto recognizes a format by its first bytes, and also accepts uncompressed payloads."}),
+    access_option<&RuleConfig::proto_file, RuleConfig>({.key = "proto_file", .help = "With 'payload protobuf': a .proto file or a descriptor set. Imports are relative to its directory. A reload reads the files again."}),
+    access_option<&RuleConfig::proto_message, RuleConfig>({.key = "proto_message", .help = "With 'payload protobuf': the payload's message type. Defaults to the only type that no other type uses."}),
     option<&RuleConfig::lookup>({.key = "lookup", .help = "CSV or JSON lookup table; lookup('COLUMN') returns a value from the message's row. The file is reloaded when it changes."}),
     option<&RuleConfig::lookup_key>({.key = "lookup_key", .help = "Column of the lookup table by which a message's row is found. Its name is a payload field, client_id, topic[1] or similar. Defaults to the first column of a CSV file, and to the member of a JSON table that the message has."}),
     option<&RuleConfig::to>({.key = "to", .help = "Stream to which the records are appended. With $state, each JSON object is merged into the reported state of the device that the key names."}),
     option<&RuleConfig::time>({.key = "time", .help = "With 'to $state': expression for the time of measurement, in ISO 8601 or as a Unix time in seconds, milliseconds, microseconds or nanoseconds. If not set or null, the time of arrival counts."}),
+    access_option<&RuleConfig::time_zone, RuleConfig>({.key = "time_zone", .help = "Time zone of times that state none: a name such as Asia/Seoul, or an offset such as +09:00. If not set, they are UTC."}),
+    option<&RuleConfig::position>({.key = "position", .help = "With 'to $state': the device's position, as 'LATITUDE, LONGITUDE' or as one expression for a string or an object with both. If not set, the position is found by the names of the fields."}),
     option<&RuleConfig::key>({.key = "key", .default_text = "${client_id}", .help = "Record key; records with the same key stay in order. A template with ${client_id}, ${topic[N]} (level N, from 0), ${field} or ${field.sub} of the payload, or another expression in ${}. For messages from a source or the broker itself, ${client_id} is the topic."}),
   };
   return rows;
@@ -60,6 +70,10 @@ const std::vector<OptionRow<StreamConfig>>& stream_options() {
 
 std::optional<TextFault> fault_in_text(const RuleConfig&, std::string_view key,
                                        std::string_view text) {
+  if (key == "time_zone") {
+    const Result<TimeZone> zone = find_time_zone(text);
+    return zone ? std::nullopt : std::optional{TextFault{0, zone.error().text}};
+  }
   if (key != "from") return fault_in_rule(key, text);
   if (!mqtt::valid_filter(text)) return TextFault{0, "not a valid MQTT topic filter"};
   if (!mqtt::is_shared(text)) return std::nullopt;
@@ -67,6 +81,9 @@ std::optional<TextFault> fault_in_text(const RuleConfig&, std::string_view key,
 }
 
 RuleText text_of(const RuleConfig& rule, const LookupTable* table) {
+  RuleInput input{rule.compression, rule.schema.compiled};
+  // fault_in_text() has reported a zone that does not exist.
+  if (Result<TimeZone> zone = find_time_zone(rule.time_zone)) input.zone = std::move(*zone);
   return {rule.name,
           rule.from,
           rule.to,
@@ -78,7 +95,10 @@ RuleText text_of(const RuleConfig& rule, const LookupTable* table) {
           !rule.lookup.empty(),
           table,
           static_cast<std::uint64_t>(rule.pace.count()),
-          rule.time};
+          rule.time,
+          rule.position,
+          {rule.each_where, rule.each_select},
+          std::move(input)};
 }
 
 void add_dead_letters(std::vector<StreamConfig>& streams) {
@@ -108,6 +128,13 @@ std::vector<ConfigFault> faults_between(const std::vector<RuleConfig>& rules,
       add("to", "'" + one.to + "' is reserved for dead letters: choose another stream");
     } else if (one.to != state_stream && std::ranges::none_of(streams, is_target)) {
       add("to", "'" + one.to + "' is not a defined stream: add 'stream " + one.to + "'");
+    }
+    const bool has_schema = !one.proto_file.empty() || one.schema.compiled;
+    if (one.payload == PayloadKind::protobuf && !has_schema) {
+      add("payload", title + ": payload protobuf requires 'proto_file PATH'");
+    } else if (one.payload != PayloadKind::protobuf && (has_schema || !one.proto_message.empty())) {
+      add(has_schema ? "proto_file" : "proto_message",
+          title + ": a Protobuf schema or message type requires 'payload protobuf'");
     }
     // What no single line shows; a line that is wrong was told with its column.
     BytesView key;

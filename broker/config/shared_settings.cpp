@@ -18,7 +18,7 @@ std::string setting_digest(BytesView text) { return encode_base64url(sha256(text
 
 bool is_local_to_node(const OptionSpec& spec) {
   static const auto kafka_access = with_kafka_access<SinkConfig>({});
-  const auto keys = {"directory", "lookup", "url", "endpoint", "username"};
+  const auto keys = {"directory", "lookup", "proto_file", "url", "endpoint", "username"};
   return spec.secret || std::ranges::count(keys, spec.key) != 0 ||
          find_option(kafka_access, spec.key) != nullptr;
 }
@@ -85,6 +85,7 @@ std::map<std::string, std::string> shared_setting_digests(const Config& config) 
   }
   for (const RuleConfig& rule : config.rules) {
     digests["rule " + rule.name] = section_digest(rule, rule_options());
+    if (rule.schema.compiled) digests["rule " + rule.name] += setting_digest(rule.schema.digest);
   }
   for (const StreamConfig& stream : config.streams) {
     digests["stream " + stream.name] = section_digest(stream, stream_options());

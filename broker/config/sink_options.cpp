@@ -187,7 +187,9 @@ std::vector<ConfigFault> faults_between(const std::vector<SinkConfig>& sinks,
                                         const std::vector<RuleConfig>& rules) {
   std::vector<ConfigFault> faults;
   for (const RuleConfig& rule : rules) {
-    const bool stores_json = rule.payload == PayloadKind::json || rule.payload == PayloadKind::raw;
+    const bool stores_json = rule.payload == PayloadKind::json ||
+                             rule.payload == PayloadKind::raw ||
+                             rule.payload == PayloadKind::protobuf;
     if (stores_json || !rule.select.empty() || !rule.split.empty()) continue;
     for (const SinkConfig& sink : sinks) {
       if (sink.from != rule.to || !reads_payload(sink)) continue;
