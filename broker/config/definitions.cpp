@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/config/builtin_streams.hpp"
+#include "broker/config/rule_schema.hpp"
 #include "broker/json/exact_json.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/rules/rule.hpp"
@@ -15,6 +16,9 @@ namespace naru::broker {
 namespace {
 
 using DefinedOptions = std::vector<std::pair<std::string, std::string>>;
+
+// Each change of a definition compiles all schemas again, and stores them in one row.
+constexpr std::size_t all_schemas_bytes_max = std::size_t{4} << 20;
 
 Error wrong_definition(std::string text) { return {Errc::invalid, std::move(text)}; }
 
@@ -75,6 +79,9 @@ Result<Section> parse_section(const std::string& name, BytesView json,
     if (row == nullptr) return wrong_definition("unknown option '" + key.substr(0, 80) + "'");
     if (key == "lookup")
       return wrong_definition("lookup names a file, so only the file can set it");
+    if (key == "proto_file")
+      return wrong_definition(
+          "proto_file names a file; give proto or proto_descriptor_set instead");
     if (std::exchange(previous, key) == key && !row->spec.repeats) {
       return wrong_definition(key + " takes one value");
     }
@@ -101,6 +108,7 @@ struct DefinitionMerger {
   Config config;
   std::vector<std::string> reserved;  // The names of the built-in streams.
   std::vector<Error>& conflicts;
+  std::size_t schema_bytes = 0;  // Of the added rules that have a schema.
 
   void reject(Errc code, const std::string& title, const std::string& text) {
     conflicts.push_back({code, text.starts_with(title) ? text : title + ": " + text});
@@ -137,6 +145,11 @@ struct DefinitionMerger {
     }
     const std::vector<ConfigFault> faults = faults_between(config.sinks, std::vector{*rule});
     if (!faults.empty()) return reject(Errc::invalid, title, faults.front().text);
+    if (rule->schema.compiled) {
+      if (schema_bytes + json.size() > all_schemas_bytes_max)
+        return reject(Errc::no_space, title, "the rules with a schema would exceed 4 MiB together");
+      schema_bytes += json.size();
+    }
     if (rule->to != state_stream && !has_stream(rule->to)) {
       reject(Errc::busy, title,
              "it needs the stream '" + rule->to +
@@ -166,8 +179,20 @@ Config with_definitions(Config config, const storage::Definitions& definitions,
 }
 
 Result<RuleConfig> parse_rule_definition(const std::string& name, BytesView json) {
-  auto rule = parse_section(name, json, rule_options());
+  auto options = parse_exact_json(json, 2);
+  if (!options || !options->is_object())
+    return wrong_definition("expected a JSON object of options");
+  const Result<Bytes> source = take_schema_source(*options);
+  if (!source) return source.error();
+  auto rule = parse_section(name, dump_exact_json(*options), rule_options());
   if (!rule) return rule;
+  if (!source->empty()) {
+    Result<RuleSchema> schema = compile_rule_schema(*source, rule->proto_message);
+    if (!schema) return schema.error();
+    rule->schema = std::move(*schema);
+  } else if (rule->payload == PayloadKind::protobuf) {
+    return wrong_definition("payload protobuf requires a schema, in proto or proto_descriptor_set");
+  }
   const std::vector<ConfigFault> faults = faults_between({*rule}, {default_target_of(*rule)});
   if (!faults.empty()) return wrong_definition(faults.front().text);
   return rule;

@@ -4,7 +4,7 @@
 // configuration. The JSON of a stream or rule has the options of its section, and the same checks
 // apply.
 //
-// Pure functions. Any thread.
+// Reads no file but the time zone database. Any thread.
 #pragma once
 
 #include "broker/auth/acl.hpp"

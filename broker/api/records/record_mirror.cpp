@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/query/ask.hpp"
+#include "broker/api/query/page_budget.hpp"
 #include "broker/http/no_throw.hpp"
 #include "broker/session/shard_core.hpp"
 
@@ -36,8 +37,8 @@ std::uint64_t merge_changes(const Json& page, RecordMirror::Records& records) {
   for (const Json& each : entries) {
     records[each.at("name").get<Bytes>()] = each.at("value").get<Bytes>();
   }
-  return (entries.size() == changes_page ? entries.back().at("version") : page.at("newest"))
-      .get<std::uint64_t>();
+  const bool has_more = entries.size() == changes_page || page.contains("more");
+  return (has_more ? entries.back().at("version") : page.at("newest")).get<std::uint64_t>();
 }
 
 }  // namespace
@@ -54,7 +55,15 @@ awaitable<HttpResponse> answer_with_changes(Control* control, std::uint64_t sinc
             {"count", changes->count},
             {"deleted", changes->deleted},
             {"records", Json::array()}};
+  // Earlier releases do not know `more`. Only rules with a schema are large enough to need it.
+  const bool can_cut = control->format().version >= device_records_version;
+  PageBudget budget;
   for (const RecordSet::Entry& each : changes->entries) {
+    if (can_cut && budget.is_spent()) {
+      body["more"] = true;
+      break;
+    }
+    budget.add_entry(each.value.size());
     body["records"].push_back(
         {{"name", each.name}, {"version", each.version}, {"value", each.value}});
   }

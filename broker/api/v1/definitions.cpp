@@ -12,6 +12,7 @@
 #include "broker/api/records/record_mirror.hpp"
 #include "broker/api/v1/api.hpp"
 #include "broker/auth/password_hash.hpp"
+#include "broker/config/rule_schema.hpp"
 #include "broker/http/json_fields.hpp"
 #include "broker/mqtt/topics.hpp"
 
@@ -19,6 +20,7 @@ namespace naru::broker {
 namespace {
 
 constexpr std::size_t definition_name_bytes = 256, definition_bytes = std::size_t{16} * 1024;
+constexpr std::size_t rule_body_bytes = std::size_t{384} * 1024;  // With an encoded schema.
 constexpr std::uint64_t definition_wait_s = 30;
 
 struct DefinitionKind {
@@ -58,6 +60,15 @@ Result<Bytes> user_record(BytesView body) {
   const Bytes stored =
       password ? format_password_hash(hash_password(*password, make_salt())) : hash.value_or("");
   return dump(Json{{"password_hash", stored}});
+}
+
+Result<void> check_definition_size(const HttpRequest& request) {
+  if (request.body.size() <= definition_bytes) return {};
+  if (kind_in(request).kind != storage::rule_kind)
+    return Error{Errc::no_space, "a definition can have at most 16 KiB"};
+  if (request.body.size() > rule_body_bytes)
+    return Error{Errc::no_space, "a rule can have at most 16 KiB, and a schema of 128 KiB"};
+  return check_rule_size(parse_json(request.body).value_or(Json{}), definition_bytes);
 }
 
 Result<Bytes> definition_record(const HttpRequest& request) {
@@ -117,8 +128,8 @@ Answer get_definition(Call call) {
 }
 
 Answer put_definition(Call call) {
-  if (call.request.body.size() > definition_bytes)
-    co_return refuse(413, "a definition can have at most 16 KiB");
+  const Result<void> fits = check_definition_size(call.request);
+  if (!fits) co_return refuse(413, fits.error().text);
   auto json = definition_record(call.request);
   if (!json) co_return refuse(json.error());
   Answer changing = change_definition(std::move(call), std::move(*json));

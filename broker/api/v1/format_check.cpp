@@ -5,6 +5,7 @@
 
 #include "broker/api/query/command_request.hpp"
 #include "broker/api/query/control.hpp"
+#include "broker/config/rule_format.hpp"
 
 namespace naru::broker {
 namespace {
@@ -16,19 +17,26 @@ Bytes command_of_campaign(BytesView body) {
   return campaign && campaign->contains("command") ? dump(campaign->at("command")) : Bytes{};
 }
 
+Result<void> check_request_format(const HttpRequest& request, const RouteRow& row,
+                                  FormatVersion version) {
+  const Bytes& body = request.body;
+  if (row.route == put_definition)
+    return request.path[1] == "rules" ? check_rule_format(body, version) : Result<void>{};
+  const auto command = parse_command(row.route == post_campaign ? command_of_campaign(body) : body);
+  if (!command) return {};  // The route refuses it.
+  return check_format(*command, version);
+}
+
 }  // namespace
 
 awaitable<std::optional<HttpResponse>> refuse_later_format(const Call* call, const RouteRow* row) {
-  const bool is_campaign = row->route == post_campaign;
-  if (!is_campaign && row->route != post_command) co_return std::nullopt;
+  if (row->route != post_campaign && row->route != post_command && row->route != put_definition)
+    co_return std::nullopt;
   if (call->control->format().version == format_version_max) co_return std::nullopt;
-  const Bytes& body = call->request.body;
-  const auto command = parse_command(is_campaign ? command_of_campaign(body) : body);
-  if (!command) co_return std::nullopt;  // The route refuses it.
   const Patience patience{call->request, format_rise_seconds};
   while (true) {
     const FormatFacts format = call->control->format();
-    const Result<void> fits = check_format(*command, format.version);
+    const Result<void> fits = check_request_format(call->request, *row, format.version);
     if (fits) co_return std::nullopt;
     if (format.highest <= format.version || patience.over())
       co_return refuse(409, fits.error().text);

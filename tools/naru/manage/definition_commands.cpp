@@ -7,9 +7,12 @@
 #include <CLI/CLI.hpp>
 
 #include "broker/auth/password_hash.hpp"
+#include "broker/mqtt/topics.hpp"
+#include "broker/text/pasted_bytes.hpp"
 #include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
+#include "tools/naru/cli/file_argument.hpp"
 #include "tools/naru/cli/pages.hpp"
 #include "tools/naru/cli/password_input.hpp"
 
@@ -43,10 +46,28 @@ Outcome send_definition(ControlClient& broker, bool json, const DefinitionOption
   return ExitCode::done;
 }
 
+// Replaces proto_file by the file's content, because the broker reads no file for the API.
+Result<void> attach_schema(Json& rule) {
+  const Result<Bytes> source = read_file(rule.at("proto_file").get<std::string>());
+  if (!source) return source.error();
+  rule.erase("proto_file");
+  const auto is_control = [](unsigned char each) { return each < ' '; };
+  const Bytes one_line = broker::without_white_space(*source);
+  if (std::ranges::none_of(one_line, is_control) && mqtt::valid_utf8(one_line)) {
+    rule["proto"] = *source;
+  } else {
+    rule["proto_descriptor_set"] = encode_base64(*source);
+  }
+  return {};
+}
+
 Outcome set_definition(ControlClient& broker, bool json, const DefinitionOptions& options) {
   Json body = Json::object();
   for (const auto& [key, values] : options.fields) {
     if (!values.empty()) body[key] = values.size() == 1 ? Json(values.front()) : Json(values);
+  }
+  if (body.contains("proto_file")) {
+    if (const Result<void> attached = attach_schema(body); !attached) return attached.error();
   }
   return send_definition(broker, json, options, "PUT", json_text(body));
 }
@@ -168,9 +189,16 @@ void add_definition_commands(CLI::App& app, Invocation& invocation) {
                  {"select", "Fields of the record; may be repeated", false, true},
                  {"key", "Template of the record's key"},
                  {"time", "With $state: expression for the time of measurement"},
+                 {"time_zone", "Zone of times that state none, such as Asia/Seoul or +09:00"},
+                 {"position", "With $state: 'LATITUDE, LONGITUDE', or one expression for both"},
                  {"split", "Array whose elements become records"},
+                 {"each_where", "Condition that an element must satisfy"},
+                 {"each_select", "Fields of an element's record; may be repeated", false, true},
                  {"pace", "Interval between split records"},
-                 {"payload", "json, cbor, msgpack or raw"}});
+                 {"payload", "json, cbor, msgpack, raw or protobuf"},
+                 {"compression", "none, auto, gzip, zstd, lz4 or snappy"},
+                 {"proto_file", "Local .proto file or descriptor set to send with the rule"},
+                 {"proto_message", "Protobuf message type of the payload"}});
   rules.add("show", "Show a rule that was defined through the API", "rule show speeding",
             show_definition);
   rules.add("delete", "Delete a rule that was defined through the API", "rule delete speeding",
