@@ -5,6 +5,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/device/report.hpp"
+#include "broker/json/exact_json.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/rules/expansion.hpp"
 #include "broker/rules/rule.hpp"
@@ -26,19 +28,65 @@ std::vector<std::string> records_of(const Rule::Outcome& outcome, storage::Messa
   return payloads;
 }
 
+// Merges the report as the lane of a device without a state would.
+Result<void> try_report(const Rule::Outcome& outcome, const storage::MessageView& message,
+                        RuleVerdict& verdict) {
+  const BytesView payload = outcome.payload ? BytesView{*outcome.payload} : message.payload;
+  const ReportNote note = ReportNote::parse(outcome.note_text);
+  const Result<Report> report = Report::parse(payload, note);
+  if (!report) return report.error();
+  DeviceState state;
+  for (const Report::Sample& each : report->samples) {
+    const WallMillis at = each.note.time != 0 ? each.note.time : message.stamp.received_at;
+    state.merge(each.update, at, StateSection::Order::wins_ties);
+    if (state.is_too_large()) return Error{Errc::no_space, "the state would exceed 32 KiB"};
+  }
+  if (note.is_batch) {
+    for (const BatchSample& each : decode_batch(payload)) verdict.records.emplace_back(each.json);
+  } else {
+    verdict.records.emplace_back(payload);
+  }
+  if (!report->has_values()) verdict.skipped = "the report has no values";
+  if (verdict.findings.odd_field.empty()) verdict.findings.odd_field = report->fault;
+  verdict.state = values_json(state.reported.leaves());
+  std::optional<GeoPosition> fix = find_position(state.reported.leaves());
+  if (state.earlier_fix && (!fix || state.earlier_fix->is_better_than(*fix)))
+    fix = state.earlier_fix;
+  verdict.position = std::move(fix);
+  return {};
+}
+
+std::string reason_for_skip(const Rule& rule, const Rule::Outcome& outcome, BytesView payload) {
+  // Only a rule that has looked at the elements leaves a payload.
+  if (outcome.payload) return "no element of '" + rule.split + "' makes a record";
+  if (outcome.is_skipped)
+    return "the payload is not a JSON object; set payload, compression or select";
+  const bool needs_object = rule.stream == state_stream && rule.select.empty();
+  if (!rule.where || (needs_object && payload.empty())) return "the payload is empty";
+  return "'where' does not hold";
+}
+
 void judge(const Rule& rule, const LookupTable* table, const storage::MessageView& message,
            RuleVerdict& verdict) {
   Rule::Outcome outcome = rule.judge(message, table);
   verdict.is_taken = outcome.is_taken;
-  if (!outcome.is_taken) return;
-  const bool dead = is_dead(outcome.note);
-  verdict.stream = dead ? std::string{dead_letter_stream} : rule.stream;
-  if (dead) {
-    verdict.note = name(outcome.note);
-    verdict.note_text = parse_note_text(outcome.note_text).text;
+  verdict.findings = outcome.findings;
+  if (!outcome.is_taken) {
+    verdict.skipped = reason_for_skip(rule, outcome, message.payload);
     return;
   }
-  verdict.records = records_of(outcome, message);
+  const auto reject = [&](StreamNote note, BytesView text) {
+    verdict.stream = dead_letter_stream;
+    verdict.note = name(note);
+    verdict.note_text = text;
+  };
+  if (is_dead(outcome.note)) return reject(outcome.note, parse_note_text(outcome.note_text).text);
+  if (rule.stream != state_stream) {
+    verdict.records = records_of(outcome, message);
+  } else if (const Result<void> merged = try_report(outcome, message, verdict); !merged) {
+    return reject(StreamNote::wrong_type, merged.error().text);
+  }
+  verdict.stream = rule.stream;
   verdict.key = std::move(outcome.key);
 }
 
@@ -62,6 +110,9 @@ Result<RuleVerdict> try_rule(const RuleConfig& rule, const LookupTable* table,
 nlohmann::ordered_json verdict_json(const RuleVerdict& verdict) {
   using Json = nlohmann::ordered_json;
   const auto or_null = [](const std::string& text) { return text.empty() ? Json{} : Json(text); };
+  Json position;
+  if (const auto& fix = verdict.position)
+    position = {{"lat", fix->lat()}, {"lon", fix->lon()}, {"at", fix->at}};
   return {{"rule", verdict.rule},
           {"matched", !verdict.filter.empty()},
           {"filter", or_null(verdict.filter)},
@@ -70,7 +121,13 @@ nlohmann::ordered_json verdict_json(const RuleVerdict& verdict) {
           {"key", or_null(verdict.key)},
           {"dead_letter", or_null(verdict.note)},
           {"reason", or_null(verdict.note_text)},
-          {"records", verdict.records}};
+          {"records", verdict.records},
+          {"skipped", or_null(verdict.skipped)},
+          {"lookup_miss", or_null(verdict.findings.lookup_miss)},
+          {"odd_field", or_null(verdict.findings.odd_field)},
+          {"unknown_fields", verdict.findings.unknown_fields},
+          {"state", parse_exact_json(verdict.state, scan_depth_max).value_or(Json{})},
+          {"position", position}};
 }
 
 }  // namespace naru::broker

@@ -65,6 +65,10 @@ constexpr auto rule_rows = std::to_array<MetricRow<RuleCounts>>({
   {&R::taken,        "naru_rule_taken_total",        counter, "Matched messages that the rule appended to its stream."},
   {&R::dead_letters, "naru_rule_dead_letters_total", counter, "Matched messages that became dead letters."},
   {&R::passed_over, "naru_rule_passed_over_total", counter, "Matched messages that were skipped because the rule was disabled."},
+  {&R::skipped, "naru_rule_skipped_total", counter, "Messages that a state rule skipped because they were not a JSON object."},
+  {&R::lookup_misses, "naru_rule_lookup_misses_total", counter, "Messages for which a lookup found no row."},
+  {&R::odd_fields, "naru_rule_odd_fields_total", counter, "Messages that lost a field or a sample because an expression failed on it."},
+  {&R::unknown_fields, "naru_rule_unknown_fields_total", counter, "Protobuf messages with fields that the rule's schema lacks."},
 });
 
 using B = BridgeStats;

@@ -60,7 +60,8 @@ Json add_up(const std::vector<Json>& parts, const char* list,
         continue;
       }
       for (const char* const count : counts) {
-        (*same)[count] = same->at(count).get<std::uint64_t>() + each.at(count).get<std::uint64_t>();
+        // A node of an earlier release lacks the newer counts.
+        (*same)[count] = same->value(count, std::uint64_t{0}) + each.value(count, std::uint64_t{0});
       }
     }
   }
@@ -120,7 +121,9 @@ Json merge_streams(const std::vector<Json>& parts, const Query&) {
 }
 
 Json merge_rules(const std::vector<Json>& parts, const Query&) {
-  return add_up(parts, "rules", {"matched", "taken", "dead_letters", "passed_over"});
+  return add_up(parts, "rules",
+                {"matched", "taken", "dead_letters", "passed_over", "skipped", "lookup_misses",
+                 "odd_fields", "unknown_fields"});
 }
 
 awaitable<HttpResponse> complete(Control* control, Bytes target, Query query, Merge merge,

@@ -33,6 +33,11 @@ constexpr std::string_view beyond =
     "beyond max_client_subscriptions, disconnects by on_client_rate, and QoS 2 publishes beyond 16 "
     "MB awaiting PUBREL.";
 
+constexpr std::string_view ignored_reports_metric = "naru_ignored_reports_total";
+constexpr std::string_view ignored_reports =
+    "Reports that changed no device state. too_old: the state had the same or newer values. "
+    "no_values: the report was empty. not_object: the payload was not a JSON object.";
+
 // clang-format off
 constexpr auto counter_table = std::to_array<MetricRow<ShardCounters>>({
   {&C::publishes_in,       "naru_publishes_in_total",       counter, "Publishes received from clients."},
@@ -50,6 +55,9 @@ constexpr auto counter_table = std::to_array<MetricRow<ShardCounters>>({
   {&C::refused_results,    "naru_refused_results_total",    counter, "Replies to commands that were refused because the result exceeded a share of memory_limit."},
   {&C::unmerged_reports,   "naru_unmerged_reports_total",   counter, "Reports that were not merged into an existing device state. Its values are then unfit for guards."},
   {&C::future_reports,     "naru_future_reports_total",     counter, "Reports whose time was more than 10 seconds in the future. Their values are unfit for guards."},
+  {&C::late_reports, ignored_reports_metric, counter, ignored_reports, {"reason", "too_old"}},
+  {&C::empty_reports, ignored_reports_metric, counter, ignored_reports, {"reason", "no_values"}},
+  {&C::non_object_reports, ignored_reports_metric, counter, ignored_reports, {"reason", "not_object"}},
   {&C::connects,           "naru_connects_total",           counter, "Connections that were accepted with CONNACK."},
   {&C::failed_handshakes,  "naru_failed_handshakes_total",  counter, "Failed TLS, WebSocket or PROXY protocol handshakes."},
   {&C::refused_connects,   "naru_refused_connects_total",   counter, "Rejected CONNECT packets."},

@@ -31,6 +31,10 @@ void add_counts(std::vector<RuleTotals>& total, const std::vector<RuleTotals>& p
     same->counts.taken += each.counts.taken;
     same->counts.dead_letters += each.counts.dead_letters;
     same->counts.passed_over += each.counts.passed_over;
+    same->counts.skipped += each.counts.skipped;
+    same->counts.lookup_misses += each.counts.lookup_misses;
+    same->counts.odd_fields += each.counts.odd_fields;
+    same->counts.unknown_fields += each.counts.unknown_fields;
   }
 }
 

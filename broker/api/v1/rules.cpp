@@ -166,6 +166,10 @@ Answer list_rules(Call call) {
     json["taken"] = each.counts.taken;
     json["dead_letters"] = each.counts.dead_letters;
     json["passed_over"] = each.counts.passed_over;
+    json["skipped"] = each.counts.skipped;
+    json["lookup_misses"] = each.counts.lookup_misses;
+    json["odd_fields"] = each.counts.odd_fields;
+    json["unknown_fields"] = each.counts.unknown_fields;
     json["enabled"] = each.enabled;
     json["changed_at"] = turned != switches.end() ? Json(turned->changed_at) : Json(nullptr);
   }

@@ -126,7 +126,9 @@ def test_dump_has_what_is_set_and_every_default(config):
     assert told["rules"] == [{"name": "reports", "from": ["report/+"], "where": None,
                               "select": [], "split": None, "pace": "0",
                               "payload": "json", "lookup": None, "lookup_key": None,
-                              "time": None,
+                              "time": None, "time_zone": None, "position": None,
+                              "each_where": None, "each_select": [], "compression": "none",
+                              "proto_file": None, "proto_message": None,
                               "to": "reports", "key": "${device_no}"}]
 
 
@@ -189,7 +191,8 @@ def test_a_rule_takes_a_message(config):
     verdict, = json.loads(naru("--json", *trial, "-m", '{"device_no": "A7"}'))
     assert verdict == {"rule": "reports", "matched": True, "filter": "report/+", "taken": True,
                        "stream": "reports", "key": "A7", "dead_letter": None, "reason": None,
-                       "records": ['{"device_no": "A7"}']}
+                       "records": ['{"device_no": "A7"}'], "skipped": None, "lookup_miss": None,
+                       "odd_field": None, "unknown_fields": 0, "state": None, "position": None}
 
 
 def test_a_payload_from_a_file_and_a_client(config, tmp_path):

@@ -176,7 +176,8 @@ def test_a_rule_is_tried_without_being_stored(broker):
     assert "where" in attempt("a/car1", {}, where="speed >").error(400)
     assert "lookup" in attempt("a/car1", {}, lookup="/etc/passwd").error(400)
     assert "wildcards" in attempt("a/+", {}).error(400)
-    assert "32 KiB" in attempt("a/1", "x" * 40_000).error(413)
+    assert "32 KiB" in attempt("a/1", {}, where="x" * 40_000).error(413)
+    assert "512 KiB" in attempt("a/1", "x" * 600_000).error(413)
     assert "new" not in [each["name"] for each in broker.get("/v1/rules")["rules"]]
 
 

@@ -63,13 +63,13 @@ def test_a_disabled_rule_takes_nothing_until_it_is_enabled(rules_broker, join):
     cars = [join(rules_broker, client_id=f"car{n}") for n in range(8)]
     report(3)
     row = naru(rules_broker, "rule", "list").splitlines()[0].split("\t")
-    assert row == ["report", "report/+", "reports", "0", "0", "0", "8", "disabled"]
+    assert row == ["report", "report/+", "reports", "0", "0", "0", "8", "disabled", "-"]
     assert naru(rules_broker, "rule", "enable", "report") == "rule report: enabled\n"
     report(4)
     assert values(rules_broker, "reports") == [1] * 8 + [4] * 8
     assert "taken\t8\n" in naru(rules_broker, "rule", "stat", "report")
     rules_broker.restart()
-    assert naru(rules_broker, "rule", "list").splitlines()[0].endswith("\tenabled")
+    assert "\tenabled\t" in naru(rules_broker, "rule", "list").splitlines()[0]
     naru(rules_broker, "rule", "disable", "no-such-rule", code=1)
     naru(rules_broker, "rule", "stat", "no-such-rule", code=1)
 
@@ -95,7 +95,7 @@ def test_every_node_of_a_cluster_follows(cluster, is_replicated, join):
     naru(nodes[0], "rule", "disable", "report")
     join(nodes[1]).publish("report/a", json.dumps({"n": 1}), 1)
     nodes[2].start()
-    wait_until(lambda: naru(nodes[2], "rule", "list").splitlines()[0].endswith("\tdisabled"), 30,
+    wait_until(lambda: "\tdisabled\t" in naru(nodes[2], "rule", "list").splitlines()[0], 30,
                "the node that was away")
     await_settled(nodes)
     report(2)

@@ -8,6 +8,7 @@
 
 #include "broker/app/node/config_check.hpp"
 #include "broker/config/config_file.hpp"
+#include "broker/text/pasted_bytes.hpp"
 #include "storage/base/clock.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
@@ -35,12 +36,53 @@ struct RuleOptions {
   std::string rule;  // Empty: all of them.
   std::string text, file;
   bool has_text = false;
+  bool is_base64 = false, is_hex = false;
 };
 
-Result<Bytes> read_payload(const RuleOptions& options) {
+Result<Bytes> read_sample_input(const RuleOptions& options) {
   if (options.has_text) return options.text;
   if (options.file.empty()) return Bytes{std::istreambuf_iterator<char>{std::cin}, {}};
   return read_file(options.file);
+}
+
+Result<Bytes> read_payload(const RuleOptions& options) {
+  Result<Bytes> input = read_sample_input(options);
+  if (!input || (!options.is_base64 && !options.is_hex)) return input;
+  auto bytes =
+      options.is_hex ? broker::decode_pasted_hex(*input) : broker::decode_pasted_base64(*input);
+  if (bytes) return std::move(*bytes);
+  return Error{Errc::invalid, options.is_hex
+                                  ? "with --hex, the payload must be pairs of hexadecimal digits"
+                                  : "the payload is not valid base64"};
+}
+
+std::string explain_verdict(const RuleVerdict& verdict) {
+  if (verdict.filter.empty()) return "no filter matches the topic";
+  std::string why = verdict.note;
+  if (!verdict.note_text.empty()) why += ": " + verdict.note_text;
+  const auto add = [&](const std::string& text) {
+    if (!text.empty()) why += (why.empty() ? "" : "; ") + text;
+  };
+  add(verdict.skipped);
+  add(verdict.findings.lookup_miss);
+  add(verdict.findings.odd_field);
+  if (verdict.findings.unknown_fields != 0)
+    add("fields that the schema lacks: " + std::to_string(verdict.findings.unknown_fields));
+  return why;
+}
+
+void add_verdict_rows(Table& table, const RuleVerdict& verdict) {
+  const auto or_dash = [](const std::string& text) { return text.empty() ? "-" : printable(text); };
+  const auto add = [&](const std::string& why, const std::string& record) {
+    table.add({verdict.rule, or_dash(verdict.filter), or_dash(verdict.stream), or_dash(verdict.key),
+               or_dash(why), or_dash(record)});
+  };
+  add(explain_verdict(verdict), verdict.records.empty() ? "" : verdict.records.front());
+  for (std::size_t i = 1; i < verdict.records.size(); ++i) add("", verdict.records[i]);
+  if (verdict.state.empty()) return;
+  add("state", verdict.state);
+  const auto& fix = verdict.position;
+  add("position", fix ? fix->latitude + ", " + fix->longitude : "none");
 }
 
 void show(const std::vector<RuleVerdict>& verdicts, bool json) {
@@ -52,19 +94,7 @@ void show(const std::vector<RuleVerdict>& verdicts, bool json) {
     return;
   }
   Table table{{"RULE", "FILTER", "STREAM", "KEY", "WHY", "RECORD"}};
-  const auto or_dash = [](const std::string& text) { return text.empty() ? "-" : printable(text); };
-  for (const RuleVerdict& each : verdicts) {
-    std::string why = each.note;
-    if (!each.note_text.empty()) why += ": " + each.note_text;
-    if (!each.is_taken) why = "'where' does not hold";
-    if (each.filter.empty()) why = "no filter matches the topic";
-    std::vector<std::string> records = each.records;
-    if (records.empty()) records.emplace_back();
-    for (const std::string& record : records) {
-      table.add({each.rule, or_dash(each.filter), or_dash(each.stream), or_dash(each.key),
-                 or_dash(why), or_dash(record)});
-    }
-  }
+  for (const RuleVerdict& each : verdicts) add_verdict_rows(table, each);
   print(table.text(shape));
 }
 
@@ -119,6 +149,16 @@ Outcome run_test(const Invocation& invocation, const RuleOptions& options) {
   return taken && !dead ? ExitCode::done : ExitCode::not_done;
 }
 
+// The counts that are 0 for most rules share one column.
+std::string rule_warnings(const Json& rule) {
+  std::string text;
+  for (const char* const name : {"skipped", "lookup_misses", "odd_fields", "unknown_fields"}) {
+    if (rule.value(name, std::uint64_t{0}) == 0) continue;
+    text.append(text.empty() ? "" : " ").append(name).append("=").append(member_cell(rule, name));
+  }
+  return text.empty() ? "-" : text;
+}
+
 Outcome list_rules(const Invocation& invocation) {
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
@@ -131,7 +171,8 @@ Outcome list_rules(const Invocation& invocation) {
     print_json(rules);
     return ExitCode::done;
   }
-  Table table{{"RULE", "FROM", "TO", "MATCHED", "TAKEN", "DEAD LETTERS", "PASSED OVER", "STATE"}};
+  Table table{{"RULE", "FROM", "TO", "MATCHED", "TAKEN", "DEAD LETTERS", "PASSED OVER", "STATE",
+               "WARNINGS"}};
   for (const Json& rule : rules) {
     std::string filters;
     for (const Json& filter : find_member(rule, "from")) {
@@ -140,7 +181,8 @@ Outcome list_rules(const Invocation& invocation) {
     table.add({member_cell(rule, "name"), filters, member_cell(rule, "to"),
                member_cell(rule, "matched"), member_cell(rule, "taken"),
                member_cell(rule, "dead_letters"), member_cell(rule, "passed_over"),
-               find_member(rule, "enabled") == Json(false) ? "disabled" : "enabled"});
+               find_member(rule, "enabled") == Json(false) ? "disabled" : "enabled",
+               rule_warnings(rule)});
   }
   print(table.text(shape));
   return ExitCode::done;
@@ -231,7 +273,9 @@ void add_rule_command(CLI::App& app, Invocation& invocation) {
   test->footer(
       "Example: naru rule test --config naru.conf -t report/7 -m '{\"device_no\":\"A7\"}'\n\n"
       "For each rule, prints the matching filter, the stream, the key and the resulting records, "
-      "or why the message is a dead letter. Without -m or -f, reads the payload from standard "
+      "or why the message is skipped or a dead letter. For a rule with `to $state`, it also prints "
+      "the state and the position of a new device after this message. Without -m or -f, reads the "
+      "payload from standard "
       "input. Exits with status 0 if a rule accepts the message, 1 if none does or it is a dead "
       "letter, and 2 if the configuration is invalid.");
   test->add_option("rule", options->rule, "Test only this rule")
@@ -250,6 +294,9 @@ void add_rule_command(CLI::App& app, Invocation& invocation) {
       ->type_name("FILE")
       ->check(refuse_empty)
       ->excludes(text);
+  CLI::Option* base64 =
+      test->add_flag("--base64", options->is_base64, "Decode the payload from base64");
+  test->add_flag("--hex", options->is_hex, "Decode the payload from hexadecimal")->excludes(base64);
   test->add_option("-i,--id", options->client_id, "Client id of the publisher")
       ->type_name("CLIENT_ID")
       ->capture_default_str();
