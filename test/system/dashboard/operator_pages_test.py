@@ -1,5 +1,6 @@
 """The pipeline, topics and the cluster."""
 import contextlib
+import gzip
 import json
 import re
 
@@ -50,6 +51,36 @@ def test_a_rule_is_tried_saved_corrected_and_its_dead_letters_redriven(start_bro
         expect(sinks).not_to_contain_text("Lag: 0 ")
     page.get_by_role("link", name="telemetry").click()
     expect(page.get_by_text("The configuration file defines this rule")).to_be_visible()
+
+
+def test_a_compressed_protobuf_batch_is_tried_and_saved(start_broker, open_tab, join, tmp_path):
+    schema, sample = tmp_path / "batch.proto", tmp_path / "batch.bin"
+    schema.write_text('syntax = "proto3";\n\nmessage Batch { repeated Fix fixes = 1; }\n'
+                      "message Fix { int32 y = 1; int32 x = 2; int32 speed = 3; }\n")
+    # Two fixes, and a field 9 that the schema lacks.
+    sample.write_bytes(gzip.compress(bytes.fromhex("0a060824107e1805 0a040825107f 4801")))
+    broker = start_broker(with_api())
+    tab = open_tab(broker, viewport={"width": 1280, "height": 1700}).log_in("operator")
+    page = tab.go("pipeline")
+    page.get_by_role("link", name="New rule").click()
+    tab.fill(Name="batches", From_topics="batch", To_stream="$state", Split="fixes",
+             Position="y, x", Sample_topic="batch")
+    page.get_by_label("Compression").select_option("gzip")
+    page.get_by_label("Payload format").select_option("protobuf")
+    page.get_by_label("Schema file").set_input_files(schema)
+    page.get_by_label("Sample file").set_input_files(sample)
+    schema_text = page.get_by_role("textbox", name="Schema", exact=True)
+    expect(schema_text).to_have_value(schema.read_text())
+    expect(tab.button("Base64")).to_have_attribute("aria-pressed", "true")
+    tab.button("Try").click()
+    for text in "2 samples in $state", "speed: 0", "37, 127", "The schema lacks 1 field":
+        expect(tab.card("Try it on a sample")).to_contain_text(text)
+    tab.screenshot("rule-protobuf")
+    tab.button("Save rule").click()
+    page.get_by_role("link", name="batches").click()
+    expect(schema_text).to_have_value(schema.read_text())
+    join(broker).publish("batch", sample.read_bytes(), 1)
+    expect(page.get_by_text("With unknown fields")).to_be_visible()
 
 
 def test_topics_show_retained_and_live_messages(start_broker, open_tab, join):

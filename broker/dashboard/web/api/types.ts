@@ -155,6 +155,10 @@ export interface Rule {
   enabled: boolean;
   taken: number;
   dead_letters: number;
+  skipped?: number;
+  lookup_misses?: number;
+  odd_fields?: number;
+  unknown_fields?: number;
 }
 
 export interface Connector {
@@ -177,6 +181,11 @@ export interface RuleVerdict {
   dead_letter: string | null;
   reason: string | null;
   records: string[];
+  skipped: string | null;
+  odd_field: string | null;
+  unknown_fields: number;
+  state: JsonObject | null;
+  position: Position | null;
 }
 
 export interface Member {

@@ -1,16 +1,37 @@
 // A rule's options beside a sample message.
 import type { VNode } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect } from "preact/hooks";
 import { call, get, path } from "../../api/client";
 import { useAction, useFields } from "../../api/hooks";
 import { may } from "../../api/session";
-import type { Json, JsonObject, Rule, RuleVerdict, Stream } from "../../api/types";
+import type { Json, JsonObject, Rule, Stream } from "../../api/types";
 import { navigate } from "../../router";
-import { count, valueText, words } from "../../ui/format";
+import { FileField } from "../../ui/FileField";
+import { valueText } from "../../ui/format";
 import { Field, Form } from "../../ui/forms";
-import { Card, Failure, Note } from "../../ui/parts";
+import { Card, Failure } from "../../ui/parts";
+import { RuleTrial } from "./RuleTrial";
 
-const OPTIONS = [
+type Values = Record<string, string>;
+
+interface Option {
+  key: string;
+  label: string;
+  hint?: string;
+  example?: string;
+  repeats?: boolean;
+  rows?: number;
+  /** The first is the default, which is not sent. */
+  choices?: string[];
+  /** An option that does not apply is neither shown nor sent. */
+  applies?: (values: Values) => boolean;
+}
+
+const splits = (values: Values) => Boolean(values.split?.trim());
+const isState = (values: Values) => values.to?.trim() === "$state";
+const isProtobuf = (values: Values) => values.payload === "protobuf";
+
+const OPTIONS: Option[] = [
   {
     key: "from",
     label: "From topics",
@@ -38,7 +59,59 @@ const OPTIONS = [
     example: "speed, lat, lon",
     repeats: true,
   },
-  { key: "split", label: "Split", hint: "An array whose elements become records.", example: "" },
+  { key: "split", label: "Split", hint: "An array whose elements become records." },
+  { key: "each_where", label: "Where, for each element", applies: splits },
+  {
+    key: "each_select",
+    label: "Select, for each element",
+    example: "value as ${name}",
+    repeats: true,
+    applies: splits,
+  },
+  { key: "time", label: "Time", hint: "Empty means the time of arrival.", applies: isState },
+  {
+    key: "position",
+    label: "Position",
+    hint: "Empty finds it by the names of the fields.",
+    example: "gps.lat, gps.lon",
+    applies: isState,
+  },
+  {
+    key: "time_zone",
+    label: "Time zone",
+    hint: "For times that state none. Empty means UTC.",
+    example: "Asia/Seoul",
+  },
+  {
+    key: "compression",
+    label: "Compression",
+    choices: ["none", "auto", "gzip", "zstd", "lz4", "snappy"],
+  },
+  {
+    key: "payload",
+    label: "Payload format",
+    choices: ["json", "cbor", "msgpack", "raw", "protobuf"],
+  },
+  {
+    key: "proto_message",
+    label: "Message type",
+    hint: "Empty means the only type that no other type uses.",
+    applies: isProtobuf,
+  },
+  {
+    key: "proto",
+    label: "Schema",
+    hint: "The text of a .proto file.",
+    rows: 6,
+    applies: (values) => isProtobuf(values) && !values.proto_descriptor_set,
+  },
+  {
+    key: "proto_descriptor_set",
+    label: "Descriptor set",
+    hint: "In base64. Clear it to enter a .proto file.",
+    rows: 3,
+    applies: (values) => isProtobuf(values) && Boolean(values.proto_descriptor_set),
+  },
 ];
 
 function linesOf(value: Json | undefined): string {
@@ -46,12 +119,13 @@ function linesOf(value: Json | undefined): string {
 }
 
 /** Keeps the options of `original` that the form does not show. */
-function definitionOf(original: JsonObject, values: Record<string, string>): JsonObject {
+function definitionOf(original: JsonObject, values: Values): JsonObject {
   const definition = { ...original };
   delete definition.name;
-  for (const { key } of OPTIONS) {
-    const lines = (values[key] ?? "").split("\n").filter((line) => line.trim() !== "");
-    if (lines.length === 0) delete definition[key];
+  for (const { key, repeats, applies } of OPTIONS) {
+    const text = values[key] ?? "";
+    const lines = (repeats ? text.split("\n") : [text]).filter((line) => line.trim() !== "");
+    if (lines.length === 0 || applies?.(values) === false) delete definition[key];
     else definition[key] = lines.length === 1 ? (lines[0] ?? "") : lines;
   }
   return definition;
@@ -73,46 +147,16 @@ async function save(name: string, definition: JsonObject, isNew: boolean): Promi
   navigate("pipeline");
 }
 
-function Verdict({ verdict }: { verdict: RuleVerdict }) {
-  if (!verdict.matched) return <Note tone="warn">No filter of the rule matches this topic.</Note>;
-  if (verdict.dead_letter) {
-    return (
-      <Note tone="bad">
-        <strong>Dead letter: {words(verdict.dead_letter)}</strong>
-        <p>{verdict.reason}</p>
-      </Note>
-    );
-  }
-  if (!verdict.taken) return <Note tone="warn">The rule skips this message.</Note>;
-  return (
-    <>
-      <Note tone="good">
-        {count(verdict.records.length, "record")} in <code>{verdict.stream}</code> with the key{" "}
-        <code>{verdict.key}</code>
-      </Note>
-      <pre>{verdict.records.join("\n")}</pre>
-    </>
-  );
-}
-
 export function RuleEditor({ name, original }: { name?: string; original: JsonObject }): VNode {
-  const rule = useFields<Record<string, string>>({
+  const rule = useFields<Values>({
     name: name ?? "",
     ...Object.fromEntries(OPTIONS.map(({ key }) => [key, linesOf(original[key])])),
   });
-  const sample = useFields({ topic: "vehicles/car-0001/telemetry", payload: '{"speed": 120}' });
-  const [tried, setTried] = useState<{ input: string; verdict: RuleVerdict }>();
-  const [saving, trying] = [useAction(), useAction()];
+  const saving = useAction();
   const definition = definitionOf(original, rule.values);
-  const body = JSON.stringify({ rule: definition, ...sample.values });
-  const attempt = async () => {
-    const url = path(["rules", rule.values.name || "new", "test"]);
-    setTried({ input: body, verdict: await call<RuleVerdict>("POST", url, body) });
-  };
   // An error is about the input as it was.
-  const [clearSaving, clearTrying] = [saving.clear, trying.clear];
+  const clearSaving = saving.clear;
   useEffect(() => clearSaving(), [clearSaving, rule.values]);
-  useEffect(() => clearTrying(), [clearTrying, body]);
   const isReadOnly = !may("putRule");
   return (
     <div class="columns">
@@ -123,7 +167,26 @@ export function RuleEditor({ name, original }: { name?: string; original: JsonOb
               <input required {...rule.bind("name")} />
             </Field>
           )}
-          {OPTIONS.map(({ key, label, hint, example, repeats }) => {
+          {OPTIONS.map(({ key, label, hint, example, repeats, rows, choices, applies }) => {
+            if (applies?.(rule.values) === false) return null;
+            if (choices) {
+              const { value, onInput } = rule.bind(key);
+              return (
+                <Field key={key} label={label}>
+                  <select
+                    disabled={isReadOnly}
+                    value={value === choices[0] ? "" : value}
+                    onInput={onInput}
+                  >
+                    {choices.map((word, place) => (
+                      <option key={word} value={place === 0 ? "" : word}>
+                        {word}
+                      </option>
+                    ))}
+                  </select>
+                </Field>
+              );
+            }
             const common = {
               class: "mono",
               placeholder: isReadOnly || name ? "" : example,
@@ -133,10 +196,27 @@ export function RuleEditor({ name, original }: { name?: string; original: JsonOb
             };
             return (
               <Field key={key} label={label} hint={hint}>
-                {repeats ? <textarea rows={2} {...common} /> : <input {...common} />}
+                {repeats || rows ? (
+                  <textarea rows={rows ?? 2} {...common} />
+                ) : (
+                  <input {...common} />
+                )}
               </Field>
             );
           })}
+          {isProtobuf(rule.values) && !isReadOnly && (
+            <FileField
+              label="Schema file"
+              hint="A .proto file, or a descriptor set if it imports other files."
+              maxKiB={128}
+              onRead={({ content, isBinary }) =>
+                rule.set({
+                  proto: isBinary ? "" : content,
+                  proto_descriptor_set: isBinary ? content : "",
+                })
+              }
+            />
+          )}
           <Failure error={saving.error} />
           {!isReadOnly && (
             <div class="row">
@@ -147,24 +227,7 @@ export function RuleEditor({ name, original }: { name?: string; original: JsonOb
           )}
         </Form>
       </Card>
-      {may("testRule") && (
-        <Card title="Try it on a sample">
-          <Form onSubmit={() => trying.run(attempt)}>
-            <Field label="Sample topic">
-              <input class="mono" required {...sample.bind("topic")} />
-            </Field>
-            <Field label="Sample payload">
-              <textarea class="mono" rows={5} {...sample.bind("payload")} />
-            </Field>
-            <div class="row">
-              <button disabled={trying.busy}>Try</button>
-              <small>Nothing is stored or published.</small>
-            </div>
-            <Failure error={trying.error} />
-            {tried?.input === body && <Verdict verdict={tried.verdict} />}
-          </Form>
-        </Card>
-      )}
+      {may("testRule") && <RuleTrial name={rule.values.name || "new"} rule={definition} />}
     </div>
   );
 }

@@ -11,6 +11,10 @@ import { RuleEditor } from "./RuleEditor";
 
 const PARENT: [string, string] = ["Pipeline", href("pipeline")];
 
+function unlessZero(value?: number): string | null {
+  return value ? number(value) : null;
+}
+
 function ExistingRule({ name }: { name: string }) {
   const url = path(["rules", name]);
   const list = useGet<{ rules: Rule[] }>(path("rules"));
@@ -54,6 +58,10 @@ function ExistingRule({ name }: { name: string }) {
                   ["To", <code>{rule.to}</code>],
                   ["Messages taken", number(rule.taken)],
                   ["Dead letters", number(rule.dead_letters)],
+                  ["Skipped: not a JSON object", unlessZero(rule.skipped)],
+                  ["Without a lookup row", unlessZero(rule.lookup_misses)],
+                  ["With an unreadable field", unlessZero(rule.odd_fields)],
+                  ["With unknown fields", unlessZero(rule.unknown_fields)],
                 ]}
               />
             </div>
