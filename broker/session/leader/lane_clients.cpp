@@ -234,6 +234,10 @@ void LaneClients::committed(LaneState& lane, const Bytes& client_id) {
     if (client->session && connected && client->row.connected &&
         client->row.epoch == (*presence)->epoch && !has_clean_stop(client->row)) {
       Session& session = *client->session;
+      // A group's messages that were stored during a takeover must not overtake the requeued ones.
+      if (context_.settings.shares_by_publisher && session.connection == 0) {
+        parts_.groups.give_back_lent(lane, session);
+      }
       session.connection = (*presence)->connection;
       session.epoch = (*presence)->epoch;
       session.queue.attach((*presence)->window);
