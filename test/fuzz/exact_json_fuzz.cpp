@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/json/exact_json.hpp"
+#include "broker/json/json_fault.hpp"
 #include "broker/json/json_scan.hpp"
 #include "broker/json/number_text.hpp"
 #include "storage/base/check.hpp"
@@ -17,12 +18,15 @@ namespace {
 void check_document(BytesView text) {
   const auto json = parse_exact_json(text, scan_depth_max);
   NARU_CHECK(json || !is_json(text));
+  NARU_CHECK(describe_json_fault(text).has_value() != is_json(text));
   if (!json) return;
   const Bytes written = dump_exact_json(*json);
   const auto again = parse_exact_json(written, scan_depth_max);
   NARU_CHECK(again && dump_exact_json(*again) == written && is_same_json(*json, *again));
   if (kind_of_json(written.front()) != JsonSpan::Kind::number) return;
   NARU_CHECK(text.find(written) != BytesView::npos);
+  const auto whole = as_whole_number(*json);
+  NARU_CHECK(!whole || compare_number_texts(written, std::to_string(*whole)) == 0);
   const double value = nearest_double(written);
   NARU_CHECK(value == 1.5 || compare_number_texts(written, "1.5") == (value < 1.5 ? -1 : 1));
 }
