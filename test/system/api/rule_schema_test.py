@@ -10,7 +10,8 @@ from narud_server import wait_until
 SYNTAX = 'syntax = "proto3";\n'
 CAR = SYNTAX + "message Car { int32 speed = 1; }\n"
 # The same schema as a FileDescriptorSet.
-CAR_SET = b"\n\x27\n\x07c.proto\x22\x14\n\x03Car\x12\x0d\n\x05speed\x18\x01\x20\x01\x28\x05b\x06proto3"
+CAR_SET = (b"\n\x27\n\x07c.proto\x22\x14\n\x03Car"
+           b"\x12\x0d\n\x05speed\x18\x01\x20\x01\x28\x05b\x06proto3")
 LARGE = CAR + "enum Signal {\n" + "".join(f"  Signal{n} = {n};\n" for n in range(5500)) + "}\n"
 RULE = {"from": "t", "to": "$state", "payload": "protobuf"}
 

@@ -82,8 +82,8 @@ def test_time_zones(attempt):
             # The first does not exist. The second occurs twice, and the later one is closer to now.
             ("Europe/Berlin", "2024-03-31 02:30:00", "2024-03-31 01:30:00"),
             ("Europe/Berlin", "2024-10-27 02:30:00", "2024-10-27 01:30:00")):
-        verdict = attempt({"time": "t", "time_zone": zone}, payload={"t": local, "lat": 1, "lon": 2})
-        assert verdict.expect()["position"]["at"] == millis(utc)
+        tried = attempt({"time": "t", "time_zone": zone}, payload={"t": local, "lat": 1, "lon": 2})
+        assert tried.expect()["position"]["at"] == millis(utc)
     for zone in "/UTC", "Asia/../UTC", "Asia//Seoul", "file:UTC", "localtime", "+25:00":
         assert "expected a name" in attempt({"time_zone": zone}).error(400)
     for zone in "Asia", "Asia/Atlantis":
