@@ -29,8 +29,9 @@ bool fits_one_line(std::string_view text) {
 
 // A list stands for a repeated option, and null for one that is not set.
 Result<DefinedOptions> options_in(BytesView json) {
-  const auto object = parse_exact_json(json, 2);
+  auto object = parse_exact_json(json, 2);
   if (!object || !object->is_object()) return wrong_definition("expected a JSON object of options");
+  normalize_whole_numbers(*object);
   DefinedOptions options;
   for (const auto& [key, values] : object->items()) {
     if (values.is_object() || (values.is_array() && values.empty())) {

@@ -14,6 +14,7 @@
 #include "broker/auth/password_hash.hpp"
 #include "broker/config/rule_schema.hpp"
 #include "broker/http/json_fields.hpp"
+#include "broker/json/exact_json.hpp"
 #include "broker/mqtt/topics.hpp"
 
 namespace naru::broker {
@@ -80,6 +81,7 @@ Result<Bytes> definition_record(const HttpRequest& request) {
   auto body = parse_json(request.body);
   if (!body || !body->is_object()) return Error{Errc::invalid, "the body must be a JSON object"};
   if (body->value("name", Json{}) == Json(name)) body->erase("name");  // As GET returns it.
+  normalize_whole_numbers(*body);
   return dump(*body);
 }
 
