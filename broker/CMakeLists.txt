@@ -7,7 +7,8 @@ naru_library(json USES nlohmann_json::nlohmann_json)
 naru_library(transport APART websocket_upgrade.cpp)
 naru_library(routing)
 naru_library(bridge)
-naru_library(payload)
+naru_library(payload USES ZLIB::ZLIB ${ZSTD_LIBRARY} ${LZ4_LIBRARY} ${SNAPPY_LIBRARY}
+                          ${PROTOBUF_LIBRARY})
 naru_library(rules USES nlohmann_json::nlohmann_json)
 naru_library(command)
 naru_library(device)
@@ -79,7 +80,7 @@ include(dashboard/embed.cmake)
 
 # ---- the program
 add_compile_definitions(NARU_VERSION="${PROJECT_VERSION}")
-naru_library(config COLD APART config.cpp profile.cpp)
+naru_library(config COLD APART config.cpp profile.cpp USES ${CCTZ_LIBRARY})
 naru_library(app/store PCH shard)
 naru_library(app/access PCH shard)
 naru_library(app/pipeline COLD PCH shard)

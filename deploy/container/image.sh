@@ -56,7 +56,11 @@ assemble() {
   mapfile -t libraries < <(ldd "$bin/narud" "$bin/naru" "${helpers[@]}" |
     grep -oP '^\s.*?\K/\S+' | sort -u)
   for file in "${libraries[@]}"; do install -D "$file" "$root$file"; done
-  record_packages "$root" "${helpers[@]}" "${libraries[@]}"
+  record_packages "$root" "${helpers[@]}" "${libraries[@]}" /usr/share/zoneinfo/Etc/UTC
+  # For the time_zone of rules.
+  mkdir -p "$root/usr/share"
+  cp -a /usr/share/zoneinfo "$root/usr/share/"
+  rm -rf "$root"/usr/share/zoneinfo/{localtime,posix,right}
 
   install -D -m 644 /etc/ssl/certs/ca-certificates.crt "$root/etc/ssl/certs/ca-certificates.crt"
   mkdir -p "$root/usr/lib/ssl"

@@ -31,7 +31,7 @@ def test_it_names_what_it_needs(package):
     control = fields(package)
     version = re.search(r"naru VERSION ([\d.]+)", (ROOT / "CMakeLists.txt").read_text()).group(1)
     assert control["Version"] == f"{version}-1"
-    for needed in "adduser", "librocksdb", "libssl3", "libcurl4":
+    for needed in "adduser", "tzdata", "libprotobuf", "librocksdb", "libssl3", "libcurl4":
         assert needed in control["Depends"]
 
 
