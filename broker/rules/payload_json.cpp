@@ -3,6 +3,7 @@
 #include <array>
 #include <map>
 #include <utility>
+#include <vector>
 
 #include <nlohmann/json.hpp>
 
@@ -96,22 +97,129 @@ class JsonWriter : public nlohmann::json_sax<nlohmann::json> {
   std::size_t depth_ = 0;
 };
 
+// Follows the nesting of CBOR or MessagePack items, to find the keys of maps. The decoder takes
+// only strings as keys, so integers are rewritten as their digits.
+class ItemNesting {
+ public:
+  static constexpr std::uint64_t until_closed = std::uint64_t{1} << 62;
+
+  // Call it at the start of each item. Returns true if the item is a key.
+  bool start_item() {
+    close_finished();
+    if (open_.empty()) return false;
+    return open_.back().items_left-- % 2 == 0 && open_.back().is_map;
+  }
+  // Returns false if the nesting is too deep.
+  bool open(bool is_map, std::uint64_t size) {
+    open_.push_back({is_map, is_map ? 2 * size : size});
+    return open_.size() <= scan_depth_max;
+  }
+  void close() {
+    close_finished();
+    if (!open_.empty()) open_.pop_back();
+  }
+
+ private:
+  struct Container {
+    bool is_map;
+    std::uint64_t items_left;
+  };
+
+  void close_finished() {
+    while (!open_.empty() && open_.back().items_left == 0) open_.pop_back();
+  }
+
+  std::vector<Container> open_;
+};
+
+std::uint64_t big_endian_value(BytesView bytes) {
+  std::uint64_t value = 0;
+  for (const char each : bytes) value = value << 8 | static_cast<std::uint8_t>(each);
+  return value;
+}
+
+// Both formats put the length of a short string into its first byte.
+void append_short_string(Bytes& out, unsigned empty_string, BytesView text) {
+  out.append(1, static_cast<char>(empty_string + text.size())).append(text);
+}
+
+struct MsgpackHead {
+  enum class Kind : std::uint8_t { other, natural, integer, bytes, extension, array, map };
+  Kind kind = Kind::other;
+  unsigned width = 0;  // The bytes that follow with the value or length.
+  int value = 0;       // The value or length if `width` is 0.
+};
+
+MsgpackHead msgpack_head(std::uint8_t head) {
+  using enum MsgpackHead::Kind;
+  if (head < 0x80) return {natural, 0, head};
+  if (head < 0x90) return {map, 0, head & 15};
+  if (head < 0xa0) return {array, 0, head & 15};
+  if (head < 0xc0) return {bytes, 0, head & 31};
+  if (head < 0xc4) return {other};
+  if (head < 0xc7) return {bytes, 1U << (head - 0xc4)};
+  if (head < 0xca) return {extension, 1U << (head - 0xc7)};
+  if (head < 0xcc) return {other, 4U << (head - 0xca)};
+  if (head < 0xd0) return {natural, 1U << (head - 0xcc)};
+  if (head < 0xd4) return {integer, 1U << (head - 0xd0)};
+  if (head < 0xd9) return {extension, 0, 1 << (head - 0xd4)};
+  if (head < 0xdc) return {bytes, 1U << (head - 0xd9)};
+  if (head < 0xde) return {array, 2U << (head - 0xdc)};
+  if (head < 0xe0) return {map, 2U << (head - 0xde)};
+  return {integer, 0, head};
+}
+
+// Returns the payload with strings for its integer keys, or nothing if it is truncated or too deep.
+std::optional<Bytes> plain_msgpack(BytesView packed) {
+  using Item = MsgpackHead::Kind;
+  constexpr unsigned empty_string = 0xa0;
+  Bytes plain;
+  plain.reserve(packed.size());
+  ItemNesting nesting;
+  while (!packed.empty()) {
+    const auto [kind, width, small] = msgpack_head(static_cast<std::uint8_t>(packed.front()));
+    const std::uint64_t value =
+        width == 0 ? static_cast<std::uint64_t>(small) : big_endian_value(packed.substr(1, width));
+    std::uint64_t size = 1 + width;
+    if (kind == Item::bytes) size += value;
+    if (kind == Item::extension) size += 1 + value;
+    if (size > packed.size()) return std::nullopt;
+    const bool is_key = nesting.start_item();
+    if ((kind == Item::array || kind == Item::map) && !nesting.open(kind == Item::map, value))
+      return std::nullopt;
+    if (is_key && kind == Item::natural) {
+      append_short_string(plain, empty_string, std::to_string(value));
+    } else if (is_key && kind == Item::integer) {
+      const unsigned unused_bits = width == 0 ? 56 : 64 - 8 * width;
+      const std::int64_t number = static_cast<std::int64_t>(value << unused_bits) >> unused_bits;
+      append_short_string(plain, empty_string, std::to_string(number));
+    } else {
+      plain += packed.substr(0, static_cast<std::size_t>(size));
+    }
+    packed.remove_prefix(static_cast<std::size_t>(size));
+  }
+  return plain;
+}
+
 // The same without what the decoder refuses and JSON has no word for: tags are left out, and
 // undefined is null; an integer below -2^63 goes to `long_integers`, since the decoder would
 // make another integer of it. Nothing: a string that comes in chunks is itself a chunk of one (RFC
 // 8949, 3.2.3 forbids it), for each of which the decoder would call itself, and a payload has room
 // for a million of them.
 std::optional<Bytes> plain_cbor(BytesView cbor, LongIntegers& long_integers) {
-  constexpr unsigned negative = 1, bytes = 2, text = 3, tag = 6, in_chunks = 31;
+  constexpr unsigned negative = 1, bytes = 2, text = 3, array = 4, map = 5, tag = 6, in_chunks = 31;
   constexpr std::uint8_t null = 0xf6, undefined = 0xf7, half = 0xf9, floating = 0xfb, end = 0xff;
   Bytes plain;
   plain.reserve(cbor.size());
   bool is_open = false;
   std::size_t floats = 0;
+  ItemNesting nesting;
   while (!cbor.empty()) {
     const auto head = static_cast<std::uint8_t>(cbor.front());
     const unsigned kind = head >> 5, info = head & 31;
     const bool is_string = kind == bytes || kind == text;
+    const bool is_key = !is_open && kind != tag && head != end && nesting.start_item();
+    if (head == end && !is_open) nesting.close();
     std::uint64_t value = info;
     std::size_t size = 1;
     if (info == in_chunks) {
@@ -121,14 +229,17 @@ std::optional<Bytes> plain_cbor(BytesView cbor, LongIntegers& long_integers) {
     } else if (info >= 24) {
       size += std::size_t{1} << (info & 3);
       if (info > 27 || size > cbor.size()) break;  // The decoder will say so.
-      value = 0;
-      for (const char each : cbor.substr(1, size - 1)) {
-        value = value << 8 | static_cast<std::uint8_t>(each);
-      }
+      value = big_endian_value(cbor.substr(1, size - 1));
     }
     if (is_string && value > cbor.size() - size) break;
     if (is_string) size += static_cast<std::size_t>(value);
-    if (head == undefined) {
+    if ((kind == array || kind == map) &&
+        !nesting.open(kind == map, info == in_chunks ? ItemNesting::until_closed : value))
+      return std::nullopt;
+    if (is_key && kind <= negative && info != in_chunks) {
+      append_short_string(plain, text << 5,
+                          kind == negative ? negative_digits(value) : std::to_string(value));
+    } else if (head == undefined) {
       plain.push_back(static_cast<char>(null));
     } else if (kind == negative && value >> 63 != 0) {
       ByteWriter writer{plain};
@@ -154,13 +265,11 @@ std::optional<Bytes> json_of(PayloadKind kind, BytesView payload) {
     append_json_text(text, payload);
     return is_json(text) ? std::optional{std::move(text)} : std::nullopt;  // Else it is no UTF-8.
   }
-  std::optional<Bytes> plain;
   LongIntegers long_integers;
-  if (kind == PayloadKind::cbor) {
-    plain = plain_cbor(payload, long_integers);
-    if (!plain) return std::nullopt;
-    payload = *plain;
-  }
+  const std::optional<Bytes> plain =
+      kind == PayloadKind::cbor ? plain_cbor(payload, long_integers) : plain_msgpack(payload);
+  if (!plain) return std::nullopt;
+  payload = *plain;
   using Format = nlohmann::json::input_format_t;
   JsonWriter writer{text, std::move(long_integers)};
   const Format format = kind == PayloadKind::cbor ? Format::cbor : Format::msgpack;
