@@ -21,7 +21,7 @@ USER_PAGES = [ROOT / "README.md", *sorted(EXAMPLES.rglob("*.md")),
 ALL_PAGES = [ROOT / "README.md",
              *(page for folder in ("broker", "cluster", "deploy", "storage", "test", "tools")
                for page in sorted((ROOT / folder).rglob("*.md")))]
-LANGUAGES = {"acl", "conf", "csv", "diagram", "ini", "json", "python", "sh", "sql"}
+LANGUAGES = {"acl", "conf", "csv", "diagram", "ini", "json", "proto", "python", "sh", "sql"}
 FENCE = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 SCRIPT = re.compile(r"(deploy|test)/\S+\.sh\b")
 
@@ -148,6 +148,7 @@ def etc(tmp_path_factory):
     (directory / "acl").write_text(blocks(GUIDE / "security.md", "acl")[0]
                                    + blocks(GUIDE / "authorization.md", "acl")[0])
     (directory / "vehicles.csv").write_text(blocks(GUIDE / "rules.md", "csv")[0])
+    (directory / "car.proto").write_text(blocks(GUIDE / "payloads.md", "proto")[0])
     third_party = {"AmazonRootCA1.pem": "ca.crt", "kafka-ca.crt": "ca.crt",
                    "thing.crt": "car1.crt", "thing.key": "car1.key"}
     for name, substitute in third_party.items():
