@@ -35,9 +35,10 @@ Result<void> DecodedPayload::convert(PayloadKind kind, const RuleInput& input) {
   }
   json_ = json_of(kind, payload);
   if (json_) return {};
-  return Error{Errc::invalid,
-               "the payload is not " + Bytes{name(kind)} +
-                   (kind == PayloadKind::raw ? "" : ", or has names that are no text")};
+  return Error{
+      Errc::invalid,
+      "the payload is not " + Bytes{name(kind)} +
+          (kind == PayloadKind::raw ? "" : ", or has a key that is neither text nor an integer")};
 }
 
 }  // namespace naru::broker

@@ -178,7 +178,7 @@ TEST_CASE("Payloads of other kinds are read as JSON", "[rule]") {
   rule.split = "k";
   CHECK(judge(rule, cbor).payload == R"({"id":7,"k":[1.5,"/w=="]})");
   CHECK(judge(rule, cbor.substr(0, 9)).note_text ==
-        "r: the payload is not CBOR, or has names that are no text");
+        "r: the payload is not CBOR, or has a key that is neither text nor an integer");
   // Tags and undefined: 55799({"id": 1("x"), "k": [undefined]})
   CHECK(judge(rule, {"\xd9\xd9\xf7\xa2\x62id\xc1\x61x\x61k\x81\xf7", 14}).payload ==
         R"({"id":"x","k":[null]})");

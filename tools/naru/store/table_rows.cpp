@@ -42,6 +42,12 @@ void describe_row(const broker::LorawanRow& row, Json& out) {
   for (const auto& each : row.downlinks) downlinks.push_back(each.command);
 }
 
+void describe_row(const broker::GeoPosition& row, Json& out) {
+  out["lat"] = row.lat();
+  out["lon"] = row.lon();
+  out["at"] = row.at;
+}
+
 void describe_row(const broker::UnfitValues& row, Json& out) {
   out["before"] = time_text(row.before);
   Json& fields = out["fields"] = Json::array();
