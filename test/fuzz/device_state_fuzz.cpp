@@ -1,13 +1,14 @@
 // test/fuzz/device_state_fuzz.cpp
 //
 // Goal: whatever is merged into a device's state, the document stays valid JSON and can be stored.
-// Method: each line of the input is tried as an update and as a condition, and the whole as a row.
+// Method: each line of the input is tried as update, report and condition, and the whole as a row.
 
 #include <cmath>
 #include <cstddef>
 #include <cstdint>
 
 #include "broker/device/geo_position.hpp"
+#include "broker/device/report.hpp"
 #include "broker/device/state_condition.hpp"
 #include "broker/device/state_differ.hpp"
 #include "broker/rules/report_note.hpp"
@@ -36,6 +37,18 @@ void check_change(naru::broker::DeviceState state, naru::BytesView line) {
   NARU_CHECK(changed == storage::encode_row(state));
 }
 
+void merge_report(naru::broker::DeviceState& state, naru::BytesView line, bool is_batch) {
+  using namespace naru::broker;
+  auto report = Report::parse(line, {.is_batch = is_batch});
+  if (!report) return;
+  NARU_CHECK(!report->samples.empty() && report->bytes <= report_bytes_max);
+  if (line.size() % 4 == 0) report->keep_known(state.reported);
+  for (const Report::Sample& sample : report->samples) {
+    can_end_fix(sample.update.reported);
+    state.merge(sample.update, 1 + sample.note.time % 7, StateSection::Order::wins_ties);
+  }
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -51,6 +64,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       state.merge(*update, 1 + line.size() % 7, StateSection::Order::wins_ties);
     }
     check_change(state, line);
+    for (const bool is_batch : {false, true}) merge_report(state, line, is_batch);
     const ReportNote note = ReportNote::parse(line);
     NARU_CHECK(ReportNote::parse(note.text("rule")).time == note.time);
     if (note.is_unmerged) state.reported.note_unmerged(note.time, true);

@@ -3,11 +3,13 @@
 A decoder that only ever sees what it refuses at the door is not fuzzed. SEEDS has, by target, what
 gives them and a function that only a right input gets to; run.py fails if that was not reached.
 """
+import gzip
 import json
 import pathlib
 import struct
 import subprocess
 import sys
+import zlib
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system" / "harness"))
 
@@ -100,7 +102,31 @@ def aws_iot():
 def device_state():
     return [b'{"reported":{"a":{"b":[1,{"c":null}]},"d":1.0},"version":0,"client_token":"t"}\n'
             b'{"desired":{"a":null,"d":1},"reported":{"a":{"b":null}}}\na.b[0] = 1 and d < 2',
-            b'{"reported":{"gps":{"Lat":"37.5","lng":127},"lat":1e1,"lon":-2}}']
+            b'{"reported":{"gps":{"Lat":"37.5","lng":127},"lat":1e1,"lon":-2}}',
+            b'[["r: 5",{"lat":1,"lon":2}],["r",{"gps":"0,0","a":{},"b\\u0000":1}]]']
+
+
+def decompress():
+    plain = b"ab" * 40
+    frames = [subprocess.run([name, "-c"], input=plain, capture_output=True, check=True).stdout
+              for name in ("zstd", "lz4")]
+    snappy = bytes.fromhex("ff060000734e61507059000e000095cf6b9f50046162fe0200360200")
+    return [gzip.compress(plain) * 2, zlib.compress(plain), *frames, snappy, snappy[18:]]
+
+
+def protobuf():
+    def field(number, content):
+        return bytes([number << 3 | 2, len(content)]) + content
+
+    car = field(1, b"A7") + field(2, b"\x08\1\x10\2") + field(5, bytes(8)) + field(6, b"\0\1")
+    source = (b'syntax = "proto3"; package p; import "google/protobuf/any.proto"; message A {'
+              b"enum E { Z = 0; } optional string a = 1 [(x) = {y: 1}]; map<int32, E> b = 2;"
+              b"oneof c { A d = 3; } repeated fixed64 e = 5; reserved 9; }")
+    message = field(1, b"A") + field(2, field(1, b"a") + b"\x18\1\x20\1\x28\x09")
+    descriptors = field(1, field(1, b"a.proto") + field(4, message))
+    return [car + field(3, car) + field(4, b"\x08\1" + field(2, car)) + field(8, car),
+            field(10, field(6, field(1, b"\x08\0"))) + field(11, b""),
+            source + b"@@" + car, descriptors + b"@@" + car]
 
 
 def http():
@@ -126,10 +152,17 @@ def rule():
         | coalesce(x, i) | received_at() | property(t) | parse_time(at) | iso_time(i, z)
         | hour(n, z) | weekday(i) | distance(n, i, p.lat, n) | abs(i) | round(n, i) | floor(n)
         | min(n, i) | max(n, i) | lower(t) | upper(t) | starts_with(t, z) | ends_with(t, z)
-        | contains(t, z) | substring(t, n, i) | concat(t, i, p) | length(s) | number(t)"""
+        | contains(t, z) | substring(t, n, i) | concat(t, i, p) | length(s) | number(t)
+        | split(at, z)[i] | s[-1] | topic_from(i, t) | unwrap(p) | base64_hex(t) | bits(i, 1, n)
+        | uint_be(payload_hex(), 1, 8) | int_le(payload_hex(), -i, 2)"""
     rules = [("", f"{each.strip()} as r", "", "${client_id}") for each in expressions.split("|")]
     rules.append(("n > i", "*, i as t", "s", "${t}-${p.lat}-${topic[2]}"))
-    return ["\n".join(("0" + where, *rest, payload)).encode() for where, *rest in rules]
+    inputs = ["\n".join(("0" + where, *rest, payload)).encode() for where, *rest in rules]
+    return inputs + [b"8\n\ns\tv > 1\tv as ${t}, n\tat\tp.lat, n\nk\n" + payload.encode(),
+                     b"0\n\ns\tv > 1\tv as w\nk\n" + payload.encode(),
+                     b"8\npayload as ${topic[2]}\n\t\t\t\tpayload\nk\n37.5,127",
+                     b"<\n\ns\nk\n" + gzip.compress(payload.encode()),
+                     b"1\n*\n\nk\n\xa1\x01\xbf\x21\x02\xff", b"2\n*\n\nk\n\x81\xff\x91\x01"]
 
 
 def token():
@@ -180,11 +213,13 @@ def sink_service():
 SEEDS = {
     "aws_iot": (aws_iot, "shadow_updated_json"),
     "chirpstack": (chirpstack, "downlink_id"),
+    "decompress": (decompress, "read_snappy_chunk"),
     "device_state": (device_state, "check_values"),
     "exact_json": (exact_json, "append_exact"),
     "gossip": (gossip, "body_size"),
     "http": (http, "check_command_id"),
     "mqtt": (mqtt, "check_will_properties"),
+    "protobuf": (protobuf, "append_json_text"),
     "provisioning": (provisioning, "parse_certificate"),
     "rule": (rule, "iso_time"),
     "saved_file": (saved_file, "choose_notations"),
