@@ -184,8 +184,8 @@ class ProtobufWalk {
     error_ = std::move(text);
     return false;
   }
-  bool fail_at(const char* position) {
-    return fail("the field at byte " + std::to_string(position - payload_.data()) +
+  bool fail_at(BytesView rest) {
+    return fail("the field at byte " + std::to_string(rest.data() - payload_.data()) +
                 " is damaged or truncated");
   }
   bool check_size() {
@@ -210,7 +210,7 @@ class ProtobufWalk {
       return bytes.substr(static_cast<std::size_t>(input.CurrentPosition()));
     };
     while (!rest().empty()) {
-      const char* const start = rest().data();
+      const BytesView start = rest();
       const std::uint32_t tag = input.ReadTag();
       WireValue value{find_field(type, WireFormat::GetTagFieldNumber(tag))};
       if (value.field == nullptr) {
@@ -315,7 +315,7 @@ class ProtobufWalk {
     CodedInputStream input = input_of(bytes);
     while (static_cast<std::size_t>(input.CurrentPosition()) < bytes.size()) {
       WireValue value;
-      if (!read_bits(input, wire_type_of(field), value.bits)) return fail_at(bytes.data());
+      if (!read_bits(input, wire_type_of(field), value.bits)) return fail_at(bytes);
       append_scalar(out_, field, value);
       if (!end_element()) return false;
     }
