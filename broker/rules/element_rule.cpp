@@ -152,6 +152,7 @@ Result<ElementRule::Made> ElementRule::apply(BytesView envelope, const Scope& ou
     const std::vector<BatchSample> batch =
         samples.in_time_order(message.stamp.received_at, made.is_incomplete);
     made.payload = encode_batch(batch);
+    if (!is_json(made.payload)) return Error{Errc::invalid, "a sample nests too deeply"};
     made.oldest = batch.front().note.time;
   } else if (select.empty()) {
     made.payload = envelope;

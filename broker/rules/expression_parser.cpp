@@ -369,7 +369,8 @@ std::size_t ExpressionParser::place_in_brackets() {
 }
 
 Expression::Node ExpressionParser::topic(std::size_t begin) {
-  if (!take_fixed_index()) return steps(node(Op::topic, begin, {}));
+  if (text_.substr(token_.at).starts_with("[-")) return steps(node(Op::topic, begin, {}));
+  if (!take("[")) return node(Op::topic, begin, {});
   const std::size_t level = place_in_brackets();
   if (level >= limits::topic_levels) fail_at(begin, "the topic level is too large");
   Node made = node(Op::topic_level, begin, {});
@@ -409,7 +410,7 @@ bool ExpressionParser::take_fixed_index() {
 // The indexes and member names after a computed value.
 Expression::Node ExpressionParser::steps(Node base) {
   for (const std::size_t begin = base.begin;;) {
-    const bool is_member = base.op != Op::topic && take(".");
+    const bool is_member = take(".");
     if (!is_member && !take("[")) return base;
     std::vector<Node> operands;
     operands.push_back(std::move(base));
