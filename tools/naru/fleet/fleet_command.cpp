@@ -22,17 +22,15 @@ constexpr Seconds finish_time{10};  // For each further acknowledgement when the
 
 struct FleetOptions {
   ConnectionOptions connection;
+  FleetPlan plan;  // Has the options that need no conversion.
   std::size_t vehicles = 20;
   std::string profile = "telemetry";
   std::vector<std::string> recordings;
   double rate = 1;
-  double speed = 1;
   std::string duration = "0";
   int qos = 1;
-  std::string prefix = "vehicles";
   std::string id_prefix = "car-";
   bool no_answers = false;
-  std::uint64_t seed = 1;
   double connect_rate = 1000;
   std::uint32_t session_expiry_s = 86'400;
   std::string command_key;
@@ -269,16 +267,13 @@ Outcome run_fleet(const Invocation& invocation, const FleetOptions& options) {
   const auto server = server_of(options.connection);
   if (!server) return server.error();
 
-  FleetPlan plan;
-  plan.prefix = options.prefix;
+  FleetPlan plan = options.plan;
   plan.qos = static_cast<mqtt::Qos>(options.qos);
-  plan.interval = Duration{static_cast<std::int64_t>(1e6 / (options.rate * options.speed))};
+  plan.interval = Duration{static_cast<std::int64_t>(1e6 / (options.rate * options.plan.speed))};
   plan.is_shared = options.profile == "sharing";
-  plan.speed = options.speed;
   if (options.compression == "gzip") plan.compression = broker::FileCompression::gzip;
   if (options.compression == "zstd") plan.compression = broker::FileCompression::zstd;
   plan.answers = !options.no_answers;
-  plan.seed = options.seed;
   if (!options.command_key.empty()) {
     auto keys = broker::CommandKey::load_public(options.command_key);
     if (!keys) return Error{Errc::invalid, options.command_key + ": " + keys.error().text};
@@ -286,7 +281,7 @@ Outcome run_fleet(const Invocation& invocation, const FleetOptions& options) {
   }
   ClientLoop loop{*server};
   Fleet fleet{loop, plan, output_shape(invocation.json)};
-  Rng random{options.seed};
+  Rng random{options.plan.seed};
   for (std::size_t i = 0; i < options.vehicles; ++i) {
     ClientSettings one = *settings;
     one.client_id = vehicle_id(options.id_prefix, i + 1);
@@ -318,7 +313,7 @@ void add_fleet_options(CLI::App& fleet, FleetOptions& options) {
   fleet.add_option("--rate", options.rate, "Telemetry messages per second per vehicle")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
-  fleet.add_option("--speed", options.speed, "Speed up time by this factor")
+  fleet.add_option("--speed", options.plan.speed, "Speed up time by this factor")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
   fleet.add_option("--duration", options.duration, "Run for this long; 0 runs until interrupted")
@@ -326,7 +321,7 @@ void add_fleet_options(CLI::App& fleet, FleetOptions& options) {
   fleet.add_option("-q,--qos", options.qos, "Quality of service of telemetry")
       ->check(CLI::Range(0, 2))
       ->capture_default_str();
-  fleet.add_option("--prefix", options.prefix, "Topic prefix")
+  fleet.add_option("--prefix", options.plan.prefix, "Topic prefix")
       ->check(fault_of_topic)
       ->capture_default_str();
   fleet.add_option("--id-prefix", options.id_prefix, "Client id prefix")->capture_default_str();
@@ -336,7 +331,8 @@ void add_fleet_options(CLI::App& fleet, FleetOptions& options) {
           "--command-key", options.command_key,
           "Refuse commands that none of the Ed25519 public keys in this PEM file has signed")
       ->type_name("FILE");
-  fleet.add_option("--seed", options.seed, "Random seed; the same seed produces the same fleet")
+  fleet
+      .add_option("--seed", options.plan.seed, "Random seed; the same seed produces the same fleet")
       ->capture_default_str();
   fleet.add_option("--connect-rate", options.connect_rate, "Connections per second at startup")
       ->check(CLI::PositiveNumber)
