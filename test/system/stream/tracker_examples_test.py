@@ -63,11 +63,11 @@ def expect_guard(broker, car, condition, state):
 
 def read_lake(broker, rows):
     files = list(map(str, broker.directory.rglob("[!.]*.parquet")))
-    database = duckdb.connect()
     if not files:
         return None
+    database = duckdb.connect()
     database.sql(f"create table lake as from read_parquet({files})")
-    return database if database.sql("select count(*) from lake").fetchone() == (rows,) else None
+    return database if database.sql("select count(*) from lake").fetchall() == [(rows,)] else None
 
 
 @pytest.mark.parametrize("name", sorted(file.stem for file in EXAMPLES.glob("*.conf")))
@@ -82,14 +82,14 @@ def test_an_example_reaches_state_map_guard_and_columns(play, join, name):
     expect_guard(broker, car, f'number("{car.field}") = 0', "rejected")
     expect_guard(broker, car, f'number("{car.field}") = {car.speed}', "sent")
 
-    wait_until(lambda: any(broker.directory.rglob("[!.]*.parquet")), 30, "a Parquet file")
     lake = wait_until(lambda: read_lake(broker, car.rows), 30, f"{car.rows} rows")
     values = lake.sql("select max(speed), max(lat), max(lon), count(payload) from lake")
     assert values.types[:3] == ["DOUBLE"] * 3
-    assert values.fetchone() == (float(car.speed), car.lat, car.lon, 0)
+    assert values.fetchall() == [(float(car.speed), car.lat, car.lon, 0)]
     if name not in UNTIMED:
         assert position["at"] == MEASURED_AT
-        assert lake.sql("select epoch_ms(max(measured_at)) from lake").fetchone() == (MEASURED_AT,)
+        newest = lake.sql("select epoch_ms(max(measured_at)) from lake")
+        assert newest.fetchall() == [(MEASURED_AT,)]
 
 
 @pytest.mark.parametrize(
