@@ -10,6 +10,7 @@
 
 #include "broker/config/config_file.hpp"
 #include "broker/config/definitions.hpp"
+#include "broker/config/rule_format.hpp"
 #include "storage/base/check.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -28,6 +29,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const Config defined =
       with_definitions({}, {{"$rule/r", file.text}, {"$stream/s", file.text}}, conflicts);
   NARU_CHECK(faults_between(defined.rules, defined.streams).empty());
+  if (const auto fits = check_rule_format(file.text, 2); !fits)
+    NARU_CHECK(fits.error().code == naru::Errc::refused);
   if (const auto entry = parse_acl_definition("e", file.text)) Acl{}.add_entry(*entry);
   if (const auto line = parse_user_definition("u", file.text))
     NARU_CHECK(line->find('\n') == std::string::npos);
