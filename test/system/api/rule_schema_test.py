@@ -96,7 +96,7 @@ def test_what_an_earlier_release_cannot_parse_needs_format_version_3(start_broke
 def test_nodes_compare_schemas_and_catch_up_on_many(start_cluster, state_after):
     def prepare(nodes):
         for node in nodes:
-            node.sections = write_schema(node.directory)
+            node.sections += write_schema(node.directory)
 
     # The fixture waits for green, so different paths do not count as a difference.
     first, _, odd = nodes = start_cluster("", "", prepare)

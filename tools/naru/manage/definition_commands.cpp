@@ -53,7 +53,7 @@ Result<void> attach_schema(Json& rule) {
   rule.erase("proto_file");
   const auto is_control = [](unsigned char each) { return each < ' '; };
   const Bytes one_line = broker::without_white_space(*source);
-  if (std::ranges::none_of(one_line, is_control) && mqtt::valid_utf8(one_line)) {
+  if (std::ranges::none_of(one_line, is_control) && mqtt::is_utf8(one_line)) {
     rule["proto"] = *source;
   } else {
     rule["proto_descriptor_set"] = encode_base64(*source);
