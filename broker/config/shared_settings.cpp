@@ -83,8 +83,6 @@ std::map<std::string, std::string> shared_setting_digests(const Config& config) 
   if (config.shared_subscription_strategy == SharingStrategy::by_publisher) {
     digests["shared_subscription_strategy"] = "by_publisher";
   }
-  if (config.shared_subscription_strategy == SharingStrategy::by_publisher)
-    digests["shared_subscription_strategy"] = "by_publisher";
   for (const RuleConfig& rule : config.rules) {
     digests["rule " + rule.name] = section_digest(rule, rule_options());
     if (rule.schema.compiled) digests["rule " + rule.name] += setting_digest(rule.schema.digest);
