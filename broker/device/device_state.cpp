@@ -85,6 +85,9 @@ bool DeviceState::merge(const StateUpdate& update, WallMillis at, StateSection::
   }
   for (const Bytes& path : update.left_out) reported.distrust(path, at);
   bool is_reported = reported.merge(update.reported, at, order);
+  for (const StateLeaf& leaf : update.reported) {
+    if (is_missing_coordinate(leaf)) reported.distrust(leaf.path, at);
+  }
   for (const Bytes& path : update.empty_objects)
     is_reported = reported.note_object(path, at) || is_reported;
   return desired.merge(update.desired, at, order) || is_reported;

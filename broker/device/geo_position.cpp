@@ -46,7 +46,7 @@ std::optional<std::uint8_t> rank_under(BytesView parent) {
   if (parent.starts_with(own_position_name)) return 0;
   const Bytes lower = ascii_lower(parent);
   for (const BytesView other :
-       {"destination", "active_route", "target", "waypoint", "originlocation"}) {
+       {"destination", "active_route", "target", "waypoint", "originlocation", "accel"}) {
     if (lower.find(other) != Bytes::npos) return std::nullopt;
   }
   const LastWord name{parent};
@@ -134,7 +134,15 @@ bool can_end_fix(BytesView path, BytesView value) {
   const LastWord name{path};
   if (name.is_latitude() || name.is_longitude())
     return degrees_of(value, name.is_latitude() ? 90 : 180).value_or(0) == 0;
+  if (!value.empty() && kind_of_json(value[0]) == JsonSpan::Kind::number)
+    return false;  // As throttle_position.
   return path.empty() || ((name.is_pair() || name.is_place()) && !fix_in_text(value));
+}
+
+bool is_missing_coordinate(const StateLeaf& leaf) {
+  if (leaf.value.empty() || !can_end_fix(leaf.path, leaf.value)) return false;
+  const LastWord name{leaf.path};
+  return !name.is_place() && rank_under(name.before);
 }
 
 bool can_end_fix(const StateLeaves& patch) {

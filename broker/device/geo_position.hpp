@@ -36,5 +36,7 @@ std::optional<GeoPosition> find_position(const StateLeaves& reported, const Byte
 // Returns true if this change, given as in StateLeaf, can leave a state without its position.
 bool can_end_fix(BytesView path, BytesView value);
 bool can_end_fix(const StateLeaves& patch);
+// Returns true for a coordinate that is 0 or invalid. A geofence must not take it for a place.
+bool is_missing_coordinate(const StateLeaf& leaf);
 
 }  // namespace naru::broker

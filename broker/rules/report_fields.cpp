@@ -23,9 +23,14 @@ std::optional<TextFault> ReportFields::parse_position(BytesView line, FieldList&
 
 std::optional<double> ReportFields::time_of(Scope& scope) const {
   const Value value = time_ ? time_->evaluate(scope) : Value{};
+  if (time_ && !scope.fault && value.is_null() && scope.odd_field.empty())
+    scope.odd_field = "the time " + Bytes{time_->text()} + " is missing";
   if (scope.fault || value.is_null()) return std::nullopt;
   const std::optional<double> millis = unix_millis_of(value, scope.local_time());
   if (!millis) scope.fail("time is not a Unix or ISO 8601 time");
+  if (millis > static_cast<double>(scope.message.stamp.received_at + ReportNote::clock_tolerance) &&
+      scope.odd_field.empty())
+    scope.odd_field = "the time is in the future; check the clock and time_zone";
   return millis;
 }
 

@@ -65,6 +65,8 @@ Result<void> Rule::read(DecodedPayload& decoded, std::span<JsonSpan> found) cons
   if (scan_json(decoded.json(), paths(), found)) return {};
   std::ranges::fill(found, JsonSpan{});
   Result<Bytes> repaired = repair_device_json(decoded.json());
+  if (decoded.json().starts_with("\x1f\x8b"))
+    return Error{Errc::invalid, "the payload is compressed; add 'compression gzip'"};
   if (!repaired) return repaired.error();
   decoded.replace_json(std::move(*repaired));
   scan_json(decoded.json(), paths(), found);

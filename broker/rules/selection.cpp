@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/rules/expression_parser.hpp"
+#include "broker/rules/functions.hpp"
 
 namespace naru::broker {
 
@@ -30,6 +31,7 @@ Bytes name_of(const Expression& expression, const FieldList& fields) {
 
 bool reads_present_field(const Expression::Node& node, const Scope& scope) {
   if (node.op == Op::field) return scope.fields[node.place].kind != JsonSpan::Kind::missing;
+  if (node.function != nullptr && node.function->name.starts_with("payload_")) return true;
   return std::ranges::any_of(node.operands,
                              [&](const auto& each) { return reads_present_field(each, scope); });
 }

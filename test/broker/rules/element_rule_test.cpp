@@ -61,7 +61,7 @@ TEST_CASE_METHOD(RuleRig, "integers come from a binary payload", "[rule]") {
   text.stream = state_stream;
   text.select = {"uint_be(payload_hex(), 0, 8) as a, bits(uint_le(payload_hex(), 0, 8), 63) as b",
                  "int_be(payload_hex(), 1, 8) as cut"};
-  CHECK(stored(Bytes(8, '\xff')) == R"({"a":18446744073709551615,"b":1})");
+  CHECK(stored(Bytes(8, '\xff')) == R"({"a":18446744073709551615,"b":1,"cut":{}})");
 }
 
 }  // namespace naru::broker::element_rule_test

@@ -89,6 +89,7 @@ def test_the_last_fix_stays_until_the_state_is_deleted(broker, car, nothing):
     fix = position(broker, car)
     publish(car, "plain/CAR", {"lat": nothing, "lon": nothing, "cell": BUSAN})
     assert SEOUL.items() <= fix.items() and position(broker, car) == fix
+    assert verdict(broker, car, "distance(lat, lon, 37.5, 127) > 500") != "sent"
     assert broker.api("DELETE", f"/v1/devices/{car.client_id}/state")[0] == 200
     publish(car, "plain/CAR", {"destination": BUSAN})
     assert position(broker, car) is None
