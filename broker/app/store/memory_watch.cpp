@@ -5,9 +5,9 @@
 
 #include <algorithm>
 #include <fstream>
-#include <limits>
 #include <utility>
 
+#include "broker/app/store/cgroup_memory.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
@@ -27,33 +27,11 @@ std::uint64_t used_memory() {
   return (resident - std::min(resident, shared)) * static_cast<std::uint64_t>(::getpagesize());
 }
 
-// Nothing where the file does not begin with a number, as where it says "max".
-std::uint64_t number_in(const std::string& path) {
-  std::ifstream in{path};
-  std::uint64_t number = 0;
-  return in >> number ? number : std::numeric_limits<std::uint64_t>::max();
-}
-
-// Of our control group (version 2) and those above it.
-std::uint64_t group_memory() {
-  std::ifstream in{"/proc/self/cgroup"};
-  std::string line;
-  std::uint64_t least = std::numeric_limits<std::uint64_t>::max();
-  while (std::getline(in, line)) {
-    if (!line.starts_with("0::/")) continue;
-    std::string group = line.substr(3);
-    while (true) {
-      least = std::min(least, number_in("/sys/fs/cgroup" + group + "/memory.max"));
-      if (group.empty()) break;
-      group.erase(group.rfind('/'));
-    }
-  }
-  return least;
-}
-
 std::uint64_t machine_memory() {
   const auto pages = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES));
-  return std::min(pages * static_cast<std::uint64_t>(::getpagesize()), group_memory());
+  std::ifstream groups{"/proc/self/cgroup"};
+  return std::min(pages * static_cast<std::uint64_t>(::getpagesize()),
+                  cgroup_memory_limit(groups, "/sys/fs/cgroup"));
 }
 
 // malloc_trim() does not reach what is free at the top of a thread's arena, and left to itself
