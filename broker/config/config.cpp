@@ -50,7 +50,7 @@ constexpr ForeignKeys foreign_keys[] = {
   {"tls_keyform", {protective, listener, "pem", no_engine}},
   {"dhparamfile", {harmless, listener, {}, "DHE ciphers use the standard groups of OpenSSL"}},
   {"proxy_protocol_v2_require_tls", {protective, listener, "false", "this is not supported: remove the line"}},
-  {"websockets_headers_size packet_buffer_size", {harmless, listener, {}, "a WebSocket request can have 16 KiB of headers"}},
+  {"websockets_headers_size packet_buffer_size", {harmless, listener, {}, "a WebSocket request can always have 64 KiB of headers, the most that mosquitto allows"}},
   {"mptcp", {harmless, listener, {}, "clients that ask for Multipath TCP fall back to TCP"}},
 
   {"bridge_require_ocsp", {protective, bridge, "false", "OCSP stapling is not checked: remove the line only if that is acceptable"}},

@@ -6,7 +6,6 @@
 #include "broker/text/ascii_case.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/check.hpp"
-#include "storage/base/limits.hpp"
 
 namespace naru::transport {
 
@@ -125,14 +124,17 @@ UpgradeVerdict judge(const Headers& headers, const std::vector<Bytes>& origins,
 }  // namespace
 
 UpgradeVerdict decode_upgrade(BytesView bytes, const std::vector<Bytes>& origins,
-                              UpgradeRequest& out) {
+                              UpgradeRequest& out, std::size_t searched) {
+  constexpr std::size_t method_bytes_checked = 32;
   constexpr BytesView end_of_head = "\r\n\r\n";
-  const auto end = bytes.substr(0, limits::upgrade_bytes).find(end_of_head);
+  const std::size_t from = searched - std::min(searched, end_of_head.size());
+  const auto end = bytes.substr(0, upgrade_bytes_max).find(end_of_head, from);
   if (end == BytesView::npos) {
-    if (bytes.size() >= limits::upgrade_bytes) return too_large;
+    if (bytes.size() >= upgrade_bytes_max) return too_large;
     // What does not begin with a method is not waited for to become a request.
     const auto is_letter = [](char c) { return lower_letter(c) >= 'a' && lower_letter(c) <= 'z'; };
-    const BytesView method = bytes.substr(0, bytes.find(' '));
+    const BytesView start = bytes.substr(0, method_bytes_checked);
+    const BytesView method = start.substr(0, start.find(' '));
     return std::ranges::all_of(method, is_letter) ? incomplete : malformed;
   }
   out.size = end + end_of_head.size();

@@ -4,7 +4,7 @@
 //
 // Sans-IO:    pure functions.
 // Lives on:   any thread.
-// Bounded by: limits::upgrade_bytes; a longer request is answered with 431.
+// Bounded by: upgrade_bytes_max; a longer request is answered with 431.
 // Spec:       RFC 6455 section 4.2; MQTT 5.0 section 6.
 #pragma once
 
@@ -14,6 +14,9 @@
 #include "storage/base/bytes.hpp"
 
 namespace naru::transport {
+
+// Browsers send their cookies along. mosquitto's websockets_headers_size goes up to 65,535.
+inline constexpr std::size_t upgrade_bytes_max = 64 * std::size_t{1024};
 
 struct UpgradeRequest {
   std::size_t size = 0;   // Of the whole request; WebSocket frames follow it.
@@ -34,8 +37,10 @@ enum class UpgradeVerdict : unsigned char {
 };
 
 // What stands at the start of `bytes`. Origins: those that may ask; empty: any, and none as well.
+// `searched` is the size of `bytes` in the last call, if that returned incomplete. With it, a
+// request that arrives byte by byte takes linear time.
 UpgradeVerdict decode_upgrade(BytesView bytes, const std::vector<Bytes>& origins,
-                              UpgradeRequest& out);
+                              UpgradeRequest& out, std::size_t searched = 0);
 // `accept`: base64 of the SHA-1 of the key and RFC 6455's fixed text.
 Bytes upgrade_reply(BytesView accept, BytesView subprotocol);
 // The whole response. REQUIRES: neither accepted nor incomplete.

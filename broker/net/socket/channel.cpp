@@ -98,10 +98,11 @@ BytesView Channel::unframe(BytesView plain, ChannelBuffers& buffers) {
 // Returns the frames behind the request, once that is whole.
 BytesView Channel::upgrade(BytesView plain, ChannelBuffers& buffers) {
   buffers.request = std::move(websocket_->request);
+  const std::size_t searched = buffers.request.size();
   buffers.request.append(plain);
   transport::UpgradeRequest request;
-  const UpgradeVerdict verdict =
-      transport::decode_upgrade(buffers.request, websocket_->listener.websocket_origins, request);
+  const UpgradeVerdict verdict = transport::decode_upgrade(
+      buffers.request, websocket_->listener.websocket_origins, request, searched);
   if (verdict == UpgradeVerdict::incomplete) {
     websocket_->request = std::move(buffers.request);
     return {};

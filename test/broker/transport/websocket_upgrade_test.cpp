@@ -7,8 +7,6 @@
 
 #include <catch2/catch.hpp>
 
-#include "storage/base/limits.hpp"
-
 namespace naru::transport::websocket_upgrade_test {
 namespace {
 
@@ -41,6 +39,7 @@ TEST_CASE("A good request is understood, with frames behind it", "[websocket]") 
   CHECK(judge(good, {"https://a.example"}) == accepted);
   for (std::size_t size = 0; size < good.size(); ++size) {
     CHECK(judge(good.substr(0, size)) == incomplete);
+    CHECK(decode_upgrade(text, {}, request, size) == accepted);
   }
 }
 
@@ -66,8 +65,8 @@ TEST_CASE("A request that is wrong gets its own answer", "[websocket]") {
       {changed("chat , mqtt", "chat"), wrong_protocol},
       {changed("sec-websocket-protocol: chat , mqtt\r\n", ""), wrong_protocol},
       {changed("chat , mqtt", "mqttv3.1"), accepted},
-      {Bytes(limits::upgrade_bytes, 'a'), too_large},
-      {"GET / HTTP/1.1\r\nx: " + Bytes(limits::upgrade_bytes, 'a') + "\r\n\r\n", too_large},
+      {Bytes(upgrade_bytes_max, 'a'), too_large},
+      {"GET / HTTP/1.1\r\nx: " + Bytes(upgrade_bytes_max, 'a') + "\r\n\r\n", too_large},
       {Bytes("\x10\x20\x00\x04MQTT", 8), malformed},
   }));
   CAPTURE(row.text);

@@ -128,7 +128,7 @@ def test_an_mqtt_disconnect_ends_with_a_close_frame(broker, unique):
     (raw_websocket.request(Sec_WebSocket_Version="8"), 426),
     (raw_websocket.request(protocol="chat"), 400),
     (raw_websocket.request().replace(b"GET", b"PUT"), 405),
-    (raw_websocket.request(Cookie="c" * 17_000), 431),
+    (raw_websocket.request(Cookie="c" * 66_000), 431),
     (connect_packet("plain"), 400),
 ], ids=["no upgrade", "version", "subprotocol", "method", "too large", "plain mqtt"])
 def test_a_wrong_request_is_told_why(broker, data, status):
@@ -137,6 +137,13 @@ def test_a_wrong_request_is_told_why(broker, data, status):
     assert answer.startswith(f"HTTP/1.1 {status} ")
     assert len(answer.split("\r\n\r\n")[1]) > 10
     wait_until(lambda: broker.counter("failed_handshakes") == before + 1)
+
+
+@pytest.mark.parametrize("cookie_bytes", [20_000, 65_000])
+def test_a_request_with_large_cookies_is_accepted(broker, cookie_bytes):
+    with dial_tcp(broker) as stream:
+        stream.sendall(raw_websocket.request(Cookie="c" * cookie_bytes))
+        assert stream.recv(100).startswith(b"HTTP/1.1 101 ")
 
 
 def test_only_listed_origins_get_in(start_broker):
