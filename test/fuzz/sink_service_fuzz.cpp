@@ -76,6 +76,9 @@ void try_rows(const SinkRecord& record, BytesView stored) {
     NARU_CHECK(std::ranges::count(*line, '\t') + 1 == std::ssize(layout.columns()));
     NARU_CHECK(line->find('\n') + 1 == line->size() && line->find('\0') == Bytes::npos);
   }
+  BytesView rest = row;
+  const auto insert = PgTable("t", layout.columns()).take_insert(rest);
+  NARU_CHECK(!insert || (rest.empty() && insert->parameters.size() == layout.columns().size()));
   ParquetWriter writer{parse_table_head(take_until(stored, '\n')).value_or(layout.columns()),
                        FileCompression::none};
   while (!stored.empty()) writer.add_row(take_until(stored, '\n'), out);

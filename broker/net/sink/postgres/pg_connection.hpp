@@ -7,6 +7,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "broker/net/http_client/cancellation.hpp"
@@ -23,6 +24,9 @@ struct PgRows {
   Bytes affected;  // The count in the command tag, in digits.
 };
 
+// Values in text form, without zero bytes. A missing value is NULL.
+using PgParameters = std::vector<std::optional<Bytes>>;
+
 class PgConnection {
  public:
   // `conninfo` is a URI or keywords, as libpq reads them.
@@ -33,13 +37,14 @@ class PgConnection {
   static Result<Bytes> describe(const Bytes& conninfo);
 
   bool is_open() const { return connection_ != nullptr; }
+  // Tries each host for connect_timeout, or without that for the timeout of statements.
   // The Cancellation must outlive the connection.
   Result<void> open(const Cancellation& cancellation);
   void close() { connection_.reset(); }
 
   // For both, Errc::invalid means that the server has rejected the data, not the statement.
   // Without parameters, `sql` can hold several statements; the result is that of the last one.
-  Result<PgRows> run(const Bytes& sql, const std::vector<Bytes>& parameters = {});
+  Result<PgRows> run(const Bytes& sql, const PgParameters& parameters = {});
   Result<PgRows> copy(const Bytes& sql, BytesView data);
 
  private:
@@ -47,6 +52,10 @@ class PgConnection {
     void operator()(pg_conn* connection) const;
   };
 
+  // Returns false if a host has accepted the connection and then stayed silent.
+  Result<bool> complete_handshake(Millis timeout);
+  // Returns false after the timeout or a cancellation.
+  bool poll_socket(short events, Millis timeout);
   Result<void> await_socket(short events);
   Result<void> flush();
   Result<PgRows> read_results();

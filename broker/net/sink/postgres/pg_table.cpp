@@ -31,16 +31,15 @@ void append_copy_text(Bytes& out, BytesView text) {
   }
 }
 
-void append_copy_cell(Bytes& out, BytesView cell, ColumnType type, Bytes& scratch) {
-  if (cell.empty()) {
-    out += "\\N";
-  } else if (type == ColumnType::timestamp) {
-    std::int64_t millis = 0;
-    std::from_chars(cell.begin(), cell.end(), millis);
-    append_iso_time(out, millis, 0);
-  } else {
-    append_copy_text(out, type == ColumnType::string ? string_in_cell(cell, scratch) : cell);
-  }
+std::optional<BytesView> sql_value_of(BytesView cell, ColumnType type, Bytes& scratch) {
+  if (cell.empty()) return std::nullopt;
+  if (type == ColumnType::string) return string_in_cell(cell, scratch);
+  if (type != ColumnType::timestamp) return cell;
+  std::int64_t millis = 0;
+  std::from_chars(cell.begin(), cell.end(), millis);
+  scratch.clear();
+  append_iso_time(scratch, millis, 0);
+  return scratch;
 }
 
 }  // namespace
@@ -78,32 +77,65 @@ Result<void> PgTable::use_columns(const std::vector<Bytes>& existing) {
   return {};
 }
 
-Bytes PgTable::copy_statement() const {
-  Bytes sql = "COPY " + name_ + " (";
+Bytes PgTable::name_and_columns() const {
+  Bytes sql = name_ + " (";
   for (std::size_t index = 0; index < columns_.size(); ++index) {
     if (is_used_[index]) sql.append(quote_identifier(columns_[index].name)).push_back(',');
   }
   sql.back() = ')';
-  return sql + " FROM STDIN";
+  return sql;
+}
+
+Bytes PgTable::copy_statement() const { return "COPY " + name_and_columns() + " FROM STDIN"; }
+
+template <class Visit>
+Result<void> PgTable::visit_values(BytesView row, Bytes& scratch, Visit visit) const {
+  for (std::size_t index = 0; index < columns_.size(); ++index) {
+    const BytesView cell = take_until(row, '\t');
+    if (is_used_[index]) {
+      visit(sql_value_of(cell, columns_[index].type, scratch));
+    } else if (!cell.empty() && index + TableLayout::trailing_columns >= columns_.size()) {
+      return Error{Errc::invalid, "the payload does not fit the columns, and the table has no " +
+                                      columns_[index].name + " column"};
+    }
+  }
+  return {};
 }
 
 Result<void> PgTable::append_copy_data(Bytes& out, BytesView rows) const {
-  Bytes scratch;
-  while (!rows.empty()) {
-    BytesView row = take_until(rows, '\n');
-    for (std::size_t index = 0; index < columns_.size(); ++index) {
-      const BytesView cell = take_until(row, '\t');
-      if (is_used_[index]) {
-        append_copy_cell(out, cell, columns_[index].type, scratch);
-        out.push_back('\t');
-      } else if (!cell.empty() && index + TableLayout::trailing_columns >= columns_.size()) {
-        return Error{Errc::invalid, "the payload does not fit the columns, and the table has no " +
-                                        columns_[index].name + " column"};
-      }
-    }
-    out.back() = '\n';
+  const auto append = [&out](std::optional<BytesView> value) {
+    if (value) append_copy_text(out, *value);
+    out += value ? "\t" : "\\N\t";
+  };
+  for (Bytes scratch; !rows.empty(); out.back() = '\n') {
+    if (auto fits = visit_values(take_until(rows, '\n'), scratch, append); !fits) return fits;
   }
   return {};
+}
+
+Result<PgTable::Insert> PgTable::take_insert(BytesView& rows) const {
+  constexpr std::size_t parameters_enough = 10'000;  // The protocol allows 65,535.
+  Insert insert{"INSERT INTO " + name_and_columns(), {}};
+  if (rows.empty()) {
+    insert.sql += " SELECT NULL";
+    for (auto left = std::ranges::count(is_used_, true); left > 1; --left) insert.sql += ",NULL";
+    insert.sql += " WHERE false";
+    return insert;
+  }
+  bool has_zero_byte = false;
+  const auto append = [&](std::optional<BytesView> value) {
+    if (value && value->find('\0') != BytesView::npos) has_zero_byte = true;
+    insert.parameters.emplace_back(value);
+    insert.sql += '$' + std::to_string(insert.parameters.size()) + ',';
+  };
+  for (Bytes scratch; !rows.empty() && insert.parameters.size() < parameters_enough;) {
+    insert.sql += insert.parameters.empty() ? " VALUES (" : ",(";
+    const auto fits = visit_values(take_until(rows, '\n'), scratch, append);
+    if (!fits) return fits.error();
+    insert.sql.back() = ')';
+  }
+  if (has_zero_byte) return Error{Errc::invalid, "PostgreSQL cannot store a zero byte in a string"};
+  return insert;
 }
 
 }  // namespace naru::broker

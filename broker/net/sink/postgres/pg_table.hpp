@@ -1,7 +1,7 @@
 // broker/net/sink/postgres/pg_table.hpp
 //
 // PgTable writes the SQL and the COPY data for a sink's table. Names come only from the
-// configuration and are quoted. Text from devices occurs only in COPY data.
+// configuration and are quoted. Text from devices occurs only in COPY data and in parameters.
 //
 // No IO. Used on the sink's worker thread.
 #pragma once
@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "broker/connector/table_layout.hpp"
+#include "broker/net/sink/postgres/pg_connection.hpp"
 
 namespace naru::broker {
 
@@ -27,7 +28,20 @@ class PgTable {
   // Converts rows of the TableLayout. Fails if a payload has no column to go to.
   Result<void> append_copy_data(Bytes& out, BytesView rows) const;
 
+  // For a table with row-level security, which refuses COPY. Takes as many rows off the front as
+  // fit into one statement. Without any rows, the statement only checks the permission.
+  struct Insert {
+    Bytes sql;
+    PgParameters parameters;
+  };
+  Result<Insert> take_insert(BytesView& rows) const;
+
  private:
+  Bytes name_and_columns() const;
+  // Calls visit() with the text of each used column, or with nothing for NULL.
+  template <class Visit>
+  Result<void> visit_values(BytesView row, Bytes& scratch, Visit visit) const;
+
   Bytes name_, offsets_name_;
   const std::vector<TableColumn> columns_;
   std::vector<bool> is_used_;  // For each of columns_.

@@ -4,6 +4,7 @@
 #include "broker/connector/delivery_mark.hpp"
 #include "broker/net/sink/postgres/pg_connection.hpp"
 #include "broker/net/sink/postgres/pg_table.hpp"
+#include "broker/net/sink/postgres/pg_transactions.hpp"
 
 namespace naru::broker {
 namespace {
@@ -29,10 +30,10 @@ class Postgres final : public SinkService {
   explicit Postgres(ServiceSetup& setup)
       : layout_(layout_of(setup)),
         writer_(setup.sink + '@' + setup.stream + ' ' + setup.config.destination),
-        timeout_(setup.config.timeout),
+        transactions_(writer_, setup.config.timeout),
         traits_{{}, setup.limits(), {}, true, !setup.config.columns.empty()},
         table_(setup.require(setup.config.destination, "table NAME"), layout_.columns()),
-        connection_(setup.require(setup.config.url, "url URL"), timeout_) {
+        connection_(setup.require(setup.config.url, "url URL"), setup.config.timeout) {
     const auto server = PgConnection::describe(setup.config.url);
     if (!server) setup.fail("url: " + server.error().text);
     traits_.target = (server ? *server : "") + ' ' + setup.config.destination;
@@ -47,7 +48,8 @@ class Postgres final : public SinkService {
 
   Result<void> prepare(const ServiceIo& io) override {
     Result<void> step = connection_.open(io.cancellation);
-    if (step) step = set_up_session();
+    if (step) step = transactions_.check_none_running(connection_);
+    if (step) step = inspect_tables();
     if (!step) connection_.close();
     return step;
   }
@@ -65,36 +67,42 @@ class Postgres final : public SinkService {
       stored = store(items, true);
       if (stored) return {error.text, true};
     }
-    connection_.close();  // This rolls back, and the table's columns are read again.
+    (void)execute("ROLLBACK");  // Otherwise a pooler has to close its server connection.
+    connection_.close();        // The table's columns are read again.
     return {stored.error().text};
   }
 
   Result<Bytes> test(const ServiceIo& io) override {
-    if (const auto prepared = prepare(io); !prepared) return prepared.error();
-    Result<PgRows> step = connection_.run("BEGIN");
-    if (step) step = connection_.copy(table_.copy_statement(), {});
+    Result<void> step = connection_.open(io.cancellation);
+    if (step) step = inspect_tables();
+    if (step) step = transactions_.begin(connection_);
+    if (step) step = write_rows({});
+    if (step) step = write_marks({}, {});
+    if (step) step = execute("ROLLBACK");
     if (!step) return step.error();
-    if (const auto written = write_marks({}, {}); !written) return written.error();
     return "rows can be copied into " + table_.name() + ", and " + table_.offsets_name() +
            " can be updated";
   }
 
  private:
-  // A commit must be durable, and a frozen node must not keep its locks.
-  Result<void> set_up_session() {
-    Result<PgRows> step = connection_.run(
-        "SET idle_in_transaction_session_timeout = " + std::to_string(timeout_.count()) +
-        "; SET default_transaction_isolation = 'read committed'"
-        "; SELECT set_config('synchronous_commit', 'on', false)"
-        " WHERE current_setting('synchronous_commit') = 'off'");
-    if (!step) return step.error();
+  Result<void> execute(const Bytes& sql, const PgParameters& parameters = {}) {
+    const Result<PgRows> result = connection_.run(sql, parameters);
+    return result ? Result<void>{} : result.error();
+  }
+
+  Result<void> inspect_tables() {
     const auto offsets =
         columns_of(table_.offsets_name(), "CREATE TABLE " + table_.offsets_name() +
                                               " (sink text, source text, mark text NOT NULL,"
                                               " PRIMARY KEY (sink, source))");
     if (!offsets) return offsets.error();
     const auto columns = columns_of(table_.name(), table_.create_statement());
-    return columns ? table_.use_columns(*columns) : columns.error();
+    if (!columns) return columns.error();
+    const auto secured =
+        connection_.run("SELECT 1 WHERE row_security_active($1::text)", {table_.name()});
+    if (!secured) return secured.error();
+    has_row_security_ = !secured->rows.empty();
+    return table_.use_columns(*columns);
   }
 
   // Creates the table if it is missing. Another node may do so at the same time.
@@ -104,7 +112,9 @@ class Postgres final : public SinkService {
         " AND NOT attisdropped";
     Result<PgRows> found = connection_.run(query, {table});
     if (found && found->rows.empty()) {
-      const Result<PgRows> created = connection_.run(create);
+      Result<void> created = transactions_.begin(connection_);
+      if (created) created = execute(create + "; COMMIT");
+      if (!created) (void)execute("ROLLBACK");
       found = connection_.run(query, {table});
       if (!created && (!found || found->rows.empty())) {
         return Error{Errc::refused, "cannot create " + table + ": " + created.error().text};
@@ -118,30 +128,46 @@ class Postgres final : public SinkService {
 
   // Runs one transaction. With `is_rejected` it only notes the items in their marks.
   Result<void> store(std::span<BatchItem> items, bool is_rejected) {
+    if (auto begun = transactions_.begin(connection_); !begun) return begun;
     const auto before = read_marks(items);
     if (!before) return before.error();
     DeliveryMarks after;
-    Bytes data;
+    Bytes rows;
     for (const BatchItem& item : items) {
       const auto old = before->find(source_of(item));
       if (old != before->end() && old->second.covers(item)) continue;
-      if (!is_rejected) {
-        if (const auto added = table_.append_copy_data(data, item.data); !added) return added;
-      }
+      if (!is_rejected) rows += item.data;
       const auto [mark, is_new] = after.try_emplace(source_of(item));
       if (is_new && old != before->end()) mark->second = old->second;
       mark->second.add(item, is_rejected);
     }
     if (after.empty()) {
       // A constraint has rejected the record because another leader stored it meanwhile.
-      return is_rejected ? Error{Errc::busy, "another node has stored the record"} : Result<void>{};
+      return is_rejected ? Error{Errc::busy, "another node has stored the record"}
+                         : execute("ROLLBACK");
     }
-    Result<PgRows> step = connection_.run("BEGIN");
-    if (step && !data.empty()) step = connection_.copy(table_.copy_statement(), data);
-    if (!step) return step.error();
-    if (const auto written = write_marks(*before, after); !written) return written;
-    step = connection_.run("COMMIT");
-    return step ? Result<void>{} : step.error();
+    // The marks come last: no timeout frees the locks of a node that freezes during a COPY.
+    Result<void> step = rows.empty() ? Result<void>{} : write_rows(rows);
+    if (step) step = write_marks(*before, after);
+    return step ? execute("COMMIT") : step;
+  }
+
+  // Without any rows, this checks the permission.
+  Result<void> write_rows(BytesView rows) {
+    if (has_row_security_) return insert_rows(rows);
+    Bytes data;
+    if (auto added = table_.append_copy_data(data, rows); !added) return added;
+    const Result<PgRows> copied = connection_.copy(table_.copy_statement(), data);
+    return copied ? Result<void>{} : copied.error();
+  }
+
+  Result<void> insert_rows(BytesView rows) {
+    do {
+      const auto insert = table_.take_insert(rows);
+      if (!insert) return insert.error();
+      if (auto done = execute(insert->sql, insert->parameters); !done) return done;
+    } while (!rows.empty());
+    return {};
   }
 
   Result<DeliveryMarks> read_marks(std::span<const BatchItem> items) {
@@ -188,10 +214,11 @@ class Postgres final : public SinkService {
 
   const TableLayout layout_;
   const Bytes writer_;  // Its rows in naru_offsets.
-  const Millis timeout_;
+  const PgTransactions transactions_;
   ServiceTraits traits_;
   // These belong to the worker thread.
   PgTable table_;
+  bool has_row_security_ = false;  // Read with the table's columns.
   PgConnection connection_;
 };
 
