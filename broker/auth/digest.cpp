@@ -1,6 +1,7 @@
 #include "broker/auth/digest.hpp"
 
 #include <openssl/crypto.h>
+#include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 #include <openssl/rand.h>
@@ -24,6 +25,16 @@ Bytes sha256(BytesView text) {
   unsigned size = 0;
   NARU_CHECK(EVP_Digest(raw(text), text.size(), raw(out), &size, EVP_sha256(), nullptr) == 1);
   return out;
+}
+
+Bytes md5(BytesView text) {
+  Bytes out(EVP_MAX_MD_SIZE, '\0');
+  unsigned size = 0;
+  if (EVP_Digest(raw(text), text.size(), raw(out), &size, EVP_md5(), nullptr) != 1) {
+    ERR_clear_error();
+    return {};
+  }
+  return out.substr(0, size);
 }
 
 Bytes hmac_sha256(BytesView key, BytesView text) {

@@ -13,6 +13,8 @@ namespace naru::broker {
 inline constexpr std::size_t sha256_bytes = 32;
 
 Bytes sha256(BytesView text);
+// Only for checksums. Returns an empty string if OpenSSL has no MD5, as in FIPS mode.
+Bytes md5(BytesView text);
 Bytes hmac_sha256(BytesView key, BytesView text);
 // REQUIRES: iterations > 0. One block: the result has sha256_bytes.
 Bytes pbkdf2_sha256(BytesView password, BytesView salt, std::uint32_t iterations);

@@ -27,26 +27,20 @@ def bodies_of(kind, request):
 def response_for(kind, errors):
     """`errors` has a code or None for each record."""
     if kind == "sqs":
-        entries = [{"Id": str(index), "Code": code} for index, code in enumerate(errors)][::-1]
-        return Response(
-            200,
-            {
-                "Successful": [each for each in entries if not each["Code"]],
-                "Failed": [each for each in entries if each["Code"]],
-            },
-        )
-    name, accepted = (
-        ("Records", "SequenceNumber") if kind == "kinesis" else ("RequestResponses", "RecordId")
-    )
-    return Response(
-        200,
-        {
-            name: [
-                {"ErrorCode": code, "ErrorMessage": "busy"} if code else {accepted: "1"}
-                for code in errors
-            ]
-        },
-    )
+        body = {"Successful": [], "Failed": []}
+        for index, code in reversed(list(enumerate(errors))):
+            if code:
+                failure = {"Code": code, "SenderFault": code != "InternalFailure"}
+                body["Failed"].append({"Id": str(index), **failure})
+            else:
+                body["Successful"].append({"Id": str(index), "MessageId": "1"})
+        return Response(200, body)
+    name, count, accepted = {
+        "kinesis": ("Records", "FailedRecordCount", {"SequenceNumber": "1", "ShardId": "0"}),
+        "firehose": ("RequestResponses", "FailedPutCount", {"RecordId": "1"}),
+    }[kind]
+    results = [{"ErrorCode": code, "ErrorMessage": "busy"} if code else accepted for code in errors]
+    return Response(200, {count: sum(map(bool, errors)), name: results})
 
 
 @pytest.mark.parametrize("kind, records_max", [("kinesis", 500), ("firehose", 500), ("sqs", 10)])
@@ -146,3 +140,26 @@ def test_a_missing_stream_is_named_and_loses_nothing(destination, start_broker, 
     send(join(broker), "a", range(1))
     wait_until(lambda: "HTTP 400" in sink(broker)["last_error"])
     assert (sink(broker)["lag"], sink(broker)["dead_letters"]) == (1, 0)
+
+
+def test_packed_firehose_records_keep_the_limits_and_the_order(scripted, start_broker, join):
+    stored, errors = [], ["ServiceUnavailableException", None, "InternalFailure"]
+
+    def script(request):
+        error = errors.pop() if errors else None
+        if not error:
+            stored.extend(bodies_of("firehose", request))
+        return response_for("firehose", [error])
+
+    lines = lines_for("firehose", scripted(script).url) + "\nbody payload\npack_lines true"
+    broker = start_broker("", sections("firehose", lines))
+    assert broker.api("POST", "/v1/sinks/main/pause")[0] == 200
+    payloads = [str(n) for n in range(1_200)] + ["x" * 400_000] * 3
+    car = join(broker)
+    for payload in payloads:
+        car.publish("report/a", payload, 1 if payload.endswith(("00", "x")) else 0)
+    assert broker.api("POST", "/v1/sinks/main/resume")[0] == 200
+    await_drained(broker)
+    assert b"".join(stored).decode().splitlines() == payloads
+    assert max(record.count(b"\n") for record in stored) == 500
+    assert max(map(len, stored)) <= 1_024_000

@@ -1,6 +1,8 @@
 // broker/net/sink/aws_json/kinesis_sink.cpp
 #include "broker/net/sink/aws_json/kinesis_sink.hpp"
 
+#include <algorithm>
+
 #include "broker/connector/record_json.hpp"
 #include "broker/net/aws/aws_documents.hpp"
 #include "broker/net/sink/aws_json/aws_json_api.hpp"
@@ -29,6 +31,14 @@ constexpr KinesisDialect data_firehose{"firehose",
                                        1'000 << 10,
                                        false};
 
+// batch_records is at most 500, which is also the most lines that Firehose can deaggregate.
+BatchLimits kinesis_limits(const ServiceSetup& setup) {
+  if (!setup.config.packs_lines) return setup.limits(true);
+  BatchLimits limits = setup.limits();
+  limits.bytes = std::min<std::uint64_t>(limits.bytes, data_firehose.record_bytes_max);
+  return limits;
+}
+
 template <const KinesisDialect& dialect>
 class KinesisStream final : public SinkService {
  public:
@@ -36,7 +46,8 @@ class KinesisStream final : public SinkService {
       : api_{setup.aws_url(dialect.service), dialect.target, "1.1"},
         stream_(setup.stream),
         body_(setup.config.body),
-        traits_{api_.url.origin() + " " + setup.config.destination, setup.limits(true),
+        packs_lines_(setup.config.packs_lines),
+        traits_{api_.url.origin() + " " + setup.config.destination, kinesis_limits(setup),
                 Bytes{dialect.service}} {
     append_json_string(request_start_, dialect.stream_member);
     append_json_string(request_start_ += ':',
@@ -53,24 +64,25 @@ class KinesisStream final : public SinkService {
     if (data.size() + key.size() > dialect.record_bytes_max) {
       return record_too_large(dialect.service, data.size() + key.size(), dialect.record_bytes_max);
     }
-    out.append(R"({"Data":")").append(encode_base64(data)).push_back('"');
-    if (dialect.has_partition_key) append_json_string(out += R"(,"PartitionKey":)", key);
-    out.push_back('}');
+    out += packs_lines_ ? data : entry_of(data, key);
     return {};
   }
 
   // The documented errors of single records are throttling and faults of the service.
   BatchAttempt deliver(const ServiceIo& io, std::span<BatchItem> items) override {
-    const HttpReply reply = api_.call(
-        io, dialect.put, join_items(items, request_start_ + R"(,"Records":[)", ",", "]}"));
+    const Bytes start = request_start_ + R"(,"Records":[)";
+    const Bytes body = packs_lines_ ? start + entry_of(join_items(items), {}) + "]}"
+                                    : join_items(items, start, ",", "]}");
+    const HttpReply reply = api_.call(io, dialect.put, body);
     if (!reply.is_success()) return judge_aws_failure(reply);
     const std::vector<BytesView> results = json_array_member(reply.body, Bytes{dialect.results});
-    if (results.size() != items.size()) return {"the response does not list each record"};
+    const std::size_t entries = packs_lines_ ? 1 : items.size();
+    if (results.size() != entries) return {"the response does not list each record"};
     const Bytes accepted_member{dialect.accepted_member};
     BatchAttempt attempt;
-    for (std::size_t index = 0; index < items.size(); ++index) {
+    for (std::size_t index = 0; index < entries; ++index) {
       if (!json_string_member(results[index], accepted_member).empty()) {
-        items[index].fate = BatchItem::Fate::delivered;
+        accept_all(packs_lines_ ? items : items.subspan(index, 1));
       } else if (attempt.error.empty()) {
         attempt.error = printable_excerpt(json_string_member(results[index], "ErrorCode") + ": " +
                                           json_string_member(results[index], "ErrorMessage"));
@@ -84,9 +96,17 @@ class KinesisStream final : public SinkService {
   }
 
  private:
+  static Bytes entry_of(BytesView data, BytesView key) {
+    Bytes entry = R"({"Data":")" + encode_base64(data) + '"';
+    if (dialect.has_partition_key) append_json_string(entry += R"(,"PartitionKey":)", key);
+    entry.push_back('}');
+    return entry;
+  }
+
   const AwsJsonApi api_;
   const Bytes stream_;
   const RecordBody body_;
+  const bool packs_lines_;  // Set if an item is a bare line, not an entry of the request.
   const ServiceTraits traits_;
   Bytes request_start_ = "{";  // Up to the name of the stream.
 };
@@ -100,6 +120,12 @@ ServiceOptions kinesis_options() {
   };
   return join_options({own, record_body_options(), aws_options<S>(), batch_options({"500", "4M", "2", 500, 4 << 20}), tls_options()});
 }
+
+ServiceOptions firehose_options() {
+  return join_options({kinesis_options(), {
+    service_option<&ServiceConfig::packs_lines>({.key = "pack_lines", .type = OptionType::boolean, .default_text = "false", .help = "Send the lines of a batch as one Firehose record, which costs less because each record is billed in steps of 5 KB. The destination must accept several lines in a record, as S3 does."}),
+  }});
+}
 // clang-format on
 
 }  // namespace
@@ -109,7 +135,7 @@ ServiceKind kinesis_kind() {
 }
 
 ServiceKind firehose_kind() {
-  return {"firehose", kinesis_options(), make_service<KinesisStream<data_firehose>>};
+  return {"firehose", firehose_options(), make_service<KinesisStream<data_firehose>>};
 }
 
 }  // namespace naru::broker

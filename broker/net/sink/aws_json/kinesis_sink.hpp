@@ -1,7 +1,8 @@
 // broker/net/sink/aws_json/kinesis_sink.hpp
 //
 // `sink kinesis` and `sink firehose`. Both services can fail single records of a batch, so a batch
-// holds at most one record of each key.
+// holds at most one record of each key. With pack_lines, a batch is one Firehose record, which is
+// stored or fails as a whole.
 #pragma once
 
 #include "broker/net/sink/service/sink_service.hpp"

@@ -5,11 +5,34 @@
 #include "broker/net/aws/aws_documents.hpp"
 #include "broker/text/hex.hpp"
 #include "broker/text/percent.hpp"
+#include "storage/base/base64.hpp"
 
 namespace naru::broker {
 namespace {
 
 constexpr BytesView records_metadata = "x-amz-meta-naru-records";
+
+HttpHeaders encryption_headers(ServiceSetup& setup) {
+  const Bytes& method = setup.config.encryption;
+  const Bytes& key = setup.config.kms_key_id;
+  const bool uses_kms = method == "aws:kms" || method == "aws:kms:dsse";
+  if (!method.empty() && method != "AES256" && !uses_kms) {
+    setup.fail("encryption must be AES256, aws:kms or aws:kms:dsse");
+  }
+  if (!key.empty() && !uses_kms) setup.fail("kms_key_id needs 'encryption aws:kms'");
+  if (percent_encode(key, ":/") != key) setup.fail("kms_key_id must be a key's id, alias or ARN");
+  HttpHeaders headers;
+  if (!method.empty()) headers.emplace_back("x-amz-server-side-encryption", method);
+  if (!key.empty()) headers.emplace_back("x-amz-server-side-encryption-aws-kms-key-id", key);
+  return headers;
+}
+
+// Amazon S3 requires a checksum under Object Lock. More compatible servers know MD5 than SHA-256.
+std::pair<Bytes, Bytes> checksum_header(BytesView body) {
+  const Bytes digest = md5(body);
+  if (digest.empty()) return {"x-amz-checksum-sha256", encode_base64(sha256(body))};
+  return {"Content-MD5", encode_base64(digest)};
+}
 
 }  // namespace
 
@@ -18,7 +41,8 @@ bool is_write_conflict(const HttpReply& reply) {
          (reply.status == 404 && parse_aws_error(reply.body).code == "NoSuchKey");
 }
 
-S3Bucket::S3Bucket(ServiceSetup& setup) : prefix_(setup.config.prefix) {
+S3Bucket::S3Bucket(ServiceSetup& setup)
+    : prefix_(setup.config.prefix), encryption_(encryption_headers(setup)) {
   const Bytes& bucket = setup.require(setup.config.destination, "bucket NAME");
   if (percent_encode(bucket) != bucket) {
     setup.fail("bucket must be a plain name, without s3:// or a path; a path goes into prefix");
@@ -49,7 +73,9 @@ HttpReply S3Bucket::request(HttpTransport& http, BytesView method, BytesView key
 HttpReply S3Bucket::put_if(HttpTransport& http, BytesView key, BytesView etag, BytesView body,
                            std::size_t records) const {
   HttpHeaders headers = {{"Content-Type", "application/octet-stream"},
-                         {Bytes{records_metadata}, std::to_string(records)}};
+                         {Bytes{records_metadata}, std::to_string(records)},
+                         checksum_header(body)};
+  headers.insert(headers.end(), encryption_.begin(), encryption_.end());
   headers.emplace_back(etag.empty() ? "If-None-Match" : "If-Match", etag.empty() ? "*" : etag);
   return http.perform({"PUT", url_of(key), std::move(headers), body});
 }

@@ -31,6 +31,7 @@ class S3Bucket {
   HttpUrl bucket_url_;
   Bytes prefix_;  // Empty, or ends with a slash.
   Bytes name_;
+  HttpHeaders encryption_;  // For each PUT.
 };
 
 // Returns true if a conditional write has failed because of its condition or a concurrent write.

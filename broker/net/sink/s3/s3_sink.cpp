@@ -229,6 +229,8 @@ ServiceKind s3_kind() {
     service_option<&S::destination>({.key = "bucket", .help = "Name of the bucket, which must exist."}),
     service_option<&S::prefix>({.key = "prefix", .help = "Path in the bucket below which the objects are written."}),
     service_option<&S::url>({.key = "endpoint", .help = "URL of a server that is compatible with S3, such as MinIO. Defaults to Amazon S3 in the region."}),
+    service_option<&S::encryption>({.key = "encryption", .help = "Server-side encryption that each upload asks for: AES256, aws:kms or aws:kms:dsse. Without this, the bucket's default applies."}),
+    service_option<&S::kms_key_id>({.key = "kms_key_id", .help = "Id, alias or ARN of the KMS key for encryption."}),
   };
   return {"s3", join_options({own, file_layout_options<S>("32M", "gzip"), aws_options<S>(), tls_options()}), make_service<S3Lake>, "1000000", "96M"};
 }

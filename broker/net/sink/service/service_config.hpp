@@ -33,8 +33,10 @@ struct ServiceBatching {
 enum class RecordBody : std::uint8_t { record, payload };  // In the order of their words.
 
 struct ServiceConfig : ServiceAccess, ServiceBatching, AwsAccess, FileLayout {
-  std::string destination;  // A bucket, index, database, table or stream.
-  std::string prefix;       // Of object keys, or the name of a series.
+  std::string destination;             // A bucket, index, database, table or stream.
+  std::string prefix;                  // Of object keys, or the name of a series.
+  std::string encryption, kms_key_id;  // Of S3 objects.
+  bool packs_lines = false;            // Set if a batch is one Firehose record.
   std::string organization;
   std::vector<std::string> tags, fields;
   std::string time;
