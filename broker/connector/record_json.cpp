@@ -41,14 +41,8 @@ void append_json_string(Bytes& out, BytesView text) {
   out += nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
-bool is_json_payload(BytesView payload) {
-  if (is_json(payload)) return true;
-  // is_json() limits the depth. The library takes a zero for the end of its input, and skips a
-  // byte order mark.
-  constexpr BytesView byte_order_mark = "\xef\xbb\xbf";
-  return !payload.starts_with(byte_order_mark) && payload.find('\0') == BytesView::npos &&
-         nlohmann::json::accept(payload);
-}
+// The depth limit of is_json() also protects readers, which refuse a whole file for one deep value.
+bool is_json_payload(BytesView payload) { return is_json(payload); }
 
 void append_json_line(Bytes& out, BytesView json) {
   const std::size_t begin = out.size();

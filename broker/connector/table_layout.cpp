@@ -93,9 +93,19 @@ bool append_typed_cell(Bytes& out, const JsonSpan& span, ColumnType type, Texts&
   return true;
 }
 
+// Only objects and arrays count: "nan" may be text, and "1\0" a binary number.
+std::optional<Bytes> repair_document(BytesView payload) {
+  Result<Bytes> json = repair_device_json(payload);
+  if (!json || !(json->ends_with('}') || json->ends_with(']'))) return std::nullopt;
+  return std::move(*json);
+}
+
 void append_payload_cells(Bytes& out, BytesView payload) {
   if (is_json_payload(payload)) {
     append_json_cell(out, payload);
+    out.push_back('\t');
+  } else if (const auto repaired = repair_document(payload)) {
+    append_json_cell(out, *repaired);
     out.push_back('\t');
   } else if (mqtt::is_utf8(payload) && payload.find('\0') == BytesView::npos) {
     append_json_string(out, payload);

@@ -6,6 +6,7 @@ import json
 import re
 import shutil
 import threading
+from contextlib import closing
 
 import duckdb
 import pytest
@@ -13,7 +14,8 @@ import pytest
 from kafka_checks import await_drained, await_state, send, sink
 from narud_server import ROOT, let_pass, wait_until
 from scripted_http import Response, forward
-from sink_destinations import STREAM, check_sink, sections
+from sink_destinations import STREAM, Bucket, check_sink, sections
+from sink_servers import Minio
 
 COLUMNS = """format parquet
 columns speed, door.open as open, count, at, name, door
@@ -285,3 +287,49 @@ def test_the_test_names_what_is_wrong(destination, start_broker):
         assert "does not honour If-None-Match" in check_sink(broker)[1]
     bucket.client.put_object(Bucket=bucket.name, Key="fleet/a b/_naru-main@reports", Body=b"other")
     assert "is damaged or of a newer release" in check_sink(broker)[1]
+
+
+def test_each_upload_has_a_checksum(destination, start_broker, join):
+    """MinIO verifies the checksum. Amazon S3 also requires it under Object Lock."""
+    bucket = destination("s3")
+    broker = start_broker("", bucket.sections())
+    send(join(broker), "a", range(1))
+    await_drained(broker)
+    puts = [request for request in bucket.front.requests if request.method == "PUT"]
+    assert len(puts) >= 2 and all("Content-MD5" in request.headers for request in puts)
+
+
+def test_objects_are_encrypted_with_the_named_key(start_broker, join):
+    class MinioWithKey(Minio):
+        def environment(self):
+            return {**super().environment(), "MINIO_KMS_SECRET_KEY": f"fleet:{'A' * 43}="}
+
+    with closing(MinioWithKey()) as server, closing(Bucket(server.start(), "secret")) as bucket:
+        broker = start_broker("", bucket.sections("encryption aws:kms\nkms_key_id fleet"))
+        for number in range(2):
+            send(join(broker), "a", [number])
+            await_drained(broker)
+        assert sorted(bucket.arrived()) == [("a", 0), ("a", 1)]
+        for each in bucket.client.list_objects_v2(Bucket="secret")["Contents"]:
+            head = bucket.client.head_object(Bucket="secret", Key=each["Key"])
+            assert head["SSEKMSKeyId"].endswith("fleet")
+
+
+def test_no_payload_breaks_the_query_of_the_guide(start_broker, join, tmp_path):
+    lines = f"directory {tmp_path}\nrotate_after 1s\ncompression gzip"
+    broker = start_broker("", sections("file", lines))
+    payloads = ['{"speed":10}', '{"speed":30,"Speed":1}', '{"a":1,"a":2}', '{"speed":"n/a"}']
+    payloads += ["[" * 5_000 + "]" * 5_000, '{"a":"\\ud800"}', "text", b"\xff"]
+    car = join(broker)
+    for payload in payloads:
+        car.publish("report/a", payload, 1)
+
+    def records():
+        texts = [gzip.decompress(file.read_bytes()) for file in tmp_path.rglob("[!.]*.gz")]
+        return [json.loads(line) for text in texts for line in text.splitlines()]
+
+    wait_until(lambda: len(records()) == len(payloads), 60, "finished files")
+    query = re.search('duckdb -c "([^"]+)"', (ROOT / "deploy/guide/file-sinks.md").read_text())[1]
+    rows = duckdb.connect().sql(query.replace("/var/lib/naru/archive", str(tmp_path))).fetchall()
+    assert sum(count for _, count, _ in rows) == len(payloads)
+    assert max(speed or 0 for _, _, speed in rows) == 30

@@ -127,3 +127,34 @@ def test_a_lane_has_one_mark_whatever_shard_or_run_received_a_record(
         await_drained(broker)
         broker.restart()
     assert len(database.arrived()) == 4 and len(database.rows("select * from naru_offsets")) == 1
+
+
+def test_row_level_security_applies_to_each_row(destination, start_broker, join):
+    database = destination("postgres")
+    database.run("""
+        create table reports (key text, received_at timestamptz, n int, note text, payload jsonb);
+        alter table reports enable row level security, force row level security;
+        create policy own on reports for insert with check (key = 'a')""")
+    broker = start_broker("", database.sections("columns n, note", STREAM + "split samples\n"))
+    assert check_sink(broker)[0] == 0
+    many = [{"n": n, "note": HOSTILE if n % 2 else None} for n in range(2_500)]  # Two statements.
+    for key, samples in ("b", [{"n": 1}]), ("a", [{"note": "x\0"}]), ("a", many):
+        join(broker).publish(f"report/{key}", json.dumps({"samples": samples}), 1)
+    letters = str(dead_letters(broker, 2))
+    assert "row-level security" in letters and "zero byte" in letters
+    await_drained(broker)
+    assert database.rows("select n, note from reports order by n") == many
+    database.run(f"revoke insert on reports from {database.name}")
+    assert "permission denied" in check_sink(broker)[1]
+
+
+def test_json_from_firmware_is_repaired_without_columns(destination, start_broker, join):
+    database = destination("postgres")
+    broker = start_broker("", database.sections())
+    car = join(broker)
+    for payload in '{"n":1}\0', '\ufeff{"n":2}', '{"n":nan}', "nan", "1\0":
+        car.publish("report/a", payload, 1)
+    await_drained(broker)
+    rows = database.rows('select * from reports order by "offset"')
+    stored = [row["payload"] or row["payload_base64"] for row in rows]
+    assert stored == [{"n": 1}, {"n": 2}, {"n": None}, "nan", "MQA="]
