@@ -50,6 +50,10 @@ struct BatchLimits {
   Millis wait{0};           // For more items, from the first one on.
   // Set for a service that can fail one item of a batch and accept the next one.
   bool one_per_key = false;
+  // Set if the service recognizes a repeated batch only while it has the same items.
+  bool has_idempotency_key = false;
+  // Set for a service that needs the order of each lane, and not only that of each key.
+  bool keeps_lane_order = false;
 };
 
 class BatchQueue {

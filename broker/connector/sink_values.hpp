@@ -22,11 +22,16 @@ struct SinkSettings {
   // The target takes what is sent together or nothing of it: there single records need not go one
   // by one.
   bool is_atomic = false;
+  // Set if the sink stalls while the target rejects nearly everything (rejection_screen.hpp).
+  bool screens_rejections = true;
+  // Set if a target that keeps retrying is not replaced, because a new one forms other batches.
+  bool keeps_requests = false;
 };
 
 // Why a target does not take a record.
 enum class Refusal : std::uint8_t {
-  unfit,     // Too large, or with a topic that cannot be one.
+  invalid,   // The sink cannot encode it. The target was not asked.
+  unfit,     // The target has rejected this very record.
   homeless,  // Its topic is not there, or closed to us.
   together,  // One that was sent with it may be the cause.
 };
