@@ -3,15 +3,20 @@
 // BatchQueue forms the batches of one connection to a service, and decides what follows a failure.
 // One batch is in flight at a time, and its unfinished items are sent again before any later item.
 // A batch that the service rejects as a whole is halved until the rejected record is alone.
+// That record's key is then odd: its items go into separate batches, which take turns with those of
+// the other keys. So the halving for its further bad records does not delay them.
 //
 // No IO. Lives on the sink's thread. Owned by ServiceTarget. Bounded by SinkSettings.
 #pragma once
 
+#include <array>
 #include <deque>
 #include <list>
+#include <optional>
 #include <vector>
 
 #include <boost/unordered/unordered_flat_map.hpp>
+#include <boost/unordered/unordered_flat_set.hpp>
 
 #include "broker/connector/sink_feed.hpp"
 #include "storage/base/back_off.hpp"
@@ -64,7 +69,7 @@ class BatchQueue {
 
   void add(BatchItem item, Instant now);
   // Sends the items that are queued now without waiting for more.
-  void flush(Instant now) { due_at_ = std::min(due_at_, now); }
+  void flush(Instant now);
   // Returns the next batch, or none. Each batch comes back through on_attempt().
   std::vector<BatchItem> next(Instant now);
   // Returns the items that are delivered or rejected.
@@ -72,9 +77,22 @@ class BatchQueue {
                                     Instant now);
 
   Instant deadline() const;  // From when next() returns a batch.
-  bool is_sending() const { return is_in_flight_ || !retries_.empty(); }
+  bool is_sending() const {
+    return is_in_flight_ || !tracks_[usual].retries.empty() || !tracks_[odd].retries.empty();
+  }
 
  private:
+  // All unfinished items of a key are in one track.
+  struct Track {
+    std::deque<BatchItem> ready;
+    std::uint64_t ready_bytes = 0;
+    std::vector<std::vector<BatchItem>> retries;  // The last one is sent first.
+    Instant due_at{};
+  };
+  static constexpr std::size_t usual = 0, odd = 1;
+
+  Instant deadline_of(const Track& track) const;
+  void set_key_aside(std::uint64_t key_hash, Instant now);
   void make_ready(BatchItem item, Instant due_at);
   void release_key(std::uint64_t key_hash, Instant now);
   void schedule_retry(std::vector<BatchItem> batch, const BatchAttempt& attempt, Instant now);
@@ -82,12 +100,14 @@ class BatchQueue {
   const BatchLimits limits_;
   Rng rng_;
   BackOff back_off_{Millis{100}, Seconds{5}};
-  std::deque<BatchItem> ready_;
-  std::uint64_t ready_bytes_ = 0;
-  // With one_per_key: the keys that have an item in ready_ or in a batch, and their later items.
+  std::array<Track, 2> tracks_;
+  std::size_t current_ = usual;  // The track of the latest batch.
+  boost::unordered_flat_set<std::uint64_t> odd_keys_;
+  Instant forget_odd_keys_at_{};
+  // With one_per_key: the keys that have an item in a track or in a batch, and their later items.
   boost::unordered_flat_map<std::uint64_t, std::list<BatchItem>> blocked_;
-  std::vector<std::vector<BatchItem>> retries_;  // The last one is sent first.
-  Instant due_at_{}, retry_at_{};
+  // Set when a batch has failed; cleared when it is sent again. Both tracks wait meanwhile.
+  std::optional<Instant> retry_at_;
   bool is_in_flight_ = false;
 };
 

@@ -76,6 +76,26 @@ TEST_CASE("Each item is delivered once and in its key's order, or rejected alone
   CHECK(service.stored == expected);
 }
 
+TEST_CASE("The halving for an odd key does not delay the other keys", "[sink]") {
+  const bool keeps_lane_order = GENERATE(false, true);
+  BatchQueue queue{{.records = 500, .bytes = 500, .keeps_lane_order = keeps_lane_order}, Rng{1}};
+  for (std::uint64_t offset = 0; offset < 400; ++offset) queue.add(item_at(offset, offset % 2), {});
+  std::vector<std::uint64_t> finished;
+  std::size_t requests = 0;
+  for (std::size_t delivered = 0; delivered < 200; ++requests) {
+    std::vector<BatchItem> batch = queue.next({});
+    REQUIRE_FALSE(batch.empty());
+    const bool is_rejected = std::ranges::count(batch, 1u, &BatchItem::key_hash) != 0;
+    if (!is_rejected) {
+      for (BatchItem& item : batch) item.fate = Fate::delivered;
+      delivered += batch.size();
+    }
+    for (const BatchItem& item : queue.on_attempt(std::move(batch), {"", is_rejected}, {}))
+      finished.push_back(item.place.offset);
+  }
+  CHECK((keeps_lane_order ? std::ranges::is_sorted(finished) : requests < 30));
+}
+
 TEST_CASE("A batch waits to fill, and a retry waits as long as the service asks", "[sink]") {
   BatchQueue queue{{2, 100, Millis{500}}, Rng{1}};
   const Instant start{Seconds{1}};

@@ -34,7 +34,8 @@ ServiceTarget::ServiceTarget(boost::asio::io_context& context, SinkTargetOwner& 
       credentials_(aws_access_of(config), cancellation_),
       timer_(context),
       workers_(config.connections) {
-  const ServiceTraits traits = service_->traits();
+  ServiceTraits traits = service_->traits();
+  traits.limits.keeps_lane_order = keeps_records_whole_;  // Such a service stores DeliveryMarks.
   Rng rng{std::random_device{}()};
   for (std::uint32_t count = 0; count < config.connections; ++count) {
     channels_.push_back(
@@ -106,7 +107,7 @@ void ServiceTarget::on_timer() {
   wake_at_ = Instant::never();
   run_began_.reset();
   // The owner learns of a rejection before a later record is sent, because it may have to stall.
-  if (!unfit_.empty()) return report(std::exchange(unfit_, {}));
+  if (!unfit_.empty()) return report(std::exchange(unfit_, {}), Refusal::invalid);
   const Instant now = SystemClock{}.now();
   bool is_sending = false;
   Instant deadline = Instant::never();
@@ -131,17 +132,18 @@ void ServiceTarget::start_request(Channel& channel, std::vector<BatchItem> batch
       [this, &channel](Outcome outcome) {
         const BatchAttempt& attempt = outcome.second;
         if (!attempt.error.empty() && !attempt.is_rejected) owner_.on_target_trouble(attempt.error);
-        report(channel.queue.on_attempt(std::move(outcome.first), attempt, SystemClock{}.now()));
+        report(channel.queue.on_attempt(std::move(outcome.first), attempt, SystemClock{}.now()),
+               Refusal::unfit);
       });
 }
 
-void ServiceTarget::report(const std::vector<BatchItem>& items) {
+void ServiceTarget::report(const std::vector<BatchItem>& items, Refusal refusal) {
   for (const BatchItem& item : items) {
     for (std::uint32_t part = 0; part < item.parts; ++part) {
       if (item.fate == BatchItem::Fate::delivered) {
         owner_.on_delivered(item.place);
       } else {
-        owner_.on_refused(item.place, Refusal::unfit, item.data);
+        owner_.on_refused(item.place, refusal, item.data);
       }
     }
   }

@@ -42,7 +42,7 @@ class ServiceTarget final : public SinkTarget {
   template <class Work, class Then>
   void run_blocking(Work work, Then then);
   void start_request(Channel& channel, std::vector<BatchItem> batch);
-  void report(const std::vector<BatchItem>& items);
+  void report(const std::vector<BatchItem>& items, Refusal refusal);
   void wake_at(Instant at);
   void on_timer();
 
