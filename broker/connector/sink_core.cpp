@@ -41,14 +41,14 @@ void SinkCore::judge(Instant now) {
   if (last_error_.empty())
     last_error_ = ready_ ? "the target is not responding" : "the target is unreachable";
   enter(State::stalled, now);
-  if (!open_) return;
+  if (!open_ || (settings_.keeps_requests && ready_ && lanes_.expired.none())) return;
   if (now - moved_at_ < given_up_after) return wait_until(moved_at_ + given_up_after);
   fail("the target has not responded for 5 minutes", now);
 }
 
 void SinkCore::moved(Instant now) {
   moved_at_ = now;
-  if (state_ == State::paused) return;
+  if (state_ == State::paused || screen_.is_stalled()) return;
   enter(State::delivering, now);
   last_error_.clear();
   back_off_.reset();
@@ -57,6 +57,7 @@ void SinkCore::moved(Instant now) {
 void SinkCore::drop_target() {
   for (auto& [lane, feed] : feeds_) feed.go_back();
   burials_.clear();
+  screen_.release();
   closing_ = closing_ || open_;
   open_ = ready_ = false;
 }
@@ -88,7 +89,7 @@ bool SinkCore::is_at_rest() const {
 
 bool SinkCore::wants_flush() const {
   if (load_.under_way == 0) return false;
-  if (state_ != State::delivering || batches_.single) return true;
+  if (state_ != State::delivering || batches_.single || screen_.is_active()) return true;
   return !has_room() && !committing_ &&
          std::ranges::none_of(feeds_, [](const auto& feed) { return feed.second.wants_commit(); });
 }
@@ -149,6 +150,7 @@ void SinkCore::on_looked(const std::vector<SinkLane>& lanes, Instant now) {
     if (settings_.is_atomic && may_be_ahead) held_[feed.first] = feed.second.done();
     return true;
   });
+  lanes_.expired.reset();
   for (const SinkLane& each : lanes) {
     lanes_.unclaimed.set(each.lane, each.is_unclaimed);
     auto feed = feeds_.find(each.lane);
@@ -165,6 +167,7 @@ void SinkCore::on_looked(const std::vector<SinkLane>& lanes, Instant now) {
       if (!held.empty()) pass_to(feed->second, held.mapped());
     }
     counters_.lost += feed->second.update(each);
+    lanes_.expired.set(each.lane, each.first > feed->second.done());
   }
 }
 
@@ -194,6 +197,10 @@ bool SinkCore::take(SinkPlace place, const SinkParcel& parcel, Instant now) {
   }
   if (load_.under_way == 0) moved_at_ = now;
   counters_.lost += feed->second.add(place.offset, parcel);
+  if (batches_.single) {  // The target is not replaced while this record is in flight.
+    std::uint64_t& last = suspects_[place.lane];
+    last = std::max(last, place.offset);
+  }
   return true;
 }
 
@@ -206,7 +213,10 @@ void SinkCore::on_read(const Read& read, bool to_its_end) {
 
 void SinkCore::on_delivered(SinkPlace place, Instant now) {
   const auto feed = feeds_.find(place.lane);
-  if (feed == feeds_.end() || !feed->second.arrive(place.offset)) return;
+  if (feed == feeds_.end() || !feed->second.is_under_way(place.offset)) return;
+  const SinkParcel parcel = feed->second.parcel_at(place.offset);
+  if (!feed->second.arrive(place.offset)) return;
+  screen_.on_accepted(parcel);
   ++counters_.delivered;
   moved(now);
 }
@@ -218,7 +228,16 @@ void SinkCore::on_refused(SinkPlace place, Refusal refusal, BytesView why, Insta
   const bool buries =
       refusal == Refusal::homeless ? settings_.buries_homeless : settings_.buries_unfit;
   if (is_certain && buries) {
-    if (feed->second.bury(place.offset)) burials_.push_back({place, refusal, Bytes{why}});
+    if (feed->second.bury(place.offset)) {
+      Bury bury{place, refusal == Refusal::together ? Refusal::unfit : refusal, Bytes{why}};
+      if ((settings_.screens_rejections && bury.refusal == Refusal::unfit) ||
+          screen_.holds(place.lane)) {
+        screen_.hold(std::move(bury), feed->second.parcel_at(place.offset), now);
+        moved_at_ = now;
+      } else {
+        burials_.push_back(std::move(bury));
+      }
+    }
     feed->second.arrive(place.offset);
     return;
   }
@@ -260,10 +279,11 @@ void SinkCore::on_committed(const std::vector<SinkPlace>& offsets, bool ok, Inst
 
 std::optional<SinkCore::Action> SinkCore::next(Instant now) {
   deadline_ = Instant::never();
+  screen_rejections(now);
   judge(now);
   if (batches_.single) clear_suspects();
   // From one target to the other kind.
-  if (open_ && batches_.single == suspects_.empty()) drop_target();
+  if (open_ && batches_.single != wants_single()) drop_target();
   if (open_ && state_ == State::paused && load_.under_way == 0) drop_target();
   if (std::exchange(closing_, false)) return Close{};
   if (has_news_ && !looking_) {
@@ -277,6 +297,35 @@ std::optional<SinkCore::Action> SinkCore::next(Instant now) {
   if (auto commit = next_commit(now)) return commit;
   if (auto bury = next_burial()) return bury;
   return state_ == State::paused ? std::nullopt : next_of_target(now);
+}
+
+RejectionScreen::OtherLanes SinkCore::other_lanes() const {
+  RejectionScreen::OtherLanes others{.are_starved = !has_room() && !committing_};
+  for (const auto& [lane, feed] : feeds_) {
+    if (feed.wants_commit()) others.are_starved = false;
+    if (screen_.holds(lane)) continue;
+    if (feed.next() != feed.done()) others.have_in_flight = true;
+    if (feed.next() < feed.end()) others.have_unread = true;
+  }
+  return others;
+}
+
+void SinkCore::screen_rejections(Instant now) {
+  if (!screen_.is_active() || !ready_) return;
+  using enum RejectionScreen::Verdict;
+  const RejectionScreen::OtherLanes others = other_lanes();
+  switch (screen_.decide(others, now)) {
+    case wait:
+      // A paused sink reads no record that could settle the verdict.
+      if (state_ == State::paused && !others.have_in_flight) drop_target();
+      wait_until(screen_.deadline(now));
+      break;
+    case bury:
+      for (Bury& each : screen_.release()) burials_.push_back(std::move(each));
+      break;
+    case resend: drop_target(); break;
+    case stall: fail(screen_.stall_reason(), now); break;
+  }
 }
 
 std::optional<SinkCore::Action> SinkCore::next_commit(Instant now) {
@@ -314,12 +363,13 @@ std::optional<SinkCore::Action> SinkCore::next_of_target(Instant now) {
     return Open{batches_};
   }
   if (!ready_ || !has_room()) return std::nullopt;
-  return batches_.single ? next_suspect() : next_read();
+  if (!batches_.single) return next_read();
+  return screen_.is_active() ? next_probe() : next_suspect();
 }
 
 // The next refusal concerns half as many.
 void SinkCore::choose_batches() {
-  const bool was_single = std::exchange(batches_.single, !suspects_.empty());
+  const bool was_single = std::exchange(batches_.single, wants_single());
   const bool was_refused = batches_.single && !was_single;
   if (was_refused && batches_.halvings < halvings_max) ++batches_.halvings;
 }
@@ -339,6 +389,20 @@ std::optional<SinkCore::Action> SinkCore::next_suspect() {
     const std::uint64_t end =
         settings_.is_atomic ? std::min(last + 1, feed.end()) : feed.next() + 1;
     return Read{lane, feed.next(), end};
+  }
+  return std::nullopt;
+}
+
+// One record of each lane in turn, to learn whether the target accepts any.
+std::optional<SinkCore::Action> SinkCore::next_probe() {
+  if (!screen_.wants_records()) return std::nullopt;
+  auto entry = feeds_.upper_bound(last_read_);
+  for (std::size_t checked = 0; checked < feeds_.size(); ++checked, ++entry) {
+    if (entry == feeds_.end()) entry = feeds_.begin();
+    const auto& [lane, feed] = *entry;
+    if (feed.next() != feed.done() || !feed.has_more() || lanes_.unclaimed.test(lane)) continue;
+    last_read_ = lane;
+    return Read{lane, feed.next(), feed.next() + 1};
   }
   return std::nullopt;
 }

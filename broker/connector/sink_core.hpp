@@ -18,6 +18,7 @@
 // way, and the order of a key never turns round. A batch that was refused goes again as single
 // records, one of each lane at a time: that finds the one that is at fault, and trying it again
 // repeats little else. Each refusal halves the batches that follow, until the target fails.
+// RejectionScreen decides whether a record that was refused alone becomes a dead letter.
 #pragma once
 
 #include <bitset>
@@ -26,6 +27,7 @@
 #include <optional>
 #include <variant>
 
+#include "broker/connector/rejection_screen.hpp"
 #include "broker/connector/sink_values.hpp"
 #include "storage/base/back_off.hpp"
 #include "storage/base/result.hpp"
@@ -48,11 +50,7 @@ class SinkCore {
   struct Commit {  // Of each lane the offset that follows: on_committed().
     std::vector<SinkPlace> offsets;
   };
-  struct Bury {  // Make it a dead letter: on_buried().
-    SinkPlace place;
-    Refusal refusal = Refusal::unfit;
-    Bytes text;
-  };
+  using Bury = SinkRejection;  // Make it a dead letter: on_buried().
   using Action = std::variant<Look, Open, Close, Read, Commit, Bury>;
 
   SinkCore(SinkSettings settings, Rng rng) : settings_(settings), rng_(rng) {}
@@ -101,12 +99,16 @@ class SinkCore {
   void fail(BytesView why, Instant now);
   void moved(Instant now);
   bool has_room() const;
+  bool wants_single() const { return !suspects_.empty() || screen_.is_probing(); }
+  RejectionScreen::OtherLanes other_lanes() const;
+  void screen_rejections(Instant now);
   void choose_batches();
   void clear_suspects();
   std::optional<Action> next_burial();
   std::optional<Action> next_of_target(Instant now);
   std::optional<Action> next_read();
   std::optional<Action> next_suspect();
+  std::optional<Action> next_probe();
   std::optional<Action> next_commit(Instant now);
   void wait_until(Instant at) { deadline_ = std::min(deadline_, at); }
 
@@ -120,9 +122,11 @@ class SinkCore {
   struct LaneSets {
     std::bitset<cluster::lane_count> empty;  // Had never had a record when we looked.
     std::bitset<cluster::lane_count> unclaimed;
+    std::bitset<cluster::lane_count> expired;  // Retention has removed records that are in flight.
   } lanes_;
   std::map<LaneId, std::uint64_t> held_;  // Of lanes that are not known yet.
   LaneId last_read_ = 0;
+  RejectionScreen screen_;
   std::deque<Bury> burials_;
   SinkLoad load_;  // Of all feeds.
   SinkCounters counters_;

@@ -61,6 +61,7 @@ struct SinkParcel {
   std::uint32_t parts = 1;  // 0: nothing; it counts as delivered.
   std::uint32_t bytes = 0;
   WallMillis received_at = 0;
+  std::uint64_t key_hash = 0;
 };
 
 // Of all lanes together: what is in memory, or may come twice after a crash.
@@ -102,6 +103,10 @@ class SinkFeed {
   std::uint64_t next() const { return next_; }
   std::uint64_t end() const { return end_; }
   bool is_under_way(std::uint64_t offset) const { return find(offset) != nullptr; }
+  // REQUIRES: is_under_way(offset).
+  SinkParcel parcel_at(std::uint64_t offset) const {
+    return rows_.at(static_cast<std::size_t>(offset - base_)).parcel;
+  }
   std::uint64_t behind() const { return gaps_.count(done_, end_); }
   std::optional<WallMillis> oldest() const;  // Of what is behind.
 

@@ -91,7 +91,7 @@ void KafkaTarget::on_events() {
 
 void KafkaTarget::send(SinkPlace place, const SinkRecord& record) {
   if (Bytes fault = fault_of(record); !fault.empty()) {
-    told_.push_back({place, Refusal::unfit, std::move(fault)});
+    told_.push_back({place, Refusal::invalid, std::move(fault)});
     return client_.look_again();
   }
   if (free_places_.empty()) {
@@ -109,7 +109,7 @@ void KafkaTarget::on_rejected(std::size_t slot, int code) {
   free_places_.push_back(slot);
   if (code == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE) {  // By itself, as we know ourselves.
     told_.push_back(
-        {place, Refusal::unfit, rd_kafka_err2str(RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE)});
+        {place, Refusal::invalid, rd_kafka_err2str(RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE)});
   } else {
     note(place, code);
   }

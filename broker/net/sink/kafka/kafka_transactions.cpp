@@ -224,7 +224,7 @@ void KafkaTransactions::produce_all() {
     if (code == RD_KAFKA_RESP_ERR_NO_ERROR) {
       ++unreported_;
     } else if (code == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE) {  // By itself, as we know ourselves.
-      refuse(sent_, at, Refusal::unfit, why);
+      refuse(sent_, at, Refusal::invalid, why);
     } else if (const auto refusal = refusal_of(code)) {
       refuse(sent_, at, *refusal, why);
     } else if (failure_.empty()) {
@@ -335,7 +335,7 @@ void KafkaTransactions::send(SinkPlace place, const SinkRecord& record) {
   Bytes why = refusal ? waiting_.back().why : Bytes{};
   waiting_.push_back({place, record, refusal, std::move(why)});
   if (const Bytes fault = fault_of(record); !fault.empty()) {
-    refuse(waiting_, waiting_.size() - 1, Refusal::unfit, fault);
+    refuse(waiting_, waiting_.size() - 1, Refusal::invalid, fault);
   }
   look();
 }
