@@ -59,6 +59,7 @@ def test_a_batch_has_json_lines_headers_and_a_key(scripted, start_broker, join):
 
 def test_a_retry_has_the_same_key_and_obeys_retry_after(scripted, start_broker, join):
     times, responses = [], [Response(429, headers={"Retry-After": "2"}), Response(500), None]
+    responses.append(Response(409, "still running"))
 
     def script(_):
         times.append(time.monotonic())
@@ -73,8 +74,8 @@ def test_a_retry_has_the_same_key_and_obeys_retry_after(scripted, start_broker, 
     await_drained(broker)
     assert times[1] - times[0] >= 2
     keys = [request.headers["Idempotency-Key"] for request in server.requests]
-    assert numbers(server.requests) == [0, 0, 0, 0, 1] and len(set(keys[:4])) == 1
-    assert keys[4] != keys[0]
+    assert numbers(server.requests) == [0, 0, 0, 0, 0, 1] and len(set(keys[:5])) == 1
+    assert keys[5] != keys[0]
 
 
 @pytest.mark.parametrize("status", [400, 413, 422])
@@ -94,6 +95,21 @@ def test_a_rejected_record_alone_becomes_a_dead_letter(scripted, start_broker, j
     assert [letter["payload"]["n"] for letter in letters] == [13, 14, 77]
     assert f"HTTP {status}" in str(letters[0]) and "no [2J good" in str(letters[0])
     assert numbers(accepted) == [n for n in range(100) if n not in (13, 14, 77)]
+
+
+def test_an_operator_can_declare_the_records_of_all_keys_bad(scripted, start_broker, join):
+    server = scripted(lambda _: Response(422, "no speed"))
+    broker = start_broker("", sections("http", f"url {server.url}"))
+    car = join(broker)
+    for key in range(20):
+        send(car, key, range(2))
+    remedy = "refused_record always_dead_letter"
+    assert remedy in await_state(broker, "stalled")["last_error"]
+    text = broker.config_file.read_text()
+    broker.config_file.write_text(text.replace(server.url, f"{server.url}\n{remedy}"))
+    assert broker.api("POST", "/v1/config/reload")[1] == {"problems": []}
+    await_drained(broker)
+    assert len(broker.records("dead-letter")) == 40
 
 
 def test_with_stall_no_record_passes_a_rejected_one(scripted, start_broker, join):

@@ -11,7 +11,9 @@ namespace {
 class Webhook final : public SinkService {
  public:
   explicit Webhook(ServiceSetup& setup)
-      : stream_(setup.stream), url_(setup.url("url", true)), limits_(setup.limits()) {}
+      : stream_(setup.stream), url_(setup.url("url", true)), limits_(setup.limits()) {
+    limits_.has_idempotency_key = true;
+  }
 
   ServiceTraits traits() const override { return {url_.origin(), limits_}; }
 
@@ -40,7 +42,7 @@ class Webhook final : public SinkService {
 
   const Bytes stream_;
   const HttpUrl url_;
-  const BatchLimits limits_;
+  BatchLimits limits_;
 };
 
 }  // namespace
