@@ -112,6 +112,12 @@ groups:
         annotations:
           summary: "The rule {{ $labels.rule }} produces dead letters"
           description: Run naru stream tail dead-letter.
+      - alert: NaruSinkDeadLetters
+        expr: sum by (job, sink) (increase(naru_sink_dead_letters_total[10m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The sink {{ $labels.sink }} produces dead letters"
+          description: Run naru stream tail dead-letter, and redrive them before they expire.
       - alert: NaruSinkBehind
         expr: max by (job, sink) (naru_sink_lag_seconds) > 600
         for: 5m

@@ -37,6 +37,7 @@ CASES = {
     "NaruMessagesDropped": {'naru_dropped_total{cause="queue_full"}': ("0x27 1x2", "5x30"),
                             'naru_dropped_total{cause="expired"}': ("0x30", "0+9x30")},
     "NaruDeadLetters": {'naru_rule_dead_letters_total{rule="r"}': ("0+1x30", "7x30")},
+    "NaruSinkDeadLetters": {'naru_sink_dead_letters_total{sink="s"}': ("0x27 4x2", "4x30")},
     "NaruSinkBehind": {'naru_sink_lag_seconds{sink="s"}': ("0+60x30", "60x30")},
     "NaruSinkLostRecords": {'naru_sink_lost_total{sink="s"}': ("0x27 4x2", "4x30")},
     "NaruSourceStalled": {'naru_source_stalled{source="s"}': ("1x30", "0x28 1 1")},
