@@ -6,6 +6,7 @@ import os
 import pytest
 
 import sink_servers
+from kafka_destination import KAFKA_DESTINATIONS
 from scripted_http import ScriptedServer
 from sink_destinations import DESTINATIONS
 
@@ -42,13 +43,16 @@ def service():
 
 
 @pytest.fixture
-def destination(service, unique):
+def destination(service, unique, request):
     """destination("s3") returns a new bucket, and likewise for the other kinds."""
     with contextlib.ExitStack() as stack:
 
         def make(kind):
-            make_one = DESTINATIONS[kind]
-            server = make_one.server_name and service(make_one.server_name)
+            if make_one := KAFKA_DESTINATIONS.get(kind):
+                server = request.getfixturevalue("kafka")
+            else:
+                make_one = DESTINATIONS[kind]
+                server = make_one.server_name and service(make_one.server_name)
             return stack.enter_context(contextlib.closing(make_one(server, unique("fleet"))))
 
         yield make

@@ -2,18 +2,28 @@
 
 import collections
 import contextlib
+import json
+import os
+import pathlib
 import signal
+import time
 
 import pytest
 
 from kafka_checks import Devices, await_drained, await_state, sink
+from kafka_destination import KAFKA_DESTINATIONS, MESSAGE_BYTES_MAX
 from narud_server import wait_until
 from replicated_cluster import ReplicatedCluster, await_balance, await_leaders, wipe
 from sink_destinations import DESTINATIONS
+from sink_rejections import FAILURE_BODIES, ODD_KEY, failing_with_200, rejecting_all, rejecting_odd_key
 
 CARS = [f"car{number}" for number in range(24)]
 ROUND = 3  # Records of each car in each step.
+TIMEOUT_SECONDS = 2
 SMOKE = {
+    ("postgres", "rejects_everything"),
+    ("http", "rejects_one_key"),
+    ("opentsdb", "fails_with_200"),
     ("http", "throttles"),
     ("s3", "narud_is_killed"),
     ("s3-parquet", "leader_freezes"),
@@ -50,6 +60,58 @@ def throttles(target, broker, devices):
     with target.throttling():
         devices.send(broker, ROUND)
         await_error(broker)
+
+
+def fails_with_200(target, broker, devices):
+    """A record counts as delivered only if the service has stored it."""
+    delivered = sink(broker)["delivered"]
+    with failing_with_200(target):
+        devices.send(broker, ROUND)
+        await_error(broker)
+        assert sink(broker)["delivered"] == delivered
+
+
+def rejects_everything(target, broker, devices):
+    """A fault of the target makes no dead letters."""
+    with rejecting_all(target) as cause:
+        devices.send(broker, ROUND)
+        await_error(broker)
+        wait_until(lambda: cause in str(broker.status()["problems"]), 30, "the cause")
+        devices.send(broker, ROUND)
+        assert sink(broker)["lag"] == 2 * ROUND * len(CARS)
+
+
+def rejects_one_key(target, broker, devices):
+    """An odd device does not stop the others. Returns the number of dead letters."""
+    odd = devices.join(broker)
+    with rejecting_odd_key(target):
+        for number in range(ROUND):
+            devices.send(broker, 1)
+            payload = {"n": number, "noise": os.urandom(MESSAGE_BYTES_MAX).hex()}
+            odd.publish(f"report/{ODD_KEY}", json.dumps(payload), 1)
+        await_drained(broker)
+    assert "rejects nearly all" not in broker.log()
+    return 0 if target.kind == "s3" else ROUND
+
+
+def count_connections(target, broker):
+    if target.kind == "postgres":  # A backend can outlive its socket.
+        return len(target.rows(f"select 1 from pg_stat_activity where usename = '{target.name}'"))
+    return sum(each.is_socket() for each in pathlib.Path(f"/proc/{broker.process.pid}/fd").iterdir())
+
+
+def stays_slow(target, broker, devices):
+    """Retries neither pile up connections nor change their idempotency key."""
+    with target.hanging():
+        devices.send(broker, ROUND)
+        target.await_hung_request()
+        await_error(broker)
+        before = count_connections(target, broker)
+        time.sleep(5 * TIMEOUT_SECONDS)
+        if target.kind == "http":
+            retries = target.front.requests[-target.hung_requests :]
+            assert len({each.headers["Idempotency-Key"] for each in retries}) == 1 < len(retries)
+        wait_until(lambda: count_connections(target, broker) <= before, 30, "no more connections")
 
 
 def restarts(target, broker, devices):
@@ -91,11 +153,15 @@ def leader_freezes(target, nodes, devices):
 
 
 def cases():
-    for kind in DESTINATIONS:
+    for kind in DESTINATIONS | KAFKA_DESTINATIONS:
         for fault in (
             refuses,
             hangs,
             throttles,
+            *([fails_with_200] if kind in FAILURE_BODIES else []),
+            rejects_everything,
+            rejects_one_key,
+            stays_slow,
             restarts,
             narud_is_killed,
             leader_is_lost,
@@ -112,7 +178,7 @@ def test_the_acknowledged_records_are_delivered(
     kind, fault, destination, start_broker, servers, join
 ):
     target = destination(kind)
-    sections = target.sections("timeout 2s")
+    sections = target.sections("" if target.kind == "kafka" else f"timeout {TIMEOUT_SECONDS}s")
     devices = Devices(join, CARS)
     with contextlib.ExitStack() as stack:
         if fault in (leader_is_lost, leader_freezes):
@@ -125,16 +191,18 @@ def test_the_acknowledged_records_are_delivered(
             subject = broker = start_broker("", sections)
         devices.send(broker, ROUND)
         await_drained(broker, 120)
-        fault(target, subject, devices)
+        dead_letters = fault(target, subject, devices) or 0
         devices.send(broker, ROUND)
         await_drained(broker, 120)
         wait_until(lambda: sink(broker)["state"] == "delivering", 60, "a healthy sink")
-        assert sink(broker)["dead_letters"] == sink(broker)["lost"] == 0
+        assert (sink(broker)["dead_letters"], sink(broker)["lost"]) == (dead_letters, 0)
 
     arrived = target.arrived()
     first_arrivals = collections.defaultdict(list)
     for key, number in dict.fromkeys(arrived if target.is_ordered else sorted(arrived)):
         first_arrivals[key].append(number)
+    if fault is rejects_one_key:
+        assert len(first_arrivals.pop(ODD_KEY, [])) == ROUND - dead_letters
     assert first_arrivals == devices.acknowledged
     if target.is_exactly_once:
         assert len(arrived) == len(set(arrived))
