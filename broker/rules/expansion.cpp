@@ -116,8 +116,7 @@ SomeParts expand(const StreamRow& row, std::size_t from, std::size_t end) {
 }
 
 std::vector<StreamRow> expand(const StreamRow& row) {
-  const auto note = static_cast<StreamNote>(row.note);
-  if (note != StreamNote::envelope && note != StreamNote::paced) return {row};
+  if (split_of(static_cast<StreamNote>(row.note), row.note_text).empty()) return {row};
   std::vector<StreamRow> parts = expand(row, 0, parts_max).rows;
   if (parts.empty()) return {row};
   return parts;

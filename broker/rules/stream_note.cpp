@@ -8,9 +8,9 @@ namespace naru::broker {
 
 namespace {
 
-constexpr std::array<std::string_view, 11> note_names = {
+constexpr std::array<std::string_view, 12> note_names = {
     "none",      "key_missing", "not_json", "key_too_long", "too_many_keys", "wrong_type",
-    "not_split", "envelope",    "refused",  "no_topic",     "paced"};
+    "not_split", "envelope",    "refused",  "no_topic",     "paced",         "redriven"};
 
 constexpr BytesView sink_mark = "sink ";
 constexpr BytesView comma = ", ";
@@ -61,6 +61,17 @@ std::optional<SinkNote> parse_sink_note(BytesView rule) {
   note.stream = rule.substr(0, second);
   if (second != BytesView::npos) note.split = rule.substr(second + comma.size());
   return note;
+}
+
+BytesView split_of(StreamNote note, BytesView note_text) {
+  const bool may_split =
+      note == StreamNote::envelope || note == StreamNote::paced || note == StreamNote::redriven;
+  return may_split ? parse_split_note(note, note_text).split : BytesView{};
+}
+
+bool is_for_sink(StreamNote note, BytesView note_text, BytesView sink) {
+  return note != StreamNote::redriven ||
+         parse_note_text(note_text).rule == Bytes{sink_mark}.append(sink);
 }
 
 }  // namespace naru::broker

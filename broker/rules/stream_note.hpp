@@ -29,10 +29,14 @@ enum class StreamNote : std::uint8_t {
   refused,     // By the target of a sink: too large, for instance.
   no_topic,    // The target has no such topic, or not for us.
   paced,       // An envelope on its way to its lane, which appends its parts one after another.
+  // A former dead letter that only one sink reads. The text is "sink NAME", or "sink NAME: SPLIT"
+  // for an envelope. Needs format version 3.
+  redriven,
 };
 std::string_view name(StreamNote note);
 constexpr bool is_dead(StreamNote note) {
-  return note != StreamNote::none && note != StreamNote::envelope && note != StreamNote::paced;
+  return note != StreamNote::none && note != StreamNote::envelope && note != StreamNote::paced &&
+         note != StreamNote::redriven;
 }
 
 struct NoteText {
@@ -57,5 +61,10 @@ struct SinkNote {
 };
 Bytes text_of(const SinkNote& note);
 std::optional<SinkNote> parse_sink_note(BytesView rule);
+
+// Returns the array that makes a stored record an envelope, or an empty string.
+BytesView split_of(StreamNote note, BytesView note_text);
+// Returns false if the record was redriven to another sink.
+bool is_for_sink(StreamNote note, BytesView note_text, BytesView sink);
 
 }  // namespace naru::broker

@@ -44,6 +44,7 @@ class LaneWalk {
       ByteReader offset{key.substr(key.size() - std::min<std::size_t>(key.size(), 8))};
       offset_ = offset.u64();
       if (storage::decode_row(at_->value(), row_) && row_.message &&
+          static_cast<StreamNote>(row_.note) != StreamNote::redriven &&
           (key_.empty() || row_.key == key_)) {
         const MessageRef message = Message::decode(*row_.message);
         if (message) received_at_ = message->view().stamp.received_at;

@@ -28,7 +28,7 @@ StreamCursor end_of(const StreamSpans& spans) {
   return cursor;
 }
 
-std::vector<DeadLetter> letters_of(const Page& page) {
+std::vector<DeadLetter> letters_of(const Page& page, const std::vector<SinkFacts>& sinks) {
   std::vector<DeadLetter> letters;
   for (const Bytes& text : page.records) {
     const auto record = parse_json(text);
@@ -36,6 +36,10 @@ std::vector<DeadLetter> letters_of(const Page& page) {
     DeadLetter letter{
         record->value("key", Bytes{}), static_cast<StreamNote>(record->value("note_number", 0)),
         record->value("note_text", Bytes{}), bytes ? storage::Message::decode(*bytes) : nullptr};
+    const auto sink = parse_sink_note(parse_note_text(letter.note_text).rule);
+    letter.is_sink_removed = sink && std::ranges::none_of(sinks, [&](const SinkFacts& each) {
+                               return each.name == sink->sink && each.stream == sink->stream;
+                             });
     if (letter.message) letters.push_back(std::move(letter));
   }
   return letters;
@@ -202,7 +206,7 @@ Answer redrive_letters(Call call) {
   auto reading = await_page(call.control, wish, std::move(state), request, std::move(patience));
   const Page page = co_await std::move(reading);
   if (page.failure) co_return refuse(*page.failure);
-  auto redriving = redrive(call.control, letters_of(page));
+  auto redriving = redrive(call.control, letters_of(page, call.control->facts().sinks));
   const std::optional<Redriven> done = co_await std::move(redriving);
   if (!done) co_return not_committed();
   auto committing = commit_position(call.control, wish.name, Bytes{redriver},

@@ -15,6 +15,7 @@ struct DeadLetter {
   StreamNote note = StreamNote::none;
   Bytes note_text;
   storage::MessageRef message;
+  bool is_sink_removed = false;  // Set if the sink that rejected it no longer reads that stream.
 };
 struct Redriven {
   std::uint64_t taken = 0;     // By their rules, on their way to streams.

@@ -189,7 +189,8 @@ std::optional<hop::StreamAppend> RuleEngine::ingest(const TopicClass& target,
   return append_of({}, std::move(dead), message, repeat);
 }
 
-// All sinks of the stream get it, and whoever reads it.
+// The record gets a new sequence, or the target's readers would drop it as a repeat. A node of an
+// earlier release cannot skip it, so below format version 3 every reader of the stream gets it.
 hop::StreamAppend RuleEngine::back_to_stream(const DeadLetter& letter, const SinkNote& was) const {
   Rule::Outcome outcome;
   outcome.key = letter.key;
@@ -198,6 +199,8 @@ hop::StreamAppend RuleEngine::back_to_stream(const DeadLetter& letter, const Sin
     outcome.note = StreamNote::envelope;
     outcome.note_text.append(": ").append(was.split);
   }
+  if (settings_.cluster.format_version >= device_records_version)
+    outcome.note = StreamNote::redriven;
   Rule rule;
   rule.stream = was.stream;
   return append_of(rule, std::move(outcome), letter.message, Repeat::none);
@@ -206,14 +209,15 @@ hop::StreamAppend RuleEngine::back_to_stream(const DeadLetter& letter, const Sin
 std::optional<hop::StreamAppend> RuleEngine::ask_again(const DeadLetter& letter) {
   const BytesView from = parse_note_text(letter.note_text).rule;
   const auto sink = parse_sink_note(from);
-  if (sink && settings_.stream_keys.contains(sink->stream)) return back_to_stream(letter, *sink);
+  if (sink && !letter.is_sink_removed && settings_.stream_keys.contains(sink->stream))
+    return back_to_stream(letter, *sink);
   const auto rule = std::ranges::find(rules_, from, &Rule::name);
   const auto place = static_cast<std::size_t>(rule - rules_.begin());
   // Without a rule that takes it, it stays what it is.
   if (rule == rules_.end() || from.empty() || is_disabled(place) ||
       (rule->stream == state_stream && !may_change_state(letter))) {
     Rule::Outcome same;
-    same.key = Bytes{letter.message->view().sender};
+    same.key = sink ? letter.key : Bytes{letter.message->view().sender};
     same.note = letter.note;
     same.note_text = letter.note_text;
     return append_of({}, std::move(same), letter.message, Repeat::none);
