@@ -23,11 +23,12 @@ std::vector<std::uint64_t> parse_mark_numbers(BytesView text) {
 }  // namespace
 
 bool DeliveryMark::covers(const BatchItem& item) const {
-  return item.place.offset < next && item.received_at <= latest &&
+  return item.place.rewind == rewind && item.place.offset < next && item.received_at <= latest &&
          std::ranges::count(rejected, item.place.offset) == 0;
 }
 
 void DeliveryMark::add(const BatchItem& item, bool is_rejected) {
+  if (item.place.rewind != rewind) *this = {.rewind = item.place.rewind};
   const std::uint64_t offset = item.place.offset;
   const bool was_rejected = std::erase(rejected, offset) != 0 && item.received_at <= latest;
   if (!was_rejected) {
@@ -42,13 +43,16 @@ void DeliveryMark::add(const BatchItem& item, bool is_rejected) {
 Bytes DeliveryMark::text() const {
   Bytes out = std::to_string(next) + ' ' + std::to_string(latest);
   for (const std::uint64_t offset : rejected) out.append(" ").append(std::to_string(offset));
+  if (rewind != 0) out.append(" r").append(std::to_string(rewind));
   return out;
 }
 
 std::optional<DeliveryMark> DeliveryMark::parse(BytesView text) {
-  const std::vector<std::uint64_t> numbers = parse_mark_numbers(text);
-  if (numbers.size() < 2) return std::nullopt;
-  return DeliveryMark{numbers[0], numbers[1], {numbers.begin() + 2, numbers.end()}};
+  const std::vector<std::uint64_t> numbers = parse_mark_numbers(take_until(text, 'r'));
+  const std::vector<std::uint64_t> id = parse_mark_numbers(text.empty() ? "0" : text);
+  if (numbers.size() < 2 || id.size() != 1 || id[0] > rewind_id_max) return std::nullopt;
+  return DeliveryMark{
+      numbers[0], numbers[1], {numbers.begin() + 2, numbers.end()}, static_cast<RewindId>(id[0])};
 }
 
 Bytes source_text(MarkSource source) {

@@ -26,6 +26,7 @@ struct DeliveryMark {
   WallMillis latest = 0;
   // Offsets below `next` that the service rejected, and whose dead letters may not be stored yet.
   std::vector<std::uint64_t> rejected{};
+  RewindId rewind = 0;  // The mark covers no item of another rewind.
 
   bool operator==(const DeliveryMark&) const = default;
 
@@ -33,7 +34,7 @@ struct DeliveryMark {
   // REQUIRES: the items of a source are added in their order, and none is covered.
   void add(const BatchItem& item, bool is_rejected = false);
 
-  Bytes text() const;  // "NEXT LATEST REJECTED..."
+  Bytes text() const;  // "NEXT LATEST REJECTED... [rREWIND]"
   static std::optional<DeliveryMark> parse(BytesView text);
 };
 

@@ -98,8 +98,9 @@ void SinkCore::on_ready(const std::vector<SinkPlace>& held, Instant now) {
   if (!open_ || std::exchange(ready_, true)) return;
   for (const SinkPlace& each : held) {
     const auto feed = feeds_.find(each.lane);
-    if (feed == feeds_.end() || lanes_.unclaimed.test(each.lane)) {
-      held_[each.lane] = each.offset;
+    if (feed == feeds_.end() || lanes_.unclaimed.test(each.lane) ||
+        feed->second.rewind() != each.rewind) {
+      held_[{each.lane, each.rewind}] = each.offset;
     } else {
       pass_to(feed->second, each.offset);
     }
@@ -131,9 +132,22 @@ void SinkCore::on_failed(BytesView why, Instant now) {
 
 // ---- what there is -----------------------------------------------------------------------------
 
+// The target is replaced too, or its pending responses would confirm the records that are resent.
+void SinkCore::drop_rewound_feeds(const std::vector<SinkLane>& lanes) {
+  for (const SinkLane& lane : lanes) {
+    const auto feed = feeds_.find(lane.lane);
+    if (feed == feeds_.end() || feed->second.rewind() == lane.rewind) continue;
+    if (open_) drop_target();
+    suspects_.erase(lane.lane);
+    screen_ = {};
+    feeds_.erase(feed);
+  }
+}
+
 void SinkCore::on_looked(const std::vector<SinkLane>& lanes, Instant now) {
   looking_ = false;
   look_at_ = now + look_every;
+  drop_rewound_feeds(lanes);
   // A lane that another node leads now is that node's; ours must not come behind its records.
   const auto is_gone = [&](const auto& feed) {
     const auto lane = std::ranges::find(lanes, feed.first, &SinkLane::lane);
@@ -147,7 +161,8 @@ void SinkCore::on_looked(const std::vector<SinkLane>& lanes, Instant now) {
     if (!is_gone(feed)) return false;
     // The lane can return without this offset. A commit also succeeds when it skips a lost lane.
     const bool may_be_ahead = feed.second.wants_commit() || !lanes_.unclaimed.test(feed.first);
-    if (settings_.is_atomic && may_be_ahead) held_[feed.first] = feed.second.done();
+    if (settings_.is_atomic && may_be_ahead)
+      held_[{feed.first, feed.second.rewind()}] = feed.second.done();
     return true;
   });
   lanes_.expired.reset();
@@ -163,7 +178,7 @@ void SinkCore::on_looked(const std::vector<SinkLane>& lanes, Instant now) {
       if (known.next == 0 && lanes_.empty.test(each.lane)) known.next = 1;  // All of it was for us.
       feed = feeds_.try_emplace(each.lane, known, load_).first;
       if (each.is_unclaimed) continue;
-      const auto held = held_.extract(each.lane);
+      const auto held = held_.extract({each.lane, each.rewind});
       if (!held.empty()) pass_to(feed->second, held.mapped());
     }
     counters_.lost += feed->second.update(each);
@@ -269,7 +284,8 @@ void SinkCore::on_committed(const std::vector<SinkPlace>& offsets, bool ok, Inst
   }
   for (const SinkPlace& each : offsets) {
     const auto feed = feeds_.find(each.lane);
-    if (feed != feeds_.end()) feed->second.commit(each.offset);
+    if (feed != feeds_.end() && feed->second.rewind() == each.rewind)
+      feed->second.commit(each.offset);
   }
   // Its target waits to hear that from the lanes.
   has_news_ = has_news_ || settings_.is_atomic;
@@ -332,7 +348,7 @@ std::optional<SinkCore::Action> SinkCore::next_commit(Instant now) {
   if (committing_) return std::nullopt;
   Commit commit;
   for (const auto& [lane, feed] : feeds_) {
-    if (feed.wants_commit()) commit.offsets.push_back({lane, feed.done()});
+    if (feed.wants_commit()) commit.offsets.push_back({lane, feed.done(), feed.rewind()});
   }
   if (commit.offsets.empty()) return std::nullopt;
   if (now < commit_at_) {

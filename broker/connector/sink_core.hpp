@@ -91,11 +91,13 @@ class SinkCore {
   const SinkCounters& counters() const { return counters_; }
   std::uint64_t lost_in_state() const { return counters_.lost - lost_before_; }
   SinkLag lag() const;
+  RewindId rewind_of(const Read& read) const { return feeds_.at(read.lane).rewind(); }
 
  private:
   void enter(State state, Instant now);
   void judge(Instant now);
   void drop_target();
+  void drop_rewound_feeds(const std::vector<SinkLane>& lanes);
   void fail(BytesView why, Instant now);
   void moved(Instant now);
   bool has_room() const;
@@ -124,7 +126,7 @@ class SinkCore {
     std::bitset<cluster::lane_count> unclaimed;
     std::bitset<cluster::lane_count> expired;  // Retention has removed records that are in flight.
   } lanes_;
-  std::map<LaneId, std::uint64_t> held_;  // Of lanes that are not known yet.
+  std::map<std::pair<LaneId, RewindId>, std::uint64_t> held_;  // Of lanes that are not known yet.
   LaneId last_read_ = 0;
   RejectionScreen screen_;
   std::deque<Bury> burials_;

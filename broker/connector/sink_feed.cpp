@@ -7,14 +7,10 @@
 
 namespace naru::broker {
 
-namespace {
-
 // An offset the lane never came to belongs to a store that was lost: all that there is now is new.
 std::uint64_t start_of(const SinkLane& lane) {
   return lane.next == 0 || lane.next > lane.end ? lane.first : lane.gaps.next(lane.next);
 }
-
-}  // namespace
 
 std::uint64_t records_behind(const SinkLane& lane) {
   return lane.gaps.count(std::max(start_of(lane), lane.first), lane.end);
@@ -22,6 +18,7 @@ std::uint64_t records_behind(const SinkLane& lane) {
 
 SinkFeed::SinkFeed(const SinkLane& lane, SinkLoad& load)
     : load_(load),
+      rewind_(lane.rewind),
       base_(start_of(lane)),
       done_(base_),
       next_(base_),

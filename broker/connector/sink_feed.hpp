@@ -23,9 +23,15 @@ using cluster::LaneId;
 // Begins the name under which a lane keeps a sink's offset, among the consumers of the stream.
 inline constexpr char sink_consumer_mark = '\0';
 
+// Identifies the latest `naru sinks rewind` of a lane; 0 if there was none. An offset that was
+// stored under another id, in the lane or in the target, no longer shows what the target holds.
+using RewindId = std::uint32_t;
+inline constexpr RewindId rewind_id_max = 1'000'000;
+
 struct SinkPlace {
   LaneId lane = 0;
   std::uint64_t offset = 0;
+  RewindId rewind = 0;
   bool operator==(const SinkPlace&) const = default;
 };
 
@@ -51,8 +57,11 @@ struct SinkLane {
   OffsetGaps gaps{};
   SinkWriter writer{};
   bool is_unclaimed = false;  // It counts towards the lag, but its records must not be sent yet.
+  RewindId rewind = 0;
 };
 
+// Returns the offset at which the sink continues. Retention may have deleted that record.
+std::uint64_t start_of(const SinkLane& lane);
 // What it has that the sink has not committed.
 std::uint64_t records_behind(const SinkLane& lane);
 
@@ -99,6 +108,7 @@ class SinkFeed {
     return next_ < end_ && (rows_.empty() || (!at_gap_ && gaps_.next(next_) == next_));
   }
   bool wants_commit() const { return committed_ != done_; }
+  RewindId rewind() const { return rewind_; }
   std::uint64_t done() const { return done_; }
   std::uint64_t next() const { return next_; }
   std::uint64_t end() const { return end_; }
@@ -123,6 +133,7 @@ class SinkFeed {
   void forget(const Row& row);
 
   SinkLoad& load_;
+  const RewindId rewind_;
   std::deque<Row> rows_;  // From base_ to next_.
   std::uint64_t base_ = 1, done_ = 1, next_ = 1, end_ = 1;
   std::uint64_t committed_ = 1;

@@ -154,10 +154,12 @@ void SinkLink::perform(const SinkCore::Read& read) {
   for (auto left = plan_.settings.turn_records; at->valid() && left != 0; at->next(), --left) {
     const BytesView key = at->key();
     ByteReader number{key.substr(key.size() - std::min<std::size_t>(key.size(), 8))};
-    const SinkPlace place{read.lane, number.u64()};
+    const SinkPlace place{read.lane, number.u64(), core_.rewind_of(read)};
     storage::StreamRow row;
     std::vector<SinkRecord> records;
-    if (storage::decode_row(at->value(), row)) records = plan_.records.of(row);
+    if (storage::decode_row(at->value(), row) &&
+        is_for_sink(static_cast<StreamNote>(row.note), row.note_text, plan_.identity.name))
+      records = plan_.records.of(row);
     if (!core_.take(place, parcel_of(records), host_.now())) break;
     for (const SinkRecord& each : records) target_->send(place, each);
   }

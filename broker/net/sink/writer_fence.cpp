@@ -55,10 +55,11 @@ void WriterFence::claim(const std::vector<SinkPlace>& marks) {
   std::vector<SinkClaim> claims;
   for (const SinkLane& lane : claiming_) {
     const auto mark = std::ranges::find(marks, lane.lane, &SinkPlace::lane);
-    const bool is_ahead =
-        mark != marks.end() && mark->offset > lane.next && mark->offset <= lane.end;
-    claims.push_back(
-        {{lane.lane, is_ahead ? mark->offset : lane.next}, lane.writer.producer, writer_});
+    const bool is_ahead = mark != marks.end() && mark->rewind == lane.rewind &&
+                          mark->offset > lane.next && mark->offset <= lane.end;
+    claims.push_back({{lane.lane, is_ahead ? mark->offset : lane.next, lane.rewind},
+                      lane.writer.producer,
+                      writer_});
   }
   calls_.commit(std::move(claims), [this] { finish_after(Duration{0}); });
 }

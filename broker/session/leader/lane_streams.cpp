@@ -1,9 +1,9 @@
 #include "broker/session/leader/lane_streams.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
+#include "broker/connector/sink_position.hpp"
 #include "broker/rules/rule.hpp"
 #include "broker/session/context/origin_node.hpp"
 #include "broker/session/leader/lane_origins.hpp"
@@ -17,9 +17,6 @@ using namespace storage;  // NOLINT: the records are the vocabulary of this file
 
 namespace {
 constexpr std::uint64_t mark_every = 4'096;  // Records of a stream between two marks.
-
-// A sink is a consumer of each lane by itself, with a name that no other consumer can have.
-Bytes consumer_of(BytesView sink) { return Bytes(1, sink_consumer_mark).append(sink); }
 }  // namespace
 
 LaneStreams::Name LaneStreams::name_of(const storage::Origin& origin, LaneId lane, BytesView stream,
@@ -229,64 +226,64 @@ void LaneStreams::put_consumer(BytesView stream, BytesView consumer, BytesView c
 
 namespace {
 
-// The cursor is "OFFSET", or "OFFSET NODE PRODUCER" once the lane has been claimed.
-void read_sink_cursor(const Bytes* text, SinkLane& lane) {
-  if (text == nullptr) return;
-  const char* at = text->data();
-  const char* const end = at + text->size();
-  for (std::uint64_t* const number : {&lane.next, &lane.writer.node, &lane.writer.producer}) {
-    at = std::from_chars(at, end, *number).ptr;
-    if (at != end) ++at;
-  }
+SinkLane sink_lane_of(const LaneState& lane, BytesView stream, BytesView sink) {
+  SinkLane result{lane.lane()};
+  read_sink_position(lane.consumer(stream, sink_cursor_name(sink)),
+                     lane.consumer(stream, sink_rewind_name(sink)), result);
+  const auto found = lane.streams().find(stream);
+  if (found == lane.streams().end()) return result;
+  result.first = found->second.first();
+  result.end = found->second.end();
+  result.gaps = found->second.gaps();
+  result.since = found->second.received_at(std::max(result.first, result.next));
+  return result;
 }
 
 }  // namespace
 
 std::vector<SinkLane> LaneStreams::sink_lanes(BytesView stream, BytesView sink) const {
-  const Bytes consumer = consumer_of(sink);
   std::vector<SinkLane> lanes;
   context_.each_lane([&](const LaneState& lane) {
-    if (!context_.decides(lane.lane())) return;
-    SinkLane told{lane.lane()};
-    read_sink_cursor(lane.consumer(stream, consumer), told);
-    const auto found = lane.streams().find(stream);
-    if (found != lane.streams().end()) {
-      told.first = found->second.first();
-      told.end = found->second.end();
-      told.gaps = found->second.gaps();
-      told.since = found->second.received_at(std::max(told.first, told.next));
-    }
-    lanes.push_back(told);
+    if (context_.decides(lane.lane())) lanes.push_back(sink_lane_of(lane, stream, sink));
   });
   return lanes;
 }
 
+bool LaneStreams::put_rewinds(BytesView stream, BytesView sink,
+                              const std::vector<SinkPlace>& places, std::uint64_t request) {
+  LaneDrafts units{context_.units};
+  for (SinkPlace place : places) {
+    if (!context_.decides(place.lane)) continue;
+    LaneState& lane = context_.led(place.lane);
+    place.offset = std::min(place.offset, start_of(sink_lane_of(lane, stream, sink)));
+    units.of(place.lane)
+        .add(lane, ConsumerPut{Bytes{stream}, sink_rewind_name(sink), sink_rewind_text(place)});
+  }
+  return units.submit(request, true);
+}
+
 bool LaneStreams::put_offsets(BytesView stream, BytesView sink,
                               const std::vector<SinkPlace>& offsets, std::uint64_t request) {
-  const Bytes consumer = consumer_of(sink);
+  const Bytes consumer = sink_cursor_name(sink);
   LaneDrafts units{context_.units};
   for (const SinkPlace& each : offsets) {
     if (!context_.decides(each.lane)) continue;
     units.of(each.lane).add(context_.led(each.lane),
-                            ConsumerPut{Bytes{stream}, consumer, std::to_string(each.offset)});
+                            ConsumerPut{Bytes{stream}, consumer, sink_cursor_text(each)});
   }
   return units.submit(request, false);
 }
 
 bool LaneStreams::put_claims(BytesView stream, BytesView sink, const std::vector<SinkClaim>& claims,
                              std::uint64_t request) {
-  const Bytes consumer = consumer_of(sink);
+  const Bytes consumer = sink_cursor_name(sink);
   LaneDrafts units{context_.units};
   for (const auto& [place, replaces, writer] : claims) {
     if (!context_.decides(place.lane)) continue;
     LaneState& lane = context_.led(place.lane);
-    SinkLane stored;
-    read_sink_cursor(lane.consumer(stream, consumer), stored);
-    if (stored.writer.producer != replaces) continue;
+    if (sink_lane_of(lane, stream, sink).writer.producer != replaces) continue;
     units.of(place.lane)
-        .add(lane, ConsumerPut{Bytes{stream}, consumer,
-                               std::to_string(place.offset) + ' ' + std::to_string(writer.node) +
-                                   ' ' + std::to_string(writer.producer)});
+        .add(lane, ConsumerPut{Bytes{stream}, consumer, sink_cursor_text(place, writer)});
   }
   return units.submit(request, true);
 }

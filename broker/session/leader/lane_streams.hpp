@@ -60,6 +60,9 @@ class LaneStreams {
   // The same for claims. One whose condition fails is left out.
   bool put_claims(BytesView stream, BytesView sink, const std::vector<SinkClaim>& claims,
                   std::uint64_t request);
+  // The same for rewinds. A sink that has not reached its place yet stays where it is.
+  bool put_rewinds(BytesView stream, BytesView sink, const std::vector<SinkPlace>& places,
+                   std::uint64_t request);
   // A record of that lane becomes a dead letter under its own key. False: there is no room.
   bool bury(LaneId lane, storage::StreamRow row, std::uint64_t request);
 

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <charconv>
 #include <cstring>
 #include <fstream>
 #include <map>
@@ -62,11 +63,20 @@ SinkFormat::Kind kind_of_part(const fs::path& part) {
   return SinkFormat::kind_of_ending(part.stem().extension().native());
 }
 
+RewindId rewind_of_part(const fs::path& part) {
+  const std::string name = part.filename();
+  const BytesView last = BytesView{name}.substr(name.rfind('-') + 1);
+  RewindId rewind = 0;
+  if (last.starts_with('r')) std::from_chars(last.begin() + 1, last.end(), rewind);
+  return rewind;
+}
+
 }  // namespace
 
 struct FileTarget::Part {
   fs::path path;
   std::string partition;
+  RewindId rewind = 0;  // Of all its records.
   Instant opened_at;
   std::uint64_t size = 0;                  // With what is unwritten.
   std::map<LaneId, std::uint64_t> behind;  // Of each lane the offset behind what it holds.
@@ -144,6 +154,7 @@ void FileTarget::take_up(const fs::path& path, bool is_orphan) {
   }
   auto part = std::make_unique<Part>();
   part->path = path;
+  part->rewind = rewind_of_part(path);
   part->partition = path.parent_path().lexically_relative(settings_.directory);
   part->opened_at = clock_.now();
   part->is_full = !read_lines(*part);
@@ -156,7 +167,10 @@ void FileTarget::take_up(const fs::path& path, bool is_orphan) {
     part->behind.clear();
     part->is_full = true;
   }
-  for (const auto& [lane, behind] : part->behind) held_[lane] = std::max(held_[lane], behind);
+  for (const auto& [lane, behind] : part->behind) {
+    std::uint64_t& held = held_[{lane, part->rewind}];
+    held = std::max(held, behind);
+  }
   parts_.push_back(std::move(part));
 }
 
@@ -191,7 +205,7 @@ bool FileTarget::read_lines(Part& part) const {
 // ---- records -----------------------------------------------------------------------------------
 
 void FileTarget::send(SinkPlace place, const SinkRecord& record) {
-  Part* const part = part_for(record.message->view().stamp.received_at);
+  Part* const part = part_for(record.message->view().stamp.received_at, place.rewind);
   if (part == nullptr) return;
   // What is on disk is always the beginning of what was sent, in whichever parts it lies.
   if (writing_ != nullptr && writing_ != part && !write_out(*writing_)) return arm(Duration{0});
@@ -204,25 +218,28 @@ void FileTarget::send(SinkPlace place, const SinkRecord& record) {
   if (unsynced_.size() == 1) arm(sync_every);
 }
 
-FileTarget::Part* FileTarget::part_for(WallMillis received_at) {
+FileTarget::Part* FileTarget::part_for(WallMillis received_at, RewindId rewind) {
   if (!failure_.empty()) return nullptr;
   const std::string partition = format_utc(settings_.partition, received_at);
-  const auto found = std::ranges::find_if(
-      parts_, [&](const PartRef& part) { return part->partition == partition && !part->is_full; });
-  return found != parts_.end() ? found->get() : open_part(partition);
+  const auto found = std::ranges::find_if(parts_, [&](const PartRef& part) {
+    return part->partition == partition && part->rewind == rewind && !part->is_full;
+  });
+  return found != parts_.end() ? found->get() : open_part(partition, rewind);
 }
 
-FileTarget::Part* FileTarget::open_part(const std::string& partition) {
+FileTarget::Part* FileTarget::open_part(const std::string& partition, RewindId rewind) {
   const fs::path directory = settings_.directory / partition;
   std::error_code failure;
   fs::create_directories(directory, failure);
   auto part = std::make_unique<Part>();
   part->partition = partition;
+  part->rewind = rewind;
   part->opened_at = clock_.now();
   part->unwritten = settings_.format.head();
   part->size = part->unwritten.size();
   part->path = directory / ("." + settings_.stem + "-" + std::to_string(clock_.wall()) + "-" +
                             std::to_string(++files_));
+  if (rewind != 0) part->path += "-r" + std::to_string(rewind);
   part->path += Bytes{settings_.format.ending()}.append(part_end);
   // Directories that are new have their names in those above.
   bool is_kept = static_cast<bool>(File{part->path, O_WRONLY | O_CREAT | O_EXCL});
@@ -264,14 +281,16 @@ fs::path FileTarget::finished(const fs::path& part, FileCompression compression)
 
 void FileTarget::on_lanes(const std::vector<SinkLane>& lanes) {
   knows_lanes_ = true;
-  committed_.fill(0);
-  for (const SinkLane& each : lanes) committed_[each.lane] = std::max<std::uint64_t>(each.next, 1);
+  committed_.fill({});
+  for (const SinkLane& each : lanes)
+    committed_[each.lane] = {each.lane, std::max<std::uint64_t>(each.next, 1), each.rewind};
 }
 
 // A lane that another node leads now was committed by that node, or comes there again.
 bool FileTarget::is_committed(const Part& part) const {
-  return knows_lanes_ && std::ranges::all_of(part.behind, [this](const auto& lane) {
-           return committed_[lane.first] == 0 || committed_[lane.first] >= lane.second;
+  return knows_lanes_ && std::ranges::all_of(part.behind, [&](const auto& lane) {
+           const SinkPlace& next = committed_[lane.first];
+           return next.offset == 0 || next.rewind != part.rewind || next.offset >= lane.second;
          });
 }
 
@@ -321,9 +340,9 @@ void FileTarget::arm(Duration wait) {
 void FileTarget::tell() {
   if (std::exchange(is_ready_, false)) {
     std::vector<SinkPlace> held;
-    for (std::size_t lane = 0; lane < held_.size(); ++lane) {
-      if (held_[lane] != 0) held.push_back({static_cast<LaneId>(lane), held_[lane]});
-    }
+    held.reserve(held_.size());
+    for (const auto& [source, offset] : held_)
+      held.push_back({source.first, offset, source.second});
     owner_->on_target_ready(held);
   }
   sync();

@@ -6,6 +6,8 @@
 //   DIRECTORY/dt=2026-11-22/hour=09/main-NODE-1795338000123-1.ndjson          finished; or .csv,
 //                                                                             and .gz or .zst
 //
+// After a rewind of the sink, its id follows the last number: ...-1-r77.ndjson.
+//
 // Edge: files. Lives on the sink's thread. Owned by SinkLink.
 // Bounded by: parts_max parts at a time; a part by rotate_size and what may be under way.
 //
@@ -17,6 +19,7 @@
 
 #include <array>
 #include <filesystem>
+#include <map>
 #include <optional>
 #include <string>
 
@@ -68,8 +71,8 @@ class FileTarget final : public SinkTarget {
   // Its last name.
   static std::filesystem::path finished(const std::filesystem::path& part,
                                         FileCompression compression);
-  Part* part_for(WallMillis received_at);
-  Part* open_part(const std::string& partition);
+  Part* part_for(WallMillis received_at, RewindId rewind);
+  Part* open_part(const std::string& partition, RewindId rewind);
   void sync();
   bool write_out(Part& part);
   void rotate();
@@ -86,9 +89,9 @@ class FileTarget final : public SinkTarget {
   std::vector<PartRef> parts_;
   std::optional<OrphanParts> orphans_;
   Part* writing_ = nullptr;  // The only one that has lines which are not on disk.
-  std::array<std::uint64_t, cluster::lane_count> held_{};  // The offset behind what parts hold.
-  std::array<std::uint64_t, cluster::lane_count> committed_{};  // 0: another node leads it.
-  std::vector<SinkPlace> unsynced_;                             // One for each part of a record.
+  std::map<std::pair<LaneId, RewindId>, std::uint64_t> held_;  // The offset behind what parts hold.
+  std::array<SinkPlace, cluster::lane_count> committed_{};     // Offset 0: another node leads it.
+  std::vector<SinkPlace> unsynced_;                            // One for each part of a record.
   std::uint64_t files_ = 0;
   bool is_ready_ = false, knows_lanes_ = false;
   Bytes failure_;

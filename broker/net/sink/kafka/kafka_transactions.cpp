@@ -166,7 +166,7 @@ bool KafkaTransactions::read_marks() {
     mark_number_ = newest.number + 1;
     marks_ = std::move(newest.marks);
     std::vector<SinkPlace> held;
-    for (const auto& [lane, offset] : marks_) held.push_back({lane, offset});
+    for (const auto& [lane, mark] : marks_) held.push_back({lane, mark.offset, mark.rewind});
     owner_.on_target_ready(held);
   } else {
     trouble_ = fault != nullptr ? rd_kafka_error_string(fault) : rd_kafka_event_error_string(event);
@@ -287,7 +287,8 @@ bool KafkaTransactions::end_sending() {
 
 bool KafkaTransactions::mark() {
   SinkMarks marks = marks_;
-  for (const Part& each : sent_) marks[each.place.lane] = each.place.offset + 1;
+  for (const Part& each : sent_)
+    marks[each.place.lane] = {each.place.offset + 1, each.place.rewind};
   const Bytes text = text_of(marks);
   rd_kafka_topic_partition_list_t* const offsets = rd_kafka_topic_partition_list_new(1);
   rd_kafka_topic_partition_t* const at =
@@ -309,7 +310,7 @@ void KafkaTransactions::finish() {
   ++mark_number_;
   first_slot_ += sent_.size();
   for (const Part& each : std::exchange(sent_, {})) {
-    marks_[each.place.lane] = each.place.offset + 1;
+    marks_[each.place.lane] = {each.place.offset + 1, each.place.rewind};
     owner_.on_delivered(each.place);
   }
   stage_ = Stage::idle;

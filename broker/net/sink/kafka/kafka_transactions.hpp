@@ -89,10 +89,10 @@ class KafkaTransactions final : public SinkTarget, private KafkaClientOwner {
   bool broke_off_ = false;  // The client has given up some of those sent.
   // The number of one that was refused may be missing, which breaks off a later transaction.
   bool has_gap_ = false;
-  SinkMarks refused_;             // Of lanes, the last that was told to be refused.
-  SinkMarks marks_;               // What Kafka has.
-  std::int64_t mark_number_ = 0;  // Rises with each transaction.
-  KafkaWatch watch_{true};        // Its joining shows it at first.
+  std::map<LaneId, std::uint64_t> refused_;  // Of lanes, the last that was told to be refused.
+  SinkMarks marks_;                          // What Kafka has.
+  std::int64_t mark_number_ = 0;             // Rises with each transaction.
+  KafkaWatch watch_{true};                   // Its joining shows it at first.
   Bytes trouble_, failure_;
   bool looks_ = false;  // on_events() will come.
   // Reads the marks. A producer that asks for offsets crashes where it is told to look for their
