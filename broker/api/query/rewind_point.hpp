@@ -1,0 +1,22 @@
+// broker/api/query/rewind_point.hpp
+//
+// Finds the record of a lane from which a rewound sink sends again.
+//
+// Reads the store, on its reader thread. Takes time logarithmic in the length of the lane.
+#pragma once
+
+#include "broker/connector/sink_feed.hpp"
+#include "storage/kv/kv_store.hpp"
+
+namespace naru::broker {
+
+struct RewindPoint {
+  std::uint64_t offset = 0;          // The lane's end if all records are older.
+  std::optional<WallMillis> oldest;  // When the lane's first record was received.
+};
+
+// Returns the first record that was received at `time` or later.
+Result<RewindPoint> find_rewind_point(const storage::KvStore& store, BytesView stream,
+                                      const SinkLane& lane, WallMillis time);
+
+}  // namespace naru::broker
