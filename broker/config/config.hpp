@@ -21,6 +21,7 @@
 #include "broker/config/profile.hpp"
 #include "broker/config/rule_config.hpp"
 #include "broker/config/sink_config.hpp"
+#include "broker/config/sink_grants.hpp"
 #include "broker/config/source_config.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/base/log.hpp"
@@ -48,7 +49,7 @@ enum class LogType : std::uint8_t {
   all
 };
 
-struct Config : AccessConfig, LimitConfig, FleetConfig, DeliveryConfig {
+struct Config : AccessConfig, LimitConfig, FleetConfig, DeliveryConfig, SinkGrants {
   Profile profile = Profile::server;  // Its values are filled in already.
   std::vector<ListenerConfig> listeners;
   bool per_listener_settings = false;  // own_options() are each listener's own.

@@ -82,6 +82,7 @@ Config merge_reloadable(const Config& in_force, const Config& wanted,
   merge_options(next, wanted, global_options(), "", notices);
   // merge_options() copies single values only, and these may be empty or lists.
   static_cast<AccessConfig&>(next) = wanted;
+  static_cast<SinkGrants&>(next) = wanted;
   next.places = wanted.places;
   next.password_file = wanted.password_file;
   next.acl_file = wanted.acl_file;
