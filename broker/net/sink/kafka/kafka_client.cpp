@@ -1,5 +1,6 @@
 #include "broker/net/sink/kafka/kafka_client.hpp"
 
+#include <netdb.h>
 #include <sys/eventfd.h>
 
 #include <algorithm>
@@ -10,6 +11,7 @@
 #include "broker/net/aws/msk_login.hpp"
 #include "broker/net/sink/kafka/kafka_scram.hpp"
 #include "broker/net/sink/kafka/kafka_token.hpp"
+#include "broker/text/host_pattern.hpp"
 #include "storage/base/check.hpp"
 #include "storage/base/log.hpp"
 
@@ -22,6 +24,7 @@ using Role = KafkaClient::Role;
 namespace {
 
 constexpr int look_ms_most = 1'600;
+constexpr std::string_view permitted_broker_key = "naru.permitted.broker";
 
 // What the operator's options do not change.
 constexpr std::pair<const char*, const char*> fixed_properties[] = {
@@ -48,7 +51,23 @@ constexpr std::pair<const char*, const char*> fixed_of_consumers[] = {
     {"enable.partition.eof", "true"},       // Reports offsets that hold no record.
 };
 
-KafkaClientOwner& owner_of(void* opaque) { return *static_cast<KafkaClientOwner*>(opaque); }
+KafkaClientOwner& owner_of(void* opaque) {
+  return static_cast<KafkaClient::CallbackContext*>(opaque)->owner;
+}
+
+int resolve_permitted_broker(const char* host, const char* port, const addrinfo* hints,
+                             addrinfo** addresses, void* opaque) {
+  if (host == nullptr) {  // This is how librdkafka frees a result.
+    ::freeaddrinfo(*addresses);
+    return 0;
+  }
+  for (const auto& pattern :
+       static_cast<KafkaClient::CallbackContext*>(opaque)->permitted_brokers) {
+    if (matches_host(pattern, host, port)) return ::getaddrinfo(host, port, hints, addresses);
+  }
+  errno = EACCES;
+  return EAI_SYSTEM;
+}
 
 void write_log(const rd_kafka_t*, int, const char* facility, const char* text) {
   log(Severity::debug, "kafka_client", {{"what", facility}, {"text", text}});
@@ -122,7 +141,9 @@ Conf make_conf(const KafkaProperties& properties, Role role, std::string& fault)
   } else {
     for (const auto& [key, value] : fixed_of_consumers) set(key, value);
   }
-  for (const auto& [key, value] : properties) set(key.c_str(), value.c_str());
+  for (const auto& [key, value] : properties) {
+    if (key != permitted_broker_key) set(key.c_str(), value.c_str());
+  }
   return conf;
 }
 
@@ -154,7 +175,12 @@ KafkaClient::KafkaClient(asio::io_context& context, KafkaClientOwner& owner, Rol
                          const KafkaProperties& properties)
     : owner_(owner), events_(context, ::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)), timer_(context) {
   Conf conf = make_conf(properties, role, fault_);
-  rd_kafka_conf_set_opaque(conf.get(), &owner);
+  for (const auto& [key, value] : properties) {
+    if (key == permitted_broker_key) callbacks_.permitted_brokers.push_back(value);
+  }
+  if (!callbacks_.permitted_brokers.empty())
+    rd_kafka_conf_set_resolve_cb(conf.get(), &resolve_permitted_broker);
+  rd_kafka_conf_set_opaque(conf.get(), &callbacks_);
   rd_kafka_conf_set_error_cb(conf.get(), &on_error);
   if (role == Role::producer) {
     rd_kafka_conf_set_dr_msg_cb(conf.get(), &on_report);

@@ -29,6 +29,7 @@ namespace naru::broker {
 // Keys and values as librdkafka names them. Of sasl.oauthbearer.config the value is a file: the
 // token in it is shown to the brokers, and read again before it expires. Or it is the text of
 // encode_msk_login().
+// naru.permitted.broker is ours, and repeats: the client connects only to these host patterns.
 using KafkaProperties = std::vector<std::pair<std::string, std::string>>;
 
 class KafkaClientOwner {
@@ -46,6 +47,11 @@ class KafkaClientOwner {
 class KafkaClient {
  public:
   enum class Role : std::uint8_t { producer, consumer };
+  // What librdkafka passes to the callbacks. Its threads read it, so it does not change.
+  struct CallbackContext {
+    KafkaClientOwner& owner;
+    std::vector<std::string> permitted_brokers;
+  };
 
   KafkaClient(boost::asio::io_context& context, KafkaClientOwner& owner, Role role,
               const KafkaProperties& properties);
@@ -67,6 +73,7 @@ class KafkaClient {
   void wait_for_events();
 
   KafkaClientOwner& owner_;
+  CallbackContext callbacks_{owner_, {}};
   boost::asio::posix::stream_descriptor events_;
   boost::asio::steady_timer timer_;
   KafkaPartitioner partitioner_;
