@@ -7,6 +7,7 @@
 
 #include "broker/config/builtin_streams.hpp"
 #include "broker/config/rule_schema.hpp"
+#include "broker/config/sink_definition.hpp"
 #include "broker/json/exact_json.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/rules/rule.hpp"
@@ -15,8 +16,7 @@
 namespace naru::broker {
 namespace {
 
-using DefinedOptions = std::vector<std::pair<std::string, std::string>>;
-
+constexpr std::ptrdiff_t defined_sinks_max = 32;  // Each has its own threads and buffers.
 // Each change of a definition compiles all schemas again, and stores them in one row.
 constexpr std::size_t all_schemas_bytes_max = std::size_t{4} << 20;
 
@@ -159,6 +159,35 @@ struct DefinitionMerger {
     }
     config.rules.push_back(std::move(*rule));
   }
+
+  void add_sink(const std::string& name, BytesView json) {
+    const std::string title = "sink " + name;
+    const auto options = options_in(json);
+    if (!options) return reject(Errc::invalid, title, options.error().text);
+    auto outline = outline_defined_sink(name, *options);
+    if (!outline) return reject(Errc::invalid, title, outline.error().text);
+    if (std::ranges::count(config.sinks, name, &SinkConfig::name) != 0)
+      return reject(Errc::busy, title, "the configuration file defines it");
+    if (std::ranges::count(config.sinks, true, &SinkConfig::is_defined) >= defined_sinks_max)
+      return reject(Errc::no_space, "sinks", "at most 32 can be defined through the API");
+    add_dead_letters(config.streams);
+    const auto refuse = [&](Errc code, const std::string& why) {
+      reject(code, title, why);
+      outline->refusal = why;
+    };
+    auto sink = complete_defined_sink(*outline, *options, config);
+    if (sink) {
+      for (const ConfigFault& fault : faults_between(std::vector{*sink}, config.rules))
+        refuse(Errc::invalid, fault.text);
+    } else {
+      refuse(sink.error().code, sink.error().text);
+    }
+    if (!has_stream(outline->from)) {
+      refuse(Errc::busy, "it needs the stream '" + outline->from +
+                             "'; change or delete the sink, or define the stream");
+    }
+    config.sinks.push_back(std::move(outline->refusal.empty() ? *sink : *outline));
+  }
 };
 
 }  // namespace
@@ -175,6 +204,8 @@ Config with_definitions(Config config, const storage::Definitions& definitions,
       [&](const Bytes& name, BytesView json) { merger.add_stream(name, json); });
   storage::each_definition(definitions, storage::rule_kind,
                            [&](const Bytes& name, BytesView json) { merger.add_rule(name, json); });
+  storage::each_definition(definitions, storage::sink_definition_kind,
+                           [&](const Bytes& name, BytesView json) { merger.add_sink(name, json); });
   if (!merger.config.rules.empty()) add_dead_letters(merger.config.streams);
   return std::move(merger.config);
 }

@@ -1,7 +1,7 @@
 // broker/config/definitions.hpp
 //
-// Reads the definitions that were made through the API, and adds their streams and rules to a
-// configuration. The JSON of a stream or rule has the options of its section, and the same checks
+// Reads the definitions that were made through the API, and adds their streams, rules and sinks to
+// a configuration. The JSON of a stream or rule has the options of its section, and the same checks
 // apply.
 //
 // Reads no file but the time zone database. Any thread.
@@ -16,6 +16,7 @@ namespace naru::broker {
 // Never fails, so that a node starts with whatever is stored. It adds a sentence to `conflicts` for
 // each definition that is wrong or that the file overrides, and leaves it out. A rule whose stream
 // is missing is a conflict too, but gets a stream with the defaults, so nothing is lost.
+// A sink that the file does not permit is a conflict, and is added with its `refusal`.
 Config with_definitions(Config config, const storage::Definitions& definitions,
                         std::vector<Error>& conflicts);
 

@@ -29,7 +29,16 @@ enum class SinkKind : std::uint8_t { kafka, file, service };
 enum class Compression : std::uint8_t { none, gzip, snappy, lz4, zstd };
 enum class UnfitRecord : std::uint8_t { dead_letter, stall };
 
-struct SinkConfig : KafkaAccess, FileLayout {
+// Set only for a sink that was defined through the API.
+struct SinkConfinement {
+  bool is_defined = false;
+  // Why this node does not run the sink. If it is set, only the name, kind and stream are valid.
+  std::string refusal;
+  std::vector<std::string> permitted_brokers;  // Host patterns. Kafka advertises further brokers.
+  bool operator==(const SinkConfinement&) const = default;
+};
+
+struct SinkConfig : KafkaAccess, FileLayout, SinkConfinement {
   std::string name;
   SinkKind kind = SinkKind::kafka;
   std::string from;  // The name of a stream.

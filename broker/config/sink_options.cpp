@@ -206,6 +206,8 @@ std::vector<std::pair<std::string, std::string>> kafka_properties(const SinkConf
   properties.emplace_back("compression.codec",
                           word_of(compression_words, static_cast<std::size_t>(sink.compression)));
   properties.emplace_back("message.max.bytes", std::to_string(sink.max_record_size));
+  for (const std::string& pattern : sink.permitted_brokers)
+    properties.emplace_back("naru.permitted.broker", pattern);
   return properties;
 }
 
