@@ -19,6 +19,7 @@
 #include "broker/api/query/lane_control.hpp"
 #include "broker/api/query/member_facts.hpp"
 #include "broker/api/query/node_facts.hpp"
+#include "broker/config/sink_grants.hpp"
 #include "broker/http/http_message.hpp"
 #include "broker/routing/far_routes.hpp"
 #include "storage/base/bytes.hpp"
@@ -106,6 +107,8 @@ class Control {
                                                    Bytes /*json*/) {
     co_return Result<void>{};
   }
+  // Returns the hosts that this node's file grants to defined sinks.
+  virtual awaitable<std::vector<HostGrant>> sink_hosts() { co_return std::vector<HostGrant>{}; }
   // Resumes when the definitions among these records are in force on this node.
   // Returns false if its copy of them could not be stored; call it again later.
   virtual awaitable<bool> use_definitions(std::shared_ptr<const storage::Definitions> /*records*/) {

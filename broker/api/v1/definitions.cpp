@@ -1,8 +1,8 @@
 // broker/api/v1/definitions.cpp
 //
-// The routes that define users, ACL entries, streams and rules for the whole cluster. They run on
-// the node that leads the record set, and a change responds when every reachable node has applied
-// it.
+// The routes that define users, ACL entries, streams, rules and sinks for the whole cluster. They
+// run on the node that leads the record set, and a change responds when every reachable node has
+// applied it.
 #include <algorithm>
 
 #include <nlohmann/json.hpp>
@@ -33,6 +33,7 @@ constexpr auto definition_kinds = std::to_array<DefinitionKind>({
     {"acl", storage::acl_kind, "ACL entry"},
     {"streams", storage::stream_kind, "stream"},
     {"rules", storage::rule_kind, "rule"},
+    {"sinks", storage::sink_definition_kind, "sink"},
 });
 
 const DefinitionKind& kind_in(const HttpRequest& request) {

@@ -20,6 +20,10 @@ Bytes command_of_campaign(BytesView body) {
 Result<void> check_request_format(const HttpRequest& request, const RouteRow& row,
                                   FormatVersion version) {
   const Bytes& body = request.body;
+  if (row.route == put_definition && request.path[1] == "sinks" &&
+      version < device_records_version) {
+    return Error{Errc::refused, "defining a sink needs format version 3; upgrade all nodes first"};
+  }
   if (row.route == put_definition)
     return request.path[1] == "rules" ? check_rule_format(body, version) : Result<void>{};
   const auto command = parse_command(row.route == post_campaign ? command_of_campaign(body) : body);

@@ -102,6 +102,9 @@ Answer get_campaign(Call call);
 Answer cancel_campaign(Call call);
 Answer list_campaign_results(Call call);
 
+// sink_options_route.cpp
+Answer get_sink_options(Call call);
+
 // definitions.cpp
 Answer list_definitions(Call call);
 Answer get_definition(Call call);

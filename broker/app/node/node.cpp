@@ -357,7 +357,7 @@ void Node::serve_cluster(const Recovered& recovered) {
 Result<void> Node::start_pipeline() {
   auto step = bridges_.start(config_, store_, membership_.cluster != nullptr);
   if (step)
-    step = sinks_.start(config_, membership_.reader_of(store_), store_.node.node,
+    step = sinks_.start(reloader_.effective(), membership_.reader_of(store_), store_.node.node,
                         membership_.replication != nullptr);
   if (!step) return step;
   sources_.prepare(

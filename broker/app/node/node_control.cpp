@@ -124,6 +124,14 @@ awaitable<Result<void>> NodeControl::check_definition(BytesView kind, Bytes name
   co_return std::move(*result);
 }
 
+awaitable<std::vector<HostGrant>> NodeControl::sink_hosts() {
+  auto hosts = std::make_shared<std::vector<HostGrant>>();
+  auto reading = run_on(node_.threads.reader.get(),
+                        [this, hosts] { *hosts = host_grants(reloader_.effective()); });
+  co_await std::move(reading);
+  co_return std::move(*hosts);
+}
+
 awaitable<bool> NodeControl::use_definitions(std::shared_ptr<const storage::Definitions> records) {
   auto row = std::make_shared<Bytes>();
   auto applying = run_on(node_.threads.reader.get(), [this, row, records] {

@@ -53,6 +53,7 @@ class NodeControl final : public Control {
   awaitable<HttpResponse> answer_backup_step(Bytes body) override;
   awaitable<ReloadOutcome> reload() override;
   awaitable<Result<void>> check_definition(BytesView kind, Bytes name, Bytes json) override;
+  awaitable<std::vector<HostGrant>> sink_hosts() override;
   awaitable<bool> use_definitions(std::shared_ptr<const storage::Definitions> records) override;
   WallMillis wall() const override { return node_.clock.wall(); }
   StoreMillis store_now() const override { return node_.clock.store_now(); }

@@ -74,8 +74,8 @@ std::optional<storage::DefinitionsRow> Reloader::use_definitions(
   targets_.sinks.use_pauses(records);
   auto next = std::make_shared<storage::Definitions>();
   storage::DefinitionsRow row{true, {}};
-  for (const BytesView kind :
-       {storage::acl_kind, storage::rule_kind, storage::stream_kind, storage::user_kind}) {
+  for (const BytesView kind : {storage::acl_kind, storage::rule_kind, storage::sink_definition_kind,
+                               storage::stream_kind, storage::user_kind}) {
     storage::each_definition(records, kind, [&](const Bytes& name, const Bytes& json) {
       row.entries.push_back({Bytes{kind} + "/" + name, json});
       next->emplace(row.entries.back().name, json);
@@ -88,7 +88,10 @@ std::optional<storage::DefinitionsRow> Reloader::use_definitions(
     const Config config = with_logged_conflicts(in_force_, *definitions_);
     // Only a rule with a table can fail here, and those are in force already.
     if (auto rules = targets_.rules.prepare(config)) apply_to_shards(config, std::move(*rules));
+    for (const std::string& problem : targets_.sinks.apply(config.sinks))
+      log(Severity::warning, "definition_conflict", {{"text", problem}});
   }
+  targets_.sinks.end_wait();
   if (targets_.rules.end_wait(RuleBook::Wait::until_loaded)) distribute(targets_.rules.snapshot());
   if (!must_store_.exchange(false) && !is_changed) return std::nullopt;
   return row;
@@ -161,7 +164,7 @@ ReloadOutcome Reloader::read_and_apply() {
     outcome.problems.push_back("defined through the API: " + each.text);
   apply(contexts);
   apply_to_shards(config, std::move(*rules));
-  std::ranges::move(targets_.sinks.apply(in_force_.sinks), std::back_inserter(outcome.problems));
+  std::ranges::move(targets_.sinks.apply(config.sinks), std::back_inserter(outcome.problems));
   outcome.done = true;
   return outcome;
 }

@@ -34,6 +34,7 @@ void add_unreadable_files(const SinkConfig& sink, std::vector<std::string>& faul
 }
 
 Result<Bytes> test_sink(const SinkConfig& sink, const Cancellation& cancellation) {
+  if (!sink.refusal.empty()) return Error{Errc::refused, sink.refusal};
   if (sink.kind == SinkKind::kafka) {
     return check_kafka(kafka_properties(sink), is_kafka_topic(sink.topic) ? sink.topic : "",
                        cancellation);
@@ -72,7 +73,13 @@ std::vector<Problem> notices_of_sinks(const Config& config) {
 
 std::vector<std::string> faults_of_sinks(const Config& config) {
   std::vector<std::string> faults;
+  for (const HostGrant& grant : host_grants(config)) {
+    if (grant.cafile.empty() || ::access(grant.cafile.c_str(), R_OK) == 0) continue;
+    faults.push_back("api_sink_host " + grant.pattern + ": cafile " + grant.cafile +
+                     " cannot be read");
+  }
   for (const SinkConfig& one : config.sinks) {
+    if (one.is_defined) continue;  // It stalls instead, so that the node starts.
     add_unreadable_files(one, faults);
     // Faults of the text are reported already.
     if (one.kind != SinkKind::kafka || !faults_of(one).empty()) continue;

@@ -14,6 +14,11 @@ namespace {
 
 using boost::asio::io_context;
 
+// The target of a sink that this node refuses to run. It never becomes ready.
+struct RefusedTarget final : SinkTarget {
+  void send(SinkPlace, const SinkRecord&) override {}
+};
+
 SinkSettings settings_of(const SinkConfig& one) {
   SinkSettings settings;
   settings.records_max = one.in_flight_records;
@@ -74,6 +79,12 @@ FileSettings file_settings(const SinkConfig& one, std::uint64_t node, bool is_re
 SinkLink::Plan plan_of(const SinkConfig& one, std::uint64_t node, bool is_replicated) {
   SinkLink::Plan plan{{one.name, one.from}, std::string{kind_of(one).name}, {},
                       settings_of(one),     SinkRecords{std::nullopt},      {}};
+  if (!one.refusal.empty()) {
+    plan.make_target = [](io_context&, SinkTargetOwner&, const SinkBatches&) {
+      return std::make_unique<RefusedTarget>();
+    };
+    return plan;
+  }
   switch (one.kind) {
     case SinkKind::kafka:
       plan.target = one.brokers;

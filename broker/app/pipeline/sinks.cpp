@@ -138,6 +138,13 @@ std::shared_ptr<SinkLink> Sinks::find(std::string_view name) const {
   return found == running_.end() ? nullptr : found->link;
 }
 
+bool Sinks::is_refused(std::string_view name) const {
+  const std::lock_guard lock{running_mutex_};
+  return std::ranges::any_of(running_, [&](const Running& each) {
+    return each.config.name == name && !each.config.refusal.empty();
+  });
+}
+
 template <class Value>
 std::function<void(Value)> Sinks::keeping(const SinkIdentity& sink,
                                           std::function<void(Value)> then) const {
@@ -180,6 +187,9 @@ void Sinks::use_pauses(const storage::Definitions& records) {
         if (std::exchange(cluster_pauses_[name], json) != json)
           store_pause(name, parse_json(json).value_or(Json::object()).value("paused", false));
       });
+}
+
+void Sinks::end_wait() {
   if (awaits_pauses_.exchange(false)) wake();
 }
 
@@ -201,7 +211,12 @@ void Sinks::test(std::string_view name, SinkTester::Done done) {
 
 std::vector<SinkFacts> Sinks::facts() const {
   std::vector<SinkFacts> facts;
-  for (const Running& each : running()) facts.push_back(each.link->facts());
+  for (const Running& each : running()) {
+    SinkFacts& sink = facts.emplace_back(each.link->facts());
+    if (each.config.refusal.empty()) continue;
+    sink.last_error = each.config.refusal;
+    if (sink.state != SinkCore::State::paused) sink.state = SinkCore::State::stalled;
+  }
   return facts;
 }
 
@@ -221,6 +236,8 @@ void Sinks::look_at_lanes(const SinkIdentity& sink,
 
 void Sinks::commit_offsets(const SinkIdentity& sink, std::vector<SinkPlace> offsets,
                            std::function<void(bool)> then) {
+  // A refused sink passes expired records. Storing that would erase a lane's exactly-once writer.
+  if (is_refused(sink.name)) return then(true);
   commit_in_lanes(shards_, sink, offsets, &SinkPlace::lane, &LaneStreams::put_offsets,
                   keeping(sink, std::move(then)));
 }

@@ -52,6 +52,8 @@ class Sinks final : public SinkHost {
 
   // Applies the pauses among the cluster's records that have changed since the last call.
   void use_pauses(const storage::Definitions& records);
+  // Lets a replicated node deliver, once it has applied the cluster's pauses and sinks.
+  void end_wait();
 
  private:
   // REQUIRES: paused_mutex_ is held.
@@ -63,6 +65,7 @@ class Sinks final : public SinkHost {
   void start_one(const SinkConfig& one);
   std::vector<Running> running() const;
   std::shared_ptr<SinkLink> find(std::string_view name) const;
+  bool is_refused(std::string_view name) const;
   // Returns `then`, which now also keeps the sink alive until it is called.
   template <class Value>
   std::function<void(Value)> keeping(const SinkIdentity& sink,
@@ -80,7 +83,7 @@ class Sinks final : public SinkHost {
   std::vector<Running> running_;
   std::mutex paused_mutex_;
   storage::Definitions cluster_pauses_;  // By sink. Guarded like paused_.
-  // Set from the start of a replicated node until use_pauses(). It may have missed a pause.
+  // Set from the start of a replicated node until end_wait(). It may have missed a pause.
   std::atomic<bool> awaits_pauses_{false};
   std::vector<Bytes> paused_;  // Also of sinks that are not in the configuration now.
   SinkTester tester_;

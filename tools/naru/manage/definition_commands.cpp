@@ -1,6 +1,7 @@
 // tools/naru/manage/definition_commands.cpp
 //
-// `naru user` and `naru acl`, and the subcommands of `naru rule` and `naru stream` that define one.
+// `naru user` and `naru acl`, and the subcommands of `naru rule`, `naru stream` and `naru sinks`
+// that define one.
 #include <map>
 #include <memory>
 
@@ -23,6 +24,7 @@ struct DefinitionOptions {
   std::string collection, noun, name;
   std::map<std::string, std::vector<std::string>> fields{};
   bool scram = false;
+  std::vector<std::string> assignments{};  // KEY=VALUE, for the options of a sink.
 
   std::string path() const { return "/v1/" + collection + "/" + percent_encode(name); }
 };
@@ -66,10 +68,19 @@ Outcome set_definition(ControlClient& broker, bool json, const DefinitionOptions
   for (const auto& [key, values] : options.fields) {
     if (!values.empty()) body[key] = values.size() == 1 ? Json(values.front()) : Json(values);
   }
-  if (body.contains("proto_file")) {
+  if (options.collection == "rules" && body.contains("proto_file")) {
     if (const Result<void> attached = attach_schema(body); !attached) return attached.error();
   }
   return send_definition(broker, json, options, "PUT", json_text(body));
+}
+
+Outcome set_sink(ControlClient& broker, bool json, const DefinitionOptions& options) {
+  DefinitionOptions sink = options;
+  for (const std::string& each : options.assignments) {
+    const std::size_t equals = each.find('=');
+    sink.fields[each.substr(0, equals)].push_back(each.substr(equals + 1));
+  }
+  return set_definition(broker, json, sink);
 }
 
 // Only the hash leaves this machine.
@@ -123,9 +134,9 @@ struct DefinitionCommands {
     return command;
   }
 
-  void add_set(const char* help, const char* example,
-               std::initializer_list<DefinitionField> fields) const {
-    CLI::App& command = add("set", help, example, set_definition);
+  CLI::App& add_set(const char* help, const char* example,
+                    std::initializer_list<DefinitionField> fields, Run run = set_definition) const {
+    CLI::App& command = add("set", help, example, run);
     for (const DefinitionField& field : fields) {
       std::string flag = std::string{"--"} + field.key;
       std::ranges::replace(flag, '_', '-');
@@ -133,6 +144,7 @@ struct DefinitionCommands {
       option->required(field.is_required)->allow_extra_args(false);
       if (!field.repeats) option->expected(1);
     }
+    return command;
   }
 };
 
@@ -173,11 +185,33 @@ void add_acl_command(CLI::App& app, Invocation& invocation) {
   entries.add("delete", "Delete an ACL entry", "acl delete backend", delete_definition);
 }
 
+void add_sink_definitions(CLI::App& group, Invocation& invocation) {
+  const DefinitionCommands sinks = commands_under(group, invocation, "sinks", "sink");
+  const auto check_assignment = [](const std::string& text) -> std::string {
+    return text.find('=') == std::string::npos ? "expected KEY=VALUE" : "";
+  };
+  sinks
+      .add_set("Create or replace a sink on all nodes",
+               "sinks set backend --kind http --from alerts url=https://example.com/alerts",
+               {{"kind", "Kind of sink, such as http, kafka, postgres or s3", true},
+                {"from", "Stream to deliver", true}},
+               set_sink)
+      .add_option("options", sinks.options->assignments,
+                  "Options of the sink's section; write a secret as '${secret:NAME}'")
+      ->type_name("KEY=VALUE")
+      ->check(check_assignment);
+  sinks.add("show", "Show a sink that was defined through the API", "sinks show backend",
+            show_definition);
+  sinks.add("delete", "Delete a sink that was defined through the API", "sinks delete backend",
+            delete_definition);
+}
+
 }  // namespace
 
 void add_definition_commands(CLI::App& app, Invocation& invocation) {
   add_user_command(app, invocation);
   add_acl_command(app, invocation);
+  add_sink_definitions(*app.get_subcommand("sinks"), invocation);
 
   const DefinitionCommands rules =
       commands_under(*app.get_subcommand("rule"), invocation, "rules", "rule");
