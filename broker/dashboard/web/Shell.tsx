@@ -13,6 +13,7 @@ import { Fleet, OpenDevice } from "./pages/Fleet";
 import { Overview } from "./pages/Overview";
 import { Pipeline } from "./pages/pipeline/Pipeline";
 import { RulePage } from "./pages/pipeline/RulePage";
+import { SinkPage } from "./pages/pipeline/SinkPage";
 import { Topics } from "./pages/topics/Topics";
 import { href, replaceAddress, route } from "./router";
 import { useStore } from "./store";
@@ -48,6 +49,7 @@ function Page({
   if (section === "commands") return name ? <CampaignPage id={name} /> : <Commands />;
   if (section === "pipeline") return <Pipeline />;
   if (section === "rules") return <RulePage name={name} />;
+  if (section === "sinks") return <SinkPage name={name} />;
   if (section === "topics") return <Topics />;
   if (section === "cluster") return <Cluster />;
   return (
@@ -71,7 +73,8 @@ export function Shell({ session }: { session: Session }): VNode {
     main.current?.focus({ preventScroll: true });
     scrollTo(0, 0);
   }, [section, name]);
-  const current = { rules: "pipeline", certificates: "fleet" }[section] ?? section;
+  const current =
+    { rules: "pipeline", sinks: "pipeline", certificates: "fleet" }[section] ?? section;
   return (
     <div class="shell">
       <a class="brand" href={href()}>

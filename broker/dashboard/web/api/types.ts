@@ -173,6 +173,20 @@ export interface Connector {
   published?: number;
 }
 
+export interface SinkOption {
+  key: string;
+  help: string;
+  default: string;
+  words: string;
+  repeats: boolean;
+  secret: boolean;
+}
+
+export interface SinkOptions {
+  hosts: { host: string; secrets: string[]; node_aws: boolean }[];
+  kinds: { kind: string; options: SinkOption[] }[];
+}
+
 export interface RuleVerdict {
   matched: boolean;
   taken: boolean;

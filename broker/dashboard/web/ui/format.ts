@@ -66,3 +66,8 @@ export function leaves(value: Json, prefix = ""): [string, Json][] {
     leaves(inner, prefix ? `${prefix}.${name}` : name),
   );
 }
+
+/** Puts each value of a repeated option on its own line. */
+export function linesOf(value: Json | undefined): string {
+  return [value ?? []].flat().map(valueText).join("\n");
+}

@@ -1,5 +1,6 @@
 // Three columns of boxes with a fixed height, so the arrows between them need no measuring.
 import type { ComponentChildren, VNode } from "preact";
+import { may } from "../../api/session";
 import { href } from "../../router";
 import { bytes, count, duration, number } from "../../ui/format";
 import { Badge, Facts } from "../../ui/parts";
@@ -122,7 +123,7 @@ export function Diagram({ flow }: { flow: Flow }): VNode {
             {sinks.map(({ name, kind, state, lag, lag_s }) => (
               <Box
                 key={name}
-                title={name}
+                title={may("putSink") ? <a href={href("sinks", name)}>{name}</a> : name}
                 state={state}
                 lines={[
                   `${kind} · ${perSecond(rates.get(`sink ${name}`))}`,
@@ -132,8 +133,7 @@ export function Diagram({ flow }: { flow: Flow }): VNode {
             ))}
             {sinks.length === 0 && (
               <li class="box absent">
-                A <code>sink</code> section in the configuration sends a stream to Kafka, files, S3,
-                a database or a webhook.
+                A sink sends a stream to Kafka, files, S3, a database or a webhook.
               </li>
             )}
           </ul>

@@ -54,6 +54,11 @@ export function Pipeline(): VNode {
   return (
     <>
       <PageHead title="Pipeline">
+        {may("putSink") && (
+          <a class="button" href={href("sinks")}>
+            New sink
+          </a>
+        )}
         {may("putRule") && (
           <a class="button primary" href={href("rules")}>
             New rule

@@ -4,10 +4,10 @@ import { useEffect } from "preact/hooks";
 import { call, get, path } from "../../api/client";
 import { useAction, useFields } from "../../api/hooks";
 import { may } from "../../api/session";
-import type { Json, JsonObject, Rule, Stream } from "../../api/types";
+import type { JsonObject, Rule, Stream } from "../../api/types";
 import { navigate } from "../../router";
 import { FileField } from "../../ui/FileField";
-import { valueText } from "../../ui/format";
+import { linesOf } from "../../ui/format";
 import { Field, Form } from "../../ui/forms";
 import { Card, Failure } from "../../ui/parts";
 import { RuleTrial } from "./RuleTrial";
@@ -113,10 +113,6 @@ const OPTIONS: Option[] = [
     applies: (values) => isProtobuf(values) && Boolean(values.proto_descriptor_set),
   },
 ];
-
-function linesOf(value: Json | undefined): string {
-  return [value ?? []].flat().map(valueText).join("\n");
-}
 
 /** Keeps the options of `original` that the form does not show. */
 function definitionOf(original: JsonObject, values: Values): JsonObject {
