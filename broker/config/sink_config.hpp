@@ -27,7 +27,7 @@ class SinkService;
 enum class SinkKind : std::uint8_t { kafka, file, service };
 // In the order of their words.
 enum class Compression : std::uint8_t { none, gzip, snappy, lz4, zstd };
-enum class UnfitRecord : std::uint8_t { dead_letter, stall };
+enum class UnfitRecord : std::uint8_t { dead_letter, stall, always_dead_letter };
 
 // Set only for a sink that was defined through the API.
 struct SinkConfinement {

@@ -26,7 +26,8 @@ SinkSettings settings_of(const SinkConfig& one) {
   settings.is_atomic = one.exactly_once;
   // A dead letter of a dead letter would come by here again.
   const bool may_bury = one.from != dead_letter_stream;
-  settings.buries_unfit = may_bury && one.refused_record == UnfitRecord::dead_letter;
+  settings.buries_unfit = may_bury && one.refused_record != UnfitRecord::stall;
+  settings.screens_rejections = one.refused_record == UnfitRecord::dead_letter;
   settings.buries_homeless = may_bury && one.missing_topic == UnfitRecord::dead_letter;
   return settings;
 }
@@ -62,6 +63,7 @@ SinkRecords kafka_records(const SinkConfig& one) {
 
 void fit_to_service(SinkLink::Plan& plan, const ServiceTraits& traits) {
   plan.target = traits.target;
+  plan.settings.keeps_requests = traits.limits.has_idempotency_key;
   // The rest is for the bodies of requests, which hold the records a second time.
   plan.settings.bytes_max -= plan.settings.bytes_max / 3;
   // Short turns mix the keys of many lanes, but decompress the store's blocks more than once.
