@@ -43,10 +43,26 @@ Bytes data_point_end(const SeriesPoint& point, const SinkRecord& record) {
 // among them: a device can name a new metric, and must not be able to stop all others.
 bool is_tsdb_server_error(BytesView body) {
   constexpr auto signs =
-      std::to_array<BytesView>({"Storage exception", "Write timedout", "Unexpected exception"});
+      std::to_array<BytesView>({"Storage exception", "Write timedout", "Unexpected exception",
+                                "Please throttle", "Timeout exception"});
   return std::ranges::any_of(signs, [&](BytesView sign) {
     return body.find(R"("error":")" + Bytes{sign}) != BytesView::npos;
   });
+}
+
+// With `details`, the status is 200 if all points were queued, even if storing them then failed.
+// Returns the error in that case.
+std::optional<Bytes> find_tsdb_storage_error(BytesView body) {
+  static const std::array<JsonPath, 2> paths = {JsonPath{"failed"},
+                                                JsonPath{"errors", std::size_t{0}, "error"}};
+  std::array<JsonSpan, 2> found;
+  const auto& [failed, error] = found;
+  if (!scan_json(body, paths, found) || failed.kind != JsonSpan::Kind::number ||
+      failed.raw == "0") {
+    return std::nullopt;
+  }
+  return printable_excerpt("OpenTSDB failed to store " + Bytes{failed.raw} +
+                           " data points: " + Bytes{error.raw});
 }
 
 // Removes whole data points from the front: at least one, and else what fits into a request. The
@@ -100,6 +116,7 @@ class OpenTsdb final : public SinkService {
     for (BytesView rest = points; !rest.empty();) {
       reply = post(io, Bytes{"["}.append(take_points(rest, limits_.bytes)).append("]"));
       if (!reply.is_success()) break;
+      if (auto error = find_tsdb_storage_error(reply.body)) return {std::move(*error)};
     }
     if (reply.status == 400 && is_tsdb_server_error(reply.body)) return {describe_reply(reply)};
     return judge_by_status(reply, items);
