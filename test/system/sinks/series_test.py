@@ -3,6 +3,8 @@
 import itertools
 import json
 
+import pytest
+
 from kafka_checks import await_drained, send, sink
 from narud_server import wait_until
 from raw_mqtt import publish_packet
@@ -109,6 +111,98 @@ def test_what_line_protocol_cannot_hold_becomes_a_dead_letter(destination, start
     ]
 
 
+FLEET = [f"car{number}" for number in range(12)]
+SHARD_SECONDS = 7 * 86_400
+
+
+def report(broker, join, keys, week=0, **fields):
+    client = join(broker)
+    for key in keys:
+        payload = {"at": 1795338000 + week * SHARD_SECONDS, **fields}
+        client.publish(f"report/{key}", json.dumps(payload), 1)
+    await_drained(broker)
+
+
+def values_of(database, field):
+    return [point[field] for point in database.points(f'select "{field}" from reports')]
+
+
+@pytest.mark.parametrize("usual, odd, restarts", [(1, "fast", False), ("P", 0, True)])
+def test_one_device_does_not_set_the_type_in_a_new_shard(
+    destination, start_broker, join, usual, odd, restarts
+):
+    database = destination("influxdb")
+    broker = start_broker("", database.sections("time ${at}"))
+    report(broker, join, FLEET, **{"a b": usual})
+    if restarts:
+        broker.stop()
+        broker.start()
+    report(broker, join, ["odd"], 1, **{"a b": odd})
+    report(broker, join, FLEET, 1, **{"a b": usual})
+    assert values_of(database, "a b") == [usual] * 2 * len(FLEET)
+    letters = broker.records("dead-letter")
+    assert len(letters) + len(values_of(database, "a b__float")) == 1
+
+
+def test_a_placeholder_does_not_set_the_type_of_a_new_field(destination, start_broker, join):
+    database = destination("influxdb")
+    broker = start_broker("", database.sections("time ${at}"))
+    report(broker, join, ["odd"], speed="N/A", gear="P", zip="01234")
+    report(broker, join, FLEET, speed=1, gear="n/a")
+    assert values_of(database, "speed") == [1] * len(FLEET)
+    assert values_of(database, "speed__string") == ["N/A"]
+    assert sorted(values_of(database, "gear")) == ["P"] + ["n/a"] * len(FLEET)
+    assert values_of(database, "zip") == ["01234"]
+
+
+@pytest.mark.parametrize("may_read", [True, False])
+def test_a_shard_with_an_odd_type_loses_no_point(destination, start_broker, join, may_read):
+    database = destination("influxdb")
+    database.front.script = lambda request: (
+        database.serve(request) if may_read or request.method == "POST" else Response(403)
+    )
+    broker = start_broker("", database.sections("time ${at}"))
+    report(broker, join, ["odd"], speed="fast")
+    report(broker, join, FLEET[:1], speed=1)
+    report(broker, join, FLEET[1:], speed=1)
+    report(broker, join, FLEET, 1, speed=2)
+    assert values_of(database, "speed__float") == [1] * len(FLEET)
+    assert values_of(database, "speed") == [2] * len(FLEET)
+    assert sink(broker)["dead_letters"] == 0
+
+
+@pytest.mark.parametrize("options", ["", "org o"])
+def test_influxdb_3_names_its_bad_lines_without_halving(scripted, start_broker, join, options):
+    """The responses are those of influxdb3_server/src/http.rs."""
+    stored = []
+
+    def script(request):
+        lines = request.body.decode().splitlines()
+        bad = [
+            {"line_number": number, "error_message": "too many columns"}
+            for number, line in enumerate(lines, 1)
+            if "key=odd" in line
+        ]
+        if not bad:
+            stored.extend(lines)
+            return Response(204)
+        if request.target.startswith("/api/v3/write_lp?db=d&precision=nanosecond"):
+            return Response(400, {"error": "partial write of line protocol occurred", "data": bad})
+        if request.target.startswith("/api/v2/"):
+            return Response(400, {"code": "invalid", "message": "write buffer error: parsing"})
+        return Response(400, {"error": "parsing failed for write_lp endpoint", "data": bad[0]})
+
+    server = scripted(script)
+    keys = ["odd1", *FLEET, "odd2", "last"]
+    batch = f"connections 1\nbatch_wait 60s\nbatch_records {len(keys)}"
+    broker = start_broker(
+        "", sections("influxdb", f"url {server.url}\ndatabase d\n{batch}\n{options}")
+    )
+    report(broker, join, keys)
+    assert len(stored) == len(keys) - 2 and "too many columns" in str(dead_letters(broker, 2))
+    assert sum(request.method == "POST" for request in server.requests) == 3
+
+
 def test_records_of_one_millisecond_do_not_overwrite_each_other(destination, start_broker, join):
     database = destination("influxdb")
     broker = start_broker("", database.sections("", STREAM + "split samples\n"))
@@ -139,8 +233,8 @@ def test_influxdb_2_gets_its_own_path_and_token(scripted, start_broker, join):
     )
     send(join(broker), "a", range(1))
     await_drained(broker)
-    assert server.requests[0].target == "/api/v2/write?bucket=a%26b&org=my%20org"
-    assert server.requests[0].headers["Authorization"] == "Token t0ken=="
+    assert server.requests[-1].target == "/api/v2/write?bucket=a%26b&org=my%20org"
+    assert server.requests[-1].headers["Authorization"] == "Token t0ken=="
 
 
 def test_opentsdb_gets_a_data_point_for_each_number(destination, start_broker, join):
@@ -165,7 +259,8 @@ def test_opentsdb_gets_a_data_point_for_each_number(destination, start_broker, j
 
 
 def test_opentsdb_tells_its_own_faults_from_a_points(scripted, start_broker, join):
-    errors, stored = ["Storage exception: down", "Write timedout"], []
+    errors = ["Storage exception: down", "Write timedout", "Please throttle", "Timeout exception"]
+    stored = []
 
     def script(request):
         values = [point["value"] for point in request.json()]
@@ -173,7 +268,9 @@ def test_opentsdb_tells_its_own_faults_from_a_points(scripted, start_broker, joi
             stored.extend(values)
             return Response(200, {"success": len(values), "failed": 0, "errors": []})
         error = errors.pop() if errors else "Unknown metric"
-        return Response(400, json.dumps({"errors": [{"error": error}]}, separators=(",", ":")))
+        body = {"success": len(values) - 1, "failed": 1, "errors": [{"error": error}]}
+        status = 200 if error.startswith("Storage") else 400  # As in PutDataPointRpc.java.
+        return Response(status, json.dumps(body, separators=(",", ":")))
 
     broker = start_broker("", sections("opentsdb", f"url {scripted(script).url}"))
     send(join(broker), "a", range(4))

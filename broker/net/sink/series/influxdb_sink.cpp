@@ -4,7 +4,10 @@
 #include <algorithm>
 
 #include "broker/connector/record_json.hpp"
+#include "broker/json/number_text.hpp"
 #include "broker/mqtt/topics.hpp"
+#include "broker/net/aws/aws_documents.hpp"
+#include "broker/net/sink/series/influx_schema.hpp"
 #include "broker/net/sink/series/point_layout.hpp"
 #include "broker/rules/expansion.hpp"
 #include "broker/text/percent.hpp"
@@ -58,21 +61,43 @@ void append_line_time(Bytes& out, const SeriesPoint& point, const SinkRecord& re
       out, record.message->view().stamp.received_at * nanos_per_milli + nanos % nanos_per_milli);
 }
 
-HttpUrl influx_write_url(ServiceSetup& setup) {
+struct InfluxUrls {
+  HttpUrl write, partial_write, field_keys;
+};
+
+InfluxUrls make_influx_urls(ServiceSetup& setup) {
   const ServiceConfig& config = setup.config;
   const Bytes database = percent_encode(setup.require(config.destination, "database NAME"));
-  if (config.organization.empty()) return setup.url("url").below("/write", "db=" + database);
-  return setup.url("url").below(
-      "/api/v2/write", "bucket=" + database + "&org=" + percent_encode(config.organization));
+  const HttpUrl url = setup.url("url");
+  const Bytes& measurement = config.prefix.empty() ? setup.stream : config.prefix;
+  Bytes query = "SHOW FIELD KEYS";
+  if (measurement.find('$') == Bytes::npos) append_json_text(query += " FROM ", measurement);
+  return {
+      config.organization.empty()
+          ? url.below("/write", "db=" + database)
+          : url.below("/api/v2/write",
+                      "bucket=" + database + "&org=" + percent_encode(config.organization)),
+      url.below("/api/v3/write_lp", "db=" + database + "&precision=nanosecond&accept_partial=true"),
+      url.below("/query", "db=" + database + "&q=" + percent_encode(query))};
+}
+
+// Returns the member in which InfluxDB 3 describes one rejected line, or an array of them.
+JsonSpan find_rejected_lines(const HttpReply& reply) {
+  static const JsonPath path{"data"};
+  JsonSpan found;
+  return reply.status == 400 && scan_json(reply.body, {&path, 1}, {&found, 1}) ? found : JsonSpan{};
 }
 
 class InfluxDb final : public SinkService {
  public:
   explicit InfluxDb(ServiceSetup& setup)
-      : url_(influx_write_url(setup)), layout_(setup, "measurement"), limits_(setup.limits()) {}
+      : urls_(make_influx_urls(setup)),
+        layout_(setup, "measurement"),
+        limits_(setup.limits()),
+        schema_(setup.sink) {}
 
   ServiceTraits traits() const override {
-    return {.target = url_.text(), .limits = limits_, .reads_fields = true};
+    return {.target = urls_.write.text(), .limits = limits_, .reads_fields = true};
   }
 
   Result<void> encode(SinkPlace, const SinkRecord& record, Bytes& out) const override {
@@ -94,12 +119,72 @@ class InfluxDb final : public SinkService {
 
   // A 400 leaves the valid lines written. Writing them again is harmless.
   BatchAttempt deliver(const ServiceIo& io, std::span<BatchItem> items) override {
-    return judge_by_status(post(io, join_items(items)), items);
+    const bool is_query_unanswered = !load_field_keys(io);
+    schema_.screen(items);
+    std::vector<BatchItem*> lines;
+    Bytes body;
+    for (BatchItem& item : items) {
+      if (item.fate != BatchItem::Fate::pending) continue;
+      lines.push_back(&item);
+      body += item.data;
+    }
+    if (lines.empty()) return {};
+    const HttpReply reply = post(io, urls_.write, body);
+    if (reply.is_success()) {
+      if (is_query_unanswered) schema_.load_field_keys({}, SystemClock{}.now());
+      schema_.on_stored(items);
+      for (BatchItem* line : lines) line->fate = BatchItem::Fate::delivered;
+      return {};
+    }
+    BatchAttempt attempt = judge_by_status(reply, items);
+    if (!attempt.is_rejected) return attempt;
+    const Bytes message =
+        json_string_member(reply.body, "error") + json_string_member(reply.body, "message");
+    const JsonSpan first = find_rejected_lines(reply);
+    if (first.kind == JsonSpan::Kind::object || message.starts_with("write buffer error")) {
+      // InfluxDB 3 confirms once a second, so halving is slow. Its own endpoint names all bad
+      // lines.
+      const HttpReply partial = post(io, urls_.partial_write, body);
+      if (settle_lines(find_rejected_lines(partial), lines)) return {};
+    }
+    if (settle_lines(first, lines) || schema_.avoid_conflict(message, items)) return {};
+    return attempt;
   }
 
-  Result<Bytes> test(const ServiceIo& io) override { return judge_empty_batch(post(io, {})); }
+  Result<Bytes> test(const ServiceIo& io) override {
+    return judge_empty_batch(post(io, urls_.write, {}));
+  }
 
  private:
+  // Returns false if the query is to be repeated. Credentials that may only write are no fault.
+  bool load_field_keys(const ServiceIo& io) {
+    if (!schema_.needs_field_keys(SystemClock{}.now())) return true;
+    const HttpReply reply = io.http.perform({"GET", urls_.field_keys});
+    if (reply.is_success()) schema_.load_field_keys(reply.body, SystemClock{}.now());
+    return reply.is_success();
+  }
+
+  // Rejects or changes the lines that InfluxDB 3 has named. Returns false if there are none.
+  bool settle_lines(const JsonSpan& named, std::span<BatchItem* const> lines) {
+    if (named.kind == JsonSpan::Kind::array) {
+      bool has_any = false;
+      JsonWalk::Entry entry;
+      for (JsonWalk walk{named.raw}; walk.next(entry);) has_any |= settle_lines(entry.value, lines);
+      return has_any;
+    }
+    static const JsonPath path{"line_number"};
+    JsonSpan found;
+    if (named.kind == JsonSpan::Kind::object) scan_json(named.raw, {&path, 1}, {&found, 1});
+    if (found.kind != JsonSpan::Kind::number) return false;
+    const std::uint64_t number = parse_whole_number(found.raw).value_or(0);
+    if (number == 0 || number > lines.size()) return false;
+    BatchItem& item = *lines[static_cast<std::size_t>(number - 1)];
+    const Bytes message = json_string_member(named.raw, "error_message");
+    if (!schema_.avoid_conflict(message, {&item, 1}))
+      item.reject("HTTP 400: " + printable_excerpt(message));
+    return true;
+  }
+
   Result<void> append_fields(Bytes& out, const SeriesPoint& point) const {
     char separator = ' ';
     for (const auto& [name, value] : point.fields) {
@@ -114,13 +199,14 @@ class InfluxDb final : public SinkService {
     return {};
   }
 
-  HttpReply post(const ServiceIo& io, BytesView body) const {
-    return io.http.perform({"POST", url_, {{"Content-Type", "text/plain; charset=utf-8"}}, body});
+  static HttpReply post(const ServiceIo& io, const HttpUrl& url, BytesView body) {
+    return io.http.perform({"POST", url, {{"Content-Type", "text/plain; charset=utf-8"}}, body});
   }
 
-  const HttpUrl url_;
+  const InfluxUrls urls_;
   const PointLayout layout_;
   const BatchLimits limits_;
+  InfluxSchema schema_;
 };
 
 }  // namespace
