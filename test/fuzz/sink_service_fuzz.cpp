@@ -7,8 +7,11 @@
 #include <cstddef>
 #include <cstdint>
 
+#include <nlohmann/json.hpp>
+
 #include "broker/config/config_file.hpp"
 #include "broker/connector/encoding/parquet_writer.hpp"
+#include "broker/json/exact_json.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/net/aws/aws_documents.hpp"
 #include "broker/net/sink/postgres/pg_table.hpp"
@@ -38,9 +41,14 @@ struct FuzzedService final : HttpTransport {
   HttpReply perform(HttpCall call) override {
     const Bytes type{HttpReply{0, {}, {}, call.headers}.header("Content-Type")};
     if (type == "application/json" || type.starts_with("application/x-amz-json")) {
-      NARU_CHECK(is_json(call.body));
+      NARU_CHECK(call.body.empty() || is_json(call.body));
     } else if (call.method == "POST") {
       NARU_CHECK(static_cast<std::size_t>(std::ranges::count(call.body, '\n')) == lines);
+      for (BytesView rest = call.body; call.url.path == "/_bulk" && !rest.empty();) {
+        const BytesView line = take_until(rest, '\n');
+        // The document is one level deeper than its payload, and can be too deep for is_json().
+        NARU_CHECK(is_json(line) || parse_exact_json(line, scan_depth_max + 2).has_value());
+      }
     }
     return reply;
   }

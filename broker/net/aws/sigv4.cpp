@@ -89,7 +89,9 @@ void sign_request(HttpCall& call, const AwsCredentials& credentials, const AwsSc
   const Bytes body_hash = encode_hex(sha256(call.body));
   call.headers.emplace_back("Host", call.url.authority);
   call.headers.emplace_back("X-Amz-Date", amz_date(scope.now));
-  if (scope.service == "s3") call.headers.emplace_back("X-Amz-Content-SHA256", body_hash);
+  if (scope.service == "s3" || scope.service == "aoss") {
+    call.headers.emplace_back("X-Amz-Content-SHA256", body_hash);
+  }
   if (!credentials.token.empty()) {
     call.headers.emplace_back("X-Amz-Security-Token", credentials.token);
   }

@@ -27,6 +27,14 @@ struct FirstUrl final : HttpTransport {
 
 }  // namespace
 
+TEST_CASE("OpenSearch Serverless has its own name in signatures", "[config][sink]") {
+  const std::string name = GENERATE("es", "aoss");
+  const auto outcome =
+      read("opensearch", "index i\nregion r\nurl https://a.r." + name + ".amazonaws.com");
+  REQUIRE(outcome.problems.empty());
+  CHECK(make_service_of(outcome.config.sinks.at(0))->traits().signs_as == name);
+}
+
 TEST_CASE("A sink to AWS finds the endpoint of its region", "[config][sink]") {
   const auto [kind, lines, url] = GENERATE(table<std::string, std::string, std::string>({
       {"s3", "bucket b\nregion eu-west-1",

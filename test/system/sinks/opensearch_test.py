@@ -1,5 +1,6 @@
 """`sink opensearch` against a scripted server, and in the long run against OpenSearch."""
 
+import datetime
 import json
 import re
 import subprocess
@@ -151,10 +152,114 @@ def test_the_example_fills_kafka_a_lake_and_an_index(
     assert sum(each["doc_count"] for each in buckets) == len(kafka.records("message-door")) > 0
 
 
-def test_an_index_that_a_device_has_named_cannot_stall_the_sink(scripted, start_broker, join):
-    item = {"create": {"status": 400, "error": {"type": "validation_exception"}}}
+@pytest.mark.parametrize(
+    "status, kind",
+    [
+        (400, "validation_exception"),
+        (404, "index_not_found_exception"),
+        (403, "cluster_block_exception"),
+    ],
+)
+def test_an_index_that_a_device_has_named_cannot_stall_the_sink(
+    scripted, start_broker, join, status, kind
+):
+    item = {"create": {"status": status, "error": {"type": kind, "reason": "index [fleet-0]"}}}
     server = scripted(lambda _: Response(200, {"errors": True, "items": [item]}))
     lines = f"url {server.url}\nindex fleet-${{n}}\nindex_template false"
     broker = start_broker("", sections("opensearch", lines))
     send(join(broker), "a", range(1))
-    assert "validation_exception" in str(dead_letters(broker, 1))
+    assert kind in str(dead_letters(broker, 1))
+
+
+FLEET = [f"car{number}" for number in range(12)]
+
+
+def report(broker, join, keys, payload):
+    client = join(broker)
+    for key in keys:
+        client.publish(f"report/{key}", json.dumps(payload), 1)
+    await_drained(broker)
+
+
+def count_matches(server, index, query):
+    server.call("POST", f"/{index}/_refresh")
+    return server.call("POST", f"/{index}/_count", {"query": {"query_string": {"query": query}}})[
+        "count"
+    ]
+
+
+def test_members_that_would_harm_the_mapping_move_to_payload_text(scripted, start_broker, join):
+    documents = []
+
+    def script(request):
+        if not request.target.startswith("/_bulk"):
+            return Response(200 if "naru-fleet" in request.target else 403)
+        batch = request.lines()[1::2]
+        documents.extend(batch)
+        return Response(200, {"errors": False, "items": [{}] * len(batch)})
+
+    broker = start_broker("", sections("opensearch", f"url {scripted(script).url}\nindex fleet"))
+    odd = {"speed": "n/a", "gear": "P", "wide": {f"f{n}": n for n in range(990)}}
+    report(broker, join, ["odd"], odd)
+    report(broker, join, ["car"], {"speed": 1})
+    report(broker, join, ["odd"], {"speed": "n/a", "gear.x": 1, "wide": [1, {"f0": 2}]})
+    first, second, third = documents
+    assert json.loads(first["payload_text"]) == odd
+    assert list(first["payload"]) == ["gear", "wide"] and len(first["payload"]["wide"]) < 500
+    assert second["payload"] == {"speed": 1} and "payload_text" not in second
+    assert third["payload"] == {"speed": "n/a", "wide": [{"f0": 2}]}
+
+
+@real_server
+def test_one_device_neither_sets_a_type_nor_uses_up_the_fields(destination, start_broker, join):
+    index = destination("opensearch")
+    broker = start_broker("", index.sections())
+    report(broker, join, ["odd"], {"speed": "n/a", "zip": "01234", "door": {"a": 1}, "on": True})
+    report(broker, join, ["odd"], {f"f{n}": n for n in range(970)})
+    for prefix in "gh":
+        report(broker, join, ["odd"], {f"{prefix}{n}": n for n in range(1100)})
+        broker.stop()
+        broker.start()
+    usual = {"speed": 20, "gear": "P", "door": 1, "on": 2}
+    report(broker, join, FLEET[:1], usual)
+    report(broker, join, FLEET[1:], usual)
+    for query, count in {
+        "*": 4 + len(FLEET),
+        "payload.speed:[3 TO 100] AND payload.gear:P": len(FLEET),
+        "payload.zip:01234": 1,
+        "payload.f969:969": 1,
+        "payload_text:h1099": 1,
+    }.items():
+        assert count_matches(index.server, index.name, query) == count, query
+
+
+@real_server
+def test_a_new_index_gets_the_types_of_the_previous_one(destination, start_broker, join):
+    index = destination("opensearch")
+    broker = start_broker("", index.sections("index_date %Y.%m"))
+    assert "overrides" not in check_sink(broker)[1]
+    earlier = datetime.datetime.now(datetime.UTC).replace(day=1) - datetime.timedelta(days=1)
+    usual = {"speed": 20, "gear": "P", "at": "2026-11-22T09:00:00Z", "local": "2026-11-22 09:00"}
+    index.server.call("POST", f"/{index.name}-{earlier:%Y.%m}/_doc", {"payload": usual})
+    report(broker, join, ["odd"], {"speed": "fast", "gear": 0, "at": "soon", "local": {"a": 1}})
+    report(broker, join, ["car"], usual)
+    old, new = index.server.call("GET", f"/{index.name}-*/_mapping").values()
+    assert old == new
+    assert count_matches(index.server, f"{index.name}-*", "payload_text:fast") == 1
+
+
+@real_server
+def test_a_blocked_or_forbidden_index_delays_no_other(service, start_broker, join):
+    server = service("opensearch")
+    settings = {"transient": {"action.auto_create_index": "-split-missing,+*"}}
+    server.call("PUT", "/_cluster/settings", settings)
+    server.call("PUT", "/split-blocked", {"settings": {"index.blocks.write": True}})
+    server.call("PUT", "/_index_template/other", {"index_patterns": ["split-*"], "priority": 100})
+    broker = start_broker("", sections("opensearch", f"url {server.url}\nindex split-${{type}}"))
+    assert "a higher priority overrides it" in check_sink(broker)[1]
+    for kind in "missing", "blocked":
+        report(broker, join, ["odd"], {"type": kind})
+    report(broker, join, FLEET, {"type": "good"})
+    letters = str(dead_letters(broker, 2))
+    assert "status 404: index_not_found" in letters and "status 403: cluster_block" in letters
+    assert len(server.documents("split-good")) == len(FLEET)

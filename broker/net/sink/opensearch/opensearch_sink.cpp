@@ -3,10 +3,13 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
+#include <set>
 
 #include "broker/connector/record_json.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/net/aws/aws_documents.hpp"
+#include "broker/net/sink/opensearch/mapping_guard.hpp"
 #include "broker/text/ascii_case.hpp"
 #include "broker/text/format_utc.hpp"
 #include "broker/text/percent.hpp"
@@ -15,8 +18,9 @@ namespace naru::broker {
 namespace {
 
 // Without this, a field whose first value is 1 would be an integer, and 1.5 would be indexed as 1.
+// The limit is twice the default, because MappingGuard leaves a single device half of it.
 constexpr BytesView index_template_body = R"({
-  "settings": {"index.mapping.ignore_malformed": true},
+  "settings": {"index.mapping.ignore_malformed": true, "index.mapping.total_fields.limit": 2000},
   "mappings": {
     "dynamic_templates": [
       {"integers": {"match_mapping_type": "long", "mapping": {"type": "double"}}},
@@ -32,6 +36,9 @@ constexpr BytesView index_template_body = R"({
       "payload": {"type": "object"}, "payload_text": {"type": "text"},
       "payload_base64": {"type": "binary"}}}})";
 
+constexpr BytesView bulk_action_start = R"({"create":{"_index":)";
+constexpr BytesView bulk_payload_member = R"(,"payload":)", bulk_document_end = "}\n";
+
 bool is_index_name(BytesView name) {
   constexpr std::size_t name_bytes_max = 255;
   const auto is_forbidden = [](char c) {
@@ -45,8 +52,8 @@ bool is_index_name(BytesView name) {
 // A field is an object in all documents or in none, so other payloads get a field of their own.
 void append_document_payload(Bytes& out, BytesView payload) {
   const std::size_t first = payload.find_first_not_of(" \t\r\n");
-  if (first != BytesView::npos && payload[first] == '{' && is_json_payload(payload)) {
-    append_json_line(out += R"(,"payload":)", payload);
+  if (first != BytesView::npos && payload[first] == '{' && is_json(payload)) {
+    append_json_line(out += bulk_payload_member, payload.substr(first));
   } else if (mqtt::is_utf8(payload)) {
     append_json_string(out += R"(,"payload_text":)", payload);
   } else {
@@ -54,8 +61,32 @@ void append_document_payload(Bytes& out, BytesView payload) {
   }
 }
 
-// Returns the error if the document is to be sent again.
-Bytes judge_bulk_item(BytesView result, BatchItem& item, bool is_index_fixed) {
+struct BulkDocument {
+  BatchItem* item = nullptr;
+  IndexedPayload payload{};  // Points into the item.
+  bool needs_screening = false;
+  std::optional<Bytes> screened{};  // The payload to index, if members were left out.
+};
+
+void append_bulk_document(Bytes& out, const BulkDocument& document) {
+  const Bytes& data = document.item->data;
+  if (!document.screened) {
+    out += data;
+    return;
+  }
+  out.append(data, 0, data.size() - bulk_document_end.size() - document.payload.json.size());
+  append_json_string(out.append(*document.screened) += R"(,"payload_text":)",
+                     document.payload.json);
+  out += bulk_document_end;
+}
+
+BytesView opensearch_signing_name(const HttpUrl& url) {
+  return url.host.find(".aoss.") == Bytes::npos ? "es" : "aoss";
+}
+
+// Returns the error if the document is to be sent again. `is_authorized` is set if the sink's
+// credentials have worked for another document.
+Bytes judge_bulk_item(BytesView result, BatchItem& item, bool is_index_fixed, bool is_authorized) {
   static const std::array<JsonPath, 2> paths = {JsonPath{"create", "status"},
                                                 JsonPath{"create", "error"}};
   std::array<JsonSpan, 2> found;
@@ -66,18 +97,22 @@ Bytes judge_bulk_item(BytesView result, BatchItem& item, bool is_index_fixed) {
     return {};
   }
   const Bytes type = json_string_member(found[1].raw, "type");
-  Bytes error = printable_excerpt("status " + Bytes{status} + ": " + type + ": " +
-                                  json_string_member(found[1].raw, "reason"));
-  // A closed index and a cluster without room for more shards give 400 too. Waiting for an index
-  // that a device has named would let that device stop all others.
-  const bool is_about_index = type == "index_closed_exception" || type == "validation_exception";
-  if (status != "400" || (is_about_index && is_index_fixed)) return error;
+  const Bytes reason = json_string_member(found[1].raw, "reason");
+  Bytes error = printable_excerpt("status " + Bytes{status} + ": " + type + ": " + reason);
+  // Waiting for an index that a device has named would let that device stop all others. A block of
+  // the whole cluster names no index, and that of a full disk has the status 429.
+  const bool is_blocked = type == "cluster_block_exception" && reason.starts_with("index [");
+  const bool is_forbidden = is_blocked || (type == "security_exception" && is_authorized);
+  const bool is_about_index = type == "index_closed_exception" || type == "validation_exception" ||
+                              type == "index_not_found_exception" ||
+                              (status == "403" && is_forbidden);
+  if (is_about_index ? is_index_fixed : status != "400") return error;
   item.reject(std::move(error));
   return {};
 }
 
-BatchAttempt judge_bulk_reply(const HttpReply& reply, std::span<BatchItem> items,
-                              bool is_index_fixed) {
+BatchAttempt judge_bulk_reply(const HttpReply& reply, std::span<const BulkDocument> documents,
+                              bool is_index_fixed, bool is_authorized) {
   static const std::array<JsonPath, 2> paths = {JsonPath{"errors"}, JsonPath{"items"}};
   std::array<JsonSpan, 2> found;
   std::vector<BytesView> results;
@@ -85,11 +120,15 @@ BatchAttempt judge_bulk_reply(const HttpReply& reply, std::span<BatchItem> items
     JsonWalk::Entry entry;
     for (JsonWalk walk{found[1].raw}; walk.next(entry);) results.push_back(entry.value.raw);
   }
-  if (results.size() != items.size()) return {"the response is not that of the bulk API"};
-  if (found[0].raw == "false") return accept_all(items);
+  if (results.size() != documents.size()) return {"the response is not that of the bulk API"};
+  if (found[0].raw == "false") {
+    for (const BulkDocument& document : documents) document.item->fate = BatchItem::Fate::delivered;
+    return {};
+  }
   BatchAttempt attempt;
-  for (std::size_t index = 0; index < items.size(); ++index) {
-    Bytes error = judge_bulk_item(results[index], items[index], is_index_fixed);
+  for (std::size_t index = 0; index < documents.size(); ++index) {
+    Bytes error =
+        judge_bulk_item(results[index], *documents[index].item, is_index_fixed, is_authorized);
     if (attempt.error.empty()) attempt.error = std::move(error);
   }
   return attempt;
@@ -103,7 +142,9 @@ class OpenSearch final : public SinkService {
         index_prefix_(setup.config.destination.substr(0, setup.config.destination.find("${"))),
         index_date_(setup.config.time),
         installs_template_(setup.config.installs_template),
-        traits_{url_.text(), setup.limits(), setup.config.region.empty() ? "" : "es"} {
+        traits_{url_.text(), setup.limits(),
+                Bytes{setup.config.region.empty() ? "" : opensearch_signing_name(url_)}},
+        guard_(setup.sink) {
     const Bytes& index = setup.require(setup.config.destination, "index NAME");
     if (index.empty()) return;
     index_ = setup.key_template("index", index);
@@ -127,23 +168,23 @@ class OpenSearch final : public SinkService {
     const storage::MessageView& message = record.message->view();
     const Result<Bytes> index = index_of(message);
     if (!index) return index.error();
-    append_json_string(out += R"({"create":{"_index":)", *index);
+    append_json_string(out += bulk_action_start, *index);
     out.append(R"(,"_id":")").append(record_id(stream_, place, record));
     append_decimal(out += "\"}}\n{\"@timestamp\":", message.stamp.received_at);
     append_record_members(out += ',', place, record);
     append_document_payload(out, message.payload);
-    out += "}\n";
+    out += bulk_document_end;
     return {};
   }
 
   Result<void> prepare(const ServiceIo& io) override {
     if (!installs_template_) return {};
-    Bytes name = "naru-" + pattern_;
-    std::ranges::replace(name, '*', '_');
+    const Bytes name = template_name();
     const HttpUrl url = url_.below("/_index_template/" + percent_encode(name));
     HttpReply reply = io.http.perform({"GET", url});
     if (reply.status == 404) {
       // Overlapping patterns need different priorities, and the more specific pattern should win.
+      // A priority above 100 would take over the indices of Elasticsearch's own templates.
       Bytes body = R"({"priority":)" + std::to_string(pattern_.size()) + R"(,"index_patterns":[)";
       append_json_string(body, pattern_);
       body.append(R"(],"template":)").append(index_template_body).push_back('}');
@@ -155,9 +196,23 @@ class OpenSearch final : public SinkService {
   }
 
   BatchAttempt deliver(const ServiceIo& io, std::span<BatchItem> items) override {
-    const HttpReply reply = post_bulk(io, join_items(items));
-    return reply.is_success() ? judge_bulk_reply(reply, items, is_index_fixed_)
-                              : judge_by_status(reply, items);
+    std::vector<BulkDocument> documents, odd;
+    documents.reserve(items.size());
+    for (BatchItem& item : items) documents.push_back({&item});
+    if (!installs_template_) return send(io, documents, items);
+    find_payloads(documents);
+    if (const auto loaded = load_mappings(io, documents); !loaded) return {loaded.error().text};
+    for (BulkDocument& document : documents)
+      document.needs_screening = guard_.vote(document.payload);
+    for (BulkDocument& document : documents) {
+      if (document.needs_screening) document.screened = guard_.screen(document.payload, false);
+      if (document.screened) odd.push_back(document);
+    }
+    std::erase_if(documents, [](const BulkDocument& each) { return each.screened.has_value(); });
+    if (BatchAttempt attempt = send(io, documents, items); !attempt.error.empty()) return attempt;
+    // The other documents have set the types, so most odd values can now stay where they are.
+    for (BulkDocument& document : odd) document.screened = guard_.screen(document.payload, true);
+    return send(io, odd, items);
   }
 
   Result<Bytes> test(const ServiceIo& io) override {
@@ -165,18 +220,120 @@ class OpenSearch final : public SinkService {
     if (const auto judged = judge_empty_batch(post_bulk(io, {})); !judged) return judged;
     Bytes report{"the bulk API is reachable and does not refuse the credentials"};
     if (installs_template_) report += "; the index template is installed";
+    if (installs_template_ && is_template_overridden(io)) {
+      report += ", but one with a higher priority overrides it, so choose another index name";
+    }
     report += "; permissions on the index show only with a document";
     return report;
   }
 
  private:
+  Bytes template_name() const {
+    Bytes name = "naru-" + pattern_;
+    std::ranges::replace(name, '*', '_');
+    return name;
+  }
+
+  Bytes date_suffix(WallMillis time) const {
+    return index_date_.empty() ? Bytes{} : '-' + format_utc(index_date_, time);
+  }
+
+  HttpReply simulate_index(const ServiceIo& io, BytesView index) const {
+    return io.http.perform({"POST",
+                            url_.below("/_index_template/_simulate_index/" + percent_encode(index)),
+                            {{"Content-Type", "application/json"}}});
+  }
+
+  // The simulation names only the templates that match and lose.
+  bool is_template_overridden(const ServiceIo& io) const {
+    const HttpReply reply = simulate_index(
+        io, index_prefix_ + (is_index_fixed_ ? "" : "a") + date_suffix(SystemClock{}.wall()));
+    return reply.is_success() &&
+           reply.body.find(R"("name":")" + template_name() + '"') != Bytes::npos;
+  }
+
+  // An index name needs no escapes, and the strings before the payload have no bare quotes.
+  void find_payloads(std::span<BulkDocument> documents) const {
+    IndexedPayload payload;
+    for (BulkDocument& document : documents) {
+      BytesView data = BytesView{document.item->data}.substr(bulk_action_start.size() + 1);
+      data.remove_suffix(bulk_document_end.size());
+      if (const BytesView index = data.substr(0, data.find('"')); index != payload.index) {
+        payload.index = index;
+        payload.root = field_id(
+            0, index.substr(0, index.size() - date_suffix(document.item->received_at).size()));
+      }
+      const std::size_t at = data.find(bulk_payload_member);
+      payload.json = at == BytesView::npos ? "" : data.substr(at + bulk_payload_member.size());
+      payload.key_hash = document.item->key_hash;
+      document.payload = payload;
+    }
+  }
+
+  // Fails only if the server is unavailable. Credentials that may only write are no fault.
+  Result<void> load_mappings(const ServiceIo& io, std::span<const BulkDocument> documents) {
+    std::set<BytesView> checked;
+    for (const BulkDocument& document : documents) {
+      const IndexedPayload& payload = document.payload;
+      if (!checked.insert(payload.index).second) continue;
+      const MappingGuard::Need need = guard_.need(payload.index, SystemClock{}.now());
+      if (need == MappingGuard::Need::nothing) continue;
+      HttpReply reply = get_index(io, payload.index);
+      if (reply.status == 404) reply = simulate_index(io, payload.index);
+      if (reply.status == 0) return Error{Errc::io, reply.fault};
+      if (reply.status == 429 || reply.status == 503) continue;  // The next batch asks again.
+      if (need == MappingGuard::Need::first_load) inherit_types(io, document);
+      guard_.load(payload.index, IndexMapping::parse(reply.body, payload.root),
+                  SystemClock{}.now());
+    }
+    return {};
+  }
+
+  void inherit_types(const ServiceIo& io, const BulkDocument& document) {
+    constexpr WallMillis hour = 3'600'000, day = 24 * hour;
+    const WallMillis time = document.item->received_at;
+    const BytesView index = document.payload.index;
+    const Bytes suffix = date_suffix(time);
+    for (const WallMillis age : {hour, day, 7 * day, 28 * day, 31 * day, 366 * day}) {
+      const Bytes earlier = date_suffix(time - std::min(age, time));
+      if (earlier == suffix) continue;
+      const HttpReply reply =
+          get_index(io, Bytes{index.substr(0, index.size() - suffix.size())} + earlier);
+      if (const auto mapping = IndexMapping::parse(reply.body, document.payload.root))
+        guard_.inherit(*mapping);
+      return;
+    }
+  }
+
+  HttpReply get_index(const ServiceIo& io, BytesView index) const {
+    return io.http.perform({"GET", url_.below('/' + percent_encode(index))});
+  }
+
+  BatchAttempt send(const ServiceIo& io, std::span<const BulkDocument> documents,
+                    std::span<BatchItem> batch) {
+    if (documents.empty()) return {};
+    Bytes body;
+    for (const BulkDocument& document : documents) append_bulk_document(body, document);
+    const HttpReply reply = post_bulk(io, body);
+    if (!reply.is_success()) return judge_by_status(reply, batch);
+    BatchAttempt attempt = judge_bulk_reply(reply, documents, is_index_fixed_, has_stored_);
+    for (const BulkDocument& document : documents) {
+      if (document.item->fate != BatchItem::Fate::delivered) continue;
+      has_stored_ = true;
+      IndexedPayload stored = document.payload;
+      if (document.screened) stored.json = *document.screened;
+      if (document.needs_screening) guard_.on_stored(stored);
+    }
+    return attempt;
+  }
+
   Result<Bytes> index_of(const storage::MessageView& message) const {
     const KeyTemplate::Made made = index_ ? index_->make(message) : KeyTemplate::Made{};
     if (made.note != StreamNote::none) {
       return Error{Errc::invalid, "no index: " + Bytes{name(made.note)} + ", " + made.note_text};
     }
     Bytes index = ascii_lower(made.key);
-    if (!index_date_.empty()) index += '-' + format_utc(index_date_, message.stamp.received_at);
+    index += date_suffix(message.stamp.received_at);
     if (is_index_name(index)) return index;
     return Error{Errc::invalid, "'" + printable_excerpt(index) + "' is not a valid index name"};
   }
@@ -196,6 +353,8 @@ class OpenSearch final : public SinkService {
   std::optional<KeyTemplate> index_;
   bool is_index_fixed_ = false;
   Bytes pattern_;  // Matches every index of this sink.
+  MappingGuard guard_;
+  std::atomic<bool> has_stored_ = false;  // Set by the first stored document.
 };
 
 }  // namespace
@@ -207,7 +366,7 @@ ServiceKind opensearch_kind() {
     service_option<&S::url>({.key = "url", .help = "URL of OpenSearch or Elasticsearch. With region, requests are signed for Amazon OpenSearch Service."}),
     service_option<&S::destination>({.key = "index", .help = "Index name, as a template that begins with fixed text: fleet-${type}."}),
     service_option<&S::time>({.key = "index_date", .help = "strftime format, such as %Y.%m.%d. The time of receipt in UTC is then appended to the index name, after a dash."}),
-    service_option<&S::installs_template>({.key = "index_template", .type = OptionType::boolean, .default_text = "true", .help = "Install an index template for these indices, unless the sink's template exists."}),
+    service_option<&S::installs_template>({.key = "index_template", .type = OptionType::boolean, .default_text = "true", .help = "Install an index template for these indices, unless the sink's template exists, and keep single devices from setting field types or using up fields."}),
   };
   return {"opensearch", join_options({own, login_options(), batch_options({"2000", "4M", "2", 10'000}), tls_options(), aws_options<S>()}), make_service<OpenSearch>};
 }
