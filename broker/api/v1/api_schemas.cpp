@@ -129,6 +129,7 @@ constexpr auto bodies = std::to_array<BodySchema>({
   {"SinkOptions", "hosts![SinkHost] kinds![SinkKind]"},
   {"Sinks", "sinks![Object] sources![Object] missing:[int]"},
   {"SinkTest", "name!str ok!bool detail!str"},
+  {"SinkRewind", "name!str to!int dry_run!bool records!int truncated!bool oldest_at:int"},
   {"SinkSwitch", "name!str paused!bool missing:[int] stored:bool"},
 });
 
@@ -141,6 +142,7 @@ constexpr auto parameters = std::to_array<ParameterSchema>({
   {"client", "str", "Only this client"},
   {"connected", "bool", "Only those that are connected, or only those that are offline"},
   {"consumer", "str", "Without `from`, start at this consumer's position"},
+  {"dry_run", "bool", "Change nothing"},
   {"expires_within_s", "int", "Only each name's last certificate, if it expires within so many seconds"},
   {"filter", "str", "A topic filter"},
   {"force", "bool", "Proceed without a majority"},
@@ -161,6 +163,7 @@ constexpr auto parameters = std::to_array<ParameterSchema>({
   {"since", "int", "A time in Unix milliseconds"},
   {"sort", "str", "`id`, or `last_seen` or `queued` with the highest first"},
   {"state", "str", "Only commands in this state"},
+  {"to", "int", "Required. A time of receipt in Unix milliseconds"},
   {"topic", "str", "A topic: list only the filters that match it, or explain its delivery"},
   {"version", "int", "Wait until the command's version exceeds this"},
   {"wait", "int", "Seconds to wait, at most 60"},

@@ -283,6 +283,8 @@ constexpr auto rows = std::to_array<RouteRow>({
    {"pauseSink", "Pause a sink", "SinkSwitch"}, "local"},
   {"POST", "v1/sinks/{sink}/resume", resume_sink, Role::operate,
    {"resumeSink", "Resume a sink", "SinkSwitch"}, "local"},
+  {"POST", "v1/sinks/{sink}/rewind", rewind_sink, Role::operate,
+   {"rewindSink", "Send a sink's records again from a time", "SinkRewind"}, "to dry_run"},
   {"GET", "v1/internal/records", list_record_changes, Role::peer, {}, "since"},
   {"POST", "v1/internal/records/refresh", refresh_records, Role::peer, {}},
   {"POST", "v1/internal/ca/enroll", enroll_device, Role::peer, {}, "", key_of_record_set},

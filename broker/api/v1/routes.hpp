@@ -136,6 +136,7 @@ Answer test_sink(Call call);
 Answer pause_sink(Call call);
 Answer resume_sink(Call call);
 Answer store_sink_pause(Call call);
+Answer rewind_sink(Call call);  // sink_rewind.cpp
 
 // record_set.cpp
 BytesView key_of_record_set(const HttpRequest& request);

@@ -254,8 +254,7 @@ void Sinks::bury(const SinkIdentity& sink, const storage::StreamRow& row, const 
   const bool is_homeless = why.refusal == Refusal::homeless;
   storage::StreamRow letter = row;
   letter.note = static_cast<std::uint8_t>(is_homeless ? StreamNote::no_topic : StreamNote::refused);
-  const bool is_envelope = static_cast<StreamNote>(row.note) == StreamNote::envelope;
-  const BytesView split = is_envelope ? parse_note_text(row.note_text).text : BytesView{};
+  const BytesView split = split_of(static_cast<StreamNote>(row.note), row.note_text);
   letter.note_text = text_of(SinkNote{sink.name, sink.stream, split}) + ": " + why.text;
   const LaneId lane = why.place.lane;
   Shard* const edge = shards_[lane % shards_.size()].get();

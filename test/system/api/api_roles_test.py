@@ -82,6 +82,7 @@ ROUTES_BY_ROLE = {
         POST /v1/sinks/{sink}/test
         POST /v1/sinks/{sink}/pause
         POST /v1/sinks/{sink}/resume
+        POST /v1/sinks/{sink}/rewind
         PUT /v1/streams/{stream}
         DELETE /v1/streams/{stream}
         DELETE /v1/streams/{stream}/consumers/{consumer}

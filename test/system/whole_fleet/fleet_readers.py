@@ -32,7 +32,7 @@ NOT_READING = {
     "naru lanes": "move",
     "naru retained": "clear",
     "naru rule": "delete disable enable set",
-    "naru sinks": "pause resume",
+    "naru sinks": "pause resume rewind",
     "naru store": "backup restore",
     "naru stream": "clear delete redrive set",
     "naru token": "create revoke",

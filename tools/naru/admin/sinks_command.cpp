@@ -4,6 +4,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "tools/naru/admin/sink_rewind_command.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/control_client.hpp"
@@ -126,6 +127,7 @@ void add_sinks_command(CLI::App& app, Invocation& invocation) {
   sinks->fallthrough();
   add_change(*sinks, invocation, "pause", "Pause delivery until the sink is resumed");
   add_change(*sinks, invocation, "resume", "Resume delivery from where it was paused");
+  add_sink_rewind_command(*sinks, invocation);
   add_change(*sinks, invocation, "test",
              "Check the target's address, credentials and permissions; exit 1 if one is wrong",
              run_sink_test);
