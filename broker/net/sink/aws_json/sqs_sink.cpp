@@ -85,7 +85,9 @@ class SqsQueue final : public SinkService {
     if (queue_.path.ends_with(".fifo")) {
       append_json_string(out += R"(,"MessageGroupId":)",
                          aws_group_key(record.key, group_bytes_max));
-      append_json_string(out += R"(,"MessageDeduplicationId":)", record_id(stream_, place, record));
+      Bytes id = record_id(stream_, place, record);
+      if (place.rewind != 0) append_decimal(id += "-r", place.rewind);  // Or SQS would drop it.
+      append_json_string(out += R"(,"MessageDeduplicationId":)", id);
     }
     return {};
   }
