@@ -1,4 +1,5 @@
 """narud as a service: what it tells systemd, and when it tells nothing any more."""
+import configparser
 import itertools
 import os
 import pathlib
@@ -282,6 +283,13 @@ def test_systemd_finds_no_fault_with_the_unit(tmp_path):
                           check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     said = [line for line in done.stdout.splitlines() if "naru" in line]
     assert (done.returncode, said) == (0, []), done.stdout
+
+
+def test_the_unit_keeps_restarting_and_shows_the_boot_id():
+    unit = configparser.ConfigParser(strict=False)
+    unit.read(UNIT)
+    assert unit["Unit"]["StartLimitIntervalSec"] == "0"
+    assert unit["Service"].get("ProcSubset", "all") == "all"
 
 
 def test_the_unit_exposes_little(tmp_path):

@@ -106,11 +106,13 @@ build_next() {  # The same package under a later version, with another default c
 # same, and told in our own words. In a network of its own, where that port is free.
 install_beside() {  # install_beside NOTHING|MOSQUITTO
   mkdir -p /run/systemd/system /usr/local/sbin
+  rm -f /tmp/stopped
   cat > /usr/local/sbin/systemctl << 'SYSTEMCTL'
 #!/bin/sh
 case "$*" in
 *is-enabled*) echo enabled ;;
 *is-active*) exit 3 ;;
+*stop*) echo "$*" > /tmp/stopped ;;
 *start*) echo "Job for naru.service failed because the control process exited." >&2; exit 1 ;;
 esac
 SYSTEMCTL
@@ -171,6 +173,7 @@ check "nothing enables it" find /etc/systemd /var/lib/systemd -name 'naru.servic
 check "dpkg knows nothing of it" not dpkg-query -W naru
 check "installs where mosquitto has the port" install_beside MOSQUITTO
 check "says who has it" has 'not started: port 1883 is taken by mosquitto (process [0-9]' /tmp/told
+check "does not keep trying to take the port" has 'stop naru.service' /tmp/stopped
 check "is purged again" leave
 mkdir -p /etc/naru/conf.d && echo 'nonsense 1' > /etc/naru/conf.d/own.conf
 check "installs with a wrong configuration" install_beside NOTHING
