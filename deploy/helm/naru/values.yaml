@@ -1,6 +1,6 @@
 image:
   repository: naru  # Build it with deploy/container/Dockerfile, and push it to your registry.
-  tag: ""  # By default the chart's appVersion.
+  tag: ""  # By default the chart's appVersion. Quote a tag that looks like a number.
   pullPolicy: IfNotPresent
   pullSecrets: []
 
@@ -14,8 +14,20 @@ clusterKeySecret: ""
 passwordsSecret: ""
 # A Secret of type kubernetes.io/tls. With it, MQTT is on 8883 and the API on 8443, both with TLS.
 tlsSecret: ""
+# A Secret whose keys *.conf are read after `sections`, for sections that contain passwords.
+sectionsSecret: ""
 # Further Secrets, such as Kafka's credentials. Each is mounted at /etc/naru/secrets/NAME.
 extraSecrets: []
+
+# Without `create` or a name, the pods use the namespace's default account.
+serviceAccount:
+  create: false
+  name: ""  # With `create`, by default the StatefulSet's name.
+  annotations: {}
+
+# The environment of narud, in the format of a container's fields with these names.
+env: []
+envFrom: []
 
 # Global options of naru.conf.
 options: |
@@ -43,6 +55,7 @@ storage:
 # Only MQTT is in this Service. The API has its own, of type ClusterIP.
 mqttService:
   type: ClusterIP
+  ipFamilyPolicy: ""  # PreferDualStack serves both IPv4 and IPv6 in a dual-stack cluster.
   annotations: {}
 
 resources:
@@ -56,8 +69,9 @@ spread:
   hosts: DoNotSchedule
 
 drainSeconds: 90  # How long a stopping pod may hand over its lanes and clients.
-minReadySeconds: 30  # Lets a restarted pod catch up before an update stops the next.
+minReadySeconds: 30  # A pause between the pods of an update; see "Updates" in kubernetes.md.
 
 podAnnotations: {}
 nodeSelector: {}
+affinity: {}
 tolerations: []

@@ -12,8 +12,8 @@ def image(tmp_path):
 
 
 @pytest.fixture
-def network():
-    with contextlib.closing(Network(4)) as made:
+def network(request):
+    with contextlib.closing(Network(4, is_ipv6=getattr(request, "param", "") == "ipv6")) as made:
         yield made
 
 

@@ -1,5 +1,4 @@
 """The Helm chart: linted, validated, and its pods started in network namespaces."""
-import base64
 import json
 import pathlib
 import sys
@@ -9,17 +8,20 @@ import yaml
 
 from both_brokers import SECRET
 from certificates import Authority
-from containers import Container, tool, volume
+from containers import guide_blocks, tool
+from helm_release import CHART, NAMESPACE, Release
 from narud_server import ROOT, wait_until
 
-CHART = ROOT / "deploy" / "helm" / "naru"
 EVERYTHING = ("replicas=4,tlsSecret=tls,passwordsSecret=users,extraSecrets={kafka},"
-              "storage.className=fast,mqttService.type=LoadBalancer,podAnnotations.a=b")
+              "storage.className=fast,mqttService.type=LoadBalancer,podAnnotations.a=b,"
+              "mqttService.ipFamilyPolicy=PreferDualStack,sectionsSecret=sections,"
+              "serviceAccount.create=true,env[0].name=PLAIN,env[0].value=one,"
+              "envFrom[0].secretRef.name=variables")
 
 
 def render(values, check=True):
-    return tool("helm", "template", "fleet", CHART, "--namespace", "iot", "--kube-version", "1.33",
-                "--set", values, check=check)
+    return tool("helm", "template", "fleet", CHART, "--namespace", NAMESPACE,
+                "--kube-version", "1.33", "--set", values, check=check)
 
 
 def validate(text, directory):
@@ -45,77 +47,40 @@ def test_the_chart_is_valid(values, tmp_path):
     assert all(each.get("matchLabels", each).items() <= labels.items() for each in selectors)
 
 
-@pytest.mark.parametrize("values", ["replicas=2", "replica=3", "spread.zones=Maybe"])
+@pytest.mark.parametrize("values", ["replicas=2", "replica=3", "spread.zones=Maybe", "env.A=b"])
 def test_wrong_values_are_rejected(values):
     done = render(values, check=False)
     assert done.returncode != 0 and "schema" in done.stderr
 
 
-class Release:
-    """Does with the rendered manifests what Kubernetes would."""
-
-    def __init__(self, manifests, secrets, network, directory):
-        self.network, self.directory = network, directory
-        kinds = {each["kind"]: each for each in manifests}
-        self.name = kinds["StatefulSet"]["metadata"]["name"]
-        self.set = kinds["StatefulSet"]["spec"]
-        self.pod = self.set["template"]["spec"]
-        [self.container] = self.pod["containers"]
-        self.config = kinds["ConfigMap"]["data"]
-        self.secrets = {**secrets, kinds["Secret"]["metadata"]["name"]: {
-            key: base64.b64decode(text).decode() for key, text in kinds["Secret"]["data"].items()}}
-        [peers] = [one for one in manifests if one["metadata"]["name"] == self.set["serviceName"]]
-        assert peers["spec"]["clusterIP"] == "None" and peers["spec"]["publishNotReadyAddresses"]
-        (directory / "host.conf").write_text("multi on\n")
-        self.publish_addresses()
-
-    def publish_addresses(self):
-        service = f"{self.set['serviceName']}.iot.svc.cluster.local"
-        (self.directory / "hosts").write_text("".join(
-            f"{self.network.address(ordinal + 1)} {name}\n"
-            for ordinal in range(self.set["replicas"])
-            for name in (f"{self.name}-{ordinal}.{service}", service)))
-
-    def _volume(self, name, directory):
-        source = next((each for each in self.pod["volumes"] if each["name"] == name), {})
-        if "secret" in source:
-            secret = source["secret"]
-            return volume(directory, self.secrets[secret["secretName"]], secret["defaultMode"])
-        return volume(directory, self.config if "configMap" in source else None)
-
-    def start_pod(self, image, ordinal, generation=0):
-        fields = {"metadata.name": f"{self.name}-{ordinal}",
-                  "status.podIP": self.network.address(ordinal + 1),
-                  "metadata.labels['topology.kubernetes.io/zone']": f"zone-{ordinal % 3}"}
-        environment = {each["name"]: fields[each["valueFrom"]["fieldRef"]["fieldPath"]]
-                       for each in self.container["env"]}
-        claims = [each["metadata"]["name"] for each in self.set["volumeClaimTemplates"]]
-        own = self.directory / f"pod-{ordinal}-{generation}"
-        mounts = {f"/etc/{name}": self.directory / name for name in ("hosts", "host.conf")}
-        for mount in self.container["volumeMounts"]:
-            name = mount["name"]
-            place = self.directory / f"claim-{ordinal}" if name in claims else own / name
-            mounts[mount["mountPath"]] = self._volume(name, place)
-        pod = Container(image, own, self.network.machines[ordinal], mounts, environment)
-        pod.start(self.container["command"])
-        return pod
-
-    def is_ready(self, ordinal):
-        probe = self.container["readinessProbe"]["httpGet"]
-        [port] = [each["containerPort"] for each in self.container["ports"]
-                  if each["name"] == probe["port"]]
-        url = f"{probe['scheme']}://{self.network.address(ordinal + 1)}:{port}{probe['path']}"
-        return tool("ip", "netns", "exec", self.network.switch, "curl", "--noproxy", "*", "-fk",
-                    "--max-time", 5, url, check=False).returncode == 0
+@pytest.mark.parametrize("values, used, created", [
+    ("serviceAccount=null", None, []), ("serviceAccount.name=own", "own", []),
+    ("serviceAccount.create=true", "fleet-naru", ["fleet-naru"])])
+def test_the_service_account_is_the_default_an_existing_or_a_new_one(values, used, created):
+    manifests = list(yaml.safe_load_all(render(values).stdout))
+    [pod] = [each["spec"]["template"]["spec"] for each in manifests
+             if each["kind"] == "StatefulSet"]
+    assert pod.get("serviceAccountName") == used
+    assert [each["metadata"]["name"] for each in manifests
+            if each["kind"] == "ServiceAccount"] == created
 
 
+def test_the_guides_first_command_renders():
+    command = guide_blocks("kubernetes.md", "sh")[0].splitlines()[0]
+    done = tool("sh", "-c", command.replace("helm install", "helm template"), cwd=ROOT)
+    assert 'image: "registry.example/naru:1"' in done.stdout
+
+
+@pytest.mark.parametrize("network", ["ipv4", pytest.param("ipv6", marks=pytest.mark.long)],
+                         indirect=True)
 def test_the_pods_form_a_cluster_grow_and_restart_at_a_new_address(image, network, started,
                                                                    tmp_path):
     authority = Authority(tmp_path / "authority")
     files = [*authority.issue("broker", "localhost", alternative="IP:127.0.0.1"), authority.crt]
     texts = [pathlib.Path(each).read_text() for each in files]
     secrets = {"tls": dict(zip(["tls.crt", "tls.key", "ca.crt"], texts, strict=True)),
-               "users": {"passwords": f"car1:{SECRET}\n"}, "kafka": {}}
+               "users": {"passwords": f"car1:{SECRET}\n"}, "kafka": {},
+               "sections": {"more.conf": "stream private\n"}, "variables": {"HIDDEN": "two"}}
     manifests = list(yaml.safe_load_all(render(EVERYTHING).stdout))
     release = Release(manifests, secrets, network, tmp_path)
 
@@ -135,6 +100,8 @@ def test_the_pods_form_a_cluster_grow_and_restart_at_a_new_address(image, networ
     assert {each["zone"] for each in members} == {"zone-0", "zone-1", "zone-2"}
     for probe in "startupProbe", "livenessProbe":
         started[1].run(*release.container[probe]["exec"]["command"])
+    assert started[1].run("sh", "-c", "echo $PLAIN $HIDDEN").stdout == "one two\n"
+    assert "private" in started[1].run("naru", "config", "dump").stdout
     publish(started[1], "before")
 
     hook = started[2].run(*release.container["lifecycle"]["preStop"]["exec"]["command"])

@@ -14,12 +14,12 @@ import subprocess
 from narud_server import ROOT, narud_binary
 
 DOCKERFILE = (ROOT / "deploy" / "container" / "Dockerfile").read_text()
-TOOLS_PATH = f"{ROOT}/build/conda/bin:{os.environ['PATH']}"
+TOOLS_PATH = f"{ROOT}/build/conda/bin:{ROOT}/build/control-plane/bin:{os.environ['PATH']}"
 
 
-def tool(*words, check=True, **options):
+def tool(*words, check=True, timeout=170, **options):
     done = subprocess.run([*map(str, words)], env={**os.environ, "PATH": TOOLS_PATH}, text=True,
-                          capture_output=True, timeout=170, check=False, **options)
+                          capture_output=True, timeout=timeout, check=False, **options)
     assert not check or done.returncode == 0, f"{words}: {done.stdout}{done.stderr}"
     return done
 
@@ -27,6 +27,11 @@ def tool(*words, check=True, **options):
 def instruction(name):
     """Returns the arguments of the Dockerfile's last instruction with this name."""
     return re.findall(rf"^{name} (.*)", DOCKERFILE, re.MULTILINE)[-1]
+
+
+def guide_blocks(page, language):
+    text = (ROOT / "deploy" / "guide" / page).read_text()
+    return re.findall(rf"```{language}\n(.*?)```", text, re.DOTALL)
 
 
 def assemble_image(directory):
@@ -82,11 +87,15 @@ class Container:
                 ["nsenter", f"--net=/run/netns/{self.network}", "unshare", "--mount", "sh", "-ec",
                  "\n".join(steps)], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
+    def exec_prefix(self):
+        """Returns the words that run the command after them inside the container."""
+        return ["nsenter", "--target", str(self.process.pid), "--mount", "--net",
+                *self._as_user([])]
+
     def run(self, *command, check=True, given=None):
         """As `docker exec`."""
         assert self.process.poll() is None, self.log()
-        return tool("nsenter", "--target", self.process.pid, "--mount", "--net",
-                    *self._as_user(command), check=check, input=given)
+        return tool(*self.exec_prefix(), *command, check=check, input=given)
 
     def succeeds(self, *command):
         return self.run(*command, check=False).returncode == 0

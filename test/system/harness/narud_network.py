@@ -33,7 +33,10 @@ def run(*words, given=None):
 
 
 class Network:
-    def __init__(self, machines):
+    """With `is_ipv6`, the wires have only IPv6 addresses, and the only fault is `move`."""
+
+    def __init__(self, machines, is_ipv6=False):
+        self.is_ipv6 = is_ipv6
         stem = f"naru{os.getpid()}-{next(numbers)}"
         self.switch = f"{stem}-switch"
         self.machines = [f"{stem}-{number}" for number in range(1, machines + 1)]
@@ -41,7 +44,7 @@ class Network:
         try:
             run("ip", "netns", "add", self.switch)
             self._inside(self.switch, "ip link add switch type bridge mcast_snooping 0",
-                         "ip link set switch up", "ip address add 10.77.0.254/24 dev switch")
+                         "ip link set switch up", self._add_address(254, "switch"))
             for number, machine in enumerate(self.machines, 1):
                 self._wire(number, machine)
         except OSError as problem:
@@ -54,7 +57,7 @@ class Network:
             "name", "eth0", "netns", machine)
         self._inside(self.switch, f"ip link set wire{number} master switch up")
         self._inside(machine, "ip link set lo up", "ip link set eth0 up",
-                     f"ip address add {self.address(number)}/24 dev eth0")
+                     self._add_address(number, "eth0"))
         self._rules(machine, "table inet faults {\nchain heard {\n"
                              "type filter hook prerouting priority -300\n}\n}\n")
 
@@ -67,8 +70,13 @@ class Network:
     def _rules(machine, text):
         run("ip", "netns", "exec", machine, "nft", "-f", "-", given=text)
 
+    def _add_address(self, number, device):
+        suffix = "/64 nodad" if self.is_ipv6 else "/24"
+        return f"ip address add {self.address(number)}{suffix} dev {device}"
+
     def address(self, number):
-        return f"10.77.0.{number + 100 if number in self.moved else number}"
+        prefix = "fd77::" if self.is_ipv6 else "10.77.0."
+        return f"{prefix}{number + 100 if number in self.moved else number}"
 
     def own_lines(self, number):
         """Of the cluster section of its node."""
@@ -124,7 +132,7 @@ class Network:
         """It gets another address."""
         self.moved.add(number)
         self._inside(self.machines[number - 1], "ip address flush dev eth0",
-                     f"ip address add {self.address(number)}/24 dev eth0")
+                     self._add_address(number, "eth0"))
 
     def close(self):
         for name in (*self.machines, self.switch):

@@ -15,6 +15,13 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end }}
 
+{{/* Empty for the namespace's default. After --reuse-values, serviceAccount can be missing. */}}
+{{- define "naru.serviceAccount" -}}
+{{- with .Values.serviceAccount }}
+{{- if .name }}{{ .name }}{{ else if .create }}{{ include "naru.name" $ }}{{ end }}
+{{- end }}
+{{- end }}
+
 {{- define "naru.peers" -}}
 {{ include "naru.name" . }}-peers.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end }}

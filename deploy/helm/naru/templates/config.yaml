@@ -22,6 +22,9 @@ data:
 
     {{- .Values.sections | nindent 4 }}
 
+    {{- if .Values.sectionsSecret }}
+    include_dir /etc/naru/sections
+    {{- end }}
     include_dir /run/naru
   start.sh: |
     # Writes this pod's cluster section. The first three pods form the cluster, and others join it.
@@ -29,7 +32,10 @@ data:
     {
       echo "cluster {{ $name }}"
       echo "cluster_node_name $POD_NAME"
-      echo "cluster_address $POD_IP"
+      case $POD_IP in
+        *:*) echo "cluster_address [$POD_IP]" ;;
+        *) echo "cluster_address $POD_IP" ;;
+      esac
       echo "cluster_key_file /etc/naru/cluster/cluster.key"
       echo "cluster_seeds {{ $peers }}"
       [ "${POD_NAME##*-}" -ge 3 ] ||

@@ -21,6 +21,9 @@ metadata:
   annotations: {{- toYaml .Values.mqttService.annotations | nindent 4 }}
 spec:
   type: {{ .Values.mqttService.type }}
+  {{- with .Values.mqttService.ipFamilyPolicy }}
+  ipFamilyPolicy: {{ . }}
+  {{- end }}
   selector: {{- include "naru.selector" . | nindent 4 }}
   ports:
     - {name: mqtt, port: {{ include "naru.mqttPort" . }}, targetPort: mqtt}

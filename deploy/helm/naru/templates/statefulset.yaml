@@ -2,6 +2,7 @@
 {{- $secrets := dict "cluster" (.Values.clusterKeySecret | default (printf "%s-cluster" $name)) }}
 {{- with .Values.passwordsSecret }}{{ $_ := set $secrets "users" . }}{{ end }}
 {{- with .Values.tlsSecret }}{{ $_ := set $secrets "tls" . }}{{ end }}
+{{- with .Values.sectionsSecret }}{{ $_ := set $secrets "sections" . }}{{ end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -21,11 +22,17 @@ spec:
         checksum/config: {{ include (print .Template.BasePath "/config.yaml") . | sha256sum | quote }}
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
+      {{- with include "naru.serviceAccount" . }}
+      serviceAccountName: {{ . | quote }}
+      {{- end }}
       automountServiceAccountToken: false
       enableServiceLinks: false
       terminationGracePeriodSeconds: {{ add .Values.drainSeconds 30 }}
       imagePullSecrets: {{- toYaml .Values.image.pullSecrets | nindent 8 }}
       nodeSelector: {{- toYaml .Values.nodeSelector | nindent 8 }}
+      {{- with .Values.affinity }}
+      affinity: {{- toYaml . | nindent 8 }}
+      {{- end }}
       tolerations: {{- toYaml .Values.tolerations | nindent 8 }}
       securityContext:
         runAsNonRoot: true
@@ -57,6 +64,10 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: POD_ZONE
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+            {{- with .Values.env }}{{ toYaml . | nindent 12 }}{{ end }}
+          {{- with .Values.envFrom }}
+          envFrom: {{- toYaml . | nindent 12 }}
+          {{- end }}
           ports:
             - {name: mqtt, containerPort: {{ include "naru.mqttPort" . }}}
             - {name: api, containerPort: {{ include "naru.apiPort" . }}}
