@@ -76,6 +76,8 @@ STAGES=(
   "debian13-gate     | the gate in that chroot"
   "debian13-kafka    | Kafka's edge cases with that chroot's librdkafka"
   "image             | the Dockerfile's steps in a new Debian 13 chroot"
+  "buildah           | Buildah builds the Dockerfile and runs the commands of containers.md"
+  "kubernetes        | the commands of kubernetes.md against a real API server; pods with IPv6"
   "soak              | half load, with one line of figures a minute"
 )
 
@@ -137,6 +139,8 @@ LONG=(
   "debian13        | debian13-install"
   "debian13-gate   | debian13-gate debian13-kafka"
   "image           | image"
+  "buildah         | buildah"
+  "kubernetes      | build-release kubernetes"
 )
 
 # These end a stage that hangs. They are no targets: a slow machine must pass too.

@@ -19,7 +19,7 @@ install_debian_packages() {
   [ "${#missing[@]}" -gt 0 ] || return 0
   echo "installing: ${missing[*]}"
   # The tests start these on free ports. Debian would start them on their default ports.
-  for service in mosquitto haproxy nginx prometheus influxdb postgresql; do
+  for service in mosquitto haproxy nginx prometheus influxdb pgbouncer postgresql; do
     if [[ " ${missing[*]} " == *" $service"* ]] && [ -d /run/systemd/system ]; then
       as_root systemctl mask "$service.service"
     fi
@@ -85,6 +85,10 @@ install_conda_packages() {
 install_deployment_tools() {
   command -v helm > /dev/null && command -v docker-compose > /dev/null && return 0
   install_conda_packages build/conda kubernetes-helm=4.2.0 docker-compose
+}
+
+install_control_plane() {
+  install_conda_packages build/control-plane kubernetes-server=1.34.3 kubernetes-client=1.34.3 etcd
 }
 
 install_sink_servers() {

@@ -11,6 +11,7 @@ REPLICATED_FAULTS=test/system/cluster/replicated_faults_test.py
 UPGRADE=test/system/compatibility/rolling_upgrade_test.py
 BROWSER=test/system/dashboard
 DEPLOYMENT=test/system/containers
+BUILDAH=test/system/containers/buildah_test.py
 SINKS=test/system/sinks
 WHOLE_FLEET=test/system/whole_fleet
 # The system tests that have no stage of their own.
@@ -164,7 +165,16 @@ stage_whole_fleet() {
 
 stage_browser() { needs $RELEASE/narud $RELEASE/naru && run_pytest $((JOBS + 1)) $BROWSER; }
 
-stage_deployment() { needs $RELEASE/narud $RELEASE/naru && run_pytest $((2 * JOBS)) $DEPLOYMENT; }
+stage_deployment() {
+  needs $RELEASE/narud $RELEASE/naru && run_pytest $((2 * JOBS)) $DEPLOYMENT -m 'not long'
+}
+
+stage_kubernetes() {
+  needs $RELEASE/narud $RELEASE/naru && install_control_plane &&
+    run_pytest "$JOBS" $DEPLOYMENT -m long --ignore $BUILDAH
+}
+
+stage_buildah() { run_pytest 1 $BUILDAH; }
 
 # crash_loop MODE PROGRAM
 crash_loop() {
@@ -375,7 +385,8 @@ stage_debian13_install() {
 stage_image() {
   local step=deploy/container/image.sh
   in_debian13 --fresh bash -c "$step packages && $step compile && $step assemble /image" &&
-    NARU_IMAGE=$PWD/build/debian13/image run_pytest $((2 * JOBS)) $DEPLOYMENT -k 'image or pods'
+    NARU_IMAGE=$PWD/build/debian13/image run_pytest $((2 * JOBS)) $DEPLOYMENT -m 'not long' \
+      -k 'image or pods'
 }
 
 # The gate has the stores that Debian 12 wrote: see test/system/compatibility.
