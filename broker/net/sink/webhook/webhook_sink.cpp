@@ -24,20 +24,20 @@ class Webhook final : public SinkService {
   }
 
   BatchAttempt deliver(const ServiceIo& io, std::span<BatchItem> items) override {
-    return judge_by_status(post(io, join_items(items)), items);
+    return judge_by_status(post(io, join_items(items), items.front().place.rewind), items);
   }
 
   Result<Bytes> test(const ServiceIo& io) override { return judge_empty_batch(post(io, {})); }
 
  private:
   // The key depends on the body alone, so a retry has the same key and another batch never has.
-  HttpReply post(const ServiceIo& io, BytesView body) const {
+  // A rewind changes the key, or a receiver that remembers it would drop the batch.
+  HttpReply post(const ServiceIo& io, BytesView body, RewindId rewind = 0) const {
     constexpr std::size_t key_bytes = 16;
-    return io.http.perform({"POST",
-                            url_,
-                            {{"Content-Type", "application/x-ndjson"},
-                             {"Idempotency-Key", encode_hex(sha256(body).substr(0, key_bytes))}},
-                            body});
+    Bytes key = encode_hex(sha256(body).substr(0, key_bytes));
+    if (rewind != 0) append_decimal(key += "-r", rewind);
+    return io.http.perform(
+        {"POST", url_, {{"Content-Type", "application/x-ndjson"}, {"Idempotency-Key", key}}, body});
   }
 
   const Bytes stream_;
