@@ -8,7 +8,7 @@
 #include "broker/rules/report_note.hpp"
 #include "broker/text/ascii_case.hpp"
 #include "broker/text/take_until.hpp"
-#include "storage/tables/records.hpp"
+#include "storage/tables/schema.hpp"
 
 namespace naru::broker {
 
