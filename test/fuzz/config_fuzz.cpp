@@ -29,6 +29,14 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const Config defined =
       with_definitions({}, {{"$rule/r", file.text}, {"$stream/s", file.text}}, conflicts);
   NARU_CHECK(faults_between(defined.rules, defined.streams).empty());
+  Config granting;
+  granting.api_sink_host = {"*.test:443 secret=key"};
+  granting.api_sink_secret = {"key s3cret"};
+  granting = with_definitions(granting, {{"$sink/k", file.text}, {"$stream/s", "{}"}}, conflicts);
+  for (const SinkConfig& sink : granting.sinks) {
+    NARU_CHECK(!sink.refusal.empty() || faults_of(sink).empty());
+    NARU_CHECK((sink.directory + sink.keyfile + sink.service.keyfile).empty());
+  }
   if (const auto fits = check_rule_format(file.text, 2); !fits)
     NARU_CHECK(fits.error().code == naru::Errc::refused);
   if (const auto entry = parse_acl_definition("e", file.text)) Acl{}.add_entry(*entry);

@@ -105,6 +105,10 @@ ROUTES_BY_ROLE = {
         POST /v1/cluster
         POST /v1/cluster/upgrade
         POST /v1/config/reload
+        GET /v1/sink-options
+        GET /v1/sinks/{sink}
+        PUT /v1/sinks/{sink}
+        DELETE /v1/sinks/{sink}
         DELETE /v1/nodes/{number}
         POST /v1/nodes/{number}/retire
         POST /v1/lanes/lost/restart

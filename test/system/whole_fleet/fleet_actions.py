@@ -264,6 +264,27 @@ def define_stream_and_rule(fleet):
     fleet.define("rules", name, to=name, **{"from": "vehicles/+/telemetry"})
 
 
+@action(3)
+def define_sink(fleet):
+    """Adds a sink or changes one."""
+    if len(sinks := fleet.model.definitions["sinks"]) > 1:
+        fleet.undefine("sinks", fleet.choices.choice(list(sinks)))
+    name = fleet.choices.choice([*sinks, fleet.new_name("hook")])
+    body = {"kind": "http", "from": "telemetry", "url": f"{fleet.site.hook.url}/{name}"}
+    size = fleet.choices.randrange(20, 500)
+    fleet.define("sinks", name, **body, header="X-Key ${secret:hook}", batch_records=size)
+
+
+@action()
+def rewind_sink(fleet):
+    """The webhook loses what one sink has sent, and must get all of it again."""
+    if not (sinks := fleet.model.definitions["sinks"]):
+        define_sink(fleet)
+    name = fleet.choices.choice(list(sinks))
+    fleet.model.rewinds[name] = len(fleet.site.hook.requests)
+    fleet.site.call("POST", f"/v1/sinks/{name}/rewind?to=0")
+
+
 @action(2)
 def write_record(fleet):
     fleet.define("records/depots", fleet.choices.choice("abc"), value=next(fleet.numbers))

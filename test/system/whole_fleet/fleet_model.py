@@ -88,6 +88,8 @@ class Model:
     streams: dict = mapping_to(list)
     resent: set = empty(set)  # Serial numbers that a client sent again, which may be stored twice.
     consumers: dict = empty(dict)  # How many records of the stream `telemetry` each has read.
+    # By sink: how many requests the webhook had when it lost that sink's records.
+    rewinds: dict = empty(dict)
 
     def of_kind(self, *kinds):
         return [device for device in self.devices.values() if device.kind in kinds]

@@ -32,7 +32,7 @@ NOT_READING = {
     "naru lanes": "move",
     "naru retained": "clear",
     "naru rule": "delete disable enable set",
-    "naru sinks": "pause resume rewind",
+    "naru sinks": "delete pause resume rewind set",
     "naru store": "backup restore",
     "naru stream": "clear delete redrive set",
     "naru token": "create revoke",
@@ -185,7 +185,7 @@ def definitions(read, model):
     assert names(read.pages("records", "records/{}", "depots")) == sorted(defined["records/depots"])
     for name in defined["users"]:
         assert read.get("users/{}", name)["name"] == name
-    for collection in ("acl", "streams", "rules"):
+    for collection in ("acl", "streams", "rules", "sinks"):
         for name, body in defined[collection].items():
             assert body.items() <= read.get(collection + "/{}", name).items()
     for name, body in defined["records/depots"].items():
@@ -261,10 +261,25 @@ def sink(read, model):
     written = {(record["key"], record["payload"]["serial"]) for record in records}
     assert written == set(model.streams["telemetry"])
     assert read.site.is_cluster or len(records) == len(written)  # A new leader can repeat lines.
-    assert table(read.get("sinks")["sinks"], "name", "lag") == {"archive": 0}
-    assert read.column("sinks") == ["archive"]
+    expected = sorted(["archive", *model.definitions["sinks"]])
+    assert table(read.get("sinks")["sinks"], "name", "lag") == dict.fromkeys(expected, 0)
+    assert read.column("sinks") == expected
     assert read.json("sinks test", "archive")["ok"]
     assert read.column("sources") == []
+
+
+@reader
+def defined_sinks(read, model):
+    hook = read.site.hook
+    assert table(read.get("sink-options")["hosts"], "host", "secrets") == {
+        f"127.0.0.1:{hook.port}": ["hook"]
+    }
+    for name, body in model.definitions["sinks"].items():
+        assert read.json("sinks show", name) == {"name": name, **body}
+        requests = hook.requests[model.rewinds.get(name, 0) :]
+        records = [line for each in requests if each.target == f"/{name}" for line in each.lines()]
+        posted = {(record["key"], record["payload"]["serial"]) for record in records}
+        assert posted == set(model.streams["telemetry"])
 
 
 @reader

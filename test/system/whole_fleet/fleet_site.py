@@ -7,6 +7,7 @@ from device_ca import DeviceCa
 from http_api import await_record_set
 from narud_server import Server, wait_until
 from replicated_cluster import ReplicatedCluster, await_balance, await_leaders
+from scripted_http import ScriptedServer
 
 PATIENCE_SECONDS = 60  # Only a failing test waits this long.
 SHARDS = 3
@@ -18,6 +19,8 @@ allow_anonymous false
 password_file {directory}/empty
 acl_file {directory}/empty
 command_signing_key {directory}/commands.key
+api_sink_secret hook 0123456789
+api_sink_host 127.0.0.1:{hook_port} secret=hook
 """
 FILE_RULES = {"telemetry", "last-state", "batches", "uplinks"}
 FILE_STREAMS = {"telemetry", "uplinks", "dead-letter", "presence", "commands", "audit"}
@@ -65,7 +68,9 @@ class Site:
         for name in ("empty", "commands.key"):
             (directory / name).touch(0o600)
         openssl("genpkey", "-algorithm", "ed25519", "-out", directory / "commands.key")
-        settings = self.ca.settings(SETTINGS.format(shards=SHARDS, directory=directory))
+        self.hook = ScriptedServer()  # Each defined sink posts to the path of its name.
+        lines = SETTINGS.format(shards=SHARDS, directory=directory, hook_port=self.hook.port)
+        settings = self.ca.settings(lines)
         self.is_cluster = count > 1
         if self.is_cluster:
             self.nodes = ReplicatedCluster(count, settings, SECTIONS).nodes
@@ -127,5 +132,5 @@ class Site:
 
     def close(self):
         with contextlib.ExitStack() as stack:
-            for each in (self.ca, *self.nodes):
+            for each in (self.ca, self.hook, *self.nodes):
                 stack.callback(each.close)
