@@ -9,7 +9,8 @@ namespace naru::broker {
 namespace {
 
 // Returns the error, or an empty string.
-std::string refusal_of(const std::string& host_line, const std::string& kind, DefinedOptions options) {
+std::string refusal_of(const std::string& host_line, const std::string& kind,
+                       DefinedOptions options) {
   options.insert(options.end(), {{"kind", kind}, {"from", "reports"}});
   const auto sink = complete_defined_sink(outline_defined_sink("s", options).value(), options,
                                           {{host_line}, {"key s3cret"}});
@@ -35,15 +36,24 @@ TEST_CASE("a defined sink's implied AWS host and the node's credentials need a g
   const DefinedOptions lake{{"bucket", "lake"}, {"region", "eu-west-1"}};
   CHECK(refusal_of(line, "s3", lake).empty());
   CHECK(refusal_of(host, "s3", lake).ends_with(line + "'"));
-  CHECK(refusal_of(line, "s3", {{"bucket", "a.b"}, lake[1]}).ends_with(" s3.eu-west-1.amazonaws.com:443 aws=node'"));
-  CHECK(refusal_of(line, "firehose", {{"stream_name", "s"}, lake[1]}).ends_with(" firehose.eu-west-1.amazonaws.com:443 aws=node'"));
-  CHECK(refusal_of("k.test:9092", "kafka", {{"brokers", "k.test"}, {"topic", "t"}, {"tls", "true"}, {"sasl_mechanism", "aws_msk_iam"}, lake[1]}).ends_with("aws=node'"));
+  CHECK(refusal_of(line, "s3", {{"bucket", "a.b"}, lake[1]})
+            .ends_with(" s3.eu-west-1.amazonaws.com:443 aws=node'"));
+  CHECK(refusal_of(line, "firehose", {{"stream_name", "s"}, lake[1]})
+            .ends_with(" firehose.eu-west-1.amazonaws.com:443 aws=node'"));
+  CHECK(refusal_of("k.test:9092", "kafka",
+                   {{"brokers", "k.test"},
+                    {"topic", "t"},
+                    {"tls", "true"},
+                    {"sasl_mechanism", "aws_msk_iam"},
+                    lake[1]})
+            .ends_with("aws=node'"));
 }
 
 TEST_CASE("a defined sink's connection string has one host and no other parameter") {
   const auto refusal = [](const std::string& rest) {
-    return refusal_of("*.db.test:5432 secret=key", "postgres",
-                      {{"url", "postgresql://" + rest}, {"password", "${secret:key}"}, {"table", "t"}});
+    return refusal_of(
+        "*.db.test:5432 secret=key", "postgres",
+        {{"url", "postgresql://" + rest}, {"password", "${secret:key}"}, {"table", "t"}});
   };
   CHECK(refusal("u@a.db.test/d?sslmode=require").empty());
   for (const char* const rest :
@@ -70,7 +80,8 @@ TEST_CASE("each option that a definition cannot set names a local resource") {
 }
 
 TEST_CASE("wrong sink grants are reported without their secrets") {
-  for (const char* const line : {"a.test", "*:443", "a*.test:1", "a.test:1 key", "a.test:1 secret="})
+  for (const char* const line :
+       {"a.test", "*:443", "a*.test:1", "a.test:1 key", "a.test:1 secret="})
     CHECK_FALSE(parse_host_grant(line).has_value());
   const auto faults = faults_of_sink_secrets({{}, {"s3cret", "a s3cret", "a s3cret"}});
   REQUIRE(faults.size() == 2);
