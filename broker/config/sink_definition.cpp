@@ -106,6 +106,9 @@ class DefinedSinkBuilder {
     const auto value = find_sink_secret(grants_, name);
     if (!value)
       return Error{Errc::refused, "the configuration file has no 'api_sink_secret " + name + "'"};
+    // ServiceTransport hides only a header's last word in an error response.
+    if (key == "header" && value->find(' ') != std::string::npos)
+      return invalid_sink("a header's secret must be one word; put a scheme in the definition");
     secrets_.insert(name);
     return start + *value;
   }

@@ -6,6 +6,7 @@ from urllib.parse import quote
 
 import pytest
 
+from certificates import Authority
 from http_api import audit_records, client_of, run_naru, with_api
 from kafka_checks import Devices, await_drained, await_state, check, sink
 from narud_server import wait_until
@@ -53,10 +54,11 @@ def test_a_sink_is_defined_changed_and_deleted(start_broker, destination, join):
         check_delivered(broker, target, devices)
         assert target.front.requests[-1].target == path
     assert target.front.requests[-1].headers["Authorization"] == f"Bearer {VALUE}"
+    reload_with(broker, f"key {VALUE}", "renamed 1234")
     broker.restart()
-    assert sink(broker)["name"] == "main"
-    reload_with(broker, VALUE, "rotated")
     devices.send(broker, 2)
+    assert "api_sink_secret key" in await_state(broker, "stalled")["last_error"]
+    reload_with(broker, "renamed 1234", "key rotated")
     check_delivered(broker, target, devices)
     assert target.front.requests[-1].headers["Authorization"] == "Bearer rotated"
 
@@ -91,7 +93,8 @@ def test_what_the_file_does_not_grant_is_refused(start_broker, scripted, tmp_pat
     monkeypatch.setenv("http_proxy", other.url)
     monkeypatch.setenv("no_proxy", "")
     monkeypatch.setenv("NO_PROXY", "")
-    broker = start_broker(grant(own.port) + "api_sink_secret spare 12345", STREAM)
+    secrets = "api_sink_secret spare 12345\napi_sink_secret words a b c"
+    broker = start_broker(grant(own.port) + secrets, STREAM)
     hook = definition(url=own.url)
     bucket = definition("s3", endpoint=own.url, bucket="b")
     kafka = definition("kafka", brokers=f"127.0.0.1:{own.port}", topic="t")
@@ -108,6 +111,7 @@ def test_what_the_file_does_not_grant_is_refused(start_broker, scripted, tmp_pat
         ({**hook, "header": "X ${secret:spare}"}, 403, "secret=spare"),
         ({**hook, "header": "X ${secret:none}"}, 403, "api_sink_secret none"),
         ({**hook, "header": "Content-Type a\r\nHost: b"}, 400, "one line"),
+        ({**hook, "header": "X ${secret:words}"}, 400, "one word"),
         (bucket, 403, "aws=node"),
         ({**bucket, "aws_metadata_url": other.url}, 400, "only in the configuration file"),
         ({**kafka, "brokers": f"127.0.0.1:{own.port},127.0.0.1:{other.port}"}, 403, "api_sink_host"),
@@ -122,6 +126,15 @@ def test_what_the_file_does_not_grant_is_refused(start_broker, scripted, tmp_pat
     assert start_broker("", STREAM).api("PUT", PATH, hook)[0] == 403
     held = start_broker(grant(own.port) + "max_format_version 2", STREAM)
     assert "format version 3" in held.api("PUT", PATH, hook)[1]["error"]
+
+
+def test_a_host_with_a_cafile_gets_a_secret_url_only_over_tls(start_broker, scripted, tmp_path):
+    authority = Authority(tmp_path)
+    hook = scripted(certificate=authority.issue("hook", "hook", alternative="IP:127.0.0.1"))
+    broker = start_broker(grant(hook.port, f"{hook.url}/?key=1", f"cafile={authority.crt}"), STREAM)
+    assert broker.api("PUT", PATH, definition(url=hook.url.replace("https", "http")))[0] == 400
+    define(broker, definition(url=KEY))
+    assert check_sink(broker)[0] == 0 and hook.requests[-1].target == "/?key=1"
 
 
 def test_conflicts_and_the_limit(start_broker, destination):
