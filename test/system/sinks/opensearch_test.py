@@ -218,7 +218,7 @@ def test_one_device_neither_sets_a_type_nor_uses_up_the_fields(destination, star
     report(broker, join, ["odd"], {f"f{n}": n for n in range(970)})
     for prefix in "gh":
         report(broker, join, ["odd"], {f"{prefix}{n}": n for n in range(1100)})
-        broker.stop()
+        broker.kill9()
         broker.start()
     usual = {"speed": 20, "gear": "P", "door": 1, "on": 2}
     report(broker, join, FLEET[:1], usual)

@@ -135,7 +135,7 @@ def test_one_device_does_not_set_the_type_in_a_new_shard(
     broker = start_broker("", database.sections("time ${at}"))
     report(broker, join, FLEET, **{"a b": usual})
     if restarts:
-        broker.stop()
+        broker.kill9()
         broker.start()
     report(broker, join, ["odd"], 1, **{"a b": odd})
     report(broker, join, FLEET, 1, **{"a b": usual})
