@@ -19,6 +19,7 @@
 #include "broker/net/sink/service/sink_service.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/check.hpp"
+#include "storage/base/log.hpp"
 
 namespace naru::broker {
 namespace {
@@ -111,6 +112,7 @@ void try_documents(BytesView text) {
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace naru::broker;
+  naru::set_log_level(naru::Severity::off);
   const naru::BytesView bytes{reinterpret_cast<const char*>(data), size};
   naru::storage::MessageView view;
   view.payload = bytes;
