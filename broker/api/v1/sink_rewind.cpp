@@ -55,15 +55,15 @@ struct RewindTotals {
   }
 };
 
-awaitable<std::vector<SinkLane>> ask_rewind_lanes(const RewindPass& pass, std::uint16_t shard) {
-  return ask<std::vector<SinkLane>>(pass.control, shard, [pass](ShardCore& core) {
-    return core.lanes().streams().sink_lanes(pass.stream, pass.sink);
+awaitable<std::vector<SinkLane>> ask_rewind_lanes(const RewindPass* pass, std::uint16_t shard) {
+  return ask<std::vector<SinkLane>>(pass->control, shard, [copy = *pass](ShardCore& core) {
+    return core.lanes().streams().sink_lanes(copy.stream, copy.sink);
   });
 }
 
 // A lane that cannot be read or written stays out of `totals->lanes`.
 awaitable<void> rewind_shard(const RewindPass* pass, std::uint16_t shard, RewindTotals* totals) {
-  auto asking = ask_rewind_lanes(*pass, shard);
+  auto asking = ask_rewind_lanes(pass, shard);
   const std::vector<SinkLane> lanes = co_await std::move(asking);
   std::vector<SinkPlace> places;
   for (const SinkLane& lane : lanes) {
@@ -87,7 +87,7 @@ awaitable<void> rewind_shard(const RewindPass* pass, std::uint16_t shard, Rewind
   auto committing = pass->control->commit(shard, std::move(put));
   co_await std::move(committing);
   // A commit also succeeds when it skips a lane that has changed its leader.
-  auto checking = ask_rewind_lanes(*pass, shard);
+  auto checking = ask_rewind_lanes(pass, shard);
   const std::vector<SinkLane> stored = co_await std::move(checking);
   for (const SinkLane& lane : stored) {
     if (lane.rewind == pass->id) totals->lanes.insert(lane.lane);
