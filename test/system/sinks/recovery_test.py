@@ -16,12 +16,12 @@ from scripted_http import Response
 from sink_destinations import DESTINATIONS, STREAM, dead_letters, keys_and_numbers, sections
 
 CARS = [f"car{number}" for number in range(12)]
-SMOKE = {("file", "running"), ("s3", "killed"), ("postgres", "failover"),
-         ("kafka-exactly-once", "running")}
+SMOKE = {("file", "running"), ("s3", "killed"), ("postgres", "failover")}
 # These targets show no repeat, so they are emptied before the rewind.
 EMPTY = {
     "influxdb": lambda target: target.points("drop series from /.*/"),
-    "opentsdb": lambda target: target.server.query("opentsdb", f'drop measurement "{target.name}.n"'),
+    "opentsdb": lambda target: target.server.query(
+        "opentsdb", f'drop measurement "{target.name}.n"'),
     "opensearch": lambda target: target.server.call("DELETE", f"/{target.name}"),
 }
 
@@ -194,7 +194,8 @@ def test_a_rewind_counts_warns_and_never_skips(start_broker, join, tmp_path):
 
 def test_a_webhook_gets_a_new_idempotency_key(scripted, start_broker, join):
     keys = []
-    hook = scripted(lambda request: keys.append(request.headers["idempotency-key"]) or Response(204))
+    hook = scripted(
+        lambda request: keys.append(request.headers["idempotency-key"]) or Response(204))
     broker = start_broker("", sections("http", f"url {hook.url}"))
     Devices(join, "a").send(broker, 1)
     for _ in range(2):
