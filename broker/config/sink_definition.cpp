@@ -202,6 +202,13 @@ std::vector<SinkOptionRow> definable_options(const SinkKindRow& kind) {
     const bool is_listed = std::ranges::count(definable_strings, row.spec.key) != 0;
     if (row.spec.type == OptionType::text && !is_listed) continue;
     rows.push_back(row);
+    if (kind.name == "http" && row.spec.key == "url")
+      rows.back().spec.help =
+          "URL that receives the batches. If any part of it is secret, give ${secret:NAME} for the "
+          "whole URL.";
+    if (row.spec.secret && row.spec.key == "header")
+      rows.back().spec.help =
+          "Additional HTTP header, such as 'Authorization Bearer ${secret:NAME}'.";
     if (kind.name != "postgres" || row.spec.key != "url") continue;
     // The file has the password in the URL. A definition keeps the two apart.
     rows.back().spec.secret = false;

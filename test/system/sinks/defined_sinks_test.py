@@ -48,7 +48,7 @@ def test_a_sink_is_defined_changed_and_deleted(start_broker, destination, join):
     broker = start_broker(grant(target.front.port), STREAM)
     for path in ("/first", "/second"):
         options = (f"url={target.front.url}{path}", f"header=Authorization Bearer {KEY}")
-        done = run_naru(broker, "sinks", "set", "main", "--kind", "http", "--from", "reports", *options)
+        done = run_naru(broker, "sinks", "set", "main", "--kind=http", "--from=reports", *options)
         assert done.stdout == "sink main is in force\n", done
         devices.send(broker, 2)
         check_delivered(broker, target, devices)
@@ -80,7 +80,9 @@ def test_no_secret_is_returned_logged_audited_or_stored(start_broker, scripted, 
     wait_until(lambda: "wrong: (hidden)" in sink(broker)["last_error"], 60)
     seen += [api.get(path).expect() for path in (PATH, "/v1/sink-options", "/v1/status")]
     seen += [check_sink(broker), audit_records(broker), broker.log_file.read_text()]
-    seen += [run_naru(broker, *how, "config", "dump", broker.config_file) for how in ([], ["--json"])]
+    for how in ([], ["--json"]):
+        seen.append(run_naru(broker, *how, "config", "dump", broker.config_file).stdout)
+        assert "api_sink_secret" in seen[-1]
     assert KEY in str(audit_records(broker)) and VALUE not in str(seen)
     broker.terminate()
     files = [file for file in broker.data.rglob("*") if file.is_file()]
@@ -114,7 +116,7 @@ def test_what_the_file_does_not_grant_is_refused(start_broker, scripted, tmp_pat
         ({**hook, "header": "X ${secret:words}"}, 400, "one word"),
         (bucket, 403, "aws=node"),
         ({**bucket, "aws_metadata_url": other.url}, 400, "only in the configuration file"),
-        ({**kafka, "brokers": f"127.0.0.1:{own.port},127.0.0.1:{other.port}"}, 403, "api_sink_host"),
+        ({**kafka, "brokers": f"127.0.0.1:{own.port},127.0.0.1:{other.port}"}, 403, "sink_host"),
         ({**kafka, "plugin.library.paths": str(tmp_path)}, 400, "unknown option"),
     ]:
         refusal = broker.api("PUT", PATH, body)

@@ -9,7 +9,7 @@
 namespace naru::broker {
 
 Result<PgAddress> PgAddress::parse(const Bytes& url) {
-  const Error malformed{Errc::invalid, "url must be postgresql://USER@HOST:PORT/DATABASE"};
+  Error malformed{Errc::invalid, "url must be postgresql://USER@HOST:PORT/DATABASE"};
   const std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)> options{
       PQconninfoParse(url.c_str(), nullptr), &PQconninfoFree};
   if (!options) return malformed;
