@@ -59,7 +59,7 @@ class Release:
         for mount in self.container["volumeMounts"]:
             name = mount["name"]
             place = self.directory / f"claim-{ordinal}" if name in claims else own / name
-            mounts[mount["mountPath"]] = self._volume(name, place)
+            mounts[mount["mountPath"]] = self._volume(name, place) / mount.get("subPath", "")
         pod = Container(image, own, self.network.machines[ordinal], mounts, environment)
         pod.start(self.container["command"])
         return pod

@@ -102,6 +102,8 @@ spec:
             - {name: data, mountPath: /var/lib/naru}
             - {name: run, mountPath: /run/naru}
             - {name: config, mountPath: /etc/naru/config, readOnly: true}
+            # `naru config dump` reads this path, where the image has a file of its own.
+            - {name: config, mountPath: /etc/naru/naru.conf, subPath: naru.conf, readOnly: true}
             {{- range $volume, $_ := $secrets }}
             - {name: {{ $volume }}, mountPath: /etc/naru/{{ $volume }}, readOnly: true}
             {{- end }}
