@@ -412,12 +412,12 @@ std::optional<SinkCore::Action> SinkCore::next_suspect() {
 // One record of each lane in turn, to learn whether the target accepts any.
 std::optional<SinkCore::Action> SinkCore::next_probe() {
   if (!screen_.wants_records()) return std::nullopt;
-  auto entry = feeds_.upper_bound(last_read_);
+  auto entry = feeds_.upper_bound(lanes_.last_read);
   for (std::size_t checked = 0; checked < feeds_.size(); ++checked, ++entry) {
     if (entry == feeds_.end()) entry = feeds_.begin();
     const auto& [lane, feed] = *entry;
     if (feed.next() != feed.done() || !feed.has_more() || lanes_.unclaimed.test(lane)) continue;
-    last_read_ = lane;
+    lanes_.last_read = lane;
     return Read{lane, feed.next(), feed.next() + 1};
   }
   return std::nullopt;
@@ -425,11 +425,11 @@ std::optional<SinkCore::Action> SinkCore::next_probe() {
 
 // The lanes take turns.
 std::optional<SinkCore::Action> SinkCore::next_read() {
-  auto feed = feeds_.upper_bound(last_read_);
+  auto feed = feeds_.upper_bound(lanes_.last_read);
   for (std::size_t looked = 0; looked < feeds_.size(); ++looked, ++feed) {
     if (feed == feeds_.end()) feed = feeds_.begin();
     if (!feed->second.has_more() || lanes_.unclaimed.test(feed->first)) continue;
-    last_read_ = feed->first;
+    lanes_.last_read = feed->first;
     return Read{feed->first, feed->second.next(), feed->second.end()};
   }
   return std::nullopt;

@@ -121,13 +121,13 @@ class SinkCore {
   Instant since_{}, moved_at_{}, retry_at_{}, look_at_{}, commit_at_{}, deadline_{};
   Bytes last_error_;
   std::map<LaneId, SinkFeed> feeds_;
-  struct LaneSets {
+  struct Lanes {
     std::bitset<cluster::lane_count> empty;  // Had never had a record when we looked.
     std::bitset<cluster::lane_count> unclaimed;
     std::bitset<cluster::lane_count> expired;  // Retention has removed records that are in flight.
+    LaneId last_read = 0;
   } lanes_;
   std::map<std::pair<LaneId, RewindId>, std::uint64_t> held_;  // Of lanes that are not known yet.
-  LaneId last_read_ = 0;
   RejectionScreen screen_;
   std::deque<Bury> burials_;
   SinkLoad load_;  // Of all feeds.

@@ -35,7 +35,7 @@ TEST_CASE("A sink whose target rejects every key stalls, and resumes after the r
   stage.refusal = GENERATE(Refusal::unfit, Refusal::together);
   const std::uint64_t first_rejected = GENERATE(1u, 4u);
   std::size_t attempts = 0;
-  stage.rejects = [&](SinkPlace place) {
+  stage.refused.alone = [&](SinkPlace place) {
     ++attempts;
     return place.offset >= first_rejected;
   };
@@ -46,31 +46,31 @@ TEST_CASE("A sink whose target rejects every key stalls, and resumes after the r
     REQUIRE(stage.core->state() == State::stalled);
     stage.run(Seconds{1});
   }
-  CHECK(attempts <= 20u * keys);
+  CHECK(attempts <= std::size_t{20} * keys);
   CHECK_THAT(stage.core->last_error(), Catch::Contains("nearly all") && Catch::Contains("bad row"));
-  stage.rejects = [](SinkPlace) { return false; };
+  stage.refused.alone = [](SinkPlace) { return false; };
   stage.run();
   CHECK(stage.buried.empty());
-  CHECK((stage.received.size() == 30u * keys && is_in_order(stage)));
+  CHECK((stage.received.size() == std::size_t{30} * keys && is_in_order(stage)));
   CHECK((stage.core->state() == State::delivering && !stage.batches.single));
 }
 
 TEST_CASE("A repair in the middle of an attempt makes no dead letter", "[sink]") {
   SinkStage stage;
   stage.refusal = Refusal::unfit;
-  stage.rejects = [](SinkPlace) { return true; };
+  stage.refused.alone = [](SinkPlace) { return true; };
   append_to_all(stage, 3);
   stage.run(Seconds{10});
-  stage.rejects = [left = GENERATE(1, 20, 39)](SinkPlace) mutable { return left-- > 0; };
+  stage.refused.alone = [left = GENERATE(1, 20, 39)](SinkPlace) mutable { return left-- > 0; };
   stage.run();
   CHECK(stage.buried.empty());
-  CHECK((stage.received.size() == 3u * keys && is_in_order(stage)));
+  CHECK((stage.received.size() == std::size_t{3} * keys && is_in_order(stage)));
 }
 
 TEST_CASE("One accepted key does not excuse the target", "[sink]") {
   SinkStage stage;
   stage.refusal = Refusal::unfit;
-  stage.rejects = [](SinkPlace place) { return place.lane != 20; };
+  stage.refused.alone = [](SinkPlace place) { return place.lane != 20; };
   for (int round = 0; round < 5; ++round) {
     append_to_all(stage, 3);
     stage.run(Seconds{20});
@@ -82,7 +82,7 @@ TEST_CASE("One accepted key does not excuse the target", "[sink]") {
 TEST_CASE("Bad records become dead letters", "[sink]") {
   SinkStage stage{{.records_max = GENERATE(20u, 10'000u)}};
   stage.refusal = GENERATE(Refusal::unfit, Refusal::together);
-  stage.rejects = [](SinkPlace place) { return place.lane < 8; };
+  stage.refused.alone = [](SinkPlace place) { return place.lane < 8; };
   std::size_t expected = 0;
   SECTION("of a lone key") {
     stage.append(0, expected = GENERATE(1u, 100u));

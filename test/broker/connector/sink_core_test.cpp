@@ -120,7 +120,7 @@ TEST_CASE("Of a batch that is refused only what is unfit becomes a dead letter",
   SinkStage stage;
   stage.append(3, 30);
   stage.append(7, 12);
-  stage.refused = {12, 20};
+  stage.refused.offsets = {12, 20};
   stage.run();
   CHECK_THAT(stage.buried,
              Catch::UnorderedEquals(std::vector<SinkPlace>{{3, 12}, {3, 20}, {7, 12}}));
@@ -152,7 +152,7 @@ TEST_CASE("Records that are too large only together go in smaller batches from t
 TEST_CASE("Single records of several lanes are under way at the same time", "[sink]") {
   SinkStage stage;
   for (LaneId lane = 1; lane <= 20; ++lane) stage.append(lane, 10);
-  stage.refused = {5};
+  stage.refused.offsets = {5};
   while (!stage.batches.single) REQUIRE(stage.step());
   stage.most_under_way = 0;
   stage.run();
@@ -167,7 +167,7 @@ TEST_CASE("A record that the sink has to wait for holds up the rest and repeats 
   SinkStage stage{settings};
   stage.refusal = GENERATE(Refusal::unfit, Refusal::homeless, Refusal::together);
   stage.append(3, 30);
-  stage.refused = {12};
+  stage.refused.offsets = {12};
   stage.run(Seconds{1});
   for (int second = 0; second < 300; ++second) {
     CHECK(stage.core->state() == State::stalled);
@@ -178,7 +178,7 @@ TEST_CASE("A record that the sink has to wait for holds up the rest and repeats 
   CHECK(first_times(stage, 3) == all_up_to(11));
   CHECK(stage.received.size() == 11);
   CHECK(stage.committed[3] == 12);
-  stage.refused.clear();
+  stage.refused.offsets.clear();
   stage.run();
   CHECK(first_times(stage, 3) == all_up_to(30));
   CHECK(stage.received.size() == 30);

@@ -51,12 +51,13 @@ struct SinkStage {
   void arrive() {
     const SinkPlace place = under_way.front();
     under_way.pop_front();
-    if (rejects && rejects(place)) return core->on_refused(place, refusal, "bad row", now);
+    if (refused.alone && refused.alone(place))
+      return core->on_refused(place, refusal, "bad row", now);
     const std::size_t batch =
         batches.single ? 1
                        : std::min<std::uint64_t>(under_way.size() + 1,
                                                  settings.records_max >> batches.halvings);
-    if (refused.contains(place.offset) || batch > batch_max) {
+    if (refused.offsets.contains(place.offset) || batch > batch_max) {
       if (batches.single) return core->on_refused(place, refusal, "too large", now);
       // The whole batch comes back, since the target does not say which of them it was.
       for (const SinkPlace& each : under_way) {
@@ -93,7 +94,7 @@ struct SinkStage {
     const OffsetGaps& gaps = lanes.at(read.lane).gaps;
     std::uint64_t offset = gaps.next(std::max(read.from, lanes.at(read.lane).first));
     for (; offset < read.end; offset = gaps.next(offset + 1)) {
-      const std::uint64_t key = rejects ? read.lane : 0;
+      const std::uint64_t key = refused.alone ? read.lane : 0;
       if (!core->take({read.lane, offset}, {1, 100, offset, key}, now)) break;
       under_way.push_back({read.lane, offset});
       most_under_way = std::max(most_under_way, under_way.size());
@@ -118,9 +119,11 @@ struct SinkStage {
   std::map<LaneId, std::uint64_t> committed;
   std::deque<SinkPlace> under_way;  // Given to the target, which has not answered.
   std::vector<SinkPlace> received, buried;
-  std::vector<SinkPlace> held;             // What a target says it has when it opens.
-  std::set<std::uint64_t> refused;         // Offsets, in any lane.
-  std::function<bool(SinkPlace)> rejects;  // If set, each lane has a key of its own.
+  std::vector<SinkPlace> held;  // What a target says it has when it opens.
+  struct Refused {
+    std::set<std::uint64_t> offsets;       // Offsets, in any lane.
+    std::function<bool(SinkPlace)> alone;  // If set, each lane has a key of its own.
+  } refused;
   Refusal refusal = Refusal::together;
   std::size_t most_under_way = 0;
   std::size_t batch_max = 1'000'000;  // Larger ones are refused as a whole.

@@ -1,4 +1,4 @@
-"""Makes a destination reject records. PostgreSQL and Kafka do so themselves; for the other services,
+"""Makes a destination reject records. PostgreSQL and Kafka do so themselves; for other services,
 the server in front of them answers."""
 
 import base64
@@ -20,7 +20,7 @@ def answering_writes(target, answer):
 
 def rejection(target):
     if target.kind == "s3":
-        return Response(400, f"<Error><Code>InvalidRequest</Code><Message>{CAUSE}</Message></Error>")
+        return Response(400, f"<Error><Code>BadRequest</Code><Message>{CAUSE}</Message></Error>")
     if target.server_name == "moto":
         return Response(413, {"__type": "RequestEntityTooLarge", "message": CAUSE})
     return Response(400, CAUSE)

@@ -15,7 +15,13 @@ from kafka_destination import KAFKA_DESTINATIONS, MESSAGE_BYTES_MAX
 from narud_server import wait_until
 from replicated_cluster import ReplicatedCluster, await_balance, await_leaders, wipe
 from sink_destinations import DESTINATIONS
-from sink_rejections import FAILURE_BODIES, ODD_KEY, failing_with_200, rejecting_all, rejecting_odd_key
+from sink_rejections import (
+    FAILURE_BODIES,
+    ODD_KEY,
+    failing_with_200,
+    rejecting_all,
+    rejecting_odd_key,
+)
 
 CARS = [f"car{number}" for number in range(24)]
 ROUND = 3  # Records of each car in each step.
@@ -97,7 +103,8 @@ def rejects_one_key(target, broker, devices):
 def count_connections(target, broker):
     if target.kind == "postgres":  # A backend can outlive its socket.
         return len(target.rows(f"select 1 from pg_stat_activity where usename = '{target.name}'"))
-    return sum(each.is_socket() for each in pathlib.Path(f"/proc/{broker.process.pid}/fd").iterdir())
+    descriptors = pathlib.Path(f"/proc/{broker.process.pid}/fd")
+    return sum(each.is_socket() for each in descriptors.iterdir())
 
 
 def stays_slow(target, broker, devices):
