@@ -37,7 +37,8 @@ def constrained(target, condition):
 def rejecting_all(target):
     """Yields the words in which the service gives its reason."""
     if target.kind == "kafka":
-        target.server.change_topic(target.name, max_message_bytes=70)
+        # Too small for a record, but not for the marker that ends a transaction.
+        target.server.change_topic(target.name, max_message_bytes=120)
         yield "too large"
         target.server.change_topic(target.name, max_message_bytes=MESSAGE_BYTES_MAX)
     elif target.kind == "postgres":
