@@ -73,8 +73,6 @@ inline constexpr std::size_t token_key_file_bytes = 256 * 1024;
 inline constexpr std::size_t waiting_handshakes = 1'024;
 // What a client may send before its TLS handshake is done; a long chain of certificates fits.
 inline constexpr std::size_t handshake_bytes = 128 * 1024;
-// The HTTP request that asks for a WebSocket; browsers send cookies along.
-inline constexpr std::size_t upgrade_bytes = 16 * 1024;
 // A PROXY header with its extensions, among them the common name of a certificate.
 inline constexpr std::size_t proxy_header_bytes = 4 * 1024;
 // sockaddr_un's path without its final zero.
