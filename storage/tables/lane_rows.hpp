@@ -32,7 +32,10 @@ enum class DeviceRowKind : char {
   unfit_values = 'u',
   waiting_guard = 'w',
   hold = 'h',
-  last_fix = 'f'
+  last_fix = 'f',
+  alerts = 'a',
+  trips = 'r',
+  tags = 't'
 };
 
 struct DeviceRowName {
