@@ -73,7 +73,7 @@ class DefinedSinkBuilder {
 
   Result<void> check() const {
     const std::vector<ConfigFault> faults = faults_of(sink_);
-    if (faults.empty()) return {};
+    if (faults.empty()) return check_partition_names(sink_.service);
     return invalid_sink(faults.front().text);
   }
 

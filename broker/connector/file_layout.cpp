@@ -4,13 +4,10 @@
 #include "broker/text/ascii_case.hpp"
 
 namespace naru::broker {
-namespace {
 
-// Readers make a column of each NAME=VALUE in a path. It hides a file's column of that name,
-// whatever the case, or fails the query.
 Result<void> check_partition_names(const FileLayout& layout) {
   const auto table = TableLayout::make(layout.columns, {});
-  if (!table) return table.error();
+  if (!table) return {};  // make_format() reports that.
   const Bytes path = '/' + ascii_lower(layout.partition);
   for (const TableColumn& column : table->columns()) {
     if (path.find('/' + ascii_lower(column.name) + '=') == Bytes::npos) continue;
@@ -21,8 +18,6 @@ Result<void> check_partition_names(const FileLayout& layout) {
   return {};
 }
 
-}  // namespace
-
 Result<SinkFormat> make_format(const FileLayout& layout) {
   using enum SinkFormat::Kind;
   if (!layout.columns.empty() && layout.format == ndjson) {
@@ -31,7 +26,7 @@ Result<SinkFormat> make_format(const FileLayout& layout) {
   if (!layout.column_types.empty() && layout.format != parquet) {
     return Error{Errc::invalid, "column_types are for Parquet: add 'format parquet'"};
   }
-  if (const auto checked = check_partition_names(layout); !checked) return checked.error();
+
   return SinkFormat::make(layout.format, layout.columns, layout.csv_text, layout.column_types);
 }
 

@@ -31,6 +31,9 @@ struct FileLayout {
 
 // The text of an error begins with the key of the wrong option.
 Result<SinkFormat> make_format(const FileLayout& layout);
+// Readers make a column of each NAME=VALUE in a path. It hides a file's column of that name,
+// whatever the case, or fails the query. Releases have accepted such a layout in the file.
+Result<void> check_partition_names(const FileLayout& layout);
 std::optional<TextFault> fault_in_partition(std::string_view pattern);
 
 // clang-format off

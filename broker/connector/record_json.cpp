@@ -41,9 +41,6 @@ void append_json_string(Bytes& out, BytesView text) {
   out += nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
-// The depth limit of is_json() also protects readers, which refuse a whole file for one deep value.
-bool is_json_payload(BytesView payload) { return is_json(payload); }
-
 void append_json_line(Bytes& out, BytesView json) {
   const std::size_t begin = out.size();
   out += json;
@@ -72,7 +69,7 @@ void append_record_members(Bytes& out, SinkPlace place, const SinkRecord& record
 }
 
 void append_payload_member(Bytes& out, BytesView payload) {
-  if (is_json_payload(payload)) return append_json_line(out += R"(,"payload":)", payload);
+  if (is_json(payload)) return append_json_line(out += R"(,"payload":)", payload);
   if (mqtt::is_utf8(payload)) return append_json_string(out += R"(,"payload":)", payload);
   out.append(R"(,"payload_base64":")").append(encode_base64(payload)).push_back('"');
 }

@@ -12,8 +12,6 @@ namespace naru::broker {
 void append_decimal(Bytes& out, std::uint64_t number);
 // Appends a JSON string. Bytes that are not UTF-8 become U+FFFD.
 void append_json_string(Bytes& out, BytesView text);
-// Returns true if the payload can be embedded in JSON as it is.
-bool is_json_payload(BytesView payload);
 // Appends valid JSON with spaces for its line breaks, which cannot occur inside its strings.
 void append_json_line(Bytes& out, BytesView json);
 

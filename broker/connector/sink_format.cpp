@@ -186,7 +186,7 @@ void SinkFormat::add_payload(Bytes& line, const storage::MessageView& message) c
     line.push_back(',');
     return add_text(line, encode_base64(payload), text_);  // Base64 can start with '+'.
   }
-  if (is_json_payload(payload)) {
+  if (is_json(payload)) {
     add_cell(line, on_one_line(payload), text_);  // A '-' at the start belongs to a number.
   } else {
     add_text(line, payload, text_);

@@ -101,7 +101,7 @@ std::optional<Bytes> repair_document(BytesView payload) {
 }
 
 void append_payload_cells(Bytes& out, BytesView payload) {
-  if (is_json_payload(payload)) {
+  if (is_json(payload)) {
     append_json_cell(out, payload);
     out.push_back('\t');
   } else if (const auto repaired = repair_document(payload)) {

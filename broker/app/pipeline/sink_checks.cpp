@@ -55,6 +55,15 @@ Result<Bytes> test_sink(const SinkConfig& sink, const Cancellation& cancellation
 
 std::vector<Problem> notices_of_sinks(const Config& config) {
   std::vector<Problem> notices;
+  for (const SinkConfig& sink : config.sinks) {
+    const Result<void> checked = sink.kind == SinkKind::service
+                                     ? check_partition_names(sink.service)
+                                     : check_partition_names(sink);
+    if (checked) continue;
+    Problem& notice = notices.emplace_back();
+    notice.kind = Problem::Kind::notice;
+    notice.text = "sink " + sink.name + ": " + checked.error().text;
+  }
   for (const SinkConfig& one : config.sinks) {
     std::string fault = one.kind == SinkKind::file && !one.directory.empty()
                             ? fault_of_directory(one.directory)

@@ -74,8 +74,6 @@ TEST_CASE("An error in a sink to a service names its line and no secret", "[conf
           {"s3", "bucket b\nregion r\nrotate_size 2G", 6, "1G at most"},
           {"s3", "bucket b\nregion r\nencryption kms", 6, "AES256"},
           {"s3", "bucket b\nregion r\nkms_key_id k", 6, "encryption aws:kms"},
-          {"s3", "bucket b\nregion r\nformat csv\ncolumns Hour", 2, "hides the column"},
-          {"file", "directory /d\npartition %Y/part=%H", 5, "hides the column"},
           {"s3", "bucket b\nregion r\nformat parquet\ncolumns a\ncolumn_types b json", 8, "listed"},
           {"s3", "bucket b\nregion r\nformat parquet\ncolumns a\ncolumn_types a real", 8, "int64"},
           {"opensearch", "url http://h\nindex ${type}", 5, "begin with fixed text"},

@@ -5,6 +5,7 @@ import gzip
 import json
 import re
 import shutil
+import subprocess
 import threading
 from contextlib import closing
 
@@ -12,7 +13,7 @@ import duckdb
 import pytest
 
 from kafka_checks import await_drained, await_state, send, sink
-from narud_server import ROOT, let_pass, wait_until
+from narud_server import ROOT, let_pass, narud_binary, wait_until
 from scripted_http import Response, forward
 from sink_destinations import STREAM, Bucket, check_sink, sections
 from sink_servers import Minio
@@ -333,3 +334,11 @@ def test_no_payload_breaks_the_query_of_the_guide(start_broker, join, tmp_path):
     rows = duckdb.connect().sql(query.replace("/var/lib/naru/archive", str(tmp_path))).fetchall()
     assert sum(count for _, count, _ in rows) == len(payloads)
     assert max(speed or 0 for _, _, speed in rows) == 30
+
+
+def test_a_partition_that_hides_a_column_is_reported_but_starts(tmp_path):
+    (tmp_path / "naru.conf").write_text(
+        f"stream s\nsink file f\nfrom s\ndirectory {tmp_path}\nformat csv\ncolumns Hour\n")
+    done = subprocess.run([narud_binary(), "--check", "-c", "naru.conf"], cwd=tmp_path,
+                          capture_output=True, text=True, check=True)
+    assert "hides the column 'Hour'" in done.stdout + done.stderr
