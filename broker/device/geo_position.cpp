@@ -70,28 +70,62 @@ std::optional<double> degrees_of(BytesView text, double limit) {
 }
 
 // If the coordinates come one by one, a single 0 is half of "no fix".
-std::optional<GeoPosition> fix_of(BytesView latitude, BytesView longitude, bool are_together) {
+std::optional<GeoPoint> fix_of(BytesView latitude, BytesView longitude, bool are_together) {
   const auto north = degrees_of(latitude, 90), east = degrees_of(longitude, 180);
   if (!north || !east) return std::nullopt;
   if (are_together ? *north == 0 && *east == 0 : *north == 0 || *east == 0) return std::nullopt;
-  return GeoPosition{Bytes{bare_degrees(latitude)}, Bytes{bare_degrees(longitude)}};
+  return GeoPoint{*north, *east};
 }
 
-std::optional<GeoPosition> fix_in_text(BytesView value) {
+std::optional<GeoPoint> fix_in_text(BytesView value) {
   const BytesView latitude = take_until(value, ',');
   return fix_of(latitude, take_until(value, ','), true);
 }
 
-std::optional<GeoPosition> fix_beside(const StateLeaf& latitude, BytesView parent,
-                                      const StateLeaves& reported) {
+std::optional<CurrentFix> fix_in_leaf(const StateLeaf& leaf) {
+  const auto point = fix_in_text(leaf.value);
+  return point ? std::optional{CurrentFix{*point, &leaf, &leaf}} : std::nullopt;
+}
+
+std::optional<CurrentFix> fix_beside(const StateLeaf& latitude, BytesView parent,
+                                     const StateLeaves& reported) {
   auto each = std::ranges::lower_bound(reported, parent, {},
                                        [](const StateLeaf& leaf) { return BytesView{leaf.path}; });
   for (; each != reported.end() && each->path.starts_with(parent); ++each) {
     const LastWord name{each->path};
     if (name.before != parent || !name.is_longitude()) continue;
-    if (auto fix = fix_of(latitude.value, each->value, latitude.at == each->at)) return fix;
+    if (const auto point = fix_of(latitude.value, each->value, latitude.at == each->at))
+      return CurrentFix{*point, &latitude, &*each};
   }
   return std::nullopt;
+}
+
+struct FixSearch {
+  std::optional<CurrentFix> fix;
+  GeoPosition best;                 // The rank and time of `fix`.
+  std::optional<GeoPosition> lost;  // Those of the best coordinates that are 0 or invalid.
+};
+
+FixSearch search_fix(const StateLeaves& reported) {
+  FixSearch search;
+  std::array<int, 5> searches_left{16, 16, 16, 16, 16};  // By rank. Keeps the search linear.
+  for (const StateLeaf& leaf : reported) {
+    const LastWord name{leaf.path};
+    const bool is_text = leaf.value.starts_with('"') && (name.is_pair() || name.is_place());
+    if (!is_text && !name.is_latitude()) continue;
+    const auto rank = rank_under(name.is_place() ? BytesView{leaf.path} : name.before);
+    if (!rank || --searches_left[*rank] < 0) continue;
+    const auto found = is_text ? fix_in_leaf(leaf) : fix_beside(leaf, name.before, reported);
+    const GeoPosition place{{}, {}, leaf.at, *rank};
+    if (found && (!search.fix || place.is_better_than(search.best))) {
+      search.fix = found;
+      search.best = place;
+    } else if (!found && is_missing_coordinate(leaf) &&
+               (!search.lost || place.is_better_than(*search.lost))) {
+      search.lost = place;
+    }
+  }
+  return search;
 }
 
 }  // namespace
@@ -100,22 +134,13 @@ double GeoPosition::lat() const { return degrees_of(latitude, 90).value_or(0); }
 double GeoPosition::lon() const { return degrees_of(longitude, 180).value_or(0); }
 
 std::optional<GeoPosition> find_position(const StateLeaves& reported) {
-  std::optional<GeoPosition> best;
-  std::array<int, 5> searches_left{16, 16, 16, 16, 16};  // By rank. Keeps the search linear.
-  for (const StateLeaf& leaf : reported) {
-    const LastWord name{leaf.path};
-    const bool is_text = leaf.value.starts_with('"') && (name.is_pair() || name.is_place());
-    if (!is_text && !name.is_latitude()) continue;
-    const auto rank = rank_under(name.is_place() ? BytesView{leaf.path} : name.before);
-    if (!rank || --searches_left[*rank] < 0) continue;
-    std::optional<GeoPosition> found =
-        is_text ? fix_in_text(leaf.value) : fix_beside(leaf, name.before, reported);
-    if (!found) continue;
-    found->at = leaf.at;
-    found->rank = *rank;
-    if (!best || found->is_better_than(*best)) best = std::move(found);
-  }
-  return best;
+  FixSearch search = search_fix(reported);
+  if (!search.fix) return std::nullopt;
+  BytesView text = search.fix->latitude->value;
+  search.best.latitude = bare_degrees(take_until(text, ','));
+  if (search.fix->longitude != search.fix->latitude) text = search.fix->longitude->value;
+  search.best.longitude = bare_degrees(take_until(text, ','));
+  return std::move(search.best);
 }
 
 std::optional<GeoPosition> find_position(const StateLeaves& reported, const Bytes* last_fix_row) {
@@ -125,6 +150,21 @@ std::optional<GeoPosition> find_position(const StateLeaves& reported, const Byte
       (!current || last.is_better_than(*current)))
     return last;
   return current;
+}
+
+std::optional<CurrentFix> find_current_fix(const StateLeaves& reported, const Bytes* last_fix_row) {
+  const FixSearch search = search_fix(reported);
+  if (search.lost && search.lost->is_better_than(search.best)) return std::nullopt;
+  GeoPosition last;
+  if (last_fix_row != nullptr && storage::decode_row(*last_fix_row, last) &&
+      last.is_better_than(search.best))
+    return std::nullopt;
+  return search.fix;
+}
+
+std::optional<GeoPoint> parse_coordinates(BytesView latitude, BytesView longitude) {
+  const bool is_one_text = latitude.find(',') != BytesView::npos;
+  return is_one_text ? fix_in_text(latitude) : fix_of(latitude, longitude, false);
 }
 
 bool can_end_fix(BytesView path, BytesView value) {

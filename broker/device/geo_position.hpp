@@ -6,6 +6,7 @@
 #pragma once
 
 #include "broker/device/state_section.hpp"
+#include "broker/zone/geo_point.hpp"
 
 namespace naru::broker {
 
@@ -32,6 +33,19 @@ struct GeoPosition {
 std::optional<GeoPosition> find_position(const StateLeaves& reported);
 // The same, or the position in the row of the last fix if that is better. The row may be null.
 std::optional<GeoPosition> find_position(const StateLeaves& reported, const Bytes* last_fix_row);
+
+// Where a device is now, and the leaves that say so. Both are one leaf for a position in a string.
+struct CurrentFix {
+  GeoPoint point;
+  const StateLeaf* latitude = nullptr;
+  const StateLeaf* longitude = nullptr;
+};
+// Like find_position(), but returns nothing while the fix is lost: neither the last fix nor a pair
+// with a less likely name, such as `home.lat`, stands in for it.
+std::optional<CurrentFix> find_current_fix(const StateLeaves& reported,
+                                           const Bytes* last_fix_row = nullptr);
+// Returns the point for new values of those two leaves, or nothing if one is 0 or invalid.
+std::optional<GeoPoint> parse_coordinates(BytesView latitude, BytesView longitude);
 
 // Returns true if this change, given as in StateLeaf, can leave a state without its position.
 bool can_end_fix(BytesView path, BytesView value);

@@ -4,13 +4,12 @@
 #include <algorithm>
 #include <array>
 
-#include "broker/rules/expression_parser.hpp"
 #include "broker/rules/report_note.hpp"
 
 namespace naru::broker {
 namespace {
 
-constexpr std::size_t condition_bytes_max = 1'024, shown_value_bytes = 64;
+constexpr std::size_t shown_value_bytes = 64;
 
 Bytes path_text(const JsonPath& path) {
   Bytes text;
@@ -37,73 +36,104 @@ Bytes values_text(const std::vector<JsonPath>& paths, std::span<const JsonSpan> 
   return text;
 }
 
+// Returns the position and tags that a condition has read, to follow values_text().
+Bytes context_text(const FieldList& fields, const std::optional<CurrentFix>& fix,
+                   const Bytes* tags_row) {
+  Bytes text;
+  if (fix)
+    text = ", the position is " + std::to_string(fix->point.lat) + " " +
+           std::to_string(fix->point.lon);
+  for (const Bytes& key : fields.tags()) {
+    const DeviceTags tags = decode_tags(tags_row);
+    const Bytes* const value = tags.find(key);
+    text.append(", the tag ")
+        .append(key)
+        .append(value == nullptr ? " is not set" : " is '" + *value + "'");
+  }
+  if (!text.empty() && fields.paths().empty()) text[0] = ':';
+  return text;
+}
+
+// What a guard demands of each value that it reads.
+struct Freshness {
+  WallMillis now = 0, connected_at = 0;
+  std::uint64_t max_age_s = 0;
+
+  // Returns the fault, to follow the value's name, or an empty string.
+  Bytes check(WallMillis at, bool is_unfit) const {
+    if (is_unfit) {
+      return " is not known: a later report was not merged, its report was resent, or the device's "
+             "clock is wrong";
+    }
+    if (at > now + ReportNote::clock_tolerance)
+      return " is not known: its time is ahead of this node's clock";
+    if (at < connected_at) return " was measured before the device last connected";
+    const WallMillis age = now - std::min(now, at);
+    if (max_age_s == 0 || age <= max_age_s * 1000) return {};
+    return " was reported " + std::to_string(age / 1000) + " s ago, and max_age_s is " +
+           std::to_string(max_age_s);
+  }
+};
+
 }  // namespace
 
 Result<StateCondition> StateCondition::parse(BytesView text) {
-  const auto fail = [](const Bytes& why) { return Error{Errc::invalid, why}; };
-  if (text.size() > condition_bytes_max) return fail("it is longer than 1,024 bytes");
   StateCondition condition;
-  ExpressionParser parser{text, condition.fields_};
-  condition.expression_ = parser.expression();
-  parser.end();
-  if (const auto& fault = parser.fault()) return fail(fault->text);
-  if (condition.fields_.fault_in_sink()) return fail("it can read only the state and client_id");
-  if (condition.fields_.paths().size() > scan_paths_max) return fail("it reads too many fields");
+  auto expression = parse_state_expression(text, condition.fields_);
+  if (!expression) return expression.error();
+  condition.expression_ = std::move(*expression);
   return condition;
 }
 
-Bytes StateCondition::check(BytesView device, const StateSection& reported, bool is_strict) const {
+Bytes StateCondition::check(BytesView device, const StateSection& reported,
+                            const ConditionContext& context, bool is_strict) const {
   const Bytes json = values_json(reported.leaves());
   std::array<JsonSpan, scan_paths_max> found;
   const std::span<JsonSpan> values{found.data(), fields_.paths().size()};
   if (!scan_json(json, fields_.paths(), values)) return "the state is not valid JSON";
-  storage::MessageView message;
-  message.sender = device;
-  message.payload = json;
-  Texts texts;
-  Scope scope{message, values, texts};
-  scope.is_strict = is_strict;
-  const Value value = expression_.evaluate(scope);
-  if (scope.fault) return *scope.fault;
-  if (value.kind == Value::Kind::boolean && value.truth) return {};
-  return Bytes{expression_.text()} + " does not hold" + values_text(fields_.paths(), values);
+  const auto fix = fields_.reads_position()
+                       ? find_current_fix(reported.leaves(), context.last_fix_row)
+                       : std::nullopt;
+  DeviceScope scope{device, context, fix ? std::optional{fix->point} : std::nullopt, is_strict};
+  scope.set_payload(json);
+  if (scope.test(expression_, values).value_or(false)) return {};
+  if (const auto& fault = scope.fault()) return *fault;
+  return Bytes{expression_.text()} + " does not hold" + values_text(fields_.paths(), values) +
+         context_text(fields_, fix, context.tags_row);
 }
 
 Bytes StateCondition::check_values(const StateSection& reported, WallMillis now,
-                                   std::uint64_t max_age_s, WallMillis connected_at) const {
-  const Bytes json = values_json(reported.leaves());
-  std::array<JsonSpan, scan_paths_max> found;
-  const std::span<JsonSpan> values{found.data(), fields_.paths().size()};
-  if (!scan_json(json, fields_.paths(), values)) return "the state is not valid JSON";
-  for (std::size_t i = 0; i < values.size(); ++i) {
-    const JsonPath& path = fields_.paths()[i];
+                                   std::uint64_t max_age_s, WallMillis connected_at,
+                                   const ConditionContext& context) const {
+  const Freshness freshness{now, connected_at, max_age_s};
+  for (const JsonPath& path : fields_.paths()) {
+    Texts texts;
     const std::optional<WallMillis> at = reported.time_of(path);
-    if (!at || values[i].kind == JsonSpan::Kind::missing)
+    if (!at || read_state_field(reported.leaves(), path, texts).kind == JsonSpan::Kind::missing)
       return path_text(path) + " is not reported";
-    if (reported.is_unfit(path)) {
-      return path_text(path) +
-             " is not known: a later report was not merged, its report was resent, or the device's "
-             "clock is wrong";
-    }
-    if (*at > now + ReportNote::clock_tolerance)
-      return path_text(path) + " is not known: its time is ahead of this node's clock";
-    if (*at < connected_at)
-      return path_text(path) + " was measured before the device last connected";
-    const WallMillis age = now - std::min(now, *at);
-    if (max_age_s == 0 || age <= max_age_s * 1000) continue;
-    return path_text(path) + " was reported " + std::to_string(age / 1000) +
-           " s ago, and max_age_s is " + std::to_string(max_age_s);
+    const Bytes fault = freshness.check(*at, reported.is_unfit(path));
+    if (!fault.empty()) return path_text(path) + fault;
+  }
+  if (!fields_.reads_position()) return {};
+  const auto fix = find_current_fix(reported.leaves(), context.last_fix_row);
+  if (!fix) return "the position is not known: the device has no fix";
+  for (const StateLeaf* const leaf : {fix->latitude, fix->longitude}) {
+    const Bytes fault = freshness.check(leaf->at, leaf->is_unfit);
+    if (!fault.empty()) return "the position" + fault;
   }
   return {};
 }
 
 Bytes check_guard(const CommandGuard& guard, BytesView device, const StateSection& reported,
-                  WallMillis now, WallMillis connected_at) {
+                  WallMillis now, WallMillis connected_at, const ConditionContext& context) {
   const auto condition = StateCondition::parse(guard.condition);
   if (!condition) return condition.error().text;
+  if (Bytes unknown = check_zone_references(condition->fields(), context.zones); !unknown.empty())
+    return unknown;
   // Without this, `speed != 5` would hold for a device that has never reported its speed.
-  const Bytes reason = condition->check_values(reported, now, guard.max_age_s, connected_at);
-  return reason.empty() ? condition->check(device, reported, true) : reason;
+  const Bytes reason =
+      condition->check_values(reported, now, guard.max_age_s, connected_at, context);
+  return reason.empty() ? condition->check(device, reported, context, true) : reason;
 }
 
 }  // namespace naru::broker

@@ -7,7 +7,7 @@
 #pragma once
 
 #include "broker/device/device_state.hpp"
-#include "broker/rules/expression.hpp"
+#include "broker/device/state_expression.hpp"
 
 namespace naru::broker {
 
@@ -30,11 +30,13 @@ class StateCondition {
   static Result<StateCondition> parse(BytesView text);
 
   // Returns why the condition does not hold, or an empty string if it does. See Scope::is_strict.
-  Bytes check(BytesView device, const StateSection& reported, bool is_strict = false) const;
+  Bytes check(BytesView device, const StateSection& reported, const ConditionContext& context = {},
+              bool is_strict = false) const;
   // Returns why a value that it reads is missing, unfit, older than `max_age_s` or from before
   // `connected_at`, or an empty string. A `max_age_s` of 0 accepts any age.
   Bytes check_values(const StateSection& reported, WallMillis now, std::uint64_t max_age_s,
-                     WallMillis connected_at) const;
+                     WallMillis connected_at, const ConditionContext& context = {}) const;
+  const FieldList& fields() const { return fields_; }
 
  private:
   Expression expression_;
@@ -43,6 +45,7 @@ class StateCondition {
 
 // Returns why the command must not be delivered now, or an empty string.
 Bytes check_guard(const CommandGuard& guard, BytesView device, const StateSection& reported,
-                  WallMillis now, WallMillis connected_at = 0);
+                  WallMillis now, WallMillis connected_at = 0,
+                  const ConditionContext& context = {});
 
 }  // namespace naru::broker

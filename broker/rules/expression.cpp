@@ -204,9 +204,10 @@ class Evaluation {
     bool is_found = false, has_odd_field = false;
     for (const Node& each : std::span{node.operands}.subspan(1)) {
       const Value b = value(each);
-      const bool fits = is_same_type(a, b) || (a.is_null() && is_literal_null(each));
+      const bool fits = is_same_type(comparable(a, b), comparable(b, a)) ||
+                        (a.is_null() && is_literal_null(each));
       is_known = is_known || fits;
-      is_found = is_found || ((fits || node.op != Op::in) && is_equal(a, b));
+      is_found = is_found || ((fits || node.op != Op::in) && is_same_value(a, b));
       has_odd_field = has_odd_field || (!fits && node.op == Op::in && each.op != Op::constant);
     }
     if (!is_known || (has_odd_field && !is_found)) return {};
@@ -215,7 +216,8 @@ class Evaluation {
 
   Value comparison(const Node& node) {
     const Value a = value(node.operands[0]);
-    if (scope_.is_strict && (node.op == Op::in || node.op == Op::equal || node.op == Op::unequal))
+    if ((scope_.is_strict || node.reads_zone) &&
+        (node.op == Op::in || node.op == Op::equal || node.op == Op::unequal))
       return strict_equality(node, a);
     if (node.op == Op::in) {
       const auto is_it = [&](const Node& each) { return is_same_value(a, value(each)); };
@@ -249,14 +251,16 @@ class Evaluation {
 
   Value choose(const Node& node) {
     const std::optional<bool> chosen = truth(node.operands[0]);
-    if (!chosen && scope_.is_strict) return {};
+    if (!chosen && (scope_.is_strict || node.operands[0].reads_zone)) return {};
     return value(node.operands[chosen.value_or(false) ? 1 : 2]);
   }
 
   Value first(const Node& node) {
     for (const Node& each : node.operands) {
       const Value found = value(each);
-      if (!found.is_null() || (scope_.is_strict && each.op != Op::field)) return found;
+      const bool is_read =
+          each.op == Op::field || (each.function != nullptr && each.function->name == "tag");
+      if (!found.is_null() || (scope_.is_strict && !is_read)) return found;
     }
     return {};
   }
@@ -321,6 +325,17 @@ bool reads_payload(const Node& node) {
 
 void FieldList::ask_property(BytesView name) {
   if (name == expiry_name) of_publisher_ = name;
+}
+
+void FieldList::ask_zone(const Bytes* reference) {
+  reads_position_ = true;
+  if (reference != nullptr && std::ranges::count(zones_, *reference) == 0)
+    zones_.push_back(*reference);
+}
+
+void FieldList::ask_tag(const Bytes* key) {
+  reads_tags_ = true;
+  if (key != nullptr && std::ranges::count(tags_, *key) == 0) tags_.push_back(*key);
 }
 
 std::optional<TextFault> FieldList::fault_in_sink() const {

@@ -34,10 +34,24 @@ class FieldList {
   std::optional<TextFault> fault_in_sink() const;  // Nothing: it can tell all of it.
   const std::vector<Bytes>& columns() const { return columns_; }
 
+  // Without this call, the parser rejects in_zone() and tag().
+  void allow_device_functions() { allows_device_functions_ = true; }
+  bool allows_device_functions() const { return allows_device_functions_; }
+  // Each takes the first argument of a call, or null if that is computed.
+  void ask_zone(const Bytes* reference);
+  void ask_tag(const Bytes* key);
+  bool reads_position() const { return reads_position_; }
+  bool reads_tags() const { return reads_tags_; }
+  const std::vector<Bytes>& zones() const { return zones_; }  // Each once; none that is computed.
+  const std::vector<Bytes>& tags() const { return tags_; }    // Likewise.
+
  private:
   std::vector<JsonPath> paths_;
   std::vector<Bytes> columns_;
   Bytes of_publisher_;  // What was asked last; empty: nothing.
+  std::vector<Bytes> zones_, tags_;
+  bool allows_device_functions_ = false;
+  bool reads_position_ = false, reads_tags_ = false;
 };
 
 class Expression {
@@ -77,6 +91,9 @@ class Expression {
   };
   struct Node {
     Op op = Op::constant;
+    // Set if in_zone() is called here or below. Then =, !=, in and if() keep a null, or else
+    // `in_zone('a') = false` would flap at the outer edge of the margin.
+    bool reads_zone = false;
     std::size_t begin = 0, end = 0;  // In the text.
     Value value;                     // Of a constant that is no text.
     Bytes text;                      // Of one that is, and of a number that needs_digits().

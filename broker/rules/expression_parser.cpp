@@ -143,6 +143,7 @@ Expression::Node ExpressionParser::node(Op op, std::size_t begin, std::vector<No
   made.op = op;
   made.begin = begin;
   made.end = last_end_;
+  made.reads_zone = std::ranges::any_of(operands, &Node::reads_zone);
   made.operands = std::move(operands);
   return made;
 }
@@ -319,6 +320,11 @@ Expression::Node ExpressionParser::call(std::size_t begin) {
   const FunctionRow* const function = find_function(called);
   const Op op = called == "if" ? Op::choose : called == "coalesce" ? Op::first : Op::call;
   if (op == Op::call && function == nullptr) fail("there is no function " + Bytes{called} + "()");
+  const bool needs_device = function != nullptr && function->needs_device;
+  if (needs_device && !fields_.allows_device_functions()) {
+    fail(Bytes{called} +
+         "() is available only in conditions on a device's state, such as alerts and guards");
+  }
   if (fault_) return {};
   next();
   next();
@@ -339,6 +345,16 @@ Expression::Node ExpressionParser::call(std::size_t begin) {
   if (called == "property" && is_text) fields_.ask_property(last->text);
   Node made = node(op, begin, std::move(arguments));
   made.function = function;
+  if (needs_device && !fault_) {
+    const Node& named = made.operands.front();
+    const Bytes* const fixed_name = named.op == constant ? &named.text : nullptr;
+    if (called == "in_zone") {
+      fields_.ask_zone(fixed_name);
+      made.reads_zone = true;
+    } else {
+      fields_.ask_tag(fixed_name);
+    }
+  }
   return made;
 }
 

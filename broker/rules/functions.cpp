@@ -4,13 +4,13 @@
 #include <array>
 #include <cmath>
 #include <cstring>
-#include <numbers>
 
 #include "broker/mqtt/properties.hpp"
 #include "broker/rules/decoding_functions.hpp"
 #include "broker/rules/time_text.hpp"
 #include "broker/text/ascii_case.hpp"
 #include "broker/text/hex.hpp"
+#include "broker/zone/geo_point.hpp"
 #include "storage/base/base64.hpp"
 
 namespace naru::broker {
@@ -124,14 +124,8 @@ Value extreme(Arguments a, int wanted) {
   return *best;
 }
 
-// On a sphere: at most 0.5 % from the way on the real earth.
 Value distance(Scope&, Arguments a) {
-  constexpr double earth_radius = 6'371'008.8, degree = std::numbers::pi / 180;
-  const double lat1 = a[0].number() * degree, lat2 = a[2].number() * degree;
-  const double across = std::sin((lat2 - lat1) / 2);
-  const double along = std::sin((a[3].number() - a[1].number()) * degree / 2);
-  const double part = across * across + std::cos(lat1) * std::cos(lat2) * along * along;
-  return Value::of(2 * earth_radius * std::asin(std::sqrt(std::clamp(part, 0.0, 1.0))));
+  return Value::of(metres_between({a[0].number(), a[1].number()}, {a[2].number(), a[3].number()}));
 }
 
 // ---- times -------------------------------------------------------------------------------------
@@ -192,6 +186,16 @@ Value encoded_payload(Scope& scope, Arguments) {
   return Value::of(BytesView{text});
 }
 
+Value device_in_zone(Scope& scope, Arguments a) {
+  if (scope.device == nullptr) return {};
+  return scope.device->in_zone(scope, a[0].text,
+                               a.size() > 1 ? std::optional{a[1].number()} : std::nullopt);
+}
+
+Value device_tag(Scope& scope, Arguments a) {
+  return scope.device == nullptr ? Value{} : scope.device->tag(a[0].text);
+}
+
 // clang-format off
 constexpr FunctionRow rows[] = {
   {"received_at", "received_at()", "when the broker received the message, in Unix milliseconds", "",
@@ -233,6 +237,8 @@ constexpr FunctionRow rows[] = {
   {"int_be", "int_be(HEX, OFFSET, SIZE)", "the signed big-endian integer in SIZE bytes from byte OFFSET", "tnn", [](Scope& s, Arguments a) { return read_integer(s, a, {.is_signed = true, .is_big_endian = true}); }},
   {"int_le", "int_le(HEX, OFFSET, SIZE)", "the signed little-endian integer in SIZE bytes from byte OFFSET", "tnn", [](Scope& s, Arguments a) { return read_integer(s, a, {.is_signed = true, .is_big_endian = false}); }},
   {"bits", "bits(INTEGER, FROM[, COUNT])", "COUNT bits, or one, from bit FROM; bit 0 is the lowest", "nn[n]", take_bits},
+  {"in_zone", "in_zone(NAME[, MARGIN_M])", "only in conditions on a device's state: true in the zone, false beyond its margin, null in the margin or without a fix", "t[n]", device_in_zone, true},
+  {"tag", "tag(KEY)", "only in conditions on a device's state: that tag of the device, or null", "t", device_tag, true},
 };
 // clang-format on
 

@@ -20,6 +20,7 @@ struct FunctionRow {
   // may be left out; a last '*' repeats what stands before it.
   BytesView kinds;
   Value (*call)(Scope& scope, std::span<const Value> arguments);
+  bool needs_device = false;  // Set if only an expression about a device's state can call it.
 
   std::size_t least() const;
   std::size_t most() const;

@@ -16,6 +16,18 @@
 
 namespace naru::broker {
 
+struct Scope;
+
+// Answers in_zone() and tag() in an expression about a device's state.
+class DeviceLookups {
+ public:
+  virtual Value in_zone(Scope& scope, BytesView reference, std::optional<double> margin_m) = 0;
+  virtual Value tag(BytesView key) = 0;
+
+ protected:
+  ~DeviceLookups() = default;
+};
+
 struct Scope {
   const storage::MessageView& message;
   std::span<const JsonSpan> fields;  // By their place in the rule's FieldList.
@@ -29,6 +41,7 @@ struct Scope {
   const TimeZone* zone = nullptr;
   bool has_missed_row = false;  // Set when lookup() is called without a row.
   Bytes odd_field{};  // The first fault that has cost only one field; see Selection::Mode.
+  DeviceLookups* device = nullptr;  // Null in rules and sinks.
 
   LocalTime local_time() const {
     return {zone, static_cast<std::int64_t>(message.stamp.received_at)};
