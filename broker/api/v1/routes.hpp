@@ -88,6 +88,36 @@ Answer get_state(Call call);
 Answer patch_state(Call call);
 Answer delete_state(Call call);
 
+// tags.cpp
+Answer get_tags(Call call);
+Answer change_tags(Call call);
+Answer import_tags(Call call);
+
+// device_history.cpp
+Answer get_device_history(Call call);
+Answer get_device_track(Call call);
+Answer list_device_events(Call call);
+Answer list_device_trips(Call call);
+
+// erasure.cpp
+std::optional<HttpResponse> check_erasure(HttpRequest& request);
+Answer erase_device(Call call);
+Answer answer_erasure_peer(Call call);
+
+// alert_definitions.cpp
+Answer list_alert_definitions(Call call);
+Answer list_zone_shapes(Call call);
+
+// open_alerts.cpp
+std::optional<HttpResponse> scope_open_alerts(HttpRequest& request);
+Answer list_open_alerts(Call call);
+Json merge_open_alerts(const std::vector<Json>& parts, const Query& query);
+std::optional<HttpResponse> name_acknowledger(HttpRequest& request);
+Answer acknowledge_alert(Call call);
+
+// alert_trial.cpp
+Answer try_alert(Call call);
+
 // shadows.cpp
 Answer get_shadow(Call call);
 Answer update_shadow(Call call);
