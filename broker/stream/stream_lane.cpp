@@ -113,6 +113,7 @@ void StreamLane::load_first(std::uint64_t offset, WallMillis received_at) {
 }
 
 void StreamLane::load_marked(std::uint64_t offset, WallMillis received_at) {
+  unmarked_end_ = offset;
   if (times_.empty() || times_.back().offset < offset) times_.push_back({offset, received_at});
 }
 
@@ -188,11 +189,18 @@ WallMillis StreamLane::received_at(std::uint64_t offset) const {
   return behind == times_.begin() ? behind->received_at : std::prev(behind)->received_at;
 }
 
+std::uint64_t StreamLane::end_of(BytesView key) const {
+  const auto found = keys_.find(key);
+  if (found == keys_.end()) return 0;
+  return found->second.last == 0 ? end() : std::min(found->second.last, end() - 1) + 1;
+}
+
+// The next mark does not bound a mark's records: a redriven dead letter keeps its old time.
 std::uint64_t StreamLane::seek(WallMillis since) const {
   std::uint64_t point = first_;
   for (const TimeMark& mark : times_) {
-    if (mark.received_at >= since) break;
-    point = std::max(point, mark.offset);
+    if (&mark != &times_.front()) point = std::max(point, mark.offset);
+    if (mark.received_at + time_mark_every > since) break;
   }
   return point;
 }

@@ -89,6 +89,19 @@ TEST_CASE("Keys without a record make room, and nobody has a sequence twice", "[
   CHECK(restarted.reserve("other").sequence == 4);
 }
 
+TEST_CASE("A seek skips nothing in front of a redriven record", "[stream]") {
+  StreamLane lane;
+  lane.apply(record(1, "a", 1), wall);
+  lane.apply(record(2, "a", 2), wall + 600'000);
+  lane.apply(record(3, "a", 3), wall + 650'000);
+  lane.apply(record(4, "b", 1), wall);
+  lane.apply(record(5, "b", 2), wall + 700'000);
+  CHECK(lane.seek(wall + 630'000) == 2);
+  CHECK(lane.seek(wall + 660'000) == 5);
+  CHECK(lane.end_of("a") == 4);
+  CHECK(lane.end_of("c") == 0);
+}
+
 TEST_CASE("Retention keeps all that may be younger than the limit", "[stream]") {
   StreamLane lane;
   for (std::uint64_t i = 1; i <= 10; ++i) {
