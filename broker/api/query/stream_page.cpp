@@ -20,6 +20,8 @@ namespace {
 using storage::Family, storage::Message, storage::MessageRef, storage::StreamRow;
 
 constexpr std::size_t large_row_bytes = 16'384;
+// Records of different keys can overtake each other on their way to the lane.
+constexpr WallMillis keys_disorder_max = 60'000;
 
 // One lane on its way through the stream, standing at a record or at its end. All 256 lanes stand
 // at once, so a walk does not hold a large record while it waits, but reads it again.
@@ -32,6 +34,7 @@ class LaneWalk {
         next_(request.from.next[lane]),
         end_(request.spans[lane].end),
         since_(request.since),
+        to_(request.to),
         key_(request.key),
         at_(scan_from(next_)) {}
 
@@ -43,12 +46,18 @@ class LaneWalk {
       const BytesView key = at_->key();
       ByteReader offset{key.substr(key.size() - std::min<std::size_t>(key.size(), 8))};
       offset_ = offset.u64();
+      storage::MessageView message;
       if (storage::decode_row(at_->value(), row_) && row_.message &&
           static_cast<StreamNote>(row_.note) != StreamNote::redriven &&
-          (key_.empty() || row_.key == key_)) {
-        const MessageRef message = Message::decode(*row_.message);
-        if (message) received_at_ = message->view().stamp.received_at;
-        standing_ = message && received_at_ >= since_;
+          storage::decode_message(*row_.message, message)) {
+        received_at_ = message.stamp.received_at;
+        const bool has_key = key_.empty() || row_.key == key_;
+        if (received_at_ > to_ && (has_key || received_at_ - to_ > keys_disorder_max)) {
+          next_ = end_ = offset_;
+          row_ = {};
+          return at_.reset();
+        }
+        standing_ = has_key && received_at_ >= since_;
       }
       const std::size_t extra_rows = at_->value().size() / large_row_bytes;
       if (extra_rows != 0) row_ = {};
@@ -96,7 +105,7 @@ class LaneWalk {
   cluster::LaneId lane_;
   std::uint64_t next_;
   std::uint64_t end_;
-  WallMillis since_;
+  WallMillis since_, to_;
   BytesView key_;
   std::unique_ptr<storage::KvIterator> at_;
   bool standing_ = false;

@@ -55,6 +55,8 @@ struct PageRequest {
   std::optional<StreamCursor> until = {};  // Nothing from there on counts.
   bool with_messages = false;              // As they are stored, to put them through a rule again.
   Bytes key = {};                          // If not empty, only the records with this key count.
+  // Each lane ends before its first record that was received later, and the cursor stays there.
+  WallMillis to = UINT64_MAX;
 };
 
 struct Page {

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/query/ask.hpp"
+#include "broker/api/query/stream_start.hpp"
 #include "broker/session/leader/lane_streams.hpp"
 #include "broker/session/shard_core.hpp"
 
@@ -18,6 +19,7 @@ namespace {
 struct LaneAt {
   LaneId lane = 0;
   LaneSpan span;
+  StreamStart start;
 };
 
 std::vector<LaneAt> lanes_on(ShardCore& core, BytesView stream, WallMillis since) {
@@ -27,11 +29,13 @@ std::vector<LaneAt> lanes_on(ShardCore& core, BytesView stream, WallMillis since
     if (settings.leader_of(lane.lane()) != settings.place()) return;  // Another node has it.
     const auto found = lane.streams().find(stream);
     LaneSpan span;
+    StreamStart start;
     if (found != lane.streams().end()) {
-      span = {found->second.first(), found->second.end(), found->second.seek(since),
+      start = {lane.lane(), found->second, since};
+      span = {found->second.first(), found->second.end(), start.known().value_or(0),
               found->second.gaps()};
     }
-    lanes.push_back({lane.lane(), span});
+    lanes.push_back({lane.lane(), span, start});
   });
   return lanes;
 }
@@ -115,6 +119,7 @@ awaitable<Page> ask_page(Control* control, const StreamWish* wish, const StreamS
     Bytes target = wish->path + "/records?from=" + encode_cursor(wish->name, request.from) +
                    "&limit=" + std::to_string(request.limit);
     if (request.until) target += "&until=" + encode_cursor(wish->name, *request.until);
+    if (request.to != UINT64_MAX) target += "&to=" + std::to_string(request.to);
     if (request.with_messages) target += "&messages=true";
     if (!request.key.empty()) target += "&key=" + write_path({request.key}).substr(1);
     auto asking = ask_others(control, std::move(target));
@@ -182,7 +187,17 @@ awaitable<StreamState> ask_state(Control* control, StreamWish wish, WallMillis s
   auto asking = ask_all<std::vector<LaneAt>>(control, std::move(question));
   const std::vector<std::vector<LaneAt>> parts = co_await std::move(asking);
   for (const auto& part : parts) {
-    for (const LaneAt& each : part) state.spans[each.lane] = each.span;
+    for (const LaneAt& each : part) {
+      state.spans[each.lane] = each.span;
+      if (each.start.known()) continue;
+      std::function<std::uint64_t(const storage::KvStore&)> search =
+          [start = each.start, name = wish.name](const storage::KvStore& store) {
+            return start.find(store, name);
+          };
+      auto searching = ask_store<std::uint64_t>(control, std::move(search));
+      const std::uint64_t offset = co_await std::move(searching);
+      state.spans[each.lane].since = offset;
+    }
   }
   if (wish.is_local) co_return state;
   auto asking_others = ask_others(control, wish.path + "/lanes?since=" + std::to_string(since));

@@ -7,6 +7,7 @@
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/consumer_list.hpp"
 #include "broker/api/query/lane_tally.hpp"
+#include "broker/api/query/query_times.hpp"
 #include "broker/api/query/stream_events.hpp"
 #include "broker/api/query/stream_reading.hpp"
 #include "broker/api/query/stream_totals.hpp"
@@ -46,10 +47,22 @@ struct Start {
 Result<Start> parse_start(BytesView stream, BytesView from) {
   if (from == "earliest") return Start{};
   if (from == "latest") return Start{Start::Kind::latest, 0, {}};
-  if (const auto since = parse_number(from)) return Start{Start::Kind::time, *since, {}};
+  if (const auto since = parse_query_time(from)) return Start{Start::Kind::time, *since, {}};
   const auto cursor = decode_cursor(stream, from);
   if (!cursor) return cursor.error();
   return Start{Start::Kind::cursor, 0, *cursor};
+}
+
+Result<WallMillis> parse_end_time(const Control& control, const Query& query, const Start& start,
+                                  bool as_events) {
+  auto to = query_time(query, "to", UINT64_MAX);
+  if (!to || !query.contains("to")) return to;
+  if (as_events) return Error{Errc::invalid, "to cannot be used with server-sent events; omit it"};
+  if (*to < start.since) return Error{Errc::invalid, "from must not be after to"};
+  // A node of an earlier release would ignore it.
+  if (control.format().version < device_records_version && !query.contains("local"))
+    return Error{Errc::busy, "to needs format version 3; upgrade all nodes first"};
+  return to;
 }
 
 StreamCursor begin_at(const Start& start, const StreamSpans& spans) {
@@ -152,7 +165,7 @@ Answer list_stream_lanes(Call call) {
   co_return reply(body);
 }
 
-// GET /v1/streams/NAME/records?from=F&limit=N&wait=S&consumer=C, or as events
+// GET /v1/streams/NAME/records?from=F&to=T&limit=N&wait=S&consumer=C, or as events
 Answer read_records(Call call) {
   const StreamWish wish = wish_of(call.request);
   const bool as_events = wants_events(call.request);
@@ -179,11 +192,14 @@ Answer read_records(Call call) {
     if (call.control->home_elsewhere(consumer) != 0) co_return lanes_unavailable();
   }
   if (from.empty()) from = "earliest";
-  auto asking = ask_state(call.control, wish, parse_number(from).value_or(0));
+  auto asking = ask_state(call.control, wish, parse_query_time(from).value_or(0));
   StreamState state = co_await std::move(asking);
   if (!exists(*call.control, wish.name, state)) co_return no_such_stream(wish.name);
   const auto start = parse_start(wish.name, from);
   if (!start) co_return refuse(start.error());
+  const auto to = parse_end_time(*call.control, query, *start, as_events);
+  if (!to) co_return refuse(to.error());
+  request.to = *to;
   const bool skips = start->kind == Start::Kind::latest || start->kind == Start::Kind::time;
   if (skips && lacks_lanes(*call.control, wish, state)) co_return lanes_unavailable();
   const Bytes until = text_parameter(query, "until");

@@ -25,7 +25,7 @@ constexpr const char* which_streams = "`naru stream list` lists them";
 
 struct TailOptions {
   std::string name;
-  std::string from;
+  std::string from, to, key;
   std::string consumer;
   bool follow = false, no_retry = false, show_cursor = false;
   std::uint64_t limit = 0;
@@ -185,12 +185,15 @@ class Tail {
     std::string path =
         "/v1/streams/" + percent_encode(options_.name) + "/records?limit=" + std::to_string(limit);
     if (!from_.empty()) path += "&from=" + percent_encode(from_);
+    if (!options_.to.empty()) path += "&to=" + options_.to;
+    if (!options_.key.empty()) path += "&key=" + percent_encode(options_.key);
     if (!options_.consumer.empty()) path += "&consumer=" + percent_encode(options_.consumer);
     const Seconds wait = options_.follow && caught_up_ ? follow_wait : Seconds{0};
     if (wait.count() > 0) path += "&wait=" + std::to_string(wait.count());
     auto page = ask({.path = std::move(path), .wait = wait});
     // Whatever is no other form went out as a cursor.
-    if (!page && page.error().code == Errc::invalid && options_.consumer.empty()) {
+    if (!page && page.error().code == Errc::invalid && options_.consumer.empty() &&
+        page.error().text.find("not a valid position") != std::string::npos) {
       return Error{Errc::invalid, in_quotes(options_.from) + " is not a valid position in stream " +
                                       in_quotes(options_.name) +
                                       ": use earliest, latest, a time (2026-08-01T12:00:00Z, or "
@@ -273,7 +276,12 @@ Outcome run_redrive(const Invocation& invocation) {
   return total.at("dead_letters") == 0 ? ExitCode::done : ExitCode::not_done;
 }
 
-Outcome run_tail(const Invocation& invocation, const TailOptions& options) {
+Outcome run_tail(const Invocation& invocation, TailOptions options) {
+  if (!options.to.empty()) {
+    const auto to = time_parameter(options.to, SystemClock{}.wall());
+    if (!to) return to.error();
+    options.to = *to;
+  }
   std::string from = options.from;
   if (from.empty() && options.consumer.empty()) from = options.follow ? "latest" : "earliest";
   const auto position = stream_position(from, SystemClock{}.wall());
@@ -281,6 +289,39 @@ Outcome run_tail(const Invocation& invocation, const TailOptions& options) {
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   return Tail{*broker, options, *position, output_shape(invocation.json)}.run();
+}
+
+void add_tail_command(CLI::App& stream, Invocation& invocation) {
+  CLI::App* tail = stream.add_subcommand("tail", "Print a stream's records");
+  const auto options = std::make_shared<TailOptions>();
+  tail->footer("Example: naru stream tail telemetry --from 2026-08-01T12:00:00Z --limit 10");
+  tail->add_option("name", options->name, "The stream")->required()->check(refuse_empty);
+  tail->add_option(
+          "--from", options->from,
+          "Start at earliest, latest, a time (2026-08-01T12:00:00Z, or -15m), or a cursor. "
+          "Default: the consumer's position; otherwise latest with --follow, earliest without")
+      ->type_name("POSITION");
+  tail->add_flag("--follow,-f", options->follow, "Keep waiting for new records");
+  tail->add_flag("--no-retry", options->no_retry,
+                 "Exit with status 3 if the broker becomes unreachable, instead of waiting");
+  tail->add_option("--consumer", options->consumer,
+                   "Save the position under this name after records are written out")
+      ->check(refuse_empty)
+      ->type_name("NAME");
+  tail->add_option("--to", options->to, "End at this time of receipt")
+      ->type_name("TIME")
+      ->check(refuse_empty)
+      ->excludes("--follow");
+  // A consumer's position would pass the records of all other keys.
+  tail->add_option("--key", options->key, "Print only the records with this key")
+      ->check(refuse_empty)
+      ->excludes("--consumer");
+  tail->add_flag("--show-cursor", options->show_cursor,
+                 "Print the final cursor to standard error, for a later --from");
+  tail->add_option("--limit", options->limit, "Exit after this many records (0: no limit)");
+  tail->callback([&invocation, options] {
+    invocation.run = [&invocation, options] { return run_tail(invocation, *options); };
+  });
 }
 
 }  // namespace
@@ -328,29 +369,7 @@ void add_stream_command(CLI::App& app, Invocation& invocation) {
       "is lost, but some may be stored twice. Exits with status 1 if any become dead letters "
       "again.");
   redrive->callback([&invocation] { invocation.run = [&] { return run_redrive(invocation); }; });
-
-  CLI::App* tail = stream->add_subcommand("tail", "Print a stream's records");
-  const auto options = std::make_shared<TailOptions>();
-  tail->footer("Example: naru stream tail telemetry --from 2026-08-01T12:00:00Z --limit 10");
-  tail->add_option("name", options->name, "The stream")->required()->check(refuse_empty);
-  tail->add_option(
-          "--from", options->from,
-          "Start at earliest, latest, a time (2026-08-01T12:00:00Z, or -15m), or a cursor. "
-          "Default: the consumer's position; otherwise latest with --follow, earliest without")
-      ->type_name("POSITION");
-  tail->add_flag("--follow,-f", options->follow, "Keep waiting for new records");
-  tail->add_flag("--no-retry", options->no_retry,
-                 "Exit with status 3 if the broker becomes unreachable, instead of waiting");
-  tail->add_option("--consumer", options->consumer,
-                   "Save the position under this name after records are written out")
-      ->check(refuse_empty)
-      ->type_name("NAME");
-  tail->add_flag("--show-cursor", options->show_cursor,
-                 "Print the final cursor to standard error, for a later --from");
-  tail->add_option("--limit", options->limit, "Exit after this many records (0: no limit)");
-  tail->callback([&invocation, options] {
-    invocation.run = [&invocation, options] { return run_tail(invocation, *options); };
-  });
+  add_tail_command(*stream, invocation);
 }
 
 }  // namespace naru::tools

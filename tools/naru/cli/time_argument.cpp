@@ -63,6 +63,11 @@ Result<WallMillis> parse_time(std::string_view text, WallMillis now) {
 
 Result<std::string> stream_position(std::string_view text, WallMillis now) {
   if (!text.starts_with('-') && !looks_like_date(text)) return std::string{text};
+  return time_parameter(text, now);
+}
+
+Result<std::string> time_parameter(std::string_view text, WallMillis now) {
+  if (!text.empty() && text.find_first_not_of("0123456789") == text.npos) return std::string{text};
   const auto time = parse_time(text, now);
   if (!time) return time.error();
   return std::to_string(*time);

@@ -20,6 +20,9 @@ Result<Millis> parse_duration(std::string_view text);
 // ISO 8601 (`2026-08-01`, `2026-08-01T12:30:00.250+09:00`) or a duration before now (`-15m`).
 Result<WallMillis> parse_time(std::string_view text, WallMillis now);
 
+// The same, or Unix milliseconds, as the value of a query parameter.
+Result<std::string> time_parameter(std::string_view text, WallMillis now);
+
 // What `--from` of a stream means to the broker: `earliest` and `latest` stay, a time becomes Unix
 // milliseconds, everything else is taken for a cursor token and stays as it is.
 Result<std::string> stream_position(std::string_view text, WallMillis now);
