@@ -1,4 +1,4 @@
-"""Each example of deploy/examples/trackers reaches the state, the map, a guard and Parquet."""
+"""Each example of deploy/examples/trackers reaches state, map, history, a guard and Parquet."""
 
 import collections
 import re
@@ -77,6 +77,12 @@ def test_an_example_reaches_state_map_guard_and_columns(play, join, name):
     [position] = broker.get("/v1/positions")["positions"]
     assert (position["id"], position["lat"], position["lon"]) == (car.id, car.lat, car.lon)
     wait_until(lambda: broker.get(f"/v1/devices/{car.id}")["last_seen"], what="last_seen")
+
+    history = broker.get(f"/v1/devices/{car.id}/history?signals={car.field}")
+    measured_at, speed = history["signals"][car.field][-1]
+    assert speed == car.speed and (name in UNTIMED or measured_at == MEASURED_AT)
+    track = broker.get(f"/v1/devices/{car.id}/track")
+    assert track["geometry"]["coordinates"][-1] == [car.lon, car.lat]
 
     take_commands(join(broker, client_id=car.id))
     expect_guard(broker, car, f'number("{car.field}") = 0', "rejected")

@@ -1,0 +1,77 @@
+// broker/api/history/sample_search.cpp
+#include "broker/api/history/sample_search.hpp"
+
+#include <set>
+
+#include "broker/api/query/ask.hpp"
+#include "broker/history/backlog_watch.hpp"
+#include "broker/session/shard_core.hpp"
+
+namespace naru::broker {
+namespace {
+
+struct SampleSources {
+  RuleSnapshot rules;
+  std::vector<DeviceScan> scans;
+};
+
+// Only rules' streams count. A key of the audit stream or of the dead letters is not a device.
+Result<SampleSources> find_sample_sources(ShardCore& core, const SampleSearch& search) {
+  SampleSources sources{core.settings().rules, {}};
+  const RuleSet& rules = *sources.rules.rules;
+  std::set<BytesView> streams;
+  for (const Rule& rule : rules) {
+    if (rule.name.empty() || rule.stream == state_stream) continue;
+    if (search.stream.empty() || rule.stream == search.stream) streams.insert(rule.stream);
+  }
+  if (streams.empty() && !search.stream.empty()) {
+    return Error{Errc::not_found, "no rule writes to a stream '" + search.stream.substr(0, 80) +
+                                      "'; omit stream, or see naru rule list"};
+  }
+  std::vector<DeviceScan> others;
+  for (const BytesView stream : streams) {
+    if (auto scan = plan_device_scan(core, search.device, stream, search.times.from))
+      (feeds_state(rules, stream) ? sources.scans : others).push_back(std::move(*scan));
+  }
+  if (sources.scans.empty()) sources.scans = std::move(others);
+  return sources;
+}
+
+DeviceRecordVisitor sample_visitor(const SampleSearch& search, const RuleSnapshot& rules,
+                                   BytesView stream) {
+  return [search, watch = std::make_shared<BacklogWatch>(search.times.to),
+          reader = std::make_shared<SampleReader>(rules, stream, SampleReader::Mode::history)](
+             const storage::StreamRow& row, const storage::MessageView& message) {
+    if (message.stamp.received_at < search.times.from) return true;
+    const std::vector<TimedSample> samples = reader->read(row);
+    if (samples.empty()) return true;
+    for (const TimedSample& sample : samples) {
+      if (search.times.contains(sample.at)) search.take(sample);
+    }
+    watch->note(message.stamp.received_at, samples.front().at, samples.back().at);
+    return search.is_exhaustive || !watch->has_caught_up();
+  };
+}
+
+}  // namespace
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
+awaitable<Result<bool>> search_samples(Control* control, SampleSearch search, Patience patience) {
+  Question<Result<SampleSources>> question = [search](ShardCore& core) {
+    return find_sample_sources(core, search);
+  };
+  auto asking =
+      ask<Result<SampleSources>>(control, control->shard_of(search.device), std::move(question));
+  const Result<SampleSources> sources = co_await std::move(asking);
+  if (!sources) co_return sources.error();
+  for (const DeviceScan& scan : sources->scans) {
+    auto scanning =
+        scan_device(control, scan, sample_visitor(search, sources->rules, scan.stream), patience);
+    const Result<ScanProgress> progress = co_await std::move(scanning);
+    if (!progress) co_return progress.error();
+    if (progress->end == ScanProgress::End::timed_out) co_return false;
+  }
+  co_return true;
+}
+
+}  // namespace naru::broker
