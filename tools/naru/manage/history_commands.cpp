@@ -1,0 +1,153 @@
+// tools/naru/manage/history_commands.cpp
+//
+// `naru devices history`, `track`, `events` and `trips`.
+#include <CLI/CLI.hpp>
+
+#include "tools/naru/cli/api_command.hpp"
+#include "tools/naru/cli/argument_checks.hpp"
+#include "tools/naru/cli/commands.hpp"
+#include "tools/naru/cli/pages.hpp"
+#include "tools/naru/cli/time_argument.hpp"
+
+namespace naru::tools {
+namespace {
+
+constexpr Millis history_time{60'000};
+
+struct HistoryOptions {
+  std::string device, from, to, signals, stream;
+  std::string order = "asc", format = "geojson";
+  std::uint64_t points = 1'000;
+  bool is_exhaustive = false;
+};
+
+// The path ends with '?' or '&'.
+Result<std::string> history_path(const HistoryOptions& options, const char* route) {
+  std::string path = "/v1/devices/" + percent_encode(options.device) + "/" + route + "?";
+  const WallMillis now = SystemClock{}.wall();
+  for (const auto& [name, text] : {std::pair{"from=", options.from}, {"to=", options.to}}) {
+    if (text.empty()) continue;
+    const auto time = time_parameter(text, now);
+    if (!time) return time.error();
+    path.append(name).append(*time).append("&");
+  }
+  if (!options.stream.empty()) path += "stream=" + percent_encode(options.stream) + "&";
+  if (options.is_exhaustive) path += "exhaustive=true&";
+  return path;
+}
+
+Outcome outcome_of_history(const Json& answer) {
+  if (find_member(answer, "truncated") != Json(true)) return ExitCode::done;
+  print_error("the result is incomplete; choose a shorter range of time, or fewer signals");
+  return ExitCode::not_done;
+}
+
+Outcome print_signal_history(ControlClient& broker, bool json, const HistoryOptions& options) {
+  auto path = history_path(options, "history");
+  if (!path) return path.error();
+  *path += "points=" + std::to_string(options.points) + "&order=" + options.order;
+  if (!options.signals.empty()) *path += "&signals=" + percent_encode(options.signals);
+  const auto answer = broker.call({.path = *path, .limit = history_time});
+  if (!answer) return answer.error();
+  if (json) {
+    print_json(*answer);
+    return outcome_of_history(*answer);
+  }
+  std::vector<Table::Row> rows;
+  const Json signals = find_member(*answer, "signals");
+  for (const auto& [name, points] : signals.items()) {
+    for (const Json& point : points)
+      rows.push_back({format_time(point.at(0).get<WallMillis>()), name, cell(point.at(1))});
+  }
+  std::ranges::stable_sort(rows, [&](const Table::Row& a, const Table::Row& b) {
+    return options.order == "asc" ? a[0] < b[0] : b[0] < a[0];
+  });
+  Table table{{"TIME", "SIGNAL", "VALUE"}};
+  for (Table::Row& row : rows) table.add(std::move(row));
+  print(table.text(output_shape(false)));
+  return outcome_of_history(*answer);
+}
+
+Outcome print_device_track(ControlClient& broker, bool json, const HistoryOptions& options) {
+  if (json && options.format != "geojson")
+    return Error{Errc::invalid, "--json cannot be used with --format " + options.format};
+  auto path = history_path(options, "track");
+  if (!path) return path.error();
+  *path += "points=" + std::to_string(options.points) + "&format=" + options.format;
+  const auto text = broker.text({.path = *path, .limit = history_time});
+  if (!text) return text.error();
+  print(text->ends_with('\n') ? *text : *text + '\n');
+  return outcome_of_history(find_member(read_json(*text).value_or(Json::object()), "properties"));
+}
+
+Outcome print_device_log(ControlClient& broker, bool json, const HistoryOptions& options,
+                         const char* name, const std::vector<Column>& columns) {
+  const auto path = history_path(options, name);
+  if (!path) return path.error();
+  const auto list = collect_pages(broker, {.path = *path, .name = name});
+  if (!list) return list.error();
+  print_list(*list, columns, json);
+  return ExitCode::done;
+}
+
+Outcome print_device_events(ControlClient& broker, bool json, const HistoryOptions& options) {
+  return print_device_log(
+      broker, json, options, "events",
+      {{"TIME", "at"}, {"ALERT", "alert"}, {"EVENT", "event"}, {"VALUES", "values"}});
+}
+
+Outcome print_device_trips(ControlClient& broker, bool json, const HistoryOptions& options) {
+  return print_device_log(broker, json, options, "trips",
+                          {{"STARTED", "started_at"},
+                           {"ENDED", "ended_at"},
+                           {"TRIP", "trip"},
+                           {"METRES", "distance_m"},
+                           {"TOP SPEED", "top_speed"}});
+}
+
+}  // namespace
+
+void add_history_commands(CLI::App& app, Invocation& invocation) {
+  CLI::App& devices = *app.get_subcommand("devices");
+  const auto options = std::make_shared<HistoryOptions>();
+  const auto add = [&](ApiCommand definition) {
+    CLI::App& command = add_api_command(devices, invocation, std::move(definition));
+    command.add_option("device", options->device, "The device's client id")
+        ->required()
+        ->check(refuse_empty);
+    command
+        .add_option("--from", options->from,
+                    "Start at this time of measurement (2026-08-01T12:00Z, or -2h)")
+        ->type_name("TIME")
+        ->check(refuse_empty);
+    command.add_option("--to", options->to, "End at this time")
+        ->type_name("TIME")
+        ->check(refuse_empty);
+    return &command;
+  };
+  CLI::App* const history = add({"history", "Print a device's signals over time",
+                                 "devices history car1 --signals speed,battery --from -1h",
+                                 with_options(print_signal_history, options)});
+  history->add_option("--signals", options->signals,
+                      "Print these signals, separated by commas (default: the first 32)");
+  history->add_option("--order", options->order, "Print the oldest (asc) or the newest first")
+      ->check(CLI::IsMember({"asc", "desc"}));
+  CLI::App* const track = add({"track", "Print a device's positions as GeoJSON, GPX or CSV",
+                               "devices track car1 --from -1d --format gpx",
+                               with_options(print_device_track, options)});
+  track->add_option("--format", options->format, "Print this format (default: geojson)")
+      ->check(CLI::IsMember({"geojson", "gpx", "csv"}));
+  for (CLI::App* const command : {history, track}) {
+    command->add_option("--points", options->points,
+                        "Thin to this many points, from 2 to 10000 (default: 1000)");
+    command->add_option("--stream", options->stream, "Read only this stream")->check(refuse_empty);
+    command->add_flag("--exhaustive", options->is_exhaustive,
+                      "Search all later records for late uploads");
+  }
+  add({"events", "List a device's raised and cleared alerts", "devices events car1 --from -1d",
+       with_options(print_device_events, options)});
+  add({"trips", "List a device's finished trips", "devices trips car1 --from -7d",
+       with_options(print_device_trips, options)});
+}
+
+}  // namespace naru::tools
