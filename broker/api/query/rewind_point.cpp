@@ -56,6 +56,7 @@ struct RewindRange {
         break;
       }
       if (probe->received_at >= newest.received_at) begin = std::exchange(newest, *probe).offset;
+      at = probe->offset;  // Reads a run of erased records only once.
     }
     return {};
   }

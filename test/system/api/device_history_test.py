@@ -138,7 +138,8 @@ def test_events_and_trips_by_time_and_in_pages(broker, join):
     drive(join(broker), "driven")
     first = broker.get("/v1/devices/driven/events?limit=3")
     rest = broker.get(f"/v1/devices/driven/events?limit=3&after={first['next']}")
-    assert [each["at"] - T0 for each in first["events"] + rest["events"]] == [2000, 3000, 5000, 6000]
+    events = first["events"] + rest["events"]
+    assert [each["at"] - T0 for each in events] == [2000, 3000, 5000, 6000]
     assert rest["next"] is None
     [trip] = broker.get(f"/v1/devices/driven/trips?from={T0 + 1500}&to={T0 + 1600}")["trips"]
     assert trip["top_speed"] == 120
