@@ -14,6 +14,9 @@
 
 namespace naru::broker {
 
+class AlertSet;
+class ZoneSet;
+
 struct FleetSettings {
   std::size_t devices_per_lane = 0;  // 0 turns presence and device state off.
   WallMillis device_retention = 0;
@@ -26,6 +29,13 @@ struct FleetSettings {
   bool chirpstack = false;
   std::shared_ptr<const DeviceCredentials> credentials{};  // Null without a device CA.
   std::vector<Bytes> client_id_suffixes{};
+
+  std::shared_ptr<const AlertSet> alerts{};  // Null if no alert and no trip is defined.
+  std::shared_ptr<const ZoneSet> zones{};    // Null if no zone is defined.
+  Bytes alert_stream{}, trip_stream{};       // Empty if the stream is not defined.
+  // Cleared while a starting node may lack definitions that were made through the API. An unknown
+  // alert then does not count as deleted.
+  bool are_definitions_confirmed = true;
 };
 
 }  // namespace naru::broker
