@@ -65,9 +65,9 @@ export function parseJson(text: string): unknown {
   );
 }
 
-/** A string body is sent as it is, so that the numbers in it keep their digits. */
+/** A string or a Blob is sent as it is, so that the numbers in it keep their digits. */
 export async function call<T>(method: string, url: string, body?: object | string): Promise<T> {
-  const text = typeof body === "object" ? JSON.stringify(body) : body;
+  const text = typeof body === "object" && !(body instanceof Blob) ? JSON.stringify(body) : body;
   const signal = AbortSignal.timeout(TIMEOUT_MS);
   const response = await open(url, { method, body: text, signal }, "application/json");
   return parseJson(await response.text().catch(() => Promise.reject(unreachable()))) as T;
@@ -75,6 +75,10 @@ export async function call<T>(method: string, url: string, body?: object | strin
 
 export function get<T>(url: string): Promise<T> {
   return call<T>("GET", url);
+}
+
+export async function getText(url: string, type: string): Promise<string> {
+  return (await open(url, { signal: AbortSignal.timeout(TIMEOUT_MS) }, type)).text();
 }
 
 export function getOrNull<T>(url: string): Promise<T | null> {

@@ -111,3 +111,13 @@ export function useFields<T extends Record<string, string>>(
   });
   return { values, set, bind };
 }
+
+/** Follows `text` once it has stopped changing. */
+export function useSettled(text: string): string {
+  const [settled, setSettled] = useState(text);
+  useEffect(() => {
+    const timer = setTimeout(() => setSettled(text), 200);
+    return () => clearTimeout(timer);
+  }, [text]);
+  return settled;
+}

@@ -5,12 +5,16 @@ import { get, path, rejection, token } from "./client";
 
 const KEY = "naru.token";
 const ROLES = ["none", "viewer", "commander", "operator", "admin"];
+// A token that is limited to command names is a viewer with these operations.
+const COMMAND_OPERATIONS = ["sendCommand", "cancelCommand", "createCampaign", "cancelCampaign"];
 
 export interface Session {
   caller: string;
   role: string;
   /** The pattern of the only devices that the token can reach. */
   devices: string | null;
+  /** The only commands that the token can send. */
+  commands?: string[];
   operations: Set<string>;
 }
 
@@ -30,10 +34,15 @@ export async function logIn(secret: string, remember: boolean): Promise<void> {
   token.set(secret);
   const identity = await get<Omit<Session, "operations">>(path("identity"));
   const { paths } = await get<OpenApi>(path("openapi.json"));
+  const rank = ROLES.indexOf(identity.commands ? "viewer" : identity.role);
   const operations = Object.entries(paths)
     .filter(([url]) => identity.devices === null || /^\/v1\/(devices|clients)\/\{/.test(url))
     .flatMap(([, methods]) => Object.values(methods))
-    .filter((each) => ROLES.indexOf(each["x-role"]) <= ROLES.indexOf(identity.role))
+    .filter(
+      (each) =>
+        ROLES.indexOf(each["x-role"]) <= rank ||
+        (identity.commands && COMMAND_OPERATIONS.includes(each.operationId)),
+    )
     .map((each) => each.operationId);
   (remember ? localStorage : sessionStorage).setItem(KEY, secret);
   rejection.set("");

@@ -59,6 +59,8 @@ export interface Device {
   disconnect_reason: string | null;
   queued: number;
   position: Position | null;
+  tags?: Tags;
+  signals?: JsonObject;
 }
 
 export interface Certificate {
@@ -232,4 +234,42 @@ export interface Drain {
   lanes: number;
   connections: number;
   failure: string | null;
+}
+
+export type Tags = Record<string, string>;
+
+/** A place in the order of GeoJSON. */
+export type LonLat = [lon: number, lat: number];
+
+export interface ZoneShape {
+  properties: { zone: string; name: string | null; radius?: number };
+  geometry:
+    | { type: "Polygon"; coordinates: LonLat[][] }
+    | { type: "MultiPolygon"; coordinates: LonLat[][][] }
+    | { type: "Point"; coordinates: LonLat };
+}
+
+export interface OpenAlert {
+  alert: string;
+  device: string;
+  raised_at: number;
+  values: JsonObject;
+  acknowledged_at: number | null;
+  acknowledged_by: string | null;
+}
+
+export interface AlertEvent {
+  alert: string;
+  device: string;
+  event: "raised" | "cleared";
+  at: number;
+  values: JsonObject;
+}
+
+export interface Trip {
+  trip: string;
+  started_at: number;
+  ended_at: number;
+  distance_m: number;
+  top_speed: number | null;
 }

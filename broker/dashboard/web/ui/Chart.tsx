@@ -4,7 +4,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
 import { useStore } from "../store";
 import { color, theme } from "../theme";
-import { clock, count, measure, shortNumber } from "./format";
+import { clock, count, day, measure, moment, shortNumber } from "./format";
 
 export interface Series {
   label: string;
@@ -42,7 +42,9 @@ function optionsOf(lines: number, fromZero: boolean, onHover: (at: number | null
     points: { show: true, size: 8, fill: color("bad"), stroke: color("bad") },
   };
   const times: uPlot.Axis.Values = (_plot, ticks, _axis, _space, step) =>
-    ticks.map((at) => clock(at).slice(0, step < 60_000 ? 8 : 5));
+    ticks.map((at) =>
+      clock(at) === "00:00:00" ? day(at) : clock(at).slice(0, step < 60_000 ? 8 : 5),
+    );
   const zeroBased: uPlot.Range.Function = (_plot, _min, max) => [0, max > 0 ? max * 1.15 : 1];
   return {
     ms: 1,
@@ -93,7 +95,7 @@ export function Chart({ title, unit, times, series, outliers, fromZero = false }
       <figcaption>
         <div class="row between">
           <span class="name muted">{title}</span>
-          {hovered !== null && <small>{clock(times[index] ?? 0)}</small>}
+          {hovered !== null && <small>{moment(times[index] ?? 0)}</small>}
           {hovered === null && marked > 0 && <small class="mark">{count(marked, "outlier")}</small>}
         </div>
         <div class="row">

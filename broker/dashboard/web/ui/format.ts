@@ -71,3 +71,28 @@ export function leaves(value: Json, prefix = ""): [string, Json][] {
 export function linesOf(value: Json | undefined): string {
   return [value ?? []].flat().map(valueText).join("\n");
 }
+
+export function day(at: number): string {
+  return new Date(at).toLocaleDateString("en-GB", { day: "numeric", month: "short" });
+}
+
+/** The time of day, with the date unless it is today. */
+export function moment(at: number): string {
+  const isToday = new Date(at).toDateString() === new Date().toDateString();
+  return isToday ? clock(at) : `${day(at)}, ${clock(at)}`;
+}
+
+export function distance(metres: number): string {
+  return metres < 1000 ? `${Math.round(metres)} m` : `${number(metres / 1000)} km`;
+}
+
+export function reading(value: Json): string {
+  return typeof value === "number" ? measure(value) : valueText(value);
+}
+
+/** Such as "battery 18, speed 40". */
+export function readings(values: Json): string {
+  return leaves(values ?? {})
+    .map(([name, value]) => `${name} ${reading(value)}`)
+    .join(", ");
+}

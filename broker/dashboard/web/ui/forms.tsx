@@ -78,6 +78,9 @@ export function ExpirySelect(props: { value: string; onInput: (event: Event) => 
 interface Confirmation extends Children {
   title: string;
   verb: string;
+  isDestructive?: boolean;
+  /** Disables the confirming button. */
+  isIncomplete?: boolean;
   work: () => Promise<unknown>;
 }
 
@@ -98,7 +101,12 @@ export function ConfirmDialog(props: Confirmation & { onClose: () => void }): VN
           <button type="button" onClick={close}>
             Back
           </button>
-          <button type="button" class="primary" disabled={action.busy} onClick={confirm}>
+          <button
+            type="button"
+            class={props.isDestructive ? "primary destructive" : "primary"}
+            disabled={action.busy || props.isIncomplete}
+            onClick={confirm}
+          >
             {props.verb}
           </button>
         </div>

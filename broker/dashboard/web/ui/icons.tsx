@@ -3,6 +3,7 @@ import type { VNode } from "preact";
 const PATHS = {
   overview: "M3 12h4l3-7 4 14 3-7h4",
   fleet: "M12 21s7-6 7-11a7 7 0 1 0-14 0c0 5 7 11 7 11zM12 8a2 2 0 1 0 0 4 2 2 0 0 0 0-4",
+  alerts: "M4 17h16l-2-3v-4a6 6 0 0 0-12 0v4zM10 21h4",
   commands: "M21 3 3 10l7 4 4 7zM21 3 10 14",
   pipeline: "M3 9h6v6H3zM15 3h6v6h-6zM15 15h6v6h-6zM9 12h3M15 6h-3v12h3",
   topics: "M9 4 7 20M17 4l-2 16M4 9h17M3 15h17",

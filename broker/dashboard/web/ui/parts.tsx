@@ -130,9 +130,9 @@ export function Table({ columns, children }: Children & { columns: string[] }): 
       <table>
         <thead>
           <tr>
-            {columns.map((column) => (
-              <th key={column} scope="col" class={column.endsWith(">") ? "number" : undefined}>
-                {column.replace(">", "")}
+            {columns.map((column, index) => (
+              <th key={index} scope="col" class={column.endsWith(">") ? "number" : undefined}>
+                {column.replace(/>$/, "")}
               </th>
             ))}
           </tr>

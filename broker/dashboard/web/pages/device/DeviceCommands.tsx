@@ -3,7 +3,7 @@ import { useRef } from "preact/hooks";
 import { call, get, path } from "../../api/client";
 import { commandJson, FINAL_STATES, newId } from "../../api/commands";
 import { useAction, useFields, usePoll } from "../../api/hooks";
-import { may } from "../../api/session";
+import { may, session } from "../../api/session";
 import type { Command } from "../../api/types";
 import { duration, number, valueText } from "../../ui/format";
 import { ExpirySelect, Field, Form } from "../../ui/forms";
@@ -142,7 +142,11 @@ export function DeviceCommands({ id }: { id: string }): VNode {
   return (
     <Card title="Commands" flush>
       {may("sendCommand") && (
-        <SendForm id={id} names={[...names].slice(0, 8)} onSent={commands.reload} />
+        <SendForm
+          id={id}
+          names={session.value?.commands ?? [...names].slice(0, 8)}
+          onSent={commands.reload}
+        />
       )}
       <Failure error={action.error} />
       <When of={commands}>

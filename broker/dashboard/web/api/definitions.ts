@@ -1,0 +1,21 @@
+// The collections of named definitions: alerts, trips and zones.
+import { call, get, path } from "./client";
+import type { JsonObject } from "./types";
+
+export type Definition = JsonObject & { name: string; source: "file" | "api"; problem?: string };
+
+export async function listDefinitions<T = Definition>(collection: string): Promise<T[]> {
+  return (await get<Record<string, T[]>>(path(collection)))[collection] ?? [];
+}
+
+/** Unlike a plain PUT, it does not replace a definition of the same name. */
+export async function createDefinition(
+  collection: string,
+  name: string,
+  body: object,
+): Promise<void> {
+  if ((await listDefinitions(collection)).some((each) => each.name === name)) {
+    throw new Error(`The name ${name} is in use. Choose another name.`);
+  }
+  await call("PUT", path([collection, name]), body);
+}
