@@ -42,7 +42,8 @@ Bytes meta_element(BytesView name, BytesView content) {
 
 // Returns the origin of the tiles as a source of a content security policy.
 Bytes tile_source(const Bytes& url) {
-  if (url.empty()) return {};
+  // The page loads these only after its user turns them on; see web/map/Streets.tsx.
+  if (url.empty()) return " https://tile.openstreetmap.org";
   Bytes origin = url.substr(0, url.find('/', url.find("//") + 2));
   if (const std::size_t at = origin.find("{s}"); at != Bytes::npos) origin.replace(at, 3, "*");
   return " " + origin;

@@ -1,38 +1,51 @@
 // A map of vehicles. Leaflet moves it and shows the tiles; Painter draws everything else.
-import { control, latLngBounds, map as createMap, tileLayer } from "leaflet";
+import { control, latLngBounds, map as createMap } from "leaflet";
 import type { Map as Leaflet } from "leaflet";
 import type { VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import type { Vehicle } from "../api/types";
+import type { LonLat, Vehicle } from "../api/types";
 import { navigate } from "../router";
 import { useStore } from "../store";
 import { theme } from "../theme";
 import { count } from "../ui/format";
 import { Icon } from "../ui/icons";
 import { Painter } from "./painter";
+import { Streets } from "./Streets";
+import { useZones } from "./useZones";
 
-function setting(name: string): string {
-  return document.querySelector<HTMLMetaElement>(`meta[name="${name}"]`)?.content ?? "";
+interface Props {
+  vehicles: Vehicle[];
+  track?: LonLat[];
+  /** The places to fit into the view, if not the vehicles. */
+  focus?: LonLat[];
+  /** The view is fitted at first, and again when this changes. */
+  subject?: string;
+  /** Keeps the first vehicle in view. */
+  follows?: boolean;
+  /** The zones are loaded again when this changes. */
+  zoneRevision?: string;
+  draft?: LonLat[];
+  /** While it is set, a click adds a corner and opens no vehicle. */
+  onCorner?: (corner: LonLat) => void;
 }
 
-function fit(map: Leaflet, vehicles: Vehicle[]): void {
-  if (vehicles.length === 0) return;
-  const bounds = latLngBounds(vehicles.map(({ lat, lon }) => [lat, lon]));
+function fit(map: Leaflet, vehicles: Vehicle[], focus?: LonLat[]): void {
+  const places = focus?.length ? focus : vehicles.map(({ lon, lat }): LonLat => [lon, lat]);
+  if (places.length === 0) return;
+  const bounds = latLngBounds(places.map(([lon, lat]) => [lat, lon]));
   map.fitBounds(bounds, { padding: [56, 48], maxZoom: 16, animate: false });
 }
 
-/** It fits the first vehicles, and again when `subject` changes. `follows` keeps them in view. */
-export function VehicleMap(props: {
-  vehicles: Vehicle[];
-  subject?: string;
-  follows?: boolean;
-}): VNode {
-  const { vehicles, subject = "", follows = false } = props;
+export function VehicleMap(props: Props): VNode {
+  const { vehicles, track, focus, draft, subject = "", follows = false } = props;
+  const onCorner = useRef(props.onCorner);
+  onCorner.current = props.onCorner;
   const box = useRef<HTMLDivElement>(null);
   const canvas = useRef<HTMLCanvasElement>(null);
   const fitted = useRef<string | null>(null);
   const [view, setView] = useState<{ map: Leaflet; painter: Painter }>();
   const shownTheme = useStore(theme);
+  const { features: zones, truncated } = useZones(view?.map, props.zoneRevision) ?? {};
 
   useEffect(() => {
     const element = box.current;
@@ -45,17 +58,22 @@ export function VehicleMap(props: {
       minZoom: 1,
       maxZoom: 19,
     }).setView([25, 10], 1.5);
-    const tiles = setting("tile-url");
-    if (tiles) tileLayer(tiles, { maxZoom: 19 }).addTo(map);
     control.scale({ imperial: false }).addTo(map);
-    const painter = new Painter(map, canvas.current, tiles !== "");
+    const painter = new Painter(map, canvas.current);
     map.on("move zoom resize", () => painter.draw());
     map.on("mousemove", ({ containerPoint }) => {
       const vehicle = painter.find(containerPoint);
       element.title = vehicle?.id ?? "";
-      element.style.cursor = vehicle ? "pointer" : "";
+      element.style.cursor = onCorner.current ? "crosshair" : vehicle ? "pointer" : "";
     });
-    map.on("click", ({ containerPoint }) => {
+    map.on("click", ({ containerPoint, latlng, originalEvent }) => {
+      if (onCorner.current) {
+        const { lat, lng } = latlng.wrap();
+        // A double click adds one corner.
+        if (originalEvent.detail < 2)
+          onCorner.current([Number(lng.toFixed(6)), Number(lat.toFixed(6))]);
+        return;
+      }
       const vehicle = painter.find(containerPoint);
       if (vehicle) navigate("fleet", vehicle.id);
     });
@@ -71,18 +89,28 @@ export function VehicleMap(props: {
   useEffect(() => {
     const [first] = vehicles;
     if (!view) return;
-    if (first && fitted.current !== subject) {
+    if ((first || focus?.length) && fitted.current !== subject) {
       fitted.current = subject;
-      fit(view.map, vehicles);
+      fit(view.map, vehicles, focus);
     } else if (first && follows) {
-      view.map.panInside([first.lat, first.lon], { padding: [60, 60], animate: false });
+      view.map.panInside([first.lat, first.lon], { padding: [40, 40], animate: false });
     }
-    view.painter.show(vehicles);
-  }, [view, vehicles, subject, follows, shownTheme]);
+    view.painter.show(vehicles, { zones, track, draft });
+  }, [view, vehicles, subject, follows, focus, zones, track, draft, shownTheme]);
+
+  const contents = [
+    count(vehicles.length, "device"),
+    zones?.length && count(zones.length, "zone"),
+    track && `a track of ${count(track.length, "point")}`,
+  ];
 
   return (
     <div class="map">
-      <div ref={box} role="application" aria-label={`Map of ${count(vehicles.length, "device")}`} />
+      <div
+        ref={box}
+        role="application"
+        aria-label={`Map of ${contents.filter(Boolean).join(", ")}`}
+      />
       <canvas ref={canvas} />
       <div class="map-tools">
         <button type="button" aria-label="Zoom in" onClick={() => view?.map.zoomIn()}>
@@ -91,15 +119,16 @@ export function VehicleMap(props: {
         <button type="button" aria-label="Zoom out" onClick={() => view?.map.zoomOut()}>
           <Icon name="minus" />
         </button>
-        <button type="button" aria-label="Show all" onClick={() => view && fit(view.map, vehicles)}>
+        <button
+          type="button"
+          aria-label="Show all"
+          onClick={() => view && fit(view.map, vehicles, focus)}
+        >
           <Icon name="fit" />
         </button>
       </div>
-      <small class="map-credit">
-        {setting("tile-url")
-          ? setting("tile-attribution")
-          : "No street map: dashboard_tile_url is not set"}
-      </small>
+      {truncated && <small class="map-notice">Zoom in to see all zones.</small>}
+      {view && <Streets {...view} />}
     </div>
   );
 }

@@ -3,6 +3,7 @@ import type { Map as Leaflet, Point } from "leaflet";
 import type { Vehicle } from "../api/types";
 import { color } from "../theme";
 import { outlines } from "./outlines";
+import { drawShapes, type Shapes } from "./shapes";
 
 const OUTLINE_ZOOM_MAX = 7; // Closer than this, their coasts are visibly wrong.
 const LOCATOR_ZOOM = 3;
@@ -17,15 +18,23 @@ function lineTo(pen: CanvasRenderingContext2D, { x, y }: Point): void {
 export class Painter {
   private vehicles: Vehicle[] = [];
   private visible: { vehicle: Vehicle; point: Point }[] = [];
+  private shapes: Shapes = {};
+  private hasTiles = false;
   private trails = new Map<string, [number, number][]>();
 
   constructor(
     private readonly map: Leaflet,
     private readonly canvas: HTMLCanvasElement,
-    private readonly hasTiles: boolean,
   ) {}
 
-  show(vehicles: Vehicle[]): void {
+  setHasTiles(hasTiles: boolean): void {
+    if (hasTiles === this.hasTiles) return;
+    this.hasTiles = hasTiles;
+    this.draw();
+  }
+
+  show(vehicles: Vehicle[], shapes: Shapes): void {
+    this.shapes = shapes;
     this.vehicles = vehicles;
     const trails = new Map<string, [number, number][]>();
     for (const { id, lat, lon } of vehicles.length <= TRAILED_MAX ? vehicles : []) {
@@ -65,6 +74,7 @@ export class Painter {
       if (this.map.getZoom() <= OUTLINE_ZOOM_MAX) this.drawCountries(pen);
       else this.drawGrid(pen, size);
     }
+    drawShapes(pen, this.map, this.shapes);
     if (!this.hasTiles && this.map.getZoom() > OUTLINE_ZOOM_MAX) this.drawLocator(pen, size);
     const bounds = this.map.getBounds().pad(0.02);
     const [south, north] = [bounds.getSouth(), bounds.getNorth()];
