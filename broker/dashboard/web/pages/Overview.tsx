@@ -8,6 +8,7 @@ import { count, duration, number, sentence } from "../ui/format";
 import { Choice } from "../ui/forms";
 import { Icon } from "../ui/icons";
 import { Card, Empty, Facts, MissingNodes, PageHead, When } from "../ui/parts";
+import { OpenAlerts } from "./alerts/OpenAlerts";
 import { ExpiryNote } from "./Certificates";
 
 const HOUR_MS = 3_600_000;
@@ -103,6 +104,7 @@ export function Overview(): VNode {
       </PageHead>
       <When of={status}>{(data) => <Health status={data} />}</When>
       <ExpiryNote />
+      <OpenAlerts limit={5} tools={<a href={href("alerts")}>All alerts</a>} />
       <MissingNodes nodes={history.data?.missing} />
       <When of={history}>
         {(data) => <Charts history={data} minutes={Number(minutes) || 60} />}
