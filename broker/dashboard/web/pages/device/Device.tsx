@@ -1,59 +1,33 @@
 import type { VNode } from "preact";
-import { useMemo } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { getOrNull, path } from "../../api/client";
 import { usePoll } from "../../api/hooks";
 import { may } from "../../api/session";
 import type { Device, DeviceState } from "../../api/types";
-import { VehicleMap } from "../../map/VehicleMap";
-import { href } from "../../router";
-import { leaves, valueText, words } from "../../ui/format";
+import { href, useParameter } from "../../router";
+import { leaves, moment, valueText, words } from "../../ui/format";
 import {
   Badge,
   Card,
   Empty,
   Facts,
+  Note,
   PageHead,
   PresenceBadge,
   Table,
   Time,
   When,
 } from "../../ui/parts";
+import { OpenAlerts } from "../alerts/OpenAlerts";
+import { Events, Trips } from "./Activity";
 import { DeviceCommands } from "./DeviceCommands";
 import { Delivery } from "./Delivery";
+import { DeviceTags } from "./DeviceTags";
+import { Erase } from "./Erase";
+import { Location } from "./Location";
 import { Presence } from "./Presence";
+import { DEFAULT_RANGE, RangePicker, timesOf } from "./range";
 import { Signals } from "./Signals";
-
-function Location({ device }: { device: Device }) {
-  const { id, connected, position } = device;
-  const vehicles = useMemo(
-    () => (position ? [{ id, connected, ...position }] : []),
-    [id, connected, position],
-  );
-  const coordinates = position && (
-    <small>
-      <a
-        href={`https://www.openstreetmap.org/?mlat=${position.lat}&mlon=${position.lon}&zoom=17`}
-        title="Open in OpenStreetMap"
-        target="_blank"
-        rel="noreferrer"
-      >
-        {position.lat.toFixed(5)}, {position.lon.toFixed(5)} ↗
-      </a>{" "}
-      · <Time at={position.at} />
-    </small>
-  );
-  return (
-    <Card title="Position" tools={coordinates} flush>
-      {position ? (
-        <VehicleMap vehicles={vehicles} follows />
-      ) : (
-        <Empty title="No position">
-          The device has not reported <code>lat</code> and <code>lon</code>.
-        </Empty>
-      )}
-    </Card>
-  );
-}
 
 function StateTable({ state }: { state: DeviceState }) {
   const reported = new Map(leaves(state.reported));
@@ -99,6 +73,12 @@ async function load(id: string): Promise<{ device: Device; state: DeviceState } 
 }
 
 function Details({ device, state }: { device: Device; state: DeviceState }) {
+  const [range, setRange] = useParameter("range", DEFAULT_RANGE);
+  const [trip, setTrip] = useParameter("trip");
+  const chooseRange = (chosen: string) => {
+    setTrip("");
+    setRange(chosen);
+  };
   const reason = device.disconnect_reason;
   const isLorawan = device.protocol === "lorawan";
   const mqtt = isLorawan ? null : device.protocol;
@@ -117,16 +97,36 @@ function Details({ device, state }: { device: Device; state: DeviceState }) {
           ]}
         />
       </div>
+      <OpenAlerts limit={10} device={device.id} />
+      <div class="row">
+        <RangePicker range={range} set={chooseRange} />
+        {trip && (
+          <button
+            type="button"
+            class="chip"
+            aria-pressed
+            title="Show the whole range"
+            onClick={() => setTrip("")}
+          >
+            Trip of {moment(timesOf(trip).from)} ×
+          </button>
+        )}
+      </div>
       <div class="columns device">
-        <Location device={device} />
+        <Location device={device} range={trip || range} />
         <DeviceCommands id={device.id} />
       </div>
-      <Signals id={device.id} state={state} />
+      <div class="columns activity">
+        <Trips id={device.id} range={range} chosen={trip} choose={setTrip} />
+        <Events id={device.id} range={range} />
+      </div>
+      <Signals id={device.id} range={trip || range} state={state} />
       <div class="columns">
         <Card title="State" flush>
           <StateTable state={state} />
         </Card>
         <div class="stack">
+          <DeviceTags id={device.id} />
           <Delivery id={device.id} />
           {may("readStream") && <Presence id={device.id} />}
         </div>
@@ -137,6 +137,8 @@ function Details({ device, state }: { device: Device; state: DeviceState }) {
 
 export function DevicePage({ id }: { id: string }): VNode {
   const loaded = usePoll(id, () => load(id), 900);
+  // Each erasure starts the cards over, so that none keeps erased values.
+  const [erasures, setErasures] = useState(0);
   const device = loaded.data?.device;
   return (
     <>
@@ -144,11 +146,14 @@ export function DevicePage({ id }: { id: string }): VNode {
         title={id}
         parent={["Fleet", href("fleet")]}
         badge={device && <PresenceBadge device={device} />}
-      />
+      >
+        {may("eraseDevice") && <Erase id={id} onRangeErased={() => setErasures(erasures + 1)} />}
+      </PageHead>
+      {erasures > 0 && <Note tone="good">The records of that time range are erased.</Note>}
       <When of={loaded}>
         {(data) =>
           data ? (
-            <Details {...data} />
+            <Details key={erasures} {...data} />
           ) : (
             <Empty title="Unknown device">It has never connected, or has been forgotten.</Empty>
           )

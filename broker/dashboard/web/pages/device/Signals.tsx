@@ -1,17 +1,17 @@
-// Charts of a device's numeric fields: the last minutes from its stream, then its state.
+// Charts of a device's numeric fields: its history, continued with its state.
 import type { VNode } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
-import { get, path } from "../../api/client";
-import { usePoll } from "../../api/hooks";
-import { may } from "../../api/session";
-import type { DeviceState, Json, RecordPage, Rule } from "../../api/types";
+import type { DeviceState, Json } from "../../api/types";
 import { useParameter } from "../../router";
 import { Chart } from "../../ui/Chart";
 import { leaves } from "../../ui/format";
-import { Card } from "../../ui/parts";
+import { Card, Note } from "../../ui/parts";
 import { findOutliers } from "./outliers";
+import { timesOf, useRanged, type Range } from "./range";
 
 const WINDOW_MS = 600_000;
+const POINTS = 1500;
+const SHOWN_MAX = 16;
 const SHOWN_AT_FIRST = 6;
 const FIELDS_MAX = 100;
 // These are numbers, but their charts say nothing.
@@ -22,34 +22,6 @@ type Points = Map<string, Point[]>;
 
 function numbersOf(value: Json): [string, number][] {
   return leaves(value).filter((leaf): leaf is [string, number] => typeof leaf[1] === "number");
-}
-
-function parseOrNull(text = ""): Json {
-  try {
-    return JSON.parse(text) as Json;
-  } catch {
-    return null;
-  }
-}
-
-/** Reads the records that have the device as their key, from the streams that rules write to. */
-async function loadPast(id: string): Promise<Points> {
-  const { rules } = await get<{ rules: Rule[] }>(path("rules"));
-  const streams = [...new Set(rules.map(({ to }) => to))].filter((name) => name !== "$state");
-  const query = { key: id, from: Date.now() - WINDOW_MS, limit: 2000 };
-  const points: Points = new Map();
-  for (const stream of streams.slice(0, 8)) {
-    const { records } = await get<RecordPage>(path(["streams", stream, "records"], query));
-    const known = new Set(points.keys());
-    for (const { payload, received_at } of records) {
-      for (const [name, value] of numbersOf(parseOrNull(payload))) {
-        if (known.has(name)) continue;
-        if (!points.has(name)) points.set(name, []);
-        points.get(name)?.push([received_at, value]);
-      }
-    }
-  }
-  return points;
 }
 
 function withState(points: Points, state: DeviceState): Points {
@@ -63,23 +35,38 @@ function withState(points: Points, state: DeviceState): Points {
   );
 }
 
-function Signal({ name, past = [], live }: { name: string; past?: Point[]; live: Point[] }) {
-  const pastEnd = past.at(-1)?.[0] ?? 0;
-  const start = (live.at(-1)?.[0] ?? 0) - WINDOW_MS;
-  const points = [...past, ...live.filter(([at]) => at > pastEnd)].filter(([at]) => at > start);
+function Signal(props: {
+  name: string;
+  past?: [number, Json][];
+  live: Point[];
+  range: Range;
+  isThinned?: boolean;
+}) {
+  const { name, live } = props;
+  const { from, to = Infinity } = timesOf(props.range);
+  const past = (props.past ?? []).filter((point): point is Point => typeof point[1] === "number");
+  const pastEnd = past.at(-1)?.[0] ?? from;
+  const points = [...past, ...live.filter(([at]) => at > pastEnd && at <= to)];
   const values = points.map(([, value]) => value);
   return (
     <Chart
       title={name}
       times={points.map(([at]) => at)}
       series={[{ label: name, values }]}
-      outliers={findOutliers(values)}
+      outliers={props.isThinned ? undefined : findOutliers(values)}
     />
   );
 }
 
-export function Signals({ id, state }: { id: string; state: DeviceState }): VNode | null {
-  const past = usePoll(may("readStream") ? id : null, () => loadPast(id), Infinity);
+export function Signals({
+  id,
+  state,
+  range,
+}: {
+  id: string;
+  state: DeviceState;
+  range: Range;
+}): VNode | null {
   const [live, setLive] = useState<Points>(new Map());
   useEffect(() => setLive((points) => withState(points, state)), [state]);
   const names = useMemo(() => {
@@ -89,14 +76,29 @@ export function Signals({ id, state }: { id: string; state: DeviceState }): VNod
   }, [live]);
   const usual = names.slice(0, SHOWN_AT_FIRST);
   const [chosen, setChosen] = useParameter("charts", usual.map(encodeURIComponent).join());
-  if (names.length === 0) return null;
   const shown = names.filter((name) => chosen.split(",").includes(encodeURIComponent(name)));
+  // A comma separates the names in the request.
+  const signals = shown.filter((name) => !name.includes(",")).join();
+  const history = useRanged<{
+    signals: Record<string, [number, Json][]>;
+    thinned: boolean;
+    truncated: boolean;
+  }>(signals ? id : null, "history", range, { signals, points: POINTS });
+  const past = new Map(Object.entries(history.data?.signals ?? {}));
+  if (names.length === 0) return null;
   const toggle = (name: string) => {
     const next = shown.includes(name) ? shown.filter((each) => each !== name) : [...shown, name];
     setChosen(next.map(encodeURIComponent).join());
   };
   return (
-    <Card title="Signals" tools={<small>The last 10 minutes. Red dots mark outliers.</small>}>
+    <Card
+      title="Signals"
+      tools={
+        <small>
+          {history.data?.thinned ? "Thinned, with the peaks kept." : "Red dots mark outliers."}
+        </small>
+      }
+    >
       <div class="stack">
         {names.length > 1 && (
           <div class="row" role="group" aria-label="Charted fields">
@@ -106,6 +108,7 @@ export function Signals({ id, state }: { id: string; state: DeviceState }): VNod
                 type="button"
                 class="chip"
                 aria-pressed={shown.includes(name)}
+                disabled={shown.length >= SHOWN_MAX && !shown.includes(name)}
                 onClick={() => toggle(name)}
               >
                 <span class="name">{name}</span>
@@ -113,12 +116,18 @@ export function Signals({ id, state }: { id: string; state: DeviceState }): VNod
             ))}
           </div>
         )}
+        {history.error && <small>The history could not be read: {history.error.message}</small>}
+        {history.data?.truncated && (
+          <Note tone="warn">The charts are incomplete. Choose a shorter range.</Note>
+        )}
         <div class="charts">
           {shown.map((name) => (
             <Signal
               key={name}
               name={name}
-              past={past.data?.get(name)}
+              past={past.get(name)}
+              range={range}
+              isThinned={history.data?.thinned}
               live={live.get(name) ?? []}
             />
           ))}

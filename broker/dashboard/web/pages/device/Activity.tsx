@@ -1,0 +1,84 @@
+// A device's trips and alert events in a time range, newest first.
+import type { VNode } from "preact";
+import type { AlertEvent, Trip } from "../../api/types";
+import { distance, duration, moment, number } from "../../ui/format";
+import { Card, Note, Table, When } from "../../ui/parts";
+import { EventTable } from "../alerts/EventTable";
+import { useRanged, type Range } from "./range";
+
+type Page = { next: string | null };
+
+function Incomplete({ page }: { page?: Page }) {
+  return page?.next ? (
+    <Note tone="warn">The newest are missing. Choose a shorter range.</Note>
+  ) : null;
+}
+
+/** `chosen` is the range of the trip that the map and the charts show, or empty. */
+export function Trips(props: {
+  id: string;
+  range: Range;
+  chosen: Range;
+  choose: (trip: Range) => void;
+}): VNode {
+  const page = useRanged<Page & { trips: Trip[] }>(props.id, "trips", props.range);
+  const row = (trip: Trip) => {
+    const own = `${trip.started_at}-${trip.ended_at}`;
+    const isChosen = own === props.chosen;
+    return (
+      <tr key={trip.trip + own}>
+        <td>
+          <button
+            type="button"
+            class="chip"
+            title="Show on the map"
+            aria-pressed={isChosen}
+            onClick={() => props.choose(isChosen ? "" : own)}
+          >
+            {moment(trip.started_at)}
+          </button>
+        </td>
+        <td>
+          <span class="name">{trip.trip}</span>
+        </td>
+        <td class="number">{duration((trip.ended_at - trip.started_at) / 1000)}</td>
+        <td class="number">{distance(trip.distance_m)}</td>
+        <td class="number">{trip.top_speed === null ? "–" : number(trip.top_speed)}</td>
+      </tr>
+    );
+  };
+  return (
+    <Card title="Trips" flush>
+      <When of={page}>
+        {({ trips }) =>
+          trips.length === 0 ? (
+            <p class="body muted">No finished trips in this range.</p>
+          ) : (
+            <Table columns={["Start", "Trip", "Duration>", "Distance>", "Top speed>"]}>
+              {trips.toReversed().map(row)}
+            </Table>
+          )
+        }
+      </When>
+      <Incomplete page={page.data} />
+    </Card>
+  );
+}
+
+export function Events({ id, range }: { id: string; range: Range }): VNode {
+  const page = useRanged<Page & { events: AlertEvent[] }>(id, "events", range);
+  return (
+    <Card title="Events" flush>
+      <When of={page}>
+        {({ events }) =>
+          events.length === 0 ? (
+            <p class="body muted">No alert was raised or cleared in this range.</p>
+          ) : (
+            <EventTable events={events.toReversed()} subject="Alert" />
+          )
+        }
+      </When>
+      <Incomplete page={page.data} />
+    </Card>
+  );
+}

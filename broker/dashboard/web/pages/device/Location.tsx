@@ -1,0 +1,101 @@
+// A device's position, and its track in a time range.
+import type { VNode } from "preact";
+import { useMemo } from "preact/hooks";
+import { getText, path } from "../../api/client";
+import { useAction } from "../../api/hooks";
+import type { Device, LonLat } from "../../api/types";
+import { VehicleMap } from "../../map/VehicleMap";
+import { download } from "../../ui/download";
+import { number } from "../../ui/format";
+import { Card, Empty, Failure, Note, Time } from "../../ui/parts";
+import { timesOf, useRanged, type Range } from "./range";
+
+const DOWNLOAD_POINTS = 10_000;
+const FORMATS = { GeoJSON: "application/geo+json", GPX: "application/gpx+xml", CSV: "text/csv" };
+
+interface Track {
+  geometry: { coordinates: LonLat[] };
+  properties: { truncated?: boolean };
+}
+
+function Downloads({ id, range }: { id: string; range: Range }) {
+  const { run, busy, error } = useAction();
+  const save = async (format: string, type: string) => {
+    const url = path(["devices", id, "track"], {
+      ...timesOf(range),
+      format,
+      points: DOWNLOAD_POINTS,
+    });
+    download(`${id}.${format}`, type, await getText(url, type));
+  };
+  return (
+    <>
+      <Failure error={error} />
+      <small class="row pager">
+        Download up to {number(DOWNLOAD_POINTS)} points as
+        {Object.entries(FORMATS).map(([label, type]) => (
+          <button
+            key={label}
+            type="button"
+            disabled={busy}
+            onClick={() => run(() => save(label.toLowerCase(), type))}
+          >
+            {label}
+          </button>
+        ))}
+      </small>
+    </>
+  );
+}
+
+export function Location({ device, range }: { device: Device; range: Range }): VNode {
+  const { id, connected, position } = device;
+  const { data, error } = useRanged<Track>(id, "track", range, { points: 2000 });
+  const track = data?.geometry.coordinates.length ? data.geometry.coordinates : undefined;
+  const isLive = timesOf(range).to === undefined;
+  const vehicles = useMemo(
+    () => (position ? [{ id, connected, ...position }] : []),
+    [id, connected, position],
+  );
+  const coordinates = position && (
+    <small>
+      <a
+        href={`https://www.openstreetmap.org/?mlat=${position.lat}&mlon=${position.lon}&zoom=17`}
+        title="Open in OpenStreetMap"
+        target="_blank"
+        rel="noreferrer"
+      >
+        {position.lat.toFixed(5)}, {position.lon.toFixed(5)} ↗
+      </a>{" "}
+      · <Time at={position.at} />
+    </small>
+  );
+  return (
+    <Card title="Position" tools={coordinates} flush>
+      {position || track ? (
+        <VehicleMap
+          vehicles={vehicles}
+          track={track}
+          focus={track}
+          subject={track && range}
+          follows={isLive}
+        />
+      ) : (
+        <Empty title="No position">
+          The device has not reported <code>lat</code> and <code>lon</code>.
+        </Empty>
+      )}
+      {data?.properties.truncated && (
+        <Note tone="warn">The track is incomplete. Choose a shorter range.</Note>
+      )}
+      {track && <Downloads id={id} range={range} />}
+      {position && (error || (data && !track)) && (
+        <p class="pager detail">
+          {error
+            ? `The track could not be read: ${error.message}`
+            : "No track is stored for this range."}
+        </p>
+      )}
+    </Card>
+  );
+}

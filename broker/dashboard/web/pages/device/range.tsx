@@ -1,0 +1,89 @@
+// The time range of a device's page. It is kept in the address.
+import type { VNode } from "preact";
+import { get, path } from "../../api/client";
+import { useAction, useFields, usePoll, type Loaded } from "../../api/hooks";
+import { Choice, Field, Form } from "../../ui/forms";
+import { Failure } from "../../ui/parts";
+
+/** Either a number of minutes up to now, or FROM-TO in Unix milliseconds. */
+export type Range = string;
+
+export const DEFAULT_RANGE = "60";
+const PRESETS: [Range, string][] = [
+  ["10", "10 min"],
+  ["60", "1 hour"],
+  ["1440", "24 hours"],
+  ["10080", "7 days"],
+];
+
+/** `to` is missing for a range that ends now. */
+export function timesOf(range: Range): { from: number; to?: number } {
+  const fixed = /^(\d{1,14})-(\d{1,14})$/.exec(range);
+  if (fixed) return { from: Number(fixed[1]), to: Number(fixed[2]) };
+  return { from: Date.now() - 60_000 * Number(/^\d{1,7}$/.test(range) ? range : DEFAULT_RANGE) };
+}
+
+/** Reads /v1/devices/ID/SUBJECT. A longer range costs the broker more, so it is read less often. */
+export function useRanged<T>(
+  id: string | null,
+  subject: string,
+  range: Range,
+  query: Record<string, string | number> = {},
+): Loaded<T> {
+  const { from, to } = timesOf(range);
+  const isOver = to !== undefined && to < Date.now();
+  return usePoll<T>(
+    id && JSON.stringify([id, range, query]),
+    () => get<T>(path(["devices", id ?? "", subject], { ...timesOf(range), ...query })),
+    isOver ? Infinity : Math.min(600_000, Math.max(3000, (Date.now() - from) / 720)),
+  );
+}
+
+/** The value of a datetime-local input. */
+export function localTime(at: number): string {
+  return new Date(at - 60_000 * new Date(at).getTimezoneOffset()).toISOString().slice(0, 19);
+}
+
+export function parseTimes(fields: { from: string; to: string }): { from: number; to: number } {
+  const [from, to] = [Date.parse(fields.from), Date.parse(fields.to)];
+  if (!(from >= 0 && from < to)) throw new Error("Enter two times, with From before To.");
+  return { from, to };
+}
+
+function CustomRange({ from, to, set }: { from: number; to: number; set: (range: Range) => void }) {
+  const { values, bind } = useFields({ from: localTime(from), to: localTime(to) });
+  const { run, error } = useAction();
+  const apply = () => {
+    const times = parseTimes(values);
+    return Promise.resolve(set(`${times.from}-${times.to}`));
+  };
+  return (
+    <Form onSubmit={() => run(apply)}>
+      <div class="row times">
+        <Field label="From">
+          <input type="datetime-local" step={1} required {...bind("from")} />
+        </Field>
+        <Field label="To">
+          <input type="datetime-local" step={1} required {...bind("to")} />
+        </Field>
+        <button>Apply</button>
+      </div>
+      <Failure error={error} />
+    </Form>
+  );
+}
+
+export function RangePicker({ range, set }: { range: Range; set: (range: Range) => void }): VNode {
+  const { from, to } = timesOf(range);
+  return (
+    <div class="row">
+      <Choice
+        label="Time range"
+        options={[...PRESETS, ["custom", "Custom"]]}
+        value={to === undefined ? range : "custom"}
+        set={(chosen) => set(chosen === "custom" ? `${from}-${to ?? Date.now()}` : chosen)}
+      />
+      {to !== undefined && <CustomRange key={range} from={from} to={to} set={set} />}
+    </div>
+  );
+}
