@@ -4,6 +4,9 @@ import { useEffect, useErrorBoundary, useRef } from "preact/hooks";
 import { isReachable, path } from "./api/client";
 import { useGet } from "./api/hooks";
 import { logOut, may, type Session } from "./api/session";
+import { Alerts } from "./pages/alerts/Alerts";
+import { DefinitionPage } from "./pages/alerts/DefinitionPage";
+import { ALERT, TRIP } from "./pages/alerts/kinds";
 import { CampaignPage } from "./pages/Campaign";
 import { Certificates } from "./pages/Certificates";
 import { Cluster } from "./pages/Cluster";
@@ -15,6 +18,7 @@ import { Pipeline } from "./pages/pipeline/Pipeline";
 import { RulePage } from "./pages/pipeline/RulePage";
 import { SinkPage } from "./pages/pipeline/SinkPage";
 import { Topics } from "./pages/topics/Topics";
+import { Zones } from "./pages/Zones";
 import { href, replaceAddress, route } from "./router";
 import { useStore } from "./store";
 import { toggleTheme } from "./theme";
@@ -24,6 +28,7 @@ import { Empty, Failure, PageHead } from "./ui/parts";
 const SECTIONS: [IconName, string][] = [
   ["overview", "Overview"],
   ["fleet", "Fleet"],
+  ["alerts", "Alerts"],
   ["commands", "Commands"],
   ["pipeline", "Pipeline"],
   ["topics", "Topics"],
@@ -45,6 +50,10 @@ function Page({
   if (devices !== null) return <OpenDevice pattern={devices} />;
   if (section === "overview") return <Overview />;
   if (section === "fleet") return <Fleet />;
+  if (section === "zones") return <Zones />;
+  if (section === "alerts") return <Alerts />;
+  if (section === "alert") return <DefinitionPage kind={ALERT} name={name} />;
+  if (section === "trip") return <DefinitionPage kind={TRIP} name={name} />;
   if (section === "certificates") return <Certificates />;
   if (section === "commands") return name ? <CampaignPage id={name} /> : <Commands />;
   if (section === "pipeline") return <Pipeline />;
@@ -74,7 +83,14 @@ export function Shell({ session }: { session: Session }): VNode {
     scrollTo(0, 0);
   }, [section, name]);
   const current =
-    { rules: "pipeline", sinks: "pipeline", certificates: "fleet" }[section] ?? section;
+    {
+      rules: "pipeline",
+      sinks: "pipeline",
+      certificates: "fleet",
+      zones: "fleet",
+      alert: "alerts",
+      trip: "alerts",
+    }[section] ?? section;
   return (
     <div class="shell">
       <a class="brand" href={href()}>

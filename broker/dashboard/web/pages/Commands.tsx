@@ -52,7 +52,7 @@ function NewCampaign() {
           <Field label="Devices" hint="* matches any text.">
             <input class="mono" required placeholder="car-*" {...bind("match")} />
           </Field>
-          <Field label="Only where" hint="Optional. Tests the reported state.">
+          <Field label="Only where" hint="Optional. Tests the state and tag('KEY').">
             <input class="mono" placeholder="speed = 0" {...bind("where")} />
           </Field>
           <Field label="Payload">

@@ -1,11 +1,12 @@
 import type { VNode } from "preact";
-import { useEffect, useMemo, useState } from "preact/hooks";
+import { useMemo } from "preact/hooks";
 import { get, path } from "../api/client";
-import { useFields, useGet, usePoll } from "../api/hooks";
-import type { ClusterAnswer, Device, Vehicle } from "../api/types";
+import { useFields, usePoll, useSettled, type Loaded } from "../api/hooks";
+import { may } from "../api/session";
+import type { ClusterAnswer, Device, JsonObject, Vehicle } from "../api/types";
 import { VehicleMap } from "../map/VehicleMap";
 import { href, navigate, useParameter } from "../router";
-import { number } from "../ui/format";
+import { number, reading } from "../ui/format";
 import { Choice, Field, Form, usePager } from "../ui/forms";
 import {
   Card,
@@ -18,6 +19,7 @@ import {
   Time,
   When,
 } from "../ui/parts";
+import { TagImport } from "./TagImport";
 
 type Page = ClusterAnswer & { next: string | null };
 
@@ -32,21 +34,91 @@ async function loadPositions(): Promise<Vehicle[]> {
   return pages.flat();
 }
 
-function useSettled(text: string): string {
-  const [settled, setSettled] = useState(text);
-  useEffect(() => {
-    const timer = setTimeout(() => setSettled(text), 200);
-    return () => clearTimeout(timer);
-  }, [text]);
-  return settled;
+export function usePositions(): Loaded<Vehicle[]> {
+  // A large fleet is read less often, to keep the cost for the broker about the same.
+  return usePoll("positions", loadPositions, (all) => 1000 + all.length / 2);
 }
 
-function DeviceList({ query }: { query: { search: string; connected: string; sort: string } }) {
+function namesOf(list: string): string[] {
+  return [...new Set(list.split(",").map((name) => name.trim()))].filter(Boolean);
+}
+
+function Cells({ names, values = {} }: { names: string[]; values?: JsonObject }) {
+  return (
+    <>
+      {names.map((name) => {
+        const value = Object.hasOwn(values, name) ? values[name] : null;
+        const text = reading(value ?? "–");
+        return (
+          <td key={name}>
+            <span class="name" title={text}>
+              {text}
+            </span>
+          </td>
+        );
+      })}
+    </>
+  );
+}
+
+/** The list's condition and its further columns, which are kept in the address. */
+function ListOptions() {
+  const [where, setWhere] = useParameter("where");
+  const [signals, setSignals] = useParameter("signals");
+  const [tags, setTags] = useParameter("tags");
+  const { values, bind } = useFields({ where, signals, tags });
+  const apply = () => {
+    setWhere(values.where.trim());
+    setSignals(namesOf(values.signals).join());
+    setTags(namesOf(values.tags).join());
+  };
+  return (
+    <Form onSubmit={apply}>
+      <div class="inline-fields">
+        <Field label="List only where">
+          <input
+            class="mono"
+            placeholder="battery < 20 and tag('depot') = 'north'"
+            {...bind("where")}
+          />
+        </Field>
+        <Field label="Signal columns">
+          <input class="mono" placeholder="speed, battery" {...bind("signals")} />
+        </Field>
+        <Field label="Tag columns">
+          <input class="mono" placeholder="depot, model" {...bind("tags")} />
+        </Field>
+        <button>Apply</button>
+      </div>
+    </Form>
+  );
+}
+
+type ListQuery = Record<"search" | "connected" | "sort" | "where" | "signals", string>;
+
+/** Skips the empty pages that a condition can cause. */
+async function loadDevices(
+  query: ListQuery,
+  after?: string,
+): Promise<Page & { devices: Device[] }> {
+  const page = await get<Page & { devices: Device[] }>(
+    path("devices", { ...query, limit: 50, after }),
+  );
+  return page.devices.length === 0 && page.next ? loadDevices(query, page.next) : page;
+}
+
+function DeviceList({ query, chosenTags }: { query: ListQuery; chosenTags: string[] }) {
+  const signals = namesOf(query.signals);
   const pager = usePager(JSON.stringify(query));
-  const url = path("devices", { ...query, limit: 50, after: pager.after });
-  const page = useGet<Page & { devices: Device[] }>(url, 3000);
+  const page = usePoll(
+    JSON.stringify([query, pager.after]),
+    () => loadDevices(query, pager.after),
+    3000,
+  );
+  const known = new Set(page.data?.devices.flatMap((each) => Object.keys(each.tags ?? {})));
+  const tags = chosenTags.length > 0 ? chosenTags : [...known].sort().slice(0, 2);
   const empty =
-    query.search || query.connected ? (
+    query.search || query.connected || query.where ? (
       <Empty title="No device matches">Change the search or the filter.</Empty>
     ) : (
       <Empty title="No devices yet">
@@ -60,7 +132,7 @@ function DeviceList({ query }: { query: { search: string; connected: string; sor
           <MissingNodes nodes={missing} />
           {devices.length === 0 && empty}
           {devices.length > 0 && (
-            <Table columns={["Device", "Status", "Last seen", "Backlog>"]}>
+            <Table columns={["Device", "Status", ...signals, ...tags, "Last seen", "Backlog>"]}>
               {devices.map((device) => (
                 <tr key={device.id}>
                   <td>
@@ -69,6 +141,8 @@ function DeviceList({ query }: { query: { search: string; connected: string; sor
                   <td>
                     <PresenceBadge device={device} />
                   </td>
+                  <Cells names={signals} values={device.signals} />
+                  <Cells names={tags} values={device.tags} />
                   <td>{device.connected ? "now" : <Time at={device.last_seen} />}</td>
                   <td class="number">{number(device.queued)}</td>
                 </tr>
@@ -83,8 +157,7 @@ function DeviceList({ query }: { query: { search: string; connected: string; sor
 }
 
 function FleetMap({ search, connected }: { search: string; connected: string }) {
-  // A large fleet is read less often, to keep the cost for the broker about the same.
-  const positions = usePoll("positions", loadPositions, (all) => 1000 + all.length / 2);
+  const positions = usePositions();
   const vehicles = useMemo(
     () =>
       (positions.data ?? []).filter(
@@ -123,6 +196,9 @@ export function Fleet(): VNode {
   const [typed, setSearch] = useParameter("search");
   const [connected, setConnected] = useParameter("connected");
   const [sort, setSort] = useParameter("sort", "id");
+  const [where] = useParameter("where");
+  const [signals] = useParameter("signals");
+  const [tags] = useParameter("tags");
   const search = useSettled(typed.trim());
   const states: [string, string][] = [
     ["", "All"],
@@ -146,17 +222,25 @@ export function Fleet(): VNode {
           onInput={(event) => setSearch(event.currentTarget.value)}
         />
         <Choice label="Status" options={states} value={connected} set={setConnected} />
+        {may("importTags") && <TagImport />}
+        <a class="button" href={href("zones")}>
+          Zones
+        </a>
         <a class="button" href={href("certificates")}>
           Certificates
         </a>
       </PageHead>
+      <ListOptions key={[where, signals, tags].join("/")} />
       <div class="fleet">
         <Card
           title="Devices"
           tools={<Choice label="Sort by" options={orders} value={sort} set={setSort} />}
           flush
         >
-          <DeviceList query={{ search, connected, sort }} />
+          <DeviceList
+            query={{ search, connected, sort, where, signals }}
+            chosenTags={namesOf(tags)}
+          />
         </Card>
         <FleetMap search={search} connected={connected} />
       </div>

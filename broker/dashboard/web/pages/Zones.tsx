@@ -1,0 +1,205 @@
+// The zones, and a new one from the map or from a GeoJSON file.
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import { call, path } from "../api/client";
+import { createDefinition, listDefinitions } from "../api/definitions";
+import { useAction, useFields, useGet, usePoll } from "../api/hooks";
+import { may } from "../api/session";
+import type { LonLat, ZoneShape } from "../api/types";
+import { ringsOf } from "../map/shapes";
+import { ZONES_MAX } from "../map/useZones";
+import { VehicleMap } from "../map/VehicleMap";
+import { href } from "../router";
+import { FileField } from "../ui/FileField";
+import { count, number } from "../ui/format";
+import { Choice, ConfirmButton, Field, Form } from "../ui/forms";
+import { Card, Empty, Failure, PageHead, Table, When } from "../ui/parts";
+import { usePositions } from "./Fleet";
+
+const SOURCES: [string, string][] = [
+  ["map", "Draw on the map"],
+  ["file", "From a file"],
+];
+
+interface Zone {
+  name: string;
+  source: string;
+  features: number;
+  margin_m: number;
+}
+
+function geojsonOf(corners: LonLat[] | undefined, file: string): unknown {
+  if (corners) {
+    if (corners.length < 3) throw new Error("Click at least three corners on the map.");
+    return { type: "Polygon", coordinates: [[...corners, corners[0]]] };
+  }
+  try {
+    return JSON.parse(file);
+  } catch {
+    throw new Error("Choose a file that holds GeoJSON.");
+  }
+}
+
+/** Without `corners`, the shape comes from a file. */
+function NewZone(props: {
+  corners?: LonLat[];
+  setCorners: (corners?: LonLat[]) => void;
+  onClose: () => void;
+}) {
+  const { corners, setCorners, onClose } = props;
+  const { values, set, bind } = useFields({ name: "", margin: "", file: "" });
+  const { run, busy, error } = useAction();
+  const save = async () => {
+    const geojson = geojsonOf(corners, values.file);
+    await createDefinition("zones", values.name, { geojson, margin_m: Number(values.margin) });
+    onClose();
+  };
+  const chooseSource = (source: string) => {
+    if (corners) set({ file: "" });
+    setCorners(source === "map" ? (corners ?? []) : undefined);
+  };
+  return (
+    <Card
+      title="New zone"
+      tools={
+        <Choice
+          label="Shape"
+          options={SOURCES}
+          value={corners ? "map" : "file"}
+          set={chooseSource}
+        />
+      }
+    >
+      <Form onSubmit={() => run(save)}>
+        {corners ? (
+          <div class="row between">
+            <span>
+              {corners.length ? count(corners.length, "corner") : "Click each corner on the map."}
+            </span>
+            <button
+              type="button"
+              disabled={corners.length === 0}
+              onClick={() => setCorners(corners.slice(0, -1))}
+            >
+              Undo
+            </button>
+          </div>
+        ) : (
+          <FileField
+            label="GeoJSON file"
+            maxKiB={1024}
+            onRead={({ content }) => set({ file: content })}
+          />
+        )}
+        <Field
+          label="Name"
+          hint={`A condition asks for it with in_zone('${values.name || "NAME"}').`}
+        >
+          <input required {...bind("name")} />
+        </Field>
+        <Field label="Margin in metres" hint="Allows for the drift of a position near the edge.">
+          <input type="number" min={0} placeholder="0" {...bind("margin")} />
+        </Field>
+        <Failure error={error} />
+        <div class="row">
+          <button class="primary" disabled={busy}>
+            Save zone
+          </button>
+          <button type="button" onClick={onClose}>
+            Cancel
+          </button>
+        </div>
+      </Form>
+    </Card>
+  );
+}
+
+function ZoneTable({ zones, onDeleted }: { zones: Zone[]; onDeleted: () => void }) {
+  if (zones.length === 0)
+    return (
+      <Empty title="No zones yet">Alerts and guards can ask whether a device is in a zone.</Empty>
+    );
+  return (
+    <Table columns={["Zone", "Features>", "Margin>", ">"]}>
+      {zones.map(({ name, source, features, margin_m }) => (
+        <tr key={name}>
+          <td>
+            <span class="name">{name}</span>
+          </td>
+          <td class="number">{number(features)}</td>
+          <td class="number">{number(margin_m)} m</td>
+          <td class="number">
+            {source === "file" && <small>configuration file</small>}
+            {source === "api" && may("deleteZone") && (
+              <ConfirmButton
+                title="Delete this zone?"
+                verb="Delete"
+                work={() => call("DELETE", path(["zones", name])).then(onDeleted)}
+              >
+                Conditions can no longer ask for <code>{name}</code>.
+              </ConfirmButton>
+            )}
+          </td>
+        </tr>
+      ))}
+    </Table>
+  );
+}
+
+export function Zones(): VNode {
+  const list = usePoll("zones", () => listDefinitions<Zone>("zones"), 3000);
+  const shapes = useGet<{ features: ZoneShape[] }>(
+    path("zone-shapes", { limit: ZONES_MAX }),
+    Infinity,
+  );
+  const positions = usePositions();
+  const [draft, setDraft] = useState<{ corners?: LonLat[] }>();
+  const corners = draft?.corners;
+  const reload = () => {
+    list.reload();
+    shapes.reload();
+  };
+  const close = () => {
+    setDraft(undefined);
+    reload();
+  };
+  return (
+    <>
+      <PageHead title="Zones" parent={["Fleet", href("fleet")]}>
+        {may("putZone") && !draft && (
+          <button type="button" class="primary" onClick={() => setDraft({ corners: [] })}>
+            New zone
+          </button>
+        )}
+      </PageHead>
+      <div class="fleet zones">
+        <div class="stack">
+          {draft && (
+            <NewZone
+              corners={corners}
+              setCorners={(next) => setDraft({ corners: next })}
+              onClose={close}
+            />
+          )}
+          <Card title="Defined zones" flush>
+            <When of={list}>{(zones) => <ZoneTable zones={zones} onDeleted={reload} />}</When>
+          </Card>
+        </div>
+        <Card title="Map" flush>
+          <When of={shapes}>
+            {({ features }) => (
+              <VehicleMap
+                vehicles={positions.data ?? []}
+                focus={features.flatMap(ringsOf).flat()}
+                subject={String(features.length)}
+                zoneRevision={JSON.stringify(list.data)}
+                draft={corners}
+                onCorner={corners && ((corner) => setDraft({ corners: [...corners, corner] }))}
+              />
+            )}
+          </When>
+        </Card>
+      </div>
+    </>
+  );
+}
