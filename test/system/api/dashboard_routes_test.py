@@ -34,6 +34,7 @@ def test_the_files_are_served_without_a_token(broker):
     policy = page.headers["Content-Security-Policy"]
     assert "default-src 'none'" in policy and "frame-ancestors 'none'" in policy
     assert "unsafe" not in policy and "*" not in policy
+    assert "connect-src 'self'; img-src 'self' data: https://tile.openstreetmap.org;" in policy
     cached = anonymous.get("/", {"If-None-Match": page.headers["ETag"]})
     assert (cached.status, cached.body) == (304, b"")
     assert anonymous.get("/app.js", {"If-None-Match": page.headers["ETag"]}).status == 200

@@ -11,14 +11,17 @@ import pytest
 from playwright.sync_api import expect
 
 from command_devices import reply, report, send_command, take_commands
-from dashboard_browser import SECTIONS
+from dashboard_browser import MARKUP, SECTIONS
 from http_api import ApiClient, audit_records, create_token, with_api
 from narud_server import wait_until
 from ports import free_port
 from raw_mqtt import V5
 
-MARKUP = "<img src=x onerror=alert(1) id=planted>\"'&%?"
-PAGES = "overview", "fleet", "fleet/car1", "commands", "pipeline", "rules", "topics", "cluster"
+PAGES = ("overview", "fleet", "fleet/car1", "commands", "pipeline", "rules", "topics", "cluster",
+         "alerts", "alert", "trip", "zones", "fleet/car1?range=1000-2000")
+COMMANDER = {"Send", "Cancel", "Review and start", "Publish", "Acknowledge", "Set tag",
+             "Import tags"}
+OPERATOR = COMMANDER | {"Redrive", "New rule", "New alert", "New trip", "New zone"}
 
 
 @pytest.fixture
@@ -62,7 +65,7 @@ def test_login_by_keyboard_keeps_the_address_and_ends_with_the_token(site, open_
     page.keyboard.press("Enter")
     expect(page.get_by_role("heading", level=1)).to_have_text("car1")
     expect(tab.button("unlock")).to_be_visible()
-    for _ in range(20):
+    for _ in range(40):
         page.keyboard.press("Tab")
         if page.evaluate("document.activeElement.textContent") == "unlock":
             break
@@ -86,21 +89,24 @@ def test_the_login_link_works_only_on_loopback(site, open_tab):
 
 @pytest.mark.parametrize("role, offered", [
     ("viewer", set()),
-    ("commander", {"Send", "Cancel", "Review and start", "Publish"}),
-    ("operator", {"Send", "Cancel", "Review and start", "Publish", "Redrive", "New rule"}),
+    ("commander", COMMANDER),
+    ("operator", OPERATOR),
 ])
 def test_a_role_is_offered_only_its_actions(site, open_tab, join, role, offered):
     send_command(site, "car1", "c1")
+    site.api("PUT", "/v1/alerts/fast", {"when": "speed > 50"})
+    report(site, "car1", speed=60)
     join(site).publish("vehicles/car1/telemetry", b"{broken", 1)
     tab = open_tab(site).log_in(role)
     refused = []
     tab.page.on("response", lambda answer: answer.status == 403 and refused.append(answer.url))
     found = set()
     for address, loaded in [("fleet/car1", "Stored."), ("commands", "No campaigns"),
+                            ("alerts", "speed 60"), ("zones", "No zones"), ("fleet", "Backlog"),
                             ("pipeline", "not json"), ("topics", "No topic selected")]:
         expect(tab.go(address).get_by_text(loaded).first).to_be_visible()
         found |= set(tab.page.locator("main :is(button, .button)").all_inner_texts())
-    actions = {"Send", "Cancel", "Review and start", "Publish", "Redrive", "New rule"}
+    actions = OPERATOR | {"Erase"}
     assert (found & actions, refused) == (offered, [])
 
 
@@ -113,6 +119,13 @@ def test_a_token_with_a_device_pattern_opens_its_devices(site, open_tab):
     expect(tab.card("Commands")).to_contain_text("No commands yet")
     expect(tab.page.get_by_role("alert")).to_have_count(0)
     expect(tab.go("fleet/van1").get_by_role("alert")).to_contain_text("limited to the devices")
+
+
+def test_a_token_for_one_command_is_offered_only_that(site, open_tab):
+    tab = open_tab(site).log_in("commander", commands=["honk"])
+    expect(tab.go("fleet/car1").get_by_role("group", name="Suggested")).to_have_text("honk")
+    expect(tab.card("Tags")).to_contain_text("No tags")
+    expect(tab.button("Set tag")).to_have_count(0)
 
 
 def test_markup_from_a_device_stays_text(site, open_tab, join):

@@ -11,15 +11,18 @@ from http_api import ApiClient, create_token
 from narud_server import DEFAULT_SECTIONS, naru_binary
 
 WAIT_MS = 60_000
+MARKUP = "<img src=x onerror=alert(1) id=planted>\"'&%?"
 SECTIONS = DEFAULT_SECTIONS + "\nrule last-state\nfrom vehicles/+/telemetry\nto $state\n" \
     "key ${topic[1]}\n"
 
 
-def launch(playwright):
+def launch(chromium, local_ports=None):
+    """`local_ports` maps host names to the ports on loopback that stand in for them."""
+    rules = [f"MAP {host} 127.0.0.1:{port}" for host, port in (local_ports or {}).items()]
+    rules += ["MAP broker.test 127.0.0.1", "MAP * ~NOTFOUND", "EXCLUDE 127.0.0.1"]
     # Chromium's sandbox does not run as root. Only loopback addresses resolve.
-    return playwright.chromium.launch(executable_path=shutil.which("chromium"), args=[
-        "--no-sandbox", "--no-proxy-server",
-        "--host-resolver-rules=MAP broker.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"])
+    return chromium.launch(executable_path=shutil.which("chromium"), args=[
+        "--no-sandbox", "--no-proxy-server", "--host-resolver-rules=" + ", ".join(rules)])
 
 
 @contextlib.contextmanager
