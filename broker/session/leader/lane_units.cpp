@@ -24,7 +24,8 @@ bool answers_appends(const PendingUnit& unit) {
         std::holds_alternative<StatesCompacted>(body))
       return true;
     const std::optional<DeviceRowName> row = device_row_name(body);
-    return row && row->kind == DeviceRowKind::state;
+    return row && (row->kind == DeviceRowKind::state || row->kind == DeviceRowKind::alerts ||
+                   row->kind == DeviceRowKind::trips);
   };
   return unit.request == 0 && !unit.records.empty() &&
          std::ranges::all_of(unit.records, is_of_append);
@@ -34,6 +35,11 @@ bool answers_appends(const PendingUnit& unit) {
 // ---- a unit that is being put together ---------------------------------------------------------
 
 cluster::LanePosition UnitDraft::add(LaneState& lane, Body body, MessageRef message) {
+  if (unit_.message && std::holds_alternative<OutboxPut>(body)) {
+    auto& [earlier, rows] = parts_.emplace_back(PendingUnit{}, std::exchange(unit_, {}));
+    earlier.records = std::exchange(pending_.records, {});
+    rows.joins_next = true;
+  }
   const cluster::LanePosition position = lane.log().reserve();
   PendingRecord& pending = pending_.records.emplace_back();
   pending.record.head = {lane.lane(), position.term, position.index};
@@ -60,6 +66,9 @@ void UnitDraft::join_all() {
 }
 
 void UnitDraft::submit(bool urgent) {
+  urgent = urgent || is_urgent_;
+  for (auto& [earlier, rows] : std::exchange(parts_, {}))
+    units_.submit(std::move(earlier), std::move(rows), urgent);
   if (!empty()) units_.submit(std::move(pending_), std::move(unit_), urgent);
 }
 

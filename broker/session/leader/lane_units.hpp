@@ -115,6 +115,7 @@ class UnitDraft {
   bool empty() const { return pending_.records.empty() && unit_.rows.empty(); }
   // What it holds goes on its way; an empty one is forgotten.
   void submit(bool urgent);
+  void make_urgent() { is_urgent_ = true; }  // Overrules the argument of submit().
   void join(PendingUnit* other) { units_.join(pending_, other); }
   // Answers when every earlier unit has finished. REQUIRES: empty().
   void join_all();
@@ -123,6 +124,10 @@ class UnitDraft {
   LaneUnits& units_;
   PendingUnit pending_;
   storage::CommitUnit unit_;
+  // A journal entry holds one message, so a further outbox begins a new part. The committer writes
+  // these earlier parts in one batch with the last.
+  std::vector<std::pair<PendingUnit, storage::CommitUnit>> parts_;
+  bool is_urgent_ = false;
 };
 
 // Drafts changes to several lanes that need not be atomic. Each replicated lane gets its own unit,
