@@ -58,6 +58,7 @@ void ShardCore::begin_turn(Instant now, StoreMillis store_now, WallMillis wall) 
 }
 
 void ShardCore::reload(const ShardSettings& settings) {
+  fleet().flush();  // Unwritten alerts belong to the old definitions.
   static_cast<DeliverySettings&>(settings_) = settings;
   settings_.max_inflight = settings.max_inflight;
   settings_.max_payload_size = settings.max_payload_size;

@@ -206,6 +206,7 @@ ShadowVerdict LaneShadows::update(ShadowName shadow, const AwsMessage& message,
     state.updated_at = now;
     put(shadow, storage::encode_row(state), unit);
   } else {
+    states_.observe_request(draft, patch);
     states_.write(draft, unit);
   }
   Verdict verdict =

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <set>
 #include "broker/rules/report_note.hpp"
+#include "storage/tables/schema.hpp"
 
 namespace naru::broker {
 
@@ -12,8 +13,17 @@ Bytes GuardCheck::check(LaneState& lane, BytesView device, const CommandGuard& g
   const LaneDeviceStates::Draft draft = unwritten != nullptr ? *unwritten : states_.open(device);
   if (draft.is_unreadable) return unreadable_state;
   const auto connection = guard.waits ? presence_.describe(lane, device) : std::nullopt;
+  ConditionContext known{context_.settings.fleet.zones.get(),
+                         rows_.latest(lane, {DeviceRowKind::tags, device}),
+                         rows_.latest(lane, {DeviceRowKind::last_fix, device})};
+  Bytes unwritten_fix;
+  if (const auto& earlier = draft.state.earlier_fix) {
+    const auto stored = find_position({}, known.last_fix_row);
+    unwritten_fix = storage::encode_row(*earlier);
+    if (!stored || earlier->is_better_than(*stored)) known.last_fix_row = &unwritten_fix;
+  }
   Bytes failure = check_guard(guard, device, draft.state.reported, context_.wall,
-                              connection ? connection->connected_at : 0);
+                              connection ? connection->connected_at : 0, known);
   if (!failure.empty() || guard.max_age_s == 0 || doubted_.until == 0 ||
       context_.wall > doubted_.until + guard.max_age_s * 1000)
     return failure;
@@ -22,7 +32,8 @@ Bytes GuardCheck::check(LaneState& lane, BytesView device, const CommandGuard& g
     for (const WallMillis stale : found->second) {
       if (stale <= context_.wall + ReportNote::clock_tolerance) since = std::max(since, stale + 1);
     }
-    if (check_guard(guard, device, draft.state.reported, context_.wall, since).empty()) return {};
+    if (check_guard(guard, device, draft.state.reported, context_.wall, since, known).empty())
+      return {};
   }
   return "the age of the values is not known: they were reported before this node's "
          "clock went back";

@@ -15,9 +15,13 @@ namespace naru::broker {
 
 class GuardCheck {
  public:
-  GuardCheck(const LaneContext& context, const LaneDeviceStates& states,
+  GuardCheck(const LaneContext& context, const DeviceRows& rows, const LaneDeviceStates& states,
              const LaneTelemetry& telemetry, const LanePresence& presence)
-      : context_(context), states_(states), telemetry_(telemetry), presence_(presence) {}
+      : context_(context),
+        rows_(rows),
+        states_(states),
+        telemetry_(telemetry),
+        presence_(presence) {}
 
   // Returns why the guard does not hold now, or an empty string.
   Bytes check(LaneState& lane, BytesView device, const CommandGuard& guard) const;
@@ -36,6 +40,7 @@ class GuardCheck {
   };
 
   const LaneContext& context_;
+  const DeviceRows& rows_;
   const LaneDeviceStates& states_;
   const LaneTelemetry& telemetry_;
   const LanePresence& presence_;

@@ -7,6 +7,7 @@
 #include "broker/device/device_topics.hpp"
 #include "broker/json/device_json.hpp"
 #include "broker/json/json_object_writer.hpp"
+#include "broker/rules/report_note.hpp"
 #include "broker/session/fleet/state_merge.hpp"
 #include "broker/session/hop/state_request.hpp"
 #include "broker/session/leader/lane_clients.hpp"
@@ -57,6 +58,20 @@ StateVerdict LaneDeviceStates::check(const Draft& draft, std::optional<std::uint
   return {};
 }
 
+void LaneDeviceStates::observe(Draft& draft, const SampleNote& sample) {
+  if (!alerts_.is_enabled()) return;
+  if (!draft.watch) draft.watch = alerts_.load(draft.lane, draft.device);
+  alerts_.observe(draft.lane, draft.device, draft.state, sample, *draft.watch);
+}
+
+// A request is never late, even if another node's clock has dated a value slightly ahead.
+void LaneDeviceStates::observe_request(Draft& draft, const StateUpdate& update) {
+  if (update.reported.empty() || !alerts_.is_enabled()) return;
+  const WallMillis newest =
+      newest_time(draft.state.reported.leaves(), context_.wall + ReportNote::clock_tolerance);
+  observe(draft, {{std::max(context_.wall, newest)}});
+}
+
 void LaneDeviceStates::write(Draft& draft, UnitDraft& unit) {
   ++draft.state.version;
   draft.state.updated_at = context_.wall;
@@ -65,6 +80,8 @@ void LaneDeviceStates::write(Draft& draft, UnitDraft& unit) {
   rows_.put(draft.lane, {DeviceRowKind::state, draft.device}, storage::encode_row(draft.state),
             unit);
   replies_.begin_write(draft.device);
+  if (auto watch = std::exchange(draft.watch, std::nullopt))
+    alerts_.store(draft.lane, draft.device, std::move(*watch), unit);
   const Bytes delta = draft.state.delta_json();
   if (delta != draft.old_delta && clients_.find(draft.device) != nullptr) {
     publish_delta(draft.device, draft.state, delta);
@@ -88,6 +105,7 @@ void LaneDeviceStates::forget_last_fix(const Draft& draft, UnitDraft& unit) {
 void LaneDeviceStates::erase_companions(const Draft& draft, UnitDraft& unit) {
   fitness_.store(draft.lane, draft.device, {}, unit);
   forget_last_fix(draft, unit);
+  alerts_.on_state_deleted(draft.lane, draft.device, unit);
 }
 
 void LaneDeviceStates::write_and_announce(Draft& draft, UnitDraft& unit) {
@@ -119,6 +137,8 @@ bool LaneDeviceStates::log_report(const hop::StreamAppend& report, WallMillis ti
   UnitDraft unit{context_.units};
   rows_.change_state(lane, *row, {report.key, version, *edits}, unit);
   replies_.begin_write(report.key);
+  if (alerts_.is_enabled())
+    alerts_.on_logged_report(lane, report.key, describe_sample(report, at), unit);
   acknowledge(report, unit);
   return true;
 }
@@ -158,6 +178,7 @@ StateVerdict LaneDeviceStates::update(BytesView device, const StateUpdate& updat
   UnitDraft unit{context_.units};
   draft.state.earlier_fix.reset();  // An operator who removes a position wants it gone.
   if (can_end_fix(update.reported)) forget_last_fix(draft, unit);
+  observe_request(draft, update);
   write_and_announce(draft, unit);
   unit.request(request);
   unit.submit(true);
@@ -232,8 +253,10 @@ void LaneDeviceStates::on_update(const hop::StreamAppend& append) {
   } else {
     if (append.repeat == Repeat::none) {
       draft.state.merge(*update, context_.wall, StateSection::Order::always_wins);
+      observe_request(draft, *update);
     } else {  // It may have waited while newer values came.
-      merge_message(draft.state, *update, append, 0);
+      const auto at = merge_message(draft.state, *update, append, 0);
+      if (at && !update->reported.empty()) observe(draft, describe_sample(append, *at));
     }
     const StateVerdict verdict = check(draft, update->version);
     if (verdict.status != state_ok) return reject(append, verdict);

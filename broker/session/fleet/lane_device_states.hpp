@@ -16,6 +16,7 @@
 #include "broker/device/state_differ.hpp"
 #include "broker/session/fleet/device_protocol.hpp"
 #include "broker/session/fleet/device_replies.hpp"
+#include "broker/session/fleet/lane_alerts.hpp"
 #include "broker/session/fleet/state_fitness.hpp"
 #include "broker/session/leader/device_rows.hpp"
 
@@ -36,13 +37,14 @@ class LaneDeviceStates {
   };
 
   LaneDeviceStates(LaneContext& context, DeviceRows& rows, const LaneClients& clients,
-                   DeviceReplies& replies, const DeviceProtocols& protocols)
+                   DeviceReplies& replies, const DeviceProtocols& protocols, LaneAlerts& alerts)
       : context_(context),
         rows_(rows),
         clients_(clients),
 
         replies_(replies),
         protocols_(protocols),
+        alerts_(alerts),
         fitness_(context, rows) {}
 
   // Each completes `request`: at once if the status is an error, or else after the commit.
@@ -70,12 +72,18 @@ class LaneDeviceStates {
     DeviceState state;
     Bytes old_delta;
     bool is_unreadable = false;  // Set if the stored row cannot be decoded; check() then fails.
+    std::optional<DeviceWatch> watch{};  // Set by observe(), and stored by write().
   };
 
   static Draft decode(LaneState& lane, BytesView device, const Bytes* row);
   Draft open(BytesView device) const;
   // Returns a status of 200 if the changed document may be stored.
   Verdict check(const Draft& draft, std::optional<std::uint64_t> version);
+  // Call after each merge that has changed reported values, so that alerts and trips see them.
+  void observe(Draft& draft, const SampleNote& sample);
+  // The same for a request that was made just now, and may have no reported values.
+  void observe_request(Draft& draft, const StateUpdate& update);
+  const LaneAlerts& alerts() const { return alerts_; }
   void write(Draft& draft, UnitDraft& unit);
   // Call when the document is deleted. Deletes the rows that belong to it.
   void erase_companions(const Draft& draft, UnitDraft& unit);
@@ -100,6 +108,7 @@ class LaneDeviceStates {
   const LaneClients& clients_;
   DeviceReplies& replies_;
   const DeviceProtocols& protocols_;
+  LaneAlerts& alerts_;
 
   StateFitness fitness_;
   StateDiffer differ_;

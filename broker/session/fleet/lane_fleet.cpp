@@ -29,8 +29,10 @@ LaneFleet::LaneFleet(LaneContext& context, DeviceRows& rows, const LaneClients& 
       replies_(context, publisher),
       presence_(context, rows, clients, streams, outboxes, publisher, enabled_),
       index_(context, clients, presence_),
-      states_(context, rows, clients, replies_, enabled_),
-      telemetry_(context, streams, states_) {}
+      alerts_(context, rows, streams, outboxes, publisher),
+      states_(context, rows, clients, replies_, enabled_, alerts_),
+      telemetry_(context, streams, states_),
+      guards_(context, rows, states_, telemetry_, presence_) {}
 
 void LaneFleet::connect(DeviceProtocols all, DeviceProtocols enabled) {
   all_ = std::move(all);
@@ -61,7 +63,9 @@ void LaneFleet::on(hop::StreamAppend& append) {
 }
 
 void LaneFleet::on_tick() {
+  flush();
   presence_.tick();
+  alerts_.tick();
   states_.fitness().store_deferred();
 }
 
@@ -73,8 +77,11 @@ void LaneFleet::on_connected(const Presence& presence) {
 }
 
 void LaneFleet::on_row_settled(LaneState& lane, DeviceRowName name, bool has_failed) {
+  alerts_.on_row_settled(lane, name, has_failed);
   if (name.kind == DeviceRowKind::presence)
     index_.note_change(lane.lane(), name.id, DeviceIndex::Group::offline);
+  if (name.kind == DeviceRowKind::tags && !has_failed && context_.decides(lane.lane()))
+    commands_.on_state(lane, name.id);
   if (name.kind != DeviceRowKind::state && name.kind != DeviceRowKind::shadow) return;
   replies_.settle(name.device(), has_failed);
   if (has_failed || !context_.decides(lane.lane())) return;

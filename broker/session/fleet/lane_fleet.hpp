@@ -1,7 +1,7 @@
 // broker/session/fleet/lane_fleet.hpp
 //
-// LaneFleet is what a lane's leader does for every device, whatever its protocol: presence, state
-// and the check of guards. It is also the entrance for appends to `$state`.
+// LaneFleet is what a lane's leader does for every device, whatever its protocol: presence, state,
+// alerts and the check of guards. It is also the entrance for appends to `$state`.
 //
 // No IO. Used on one shard. Owned by ShardFleet.
 #pragma once
@@ -25,6 +25,7 @@ class LaneFleet final : public DeviceEvents, public CommandDelivery {
   void on(hop::StreamAppend& append);
 
   LanePresence& presence() { return presence_; }
+  LaneAlerts& alerts() { return alerts_; }
   DeviceIndex& index() { return index_; }
   LaneDeviceStates& states() { return states_; }
   DeviceReplies& replies() { return replies_; }
@@ -32,6 +33,7 @@ class LaneFleet final : public DeviceEvents, public CommandDelivery {
   void on_lane_begun(LaneState& lane) override {
     index_.clear(lane.lane());
     presence_.begin(lane);
+    alerts_.begin(lane);
   }
   void on_tick() override;
   void flush() override { telemetry_.flush(); }
@@ -62,9 +64,10 @@ class LaneFleet final : public DeviceEvents, public CommandDelivery {
   DeviceReplies replies_;
   LanePresence presence_;
   DeviceIndex index_;
+  LaneAlerts alerts_;
   LaneDeviceStates states_;
   LaneTelemetry telemetry_;
-  GuardCheck guards_{context_, states_, telemetry_, presence_};
+  GuardCheck guards_;
 };
 
 }  // namespace naru::broker

@@ -78,11 +78,26 @@ LaneDeviceStates::Verdict LaneTelemetry::merge_samples(OpenDocument& document,
                                                        const hop::StreamAppend& append,
                                                        const Report& report) {
   DeviceState& state = document.draft.state;
-  std::optional<DeviceState> before;  // Kept only if the result can be refused.
-  if (state.version == 0 || document.bytes + report.bytes > state_bytes_max) before = state;
+  std::optional<DeviceWatch>& watch = document.draft.watch;
+  if (!watch && states_.alerts().is_enabled())
+    watch = states_.alerts().load(document.draft.lane, append.key);
+  const WallMillis newest =
+      watch ? newest_time(state.reported.leaves(), context_.wall + ReportNote::clock_tolerance) : 0;
+  std::optional<LaneDeviceStates::Draft> before;  // Kept only if the result can be refused.
+  if (state.version == 0 || document.bytes + report.bytes > state_bytes_max)
+    before.emplace(document.draft);
   bool is_changed = false;
-  for (const Report::Sample& each : report.samples) {
-    is_changed = merge_message(state, each.update, append, each.note.time) || is_changed;
+  std::optional<WallMillis> unobserved;
+  for (std::size_t i = 0; i < report.samples.size(); ++i) {
+    const Report::Sample& each = report.samples[i];
+    if (const auto at = merge_message(state, each.update, append, each.note.time)) {
+      is_changed = true;
+      unobserved = at;
+    }
+    if (watch && unobserved && watch->counts_sample(report, i, *unobserved <= newest)) {
+      states_.observe(document.draft, describe_sample(append, *unobserved));
+      unobserved.reset();
+    }
     document.bytes += each.bytes;
     if (document.bytes > state_bytes_max) document.bytes = state.bytes();
     if (document.bytes > state_bytes_max) break;
@@ -90,7 +105,8 @@ LaneDeviceStates::Verdict LaneTelemetry::merge_samples(OpenDocument& document,
   if (is_changed && before) {
     LaneDeviceStates::Verdict verdict = states_.check(document.draft, std::nullopt);
     if (verdict.status != report_taken) {
-      state = std::move(*before);
+      state = std::move(before->state);
+      watch = std::move(before->watch);
       return verdict;
     }
   }
@@ -132,7 +148,7 @@ LaneDeviceStates::Verdict LaneTelemetry::merge(const hop::StreamAppend& append,
   if (append.reply.number != 0) document->second.replies.push_back(append.reply);
   // A new document must count towards max_devices before the next one is checked.
   if (draft.state.version == 0 || draft.state.delta_json() != draft.old_delta ||
-      states_.is_watched(append.key))
+      states_.is_watched(append.key) || (draft.watch && !draft.watch->events.empty()))
     write(document);
   return {};
 }

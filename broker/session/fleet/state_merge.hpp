@@ -6,8 +6,9 @@
 #pragma once
 
 #include <algorithm>
+#include "broker/alert/device_watch.hpp"
 #include "broker/device/device_state.hpp"
-#include "broker/session/hop/hops_to_lane.hpp"
+#include "broker/session/hop/state_request.hpp"
 
 namespace naru::broker {
 
@@ -38,10 +39,19 @@ inline MessagePlace place_message(DeviceState& state, const hop::StreamAppend& a
   return {message.at, order};
 }
 
-inline bool merge_message(DeviceState& state, const StateUpdate& update,
-                          const hop::StreamAppend& append, WallMillis time) {
+// Returns the time of the values, or nothing if they have changed nothing.
+inline std::optional<WallMillis> merge_message(DeviceState& state, const StateUpdate& update,
+                                               const hop::StreamAppend& append, WallMillis time) {
   const auto [at, order] = place_message(state, append, time);
-  return state.merge(update, at, order);
+  return state.merge(update, at, order) ? std::optional{at} : std::nullopt;
+}
+
+inline SampleNote describe_sample(const hop::StreamAppend& append, WallMillis at) {
+  const storage::MessageView& view = append.message.message->view();
+  return {{at, view.stamp.epoch, view.stamp.publish},
+          view.is_will(),
+          append.repeat != Repeat::none,
+          append.note == resent_report_note};
 }
 
 }  // namespace naru::broker

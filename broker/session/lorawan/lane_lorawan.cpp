@@ -134,6 +134,7 @@ void LaneLorawan::merge_state(const hop::StreamAppend& append, ChirpstackEvent& 
     const bool has_new_values = with_decoded && draft.state.merge(event.decoded, event.at, order);
     if (!draft.state.merge(event.link, event.at, order) && !has_new_values) return;
     if (states_.check(draft, std::nullopt).status == 200) {
+      states_.observe(draft, {{event.at}});
       return states_.write_and_announce(draft, unit);
     }
   }
