@@ -18,6 +18,7 @@ constexpr auto id_column_names =
     std::to_array<BytesView>({"clientid", "deviceid", "thingname", "device", "devices", "deviceno",
                               "deveui", "vehicleid", "id"});
 constexpr std::size_t title_rows_max = 16;
+constexpr std::ptrdiff_t sheet_lines_max = 200'000, sheet_cells_max = 1'000'000;
 
 struct ListRow {
   std::size_t line = 0;
@@ -64,24 +65,69 @@ Result<std::vector<ListRow>> read_list_rows(BytesView text) {
   return rows;
 }
 
+std::optional<std::size_t> id_column_in(const CsvRecord& header) {
+  CsvRecord names;
+  for (const Bytes& cell : header) {
+    names.push_back(fold_case(cell));
+    std::erase_if(names.back(), [](char c) { return c == ' ' || c == '_' || c == '-'; });
+  }
+  for (const BytesView wanted : id_column_names) {
+    const auto found = std::ranges::find(names, wanted);
+    if (found != names.end()) return static_cast<std::size_t>(found - names.begin());
+  }
+  return std::nullopt;
+}
+
 // Rows above the header are titles. An empty row or a wider header must show that they are no ids.
 std::optional<IdColumn> find_id_column(std::span<const ListRow> rows) {
   for (std::size_t i = 0; i < std::min(rows.size(), title_rows_max); ++i) {
     const bool can_be_header = i == 0 || rows[i].line > rows[i - 1].line + 1 ||
                                filled_cells(rows[i]) > filled_cells(rows[0]);
     if (!can_be_header) continue;
-    CsvRecord names;
-    for (const Bytes& cell : rows[i].cells) {
-      names.push_back(fold_case(cell));
-      std::erase_if(names.back(), [](char c) { return c == ' ' || c == '_' || c == '-'; });
-    }
-    for (const BytesView wanted : id_column_names) {
-      const auto found = std::ranges::find(names, wanted);
-      if (found != names.end())
-        return IdColumn{i + 1, static_cast<std::size_t>(found - names.begin())};
-    }
+    if (const auto column = id_column_in(rows[i].cells)) return IdColumn{i + 1, *column};
   }
   return std::nullopt;
+}
+
+// Runs before the text is split, because an empty cell takes 32 times its size in memory.
+Result<void> check_sheet_size(BytesView text) {
+  const std::ptrdiff_t lines = std::ranges::count(text, '\n');
+  if (lines > sheet_lines_max)
+    return Error{Errc::invalid, "it has more than 200,000 lines; split it"};
+  Bytes separators = ",;\t";
+  if (text.starts_with("sep=")) separators += text.substr(4, 1);
+  for (const char separator : separators) {
+    if (lines + std::ranges::count(text, separator) > sheet_cells_max)
+      return Error{Errc::invalid, "it has more than 1,000,000 cells; split it"};
+  }
+  return {};
+}
+
+Result<DeviceSheet> read_sheet(const ListRow& header, std::size_t id_column,
+                               std::span<const ListRow> rows) {
+  const CsvRecord& names = header.cells;
+  DeviceSheet sheet{header.line, {}, {}};
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    if (i != id_column && !names[i].empty()) sheet.columns.push_back(names[i]);
+  }
+  for (const ListRow& row : rows) {
+    if (row.cells == names) continue;  // Joined exports repeat their header.
+    if (row.cells.size() > names.size()) return list_error(row, "has more columns than the header");
+    if (id_column >= row.cells.size() || row.cells[id_column].empty())
+      return list_error(row, "has no device id");
+    const Bytes& device = row.cells[id_column];
+    if (id_column_in({device}))
+      return list_error(row, "is a second header; remove the lines above it, or split the file");
+    CsvRecord cells;
+    for (std::size_t i = 0; i < row.cells.size(); ++i) {
+      if (names[i].empty() && !row.cells[i].empty())
+        return list_error(row, "has a value in a column without a header");
+      if (i != id_column && !names[i].empty()) cells.push_back(row.cells[i]);
+    }
+    cells.resize(used_width(cells));
+    sheet.rows.push_back({row.line, device, std::move(cells)});
+  }
+  return sheet;
 }
 
 }  // namespace
@@ -108,6 +154,24 @@ Result<std::vector<Bytes>> parse_device_ids(BytesView saved) {
     ids.push_back(row.cells[column]);
   }
   return ids;
+}
+
+Result<DeviceSheet> parse_device_sheet(BytesView saved) {
+  const auto text = decode_csv_text(saved);
+  if (!text) return text.error();
+  if (const auto checked = check_sheet_size(*text); !checked) return checked.error();
+  const auto read = read_list_rows(*text);
+  if (!read) return read.error();
+  const std::span<const ListRow> rows{*read};
+  if (rows.empty()) return Error{Errc::invalid, "it is empty; it needs a header and rows"};
+  for (std::size_t i = 0; i < std::min(rows.size(), title_rows_max); ++i) {
+    const auto column = id_column_in(rows[i].cells);
+    if (column && filled_cells(rows[i]) > 1)
+      return read_sheet(rows[i], *column, rows.subspan(i + 1));
+  }
+  return list_error(rows[0],
+                    "is not a valid header; name the column of the ids 'device', and add at least "
+                    "one other column");
 }
 
 }  // namespace naru::broker

@@ -8,6 +8,7 @@
 
 #include "broker/auth/password_file.hpp"
 #include "broker/auth/psk_file.hpp"
+#include "broker/device/tag_sheet.hpp"
 #include "broker/json/device_json.hpp"
 #include "broker/rules/lookup_table.hpp"
 #include "broker/rules/time_text.hpp"
@@ -36,6 +37,18 @@ void read_as_table(BytesView bytes) {
   NARU_CHECK(table ? !table->keys().empty() : !table.error().text.empty());
 }
 
+void read_as_tags(BytesView bytes) {
+  if (const auto tag = parse_tag(bytes)) NARU_CHECK(tag->key + "=" + tag->value == bytes);
+  const auto sheet = TagSheet::parse(bytes);
+  if (!sheet) return;
+  for (const TagSheet::Row& row : sheet->rows) {
+    NARU_CHECK(!row.device.empty() && row.cells.size() <= sheet->columns.size());
+    const TagChange change = sheet->change_of(row);
+    const auto tags = apply_tag_change({}, change);
+    if (tags) NARU_CHECK(check_tags(tags->tags) && *apply_tag_change(*tags, change) == *tags);
+  }
+}
+
 void read_as_payload(BytesView bytes) {
   const auto json = repair_device_json(bytes);
   NARU_CHECK(json ? is_json(*json) : !is_json(bytes));
@@ -60,6 +73,7 @@ void read_as_lines(BytesView bytes) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const naru::BytesView bytes{reinterpret_cast<const char*>(data), size};
   naru::broker::read_as_table(bytes);
+  naru::broker::read_as_tags(bytes);
   naru::broker::read_as_payload(bytes);
   naru::broker::read_as_lines(bytes);
   if (const auto path = naru::transport::file_path_of(bytes)) {
