@@ -15,11 +15,18 @@ namespace http = boost::beast::http;
 constexpr std::uint32_t header_bytes_max = 16 * 1024;
 constexpr std::size_t unparsed_bytes_max = std::size_t{2} * header_bytes_max;
 constexpr std::uint64_t body_bytes_max = std::uint64_t{1024} * 1024;
+constexpr std::uint64_t file_bytes_max = 8 * body_bytes_max;
 constexpr Seconds write_timeout{60};
+
+bool carries_file(BytesView method, BytesView target) {
+  return method == "POST" && target.substr(0, target.find('?')) == "/v1/tags";
+}
 
 HttpResponse response_to_error(const boost::system::error_code& error) {
   if (error == http::error::body_limit) {
-    return refuse(413, "the body is larger than 1 MiB; send less in one request");
+    return refuse(
+        413,
+        "the body is larger than 1 MiB, or 8 MiB for a file of tags; send less in one request");
   }
   if (error == http::error::header_limit || error == http::error::need_more) {
     return refuse(431, "the header is larger than 16 KiB; send shorter paths and headers");
@@ -65,7 +72,7 @@ Bytes chunk_of(BytesView piece) {
 
 HttpExchange::HttpExchange(HttpChannel& channel)
     : channel_(channel),
-      parser_(std::make_unique<RequestParser>(header_bytes_max, body_bytes_max)) {}
+      parser_(std::make_unique<RequestParser>(header_bytes_max, file_bytes_max)) {}
 
 HttpExchange::~HttpExchange() = default;
 
@@ -94,6 +101,13 @@ awaitable<HttpExchange::Failure> HttpExchange::read_header(HttpRequest* request)
   const auto& header = parser_->get();
   request->method = Bytes{header.method_string()};
   request->target = Bytes{header.target()};
+  // An AWS signature is verified only after the body has been read.
+  if (!carries_file(request->method, request->target) ||
+      header[http::field::authorization].starts_with("AWS4-")) {
+    if (parser_->content_length().value_or(0) > body_bytes_max)
+      co_return response_to_error(http::error::body_limit);
+    parser_->body_limit(body_bytes_max);
+  }
   request->headers.accept = Bytes{header[http::field::accept]};
   request->headers.last_event_id = Bytes{header["Last-Event-ID"]};
   request->authorization = Bytes{header[http::field::authorization]};

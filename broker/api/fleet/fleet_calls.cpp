@@ -52,20 +52,6 @@ const std::vector<Bytes>& key_of_each_lane() {
   return keys;
 }
 
-// Follows a change of leader, which is likely during the seconds that a large fleet takes.
-awaitable<std::optional<Json>> call_leader(Control* control, std::size_t lane, Json call) {
-  constexpr std::uint64_t handover_seconds = 2;
-  call["lanes"] = std::vector{lane};
-  const Patience patience{HttpRequest{}, handover_seconds};
-  while (true) {
-    auto calling = call_node(control, control->home_elsewhere(key_of_each_lane()[lane]), call);
-    std::optional<Json> answer = co_await std::move(calling);
-    if (answer || patience.over()) co_return answer;
-    auto moment = Patience::pause();
-    co_await std::move(moment);
-  }
-}
-
 struct LaneGroup {
   std::uint16_t node = 0;
   std::vector<std::size_t> lanes;
@@ -85,6 +71,20 @@ std::vector<LaneGroup> group_lanes(const Control& control) {
 }
 
 }  // namespace
+
+// Follows a change of leader, which is likely during the seconds that a large fleet takes.
+awaitable<std::optional<Json>> call_leader(Control* control, std::size_t lane, Json call) {
+  constexpr std::uint64_t handover_seconds = 2;
+  call["lanes"] = std::vector{lane};
+  const Patience patience{HttpRequest{}, handover_seconds};
+  while (true) {
+    auto calling = call_node(control, control->home_elsewhere(key_of_each_lane()[lane]), call);
+    std::optional<Json> answer = co_await std::move(calling);
+    if (answer || patience.over()) co_return answer;
+    auto moment = Patience::pause();
+    co_await std::move(moment);
+  }
+}
 
 awaitable<std::optional<std::vector<Bytes>>> select_devices(Control* control, Bytes pattern,
                                                             Bytes condition, std::size_t limit) {

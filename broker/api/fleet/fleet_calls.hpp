@@ -15,6 +15,9 @@ namespace naru::broker {
 
 inline constexpr std::size_t selected_id_bytes = 256;
 
+// Sends a request of fleet_answers.hpp to the leader of one lane.
+awaitable<std::optional<Json>> call_leader(Control* control, std::size_t lane, Json call);
+
 // Returns the sorted ids that match the pattern, and whose state satisfies `condition` unless that
 // is empty. Ids that cannot take commands are left out. It stops after more than `limit` ids.
 awaitable<std::optional<std::vector<Bytes>>> select_devices(Control* control, Bytes pattern,

@@ -12,7 +12,8 @@
 namespace naru::broker {
 
 std::optional<HttpResponse> check_json_body(const RouteRow& row, Bytes& body) {
-  if (row.operation.request.empty() || body.empty()) return std::nullopt;
+  if (row.operation.request.empty() || row.operation.request == "csv" || body.empty())
+    return std::nullopt;
   constexpr BytesView utf8_mark = "\xef\xbb\xbf";
   if (body.starts_with(utf8_mark)) body.erase(0, utf8_mark.size());
   const std::optional<Bytes> fault = describe_json_fault(body);

@@ -269,6 +269,7 @@ std::optional<PresenceRow> LanePresence::describe(LaneState& lane, BytesView dev
     row->identity = session.identity;
     end_connection(*row, session.reason, session.changed_wall);
   } else if (lane.devices().find({DeviceRowKind::state, device}) != nullptr ||
+             lane.devices().find({DeviceRowKind::tags, device}) != nullptr ||
              !lane.devices().names_under(DeviceRowKind::shadow, device).empty()) {
     row.emplace();
   }

@@ -1,0 +1,74 @@
+"""Tags from a file, as editors and spreadsheets save it."""
+import json
+
+import pytest
+
+from http_api import client_of, run_naru, with_api
+
+BROKER_SETTINGS = with_api()
+GOOD_ROWS = "device,depot\n" + "".join(f"bad{number},north\n" for number in range(50))
+
+
+@pytest.fixture
+def import_file(broker, tmp_path):
+    def run(content, *words):
+        path = tmp_path / "cars.csv"
+        path.write_bytes(content if isinstance(content, bytes) else content.encode())
+        return run_naru(broker, "devices", "import-tags", path, "--json", *words)
+    return run
+
+
+@pytest.mark.parametrize("content", [
+    "device,home depot,firmware\n007,Köln,1.200",
+    '\ufeff"home\r\ndepot";Client ID;firmware;\r\nKöln;007;1.200;\r\n;;;\r\n',
+    "Devices\n\n,device,home depot,,firmware\n,007, Köln ,,1.200\n",
+    "device,home depot,firmware\n007,Köln,1.200\n" * 2,
+    "id\thome depot\tfirmware\n007\tKöln\t1.200\n".encode("utf-16")])
+def test_cells_are_read_as_written(broker, import_file, content):
+    broker.api("PUT", "/v1/devices/007/tags", {"tags": {}})
+    assert json.loads(import_file(content).stdout)["devices"] == 1
+    assert broker.get("/v1/devices/007")["tags"] == {"home depot": "Köln", "firmware": "1.200"}
+
+
+def test_an_empty_cell_removes_its_tag_and_other_tags_stay(broker, import_file):
+    import_file("device,a,b,c\nm1,1,2,3\nm2,4,,\n")
+    content = "device,a,b\nm1,,5\nm2,4,\nm3,6,\n"
+    counts = {"devices": 3, "changed": 2, "unknown": 1, "keys": ["a", "b"]}
+    assert json.loads(import_file(content, "--dry-run").stdout) == {**counts, "dry_run": True}
+    assert json.loads(import_file(content).stdout) == {**counts, "dry_run": False}
+    assert broker.get("/v1/devices/m1")["tags"] == {"b": "5", "c": "3"}
+
+
+BAD_FILES = {
+    "line 52 ('', 'south') has no device id": GOOD_ROWS + ",south\n",
+    "has other tags in line 2": GOOD_ROWS + "bad0,south\n",
+    "more columns than the header": GOOD_ROWS + "x,south,east\n",
+    "misplaced quote": GOOD_ROWS + 'x,"south\n',
+    "line 52: '3.5E+14' is not a valid device id": GOOD_ROWS + "3.5E+14,south\n",
+    "at most 256 bytes": GOOD_ROWS + "x," + "y" * 257,
+    "second header": GOOD_ROWS + "device,model\n",
+    "line 52: device 'full' would have more than 32 tags": GOOD_ROWS + "full,south\n",
+    "line 52 is not UTF-8": GOOD_ROWS.encode() + b"x,K\xf6ln\n",
+    "1,000,000 cells": GOOD_ROWS + "," * 1_000_000,
+    "8 MiB": GOOD_ROWS + " " * (8 << 20),
+    "not a valid header": "bad0,north\nbad1,south\n",
+    "without a header": "device,,depot\nbad0,x,north\n",
+    "given twice": "device,depot,Depot\nbad0,a,b\n",
+    "no device follows": "device,depot\n",
+    "it is empty": "",
+    "workbook": b"PK\3\4"}
+
+
+@pytest.mark.parametrize("message", BAD_FILES)
+def test_a_bad_file_changes_nothing(broker, import_file, message):
+    broker.api("PUT", "/v1/devices/full/tags", {"tags": {f"k{n}": "v" for n in range(32)}})
+    done = import_file(BAD_FILES[message])
+    assert done.returncode != 0 and message in done.stderr
+    assert broker.get("/v1/devices?prefix=bad")["devices"] == []
+
+
+def test_a_file_beyond_max_devices_changes_nothing(start_broker):
+    broker = start_broker(with_api("max_devices 100"))
+    rows = "device,a\n" + "".join(f"car{number},b\n" for number in range(10_000))
+    assert "max_devices" in client_of(broker).post("/v1/tags", rows.encode()).error(507)
+    assert broker.get("/v1/devices")["devices"] == []
