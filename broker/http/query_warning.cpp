@@ -54,7 +54,7 @@ Bytes query_warning(BytesView target, BytesView known) {
       warnings.push_back("unknown " + subject + " is ignored");
     } else if (const BytesView doubt = doubt_about(name, value); !doubt.empty()) {
       warnings.push_back(subject + Bytes{doubt});
-    } else if (parsed->repeated.contains(name)) {
+    } else if (parsed->repeated.contains(name) && name != "tag") {  // Each tag counts.
       warnings.push_back(subject + " is repeated; only its last value is used");
     }
   }

@@ -57,6 +57,7 @@ Result<Target> parse_target(BytesView target) {
       parsed.repeated.insert(name);
       if (earlier->second != value) parsed.conflicting.insert(name);
     }
+    parsed.parameters.emplace_back(name, value);
     parsed.query.insert_or_assign(std::move(name), std::move(value));
   }
   return parsed;

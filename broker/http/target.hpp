@@ -24,6 +24,7 @@ struct Target {
   Query query;
   std::set<Bytes> repeated;     // Names that occur more than once. `query` has the last value.
   std::set<Bytes> conflicting;  // The repeated names whose values differ.
+  std::vector<std::pair<Bytes, Bytes>> parameters;  // All names and values, in order.
 };
 
 Result<Target> parse_target(BytesView target);

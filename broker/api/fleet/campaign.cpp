@@ -7,6 +7,8 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/access/api_token.hpp"
+#include "broker/api/fleet/device_filter.hpp"
+#include "broker/api/fleet/tag_calls.hpp"
 #include "broker/api/query/command_request.hpp"
 #include "broker/auth/digest.hpp"
 #include "broker/http/json_fields.hpp"
@@ -33,11 +35,30 @@ void read_campaign_command(JsonFields& fields, CampaignPlan& plan) {
                  "a campaign's command can have at most 8 KiB");
 }
 
+// The tags become a part of the stored condition.
+void add_campaign_tags(JsonFields& fields, const Json& object, CampaignPlan& plan) {
+  const auto tags = parse_tags_json(object);
+  if (!tags) return fields.require(false, tags.error().text);
+  fields.require(!tags->empty(), "tags is empty; give a tag, or omit it");
+  // An unset variable must not select all devices without the tag.
+  for (const DeviceTag& tag : *tags) {
+    fields.require(
+        !tag.value.empty(),
+        "tag '" + tag.key +
+            "' has no value; select devices without it by `tag('KEY') is null` in where");
+  }
+  if (fields.error()) return;
+  plan.where = condition_with_tags(*tags, plan.where);
+  if (const auto condition = StateCondition::parse(plan.where); !condition)
+    fields.require(false, "the condition of tags and where: " + condition.error().text);
+}
+
 void read_campaign_target(JsonFields& fields, CampaignRequest& request) {
   const Json* const list = fields.find("devices");
   const auto pattern = fields.text("match"), where = fields.text("where");
-  fields.require((list != nullptr) != (pattern || where),
-                 "give either devices, or match and where, or one of these two");
+  const Json* const tags = fields.find("tags");
+  fields.require((list != nullptr) != (pattern || where || tags != nullptr),
+                 "give either devices, or any of match, where and tags");
   if (list == nullptr) {
     request.plan.pattern = pattern.value_or("*");
     request.plan.where = where.value_or("");
@@ -46,6 +67,7 @@ void read_campaign_target(JsonFields& fields, CampaignRequest& request) {
         "match must be a pattern of 1 to 256 bytes without '/', '+' and '#', such as 'car-*'");
     const auto condition = where ? StateCondition::parse(*where) : StateCondition{};
     fields.require(condition.has_value(), condition ? "" : "where: " + condition.error().text);
+    if (tags != nullptr) add_campaign_tags(fields, *tags, request.plan);
     return;
   }
   fields.require(list->is_array(), "devices must be a list of ids");
@@ -87,7 +109,7 @@ BytesView stage_name(const Campaign& campaign, WallMillis now) {
 }  // namespace
 
 Result<CampaignRequest> parse_campaign(BytesView body) {
-  JsonFields fields{body, "id command devices match where start_at rate abort dry_run",
+  JsonFields fields{body, "id command devices match where tags start_at rate abort dry_run",
                     R"({"command":{"name":"lock"},"match":"car-*"})"};
   CampaignRequest request;
   if (auto id = fields.text("id")) {

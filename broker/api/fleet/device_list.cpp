@@ -7,10 +7,14 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/fleet/position_list.hpp"
+#include "broker/api/fleet/tag_calls.hpp"
+#include "broker/api/query/ask.hpp"
 #include "broker/api/query/page_budget.hpp"
 #include "broker/session/fleet/lane_fleet.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/text/ascii_case.hpp"
+#include "broker/text/take_until.hpp"
+#include "storage/base/options.hpp"
 
 namespace naru::broker {
 namespace {
@@ -18,6 +22,9 @@ namespace {
 using DeviceOrder = DeviceQuery::Order;
 
 constexpr std::size_t rank_digits = 20, search_bytes_max = 64;
+constexpr std::size_t listed_signals_max = 16, signal_name_bytes_max = 128;
+// A filter tests this many devices in one event loop iteration. A node's shards share the steps.
+constexpr std::size_t filter_step_devices = 1'000, filter_steps_per_page = 32;
 
 // A connected device is seen right now, whenever the page is made.
 Bytes position_of(DeviceOrder order, BytesView id, bool is_connected, WallMillis last_seen,
@@ -45,19 +52,63 @@ Json page_json(Json devices, const Bytes* next) {
   return {{"devices", std::move(devices)}, {"next", next != nullptr ? Json(*next) : Json{}}};
 }
 
-// The state counts in part: it is searched for a position, but is not sent.
-std::size_t listing_bytes(ShardCore& core, BytesView id, const Json& device) {
-  const Bytes* const state =
-      core.lanes().lane(cluster::lane_of(id)).devices().find({DeviceRowKind::state, id});
-  const auto* const identity = device.at("identity").get_ptr<const Bytes*>();
-  return id.size() + (identity != nullptr ? identity->size() : 0) +
-         (state != nullptr ? state->size() / 2 : 0);
+Result<std::vector<Bytes>> parse_listed_signals(BytesView text) {
+  std::vector<Bytes> names;
+  while (!text.empty()) {
+    const BytesView name = trim(take_until(text, ','));
+    if (name.empty() || name.size() > signal_name_bytes_max || names.size() == listed_signals_max) {
+      return Error{Errc::invalid,
+                   "signals must be at most 16 names of 1 to 128 bytes, such as speed,gps.lat"};
+    }
+    names.emplace_back(name);
+  }
+  return names;
 }
 
-// Keeps the first devices in the order of a query, and one more if there is one.
+Json listed_signals(const Bytes* row, const std::vector<Bytes>& names) {
+  const Result<DeviceState> state = decode_state(row);
+  Json values;
+  for (const Bytes& name : names) {
+    Json& value = values[name];
+    if (!state) continue;
+    JsonPath path;
+    for (BytesView rest = name; !rest.empty();) path.emplace_back(Bytes{take_until(rest, '.')});
+    Texts texts;
+    const StateLeaves& leaves = state->reported.leaves();
+    JsonSpan found = read_state_field(leaves, path, texts);
+    // The dots can also be a part of one name, as in the Vehicle Signal Specification.
+    if (found.kind == JsonSpan::Kind::missing)
+      found = read_state_field(leaves, {JsonStep{name}}, texts);
+    // With the levels of the page, a deeper value could not be parsed by the node that merges it.
+    const auto nested = parse_json(Bytes{"[[[["}.append(found.raw).append("]]]]"));
+    if (nested && found.kind != JsonSpan::Kind::missing) value = nested->at(0).at(0).at(0).at(0);
+  }
+  return values;
+}
+
+std::size_t tags_and_signals_bytes(const Json& device) {
+  std::size_t bytes = 0;
+  for (const char* const field : {"tags", "signals"}) {
+    const auto found = device.find(field);
+    if (found != device.end() && !found->empty()) bytes += dump(*found).size();
+  }
+  return bytes;
+}
+
+std::size_t listing_bytes(const Json& device) {
+  const auto* const identity = device.at("identity").get_ptr<const Bytes*>();
+  return device.at("id").get_ref<const Bytes&>().size() +
+         (identity != nullptr ? identity->size() : 0) + tags_and_signals_bytes(device);
+}
+
+// Keeps the first devices in the order of a query, and one more if there is one. The filter applies
+// only to these, in finish().
 class PageCollector {
  public:
-  PageCollector(ShardCore& core, const DeviceQuery& query) : core_(core), query_(query) {}
+  PageCollector(ShardCore& core, const DeviceQuery& query)
+      : core_(core),
+        query_(query),
+        capacity_(query.filter.selects_all() ? query.limit : filter_step_devices) {}
 
   // Offers the devices whose rank is not the lowest: those that were seen, or that have a queue.
   void offer_ranked(LaneState& lane) {
@@ -88,13 +139,24 @@ class PageCollector {
   Json finish() {
     Json devices = Json::array();
     PageBudget budget;
+    std::size_t tested = 0;
     const Bytes* last = nullptr;
     for (const auto& [position, id] : ids_) {
-      if (devices.size() == query_.limit || (query_.may_end_early && budget.is_spent())) {
-        return page_json(std::move(devices), last);
+      const bool is_spent = tested == capacity_ || (query_.may_end_early && budget.is_spent());
+      if (devices.size() == query_.limit || is_spent) return page_json(std::move(devices), last);
+      const DeviceTable& table = core_.lanes().lane(cluster::lane_of(id)).devices();
+      const Bytes* const state = table.find({DeviceRowKind::state, id});
+      // The state counts in part: it is decoded, but is not sent.
+      const std::size_t state_bytes = state != nullptr ? state->size() / 2 : 0;
+      if (query_.filter.matches(core_, table, id)) {
+        devices.push_back(device_json(core_, id));
+        if (!query_.signals.empty())
+          devices.back()["signals"] = listed_signals(state, query_.signals);
+        budget.add_entry(state_bytes + listing_bytes(devices.back()));
+      } else if (query_.filter.condition) {
+        budget.add_entry(state_bytes);
       }
-      devices.push_back(device_json(core_, id));
-      budget.add_entry(listing_bytes(core_, id, devices.back()));
+      ++tested;
       last = &position;
     }
     return page_json(std::move(devices), nullptr);
@@ -115,7 +177,7 @@ class PageCollector {
     Bytes position = position_of(query_.order, id, row->connected, row->last_seen, queued);
     if (!can_enter(position)) return;
     ids_.emplace(std::move(position), id);
-    if (ids_.size() > query_.limit + 1) ids_.erase(std::prev(ids_.end()));
+    if (ids_.size() > capacity_ + 1) ids_.erase(std::prev(ids_.end()));
   }
 
   void offer_group(LaneState& lane, Group group) {
@@ -158,7 +220,7 @@ class PageCollector {
   bool matches(BytesView id) const {
     return id.starts_with(query_.prefix) && contains_in_any_case(id, query_.search);
   }
-  bool is_full() const { return ids_.size() > query_.limit; }
+  bool is_full() const { return ids_.size() > capacity_; }
   // REQUIRES: is_full().
   bool is_beyond_page(BytesView position) const { return position >= ids_.rbegin()->first; }
   bool can_enter(BytesView position) const {
@@ -167,6 +229,7 @@ class PageCollector {
 
   ShardCore& core_;
   const DeviceQuery& query_;
+  const std::size_t capacity_;
   std::map<Bytes, Bytes> ids_;  // By position.
 };
 
@@ -192,6 +255,9 @@ Result<DeviceQuery> parse_device_query(const Query& query) {
   if (parsed.search.size() > search_bytes_max) {
     return Error{Errc::invalid, "search can have at most 64 bytes"};
   }
+  auto signals = parse_listed_signals(text_parameter(query, "signals"));
+  if (!signals) return signals.error();
+  parsed.signals = std::move(*signals);
   parsed.after = text_parameter(query, "after");
   parsed.limit = static_cast<std::size_t>(*limit);
   return parsed;
@@ -217,14 +283,33 @@ Json device_json(ShardCore& core, BytesView device) {
   json["disconnect_reason"] = text(has_ended ? disconnect_reason_name(row->reason) : "");
   json["queued"] = queue_depth(core, lane, device);
   json["position"] = position_json(lane.devices(), device);
+  json["tags"] = tags_json(decode_tags(lane.devices().find({DeviceRowKind::tags, device})).tags);
   return json;
 }
 
-Json device_page(ShardCore& core, const DeviceQuery& query) {
-  PageCollector page{core, query};
-  core.lanes().each_lane([&](LaneState& lane) { page.offer_ranked(lane); });
-  core.lanes().each_lane([&](LaneState& lane) { page.offer_unranked(lane); });
-  return page.finish();
+awaitable<Json> device_page(Control* control, std::uint16_t shard, DeviceQuery query) {
+  const std::size_t steps = std::max<std::size_t>(1, filter_steps_per_page / control->shards());
+  Json devices = Json::array();
+  PageBudget budget;
+  for (std::size_t step = 0; step < steps && query.limit != 0 && !budget.is_spent(); ++step) {
+    Question<Json> question = [query](ShardCore& core) {
+      PageCollector page{core, query};
+      core.lanes().each_lane([&](LaneState& lane) { page.offer_ranked(lane); });
+      core.lanes().each_lane([&](LaneState& lane) { page.offer_unranked(lane); });
+      return page.finish();
+    };
+    auto asking = ask<Json>(control, shard, std::move(question));
+    Json part = co_await std::move(asking);
+    if (query.filter.selects_all()) co_return part;
+    for (Json& each : part.at("devices")) {
+      budget.add_entry(listing_bytes(each));
+      devices.push_back(std::move(each));
+      --query.limit;
+    }
+    if (part.at("next").is_null()) co_return page_json(std::move(devices), nullptr);
+    query.after = part.at("next").get<Bytes>();
+  }
+  co_return page_json(std::move(devices), &query.after);
 }
 
 Json merge_devices(const std::vector<Json>& parts, const Query& query) {
@@ -244,11 +329,18 @@ Json merge_devices(const std::vector<Json>& parts, const Query& query) {
     }
   }
   if (end != nullptr) found.erase(found.upper_bound(*end), found.end());
-  const bool has_more = found.size() > wanted.limit;
-  while (found.size() > wanted.limit) found.erase(std::prev(found.end()));
   Json devices = Json::array();
-  for (const auto& [position, device] : found) devices.push_back(*device);
-  return page_json(std::move(devices), has_more ? &found.rbegin()->first : end);
+  PageBudget budget;
+  const Bytes* last = nullptr;
+  for (const auto& [position, device] : found) {
+    if (devices.size() == wanted.limit || budget.is_spent())
+      return page_json(std::move(devices), last);
+    devices.push_back(*device);
+    devices.back().emplace("tags", Json::object());  // A node of an earlier release has none.
+    budget.add_entry(tags_and_signals_bytes(*device));
+    last = &position;
+  }
+  return page_json(std::move(devices), end);
 }
 
 }  // namespace naru::broker

@@ -5,10 +5,12 @@
 // A page is sorted by each device's position: its id, preceded by its rank in other orders. `next`
 // is the last position, so a page needs no state on the server.
 //
-// device_page() runs on a shard, where it seeks in each lane's table and DeviceIndex. The order by
-// queue depth also checks each device that is connected or has a queue. The rest is pure.
+// A shard seeks in each lane's table and DeviceIndex. The order by queue depth also checks each
+// device that is connected or has a queue. A filter has no index, so a page tests a bounded number
+// of devices, and can be short or empty although it has a `next`.
 #pragma once
 
+#include "broker/api/fleet/device_filter.hpp"
 #include "broker/http/reply.hpp"
 #include "broker/session/shard_core.hpp"
 
@@ -19,6 +21,8 @@ struct DeviceQuery {
   Order order = Order::id;
   std::optional<bool> connected;
   Bytes prefix, search, after;
+  DeviceFilter filter;         // Not set by parse_device_query().
+  std::vector<Bytes> signals;  // Names of reported values, with dots between their levels.
   std::size_t limit = 0;
   // Cleared for a node of release 2269cbe4, which would skip devices after a short page.
   bool may_end_early = true;
@@ -27,8 +31,8 @@ Result<DeviceQuery> parse_device_query(const Query& query);
 
 // Returns null if the device is unknown. REQUIRES: the shard has the device's lane.
 Json device_json(ShardCore& core, BytesView device);
-// Returns {"devices": [...], "next": ...}.
-Json device_page(ShardCore& core, const DeviceQuery& query);
+// Returns {"devices": [...], "next": ...} of one shard. A coroutine on shard 0.
+awaitable<Json> device_page(Control* control, std::uint16_t shard, DeviceQuery query);
 // REQUIRES: parse_device_query() accepts the query.
 Json merge_devices(const std::vector<Json>& parts, const Query& query);
 

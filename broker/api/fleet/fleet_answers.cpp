@@ -4,8 +4,9 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/access/api_token.hpp"
-#include "broker/api/fleet/device_list.hpp"
+#include "broker/api/fleet/device_filter.hpp"
 #include "broker/api/fleet/fleet_calls.hpp"
+#include "broker/api/fleet/tag_calls.hpp"
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/command_request.hpp"
 #include "broker/session/fleet/lane_fleet.hpp"
@@ -44,10 +45,10 @@ awaitable<std::optional<Json>> visit_lanes(Control* control, std::vector<LaneId>
 }
 
 LaneVisitor selector(Bytes pattern, const Bytes& condition_text) {
-  std::optional<StateCondition> condition;
-  if (!condition_text.empty()) condition = StateCondition::parse(condition_text).value();
+  DeviceFilter filter;
+  if (!condition_text.empty()) filter.condition = StateCondition::parse(condition_text).value();
 
-  return [pattern = std::move(pattern), condition](ShardCore& core, LaneState& lane, Json& answer) {
+  return [pattern = std::move(pattern), filter](ShardCore& core, LaneState& lane, Json& answer) {
     std::set<BytesView> ids;
     const auto offer = [&](BytesView id) {
       if (id.size() <= selected_id_bytes && matches_device(pattern, id)) ids.insert(id);
@@ -57,11 +58,7 @@ LaneVisitor selector(Bytes pattern, const Bytes& condition_text) {
     for (const auto& presence : core.lanes().present_in(lane.lane())) offer(presence->client_id);
     for (const BytesView id : ids) {
       if (!check_device(id) || !core.fleet().presence().describe(lane, id)) continue;
-      const Bytes* const row =
-          condition ? lane.devices().find({DeviceRowKind::state, id}) : nullptr;
-      const Result<DeviceState> state = decode_state(row);
-      if (!condition || (state && condition->check(id, state->reported).empty()))
-        answer["ids"].push_back(id);
+      if (filter.matches(core, lane.devices(), id)) answer["ids"].push_back(id);
     }
   };
 }
@@ -192,6 +189,7 @@ awaitable<std::optional<Json>> answer_fleet_call(Control* control, Json call) {
   const auto text = [&](const char* name) { return call.at(name).get<Bytes>(); };
   const Bytes op = text("op");
   if (op == "batch") return answer_batch(control, std::move(call));
+  if (op == "tags") return answer_tags_call(control, std::move(call));
   if (op == "denial") return answer_denial(control, text("client_id"), text("topic"));
   auto lanes = call.at("lanes").get<std::vector<LaneId>>();
   if (op == "select") {

@@ -7,6 +7,7 @@
 //   count    lanes, id                        counts by state, scanned
 //   batch    action, id, request, devices     outcomes: null or [state, at, result] for each device
 //   denial   client_id, topic                 denial
+//   tags     keys, rows, dry_run, reserved    the status and counts of a TagVerdict
 //
 // A batch with `find_unknown` also gets `unknown`: the places of the ids that are no known device.
 // Release 2269cbe4 ignores that field.

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/fleet/campaign_runner.hpp"
+#include "broker/api/fleet/device_filter.hpp"
 #include "broker/api/query/command_request.hpp"
 #include "broker/api/query/control.hpp"
 #include "broker/api/v1/memory_check.hpp"
@@ -149,6 +150,9 @@ Answer post_campaign(Call call) {
     HttpResponse response = co_await std::move(repeating);
     co_return response;
   }
+  auto resolving = refuse_unknown_zones(call.control, request->plan.where);
+  std::optional<HttpResponse> refusal = co_await std::move(resolving);
+  if (refusal) co_return std::move(*refusal);
   campaign->digest = digest;
   campaign->plan = request->plan;
   auto checking = find_unknown_devices(call.control, request->devices);

@@ -38,16 +38,23 @@ HttpResponse no_such_device(BytesView device) {
 
 }  // namespace
 
-// GET /v1/devices?connected=&prefix=&search=&sort=&limit=&after=
+// GET /v1/devices?connected=&prefix=&search=&where=&tag=&signals=&sort=&limit=&after=
 Answer list_devices(Call call) {
   auto query = parse_device_query(call.request.query);
   if (!query) co_return refuse(query.error());
   query->may_end_early = !piece_request(call.request).is_whole;
-  Question<Json> question = [wanted = std::move(*query)](ShardCore& core) {
-    return device_page(core, wanted);
-  };
-  auto asking = ask_all<Json>(call.control, std::move(question));
-  const std::vector<Json> parts = co_await std::move(asking);
+  auto filter = parse_device_filter(call.request.target);
+  if (!filter) co_return refuse(filter.error());
+  query->filter = std::move(*filter);
+  auto resolving = refuse_unknown_zones(call.control, text_parameter(call.request.query, "where"));
+  std::optional<HttpResponse> refusal = co_await std::move(resolving);
+  if (refusal) co_return std::move(*refusal);
+  std::vector<Json> parts;
+  for (std::uint16_t shard = 0; shard < call.control->shards(); ++shard) {
+    auto listing = device_page(call.control, shard, *query);
+    Json part = co_await std::move(listing);
+    parts.push_back(std::move(part));
+  }
   co_return reply(merge_devices(parts, call.request.query));
 }
 

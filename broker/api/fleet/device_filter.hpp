@@ -1,0 +1,32 @@
+// broker/api/fleet/device_filter.hpp
+//
+// DeviceFilter selects devices by their committed tags and state, for the list and for campaigns.
+//
+// A value. matches() runs on the shard of the device's lane.
+#pragma once
+
+#include "broker/device/device_tags.hpp"
+#include "broker/device/state_condition.hpp"
+#include "broker/http/reply.hpp"
+#include "broker/session/shard_core.hpp"
+
+namespace naru::broker {
+
+struct DeviceFilter {
+  std::vector<DeviceTag>
+      tags;  // All must be equal. An empty value selects devices without the tag.
+  std::optional<StateCondition> condition;
+
+  bool selects_all() const { return tags.empty() && !condition; }
+  bool matches(const ShardCore& core, const DeviceTable& devices, BytesView device) const;
+};
+
+// Reads `where` and each `tag` from the target of a request.
+Result<DeviceFilter> parse_device_filter(BytesView target);
+// Returns a condition that selects the devices with these tags for which `where` holds.
+// REQUIRES: no value is empty, and `where` is empty or a valid condition.
+Bytes condition_with_tags(const std::vector<DeviceTag>& tags, const Bytes& where);
+// Returns a refusal if the condition names a zone that is not defined. A coroutine on shard 0.
+awaitable<std::optional<HttpResponse>> refuse_unknown_zones(Control* control, Bytes where);
+
+}  // namespace naru::broker
