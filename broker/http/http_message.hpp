@@ -24,6 +24,7 @@ struct HttpPeer {
 // What the caller's credential permits. Empty on the API's Unix socket, which permits everything.
 struct HttpGrant {
   Bytes role, devices;
+  std::vector<Bytes> commands{}, groups{};  // As in ApiToken.
 };
 
 struct RequestHeaders {

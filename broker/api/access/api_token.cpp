@@ -7,14 +7,13 @@
 
 #include "broker/auth/digest.hpp"
 #include "broker/http/json_fields.hpp"
-#include "broker/mqtt/topics.hpp"
 #include "broker/text/hex.hpp"
 #include "storage/base/base64.hpp"
 
 namespace naru::broker {
 namespace {
 
-constexpr std::size_t token_name_bytes = 64, device_pattern_bytes = 256, token_random_bytes = 32;
+constexpr std::size_t token_name_bytes = 64, token_random_bytes = 32;
 constexpr std::size_t aws_secret_bytes = 30;  // 40 characters, as in AWS.
 constexpr std::uint64_t token_lifetime_max_s = 3'660ULL * 24 * 3600;
 
@@ -30,10 +29,35 @@ bool is_token_name(BytesView name) {
          std::ranges::all_of(name, is_allowed);
 }
 
+std::vector<Bytes> read_name_list(JsonFields& fields, const char* field) {
+  constexpr std::size_t names_max = 32, name_bytes_max = 256;
+  const Json* const list = fields.find(field);
+  if (list == nullptr) return {};
+  const auto is_name = [](const Json& each) {
+    const auto* const text = each.get_ptr<const Bytes*>();
+    return text != nullptr && !text->empty() && text->size() <= name_bytes_max &&
+           text->find('*') == Bytes::npos;
+  };
+  const bool is_valid = list->is_array() && !list->empty() && list->size() <= names_max &&
+                        std::all_of(list->begin(), list->end(), is_name);
+  fields.require(
+      is_valid, Bytes{field} +
+                    " must be a list of 1 to 32 names of 1 to 256 bytes, without the wildcard '*'");
+  return is_valid ? list->get<std::vector<Bytes>>() : std::vector<Bytes>{};
+}
+
+void read_command_limit(JsonFields& fields, ApiToken& token) {
+  token.commands = read_name_list(fields, "commands");
+  token.groups = read_name_list(fields, "groups");
+  fields.require(token.commands.empty() || token.role == Role::commander,
+                 "commands needs the role commander");
+  fields.require(token.groups.empty() || !token.commands.empty(), "groups needs commands");
+}
+
 }  // namespace
 
 Result<ApiToken> parse_token_request(BytesView body, WallMillis now) {
-  JsonFields fields{body, "name role devices expires_s aws",
+  JsonFields fields{body, "name role devices expires_s aws commands groups",
                     R"({"name":"backend","role":"viewer"})"};
   ApiToken token;
   token.name = fields.text("name").value_or("");
@@ -48,6 +72,7 @@ Result<ApiToken> parse_token_request(BytesView body, WallMillis now) {
                    "'car-*'");
     token.devices = std::move(*devices);
   }
+  read_command_limit(fields, token);
   if (fields.flag("aws").value_or(false))
     token.aws_secret = encode_base64(random_bytes(aws_secret_bytes));
   token.created_at = now;
@@ -71,6 +96,8 @@ Json token_json(const ApiToken& token) {
             {"created_at", token.created_at},
             {"expires_at", token.expires_at == 0 ? Json{} : Json(token.expires_at)}};
   if (!token.aws_secret.empty()) json["aws_access_key_id"] = token.aws_key_id();
+  if (!token.commands.empty()) json["commands"] = token.commands;
+  if (!token.groups.empty()) json["groups"] = token.groups;
   return json;
 }
 
@@ -86,7 +113,8 @@ Bytes encode_token_record(const ApiToken& token) {
 // An unknown field may be a restriction that a later release has added.
 std::optional<ApiToken> decode_token_record(BytesView name, BytesView value) {
   constexpr WallMillis latest = ~WallMillis{0};
-  JsonFields fields{value, "role devices created_at expires_at sha256 aws_secret", {}};
+  JsonFields fields{
+      value, "role devices created_at expires_at sha256 aws_secret commands groups", {}};
   ApiToken token{Bytes{name},
                  parse_role(fields.text("role").value_or("")).value_or(Role::none),
                  fields.text("devices").value_or(""),
@@ -94,29 +122,9 @@ std::optional<ApiToken> decode_token_record(BytesView name, BytesView value) {
                  fields.number("expires_at", 1, latest).value_or(0),
                  decode_base64(fields.text("sha256").value_or("")).value_or(""),
                  fields.text("aws_secret").value_or("")};
+  read_command_limit(fields, token);
   const bool is_whole = token.role != Role::none && token.digest.size() == sha256_bytes;
   return is_whole && !fields.error() ? std::optional{std::move(token)} : std::nullopt;
-}
-
-bool is_device_pattern(BytesView pattern) {
-  return !pattern.empty() && pattern.size() <= device_pattern_bytes && mqtt::valid_utf8(pattern) &&
-         pattern.find_first_of("/+#") == BytesView::npos;
-}
-
-bool matches_device(BytesView pattern, BytesView device) {
-  const std::size_t first = pattern.find('*');
-  if (first == BytesView::npos) return pattern == device;
-  if (!device.starts_with(pattern.substr(0, first))) return false;
-  device.remove_prefix(first);
-  pattern.remove_prefix(first + 1);
-  // The earliest match of each inner part leaves the most for the parts after it.
-  for (std::size_t star = pattern.find('*'); star != BytesView::npos; star = pattern.find('*')) {
-    const std::size_t found = device.find(pattern.substr(0, star));
-    if (found == BytesView::npos) return false;
-    device.remove_prefix(found + star);
-    pattern.remove_prefix(star + 1);
-  }
-  return device.ends_with(pattern);
 }
 
 }  // namespace naru::broker

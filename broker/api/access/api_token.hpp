@@ -1,6 +1,6 @@
 // broker/api/access/api_token.hpp
 //
-// API tokens: the request that creates one, its record, and its device pattern.
+// API tokens: the request that creates one, and its record.
 //
 // A token is "naru_" and 256 random bits. Only its SHA-256 is stored. A slow hash would add
 // nothing, because no one can guess that many bits. The record is JSON:
@@ -10,10 +10,16 @@
 // A token can also have an AWS access key. Verifying a signature needs that key's secret, so the
 // record then has it in "aws_secret".
 //
+// Only a token that is limited to command names has "commands". An earlier release rejects a record
+// with an unknown field, so it never takes such a token for an unlimited one.
+//
 // No IO. Any thread.
 #pragma once
 
+#include <vector>
+
 #include "broker/auth/role.hpp"
+#include "broker/device/device_pattern.hpp"
 #include "broker/http/json_text.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/base/result.hpp"
@@ -28,9 +34,11 @@ struct ApiToken {
   Role role = Role::none;
   Bytes devices;  // A pattern; empty if the token is not limited to devices.
   WallMillis created_at = 0;
-  WallMillis expires_at = 0;  // 0 if it does not expire.
-  Bytes digest;               // SHA-256 of the secret.
-  Bytes aws_secret{};         // Empty unless the token has an AWS access key.
+  WallMillis expires_at = 0;      // 0 if it does not expire.
+  Bytes digest;                   // SHA-256 of the secret.
+  Bytes aws_secret{};             // Empty unless the token has an AWS access key.
+  std::vector<Bytes> commands{};  // The names that it may send; empty if it is not limited to any.
+  std::vector<Bytes> groups{};    // The groups that these commands may have.
 
   Bytes aws_key_id() const;
 };
@@ -44,9 +52,5 @@ Bytes encode_token_record(const ApiToken& token);
 std::optional<ApiToken> decode_token_record(BytesView name, BytesView value);
 // Returns the public fields.
 Json token_json(const ApiToken& token);
-
-bool is_device_pattern(BytesView pattern);
-// `*` matches any number of characters, and every other character matches itself.
-bool matches_device(BytesView pattern, BytesView device);
 
 }  // namespace naru::broker

@@ -137,7 +137,12 @@ Result<Principal> Authenticator::principal_of(const ApiToken& token, WallMillis 
   if (token.expires_at != 0 && now >= token.expires_at) {
     return wrong_credential("token '" + token.name + "' has expired; create a new one");
   }
-  return Principal{"token:" + token.name, token.role, token.devices, mirror_.is_stale()};
+  return Principal{.name = "token:" + token.name,
+                   .role = token.role,
+                   .devices = token.devices,
+                   .is_stale = mirror_.is_stale(),
+                   .commands = token.commands,
+                   .groups = token.groups};
 }
 
 Result<Principal> Authenticator::check_jwt(BytesView token, WallMillis now, bool may_verify) {

@@ -20,6 +20,7 @@ struct Principal {
   Bytes devices;                // As ApiToken::devices.
   bool is_stale = false;        // Set if this node may have missed the token's revocation.
   bool has_no_devices = false;  // Set if a JWT lacks the claim of jwt_devices_claim.
+  std::vector<Bytes> commands{}, groups{};  // As in ApiToken.
 };
 
 class Authenticator {

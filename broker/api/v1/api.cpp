@@ -6,6 +6,7 @@
 
 #include "broker/api/access/audit_log.hpp"
 #include "broker/api/v1/change_scope.hpp"
+#include "broker/api/v1/command_limit.hpp"
 #include "broker/api/v1/format_check.hpp"
 #include "broker/api/v1/json_body.hpp"
 #include "broker/http/query_warning.hpp"
@@ -108,6 +109,11 @@ Answer dispatch(Call call, AuditLog* audit) {
   const LocalSteps steps = call.request.passed_on ? LocalSteps{} : row.steps;
   if (steps.before != nullptr) {
     if (auto refusal = steps.before(call.request)) co_return std::move(*refusal);
+  }
+  if (!malformed) {
+    auto limiting = refuse_unlisted_command(&call, &row);
+    std::optional<HttpResponse> forbidden = co_await std::move(limiting);
+    if (forbidden) co_return std::move(*forbidden);
   }
   auto checking = refuse_later_format(&call, &row);
   std::optional<HttpResponse> unsupported = co_await std::move(checking);

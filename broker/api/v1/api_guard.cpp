@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "broker/api/query/control.hpp"
+#include "broker/api/v1/command_limit.hpp"
 #include "storage/base/log.hpp"
 #include "storage/base/options.hpp"
 
@@ -89,7 +90,8 @@ std::optional<HttpResponse> ApiGuard::admit(HttpRequest& request, const RouteRow
     if (auto refusal = authorize(request, *row, principal)) return refusal;
   }
   request.caller = std::move(principal.name);
-  request.grant = {Bytes{name_of(principal.role)}, std::move(principal.devices)};
+  request.grant = {Bytes{name_of(principal.role)}, std::move(principal.devices),
+                   std::move(principal.commands), std::move(principal.groups)};
   return std::nullopt;
 }
 
@@ -130,7 +132,16 @@ std::optional<HttpResponse> ApiGuard::authorize(const HttpRequest& request, cons
                 "this call needs the role " + Bytes{name_of(needed)} + ", and " + principal.name +
                     " has the role " + Bytes{name_of(principal.role)});
   }
-  if (!principal.devices.empty() && row.route != get_openapi && row.route != get_identity) {
+  if (!principal.commands.empty() && !is_open_to_command_tokens(row)) {
+    return deny(
+        request, 403,
+        principal.name +
+            " is limited to command names; it can only read, and send or cancel those commands");
+  }
+  // The list of open alerts applies the pattern itself.
+  const bool suits_any_pattern =
+      row.route == get_openapi || row.route == get_identity || row.route == list_open_alerts;
+  if (!principal.devices.empty() && !suits_any_pattern) {
     const Bytes limit = principal.name + " is limited to the devices '" + principal.devices + "'";
     if (!row.names_device()) {
       return deny(request, 403, limit + ", and this call is not about one device");

@@ -68,10 +68,13 @@ Answer revoke_token(Call call) {
 
 // GET /v1/identity
 Answer get_identity(Call call) {
-  const auto& [role, devices] = call.request.grant;
-  co_return reply(Json{{"caller", call.request.caller},
-                       {"role", role.empty() ? "admin" : role},
-                       {"devices", devices.empty() ? Json{} : Json(devices)}});
+  const HttpGrant& grant = call.request.grant;
+  Json identity{{"caller", call.request.caller},
+                {"role", grant.role.empty() ? "admin" : grant.role},
+                {"devices", grant.devices.empty() ? Json{} : Json(grant.devices)}};
+  if (!grant.commands.empty()) identity["commands"] = grant.commands;
+  if (!grant.groups.empty()) identity["groups"] = grant.groups;
+  co_return reply(identity);
 }
 
 }  // namespace naru::broker

@@ -85,6 +85,14 @@ def test_bad_calls_raise_the_exceptions_of_aws(backend):
         assert error_of(backend.update_thing_shadow, thingName="car", payload=payload) == error
 
 
+def test_a_key_that_is_limited_to_commands_can_only_read(broker, backend):
+    backend.update_thing_shadow(thingName="rental", payload=STATE)
+    with iot_data(broker, create_access_key(broker, "renter", commands=["lock"])) as renter:
+        assert json.load(renter.get_thing_shadow(thingName="rental")["payload"])["version"] == 1
+        assert error_of(renter.publish, topic="cmd/rental/unlock") == "ForbiddenException"
+        assert error_of(renter.update_thing_shadow, thingName="rental", payload=STATE) == "ForbiddenException"
+
+
 def test_a_key_has_the_role_and_devices_of_its_token(broker):
     with iot_data(broker, create_access_key(broker, "vans", devices="van-*")) as vans:
         vans.update_thing_shadow(thingName="van-1", payload=STATE)

@@ -3,6 +3,8 @@
 
 #include <CLI/CLI.hpp>
 
+#include "broker/text/take_until.hpp"
+#include "storage/base/options.hpp"
 #include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
@@ -13,14 +15,22 @@ namespace naru::tools {
 namespace {
 
 struct TokenOptions {
-  std::string name, role, devices;
+  std::string name, role, devices, commands, groups;
   std::uint64_t expires_s = 0;
   bool aws = false;
 };
 
+Json split_token_names(std::string_view text) {
+  Json names = Json::array();
+  while (!text.empty()) names.push_back(trim(broker::take_until(text, ',')));
+  return names;
+}
+
 Outcome create_token(ControlClient& broker, bool json, const TokenOptions& options) {
   Json body{{"name", options.name}, {"role", options.role}};
   if (!options.devices.empty()) body["devices"] = options.devices;
+  if (!options.commands.empty()) body["commands"] = split_token_names(options.commands);
+  if (!options.groups.empty()) body["groups"] = split_token_names(options.groups);
   if (options.expires_s != 0) body["expires_s"] = options.expires_s;
   if (options.aws) body["aws"] = true;
   const auto token = broker.call({.method = "POST",
@@ -51,7 +61,8 @@ Outcome list_tokens(ControlClient& broker, bool json) {
               {"ROLE", "role"},
               {"DEVICES", "devices"},
               {"CREATED", "created_at"},
-              {"EXPIRES", "expires_at"}},
+              {"EXPIRES", "expires_at"},
+              {"COMMANDS", "commands"}},
              json);
   return ExitCode::done;
 }
@@ -87,6 +98,15 @@ void add_token_command(CLI::App& app, Invocation& invocation) {
       .add_option("--devices", options->devices,
                   "Permit only calls about one device whose id matches; * is any text")
       ->type_name("PATTERN")
+      ->check(refuse_empty);
+  create
+      .add_option("--commands", options->commands,
+                  "Permit only reading and these commands, such as lock,unlock")
+      ->type_name("NAMES")
+      ->check(refuse_empty);
+  create
+      .add_option("--groups", options->groups, "Permit these groups for the commands of --commands")
+      ->type_name("NAMES")
       ->check(refuse_empty);
   create.add_option("--expires", options->expires_s, "Lifetime, such as 90d (default: unlimited)")
       ->type_name("DURATION")
