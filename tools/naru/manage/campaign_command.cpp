@@ -16,6 +16,7 @@
 #include "tools/naru/cli/file_argument.hpp"
 #include "tools/naru/cli/pages.hpp"
 #include "tools/naru/cli/time_argument.hpp"
+#include "tools/naru/manage/tags_command.hpp"
 
 namespace naru::tools {
 namespace {
@@ -174,6 +175,12 @@ void add_campaign_options(CLI::App& send, CampaignOptions& options) {
       ->type_name("CONDITION")
       ->check(refuse_empty)
       ->excludes(list);
+  send.add_option("--tag", options.tags,
+                  "Like --match, but only for devices with this tag; can be repeated")
+      ->type_name("KEY=VALUE")
+      ->allow_extra_args(false)
+      ->check(refuse_empty)
+      ->excludes(list);
   send.add_option("--start", options.start,
                   "Start the campaign at this time, or after a delay such as +10m")
       ->type_name("TIME")
@@ -203,6 +210,9 @@ Outcome start_campaign(ControlClient& broker, const CampaignOptions& options, Ca
     body["match"] = start.target;
   }
   if (!options.where.empty()) body["where"] = options.where;
+  const auto tags = parse_tag_arguments(options.tags);
+  if (!tags) return tags.error();
+  if (!tags->empty()) body["tags"] = *tags;
   if (options.rate != 0) body["rate"] = options.rate;
   if (options.abort_percent != 0) body["abort"]["failed_percent"] = options.abort_percent;
   if (options.abort_min_results != 0) body["abort"]["min_results"] = options.abort_min_results;

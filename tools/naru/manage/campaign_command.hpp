@@ -12,9 +12,10 @@ namespace naru::tools {
 struct CampaignOptions {
   bool is_pattern = false, is_list = false, is_dry_run = false;
   std::string where, start;
+  std::vector<std::string> tags;
   std::uint64_t rate = 0, abort_percent = 0, abort_min_results = 0;
 
-  bool is_campaign() const { return is_pattern || is_list || !where.empty(); }
+  bool is_campaign() const { return is_pattern || is_list || !where.empty() || !tags.empty(); }
   bool has_campaign_flags() const {
     return is_dry_run || !start.empty() || rate != 0 || abort_percent != 0;
   }

@@ -7,15 +7,18 @@
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/pages.hpp"
+#include "tools/naru/manage/erase_command.hpp"
+#include "tools/naru/manage/tags_command.hpp"
 
 namespace naru::tools {
 namespace {
 
 struct DevicesOptions {
-  std::string device, prefix, sort, desired, reported;
+  std::string device, prefix, sort, desired, reported, where, signals;
+  std::vector<std::string> tags;
   std::uint64_t limit = no_limit;
   std::optional<std::uint64_t> version;
-  bool connected = false, offline = false, deletes = false;
+  bool connected = false, offline = false, deletes = false, shows_tags = false;
 };
 
 constexpr const char* devices_remedy = "`naru devices list` lists them";
@@ -25,18 +28,23 @@ Outcome list_devices(ControlClient& broker, bool json, const DevicesOptions& opt
       "/v1/devices?prefix=" + percent_encode(options.prefix) + "&sort=" + options.sort + "&";
   if (options.connected || options.offline)
     path += options.connected ? "connected=true&" : "connected=false&";
+  for (const std::string& tag : options.tags)
+    path.append("tag=").append(percent_encode(tag)).append("&");
+  if (!options.where.empty()) path += "where=" + percent_encode(options.where) + "&";
+  if (!options.signals.empty()) path += "signals=" + percent_encode(options.signals) + "&";
   const auto devices =
       collect_pages(broker, {.path = path, .name = "devices", .limit = options.limit});
   if (!devices) return devices.error();
-  print_list(*devices,
-             {{"DEVICE", "id"},
-              {"CONNECTED", "connected"},
-              {"LAST SEEN", "last_seen"},
-              {"REASON", "disconnect_reason"},
-              {"ADDRESS", "address"},
-              {"IDENTITY", "identity"},
-              {"QUEUED", "queued"}},
-             json);
+  const bool selects = !options.tags.empty() || !options.where.empty();
+  if (selects && !devices->empty() && !devices->front().contains("tags"))
+    return Error{Errc::refused, "this broker ignores --tag and --where; upgrade it"};
+  std::vector<Column> columns{{"DEVICE", "id"},           {"CONNECTED", "connected"},
+                              {"LAST SEEN", "last_seen"}, {"REASON", "disconnect_reason"},
+                              {"ADDRESS", "address"},     {"IDENTITY", "identity"},
+                              {"QUEUED", "queued"}};
+  if (options.shows_tags) columns.push_back({"TAGS", "tags"});
+  if (!options.signals.empty()) columns.push_back({"SIGNALS", "signals"});
+  print_list(*devices, columns, json);
   return ExitCode::done;
 }
 
@@ -76,8 +84,9 @@ Outcome run_state(ControlClient& broker, bool json, const DevicesOptions& option
 }  // namespace
 
 void add_devices_command(CLI::App& app, Invocation& invocation) {
-  CLI::App& devices = add_command_group(
-      app, "devices", "List devices, and read or change their state", "devices list --offline");
+  CLI::App& devices =
+      add_command_group(app, "devices", "List devices, and read or change their state and tags",
+                        "devices list --offline");
   const auto options = std::make_shared<DevicesOptions>();
   const auto add_device = [&](CLI::App& command) {
     command.add_option("device", options->device, "The device's client id")
@@ -93,6 +102,19 @@ void add_devices_command(CLI::App& app, Invocation& invocation) {
       list.add_flag("--connected", options->connected, "List only connected devices");
   list.add_flag("--offline", options->offline, "List only offline devices")->excludes(connected);
   list.add_option("--prefix", options->prefix, "List only ids that begin with this");
+  list.add_option("--tag", options->tags, "List only devices with this tag; can be repeated")
+      ->type_name("KEY=VALUE")
+      ->allow_extra_args(false)
+      ->check(refuse_empty);
+  list.add_option("--where", options->where,
+                  "List only devices whose reported state satisfies this")
+      ->type_name("CONDITION")
+      ->check(refuse_empty);
+  list.add_option("--signals", options->signals,
+                  "Show these reported values, such as speed,battery")
+      ->type_name("NAMES")
+      ->check(refuse_empty);
+  list.add_flag("--show-tags", options->shows_tags, "Show the tags of each device");
   list.add_option("--sort", options->sort,
                   "Sort by id, or by last_seen or queued with the highest first")
       ->check(CLI::IsMember({"id", "last_seen", "queued"}));
@@ -120,6 +142,8 @@ void add_devices_command(CLI::App& app, Invocation& invocation) {
   state
       .add_option("--if-version", options->version, "Change the state only if it has this version")
       ->excludes(deletes);
+  add_tags_commands(devices, invocation);
+  add_erase_command(devices, invocation);
 }
 
 }  // namespace naru::tools

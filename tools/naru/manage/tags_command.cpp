@@ -1,0 +1,100 @@
+// tools/naru/manage/tags_command.cpp
+#include "tools/naru/manage/tags_command.hpp"
+
+#include <CLI/CLI.hpp>
+
+#include "broker/device/tag_change.hpp"
+#include "broker/text/csv_table.hpp"
+#include "tools/naru/cli/argument_checks.hpp"
+#include "tools/naru/cli/file_argument.hpp"
+
+namespace naru::tools {
+namespace {
+
+constexpr Millis tag_import_time{300'000};
+
+struct TagsOptions {
+  std::string device, file;
+  std::vector<std::string> tags;
+  bool replaces = false, is_dry_run = false;
+};
+
+Outcome run_tags(ControlClient& broker, bool json, const TagsOptions& options) {
+  ControlClient::Request request{.path = "/v1/devices/" + percent_encode(options.device) + "/tags"};
+  if (options.replaces || !options.tags.empty()) {
+    const auto tags = parse_tag_arguments(options.tags);
+    if (!tags) return tags.error();
+    request.method = options.replaces ? "PUT" : "PATCH";
+    request.body = json_text(Json{{"tags", *tags}});
+  }
+  const auto answer = broker.call(request);
+  if (!answer) return answer.error();
+  if (json) {
+    print_json(*answer);
+    return ExitCode::done;
+  }
+  Table table{Table::Row{"KEY", "VALUE"}};
+  for (const auto& [key, value] : answer->at("tags").items()) table.add({key, cell(value)});
+  print(table.text(output_shape(json)));
+  return ExitCode::done;
+}
+
+Outcome import_tags(ControlClient& broker, bool json, const TagsOptions& options) {
+  auto saved = read_file(options.file);
+  if (!saved) return saved.error();
+  const auto answer =
+      broker.call({.method = "POST",
+                   .path = options.is_dry_run ? "/v1/tags?dry_run=true" : "/v1/tags",
+                   .body = std::move(*saved),
+                   .limit = tag_import_time});
+  if (!answer) return Error{answer.error().code, options.file + ": " + answer.error().text};
+  if (json) {
+    print_json(*answer);
+    return ExitCode::done;
+  }
+  print((options.is_dry_run ? "would change " : "changed ") + member_cell(*answer, "changed") +
+        " of " + member_cell(*answer, "devices") +
+        " devices; new to the broker: " + member_cell(*answer, "unknown") +
+        "; keys: " + broker::list_cells(answer->at("keys").get<std::vector<std::string>>()) + "\n");
+  return ExitCode::done;
+}
+
+}  // namespace
+
+Result<Json> parse_tag_arguments(const std::vector<std::string>& arguments) {
+  std::vector<broker::DeviceTag> tags;
+  Json object = Json::object();
+  for (const std::string& argument : arguments) {
+    auto tag = broker::parse_tag(argument);
+    if (!tag) return tag.error();
+    object[tag->key] = tag->value;
+    tags.push_back(std::move(*tag));
+  }
+  if (const auto checked = broker::check_tags(tags); !checked) return checked.error();
+  return object;
+}
+
+void add_tags_commands(CLI::App& devices, Invocation& invocation) {
+  const auto options = std::make_shared<TagsOptions>();
+  CLI::App& tags =
+      add_api_command(devices, invocation,
+                      {"tags", "Show or change the tags of a device",
+                       "devices tags car-0001 depot=north", with_options(run_tags, options)});
+  tags.add_option("device", options->device, "The device's client id")
+      ->required()
+      ->check(refuse_empty);
+  tags.add_option("tags", options->tags, "Set these tags; an empty value removes one")
+      ->type_name("KEY=VALUE");
+  tags.add_flag("--replace", options->replaces, "Remove all other tags");
+
+  CLI::App& sheet = add_api_command(
+      devices, invocation,
+      {"import-tags", "Set the tags of many devices from a spreadsheet",
+       "devices import-tags cars.csv --dry-run", with_options(import_tags, options)});
+  sheet.add_option("file", options->file, "CSV with a column 'device', and a column for each tag")
+      ->required()
+      ->check(refuse_empty);
+  sheet.add_flag("--dry-run", options->is_dry_run, "Check the file, and change nothing");
+}
+
+}  // namespace naru::tools
