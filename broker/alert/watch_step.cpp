@@ -74,6 +74,8 @@ void WatchStep::on_time() {
 }
 
 void WatchStep::run() {
+  const WallMillis now = sample_ != nullptr ? sample_->stamp.at : context_.wall;
+  scope_.set_time(now);
   if (context_.is_set_confirmed) retire_definitions();
   const std::ptrdiff_t earlier_events = std::ssize(watch_.events);
   const auto takes_step = [this](const CompiledDefinition& each, const auto& entries) {
@@ -93,7 +95,6 @@ void WatchStep::run() {
   for (const CompiledDefinition& each : context_.set.trips()) {
     if (takes_step(each, watch_.trips.open)) step_trip();
   }
-  const WallMillis now = sample_ != nullptr ? sample_->stamp.at : context_.wall;
   std::ranges::sort(watch_.events.begin() + earlier_events, watch_.events.end(), {},
                     [now](const AlertEvent& each) {
                       return std::tuple{std::min(each.at, now), each.kind, BytesView{each.name}};

@@ -40,6 +40,9 @@ class DeviceScope final : private DeviceLookups {
   DeviceScope(BytesView device, const ConditionContext& context, std::optional<GeoPoint> position,
               bool is_strict = false);
 
+  // Sets the value of received_at(), which is 0 otherwise.
+  void set_time(WallMillis time) { message_.stamp.received_at = time; }
+
   // `values` has one element for each path of the expression's FieldList. A fault gives null.
   Value evaluate(const Expression& expression, std::span<const JsonSpan> values);
   // Returns nothing unless the value is true or false.
