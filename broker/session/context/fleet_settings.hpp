@@ -17,6 +17,11 @@ namespace naru::broker {
 class AlertSet;
 class ZoneSet;
 
+// Each is empty if the stream is not defined.
+struct AlertStreams {
+  Bytes alerts, trips;
+};
+
 struct FleetSettings {
   std::size_t devices_per_lane = 0;  // 0 turns presence and device state off.
   WallMillis device_retention = 0;
@@ -32,7 +37,7 @@ struct FleetSettings {
 
   std::shared_ptr<const AlertSet> alerts{};  // Null if no alert and no trip is defined.
   std::shared_ptr<const ZoneSet> zones{};    // Null if no zone is defined.
-  Bytes alert_stream{}, trip_stream{};       // Empty if the stream is not defined.
+  AlertStreams streams{};
   // Cleared while a starting node may lack definitions that were made through the API. An unknown
   // alert then does not count as deleted.
   bool are_definitions_confirmed = true;

@@ -103,7 +103,7 @@ void LaneAlerts::emit(LaneState& lane, const AlertEvent& event, UnitDraft& unit)
   const Bytes topic = event_topic(is_trip ? "trips" : "alerts", event.device + '/' + event.name);
   const storage::MessageRef message =
       make_device_event(publisher_, event.device, topic, event.json, {0, 0, context_.wall});
-  const Bytes& stream = is_trip ? settings.trip_stream : settings.alert_stream;
+  const Bytes& stream = is_trip ? settings.streams.trips : settings.streams.alerts;
   if (!stream.empty()) streams_.append_event(lane, stream, message, unit);
   unit.make_urgent();
   if (is_trip || !mqtt::valid_utf8(topic)) return;
