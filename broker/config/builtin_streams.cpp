@@ -16,19 +16,23 @@ std::string defined_builtin_stream(const Config& config, std::string_view events
 }
 
 void add_builtin_streams(Config& config) {
-  constexpr std::uint64_t mebibyte = std::uint64_t{1} << 20, keys_min = 10'000;
   const bool has_api = std::ranges::any_of(config.listeners, &ListenerConfig::is_api);
   for (const std::string_view events : builtin_streams) {
     std::string name = builtin_stream_name(config, events);
     const bool is_read = std::ranges::count(config.sinks, name, &SinkConfig::from) != 0;
     if ((!has_api && !is_read) || !defined_builtin_stream(config, events).empty()) continue;
-    StreamConfig& stream = config.streams.emplace_back();
-    set_defaults(stream, stream_options());
-    stream.name = std::move(name);
-    stream.retention = std::chrono::days{events == audit_events ? 30 : 7};
-    stream.retention_bytes = (config.profile == Profile::pi ? 16 : 256) * mebibyte;
-    stream.keys_max = std::max(2 * config.max_devices, keys_min);
+    add_builtin_stream(config, std::move(name), std::chrono::days{events == audit_events ? 30 : 7});
   }
+}
+
+void add_builtin_stream(Config& config, std::string name, Millis retention) {
+  constexpr std::uint64_t mebibyte = std::uint64_t{1} << 20, keys_min = 10'000;
+  StreamConfig& stream = config.streams.emplace_back();
+  set_defaults(stream, stream_options());
+  stream.name = std::move(name);
+  stream.retention = retention;
+  stream.retention_bytes = (config.profile == Profile::pi ? 16 : 256) * mebibyte;
+  stream.keys_max = std::max(2 * config.max_devices, keys_min);
 }
 
 }  // namespace naru::broker

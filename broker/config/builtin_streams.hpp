@@ -22,5 +22,6 @@ std::string builtin_stream_name(const Config& config, std::string_view events);
 // The same, or an empty string if the stream is not defined.
 std::string defined_builtin_stream(const Config& config, std::string_view events);
 void add_builtin_streams(Config& config);
+void add_builtin_stream(Config& config, std::string name, Millis retention);
 
 }  // namespace naru::broker

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "broker/config/access_options.hpp"
+#include "broker/config/alert_streams.hpp"
 #include "broker/config/api_config.hpp"
 #include "broker/config/builtin_streams.hpp"
 #include "storage/base/limits.hpp"
@@ -109,6 +110,15 @@ void append_table(std::string& page, std::string_view title, const Rows& rows,
   }
 }
 
+template <class Section>
+void dump_sections(std::string& out, std::string_view opening, const std::vector<Section>& sections,
+                   const std::vector<OptionRow<Section>>& rows) {
+  for (const Section& one : sections) {
+    out.append("\n").append(opening).append(" ").append(one.name).append("\n");
+    dump_options(out, one, rows);
+  }
+}
+
 void append_foreign_table(std::string& page) {
   page.append("\n## Unsupported mosquitto options\n\n");
   page.append("For `plugin` lines, see [Plugins](from-mosquitto.md#plugins).\n\n");
@@ -190,7 +200,8 @@ std::optional<std::uint16_t> parse_port(std::string_view word) {
 }
 
 std::string fault_of_text(std::string_view key, std::string_view text) {
-  if (key == "rule" || key == "stream" || key == "sink" || key == "source" || key == "cluster") {
+  if (key == "rule" || key == "stream" || key == "sink" || key == "source" || key == "cluster" ||
+      key == "alert" || key == "trip" || key == "zone") {
     return is_config_name(text) ? "" : "this needs a name of letters, digits, '_', '-' and '.'";
   }
   if (key == "command_prefix") return fault_of_prefix(text);
@@ -258,7 +269,10 @@ std::vector<ConfigFault> complete(Config& config) {
   for (ConfigFault& fault : faults_between(config.rules, config.streams)) {
     faults.push_back(std::move(fault));
   }
-  for (ConfigFault& fault : faults_between(config.sinks, config.streams)) {
+  for (ConfigFault& fault : faults_of_alerting(config)) faults.push_back(std::move(fault));
+  Config readable = config;  // The API's definitions have a say in the final names.
+  add_alert_streams(readable);
+  for (ConfigFault& fault : faults_between(config.sinks, readable.streams)) {
     faults.push_back(std::move(fault));
   }
   for (ConfigFault& fault : faults_between(config.sinks, config.rules)) {
@@ -284,26 +298,17 @@ std::string dump(const Config& config) {
     out.append("\ncluster ").append(config.cluster.name).append("\n");
     dump_options(out, config.cluster, cluster_options());
   }
-  for (const auto& stream : config.streams) {
-    out.append("\nstream ").append(stream.name).append("\n");
-    dump_options(out, stream, stream_options());
-  }
-  for (const auto& one : config.bridges) {
-    out.append("\nconnection ").append(one.name).append("\n");
-    dump_options(out, one, bridge_options());
-  }
-  for (const auto& one : config.rules) {
-    out.append("\nrule ").append(one.name).append("\n");
-    dump_options(out, one, rule_options());
-  }
+  dump_sections(out, "stream", config.streams, stream_options());
+  dump_sections(out, "connection", config.bridges, bridge_options());
+  dump_sections(out, "rule", config.rules, rule_options());
+  dump_sections(out, "zone", config.zones, zone_options());
+  dump_sections(out, "alert", config.alerts, alert_options());
+  dump_sections(out, "trip", config.trips, trip_options());
   for (const auto& one : config.sinks) {
     out.append("\nsink ").append(kind_of(one).name).append(" ").append(one.name).append("\n");
     dump_options(out, one, kind_of(one).options);
   }
-  for (const auto& one : config.sources) {
-    out.append("\nsource kafka ").append(one.name).append("\n");
-    dump_options(out, one, source_options());
-  }
+  dump_sections(out, "source kafka", config.sources, source_options());
   return out;
 }
 
@@ -313,7 +318,8 @@ std::string reference_page() {
       "Start the broker with `narud -c FILE`. The file uses mosquitto.conf syntax: one `key value` "
       "per line, and `#` at the start of a line for a comment. It can be UTF-8 or UTF-16, with any "
       "line endings.\n\n"
-      "`listener`, `stream`, `rule`, `sink`, `source`, `connection` and `cluster` each start a "
+      "`listener`, `stream`, `rule`, `alert`, `trip`, `zone`, `sink`, `source`, "
+      "`connection` and `cluster` each start a "
       "section, which ends at the next one. A key that does not belong to the current section is "
       "global. As in mosquitto, the key of a listener or a bridge that stands in the other kind of "
       "section applies to the last one above it. `include_dir DIRECTORY` reads the directory's "
@@ -330,6 +336,9 @@ std::string reference_page() {
   append_table(page, "listener PORT [ADDRESS], under per_listener_settings", own_options());
   append_table(page, "stream NAME", stream_options(), true);
   append_table(page, "rule NAME", rule_options(), true);
+  append_table(page, "alert NAME", alert_options(), true);
+  append_table(page, "trip NAME", trip_options(), true);
+  append_table(page, "zone NAME", zone_options(), true);
   for (const SinkKindRow& kind : sink_kinds()) {
     append_table(page, "sink " + std::string{kind.name} + " NAME", kind.options, true);
   }
@@ -376,15 +385,18 @@ std::string home_of_key(std::string_view key) {
     if (find_option(kind.options, key) != nullptr)
       return "sink " + std::string{kind.name} + " NAME";
   }
+  if (find_option(alert_options(), key) != nullptr) return "alert NAME";
+  if (find_option(trip_options(), key) != nullptr) return "trip NAME";
+  if (find_option(zone_options(), key) != nullptr) return "zone NAME";
   return find_option(source_options(), key) != nullptr ? "source kafka NAME" : "";
 }
 
 std::vector<std::string_view> known_keys() {
   // Opened by the reader of files itself, not by a row.
-  std::vector<std::string_view> keys = {"listener",     "connection",   "rule",    "stream",
-                                        "sink",         "source",       "cluster", "port",
-                                        "bind_address", "include_dir",  "plugin",  "plugin_load",
-                                        "plugin_use",   "global_plugin"};
+  std::vector<std::string_view> keys = {
+      "listener",   "connection",    "rule",         "stream",      "sink",   "source",
+      "cluster",    "port",          "bind_address", "include_dir", "plugin", "plugin_load",
+      "plugin_use", "global_plugin", "alert",        "trip",        "zone"};
   for (const auto& row : global_options()) keys.push_back(row.spec.key);
   for (const auto& row : listener_options()) keys.push_back(row.spec.key);
   for (const auto& row : rule_options()) keys.push_back(row.spec.key);
@@ -395,6 +407,9 @@ std::vector<std::string_view> known_keys() {
   }
   for (const auto& row : source_options()) keys.push_back(row.spec.key);
   for (const auto& row : cluster_options()) keys.push_back(row.spec.key);
+  for (const auto& row : alert_options()) keys.push_back(row.spec.key);
+  for (const auto& row : trip_options()) keys.push_back(row.spec.key);
+  for (const auto& row : zone_options()) keys.push_back(row.spec.key);
   for (const auto& row : foreign_keys) {
     each_word(row.keys, [&](std::string_view key) {
       if (!key.ends_with('*')) keys.push_back(key);

@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/config/alert_config.hpp"
 #include "broker/config/bridge_config.hpp"
 #include "broker/config/cluster_config.hpp"
 #include "broker/config/delivery_config.hpp"
@@ -49,7 +50,7 @@ enum class LogType : std::uint8_t {
   all
 };
 
-struct Config : AccessConfig, LimitConfig, FleetConfig, DeliveryConfig, SinkGrants {
+struct Config : AccessConfig, LimitConfig, FleetConfig, DeliveryConfig, SinkGrants, AlertingConfig {
   Profile profile = Profile::server;  // Its values are filled in already.
   std::vector<ListenerConfig> listeners;
   bool per_listener_settings = false;  // own_options() are each listener's own.

@@ -84,6 +84,12 @@ bool ConfigReader::open_section(const Line& line) {
     open_named(line, Section::rule, config().rules, rule_options());
   } else if (line.key == "stream") {
     open_named(line, Section::stream, config().streams, stream_options());
+  } else if (line.key == "alert") {
+    open_named(line, Section::alert, config().alerts, alert_options());
+  } else if (line.key == "trip") {
+    open_named(line, Section::trip, config().trips, trip_options());
+  } else if (line.key == "zone") {
+    open_named(line, Section::zone, config().zones, zone_options());
   } else if (line.key == "connection") {
     open_named(line, Section::bridge, config().bridges, bridge_options());
     config().bridges.back().places.by_key["connection"] = line.place;
@@ -217,6 +223,12 @@ bool ConfigReader::set(const Line& line, Target& target, const Rows& rows,
   constexpr bool tells_columns = requires { fault_in_text(target, line.key, line.value); };
   const auto value = parse_option(row->spec, normalize_value(row->spec, line.value));
   if (value && is_cut_quantity(row->spec, line.value)) {
+    if constexpr (std::is_base_of_v<AlertingSection, Target>) {
+      error(line.place, std::string{line.key} + " would be read as " +
+                            format_option(row->spec, *value) +
+                            "; write the value as one word, and begin a remark with '#'");
+      return true;
+    }
     notice(line.place, std::string{line.key} + " is read as " + format_option(row->spec, *value) +
                            ", because a value ends at the first space; begin a remark with '#'");
   }
@@ -298,6 +310,10 @@ bool ConfigReader::set_in_section(const Line& line, OpenSection& section) {
     }
     case Section::source:
       return set_in_named(line, config().sources[index], source_options(), section);
+    case Section::alert:
+      return set_in_named(line, config().alerts[index], alert_options(), section);
+    case Section::trip: return set_in_named(line, config().trips[index], trip_options(), section);
+    case Section::zone: return set_in_named(line, config().zones[index], zone_options(), section);
     case Section::unknown_kind: return false;
   }
   return false;

@@ -41,6 +41,9 @@ class ConfigReader {
     cluster,
     sink,
     source,
+    alert,
+    trip,
+    zone,
     unknown_kind,  // Of a sink or source that we do not have: its keys say nothing.
   };
 

@@ -92,6 +92,7 @@ Config merge_reloadable(const Config& in_force, const Config& wanted,
   merge_listeners(next, wanted, notices);
   next.command_signing_key = wanted.command_signing_key;
   merge_pipeline(next, wanted, notices);
+  static_cast<AlertingConfig&>(next) = wanted;
   if (next.bridges != wanted.bridges) {
     notices.push_back("bridges have changed: restart narud to apply them");
   }

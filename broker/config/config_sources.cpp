@@ -5,8 +5,11 @@
 #include <fstream>
 #include <utility>
 
+#include "broker/auth/digest.hpp"
+#include "broker/auth/text_file.hpp"
 #include "broker/config/config_file.hpp"
 #include "broker/config/rule_schema.hpp"
+#include "broker/zone/zone.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {
@@ -33,6 +36,37 @@ void add_rule_schemas(ConfigOutcome& outcome) {
                                   "proto_file " + rule.proto_file + ": " + schema.error().text});
     }
   }
+}
+
+Result<ZoneArea> read_zone_area(const ZoneConfig& zone) {
+  const auto geojson = read_text(zone.file, zone_bytes_max);
+  if (!geojson) return geojson.error();
+  Result<Zone> parsed = Zone::parse(*geojson, zone.margin);
+  if (!parsed) return parsed.error();
+  return ZoneArea{std::make_shared<const Zone>(std::move(*parsed)), sha256(*geojson)};
+}
+
+// Reads the zones' files, and then checks the references to them.
+void add_zone_areas(ConfigOutcome& outcome) {
+  const auto report = [&](const SourceLine& place, std::string message) {
+    outcome.problems.push_back({Problem::Kind::error, place.file, place.line, std::move(message)});
+  };
+  for (ZoneConfig& zone : outcome.config.zones) {
+    if (zone.file.empty()) continue;
+    if (Result<ZoneArea> area = read_zone_area(zone)) {
+      zone.area = std::move(*area);
+    } else {
+      report(zone.places.by_key["file"], "file " + zone.file + ": " + area.error().text);
+    }
+  }
+  if (!outcome.ok()) return;
+  const std::shared_ptr<const ZoneSet> zones = collect_zones(outcome.config.zones);
+  const auto check = [&](const auto& section) {
+    const auto fault = find_expression_fault(section, zones.get());
+    if (fault) report(fault->place, fault->text + "; the file can use only its own zones");
+  };
+  std::ranges::for_each(outcome.config.alerts, check);
+  std::ranges::for_each(outcome.config.trips, check);
 }
 
 }  // namespace
@@ -83,6 +117,7 @@ ConfigOutcome load_config(const std::string& path) {
   if (!file) return {{}, {{Problem::Kind::error, path, 0, file.error().text}}};
   ConfigOutcome outcome = parse_config(*file);
   add_rule_schemas(outcome);
+  add_zone_areas(outcome);
   return outcome;
 }
 

@@ -5,6 +5,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/config/alert_definitions.hpp"
+#include "broker/config/alert_streams.hpp"
 #include "broker/config/builtin_streams.hpp"
 #include "broker/config/rule_schema.hpp"
 #include "broker/config/sink_definition.hpp"
@@ -92,6 +94,10 @@ Result<Section> parse_section(const std::string& name, BytesView json,
       const auto fault = fault_in_text(section, key, trim(text));
       if (fault) return wrong_definition(key + ": " + fault->text);
     }
+    if constexpr (std::is_base_of_v<AlertingSection, Section>) {
+      if (row->spec.type != OptionType::text && trim(text).find(' ') != std::string_view::npos)
+        return wrong_definition(key + " must be one word, such as 90m");
+    }
     row->set(section, *value);
   }
   return section;
@@ -102,6 +108,21 @@ StreamConfig default_target_of(const RuleConfig& rule) {
   set_defaults(target, stream_options());
   target.name = is_config_name(rule.to) ? rule.to : "";
   return target;
+}
+
+ApiStreamUse stream_use_of(const storage::Definitions& definitions) {
+  ApiStreamUse use;
+  storage::each_definition(definitions, storage::stream_kind,
+                           [&](const Bytes& name, BytesView) { use.defined.insert(name); });
+  storage::each_definition(definitions, storage::sink_definition_kind,
+                           [&](const Bytes&, BytesView json) {
+                             const auto options = options_in(json);
+                             if (!options) return;
+                             for (const auto& [key, value] : *options) {
+                               if (key == "from") use.read.emplace(trim(value));
+                             }
+                           });
+  return use;
 }
 
 // Adds definitions to one configuration.
@@ -193,7 +214,7 @@ struct DefinitionMerger {
 }  // namespace
 
 Config with_definitions(Config config, const storage::Definitions& definitions,
-                        std::vector<Error>& conflicts) {
+                        std::vector<Error>& conflicts, std::span<const ZoneConfig> known_zones) {
   std::vector<std::string> reserved{std::string{dead_letter_stream}};
   for (const std::string_view events : builtin_streams) {
     reserved.push_back(builtin_stream_name(config, events));
@@ -204,6 +225,8 @@ Config with_definitions(Config config, const storage::Definitions& definitions,
       [&](const Bytes& name, BytesView json) { merger.add_stream(name, json); });
   storage::each_definition(definitions, storage::rule_kind,
                            [&](const Bytes& name, BytesView json) { merger.add_rule(name, json); });
+  add_alert_definitions(merger.config, definitions, known_zones, conflicts);
+  add_alert_streams(merger.config, stream_use_of(definitions));
   storage::each_definition(definitions, storage::sink_definition_kind,
                            [&](const Bytes& name, BytesView json) { merger.add_sink(name, json); });
   if (!merger.config.rules.empty()) add_dead_letters(merger.config.streams);
@@ -228,6 +251,22 @@ Result<RuleConfig> parse_rule_definition(const std::string& name, BytesView json
   const std::vector<ConfigFault> faults = faults_between({*rule}, {default_target_of(*rule)});
   if (!faults.empty()) return wrong_definition(faults.front().text);
   return rule;
+}
+
+Result<AlertConfig> parse_alert_definition(const std::string& name, BytesView json) {
+  auto alert = parse_section(name, json, alert_options());
+  if (!alert) return alert;
+  const auto compiled = compile_alerts({*alert}, {});
+  if (!compiled) return wrong_definition(compiled.error().text);
+  return alert;
+}
+
+Result<TripConfig> parse_trip_definition(const std::string& name, BytesView json) {
+  auto trip = parse_section(name, json, trip_options());
+  if (!trip) return trip;
+  const auto compiled = compile_alerts({}, {*trip});
+  if (!compiled) return wrong_definition(compiled.error().text);
+  return trip;
 }
 
 Result<std::string> parse_user_definition(const std::string& name, BytesView json) {

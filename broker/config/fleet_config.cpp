@@ -22,7 +22,7 @@ std::vector<OptionRow<Config>> with_fleet_options(std::vector<OptionRow<Config>>
     access_option<&F::device_ca, Config>({.key = "device_ca", .help = "Directory with ca.crt and ca.key of the device CA, as 'naru ca init' makes it. Turns on provisioning and revocation. A listener accepts its certificates if cafile includes ca.crt."}),
     access_option<&F::clientid_suffix, Config>({.key = "clientid_suffix", .repeats = true, .help = "A suffix such as -ota. A device whose certificate sets its user name and client id can also connect as its name followed by the suffix, unless that is another device's name. Several programs can then share one certificate."}),
     access_option<&F::dashboard, Config>({.key = "dashboard", .type = OptionType::boolean, .default_text = "true", .help = "Serve the dashboard at / on each http_api listener."}),
-    access_option<&F::dashboard_tile_url, Config>({.key = "dashboard_tile_url", .help = "Address of the map's raster tiles, such as https://tiles.example/{z}/{x}/{y}.png. Browsers load them, and everyone who can reach the listener can read this address. If not set, the map shows only country outlines."}),
+    access_option<&F::dashboard_tile_url, Config>({.key = "dashboard_tile_url", .help = "Address of the map's raster tiles, such as https://tiles.example/{z}/{x}/{y}.png. Browsers load them, and everyone who can reach the listener can read this address. If not set, each user can turn on the tiles of OpenStreetMap."}),
     access_option<&F::dashboard_tile_attribution, Config>({.key = "dashboard_tile_attribution", .help = "The credit that the map shows for the tiles, as plain text."}),
   });
   return rows;

@@ -72,6 +72,23 @@ void add_access_files(const Config& config, std::map<std::string, std::string>& 
   for (const auto& [key, digest] : contents) digests[key] += digest;
 }
 
+// The zones share one digest, because there can be thousands.
+void add_alerting(const Config& config, std::map<std::string, std::string>& digests) {
+  for (const AlertConfig& alert : config.alerts) {
+    digests["alert " + alert.name] = section_digest(alert, alert_options());
+  }
+  for (const TripConfig& trip : config.trips) {
+    digests["trip " + trip.name] = section_digest(trip, trip_options());
+  }
+  std::set<std::string> zones;
+  for (const ZoneConfig& zone : config.zones) {
+    zones.insert(zone.name + " " + std::to_string(zone.margin) + " " + zone.area.digest);
+  }
+  std::string joined;
+  for (const std::string& zone : zones) joined += zone;
+  if (!zones.empty()) digests["zones"] = setting_digest(joined);
+}
+
 }  // namespace
 
 std::map<std::string, std::string> shared_setting_digests(const Config& config) {
@@ -93,6 +110,7 @@ std::map<std::string, std::string> shared_setting_digests(const Config& config) 
   for (const SinkConfig& sink : config.sinks) {
     digests["sink " + sink.name] = section_digest(sink, kind_of(sink).options);
   }
+  add_alerting(config, digests);
   add_access_files(config, digests);
   return digests;
 }

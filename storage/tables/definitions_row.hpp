@@ -1,8 +1,9 @@
 // storage/tables/definitions_row.hpp
 //
-// Definitions are the users, ACL entries, streams, rules and sinks that were made through the API.
-// The record set has them. Each node also stores the last ones that it has applied, in the family
-// meta, so that it starts with them before it reaches the record set's leader.
+// Definitions are the users, ACL entries, streams, rules, sinks, alerts, trips and zones that were
+// made through the API. The record set has them. Each node also stores the last ones that it has
+// applied, in the family meta, so that it starts with them before it reaches the record set's
+// leader.
 //
 // No IO. Values. A stored format.
 #pragma once
@@ -19,7 +20,9 @@ using Definitions = std::map<Bytes, Bytes, std::less<>>;
 
 inline constexpr BytesView user_kind = "$user", acl_kind = "$acl";
 inline constexpr BytesView stream_kind = "$stream", rule_kind = "$rule";
-inline constexpr BytesView sink_definition_kind = "$sink";  // From format 3 on.
+// From format 3 on.
+inline constexpr BytesView sink_definition_kind = "$sink";
+inline constexpr BytesView alert_kind = "$alert", trip_kind = "$trip", zone_kind = "$zone";
 
 // Whether the sink of that name is paused, as {"paused": BOOL, "at": TIME}. From format 3 on.
 inline constexpr BytesView sink_pause_kind = "$sink_pause";

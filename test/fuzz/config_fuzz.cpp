@@ -29,6 +29,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const Config defined =
       with_definitions({}, {{"$rule/r", file.text}, {"$stream/s", file.text}}, conflicts);
   NARU_CHECK(faults_between(defined.rules, defined.streams).empty());
+  const Config alerting = with_definitions(
+      {}, {{"$alert/a", file.text}, {"$trip/t", file.text}, {"$zone/z", file.text}}, conflicts);
+  NARU_CHECK(static_cast<bool>(compile_alerts(alerting.alerts, alerting.trips)));
+  NARU_CHECK(alerting.streams.size() == alerting.alerts.size() + alerting.trips.size());
   Config granting;
   granting.api_sink_host = {"*.test:443 secret=key"};
   granting.api_sink_secret = {"key s3cret"};

@@ -122,6 +122,9 @@ Outcome run_dump(const Invocation& invocation, const std::string& file) {
   add_sections(table, "listener", values["listeners"], config.listeners);
   add_sections(table, "stream", values["streams"], config.streams);
   add_sections(table, "rule", values["rules"], config.rules);
+  add_sections(table, "alert", values["alerts"], config.alerts);
+  add_sections(table, "trip", values["trips"], config.trips);
+  add_sections(table, "zone", values["zones"], config.zones);
   add_sections(table, "sink", values["sinks"], config.sinks);
   add_sections(table, "source", values["sources"], config.sources);
   add_sections(table, "connection", values["connections"], config.bridges);

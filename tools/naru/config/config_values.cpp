@@ -33,6 +33,13 @@ Json named(const std::string& name, const Target& target, const Rows& rows) {
   return out;
 }
 
+template <class Section, class Rows>
+Json named_list(const std::vector<Section>& sections, const Rows& rows) {
+  Json list = Json::array();
+  for (const Section& one : sections) list.push_back(named(one.name, one, rows));
+  return list;
+}
+
 }  // namespace
 
 Json config_values(const broker::Config& config) {
@@ -53,12 +60,11 @@ Json config_values(const broker::Config& config) {
     if (config.per_listener_settings) add_options(listener, one, own);
     values["listeners"].push_back(std::move(listener));
   }
-  for (const auto& one : config.streams) {
-    values["streams"].push_back(named(one.name, one, broker::stream_options()));
-  }
-  for (const auto& one : config.rules) {
-    values["rules"].push_back(named(one.name, one, broker::rule_options()));
-  }
+  values["streams"] = named_list(config.streams, broker::stream_options());
+  values["rules"] = named_list(config.rules, broker::rule_options());
+  values["alerts"] = named_list(config.alerts, broker::alert_options());
+  values["trips"] = named_list(config.trips, broker::trip_options());
+  values["zones"] = named_list(config.zones, broker::zone_options());
   for (const auto& one : config.sinks) {
     Json sink = named(one.name, one, broker::kind_of(one).options);
     sink["kind"] = broker::kind_of(one).name;

@@ -1,0 +1,96 @@
+// broker/config/alert_config.hpp
+//
+// The `alert`, `trip` and `zone` sections of a configuration, with their option tables and checks.
+//
+// No IO. Values, part of Config.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "broker/config/access_config.hpp"
+#include "storage/base/options.hpp"
+
+namespace naru::broker {
+
+class AlertSet;
+class Zone;
+class ZoneSet;
+
+inline constexpr std::size_t zones_max = 10'000;
+
+struct AlertingSection {
+  std::string name;
+  bool is_defined = false;  // Set if it comes from the API.
+  std::string problem;      // Set if it comes from the API and names a zone that this node lacks.
+  KeyPlaces places;
+
+  bool operator==(const AlertingSection&) const = default;
+};
+
+struct AlertConfig : AlertingSection {
+  std::string when, clear, match;
+  Millis lasts{0};  // The option `for`.
+  Millis silent{0};
+
+  bool operator==(const AlertConfig&) const = default;
+};
+
+struct TripConfig : AlertingSection {
+  std::string begin, end, speed, match;
+  Millis lasts{0};  // The option `for`.
+
+  bool operator==(const TripConfig&) const = default;
+};
+
+struct ZoneArea {
+  std::shared_ptr<const Zone> compiled;  // Null until the GeoJSON is read.
+  std::string digest;                    // Of the file, or of the API's definition.
+
+  bool operator==(const ZoneArea& other) const { return digest == other.digest; }
+};
+
+struct ZoneConfig : AlertingSection {
+  std::string file;
+  std::uint32_t margin = 0;  // In metres.
+  ZoneArea area;             // Set by load_config() and with_definitions().
+
+  bool operator==(const ZoneConfig&) const = default;
+};
+
+struct AlertingConfig {
+  std::vector<AlertConfig> alerts;
+  std::vector<TripConfig> trips;
+  std::vector<ZoneConfig> zones;
+  std::string alert_stream, trip_stream;  // Set by with_definitions().
+
+  bool operator==(const AlertingConfig&) const = default;
+};
+
+// The sections that are in force on a node. Immutable once it is shared.
+struct AlertCatalog : AlertingConfig {
+  std::shared_ptr<const AlertSet> alert_set;  // Null without alerts and trips.
+  std::shared_ptr<const ZoneSet> zone_set;
+  // Set once the node has read the record set. Until then it may lack definitions of the API.
+  bool is_confirmed = false;
+};
+
+const std::vector<OptionRow<AlertConfig>>& alert_options();
+const std::vector<OptionRow<TripConfig>>& trip_options();
+const std::vector<OptionRow<ZoneConfig>>& zone_options();
+
+Result<std::shared_ptr<const AlertSet>> compile_alerts(const std::vector<AlertConfig>& alerts,
+                                                       const std::vector<TripConfig>& trips);
+// Leaves out the zones that are not read.
+std::shared_ptr<const ZoneSet> collect_zones(const std::vector<ZoneConfig>& zones);
+
+// Checks everything but the content of zones and the references to them.
+std::vector<ConfigFault> faults_of_alerting(const AlertingConfig& config);
+// Returns the first expression of the section that is invalid, or that names a zone which `zones`
+// lacks. Zones are not checked if that is null.
+std::optional<ConfigFault> find_expression_fault(const AlertConfig& alert, const ZoneSet* zones);
+std::optional<ConfigFault> find_expression_fault(const TripConfig& trip, const ZoneSet* zones);
+
+}  // namespace naru::broker
