@@ -34,6 +34,7 @@ class KvStore;
 namespace naru::broker {
 
 class ShardCore;
+struct AlertCatalog;
 
 class Control {
  public:
@@ -107,6 +108,8 @@ class Control {
                                                    Bytes /*json*/) {
     co_return Result<void>{};
   }
+  // Returns the alerts, trips and zones that are in force on this node.
+  virtual std::shared_ptr<const AlertCatalog> alerts() const { return nullptr; }
   // Returns the hosts that this node's file grants to defined sinks.
   virtual awaitable<std::vector<HostGrant>> sink_hosts() { co_return std::vector<HostGrant>{}; }
   // Resumes when the definitions among these records are in force on this node.

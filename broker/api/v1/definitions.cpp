@@ -1,8 +1,8 @@
 // broker/api/v1/definitions.cpp
 //
-// The routes that define users, ACL entries, streams, rules and sinks for the whole cluster. They
-// run on the node that leads the record set, and a change responds when every reachable node has
-// applied it.
+// The routes that define users, ACL entries, streams, rules, sinks, alerts, trips and zones for the
+// whole cluster. They run on the node that leads the record set, and a change responds when every
+// reachable node has applied it.
 #include <algorithm>
 
 #include <nlohmann/json.hpp>
@@ -22,6 +22,8 @@ namespace {
 
 constexpr std::size_t definition_name_bytes = 256, definition_bytes = std::size_t{16} * 1024;
 constexpr std::size_t rule_body_bytes = std::size_t{384} * 1024;  // With an encoded schema.
+// With every byte escaped, a zone and a full page of records fit into one message between nodes.
+constexpr std::size_t zone_body_bytes = std::size_t{900} * 1024;
 constexpr std::uint64_t definition_wait_s = 30;
 
 struct DefinitionKind {
@@ -34,6 +36,9 @@ constexpr auto definition_kinds = std::to_array<DefinitionKind>({
     {"streams", storage::stream_kind, "stream"},
     {"rules", storage::rule_kind, "rule"},
     {"sinks", storage::sink_definition_kind, "sink"},
+    {"alerts", storage::alert_kind, "alert"},
+    {"trips", storage::trip_kind, "trip"},
+    {"zones", storage::zone_kind, "zone"},
 });
 
 const DefinitionKind& kind_in(const HttpRequest& request) {
@@ -66,6 +71,12 @@ Result<Bytes> user_record(BytesView body) {
 
 Result<void> check_definition_size(const HttpRequest& request) {
   if (request.body.size() <= definition_bytes) return {};
+  if (kind_in(request).kind == storage::zone_kind) {
+    if (request.body.size() <= zone_body_bytes) return {};
+    return Error{Errc::no_space,
+                 "a zone of the API can have at most 900 KiB; define a larger one in the "
+                 "configuration file"};
+  }
   if (kind_in(request).kind != storage::rule_kind)
     return Error{Errc::no_space, "a definition can have at most 16 KiB"};
   if (request.body.size() > rule_body_bytes)

@@ -24,6 +24,11 @@ Result<void> check_request_format(const HttpRequest& request, const RouteRow& ro
       version < device_records_version) {
     return Error{Errc::refused, "defining a sink needs format version 3; upgrade all nodes first"};
   }
+  const Bytes& collection = request.path[1];
+  if ((collection == "alerts" || collection == "trips" || collection == "zones") &&
+      version < device_records_version) {
+    return Error{Errc::refused, collection + " need format version 3; upgrade all nodes first"};
+  }
   if (row.route == put_definition)
     return request.path[1] == "rules" ? check_rule_format(body, version) : Result<void>{};
   const auto command = parse_command(row.route == post_campaign ? command_of_campaign(body) : body);

@@ -149,6 +149,11 @@ ShardSettings Node::settings_of(const Config& config, std::uint16_t shard) const
                     config_.chirpstack,
                     gate_.device_registry(),
                     config_.clientid_suffix};
+  const std::shared_ptr<const AlertCatalog> catalog = reloader_.alerts();
+  settings.fleet.alerts = catalog->alert_set;
+  settings.fleet.zones = catalog->zone_set;
+  settings.fleet.alert_stream = catalog->alert_stream;
+  settings.fleet.trip_stream = catalog->trip_stream;
   for (const StreamConfig& stream : config.streams) {
     settings.stream_keys[stream.name] = keys_per_lane(stream.keys_max);
   }

@@ -6,6 +6,8 @@
 
 #include "broker/app/node/config_check.hpp"
 #include "broker/app/pipeline/bridges.hpp"
+#include "broker/config/alert_definitions.hpp"
+#include "broker/config/alert_streams.hpp"
 #include "broker/config/cluster_keys.hpp"
 #include "broker/config/config_reload.hpp"
 #include "broker/config/definitions.hpp"
@@ -13,17 +15,18 @@
 
 namespace naru::broker {
 
-namespace {
-
-Config with_logged_conflicts(const Config& config, const storage::Definitions& definitions) {
-  std::vector<Error> conflicts;
-  Config effective = with_definitions(config, definitions, conflicts);
-  for (const Error& each : conflicts)
-    log(Severity::warning, "definition_conflict", {{"text", each.text}});
-  return effective;
+Config Reloader::merge(const Config& file, const storage::Definitions& definitions,
+                       std::vector<Error>& conflicts) const {
+  return with_definitions(file, definitions, conflicts, alerts()->zones);
 }
 
-}  // namespace
+Config Reloader::merge_and_log() const {
+  std::vector<Error> conflicts;
+  Config config = merge(in_force_, *definitions_, conflicts);
+  for (const Error& each : conflicts)
+    log(Severity::warning, "definition_conflict", {{"text", each.text}});
+  return config;
+}
 
 Result<void> Reloader::start(const storage::DefinitionsRow& stored, bool is_replicated) {
   const std::lock_guard lock{mutex_};
@@ -34,7 +37,9 @@ Result<void> Reloader::start(const storage::DefinitionsRow& stored, bool is_repl
   if (is_replicated) {
     targets_.rules.set_wait(must_store_ ? RuleBook::Wait::until_loaded : RuleBook::Wait::briefly);
   }
-  auto rules = targets_.rules.prepare(with_logged_conflicts(in_force_, *definitions_));
+  const Config config = merge_and_log();
+  alerts_.use(config, false);
+  auto rules = targets_.rules.prepare(config);
   if (!rules) return rules.error();
   targets_.rules.apply(std::move(*rules), targets_.routes, [](const RuleSnapshot&) {});
   targets_.gate.use_definitions(definitions_);
@@ -44,7 +49,7 @@ Result<void> Reloader::start(const storage::DefinitionsRow& stored, bool is_repl
 Config Reloader::effective() const {
   const std::lock_guard lock{mutex_};
   std::vector<Error> logged_before;
-  return with_definitions(in_force_, *definitions_, logged_before);
+  return merge(in_force_, *definitions_, logged_before);
 }
 
 Result<void> Reloader::check_definition(BytesView kind, const Bytes& name, BytesView json) const {
@@ -58,14 +63,20 @@ Result<void> Reloader::check_definition(BytesView kind, const Bytes& name, Bytes
   storage::Definitions next = *definitions_;
   if (!json.empty()) next.erase(key);
   std::vector<Error> before, after;
-  with_definitions(in_force_, next, before);
+  merge(in_force_, next, before);
   next.erase(key);
   if (!json.empty()) next.emplace(key, json);
-  with_definitions(in_force_, next, after);
-  for (Error& each : after) {
-    if (std::ranges::count(before, each.text, &Error::text) == 0) return std::move(each);
-  }
-  return {};
+  const Config changed = merge(in_force_, next, after);
+  std::erase_if(after, [&](const Error& each) {
+    return std::ranges::count(before, each.text, &Error::text) != 0;
+  });
+  std::vector<Error> logged_before;
+  const Config current = merge(in_force_, *definitions_, logged_before);
+  // A zone that was refused is missing too, but has a cause of its own.
+  const bool is_refused = !after.empty() && after.front().text.starts_with("zone ");
+  if (auto kept = check_zones_kept(current, changed); !kept && !is_refused) return kept;
+  if (!after.empty()) return std::move(after.front());
+  return check_alert_sinks_kept(current, changed);
 }
 
 std::optional<storage::DefinitionsRow> Reloader::use_definitions(
@@ -74,8 +85,9 @@ std::optional<storage::DefinitionsRow> Reloader::use_definitions(
   targets_.sinks.use_pauses(records);
   auto next = std::make_shared<storage::Definitions>();
   storage::DefinitionsRow row{true, {}};
-  for (const BytesView kind : {storage::acl_kind, storage::rule_kind, storage::sink_definition_kind,
-                               storage::stream_kind, storage::user_kind}) {
+  for (const BytesView kind :
+       {storage::acl_kind, storage::rule_kind, storage::sink_definition_kind, storage::stream_kind,
+        storage::user_kind, storage::alert_kind, storage::trip_kind, storage::zone_kind}) {
     storage::each_definition(records, kind, [&](const Bytes& name, const Bytes& json) {
       row.entries.push_back({Bytes{kind} + "/" + name, json});
       next->emplace(row.entries.back().name, json);
@@ -85,11 +97,17 @@ std::optional<storage::DefinitionsRow> Reloader::use_definitions(
   if (is_changed) {
     definitions_ = std::move(next);
     targets_.gate.use_definitions(definitions_);
-    const Config config = with_logged_conflicts(in_force_, *definitions_);
+    const Config config = merge_and_log();
+    alerts_.use(config, true);
     // Only a rule with a table can fail here, and those are in force already.
     if (auto rules = targets_.rules.prepare(config)) apply_to_shards(config, std::move(*rules));
     for (const std::string& problem : targets_.sinks.apply(config.sinks))
       log(Severity::warning, "definition_conflict", {{"text", problem}});
+  } else if (!alerts()->is_confirmed) {
+    std::vector<Error> logged_before;
+    const Config config = merge(in_force_, *definitions_, logged_before);
+    alerts_.use(config, true);
+    post_settings(config);
   }
   targets_.sinks.end_wait();
   if (targets_.rules.end_wait(RuleBook::Wait::until_loaded)) distribute(targets_.rules.snapshot());
@@ -145,10 +163,12 @@ ReloadOutcome Reloader::read_and_apply() {
     cluster_keys = std::move(*keys);
   }
   std::vector<Error> conflicts;
-  const Config config = with_definitions(next, *definitions_, conflicts);
+  const Config config = merge(next, *definitions_, conflicts);
   auto rules = targets_.rules.prepare(config);
   std::vector<std::string> faults = faults_of_sinks(next);
   if (!rules) faults.push_back(rules.error().text);
+  if (const auto kept = check_zones_kept(*alerts(), config); !kept)
+    faults.push_back(kept.error().text);
   outcome.problems.insert(outcome.problems.end(), faults.begin(), faults.end());
   TlsContexts contexts;
   if (!faults.empty() || !load_files(next, contexts, outcome.problems)) return outcome;
@@ -163,6 +183,7 @@ ReloadOutcome Reloader::read_and_apply() {
   for (const Error& each : conflicts)
     outcome.problems.push_back("defined through the API: " + each.text);
   apply(contexts);
+  alerts_.use(config, alerts()->is_confirmed);
   apply_to_shards(config, std::move(*rules));
   std::ranges::move(targets_.sinks.apply(config.sinks), std::back_inserter(outcome.problems));
   outcome.done = true;
@@ -203,7 +224,7 @@ void Reloader::apply(TlsContexts& contexts) {
   }
 }
 
-void Reloader::apply_to_shards(const Config& effective, RuleBook::Change rules) {
+void Reloader::post_settings(const Config& effective) {
   std::uint16_t number = 0;
   for (const auto& shard : targets_.shards) {
     shard->post(
@@ -212,6 +233,10 @@ void Reloader::apply_to_shards(const Config& effective, RuleBook::Change rules) 
           edge->end_revoked();
         });
   }
+}
+
+void Reloader::apply_to_shards(const Config& effective, RuleBook::Change rules) {
+  post_settings(effective);
   targets_.rules.apply(std::move(rules), targets_.routes,
                        [this](const RuleSnapshot& each) { distribute(each); });
 }

@@ -19,6 +19,7 @@
 #include "broker/app/access/connection_door.hpp"
 #include "broker/app/access/listeners.hpp"
 #include "broker/app/node/cluster_membership.hpp"
+#include "broker/app/pipeline/alert_book.hpp"
 #include "broker/app/pipeline/rule_book.hpp"
 #include "broker/app/pipeline/sinks.hpp"
 #include "broker/config/config_file.hpp"
@@ -59,6 +60,8 @@ class Reloader {
   Result<void> start(const storage::DefinitionsRow& stored, bool is_replicated);
   // The configuration in force, with the definitions.
   Config effective() const;
+  // Does not wait for a change in progress, so a shard may call it.
+  std::shared_ptr<const AlertCatalog> alerts() const { return alerts_.catalog(); }
   bool has_user(BytesView name) const { return targets_.gate.has_user(name); }
   // Returns why the definition KIND/NAME cannot be set, or be deleted if `json` is empty.
   Result<void> check_definition(BytesView kind, const Bytes& name, BytesView json) const;
@@ -67,10 +70,14 @@ class Reloader {
   void note_definitions_not_stored() { must_store_ = true; }
 
  private:
+  Config merge(const Config& file, const storage::Definitions& definitions,
+               std::vector<Error>& conflicts) const;
+  Config merge_and_log() const;
   ReloadOutcome read_and_apply();
   // Loads all files that the configuration names, or none. Returns false on an error.
   bool load_files(const Config& next, TlsContexts& contexts, std::vector<std::string>& problems);
   void apply(TlsContexts& contexts);
+  void post_settings(const Config& effective);
   void apply_to_shards(const Config& effective, RuleBook::Change rules);
   void distribute(const RuleSnapshot& rules) const;
 
@@ -80,6 +87,7 @@ class Reloader {
   // Set while the store lacks the definitions in force, or a replicated node has never stored any.
   std::atomic<bool> must_store_{false};
   Config in_force_;  // As it was read at the start, with the changes of all reloads.
+  AlertBook alerts_;
   const Clock& clock_;
   Targets targets_;
   MakeSettings make_settings_;

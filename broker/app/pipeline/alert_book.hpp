@@ -1,0 +1,26 @@
+// broker/app/pipeline/alert_book.hpp
+//
+// AlertBook has the alerts, trips and zones in force. A compiled set keeps its address until its
+// sections change, so a shard can skip an unrelated change.
+//
+// No IO. Any thread, but one change at a time. Owned by Reloader.
+#pragma once
+
+#include <mutex>
+
+#include "broker/config/alert_config.hpp"
+
+namespace naru::broker {
+
+class AlertBook {
+ public:
+  // REQUIRES: `config` comes from with_definitions() of a valid file.
+  void use(const AlertingConfig& config, bool is_confirmed);
+  std::shared_ptr<const AlertCatalog> catalog() const;
+
+ private:
+  mutable std::mutex mutex_;
+  std::shared_ptr<const AlertCatalog> catalog_ = std::make_shared<AlertCatalog>();
+};
+
+}  // namespace naru::broker
