@@ -1,7 +1,7 @@
 // tools/naru/manage/definition_commands.cpp
 //
-// `naru user` and `naru acl`, and the subcommands of `naru rule`, `naru stream` and `naru sinks`
-// that define one.
+// `naru user`, `acl`, `alert`, `trip` and `zone`, and the subcommands of `naru rule`, `naru stream`
+// and `naru sinks` that define one.
 #include <map>
 #include <memory>
 
@@ -10,12 +10,14 @@
 #include "broker/auth/password_hash.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/text/pasted_bytes.hpp"
+#include "broker/text/saved_text.hpp"
 #include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/file_argument.hpp"
 #include "tools/naru/cli/pages.hpp"
 #include "tools/naru/cli/password_input.hpp"
+#include "tools/naru/manage/alert_commands.hpp"
 
 namespace naru::tools {
 namespace {
@@ -83,6 +85,19 @@ Outcome set_sink(ControlClient& broker, bool json, const DefinitionOptions& opti
   return set_definition(broker, json, sink);
 }
 
+Outcome set_zone(ControlClient& broker, bool json, const DefinitionOptions& options) {
+  const std::string& file = options.fields.at("file").front();
+  Result<Bytes> text = read_file(file);
+  if (text) text = broker::decode_saved_text(*text);
+  if (!text) return text.error();
+  // Parsing drops the indentation. The broker names the fault of a text that is not JSON.
+  Json body{{"geojson", read_json(*text).value_or(Json(*text))}};
+  for (const std::string& margin : options.fields.at("margin")) {
+    body["margin_m"] = read_json(margin).value_or(Json(margin));
+  }
+  return send_definition(broker, json, options, "PUT", json_text(body));
+}
+
 // Only the hash leaves this machine.
 Outcome set_user(ControlClient& broker, bool json, const DefinitionOptions& options) {
   const auto password = read_password();
@@ -117,6 +132,35 @@ Outcome list_definitions(ControlClient& broker, bool json, const DefinitionOptio
   return ExitCode::done;
 }
 
+Outcome list_in_force(ControlClient& broker, bool json, const DefinitionOptions& options) {
+  static const std::map<std::string, std::vector<Column>> columns{
+      {"alerts",
+       {{"NAME", "name"},
+        {"SOURCE", "source"},
+        {"WHEN", "when"},
+        {"CLEAR", "clear"},
+        {"FOR", "for"},
+        {"SILENT", "silent"},
+        {"MATCH", "match"}}},
+      {"trips",
+       {{"NAME", "name"},
+        {"SOURCE", "source"},
+        {"BEGIN", "begin"},
+        {"END", "end"},
+        {"FOR", "for"},
+        {"MATCH", "match"}}},
+      {"zones",
+       {{"NAME", "name"}, {"SOURCE", "source"}, {"FEATURES", "features"}, {"MARGIN", "margin_m"}}}};
+  const auto answer = broker.get("/v1/" + options.collection);
+  if (!answer) return answer.error();
+  const Json list = find_member(*answer, options.collection);
+  print_list(list, columns.at(options.collection), json);
+  for (const Json& each : list) {
+    if (each.contains("problem")) print_error(member_cell(each, "problem"));
+  }
+  return ExitCode::done;
+}
+
 // The subcommands for one kind of definition.
 struct DefinitionCommands {
   CLI::App& parent;
@@ -127,7 +171,7 @@ struct DefinitionCommands {
   CLI::App& add(const char* name, const char* help, const char* example, Run run) const {
     CLI::App& command =
         add_api_command(parent, invocation, {name, help, example, with_options(run, options)});
-    if (run != list_definitions)
+    if (run != list_definitions && run != list_in_force)
       command.add_option("name", options->name, "Name of the " + options->noun)
           ->required()
           ->check(refuse_empty);
@@ -135,7 +179,7 @@ struct DefinitionCommands {
   }
 
   CLI::App& add_set(const char* help, const char* example,
-                    std::initializer_list<DefinitionField> fields, Run run = set_definition) const {
+                    const std::vector<DefinitionField>& fields, Run run = set_definition) const {
     CLI::App& command = add("set", help, example, run);
     for (const DefinitionField& field : fields) {
       std::string flag = std::string{"--"} + field.key;
@@ -206,33 +250,86 @@ void add_sink_definitions(CLI::App& group, Invocation& invocation) {
             delete_definition);
 }
 
+void add_alert_command(CLI::App& app, Invocation& invocation) {
+  CLI::App& group =
+      add_command_group(app, "alert", "Define, try and acknowledge alerts", "alert open");
+  const DefinitionCommands alerts = commands_under(group, invocation, "alerts", "alert");
+  std::vector<DefinitionField> fields;
+  for (const auto& [key, help] : alert_flags) fields.push_back({key, help});
+  alerts.add_set("Create or replace an alert on all nodes",
+                 "alert set low-battery --when 'battery < 20' --clear 'battery > 25'", fields);
+  alerts.add("list", "List the definitions of alerts", "alert list", list_in_force);
+  alerts.add("show", "Show an alert that was defined through the API", "alert show low-battery",
+             show_definition);
+  alerts.add("delete", "Delete an alert that was defined through the API",
+             "alert delete low-battery", delete_definition);
+  add_alert_operations(group, invocation);
+}
+
+void add_trip_command(CLI::App& app, Invocation& invocation) {
+  CLI::App& group = add_command_group(app, "trip", "Define when trips begin and end", "trip list");
+  const DefinitionCommands trips = commands_under(group, invocation, "trips", "trip");
+  trips.add_set("Create or replace a trip definition on all nodes",
+                "trip set drive --begin 'speed > 0' --for 5m",
+                {{"begin", "Condition on the device's state that begins a trip", true},
+                 {"end", "Condition that ends it (default: the negation of --begin)"},
+                 {"for", "How long --end must hold, such as 5m"},
+                 {"speed", "Expression for the top speed (default: speed)"},
+                 {"match", "Pattern of device ids, such as 'van-*'"}});
+  trips.add("list", "List the trip definitions", "trip list", list_in_force);
+  trips.add("show", "Show a trip definition that was made through the API", "trip show drive",
+            show_definition);
+  trips.add("delete", "Delete a trip definition that was made through the API", "trip delete drive",
+            delete_definition);
+}
+
+void add_zone_command(CLI::App& app, Invocation& invocation) {
+  CLI::App& group =
+      add_command_group(app, "zone", "Manage the zones that in_zone() tests", "zone list");
+  const DefinitionCommands zones = commands_under(group, invocation, "zones", "zone");
+  zones.add_set("Create or replace a zone on all nodes",
+                "zone set depot --file depot.geojson --margin 30",
+                {{"file", "Local GeoJSON file to send", true},
+                 {"margin", "Margin against the drift of positions, in metres"}},
+                set_zone);
+  zones.add("list", "List the zones", "zone list", list_in_force);
+  zones.add("show", "Show a zone that was defined through the API", "zone show depot",
+            show_definition);
+  zones.add("delete", "Delete a zone that was defined through the API", "zone delete depot",
+            delete_definition);
+}
+
 }  // namespace
 
 void add_definition_commands(CLI::App& app, Invocation& invocation) {
   add_user_command(app, invocation);
   add_acl_command(app, invocation);
+  add_alert_command(app, invocation);
+  add_trip_command(app, invocation);
+  add_zone_command(app, invocation);
   add_sink_definitions(*app.get_subcommand("sinks"), invocation);
 
   const DefinitionCommands rules =
       commands_under(*app.get_subcommand("rule"), invocation, "rules", "rule");
-  rules.add_set("Create or replace a rule on all nodes",
-                "rule set speeding --from 'vehicles/+/telemetry' --where 'speed > 130' --to alerts",
-                {{"from", "Topic filter; may be repeated", true, true},
-                 {"to", "Stream, or $state", true},
-                 {"where", "Condition that a message must satisfy"},
-                 {"select", "Fields of the record; may be repeated", false, true},
-                 {"key", "Template of the record's key"},
-                 {"time", "With $state: expression for the time of measurement"},
-                 {"time_zone", "Zone of times that state none, such as Asia/Seoul or +09:00"},
-                 {"position", "With $state: 'LATITUDE, LONGITUDE', or one expression for both"},
-                 {"split", "Array whose elements become records"},
-                 {"each_where", "Condition that an element must satisfy"},
-                 {"each_select", "Fields of an element's record; may be repeated", false, true},
-                 {"pace", "Interval between split records"},
-                 {"payload", "json, cbor, msgpack, raw or protobuf"},
-                 {"compression", "none, auto, gzip, zstd, lz4 or snappy"},
-                 {"proto_file", "Local .proto file or descriptor set to send with the rule"},
-                 {"proto_message", "Protobuf message type of the payload"}});
+  rules.add_set(
+      "Create or replace a rule on all nodes",
+      "rule set speeding --from 'vehicles/+/telemetry' --where 'speed > 130' --to speeding",
+      {{"from", "Topic filter; may be repeated", true, true},
+       {"to", "Stream, or $state", true},
+       {"where", "Condition that a message must satisfy"},
+       {"select", "Fields of the record; may be repeated", false, true},
+       {"key", "Template of the record's key"},
+       {"time", "With $state: expression for the time of measurement"},
+       {"time_zone", "Zone of times that state none, such as Asia/Seoul or +09:00"},
+       {"position", "With $state: 'LATITUDE, LONGITUDE', or one expression for both"},
+       {"split", "Array whose elements become records"},
+       {"each_where", "Condition that an element must satisfy"},
+       {"each_select", "Fields of an element's record; may be repeated", false, true},
+       {"pace", "Interval between split records"},
+       {"payload", "json, cbor, msgpack, raw or protobuf"},
+       {"compression", "none, auto, gzip, zstd, lz4 or snappy"},
+       {"proto_file", "Local .proto file or descriptor set to send with the rule"},
+       {"proto_message", "Protobuf message type of the payload"}});
   rules.add("show", "Show a rule that was defined through the API", "rule show speeding",
             show_definition);
   rules.add("delete", "Delete a rule that was defined through the API", "rule delete speeding",
@@ -241,12 +338,12 @@ void add_definition_commands(CLI::App& app, Invocation& invocation) {
   const DefinitionCommands streams =
       commands_under(*app.get_subcommand("stream"), invocation, "streams", "stream");
   streams.add_set("Create a stream on all nodes, or replace its options",
-                  "stream set alerts --retention 7d",
+                  "stream set speeding --retention 7d",
                   {{"retention", "How long a record is kept"},
                    {"retention_bytes", "Maximum size"},
                    {"keys_max", "Maximum of distinct keys"}});
   streams.add("delete", "Delete a stream that was defined through the API, with its records",
-              "stream delete alerts", delete_definition);
+              "stream delete speeding", delete_definition);
 }
 
 }  // namespace naru::tools

@@ -1,0 +1,120 @@
+// tools/naru/manage/alert_commands.cpp
+#include "tools/naru/manage/alert_commands.hpp"
+
+#include <map>
+
+#include <CLI/CLI.hpp>
+
+#include "tools/naru/cli/argument_checks.hpp"
+#include "tools/naru/cli/pages.hpp"
+#include "tools/naru/cli/time_argument.hpp"
+
+namespace naru::tools {
+namespace {
+
+struct AlertOptions {
+  std::string alert, device;
+  std::map<std::string, std::string> definition, trial;  // By JSON field; empty if not given.
+};
+
+Outcome list_open_alerts(ControlClient& broker, bool json, const AlertOptions& options) {
+  std::string path = "/v1/open-alerts?";
+  if (!options.alert.empty()) path += "alert=" + percent_encode(options.alert) + "&";
+  if (!options.device.empty()) path += "device=" + percent_encode(options.device) + "&";
+  const auto list = collect_pages(broker, {.path = path, .name = "alerts"});
+  if (!list) return list.error();
+  print_list(*list,
+             {{"DEVICE", "device"},
+              {"ALERT", "alert"},
+              {"RAISED", "raised_at"},
+              {"ACKNOWLEDGED BY", "acknowledged_by"},
+              {"VALUES", "values"}},
+             json);
+  return ExitCode::done;
+}
+
+Outcome acknowledge_alert(ControlClient& broker, bool json, const AlertOptions& options) {
+  const auto alert =
+      broker.call({.method = "POST",
+                   .path = "/v1/devices/" + percent_encode(options.device) + "/alerts/" +
+                           percent_encode(options.alert) + "/acknowledge"});
+  if (!alert) return alert.error();
+  print_object(*alert, json);
+  return ExitCode::done;
+}
+
+void print_alert_trial(const Json& result) {
+  print_list(result.at("events"),
+             {{"TIME", "at"}, {"DEVICE", "device"}, {"EVENT", "event"}, {"VALUES", "values"}},
+             false);
+  print_error(member_cell(result, "raised") + " raised and " + member_cell(result, "cleared") +
+              " cleared in " + member_cell(result, "samples") + " samples of stream " +
+              member_cell(result, "stream"));
+  if (result.at("truncated").get<bool>()) {
+    print_error("the trial stopped at its limit; narrow it with --from, --to or --device");
+  }
+  warn_of_missing(result);
+}
+
+Outcome try_alert(ControlClient& broker, bool json, const AlertOptions& options) {
+  Json body{{"alert", Json::object()}};
+  for (const auto& [key, value] : options.definition) {
+    if (!value.empty()) body["alert"][key] = value;
+  }
+  for (const auto& [key, value] : options.trial) {
+    if (value.empty()) continue;
+    body[key] = value;
+    if (key != "from" && key != "to") continue;
+    const Result<WallMillis> time = parse_time(value, SystemClock{}.wall());
+    if (!time) return time.error();
+    body[key] = *time;
+  }
+  const auto result = broker.call({.method = "POST",
+                                   .path = "/v1/alert-trials",
+                                   .body = json_text(body),
+                                   .limit = cluster_change_time});
+  if (!result) return result.error();
+  if (json) {
+    print_json(*result);
+  } else {
+    print_alert_trial(*result);
+  }
+  return ExitCode::done;
+}
+
+}  // namespace
+
+void add_alert_operations(CLI::App& group, Invocation& invocation) {
+  const auto options = std::make_shared<AlertOptions>();
+  CLI::App& open =
+      add_api_command(group, invocation,
+                      {"open", "List the alerts that are raised and not yet cleared",
+                       "alert open --alert low-battery", with_options(list_open_alerts, options)});
+  open.add_option("--alert", options->alert, "List only this alert")->check(refuse_empty);
+  open.add_option("--device", options->device, "List only this device")->check(refuse_empty);
+
+  CLI::App& ack =
+      add_api_command(group, invocation,
+                      {"ack", "Acknowledge an open alert", "alert ack car-0001 low-battery",
+                       with_options(acknowledge_alert, options)});
+  ack.add_option("device", options->device, "Id of the device")->required()->check(refuse_empty);
+  ack.add_option("alert", options->alert, "Name of the alert")->required()->check(refuse_empty);
+
+  CLI::App& trial = add_api_command(
+      group, invocation,
+      {"try", "Show the events that an alert would have had on stored records",
+       "alert try --when 'battery < 20' --from -6h", with_options(try_alert, options)});
+  for (const auto& [key, help] : alert_flags) {
+    trial.add_option(std::string{"--"} + key, options->definition[key], help)->check(refuse_empty);
+  }
+  constexpr AlertFlag scope_flags[] = {
+      {"stream", "Stream to read (default: one whose messages also feed the state)"},
+      {"device", "Read only this device's records"},
+      {"from", "Earliest time of receipt, in ISO 8601 or like -6h"},
+      {"to", "Latest time of receipt"}};
+  for (const auto& [key, help] : scope_flags) {
+    trial.add_option(std::string{"--"} + key, options->trial[key], help)->check(refuse_empty);
+  }
+}
+
+}  // namespace naru::tools

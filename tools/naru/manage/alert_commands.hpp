@@ -1,0 +1,24 @@
+// tools/naru/manage/alert_commands.hpp
+//
+// `naru alert open`, `ack` and `try`. Runs on the one thread of naru.
+#pragma once
+
+#include "tools/naru/cli/api_command.hpp"
+
+namespace naru::tools {
+
+struct AlertFlag {
+  const char* key;
+  const char* help;
+};
+// The options of an alert, which `set` and `try` share.
+inline constexpr AlertFlag alert_flags[] = {
+    {"when", "Condition on the device's state that raises the alert"},
+    {"clear", "Condition that clears it (default: the negation of --when)"},
+    {"for", "How long --when must hold, such as 30s"},
+    {"silent", "Raise it for a device that has not reported for this long"},
+    {"match", "Pattern of device ids, such as 'van-*'"}};
+
+void add_alert_operations(CLI::App& group, Invocation& invocation);
+
+}  // namespace naru::tools
