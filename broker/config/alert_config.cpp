@@ -38,6 +38,7 @@ const std::vector<OptionRow<AlertConfig>>& alert_options() {
     option<&AlertConfig::clear>({.key = "clear", .help = "Condition that clears the alert. Defaults to the negation of when."}),
     option<&AlertConfig::lasts>({.key = "for", .type = OptionType::duration, .default_text = "0", .max = alert_duration_ms_max, .help = "How long when must hold before the alert is raised."}),
     option<&AlertConfig::silent>({.key = "silent", .type = OptionType::duration, .default_text = "0", .max = alert_duration_ms_max, .help = "Raise the alert for a device that has not reported for this long; 0 for never. The broker's own downtime does not count."}),
+    option<&AlertConfig::signal>({.key = "signal", .help = "With silent: the one field whose reports count, such as gps.lat. By default any report counts."}),
     option<&AlertConfig::match>({.key = "match", .help = "Pattern of the device ids to which the alert applies, such as van-*. Defaults to all devices."}),
   };
   return rows;
@@ -69,8 +70,8 @@ Result<std::shared_ptr<const AlertSet>> compile_alerts(const std::vector<AlertCo
   std::vector<AlertDefinition> alert_definitions;
   alert_definitions.reserve(alerts.size());
   for (const AlertConfig& each : alerts) {
-    alert_definitions.push_back(
-        {each.name, each.when, each.clear, ms(each.lasts), ms(each.silent), each.match});
+    alert_definitions.push_back({each.name, each.when, each.clear, ms(each.lasts), ms(each.silent),
+                                 each.match, each.signal});
   }
   std::vector<TripDefinition> trip_definitions;
   trip_definitions.reserve(trips.size());
@@ -90,7 +91,9 @@ std::shared_ptr<const ZoneSet> collect_zones(const std::vector<ZoneConfig>& zone
 }
 
 std::optional<ConfigFault> find_expression_fault(const AlertConfig& alert, const ZoneSet* zones) {
-  return check_expressions("alert", alert, {{"when", alert.when}, {"clear", alert.clear}}, zones);
+  return check_expressions("alert", alert,
+                           {{"when", alert.when}, {"clear", alert.clear}, {"signal", alert.signal}},
+                           zones);
 }
 
 std::optional<ConfigFault> find_expression_fault(const TripConfig& trip, const ZoneSet* zones) {

@@ -31,7 +31,7 @@ struct AlertingSection {
 };
 
 struct AlertConfig : AlertingSection {
-  std::string when, clear, match;
+  std::string when, clear, signal, match;
   Millis lasts{0};  // The option `for`.
   Millis silent{0};
 

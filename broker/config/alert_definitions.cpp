@@ -6,6 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/alert/alert_definition.hpp"
 #include "broker/auth/digest.hpp"
 #include "broker/config/definitions.hpp"
 #include "broker/json/exact_json.hpp"
@@ -87,32 +88,19 @@ class ZoneMerger {
 // Returns the conflict of the section, which may have been added nevertheless.
 template <class Section>
 Result<void> add_defined_section(std::vector<Section>& sections, Result<Section> section,
-                                 const ZoneSet& zones) {
+                                 const ZoneSet& zones, std::size_t limit) {
   if (!section) return section.error();
   if (std::ranges::count(sections, section->name, &Section::name) != 0) return conflict_with_file();
+  if (sections.size() >= limit) {
+    return Error{Errc::no_space,
+                 "there would be more than " + std::to_string(limit) + "; delete one first"};
+  }
   Section& added = sections.emplace_back(std::move(*section));
   added.is_defined = true;
   const std::optional<ConfigFault> fault = find_expression_fault(added, &zones);
   if (!fault) return {};
   added.problem = fault->text;
   return Error{Errc::invalid, fault->text};
-}
-
-// Removes definitions of the API until the rest is within the limits of an AlertSet.
-void fit_alert_limits(AlertingConfig& config, std::vector<Error>& conflicts) {
-  const auto shrink = [&](auto& sections, const std::vector<AlertConfig>& alerts) {
-    while (!sections.empty() && sections.back().is_defined) {
-      const auto compiled = compile_alerts(alerts, config.trips);
-      if (compiled) return;
-      conflicts.push_back({Errc::no_space, compiled.error().text + "; there is no capacity for '" +
-                                               sections.back().name + "'"});
-      sections.pop_back();
-    }
-  };
-  std::vector<AlertConfig> file_alerts = config.alerts;
-  std::erase_if(file_alerts, [](const AlertConfig& each) { return each.is_defined; });
-  shrink(config.trips, file_alerts);
-  shrink(config.alerts, config.alerts);
 }
 
 template <class Section>
@@ -143,13 +131,13 @@ void add_alert_definitions(AlertingConfig& config, const storage::Definitions& d
   storage::each_definition(
       definitions, storage::alert_kind, [&](const Bytes& name, BytesView json) {
         report("alert " + name,
-               add_defined_section(config.alerts, parse_alert_definition(name, json), *zones));
+               add_defined_section(config.alerts, parse_alert_definition(name, json), *zones,
+                                   alerts_max));
       });
   storage::each_definition(definitions, storage::trip_kind, [&](const Bytes& name, BytesView json) {
     report("trip " + name,
-           add_defined_section(config.trips, parse_trip_definition(name, json), *zones));
+           add_defined_section(config.trips, parse_trip_definition(name, json), *zones, trips_max));
   });
-  fit_alert_limits(config, conflicts);
 }
 
 Result<void> check_zones_kept(const AlertingConfig& before, const AlertingConfig& after) {

@@ -96,6 +96,8 @@ class LaneReplayer {
     for (TimedSample& each : reader_.read(row)) {
       Report::Sample& sample = report.samples.emplace_back();
       sample.note.time = each.at;
+      for (const StateLeaf& leaf : each.values)
+        sample.bytes += leaf.path.size() + leaf.value.size();
       sample.update.reported = std::move(each.values);
     }
     ++records_;

@@ -7,10 +7,10 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/access/api_token.hpp"
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/page_budget.hpp"
 #include "broker/api/v1/routes.hpp"
+#include "broker/device/device_pattern.hpp"
 #include "broker/session/fleet/lane_fleet.hpp"
 #include "broker/session/shard_core.hpp"
 #include "broker/text/percent.hpp"
@@ -79,7 +79,7 @@ Json open_alerts_on_shard(ShardCore& core, const OpenAlertQuery& query) {
       if (found.size() > query.limit && id > found.rbegin()->first.device) return;
       if (at->second.other_rows == 0) continue;
       if (!query.pattern.empty() && !matches_device(query.pattern, id)) continue;
-      for (OpenAlert& alert : core.fleet().alerts().open_alerts(lane, id)) {
+      for (OpenAlert& alert : LaneAlerts::open_alerts(lane, id)) {
         OpenAlertKey key{id, alert.name};
         if (key <= query.after || (!query.alert.empty() && alert.name != query.alert)) continue;
         found.emplace(std::move(key), std::move(alert));

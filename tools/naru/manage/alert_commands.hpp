@@ -17,6 +17,7 @@ inline constexpr AlertFlag alert_flags[] = {
     {"clear", "Condition that clears it (default: the negation of --when)"},
     {"for", "How long --when must hold, such as 30s"},
     {"silent", "Raise it for a device that has not reported for this long"},
+    {"signal", "With --silent: count only the reports of this field"},
     {"match", "Pattern of device ids, such as 'van-*'"}};
 
 void add_alert_operations(CLI::App& group, Invocation& invocation);
