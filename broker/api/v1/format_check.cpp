@@ -24,6 +24,10 @@ Result<void> check_request_format(const HttpRequest& request, const RouteRow& ro
       version < device_records_version) {
     return Error{Errc::refused, "defining a sink needs format version 3; upgrade all nodes first"};
   }
+  if (row.route == erase_device) {
+    if (version >= device_records_version) return {};
+    return Error{Errc::refused, "erasing a device needs format version 3; upgrade all nodes first"};
+  }
   const Bytes& collection = request.path[1];
   if ((collection == "alerts" || collection == "trips" || collection == "zones") &&
       version < device_records_version) {
@@ -39,7 +43,8 @@ Result<void> check_request_format(const HttpRequest& request, const RouteRow& ro
 }  // namespace
 
 awaitable<std::optional<HttpResponse>> refuse_later_format(const Call* call, const RouteRow* row) {
-  if (row->route != post_campaign && row->route != post_command && row->route != put_definition)
+  if (row->route != post_campaign && row->route != post_command && row->route != put_definition &&
+      row->route != erase_device)
     co_return std::nullopt;
   if (call->control->format().version == format_version_max) co_return std::nullopt;
   const Patience patience{call->request, format_rise_seconds};
