@@ -160,7 +160,7 @@ awaitable<Result<Json>> replay_alert(Control* control, AlertReplay plan,
       if (!stepped) co_return stepped.error();
     }
   }
-  co_return Result<Json>(replayer->result());
+  co_return Result<Json>(boost::system::in_place_value, replayer->result());
 }
 
 void add_replay_result(Json& result, const Json& part) {

@@ -22,8 +22,9 @@ constexpr std::size_t alert_trial_bytes_max = std::size_t{16} * 1024;
 // Only a stream that a rule writes to is accepted, so a trial cannot disclose the audit stream.
 Result<Bytes> choose_trial_stream(const RuleSet& rules, const Bytes& wanted) {
   for (const Rule& rule : rules) {
-    if (rule.name.empty() || rule.to == state_stream) continue;
-    if (wanted.empty() ? feeds_state(rules, rule.to) : rule.to == wanted) return Bytes{rule.to};
+    if (rule.name.empty() || rule.stream == state_stream) continue;
+    if (wanted.empty() ? feeds_state(rules, rule.stream) : rule.stream == wanted)
+      return rule.stream;
   }
   if (wanted.empty()) {
     return Error{Errc::invalid,

@@ -152,8 +152,8 @@ ShardSettings Node::settings_of(const Config& config, std::uint16_t shard) const
   const std::shared_ptr<const AlertCatalog> catalog = reloader_.alerts();
   settings.fleet.alerts = catalog->alert_set;
   if (!catalog->zones.empty()) settings.fleet.zones = catalog->zone_set;
-  settings.fleet.alert_stream = catalog->alert_stream;
-  settings.fleet.trip_stream = catalog->trip_stream;
+  settings.fleet.streams.alerts = catalog->alert_stream;
+  settings.fleet.streams.trips = catalog->trip_stream;
   settings.fleet.are_definitions_confirmed = catalog->is_confirmed;
   for (const StreamConfig& stream : config.streams) {
     settings.stream_keys[stream.name] = keys_per_lane(stream.keys_max);
