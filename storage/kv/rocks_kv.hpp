@@ -14,6 +14,7 @@
 // After any error but no_space commits are refused for good: the log's end is in doubt.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -41,6 +42,7 @@ struct RocksOptions {
   int open_files_max = 256;
   // Asked about rows of journal and stream when files are written. May be null.
   const RowFilter* filter = nullptr;
+  const RowFilter* stream_filter = nullptr;  // If set, it replaces `filter` for the streams.
   // RocksDB's warnings (1), errors (2) and last words (3). From any thread; must not call back.
   std::function<void(int severity, std::string_view text)> on_warning;
   // Tests only: the file system of PowerLossFs, in place of the machine's.
@@ -83,6 +85,10 @@ class RocksKv final : public KvStore {
   // table is needed, the likelier it is left alone. Gives the `from` of the next step; empty at the
   // end, and on a disk without room for a table. May run beside commits.
   Result<Bytes> sweep_journal(BytesView from, BytesView to);
+  // Replaces all log, table and blob files, so that none holds a value that was deleted,
+  // overwritten or filtered before the call. May run beside commits. Fails soon after
+  // `is_cancelled` is set.
+  Result<void> scrub(std::atomic<bool>& is_cancelled);
   // A copy of everything committed, by hard links where it can. `directory` must not exist.
   Result<void> checkpoint(const std::string& directory);
 

@@ -10,8 +10,13 @@ class RowsFilter final : public rocksdb::CompactionFilter {
   RowsFilter(const RowFilter& rows, Family family) : rows_(rows), family_(family) {}
 
   const char* Name() const override { return "NaruRowFilter"; }
-  bool Filter(int, const rocksdb::Slice& key, const rocksdb::Slice& value, std::string*,
-              bool*) const override {
+  bool Filter(int, const rocksdb::Slice& key, const rocksdb::Slice& value, std::string* new_value,
+              bool* is_changed) const override {
+    if (std::optional<Bytes> replacement = rows_.replacement(to_view(key), to_view(value))) {
+      *new_value = std::move(*replacement);
+      *is_changed = true;
+      return false;
+    }
     return rows_.droppable(family_, to_view(key), to_view(value));
   }
 

@@ -134,7 +134,9 @@ rocksdb::ColumnFamilyOptions family_options(const RocksOptions& options, const S
     cf.enable_blob_garbage_collection = true;
     cf.blob_cache = cache;
   }
-  if (options.filter != nullptr && (family == Family::journal || family == Family::stream)) {
+  if (options.stream_filter != nullptr && family == Family::stream) {
+    cf.compaction_filter_factory = make_filter_factory(*options.stream_filter, family);
+  } else if (options.filter != nullptr && (family == Family::journal || family == Family::stream)) {
     cf.compaction_filter_factory = make_filter_factory(*options.filter, family);
   }
   return cf;

@@ -9,6 +9,8 @@
 // being gone or being there: it goes at some flush or compaction, or never.
 #pragma once
 
+#include <optional>
+
 #include "storage/base/bytes.hpp"
 #include "storage/kv/batch.hpp"
 
@@ -19,6 +21,10 @@ class RowFilter {
   virtual ~RowFilter() = default;
   // True is for ever: once droppable, a row must never be wanted again.
   virtual bool droppable(Family family, BytesView key, BytesView value) const = 0;
+  // Returns the value to store in place of this one, or nothing to keep it.
+  virtual std::optional<Bytes> replacement(BytesView /*key*/, BytesView /*value*/) const {
+    return std::nullopt;
+  }
 };
 
 }  // namespace naru::storage

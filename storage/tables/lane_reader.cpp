@@ -86,6 +86,10 @@ Body outbox_body(OutboxRow row, SharedBytes message) {
 }
 
 std::optional<Body> body_of_row(Family family, BytesView whole_key, BytesView value) {
+  if (family == Family::stream && parse_erasure_key(whole_key)) {
+    if (StreamsErased body; decode_row(value, body)) return body;
+    return std::nullopt;
+  }
   ByteReader key{whole_key};
   key.u16();
   switch (family) {

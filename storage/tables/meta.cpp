@@ -114,6 +114,7 @@ bool is_readable_meta(BytesView key, BytesView value) {
   RuleSwitchesRow switches;
   DefinitionsRow definitions;
   if (key == node_key) return decode_row(value, node) && node.format <= format_version_max;
+  if (key == scrub_key) return value.empty();
   if (key == time_key) return decode_row(value, time);
   if (key == clock_trust_key) return decode_row(value, trust);
   if (key == stop_key) return decode_row(value, stop);

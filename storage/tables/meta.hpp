@@ -149,6 +149,8 @@ inline constexpr BytesView secret_key = "secret";
 inline constexpr BytesView paused_sinks_key = "paused_sinks";
 inline constexpr BytesView rule_switches_key = "rule_switches";
 inline constexpr BytesView definitions_key = "definitions";
+// An empty row that exists while the files may hold erased bytes. From format 3 on.
+inline constexpr BytesView scrub_key = "scrub";
 
 // Who the node is at its next start; `fresh_node` is its random id where it has none yet.
 // Errc::newer: the store's format is of a later release.

@@ -12,6 +12,7 @@
 
 #include "storage/tables/command_records.hpp"
 #include "storage/tables/device_records.hpp"
+#include "storage/tables/erasure_rows.hpp"
 #include "storage/tables/outbox_records.hpp"
 #include "storage/tables/session_records.hpp"
 #include "storage/tables/stream_records.hpp"
@@ -33,7 +34,7 @@ using Body = std::variant<SessionPut, SessionErased, FiltersPut, FiltersErased, 
                           OutboxPut, OutboxReleased, OutboxErased, OriginForgotten, CommandPut,
                           CommandErased, StreamAppended, StreamTrimmed, StreamMarked, ConsumerPut,
                           DelayedPut, DelayedPutAs, CommandPutIn, PacePut, PacePassed, DevicePut,
-                          StatesChanged, StatesCompacted>;
+                          StatesChanged, StatesCompacted, StreamsErased>;
 
 // Origin and stamp of a record are those of the message it carries, encoded inside it.
 struct Record {

@@ -101,6 +101,11 @@ struct RowWriter {
   void operator()(const StreamMarked& body) const {
     unit.rows.put(Family::stream, stream_mark_key(head.lane, body.stream), encode_row(body));
   }
+  void operator()(const StreamsErased& body) const {
+    unit.rows.put(Family::stream, erasure_key(head.lane, 0), encode_row(StreamsErased{}));
+    if (body.id != 0)
+      unit.rows.put(Family::stream, erasure_key(head.lane, body.id), encode_row(body));
+  }
   void operator()(const ConsumerPut& body) const {
     const Bytes key = consumer_key(head.lane, body.stream, body.consumer);
     if (!body.cursor.empty()) return unit.rows.put(Family::stream, key, body.cursor);

@@ -21,6 +21,7 @@
 //             lane name 'c' consumer                     cursor token
 //             lane name 'p' key                          PaceRow
 //             lane name 'q' key                          its `next`, where it has come further
+//             lane 0xff id                               storage/tables/erasure_rows.hpp
 //   meta      name                                       storage/tables/meta.hpp
 //
 // Integers in keys are big endian and of fixed width; a stream's name has its length before it.

@@ -11,6 +11,24 @@ namespace {
 
 constexpr char plain_row_version = 1, pack_version = 2;
 
+Bytes encode_pack(std::uint64_t count, BytesView plain) {
+  Bytes pack{pack_version};
+  ByteWriter{pack}.leb(count);
+  append_compressed(plain, pack);
+  return pack;
+}
+
+// The records point into `plain`. A malformed pack has none.
+void decode_pack(std::uint64_t last, BytesView value, Bytes& plain,
+                 std::vector<BytesView>& records) {
+  ByteReader pack{value.substr(1)};
+  const std::uint64_t count = pack.leb();
+  plain = decompress(pack.rest()).value_or(Bytes{});
+  ByteReader in{plain};
+  while (!in.empty()) records.push_back(in.block());
+  if (!in.ok() || records.size() != count || count > last) records.clear();
+}
+
 class UnpackingIterator final : public KvIterator {
  public:
   UnpackingIterator(std::unique_ptr<KvIterator> rows, BytesView from, BytesView to)
@@ -36,13 +54,8 @@ class UnpackingIterator final : public KvIterator {
     if (!rows_->valid() || !rows_->value().starts_with(pack_version)) return;
     const std::optional<StreamRecordKey> last = StreamRecordKey::parse(rows_->key());
     if (!last) return;
-    ByteReader pack{rows_->value().substr(1)};
-    const std::uint64_t count = pack.leb();
-    plain_ = decompress(pack.rest()).value_or(Bytes{});
-    ByteReader in{plain_};
-    while (!in.empty()) records_.push_back(in.block());
-    if (!in.ok() || records_.size() != count || count > last->offset) records_.clear();
-    first_ = last->offset + 1 - count;
+    decode_pack(last->offset, rows_->value(), plain_, records_);
+    first_ = last->offset + 1 - records_.size();
     key_ = rows_->key();
     set_key();
   }
@@ -86,10 +99,7 @@ void StreamPacker::flush() {
   if (count_ == 1) {
     rows_.put(Family::stream, key, ByteReader{plain_}.block());
   } else {
-    Bytes pack{pack_version};
-    ByteWriter{pack}.leb(count_);
-    append_compressed(plain_, pack);
-    rows_.put(Family::stream, key, pack);
+    rows_.put(Family::stream, key, encode_pack(count_, plain_));
   }
   plain_.clear();
   count_ = 0;
@@ -110,6 +120,22 @@ Result<std::optional<Bytes>> get_unpacked(const KvStore& store, BytesView key) {
   if (const auto status = rows->status(); !status) return status.error();
   if (!rows->valid() || rows->key() != key) return std::optional<Bytes>{};
   return std::optional<Bytes>{rows->value()};
+}
+
+std::optional<Bytes> rewrite_records(std::uint64_t last, BytesView value,
+                                     const RecordRewrite& rewrite) {
+  if (!value.starts_with(pack_version)) return rewrite(last, value);
+  Bytes plain, rewritten;
+  std::vector<BytesView> records;
+  decode_pack(last, value, plain, records);
+  bool is_changed = false;
+  for (std::uint64_t offset = last - records.size(); const BytesView record : records) {
+    const std::optional<Bytes> row = rewrite(++offset, record);
+    is_changed = is_changed || row.has_value();
+    ByteWriter{rewritten}.block(row ? BytesView{*row} : record);
+  }
+  if (!is_changed) return std::nullopt;
+  return encode_pack(records.size(), rewritten);
 }
 
 }  // namespace naru::storage

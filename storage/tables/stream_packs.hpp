@@ -9,6 +9,7 @@
 // Reads through KvStore only. Any thread.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include "storage/kv/kv_store.hpp"
@@ -52,5 +53,12 @@ std::unique_ptr<KvIterator> scan_unpacked(const KvStore& store, Family family, B
                                           BytesView to);
 // As KvStore::get(), for the key of a stream record.
 Result<std::optional<Bytes>> get_unpacked(const KvStore& store, BytesView key);
+
+// Returns the new row of a record, or nothing to keep it.
+using RecordRewrite = std::function<std::optional<Bytes>(std::uint64_t offset, BytesView row)>;
+// Rewrites the plain row or pack that is stored at offset `last`. Returns nothing if no record has
+// changed, or if the pack is malformed.
+std::optional<Bytes> rewrite_records(std::uint64_t last, BytesView value,
+                                     const RecordRewrite& rewrite);
 
 }  // namespace naru::storage

@@ -308,7 +308,7 @@ class Loader {
       const LaneId lane = in.u16();
       const Bytes name{in.bytes(in.u8())};
       if (!in.ok() || lane >= cluster::lane_count) {
-        ++result_.unreadable;
+        if (!parse_erasure_key(rows->key())) ++result_.unreadable;
         from = Bytes{rows->key()} + '\0';
         continue;
       }
