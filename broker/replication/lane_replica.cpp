@@ -387,6 +387,10 @@ void LaneReplica::take_effects() {
 
 void LaneReplica::release(const HorizonChange& change) {
   postponed_.push_back(change);
+  release_postponed();
+}
+
+void LaneReplica::release_postponed() {
   std::erase_if(snapshots_, [](const auto& each) { return each.expired(); });
   if (!snapshots_.empty()) return;
   for (const HorizonChange& each : postponed_) change_horizon(context_.horizon, each);

@@ -62,6 +62,8 @@ class LaneReplica final : public StateMachine {
   LoadedLane lead(raft::Term term);
   // Returns 0 if it needs none.
   std::uint64_t oldest_journal_number() const;
+  // Releases the journal entries that were kept only for snapshots that have ended.
+  void release_postponed();
 
   bool defer_entry(const SharedBytes& data) override;
   bool prepare_entry(BytesView data, StoreMillis proposed_at) override;

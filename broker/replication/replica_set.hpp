@@ -29,6 +29,7 @@ class ReplicaSet {
   void erase(GroupId id);
 
   void compress_blocks() { writer_.compress_blocks(); }
+  void purge_logs(std::function<void()> done) { writer_.purge(std::move(done)); }
   PayloadExchange& payloads() { return payloads_; }
   bool admit(const raft::Append& append) { return writer_.admit(append); }
   void on_outcomes(const std::vector<storage::CommitOutcome>& outcomes);

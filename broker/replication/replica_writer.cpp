@@ -73,7 +73,9 @@ bool ReplicaWriter::admit(const raft::Append& append) {
 Duration ReplicaWriter::waited() const { return write_ ? host_.now() - write_->since : Duration{}; }
 
 void ReplicaWriter::write() {
-  if (write_ || marked_.empty()) return;
+  const bool purges = purge_ && purge_->stage == Purge::Stage::cut;
+  if (write_ || (marked_.empty() && !purges)) return;
+  if (purges) purge_->stage = Purge::Stage::writing;
   is_marked_.reset();
   received_ = {};
   stores_payloads_ = false;
@@ -88,9 +90,9 @@ void ReplicaWriter::write() {
     next.parts.push_back(std::move(part));
     block.saves.push_back(std::move(save));
   }
-  if (next.parts.empty()) return;
+  if (next.parts.empty() && !purges) return;
   next.shares_messages = applying.has_payloads();
-  const bool is_checkpoint = is_checkpoint_due();
+  const bool is_checkpoint = purges || is_checkpoint_due();
   if (is_checkpoint) {
     cut_longest_logs(settings_.log_bytes / 8, &raft::Group::not_pinned);
     add_checkpoint(block);
@@ -262,6 +264,10 @@ std::vector<GroupId> ReplicaWriter::on_outcomes(
   std::vector<storage::CommitOutcome> by_lane(write_->order.size());
   for (std::size_t i = 0; i < by_lane.size(); ++i) by_lane[write_->order[i]] = outcomes[i];
   write_.reset();
+  if (purge_ && purge_->stage == Purge::Stage::writing) {
+    purge_->done();
+    purge_.reset();
+  }
   std::vector<GroupId> written;
   std::span<const storage::CommitOutcome> rest{by_lane.empty() ? outcomes : by_lane};
   for (const Part& part : parts) {
@@ -279,7 +285,29 @@ std::vector<GroupId> ReplicaWriter::on_outcomes(
 void ReplicaWriter::tick() {
   if (write_ && write_->has_failed) submit(*write_, true);
   age_deferred();
+  if (purge_ && purge_->stage == Purge::Stage::cutting) cut_logs(*purge_);
   compact();
+}
+
+void ReplicaWriter::purge(std::function<void()> done) {
+  std::vector<raft::Index> through;
+  std::ranges::transform(replicas_, std::back_inserter(through), &Replica::applied);
+  purge_ = Purge{std::move(done), std::move(through), host_.now()};
+}
+
+// A witness can send no snapshot, so it keeps the entries that a replica lacks.
+void ReplicaWriter::cut_logs(Purge& purge) {
+  constexpr Seconds catch_up_time{3};
+  const bool is_forced = !settings_.is_witness && host_.now() - purge.since > catch_up_time;
+  bool is_cut = true;
+  for (GroupId id = 0; id < cluster::lane_count; ++id) {
+    raft::Group& group = replicas_[id].group;
+    if (!group.is_complete()) continue;
+    const raft::Index through = std::min(purge.through[id], replicas_[id].applied);
+    if (is_forced) group.compact(std::min(through, group.not_pinned()));
+    is_cut = is_cut && group.log().base().index >= through;
+  }
+  if (is_cut) purge.stage = Purge::Stage::cut;
 }
 
 void ReplicaWriter::compact() {

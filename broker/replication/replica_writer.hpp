@@ -47,6 +47,9 @@ class ReplicaWriter {
   bool is_idle() const;
   // It needs format version 3.
   void compress_blocks() { blocks_.are_compressed = true; }
+  // Removes the entries that are applied by now from the stored logs, and then calls `done`. A
+  // follower that still lacks them after a few seconds needs a snapshot.
+  void purge(std::function<void()> done);
 
  private:
   struct Part {
@@ -69,6 +72,13 @@ class ReplicaWriter {
   struct Deferring {
     std::size_t ticks = 0;
     bool is_busy = false;  // Set if an entry was deferred since the last tick.
+  };
+  struct Purge {
+    enum class Stage : std::uint8_t { cutting, cut, writing };
+    std::function<void()> done;
+    std::vector<raft::Index> through;  // By GroupId.
+    Instant since;
+    Stage stage = Stage::cutting;
   };
   struct Write {
     std::vector<Part> parts;
@@ -95,6 +105,7 @@ class ReplicaWriter {
   void encode_part(Part& part) const;
   void submit(Write& write, bool resumes);
   void compact();
+  void cut_logs(Purge& purge);
   // Compacts the longest logs, each up to its `limit`, until all logs together have `bytes`.
   void cut_longest_logs(std::size_t bytes, raft::Index (raft::Group::*limit)() const);
 
@@ -106,6 +117,7 @@ class ReplicaWriter {
   std::optional<Write> write_;
   StoredBlocks blocks_;
   Deferring deferring_;
+  std::optional<Purge> purge_;
   std::size_t last_units_ = 0;  // Of the previous write; the next is likely to have as many.
   std::size_t log_bytes_ = 0;   // Of the entries and payloads in memory, as of the last tick.
   // Set once the write has a chunk with a new payload. Others wait, so that they can borrow it.

@@ -185,6 +185,7 @@ void Replication::tick() {
   ShardRoutes& routes = parts_->context.routes;
   routes.begin_turn();
   routes.end_turn();
+  for (LaneReplica& lane : parts_->lanes) lane.release_postponed();
   replicas_.tick();
   reports_.tick(directory_);
   restarts_.tick(directory_);

@@ -34,7 +34,8 @@ void NodeReplication::use(
     std::function<void(const std::vector<storage::CommitOutcome>&)> on_written,
     std::function<void()> on_applied) {
   writing_.on_applied = std::move(on_applied);
-  writing_.reader = std::make_unique<ReplicaReader>(*store_.kv, recovery_->context.tails);
+  writing_.rows = std::make_unique<ReplicaReader>(*store_.kv, recovery_->context.tails);
+  writing_.reader = std::make_unique<ErasingStore>(*writing_.rows, store_.erasures);
   writing_.workers = std::make_unique<boost::asio::thread_pool>(shards_.size());
   clients_.carrier = &carrier;
   writing_.committer = &committer;
@@ -122,6 +123,10 @@ void NodeReplication::ask_journal_need(std::function<void(LaneShard::JournalNeed
   post([this, then = std::move(then)] {
     then({core_->journal_needed(), core_->journal_committed()});
   });
+}
+
+void NodeReplication::purge_logs(std::function<void()> then) {
+  post([this, then = std::move(then)] { core_->purge_logs(then); });
 }
 
 // ---- what the core asks for --------------------------------------------------------------------

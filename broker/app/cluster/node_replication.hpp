@@ -64,8 +64,9 @@ class NodeReplication final : public ReplicationHost, public LaneControl {
 
   // ---- on any thread
   void propose(std::vector<LaneProposal> proposals);
-  // Calls `then` on the cluster's thread.
+  // Each calls `then` on the cluster's thread.
   void ask_journal_need(std::function<void(LaneShard::JournalNeed)> then);
+  void purge_logs(std::function<void()> then);
   // Readers of streams must use this in place of the store.
   const storage::KvStore& reader() const { return *writing_.reader; }
   // Returns 0 while the lane has no leader.
@@ -85,7 +86,8 @@ class NodeReplication final : public ReplicationHost, public LaneControl {
     storage::Committer* committer = nullptr;
     std::size_t source = 0;
     std::function<void()> on_applied;
-    std::unique_ptr<ReplicaReader> reader;
+    std::unique_ptr<ReplicaReader> rows;
+    std::unique_ptr<ErasingStore> reader;
     // Set for a moment after a beat, so that one sync covers the entries of all leaders.
     bool is_held = false;
     std::unique_ptr<boost::asio::steady_timer> release;

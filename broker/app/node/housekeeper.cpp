@@ -7,6 +7,7 @@
 #include <boost/asio/detached.hpp>
 
 #include "broker/api/v1/routes.hpp"
+#include "broker/app/store/scrubber.hpp"
 #include "broker/app/store/stream_keeper.hpp"
 #include "broker/session/leader/lane_commands.hpp"
 #include "storage/base/log.hpp"
@@ -62,6 +63,10 @@ void Housekeeper::stop() {
 }
 
 void Housekeeper::run() {
+  Scrubber::PurgeLogs purge_logs;
+  if (NodeReplication* const replication = membership_.replication.get())
+    purge_logs = [replication](auto then) { replication->purge_logs(std::move(then)); };
+  Scrubber scrubber{clock_.system(), store_, membership_.cluster != nullptr, std::move(purge_logs)};
   std::uint64_t round = 0;
   Instant next = clock_.now() + round_interval;
   while (true) {
@@ -76,6 +81,7 @@ void Housekeeper::run() {
     if (clock_.now() < next) continue;
     next = clock_.now() + round_interval;
     do_round(++round);
+    scrubber.tick();
   }
 }
 

@@ -287,6 +287,7 @@ storage::RocksOptions rocks_options(const Config& config, NodeStore& store) {
   options.write_buffer_bytes = config.write_buffer;
   options.memory_bytes = config.memory_limit;
   options.filter = &store.horizon;
+  options.stream_filter = &store.erasures;
   options.on_warning = [](int severity, std::string_view text) {
     log(severity > 1 ? Severity::error : Severity::warning, "store", {{"text", text}});
   };
@@ -318,6 +319,7 @@ Result<void> look_at_store(const Config& config, const Clock& clock, NodeStore& 
                                 ? find_rollback(config.persistence_location)
                                 : Rollback::anything;
   store.set_aside = find_set_aside(config.persistence_location);
+  if (auto loaded = store.erasures.load(*store.look); !loaded) return loaded;
   return read_node(config, clock, store);
 }
 
@@ -331,7 +333,8 @@ Result<void> take_store(const Config& config, NodeStore& store,
   auto opened = storage::RocksKv::open(options);
   if (!opened) return opened.error();
   store.kv = std::move(*opened);
-  const auto committed = store.kv->commit(store.first_rows, storage::Durability::synced);
+  store.erasing = std::make_unique<ErasingStore>(*store.kv, store.erasures);
+  const auto committed = store.erasing->commit(store.first_rows, storage::Durability::synced);
   if (!committed) return committed;
   return mark_running(config.persistence_location, config.durability);
 }

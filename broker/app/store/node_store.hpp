@@ -17,6 +17,7 @@
 
 #include "broker/app/store/rollback.hpp"
 #include "broker/config/config.hpp"
+#include "broker/erasure/erasing_store.hpp"
 #include "storage/kv/rocks_kv.hpp"
 #include "storage/kv/torn_tail.hpp"
 #include "storage/tables/horizon.hpp"
@@ -44,9 +45,11 @@ struct LastRun {
 
 struct NodeStore {
   storage::Horizon horizon;
+  ErasureIndex erasures;
   std::unique_ptr<storage::KvStore> look;
   std::unique_ptr<storage::RocksKv> kv;
-  storage::Batch first_rows;  // What take_store() writes.
+  std::unique_ptr<ErasingStore> erasing;  // `kv`, for the committer and the readers of streams.
+  storage::Batch first_rows;              // What take_store() writes.
   storage::NodeRow node;
   LastRun last_run;
   Bytes secret;                // One for all nodes of a cluster.
