@@ -63,6 +63,7 @@ class StreamLane {
   // The oldest retained offset, and the offset of the next record to be committed.
   std::uint64_t first() const { return gaps_.next(first_); }
   std::uint64_t end() const { return gaps_.next(applied_ + 1); }
+  std::uint64_t reserved_end() const { return reserved_ + 1; }  // With uncommitted records.
   std::uint64_t records() const { return gaps_.count(first_, applied_ + 1); }
   const OffsetGaps& gaps() const { return gaps_; }
   std::uint64_t bytes() const { return bytes_; }  // About.

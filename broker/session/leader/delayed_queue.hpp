@@ -43,6 +43,8 @@ class DelayedQueue {
   std::uint64_t size() const { return size_; }
 
   void wait(const Place& place) { waiting_.insert(place); }
+  // Returns false if it was not waiting at that place.
+  bool cancel(const Place& place) { return waiting_.erase(place) != 0; }
   // The earliest whose time has come. Nothing while delayed_at_once of these have not landed, or
   // before the end of a pause.
   std::optional<Place> take_due(StoreMillis now);

@@ -40,6 +40,18 @@ std::size_t DeviceRows::count(const LaneState& lane, DeviceRowKind kind) const {
   return rows;
 }
 
+std::set<std::pair<DeviceRowKind, Bytes>> DeviceRows::names_of(const LaneState& lane,
+                                                               BytesView device) const {
+  std::set<std::pair<DeviceRowKind, Bytes>> names;
+  const auto add = [&](DeviceRowName name, const Bytes& /*value*/) {
+    if (name.device() == device && latest(lane, name) != nullptr) names.emplace(name.kind, name.id);
+  };
+  lane.devices().each_row(add);
+  for (const auto& [name, pending] : pending_[lane.lane()])
+    add({name.first, name.second}, pending.value);
+  return names;
+}
+
 void DeviceRows::settle(LaneId lane, DeviceRowName name) {
   auto& pending = pending_[lane];
   const auto found = pending.find(Key{name.kind, name.id});

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <utility>
 #include "broker/session/leader/lane_context.hpp"
 #include "broker/session/leader/state_change_log.hpp"
@@ -27,6 +28,8 @@ class DeviceRows {
   StateChangeLog& changes() { return changes_; }
   // Returns the number of rows that latest() finds.
   std::size_t count(const LaneState& lane, DeviceRowKind kind) const;
+  // Returns the kind and id of each row of the device that latest() finds. It scans the lane.
+  std::set<std::pair<DeviceRowKind, Bytes>> names_of(const LaneState& lane, BytesView device) const;
   // Call when the row's record was applied, or has failed.
   void settle(LaneId lane, DeviceRowName name);
 

@@ -357,6 +357,20 @@ bool LaneClients::end_session(BytesView client_id, std::uint64_t request) {
   return true;
 }
 
+void LaneClients::forget(LaneState& lane, const Bytes& client_id, UnitDraft& unit) {
+  constexpr std::uint8_t administrative_action = 0x98;
+  PresenceSet& present = clients_.of(client_id).present;
+  if (const auto found = present.find(client_id); found != present.end()) {
+    const ConnectionId connection = (*found)->connection;
+    context_.to_front(connection, hop::Evict{connection, administrative_action});
+    present.erase(found);
+  }
+  Client* const client = lane.find_client(client_id);
+  if (client != nullptr && client->session) part(lane, *client->session);
+  unit.add(lane, SessionErased{client_id, client != nullptr ? client->row.number : 0});
+  begin(client_id);
+}
+
 // The rows stay connected, so that a will's grace and a session's expiry start with the next
 // leader.
 void LaneClients::note_clean_stop(LaneState& lane) {

@@ -70,6 +70,12 @@ class LaneClients {
   // For the API, of a client that is away; `request` is answered when it is on disk. False: it has
   // no session, or is not away.
   bool end_session(BytesView client_id, std::uint64_t request);
+  // Disconnects the client and ends its session, without its will and without an event.
+  // REQUIRES: is_settled(), and the unit is submitted at once.
+  void forget(LaneState& lane, const Bytes& client_id, UnitDraft& unit);
+  bool is_settled(BytesView client_id) const {
+    return !is_busy(client_id) && !clients_.of(client_id).parting.contains(client_id);
+  }
   // How long its session outlives its connection: as long as it has asked for, and as the
   // configuration of now lets it. What groups and our own bridges keep has no such limit.
   std::uint32_t expiry_of(BytesView client_id, const storage::SessionRow& row) const;

@@ -489,10 +489,20 @@ void LaneCommands::due(LaneState& lane, BytesView name) {
   context_.dues.set(DueKind::command, lane.lane(), name, context_.store_now + retry_after);
   if (latest_[lane.lane()].contains(name)) return;  // A late result is being committed.
   UnitDraft unit{context_.units};
-  unit.add(lane, CommandErased{row->device, row->id});
-  guards_.erase(lane, *row, unit);
-  holds_.erase_mark(lane, *row, unit);
+  erase(lane, *row, unit);
   unit.submit(false);
+}
+
+void LaneCommands::erase(LaneState& lane, const CommandRow& row, UnitDraft& unit) {
+  unit.add(lane, CommandErased{row.device, row.id});
+  guards_.erase(lane, row, unit);
+  holds_.erase_mark(lane, row, unit);
+}
+
+bool LaneCommands::is_writing(BytesView device) const {
+  const Bytes first = name_in(device, {});
+  const auto found = latest_.of(device).lower_bound(first);
+  return found != latest_.of(device).end() && found->first.starts_with(first);
 }
 
 void LaneCommands::committed(LaneState& lane, const CommandRow& row) {

@@ -73,6 +73,10 @@ class LaneCommands {
   void follow_open(LaneState& lane, BytesView device);
   // Call when a change of the state is committed. Delivers the held commands whose guards hold.
   void on_state(LaneState& lane, BytesView device);
+  // Returns true while a record of one of the device's commands is uncommitted.
+  bool is_writing(BytesView device) const;
+  // Erases an ended command with its guard and its hold.
+  void erase(LaneState& lane, const storage::CommandRow& row, UnitDraft& unit);
   // Returns the command with the changes that are not committed yet, or null.
   const storage::CommandRow* latest(LaneState& lane, BytesView device, BytesView id);
   // Returns false if the command cannot take this state. With `counts_repeats`, running again is a

@@ -140,7 +140,7 @@ void LaneOutboxes::delayed_again(LaneId lane, std::uint64_t id, Outbox& outbox) 
   outbox.message = nullptr;
   delayed_.landed(lane, id);
   delayed_.pause(context_.store_now + retry_after);
-  delayed_.wait({context_.store_now + retry_after, lane, id});
+  delayed_.wait({std::max(context_.store_now + retry_after, outbox.row.due_at), lane, id});
 }
 
 }  // namespace naru::broker

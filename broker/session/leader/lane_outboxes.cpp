@@ -110,6 +110,18 @@ void LaneOutboxes::erase(LaneState& lane, std::uint64_t id, Outbox& outbox) {
   unit.submit(urgent);
 }
 
+void LaneOutboxes::drop_waiting(LaneState& lane, BytesView client_id) {
+  for (auto& [id, outbox] : lane.outboxes()) {
+    const OutboxRow& row = outbox.row;
+    if (row.client_id != client_id || outbox.publishing) continue;
+    const bool is_waiting =
+        row.released ? delayed_.cancel({row.due_at, lane.lane(), id}) : !outbox.releasing;
+    if (!is_waiting) continue;
+    outbox.publishing = true;
+    erase(lane, id, outbox);
+  }
+}
+
 // A client's publishes keep their order, from one session to the next: one that found no room holds
 // up those behind it.
 bool LaneOutboxes::is_behind_failed(const LaneState& lane, std::uint64_t id,
@@ -135,6 +147,7 @@ void LaneOutboxes::wake_next(const LaneState& lane, std::uint64_t id, BytesView 
 
 void LaneOutboxes::again(LaneId lane, std::uint64_t id, Outbox& outbox) {
   outbox.publishing = false;
+  if (!outbox.row.released) return;  // Dropping it has failed.
   if (outbox.row.kind == OutboxKind::delayed) return delayed_again(lane, id, outbox);
   failed_[lane].insert(id);
   Bytes name;

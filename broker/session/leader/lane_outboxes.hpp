@@ -65,6 +65,9 @@ class LaneOutboxes {
   // A record of an outbox was not written. What its client waits for it does not get; it has to
   // come back and ask again.
   void failed(LaneState& lane, const PendingRecord& each);
+  // Drops the client's publishes that wait for their time or for a PUBREL.
+  // REQUIRES: the client has no connection.
+  void drop_waiting(LaneState& lane, BytesView client_id);
   // What the last run left.
   void restart(LaneState& lane, LiveSink& live);
   // QoS 2 publishes that nobody stores, and whose PUBREL is still to come, become ones that are

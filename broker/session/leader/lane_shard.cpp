@@ -159,6 +159,8 @@ void LaneShard::fail(const PendingRecord& each) {
   } else if (std::holds_alternative<StreamAppended>(body)) {
     parts_->streams.failed(each.record, each.message);
     parts_->streams.paces().failed();
+  } else if (std::holds_alternative<PacePassed>(body)) {
+    parts_->streams.paces().failed();
   } else if (const auto* more = std::get_if<FiltersPut>(&body)) {
     parts_->filters.settled(lane, more->session);
   } else if (const auto* fewer = std::get_if<FiltersErased>(&body)) {

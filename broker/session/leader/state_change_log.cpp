@@ -50,9 +50,19 @@ void StateChangeLog::void_changes(LaneState& lane, BytesView device, UnitDraft& 
     add(lane, {device}, unit);
 }
 
+bool StateChangeLog::cut(LaneState& lane, std::uint64_t through, UnitDraft& unit) {
+  const std::uint64_t last = lane.devices().change_log().last;
+  if (lanes_[lane.lane()].cut >= std::min(through, last)) return true;
+  Compaction& compaction = lanes_[lane.lane()].compaction;
+  if (compaction.through == 0) compaction.through = last;
+  if (!compaction.is_ending) compact_step(lane, compaction, unit);
+  return false;
+}
+
 // Every unit after a failed one fails too, so no later step can cut the log.
 void StateChangeLog::settle(LaneId lane, const storage::StatesCompacted& record, bool has_failed) {
   if (has_failed || record.through != 0) lanes_[lane].compaction = {};
+  if (!has_failed && record.through != 0) lanes_[lane].cut = record.through;
 }
 
 }  // namespace naru::broker

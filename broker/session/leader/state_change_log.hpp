@@ -22,6 +22,9 @@ class StateChangeLog {
   void add(LaneState& lane, const storage::StateChange& change, UnitDraft& unit);
   // Call before the device's state is deleted in the same unit.
   void void_changes(LaneState& lane, BytesView device, UnitDraft& unit);
+  // Takes a step towards cutting the log through this committed change. Returns true, and adds
+  // nothing, once that cut is committed.
+  bool cut(LaneState& lane, std::uint64_t through, UnitDraft& unit);
   // Call when the record was applied, or has failed.
   void settle(LaneId lane, const storage::StatesCompacted& record, bool has_failed);
 
@@ -33,6 +36,7 @@ class StateChangeLog {
   };
   struct Lane {
     std::uint64_t last = 0;  // Of the changes that this leader has numbered.
+    std::uint64_t cut = 0;   // Of the newest cut that this leader has committed.
     Compaction compaction;
   };
 
