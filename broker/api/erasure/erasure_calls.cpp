@@ -1,0 +1,133 @@
+// broker/api/erasure/erasure_calls.cpp
+#include "broker/api/erasure/erasure_calls.hpp"
+
+#include <bitset>
+#include <nlohmann/json.hpp>
+
+#include "broker/http/reply.hpp"
+#include "broker/session/erasure/device_erasure.hpp"
+#include "broker/session/erasure/message_erasure.hpp"
+#include "broker/session/shard_core.hpp"
+#include "storage/tables/schema.hpp"
+
+namespace naru::broker {
+// NOLINTBEGIN(performance-unnecessary-value-param): coroutines.
+namespace {
+
+constexpr std::uint64_t erasure_step_seconds = 20;
+
+// Returns null on failure.
+awaitable<std::shared_ptr<DeviceErasure>> erase_device_rows(Control* control,
+                                                            storage::ErasureScope scope) {
+  auto erasure = std::make_shared<DeviceErasure>(scope);
+  const Patience patience{HttpRequest{}, erasure_step_seconds};
+  while (!erasure->is_done()) {
+    auto committing = control->commit(control->shard_of(scope.device),
+                                      [erasure](ShardCore& core, std::uint64_t request) {
+                                        erasure->step(core.lanes(), core.fleet(), request);
+                                        return true;
+                                      });
+    const bool is_committed = co_await std::move(committing);
+    if (!is_committed || patience.over()) co_return nullptr;
+  }
+  co_return erasure;
+}
+
+// Every node has all retained messages, and sends its deletions to the others.
+awaitable<bool> erase_retained(Control* control, storage::ErasureScope scope) {
+  const auto after = std::make_shared<Bytes>();
+  for (std::uint16_t shard = 0; shard < control->shards();) {
+    auto committing = control->commit(shard, [scope, after](ShardCore& core,
+                                                            std::uint64_t request) {
+      return core.lanes().clear_retained(find_erased_topics(core.lanes(), scope, *after), request);
+    });
+    const bool is_committed = co_await std::move(committing);
+    if (!is_committed) co_return false;
+    if (after->empty()) ++shard;
+  }
+  co_return true;
+}
+
+awaitable<std::vector<LaneId>> erase_on_peer(Control* control, std::uint16_t node,
+                                             storage::ErasureScope scope) {
+  HttpRequest request;
+  request.method = "POST";
+  request.target = "/v1/internal/erasures";
+  request.body = storage::encode_row(scope);
+  request.abandoned = [patience = Patience{request, erasure_step_seconds}] {
+    return patience.over();
+  };
+  auto passing = control->pass_on(node, std::move(request));
+  const std::optional<HttpResponse> response = co_await std::move(passing);
+  std::vector<LaneId> lanes;
+  if (!response || response->status != 200 || !decode_fields(response->body, lanes)) lanes.clear();
+  co_return lanes;
+}
+
+// A second round finds the lanes that were changing their leader.
+awaitable<bool> erase_in_all_lanes(Control* control, storage::ErasureScope scope,
+                                   LateRecords late) {
+  std::bitset<cluster::lane_count> erased;
+  for (int round = 0; round < 2 && !erased.all(); ++round) {
+    auto erasing = erase_in_led_lanes(control, scope, late);
+    const std::vector<LaneId> own = co_await std::move(erasing);
+    for (const LaneId lane : own) erased.set(lane);
+    if (!erased.test(cluster::lane_of(scope.device))) co_return false;  // Peers lack `late`.
+    const std::vector<MemberFacts> members = control->members();
+    for (const MemberFacts& member : members) {
+      if (member.state == "self" || !member.linked) continue;
+      auto asking = erase_on_peer(control, member.number, scope);
+      const std::vector<LaneId> lanes = co_await std::move(asking);
+      for (const LaneId lane : lanes) {
+        if (lane < erased.size()) erased.set(lane);
+      }
+    }
+  }
+  co_return erased.all();
+}
+
+}  // namespace
+
+awaitable<std::vector<LaneId>> erase_in_led_lanes(Control* control, storage::ErasureScope scope,
+                                                  LateRecords late) {
+  std::vector<LaneId> erased;
+  for (std::uint16_t shard = 0; shard < control->shards(); ++shard) {
+    const auto led = std::make_shared<std::vector<LaneId>>();
+    auto committing =
+        control->commit(shard, [scope, late, led](ShardCore& core, std::uint64_t request) {
+          *led = erase_stream_records(core.lanes(), scope, late, request);
+          return !led->empty();
+        });
+    const bool is_committed = co_await std::move(committing);
+    if (is_committed) erased.insert(erased.end(), led->begin(), led->end());
+  }
+  co_return erased;
+}
+
+// The stream records go last, because their erasure starts the scrub of everything before it.
+awaitable<std::optional<bool>> erase_everywhere(Control* control, storage::ErasureScope scope,
+                                                LateRecords late) {
+  constexpr int pauses_after_disconnect = 15;
+  auto erasing = erase_device_rows(control, scope);
+  const std::shared_ptr<DeviceErasure> first = co_await std::move(erasing);
+  if (!first) co_return std::nullopt;
+  if (first->was_connected()) {  // Its last publishes can still be in flight.
+    for (int i = 0; i < pauses_after_disconnect; ++i) {
+      auto pausing = Patience::pause();
+      co_await std::move(pausing);
+    }
+    auto repeating = erase_device_rows(control, scope);
+    const std::shared_ptr<DeviceErasure> second = co_await std::move(repeating);
+    if (!second) co_return std::nullopt;
+  }
+  auto clearing = erase_retained(control, scope);
+  const bool is_cleared = co_await std::move(clearing);
+  if (!is_cleared) co_return std::nullopt;
+  auto finishing = erase_in_all_lanes(control, std::move(scope), std::move(late));
+  const bool is_finished = co_await std::move(finishing);
+  if (!is_finished) co_return std::nullopt;
+  co_return first->was_known() || first->was_connected();
+}
+// NOLINTEND(performance-unnecessary-value-param)
+
+}  // namespace naru::broker

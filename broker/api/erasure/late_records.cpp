@@ -1,0 +1,108 @@
+// broker/api/erasure/late_records.cpp
+#include "broker/api/erasure/late_records.hpp"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "broker/api/query/ask.hpp"
+#include "broker/history/sample_reader.hpp"
+#include "broker/http/json_text.hpp"
+#include "broker/session/shard_core.hpp"
+#include "storage/tables/schema.hpp"
+#include "storage/tables/stream_packs.hpp"
+
+namespace naru::broker {
+namespace {
+
+struct LateScan {
+  storage::ErasureScope scope;
+  storage::ErasedStream found;
+  std::uint64_t next = 0;
+  SampleReader samples;
+  bool has_events = false;  // Set for the streams of alerts and trips.
+
+  bool is_late(const storage::StreamRow& row) const {
+    storage::MessageView message;
+    if (row.key != scope.device || !row.message ||
+        !storage::decode_message(*row.message, message) || message.stamp.received_at <= scope.to)
+      return false;
+    if (!has_events) {
+      return std::ranges::any_of(samples.read(row),
+                                 [&](const TimedSample& each) { return scope.contains(each.at); });
+    }
+    const Json event = parse_json(message.payload).value_or(Json{});
+    const auto time = [&](const char* name, WallMillis fallback) {
+      const auto member = event.find(name);
+      return member != event.end() && member->is_number() ? member->get<WallMillis>() : fallback;
+    };
+    const WallMillis at = time("at", message.stamp.received_at);
+    return time("started_at", at) <= scope.to && time("ended_at", at) >= scope.from;
+  }
+
+  Result<void> step(const storage::KvStore& store) {
+    constexpr std::size_t step_bytes = std::size_t{1} << 20;
+    const LaneId lane = cluster::lane_of(scope.device);
+    const auto rows =
+        store.scan(storage::Family::stream, storage::stream_key(lane, found.name, next),
+                   storage::stream_key(lane, found.name, found.end));
+    storage::StreamRow row;
+    for (std::size_t bytes = 0; rows->valid(); rows->next()) {
+      const auto key = storage::StreamRecordKey::parse(rows->key());
+      if (!key) continue;
+      next = key->offset;
+      if (bytes > step_bytes) return {};
+      bytes += rows->key().size() + rows->value().size();
+      if (storage::decode_row(rows->value(), row) && is_late(row)) found.offsets.push_back(next);
+    }
+    next = found.end;
+    return rows->status();
+  }
+};
+
+using LateScans = std::vector<std::shared_ptr<LateScan>>;
+
+LateScans plan_late_scans(ShardCore& core, const storage::ErasureScope& scope) {
+  const ShardSettings& settings = core.settings();
+  LateScans scans;
+  for (const auto& [name, stream] : core.lanes().lane(cluster::lane_of(scope.device)).streams()) {
+    if (!stream.knows(scope.device)) continue;
+    scans.push_back(std::make_shared<LateScan>(
+        LateScan{scope,
+                 {name, stream.end()},
+                 stream.seek(scope.to),
+                 SampleReader{settings.rules, name, SampleReader::Mode::history},
+                 name == settings.fleet.alert_stream || name == settings.fleet.trip_stream}));
+  }
+  return scans;
+}
+
+}  // namespace
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
+awaitable<Result<LateRecords>> find_late_records(Control* control, storage::ErasureScope scope) {
+  constexpr std::size_t late_records_max = 100'000;
+  LateRecords late;
+  if (scope.is_whole()) co_return late;
+  Question<LateScans> plan = [scope](ShardCore& core) { return plan_late_scans(core, scope); };
+  auto planning = ask<LateScans>(control, control->shard_of(scope.device), std::move(plan));
+  const LateScans scans = co_await std::move(planning);
+  std::size_t count = 0;
+  for (const auto& scan : scans) {
+    while (scan->next < scan->found.end) {
+      auto reading = ask_store<Result<void>>(
+          control, [scan](const storage::KvStore& store) { return scan->step(store); });
+      const Result<void> read = co_await std::move(reading);
+      if (!read) co_return read.error();
+      if (count + scan->found.offsets.size() > late_records_max) {
+        co_return Error{
+            Errc::invalid,
+            "more than 100,000 records of this range were received after it; erase shorter ranges"};
+      }
+    }
+    count += scan->found.offsets.size();
+    late.push_back(std::move(scan->found));
+  }
+  co_return late;
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,134 @@
+// broker/api/v1/erasure.cpp
+//
+// DELETE /v1/devices/DEVICE
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "broker/api/erasure/erasure_calls.hpp"
+#include "broker/api/query/ask.hpp"
+#include "broker/api/query/query_times.hpp"
+#include "broker/api/v1/routes.hpp"
+#include "broker/mqtt/topics.hpp"
+#include "broker/session/shard_core.hpp"
+#include "storage/base/limits.hpp"
+#include "storage/base/log.hpp"
+#include "storage/kv/kv_store.hpp"
+#include "storage/tables/schema.hpp"
+
+namespace naru::broker {
+namespace {
+
+bool is_erasable_id(BytesView device) {
+  return !device.empty() && device.size() <= limits::stream_key_bytes &&
+         device.find('\0') == BytesView::npos && !is_group(device);
+}
+
+// Any doubt about the range is an error, because a request without one erases everything.
+Result<storage::ErasureScope> read_erasure_scope(const HttpRequest& request) {
+  constexpr WallMillis earliest_end = 100'000'000'000;  // Today's Unix seconds are below this.
+  const auto invalid = [](const Bytes& text) {
+    return Error{Errc::invalid, text + "; nothing was erased"};
+  };
+  const Query& query = request.query;
+  if (!is_erasable_id(request.path[2]))
+    return invalid("this is not a device id of at most 512 bytes");
+  if (!request.body.empty())
+    return invalid("an erasure takes no body, so give from and to in the query");
+  if (query.empty() && request.target.find('?') != Bytes::npos)
+    return invalid("the query is empty, so give from and to or omit the '?'");
+  for (const auto& [name, value] : query) {
+    if (name != "from" && name != "to" && name != "any_key")
+      return invalid("query parameter '" + name.substr(0, 80) +
+                     "' is not one of from, to and any_key");
+    if (value.empty()) return invalid("query parameter '" + name + "' is empty");
+  }
+  if (query.contains("from") != query.contains("to"))
+    return invalid("a range needs both from and to");
+  const Result<QueryTimes> times = query_times(query);
+  if (!times) return invalid(times.error().text);
+  if (times->to < earliest_end)
+    return invalid("from and to must be Unix milliseconds, not seconds");
+  const Result<bool> any_key = flag_parameter(query, "any_key");
+  if (!any_key) return invalid(any_key.error().text);
+  storage::ErasureScope scope{request.path[2], times->from, times->to, *any_key};
+  if (query.contains("to") && scope.is_whole()) --scope.to;  // A range never ends the session.
+  return scope;
+}
+
+bool has_room_for_erasure(const storage::KvStore& store, LaneId lane) {
+  constexpr std::size_t pending_max = 1'000;
+  std::size_t count = 0;
+  const auto rows = store.scan(storage::Family::stream, storage::erasure_key(lane, 1),
+                               storage::erasure_key(lane, UINT64_MAX));
+  for (; rows->valid(); rows->next()) ++count;
+  return count < pending_max;
+}
+
+HttpResponse report_erasure(const storage::ErasureScope& scope, bool was_known) {
+  log(Severity::notice, "device_erased",
+      {{"device", scope.device}, {"scope", scope.is_whole() ? "all" : "range"}});
+  return reply({{"device", scope.device},
+                {"known", was_known},
+                {"from", scope.is_whole() ? Json{} : Json(scope.from)},
+                {"to", scope.is_whole() ? Json{} : Json(scope.to)}});
+}
+
+}  // namespace
+
+std::optional<HttpResponse> check_erasure(HttpRequest& request) {
+  const auto scope = read_erasure_scope(request);
+  if (!scope) return refuse(scope.error());
+  if (scope->any_key && !request.grant.devices.empty() && request.grant.devices != "*")
+    return refuse(
+        403, "any_key can erase the records of other devices; use a token for the whole fleet");
+  return std::nullopt;
+}
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
+Answer erase_device(Call call) {
+  Control* const control = call.control;
+  const auto scope = read_erasure_scope(call.request);
+  if (!scope) co_return refuse(scope.error());
+  if (control->format().version < device_records_version)
+    co_return refuse(409, "erasing a device needs format version 3; upgrade all nodes first");
+  auto asking = ask<bool>(control, 0, [device = scope->device](ShardCore& core) {
+    return std::ranges::count(core.settings().bridge_clients, device) != 0;
+  });
+  const bool is_bridge = co_await std::move(asking);
+  if (is_bridge)
+    co_return refuse(409, "this client is a bridge; remove its connection section first");
+  auto counting = ask_store<bool>(
+      control, [lane = cluster::lane_of(scope->device)](const storage::KvStore& store) {
+        return has_room_for_erasure(store, lane);
+      });
+  const bool has_room = co_await std::move(counting);
+  if (!has_room)
+    co_return refuse(
+        429, "1,000 erasures are pending; try again when the node has logged store_scrubbed");
+
+  auto finding = find_late_records(control, *scope);
+  Result<LateRecords> late = co_await std::move(finding);
+  if (!late) co_return refuse(late.error());
+  auto erasing = erase_everywhere(control, *scope, std::move(*late));
+  const std::optional<bool> was_known = co_await std::move(erasing);
+  if (was_known) co_return report_erasure(*scope, *was_known);
+  co_return refuse(503,
+                   "the erasure is incomplete, because a lane has no leader or no disk space; see "
+                   "naru status, and repeat the request");
+}
+
+// POST /v1/internal/erasures
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
+Answer answer_erasure_peer(Call call) {
+  storage::ErasureScope scope;
+  if (!storage::decode_row(call.request.body, scope) || !is_erasable_id(scope.device))
+    co_return refuse(400, "the body is not a valid erasure");
+  auto erasing = erase_in_led_lanes(call.control, std::move(scope), {});
+  const std::vector<LaneId> lanes = co_await std::move(erasing);
+  HttpResponse response;
+  response.type = "application/octet-stream";
+  encode_fields(lanes, response.body);
+  co_return response;
+}
+
+}  // namespace naru::broker
