@@ -79,7 +79,12 @@ class StreamLane {
   // When the record at an offset was received, at most a minute early.
   WallMillis received_at(std::uint64_t offset) const;
   // Where a reader that wants `since` and later has to begin; it may get a few older ones.
+  // It cannot vouch for the records before unmarked_end().
   std::uint64_t seek(WallMillis since) const;
+  // The records before this offset were not read when the lane was loaded, and have no time marks.
+  std::uint64_t unmarked_end() const { return unmarked_end_; }
+  // Returns an offset after the key's newest record, or 0 for an unknown key.
+  std::uint64_t end_of(BytesView key) const;
 
   // Stands for no more than `most`; what lies behind it is read at a start.
   storage::StreamMarked mark(BytesView stream, std::uint64_t most = ~std::uint64_t{0}) const;
@@ -113,6 +118,7 @@ class StreamLane {
   std::uint64_t applied_ = 0;  // The newest committed record; never in a gap.
   std::uint64_t reserved_ = 0;
   std::uint64_t marked_ = 0;
+  std::uint64_t unmarked_end_ = 0;
   std::uint64_t bytes_ = 0;
   std::uint64_t forgotten_sequence_ = 0;  // No forgotten key had a higher one.
   std::uint64_t all_needed_ = 0;          // first_ when every key had a record; 0: never.
