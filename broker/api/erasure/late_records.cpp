@@ -71,7 +71,7 @@ LateScans plan_late_scans(ShardCore& core, const storage::ErasureScope& scope) {
                  {name, stream.end()},
                  stream.seek(scope.to),
                  SampleReader{settings.rules, name, SampleReader::Mode::history},
-                 name == settings.fleet.alert_stream || name == settings.fleet.trip_stream}));
+                 name == settings.fleet.streams.alerts || name == settings.fleet.streams.trips}));
   }
   return scans;
 }

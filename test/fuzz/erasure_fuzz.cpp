@@ -1,0 +1,46 @@
+// test/fuzz/erasure_fuzz.cpp
+//
+// Goal: no stored row or audit record makes an erasure read out of bounds, and blanking is final.
+// Method: the input is tried as a row or pack, and as the payload of an audit record.
+
+#include "broker/erasure/lane_erasures.hpp"
+#include "storage/base/check.hpp"
+#include "storage/tables/schema.hpp"
+#include "storage/tables/stream_packs.hpp"
+
+namespace naru::broker {
+namespace {
+
+[[gnu::noinline]] void check_blank(BytesView row) {
+  storage::StreamRow blank;
+  storage::MessageView message;
+  NARU_CHECK(is_blank_record(row) && storage::decode_row(row, blank));
+  NARU_CHECK(storage::decode_message(*blank.message, message) && message.payload.empty());
+}
+
+void erase_in(BytesView value) {
+  LaneErasures erasures;
+  erasures.put(
+      {std::make_shared<storage::StreamsErased>(storage::StreamsErased{1, {"car"}, {{"s", 100}}})});
+  const auto blank = [&](std::uint64_t offset, BytesView row) {
+    std::optional<Bytes> made = erasures.blank("s", offset, row);
+    if (made) check_blank(*made);
+    return made;
+  };
+  const std::optional<Bytes> once = storage::rewrite_records(50, value, blank);
+  if (once) NARU_CHECK(!storage::rewrite_records(50, *once, blank));
+}
+
+}  // namespace
+}  // namespace naru::broker
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  using naru::storage::Message;
+  naru::storage::MessageView audit;
+  audit.topic = "$events/audit";
+  audit.payload = {reinterpret_cast<const char*>(data), size};
+  naru::broker::erase_in(audit.payload);
+  naru::broker::erase_in(naru::storage::encode_row(
+      naru::storage::StreamRow{"uid:0", 1, 0, {}, Message::encoded_of(Message::make(audit))}));
+  return 0;
+}
