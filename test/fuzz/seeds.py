@@ -217,6 +217,8 @@ SEEDS = {
     "chirpstack": (chirpstack, "downlink_id"),
     "decompress": (decompress, "read_snappy_chunk"),
     "device_state": (device_state, "check_values"),
+    "erasure": (lambda: [b'{"target":"/v1/devices/c%61r/commands"}', b"\2\2\4\x40\1a\1b"],
+                "check_blank"),
     "exact_json": (exact_json, "append_exact"),
     "gossip": (gossip, "body_size"),
     "history": (lambda: [b'{"samples":[{"t":5,"y":1,"x":2},{"t":4,"y":2,"x":2,"a":{"b":"7"}}]}',

@@ -35,7 +35,7 @@ void NodeReplication::use(
     std::function<void()> on_applied) {
   writing_.on_applied = std::move(on_applied);
   writing_.rows = std::make_unique<ReplicaReader>(*store_.kv, recovery_->context.tails);
-  writing_.reader = std::make_unique<ErasingStore>(*writing_.rows, store_.erasures);
+  writing_.reader = std::make_unique<ErasingStore>(*writing_.rows, store_.erasures.index);
   writing_.workers = std::make_unique<boost::asio::thread_pool>(shards_.size());
   clients_.carrier = &carrier;
   writing_.committer = &committer;

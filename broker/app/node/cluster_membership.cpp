@@ -62,7 +62,7 @@ Result<void> ClusterMembership::join(const Config& config, const NodeStore& stor
 
 const storage::KvStore& ClusterMembership::reader_of(const NodeStore& store) const {
   if (replication) return replication->reader();
-  return *store.erasing;
+  return *store.erasures.kv;
 }
 
 Result<void> ClusterMembership::open_replicas(const Config& config, NodeStore& store,

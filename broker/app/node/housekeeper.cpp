@@ -165,20 +165,20 @@ void Housekeeper::store_clock(std::uint64_t round) {
     post_to_all(shards_, [this](ShardCore& core) {
       if (core.settings().fleet.devices_per_lane == 0) return;
       core.lanes().each_lane([&](const LaneState& lane) {
-        if (!core.lanes().present_in(lane.lane()).empty()) store_.time_needed = true;
+        if (!core.lanes().present_in(lane.lane()).empty()) store_.time_write.is_needed = true;
       });
     });
   }
   const bool was_set = note_wall(store_.clock, clock_.store_now(), clock_.wall());
   const StoreMillis last =
-      std::max({store_.time_kept.load(), store_.time_asked, store_.store_base});
+      std::max({store_.time_kept.load(), store_.time_write.asked_at, store_.store_base});
   if (clock_.store_now() >= last + idle_time_write_interval) {
-    store_.time_asked = clock_.store_now();
+    store_.time_write.asked_at = clock_.store_now();
     post_to_all(shards_, [this](ShardCore& core) {
-      if (core.lanes().waits_for_time()) store_.time_needed = true;
+      if (core.lanes().waits_for_time()) store_.time_write.is_needed = true;
     });
   }
-  if (!store_.time_needed.exchange(false) && !was_set) return;
+  if (!store_.time_write.is_needed.exchange(false) && !was_set) return;
   if (was_set) log(Severity::notice, "clock_set", {{"by_s", last_clock_step_s(store_.clock)}});
   store_.time_kept = 0;  // Makes the next commit, which follows here, include store time.
   shards_[0]->post([row = storage::encode_row(store_.clock)](ShardCore& core) {

@@ -289,7 +289,7 @@ void Node::start_committer(std::uint64_t first_journal_number) {
     add_store_time(store_, batch, clock_.store_now(), clock_.wall());
   };
   threads_.committer =
-      std::make_unique<storage::Committer>(*store_.erasing, options, first_journal_number);
+      std::make_unique<storage::Committer>(*store_.erasures.kv, options, first_journal_number);
   const auto check = [](const std::vector<storage::CommitOutcome>& outcomes) {
     for (const storage::CommitOutcome& each : outcomes) {
       if (each.failure && *each.failure != Errc::no_space) exit_on_store_failure(*each.failure);

@@ -287,7 +287,7 @@ storage::RocksOptions rocks_options(const Config& config, NodeStore& store) {
   options.write_buffer_bytes = config.write_buffer;
   options.memory_bytes = config.memory_limit;
   options.filter = &store.horizon;
-  options.stream_filter = &store.erasures;
+  options.stream_filter = &store.erasures.index;
   options.on_warning = [](int severity, std::string_view text) {
     log(severity > 1 ? Severity::error : Severity::warning, "store", {{"text", text}});
   };
@@ -319,7 +319,7 @@ Result<void> look_at_store(const Config& config, const Clock& clock, NodeStore& 
                                 ? find_rollback(config.persistence_location)
                                 : Rollback::anything;
   store.set_aside = find_set_aside(config.persistence_location);
-  if (auto loaded = store.erasures.load(*store.look); !loaded) return loaded;
+  if (auto loaded = store.erasures.index.load(*store.look); !loaded) return loaded;
   return read_node(config, clock, store);
 }
 
@@ -333,8 +333,8 @@ Result<void> take_store(const Config& config, NodeStore& store,
   auto opened = storage::RocksKv::open(options);
   if (!opened) return opened.error();
   store.kv = std::move(*opened);
-  store.erasing = std::make_unique<ErasingStore>(*store.kv, store.erasures);
-  const auto committed = store.erasing->commit(store.first_rows, storage::Durability::synced);
+  store.erasures.kv = std::make_unique<ErasingStore>(*store.kv, store.erasures.index);
+  const auto committed = store.erasures.kv->commit(store.first_rows, storage::Durability::synced);
   if (!committed) return committed;
   return mark_running(config.persistence_location, config.durability);
 }

@@ -45,22 +45,26 @@ struct LastRun {
 
 struct NodeStore {
   storage::Horizon horizon;
-  ErasureIndex erasures;
+  struct {
+    ErasureIndex index;
+    std::unique_ptr<ErasingStore> kv;  // The store, for the committer and the readers of streams.
+  } erasures;
   std::unique_ptr<storage::KvStore> look;
   std::unique_ptr<storage::RocksKv> kv;
-  std::unique_ptr<ErasingStore> erasing;  // `kv`, for the committer and the readers of streams.
-  storage::Batch first_rows;              // What take_store() writes.
+  storage::Batch first_rows;  // What take_store() writes.
   storage::NodeRow node;
   LastRun last_run;
   Bytes secret;                // One for all nodes of a cluster.
   StoreMillis store_base = 0;  // Store time when the process started.
   WallMillis wall_at_start = 0;
   std::atomic<StoreMillis> time_kept{0};  // On disk; 0: not in this run.
-  StoreMillis time_asked = 0;             // When the housekeeper asked whether it is needed.
-  std::atomic<bool> time_needed{false};   // A shard has said so.
-  storage::ClockRow clock;                // How the wall clock went; later the housekeeper's.
-  std::vector<std::string> problems;      // For `naru status`.
-  std::vector<std::string> set_aside;     // Corrupt stores, of this start and of earlier ones.
+  struct {
+    StoreMillis asked_at = 0;            // When the housekeeper asked whether it is needed.
+    std::atomic<bool> is_needed{false};  // A shard has said so.
+  } time_write;
+  storage::ClockRow clock;             // How the wall clock went; later the housekeeper's.
+  std::vector<std::string> problems;   // For `naru status`.
+  std::vector<std::string> set_aside;  // Corrupt stores, of this start and of earlier ones.
   // Of no `connection` section any more, with a session here when the node started.
   std::vector<storage::BridgesRow::Bridge> former_bridges;
   std::vector<BridgeRemains> bridge_remains;  // By bridge of the configuration.

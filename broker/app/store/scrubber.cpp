@@ -35,7 +35,7 @@ void Scrubber::tick() {
     if (running_.wait_for(Seconds{0}) != std::future_status::ready) return;
     paused_until_ = running_.get();
   }
-  const std::uint64_t serial = store_.erasures.pending();
+  const std::uint64_t serial = store_.erasures.index.pending();
   if (!is_due(serial)) return;
   unsettled_ticks_ = 0;
   running_ = std::async(std::launch::async, [this, serial] { return scrub_and_log(serial); });
@@ -56,7 +56,7 @@ bool Scrubber::is_due(std::uint64_t serial) {
 Result<void> Scrubber::scrub(std::uint64_t serial) {
   if (auto rewritten = store_.kv->scrub(is_cancelled_); !rewritten) return rewritten;
   if (store_.horizon.is_held()) return Error{Errc::busy, "a lane move keeps the journal's entries"};
-  return store_.erasures.finish(*store_.kv, serial, is_cancelled_);
+  return store_.erasures.index.finish(*store_.kv, serial, is_cancelled_);
 }
 
 Instant Scrubber::scrub_and_log(std::uint64_t serial) {
@@ -78,10 +78,10 @@ Instant Scrubber::scrub_and_log(std::uint64_t serial) {
     return clock_.now() + scrub_retry;
   }
   if (serial != 0) {
-    store_.time_needed = true;  // Causes a commit, which deletes the finished erasures.
+    store_.time_write.is_needed = true;  // Causes a commit, which deletes the finished erasures.
     log(Severity::notice, "store_scrubbed",
         {{"took_ms", std::chrono::duration_cast<Millis>(took).count()},
-         {"more_pending", store_.erasures.pending() != 0 ? "true" : "false"}});
+         {"more_pending", store_.erasures.index.pending() != 0 ? "true" : "false"}});
   }
   return clock_.now() + std::min<Duration>(pause_over_work * took, scrub_pause_max);
 }
