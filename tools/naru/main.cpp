@@ -123,6 +123,43 @@ void add_help_command(CLI::App& app, Invocation& invocation) {
   });
 }
 
+void add_commands(CLI::App& app, Invocation& invocation) {
+  add_status_command(app, invocation);
+  add_health_command(app, invocation);
+  add_metrics_command(app, invocation);
+  add_nodes_command(app, invocation);
+  add_lanes_command(app, invocation);
+  add_drain_command(app, invocation);
+  add_held_command(app, invocation);
+  add_routes_command(app, invocation);
+  add_cluster_command(app, invocation);
+  add_cluster_backup_commands(*app.get_subcommand("cluster"), invocation);
+  add_clients_command(app, invocation);
+  add_devices_command(app, invocation);
+  add_history_commands(app, invocation);
+  add_subscriptions_command(app, invocation);
+  add_retained_command(app, invocation);
+  add_store_command(app, invocation);
+  add_import_command(app, invocation);
+  add_pub_command(app, invocation);
+  add_sub_command(app, invocation);
+  add_cmd_command(app, invocation);
+  add_campaign_command(app, invocation);
+  add_stream_command(app, invocation);
+  add_sinks_command(app, invocation);
+  add_config_command(app, invocation);
+  add_rule_command(app, invocation);
+  add_passwd_command(app, invocation);
+  add_definition_commands(app, invocation);
+  add_token_command(app, invocation);
+  add_ca_command(app, invocation);
+  add_fleet_command(app, invocation);
+  add_bench_command(app, invocation);
+  add_drill_command(app, invocation);
+  add_completion_command(app, invocation);
+  add_help_command(app, invocation);
+}
+
 int run(int argc, char** argv) {
   CLI::App app{intro, "naru"};
   Invocation invocation;
@@ -152,39 +189,7 @@ int run(int argc, char** argv) {
   app.add_flag("--json", invocation.json, "Print JSON: one value, or one per line");
   app.require_subcommand(1);
   app.fallthrough();
-  add_status_command(app, invocation);
-  add_health_command(app, invocation);
-  add_metrics_command(app, invocation);
-  add_nodes_command(app, invocation);
-  add_lanes_command(app, invocation);
-  add_drain_command(app, invocation);
-  add_held_command(app, invocation);
-  add_routes_command(app, invocation);
-  add_cluster_command(app, invocation);
-  add_cluster_backup_commands(*app.get_subcommand("cluster"), invocation);
-  add_clients_command(app, invocation);
-  add_devices_command(app, invocation);
-  add_subscriptions_command(app, invocation);
-  add_retained_command(app, invocation);
-  add_store_command(app, invocation);
-  add_import_command(app, invocation);
-  add_pub_command(app, invocation);
-  add_sub_command(app, invocation);
-  add_cmd_command(app, invocation);
-  add_campaign_command(app, invocation);
-  add_stream_command(app, invocation);
-  add_sinks_command(app, invocation);
-  add_config_command(app, invocation);
-  add_rule_command(app, invocation);
-  add_passwd_command(app, invocation);
-  add_definition_commands(app, invocation);
-  add_token_command(app, invocation);
-  add_ca_command(app, invocation);
-  add_fleet_command(app, invocation);
-  add_bench_command(app, invocation);
-  add_drill_command(app, invocation);
-  add_completion_command(app, invocation);
-  add_help_command(app, invocation);
+  add_commands(app, invocation);
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {

@@ -39,6 +39,7 @@ void add_passwd_command(CLI::App& app, Invocation& invocation);
 void add_token_command(CLI::App& app, Invocation& invocation);
 void add_ca_command(CLI::App& app, Invocation& invocation);
 void add_devices_command(CLI::App& app, Invocation& invocation);
+void add_history_commands(CLI::App& app, Invocation& invocation);  // After devices.
 void add_campaign_command(CLI::App& app, Invocation& invocation);
 void add_definition_commands(CLI::App& app, Invocation& invocation);  // After rule and stream.
 void add_fleet_command(CLI::App& app, Invocation& invocation);
