@@ -5,7 +5,9 @@
 // A pure function. Any thread.
 #pragma once
 
+#include "broker/alert/alert_rows.hpp"
 #include "broker/aws_iot/shadow_documents.hpp"
+#include "broker/device/device_tags.hpp"
 #include "broker/device/presence_row.hpp"
 #include "broker/device/state_condition.hpp"
 #include "broker/lorawan/lorawan_row.hpp"
@@ -33,6 +35,9 @@ bool decode_device_row(DeviceRowKind kind, BytesView value, const Visitor& visit
     case DeviceRowKind::shadows: return as("shadows", ShadowIndex{});
     case DeviceRowKind::lorawan: return as("lorawan", LorawanRow{});
     case DeviceRowKind::unfit_values: return as("unfit_values", UnfitValues{});
+    case DeviceRowKind::alerts: return as("alerts", AlertRow{});
+    case DeviceRowKind::trips: return as("trips", TripRow{});
+    case DeviceRowKind::tags: return as("tags", DeviceTags{});
   }
   return false;
 }

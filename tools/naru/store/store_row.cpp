@@ -7,6 +7,7 @@
 #include "broker/session/leader/spool.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/base/byte_reader.hpp"
+#include "storage/tables/erasure_rows.hpp"
 #include "storage/tables/journal.hpp"
 #include "storage/tables/meta.hpp"
 #include "storage/tables/retained.hpp"
@@ -225,7 +226,22 @@ bool read_ledger(const RowView& row, Json& out, About& about) {
   return true;
 }
 
+bool read_erasure(std::uint16_t lane, BytesView value, Json& out, About& about) {
+  storage::StreamsErased erased;
+  out["kind"] = "erasure";
+  out["lane"] = lane;
+  if (!storage::decode_row(value, erased)) return false;
+  out["client_id"] = text_or_base64(erased.scope.device);
+  about.add(out["client_id"]);
+  out["id"] = erased.id;
+  Json& streams = out["streams"] = Json::array();
+  for (const auto& each : erased.streams) streams.push_back(text_or_base64(each.name));
+  return true;
+}
+
 bool read_stream(const RowView& row, Json& out, About& about) {
+  if (const auto erasure = storage::parse_erasure_key(row.key))
+    return read_erasure(erasure->lane, row.value, out, about);
   ByteReader key{row.key};
   out["lane"] = key.u16();
   const BytesView stream = key.bytes(key.u8());
@@ -340,6 +356,7 @@ bool read_meta(const RowView& row, Json& out, About& /*about*/) {
     out["secret"] = "not shown";
     return true;
   }
+  if (row.key == storage::scrub_key) return true;
   if (row.key == storage::clock_key) return read_clock_settings(row, out);
   storage::PausedSinksRow paused;
   if (row.key == storage::paused_sinks_key) {

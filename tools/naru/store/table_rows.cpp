@@ -57,6 +57,32 @@ void describe_row(const broker::UnfitValues& row, Json& out) {
   }
 }
 
+void describe_row(const broker::AlertRow& row, Json& out) {
+  out["pending"] = row.pending.size();
+  Json& open = out["open"] = Json::array();
+  for (const broker::OpenAlert& each : row.open) {
+    open.push_back({{"alert", text_or_base64(each.name)},
+                    {"raised_at", time_text(each.raised_at)},
+                    {"values", text_or_base64(each.values)},
+                    {"acknowledged_at", time_text(each.acknowledged_at)},
+                    {"acknowledged_by", text_or_base64(each.acknowledged_by)}});
+  }
+}
+
+void describe_row(const broker::TripRow& row, Json& out) {
+  Json& open = out["open"] = Json::array();
+  for (const broker::OpenTrip& each : row.open) {
+    open.push_back({{"trip", text_or_base64(each.name)},
+                    {"started_at", time_text(each.started_at)},
+                    {"distance_m", each.distance_mm / 1000}});
+  }
+}
+
+void describe_row(const broker::DeviceTags& row, Json& out) {
+  Json& tags = out["tags"] = Json::object();
+  for (const broker::DeviceTag& each : row.tags) tags[each.key] = text_or_base64(each.value);
+}
+
 }  // namespace
 
 bool read_device_row(storage::DeviceRowName name, BytesView value, Json& out, About& about) {
