@@ -1,0 +1,139 @@
+// broker/api/schema/access_schemas.cpp
+//
+// The bodies and events about users, tokens and device certificates.
+#include <array>
+
+#include "broker/api/schema/schema_tables.hpp"
+
+namespace naru::broker {
+namespace {
+
+// clang-format off
+constexpr auto access_bodies = std::to_array<BodySchema>({
+  {"Identity", "The caller of this request", R"(
+    caller!str Its name in the audit stream
+    role!Role
+    devices!str? The pattern of the devices that it is limited to
+    commands:[str] The only command names that it may send
+    groups:[str] The command groups that it may then use)"},
+  {"AuditEvent", "The payload in the stream `audit`", R"(
+    at!int The time of the request
+    caller!str The caller
+    address!str The caller's network address
+    operation!str The operationId
+    method!str The HTTP method
+    target!str The path and query
+    body:any The request's body, without passwords and large values
+    status!int The HTTP status
+    id:str The id of what was created)"},
+  {"UserRequest", "An MQTT user's credential", R"(
+    password:str The password
+    password_hash:str In its place, a hash as in a password file)"},
+  {"User", "An MQTT user", R"(
+    name!str The user name
+    missing:[int])"},
+  {"Users", "A page of users", R"(
+    users![User]
+    next:str)"},
+  {"AclEntryRequest", "A permission", R"(
+    user:str Only for this user
+    access!AclAccess
+    topic!str A topic filter)"},
+  {"AclEntry", "An ACL entry", R"(
+    name!str Its name
+    user:any Its user
+    access!AclAccess
+    topic!any Its topic filter
+    missing:[int])"},
+  {"AclEntries", "A page of ACL entries", R"(
+    acl![AclEntry]
+    next:str)"},
+  {"TokenRequest", "A new API token", R"(
+    name!str Its name
+    role!Role
+    devices:str Limit it to the devices that match this pattern
+    commands:[str] The only command names that it may send
+    groups:[str] The command groups that it may then use
+    expires_s:int Seconds until it expires
+    aws:bool Also create an AWS access key)"},
+  {"Token", "An API token, without its secret", R"(
+    name!str Its name
+    role:Role
+    devices:str? The pattern of the devices that it is limited to
+    commands:[str] The only command names that it may send
+    groups:[str] The command groups that it may then use
+    created_at:int The time of its creation
+    expires_at:int? The time at which it expires
+    aws_access_key_id:str The id of its AWS access key)"},
+  {"NewToken", "An API token with its secrets, which are shown only once", R"(
+    token!str The bearer token
+    name!str Its name
+    role!Role
+    devices!str? The pattern of the devices that it is limited to
+    commands:[str] The only command names that it may send
+    groups:[str] The command groups that it may then use
+    created_at!int The time of its creation
+    expires_at!int? The time at which it expires
+    aws_access_key_id:str The id of its AWS access key
+    aws_secret_access_key:str The secret of that key
+    missing:[int])"},
+  {"Tokens", "A page of tokens", R"(
+    tokens![Token]
+    next:str)"},
+  {"TokenRevoked", "A token was revoked", R"(
+    name!str Its name
+    revoked!bool Always true
+    missing:[int])"},
+  {"CertificateRequest", "A certificate to issue or import", R"(
+    csr:str A signing request in PEM. Without one, the broker creates the key.
+    certificate:str A certificate to import, in PEM
+    template:str The identity's template
+    claim:bool Whether it is a claim certificate, for provisioning
+    expires_s:int Seconds until it expires)"},
+  {"Certificate", "A certificate in the device CA's registry", R"(
+    id!str Its SHA-256 fingerprint
+    name!str Its device or claim
+    claim!bool Whether it is a claim certificate
+    template!str? The identity's template
+    state!CertificateState
+    imported!bool Whether it was imported
+    created_at!int The time of its registration
+    expires_at!int The time at which it expires
+    revoked_at!int? The time of its revocation
+    certificate:str When it is issued: the certificate in PEM
+    private_key:str When it is issued without a CSR: the key in PEM
+    missing:[int])"},
+  {"Certificates", "A page of certificates, soonest expiry first", R"(
+    ca!str? The CA's name
+    certificates![Certificate]
+    next!str?)"},
+  {"CertificatesRevoked", "Certificates were revoked", R"(
+    name!str Their device or claim
+    revoked![str] Their ids
+    missing:[int])"},
+  {"EnrollmentTokenRequest", "A new one-time token", R"(
+    template:str The device's template
+    expires_s:int Seconds until it expires)"},
+  {"EnrollmentToken", "A one-time token with which a device gets its certificate", R"(
+    name!str The device
+    token!str The secret
+    expires_at!int The time at which it expires
+    missing:[int])"},
+  {"Template", "A provisioning template", R"(
+    name:str Its name
+    acl![str] The permissions of its devices
+    device_name:str? The template of a new device's name
+    lifetime_s:int? The lifetime of its certificates
+    configuration:Object? Values that are sent to a new device
+    missing:[int])"},
+  {"Templates", "A page of templates", R"(
+    templates![Template]
+    next:str)"},
+});
+// clang-format on
+
+}  // namespace
+
+std::span<const BodySchema> access_schemas() { return access_bodies; }
+
+}  // namespace naru::broker

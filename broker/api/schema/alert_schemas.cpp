@@ -1,0 +1,158 @@
+// broker/api/schema/alert_schemas.cpp
+//
+// The bodies and events about alerts, trips, zones, history, tags and erasure.
+#include <array>
+
+#include "broker/api/schema/schema_tables.hpp"
+
+namespace naru::broker {
+namespace {
+
+// clang-format off
+constexpr auto alert_bodies = std::to_array<BodySchema>({
+  {"AlertRequest", "The options of an alert", R"(
+    when:str The condition that raises it
+    clear:str The condition that clears it; by default the negation of `when`
+    for:any How long `when` must hold, such as `30s`
+    silent:any Raise it for a device that has not reported for this long
+    signal:str With `silent`: the one field whose reports count
+    match:str The pattern of the devices to which it applies)"},
+  {"AlertDefinition", "An alert", R"(
+    name!str Its name
+    +AlertRequest
+    source:DefinitionSource
+    problem:str In a list: why it does not work on this node
+    missing:[int])"},
+  {"AlertDefinitions", "All alerts", R"(
+    alerts![AlertDefinition]
+    stream!str The stream of their events)"},
+  {"AlertEvent", "The payload in the stream `alerts` and under `$events/alerts/`", R"(
+    alert!str The alert's name
+    device!str The device
+    event!AlertChange
+    at!int The time of measurement
+    values!Object The values that the alert reads
+    reason:AlertClearReason)"},
+  {"AlertEvents", "A page of a device's alert events", R"(
+    events![AlertEvent]
+    next!str?)"},
+  {"OpenAlert", "An alert that is raised and not yet cleared", R"(
+    alert!str The alert's name
+    device!str The device
+    raised_at!int The time of its event
+    values!Object The values of that event
+    acknowledged_at!int? The time of the first acknowledgement
+    acknowledged_by!str? The caller who acknowledged it)"},
+  {"OpenAlerts", "A page of open alerts, by device", R"(
+    alerts![OpenAlert]
+    next!str?
+    missing:[int])"},
+  {"AlertTrialRequest", "An alert and the records to try it on", R"(
+    alert!AlertRequest
+    stream:str A stream that a rule writes to; by default one whose messages also feed the state
+    device:str Only this device
+    from:any The earliest time of receipt, in Unix milliseconds or ISO 8601
+    to:any The latest time of receipt)"},
+  {"AlertTrial", "The events that an alert would have had", R"(
+    stream!str The stream that was read
+    records!int Records read
+    samples!int Samples in those records
+    raised!int Events that raise the alert
+    cleared!int Events that clear it
+    truncated!bool Whether the trial stopped at its limit
+    events![AlertEvent] The earliest 1,000 at most
+    missing:[int])"},
+  {"TripRequest", "The options of a kind of trip", R"(
+    begin!str The condition that begins a trip
+    end:str The condition that ends it; by default the negation of `begin`
+    for:any How long `end` must hold, such as `5m`
+    speed:str The expression for the top speed; by default `speed`
+    match:str The pattern of the devices to which it applies)"},
+  {"TripDefinition", "A kind of trip", R"(
+    name!str Its name
+    +TripRequest
+    source:DefinitionSource
+    problem:str In a list: why it does not work on this node
+    missing:[int])"},
+  {"TripDefinitions", "All kinds of trips", R"(
+    trips![TripDefinition]
+    stream!str The stream of finished trips)"},
+  {"Trip", "A finished trip, and the payload in the stream `trips`", R"(
+    trip!str The name of its definition
+    device!str The device
+    started_at!int When `begin` became true
+    ended_at!int When `end` became true
+    start!Coordinates? Its first fix
+    end!Coordinates? Its last fix
+    distance_m!num Its length in metres
+    top_speed!num? In the unit that the device reports)"},
+  {"Trips", "A page of a device's trips", R"(
+    trips![Trip]
+    next!str?)"},
+  {"ZoneRequest", "A zone's area", R"(
+    geojson!any A GeoJSON geometry, Feature or FeatureCollection, or its text
+    margin_m:int? The default margin of in_zone(), from 0 to 10,000)"},
+  {"ZoneDefinition", "A zone that was defined through the API", R"(
+    name!str Its name
+    +ZoneRequest
+    missing:[int])"},
+  {"ZoneSummary", "A zone without its area", R"(
+    name!str Its name
+    source!DefinitionSource
+    margin_m!int The default margin of in_zone()
+    features!int The number of its features
+    points!int The number of their points)"},
+  {"ZoneDefinitions", "All zones", R"(
+    zones![ZoneSummary])"},
+  {"Geometry", "A GeoJSON geometry", R"(
+    type!GeoJsonType
+    coordinates![any] Longitude comes before latitude)"},
+  {"ZoneShapeProperties", "The zone of a shape", R"(
+    zone!str The zone's name
+    name!str? The feature's name
+    radius:num For a Point: the circle's radius in metres)"},
+  {"ZoneShape", "A GeoJSON Feature of a zone", R"(
+    type!GeoJsonType
+    geometry!Geometry
+    properties!ZoneShapeProperties)"},
+  {"ZoneShapes", "A GeoJSON FeatureCollection of zones", R"(
+    type!GeoJsonType
+    features![ZoneShape]
+    truncated!bool Whether the box has more shapes)"},
+  {"SignalHistory", "A device's signals", R"(
+    signals!{[[any]]} For each signal, pairs of a time of measurement and a value
+    thinned!bool Whether values between the peaks were left out
+    truncated!bool Whether a part of the range or some signals were not read)"},
+  {"TrackProperties", "The times of a track", R"(
+    device!str The device
+    times![int] The time of each position
+    thinned!bool Whether positions were left out
+    truncated!bool Whether a part of the range was not read)"},
+  {"Track", "A device's positions, as a GeoJSON Feature with a LineString", R"(
+    type!GeoJsonType
+    geometry!Geometry
+    properties!TrackProperties)"},
+  {"TagsRequest", "A change of tags", R"(
+    tags!{str?} Values by key. Null or an empty string removes a tag.)"},
+  {"Tags", "A device's tags", R"(
+    device!str The device
+    tags!{str} Values by key)"},
+  {"TagsImported", "The effect of a CSV file of tags", R"(
+    devices!int Devices in the file
+    changed!int Devices whose tags change
+    unknown!int Ids that were no known device
+    keys![str] The keys in the file
+    dry_run!bool Whether the file was only checked)"},
+  {"DeviceErased", "An erasure was committed", R"(
+    device!str The device
+    known!bool Whether the broker knew the device
+    from!int? The start of the erased range
+    to!int? Its end)"},
+});
+// clang-format on
+
+}  // namespace
+
+std::span<const BodySchema> alert_schemas() { return alert_bodies; }
+
+}  // namespace naru::broker

@@ -1,0 +1,85 @@
+// broker/api/schema/enum_schemas.cpp
+#include "broker/api/schema/schema_tables.hpp"
+#include "broker/command/campaign_row.hpp"
+#include "broker/command/ledger.hpp"
+#include "broker/config/sink_config.hpp"
+#include "broker/device/presence_row.hpp"
+
+namespace naru::broker {
+namespace {
+
+Bytes command_state_words() {
+  Bytes words;
+  for (std::size_t state = 0; state < command_state_count; ++state)
+    words.append(" ").append(name(static_cast<CommandState>(state)));
+  return words;
+}
+
+// A client's entry has `unspecified_error` where a device's has `connection_lost`.
+Bytes disconnect_reason_words() {
+  Bytes words = "unknown unspecified_error";
+  for (unsigned code = 0; code <= 0xff; ++code) {
+    const BytesView reason = disconnect_reason_name(static_cast<std::uint8_t>(code));
+    if (reason != "unknown") words.append(" ").append(reason);
+  }
+  return words;
+}
+
+Bytes sink_kind_words() {
+  Bytes words;
+  for (const SinkKindRow& kind : sink_kinds()) words.append(" ").append(kind.name);
+  return words;
+}
+
+}  // namespace
+
+// clang-format off
+std::vector<EnumSchema> enum_schemas() {
+  return {
+    {"Role", "viewer commander operator admin", "A caller's role. Each includes those before it."},
+    {"AclAccess", "read write readwrite deny", "The permission that an ACL entry gives or denies"},
+    {"CertificateState", "valid expired revoked", "Only a `valid` certificate can connect"},
+    {"Health", "green red", "`red` while there are problems"},
+    {"ClusterHealth", "healthy rebalancing degraded outage",
+     "`rebalancing`: replicas or leaders are moving. `degraded`: all lanes serve, but a member is "
+     "unreachable or there are too few. `outage`: some lanes do not serve."},
+    {"MemberState", "self alive suspect dead left unknown",
+     "`self` is the responding node. `unknown`: not heard from since that node started."},
+    {"MoveStep", "resting offering copying holding closing flushing loading asking",
+     "The step of a lane move; `resting` without one. Replicated lanes move only by `copying`."},
+    {"ListenerProtocol", "http_api", "Present only for an API listener"},
+    {"Protocol", "3.1 3.1.1 5.0 lorawan", "The MQTT version, or `lorawan`"},
+    {"DisconnectReason", disconnect_reason_words(),
+     "`connection_lost`: closed without DISCONNECT. `node_down`: the node stopped or was cut off. "
+     "The others name MQTT 5 reason codes."},
+    {"PresenceChange", "connected disconnected", "Whether a connection began or ended"},
+    {"DeviceOrder", "id last_seen queued", "The order of the device list"},
+    {"CommandState", command_state_words(),
+     "`queued`: stored. `sent`: published. `delivered`: acknowledged by PUBACK. `accepted` and "
+     "`running` are the device's reports of progress. All other states are final."},
+    {"HoldReason", "clock restore", "A wrong clock, or a restore from a backup"},
+    {"CampaignState", "preparing scheduled running held completed cancelled aborted",
+     "`preparing`: storing its devices. `scheduled`: waiting for `start_at`. `held`: waiting for "
+     "an operator after a restore. `completed`, `cancelled` and `aborted` are final."},
+    {"CampaignResultState", "pending" + command_state_words(),
+     "The state of a device's command, or `pending` if the campaign has not created it"},
+    {"DeadLetterReason",
+     "key_missing not_json key_too_long too_many_keys wrong_type not_split refused no_topic",
+     "`refused` and `no_topic` come from a sink, and the others from a rule"},
+    {"AlertChange", "raised cleared", "The two alternate for each alert and device"},
+    {"AlertClearReason", "definition_changed state_deleted",
+     "The cause of a clear that no report has caused"},
+    {"DefinitionSource", "file api", "In a list: the configuration file or the API"},
+    {"GeoJsonType", "FeatureCollection Feature Point LineString Polygon MultiPolygon",
+     "A type of RFC 7946"},
+    {"TimeOrder", "asc desc", "Oldest first, or newest first"},
+    {"TrackFormat", "geojson gpx csv", "The file format of a track"},
+    {"SinkKindName", sink_kind_words(), "The kind of system that a sink or source connects to"},
+    {"SinkState", "connecting delivering stalled paused",
+     "`stalled`: delivery fails and is retried. `paused`: stopped by an operator."},
+    {"SourceState", "connecting receiving stalled", "`stalled`: reading fails and is retried"},
+  };
+}
+// clang-format on
+
+}  // namespace naru::broker

@@ -1,0 +1,213 @@
+// broker/api/schema/node_schemas.cpp
+//
+// The bodies about a node, its store and its cluster.
+#include <array>
+
+#include "broker/api/schema/schema_tables.hpp"
+
+namespace naru::broker {
+namespace {
+
+// clang-format off
+constexpr auto node_bodies = std::to_array<BodySchema>({
+  {"Object", "Any JSON object", ""},
+  {"Error", "The body of a 4xx or 5xx response", R"(
+    error!str The fault and its remedy, for people
+    *:any)"},
+  {"NodeInfo", "The responding node", R"(
+    id!str The node's permanent id
+    version!str The release
+    uptime_s!int Seconds since startup
+    store_time!int Milliseconds of the clock that expiry uses
+    shards!int The number of threads that serve clients)"},
+  {"Listener", "An open listener", R"(
+    address!str The bound address
+    port!int The bound port
+    protocol:ListenerProtocol)"},
+  {"Bridge", "A bridge to another broker", R"(
+    name!str The name of its section
+    connected!bool Whether the remote broker is connected
+    state!str For people: a word such as `connected`, `idle` or `removed`, or the last error
+    address!str The remote broker
+    client_id!str The id of its local session
+    queued!int Messages in that session
+    sent!int Messages sent
+    received!int Messages received
+    dropped!int Messages dropped)"},
+  {"Status", "A node's health and totals. Stored items are those of the lanes it leads.", R"(
+    node!NodeInfo
+    health!Health
+    problems![str] Why the health is red
+    connections!int Open MQTT connections
+    sessions!int Persistent sessions
+    sessions_connected!int Persistent sessions with a connection
+    subscriptions!int Subscriptions, with the routes of other nodes
+    retained!int Retained messages
+    queued_messages!int Messages in the queues of sessions
+    delayed_messages!int Delayed publishes that are pending
+    spooled_messages!int Messages stored for unreachable nodes
+    counters!{int} The counters of the metrics, by short name
+    commits!{int} `commits`, `units`, `sync_us_p50` and `sync_us_p99` of the store
+    streams![Stream]
+    commands!{int} The numbers of `open` and `ended` commands
+    listeners![Listener]
+    format_version:int The format version in force
+    cluster:ClusterState
+    bridges:[Bridge]
+    sinks:[Sink])"},
+  {"Sample", "The cluster's traffic in one interval", R"(
+    at!int The time of the sample
+    connections!int Open MQTT connections
+    received!int Messages received
+    sent!int Messages sent
+    dropped!int Messages dropped
+    sink_lag!int Records that sinks have not delivered
+    commit_p99_us!int The commit latency of the slowest node, rounded up to a power of two)"},
+  {"History", "The last hour of the cluster's traffic", R"(
+    interval_s!int Seconds between samples
+    until!int The time up to which there are samples
+    samples![Sample]
+    missing:[int])"},
+  {"Liveness", "The process responds", R"(
+    live!bool Always true)"},
+  {"Readiness", "Whether a node can serve clients", R"(
+    ready!bool True with status 200
+    reasons![str] Why it is not ready)"},
+  {"Reloaded", "The configuration was reloaded", R"(
+    problems![str] Notices about the files)"},
+  {"Node", "A member of the cluster", R"(
+    number!int The number that other routes use for it
+    node!str Its permanent id
+    address!str Its cluster address
+    state!MemberState
+    linked!bool Whether the responding node has a link to it
+    lanes!int The number of lanes that it leads
+    serving:bool Whether it serves clients
+    disk_ok:bool Whether it has enough disk space
+    feature_level_max:int The highest feature level of its release
+    replicas:int The number of replicas that it holds
+    zone:str? Its availability zone
+    witness:bool Whether it is a witness
+    draining:bool Whether it is being drained
+    differences:[str] The shared settings in which it differs from the responding node
+    name:str Its name
+    version:str Its release
+    clock_offset_ms:signed Positive if its clock is ahead)"},
+  {"ClusterState", "The cluster, as the responding node sees it", R"(
+    state!ClusterHealth
+    replicated!bool Whether lanes have replicas
+    notice:str The risk of an unreplicated cluster
+    clock_offset_ms:signed Positive if this node's clock is ahead)"},
+  {"Replication", "The replication of all lanes", R"(
+    has_majority!bool Whether this node reaches a majority
+    complete!int Lanes with exactly their planned replicas in sync
+    degraded!int Other lanes that have a leader
+    leaderless!int Lanes without a leader
+    settled!bool Whether replication has no problem to report)"},
+  {"Nodes", "The members. Empty outside a cluster.", R"(
+    nodes![Node]
+    feature_level:int 2 or more in a replicated cluster
+    format_version:int The format version in force
+    max_format_version:int The highest that this node allows
+    format_held_by:[int] The members that keep the version from rising
+    settings:{str} A digest of each setting that members must share
+    problems![str] The problems of the cluster
+    own_problems:[str] The problems of this node
+    cluster:ClusterState
+    replication:Replication)"},
+  {"ForgottenNode", "A node was removed", R"(
+    forgotten!int Its number
+    lanes!int The number of lanes that restart empty
+    replicas:int The number of replicas that it held
+    forced:bool Whether a majority was lacking)"},
+  {"Lane", "One of the 256 partitions of durable state", R"(
+    lane!int Its number
+    node!int Its leader; 0 without one, and outside a cluster
+    replicas:[int] The nodes with a replica
+    in_sync:[int] The nodes whose replica is in sync)"},
+  {"Lanes", "Lanes and their leaders", R"(
+    lanes![Lane])"},
+  {"MoveRequest", "A lane move", R"(
+    lanes![int] The lanes to move
+    to!int The target node)"},
+  {"MoveStarted", "A lane move has started", R"(
+    from![int] The nodes that report its progress)"},
+  {"Move", "The progress of a lane move", R"(
+    step!MoveStep
+    waiting!int Lanes that have not moved yet
+    failure!str? Why the last lanes did not move)"},
+  {"Drain", "The progress of draining or retiring a node", R"(
+    draining!bool Whether it is being drained
+    step:MoveStep
+    waiting:int Lanes that have not moved yet
+    failure:str? What keeps it from finishing
+    lanes:int Lanes that it still leads
+    connections:int Clients that are still connected
+    spooled:int Messages that it stores for unreachable nodes
+    safe:bool Whether it can be stopped for good
+    replicas:int Replicas that it still holds
+    retired:bool Whether it has been removed)"},
+  {"LostLanes", "The lanes that have lost their replicas", R"(
+    empty![int] Lanes without a copy
+    outdated![int] Lanes with only an old copy
+    includes_record_set!bool Whether one of them has the tokens and definitions)"},
+  {"Route", "A topic filter that another node subscribes to", R"(
+    filter!str The topic filter
+    node!int The node
+    by_clients!bool Whether clean sessions subscribe to it
+    lanes![int] The lanes whose persistent sessions or groups subscribe to it)"},
+  {"RouteTotals", "The numbers of a node's topic filters", R"(
+    node!int The node
+    by_clients!int Filters of clean sessions
+    by_lanes!int Filters of persistent sessions and groups)"},
+  {"Routes", "A page of other nodes' subscriptions", R"(
+    nodes![RouteTotals]
+    routes![Route]
+    next:str?)"},
+  {"Cluster", "A cluster was formed", R"(
+    cluster!str Its name)"},
+  {"Upgrade", "Replication is on, or is being turned on", R"(
+    feature_level!int The new feature level)"},
+  {"StoreFamily", "A column family of the store", R"(
+    name!str Its name
+    rows!int An estimate of its rows
+    bytes!int Its size)"},
+  {"Store", "A node's store", R"(
+    directory!str Its path
+    format!int Its store format
+    starts!int Grows at each start, and jumps ahead at a restore
+    families![StoreFamily]
+    log_bytes!int The size of the write-ahead log
+    buffer_bytes!int The size of the write buffers
+    free_bytes!int Free disk space
+    write_rate_max:int Bytes a second while the store slows writes; otherwise 0
+    writes_stopped:bool Whether the store has stopped writes
+    journal!{int?} The numbers of the `first` and `last` journal entries)"},
+  {"BackupRequest", "Where to write a backup", R"(
+    directory!str An absolute path on the server that does not exist)"},
+  {"Backup", "A backup that is on disk", R"(
+    directory!str Its path
+    taken_at!int Its time
+    files!int The number of its files
+    bytes!int Its size)"},
+  {"EntryRequest", "A change of the record set", R"(
+    value!any At most 4,096 bytes of JSON)"},
+  {"Entry", "A record of the record set", R"(
+    name!str Its name
+    version!int The version of its last change
+    value:any Its value)"},
+  {"Entries", "A page of the record set", R"(
+    records![Entry]
+    next:str)"},
+  {"Deleted", "A definition was deleted", R"(
+    name!str Its name
+    deleted!bool Always true
+    missing:[int])"},
+});
+// clang-format on
+
+}  // namespace
+
+std::span<const BodySchema> node_schemas() { return node_bodies; }
+
+}  // namespace naru::broker

@@ -1,0 +1,269 @@
+// broker/api/schema/telemetry_schemas.cpp
+//
+// The bodies and events about messages, rules, streams and sinks.
+#include <array>
+
+#include "broker/api/schema/schema_tables.hpp"
+
+namespace naru::broker {
+namespace {
+
+// clang-format off
+constexpr auto telemetry_bodies = std::to_array<BodySchema>({
+  {"PublishRequest", "A message to publish", R"(
+    topic!str Its topic
+    payload:any A string is published as it is, and any other value as JSON
+    payload_base64:str A binary payload
+    qos:int 0, 1 (the default) or 2
+    retain:bool The retain flag
+    expires_s:int The Message Expiry Interval
+    content_type:str The Content Type
+    response_topic:str The Response Topic
+    correlation_data:str The Correlation Data, in base64
+    utf8:bool The Payload Format Indicator
+    user_properties:[{str}] The User Properties)"},
+  {"Published", "A message was published", R"(
+    matched!bool Whether a subscription or rule matched)"},
+  {"Payload", "A message's payload", R"(
+    payload:str The payload as text
+    payload_base64:str In place of `payload`, if that is not UTF-8 or is large)"},
+  {"Retained", "A retained message", R"(
+    topic!str Its topic
+    payload_bytes!int The size of its payload
+    qos!int Its QoS
+    client_id!str? Its publisher
+    received_at!int The time of its receipt
+    expires_at!int? The time at which it expires
+    +Payload)"},
+  {"RetainedPage", "A page of retained messages", R"(
+    retained![Retained]
+    next:str?)"},
+  {"TopicActivity", "A topic and its last message", R"(
+    topic!str The topic
+    count!int Messages since the previous event
+    retain!bool The retain flag
+    payload_bytes!int The size of the payload
+    truncated!bool Whether the payload was cut at 4 KiB
+    +Payload)"},
+  {"TopicsEvent", "The data of a server-sent event of the topic watch", R"(
+    at!int The time of the event
+    skipped!int Messages of topics that are not listed
+    topics![TopicActivity])"},
+  {"RuleRequest", "The options of a rule", R"(
+    from!any A topic filter, or a list of them
+    to!str A stream, or `$state`
+    where:str The condition that a message must satisfy
+    select:any The record's fields, as a string or a list
+    key:str The template of the record's key
+    time:str The expression for the time of measurement
+    split:str The array whose elements become records
+    pace:str The interval between split records
+    payload:str `json`, `cbor`, `msgpack`, `raw` or `protobuf`
+    each_where:str The condition that an element must satisfy
+    each_select:any The fields of an element's record
+    position:str The expressions for latitude and longitude
+    time_zone:str The zone of times that state none
+    compression:str `none`, `auto`, `gzip`, `zstd`, `lz4` or `snappy`
+    proto:str The text of a .proto file
+    proto_descriptor_set:str A Protobuf descriptor set, in base64
+    proto_message:str The Protobuf message type)"},
+  {"RuleTestRequest", "A rule and a message to try it on", R"(
+    rule!RuleRequest
+    topic!str The message's topic
+    payload:any The payload, as a string or as JSON
+    payload_base64:str The payload in base64
+    payload_hex:str The payload in hexadecimal
+    client_id:str The publisher)"},
+  {"RuleVerdict", "What a rule makes of a message", R"(
+    rule!str The rule's name
+    matched!bool Whether a filter matches the topic
+    filter!str? That filter
+    taken!bool Whether the rule accepts the message
+    stream!str? The target stream
+    key!str? The record's key
+    dead_letter!DeadLetterReason?
+    reason!str? The details of a dead letter, for people
+    records![str] The resulting records
+    skipped!str? Why the message has no effect
+    lookup_miss!str? A lookup that found nothing
+    odd_field!str? The first fault that cost a field or a sample
+    unknown_fields!int Protobuf fields that the schema lacks
+    state!Object? The reported state of a new device after this message
+    position!Position?)"},
+  {"RuleDefinition", "A rule, with the options of its RuleRequest", R"(
+    name!str Its name
+    from!any Its topic filters
+    to!any Its stream
+    missing:[int]
+    *:any)"},
+  {"Rule", "An active rule, and its counts since startup", R"(
+    name!str Its name
+    from!any Its topic filters
+    to!str Its stream
+    enabled!bool Whether it runs
+    changed_at!int? When it was last enabled or disabled
+    matched!int Messages that matched a filter
+    taken!int Messages that it accepted
+    dead_letters!int Messages that became dead letters
+    passed_over!int Messages that matched while it was disabled
+    skipped:int Messages that had no effect
+    lookup_misses:int Lookups that found nothing
+    odd_fields:int Faults that cost a field or a sample
+    unknown_fields:int Protobuf fields that the schema lacks)"},
+  {"Rules", "All rules", R"(
+    rules![Rule]
+    missing:[int])"},
+  {"RuleSwitch", "A rule was enabled or disabled", R"(
+    name!str Its name
+    enabled!bool Whether it runs
+    changed_at!int? The time of the change
+    missing:[int])"},
+  {"StreamRequest", "The options of a stream", R"(
+    retention:str The age at which records are deleted, such as `7d`
+    retention_bytes:any The size at which the oldest records are deleted
+    keys_max:any The most keys)"},
+  {"StreamDefinition", "A stream, with the options of its StreamRequest", R"(
+    name!str Its name
+    missing:[int]
+    *:any)"},
+  {"Stream", "A stream's totals", R"(
+    name!str Its name
+    records!int The number of its records
+    bytes!int Their size
+    keys!int The number of its keys
+    retention_s:int The age at which records are deleted
+    retention_bytes:int Its size limit; 0 for none)"},
+  {"Streams", "All streams", R"(
+    streams![Stream]
+    missing:[int])"},
+  {"StreamLane", "A stream's offsets in one lane", R"(
+    lane!int The lane
+    first!int The oldest offset
+    end!int One past the newest offset
+    since!int The offset for the time in the parameter `since`
+    gaps:str Offsets that were skipped after a data loss)"},
+  {"StreamLanes", "A stream's offsets in this node's lanes", R"(
+    lanes![StreamLane])"},
+  {"Record", "A record of a stream", R"(
+    stream!str Its stream
+    key!str Its key
+    sequence!int Its number among the records of its key
+    lane!int Its lane
+    offset!int Its number in that lane
+    received_at!int The time of its receipt
+    client_id:str? Its publisher
+    epoch:int? Identifies the publisher's connection
+    publish:int? Its number in that connection
+    topic:str Its topic
+    +Payload
+    part:int For a split message: this record's number, from 1
+    parts:int For a split message: the number of its records
+    rule:str For a dead letter: the rule or sink
+    note:DeadLetterReason
+    note_text:str For a dead letter: the details)"},
+  {"RecordPage", "A page of records", R"(
+    records![Record]
+    cursor!str The `from` of the next page
+    more!bool Whether more records are stored
+    lost:int Records that were deleted before this reader reached them
+    missing:[int])"},
+  {"StreamCleared", "A stream's records were deleted", R"(
+    name!str The stream
+    records!int The number of records
+    missing:[int])"},
+  {"RedriveRequest", "The next batch of dead letters", R"(
+    until:str The `until` of the previous response)"},
+  {"Redriven", "A batch of dead letters was reprocessed", R"(
+    taken!int Those that were accepted
+    dead_letters!int Those that are dead letters again
+    left_out!int Those that no rule took
+    until:str For the next request
+    more!bool Whether to repeat the request)"},
+  {"ConsumerRequest", "A consumer's new position", R"(
+    cursor!str The cursor of the last page that it has processed)"},
+  {"Consumer", "A reader whose position the broker stores", R"(
+    name!str Its name
+    cursor:str Its position
+    lag:int Records that it has not read
+    lost:int Records that were deleted before it read them)"},
+  {"Consumers", "A stream's consumers", R"(
+    consumers![Consumer])"},
+  {"SinkRequest", "A sink, with the options that getSinkOptions lists", R"(
+    kind!SinkKindName
+    from!str The stream to deliver
+    *:any)"},
+  {"SinkDefinition", "A sink that was defined through the API", R"(
+    name!str Its name
+    +SinkRequest
+    missing:[int])"},
+  {"SinkHost", "A host that defined sinks may connect to", R"(
+    host!str The host
+    secrets![str] The names of the secrets that may be sent to it
+    node_aws!bool Whether the node's AWS credentials may be used)"},
+  {"SinkOption", "An option of a sink", R"(
+    key!str Its name
+    help!str Its meaning
+    default!str Its default
+    words!str Its possible values, if it has a fixed set
+    repeats!bool Whether it can have several values
+    secret!bool Whether its value is a secret)"},
+  {"SinkKind", "A kind of sink and its options", R"(
+    kind!SinkKindName
+    options![SinkOption])"},
+  {"SinkOptions", "What a sink's definition can use", R"(
+    hosts![SinkHost]
+    kinds![SinkKind])"},
+  {"Sink", "A sink's progress", R"(
+    name!str Its name
+    kind!SinkKindName
+    from!str Its stream
+    target!str Where it delivers
+    state!SinkState
+    since_s!int Seconds in that state
+    last_error!str The last error, or empty
+    lag!int Pending records
+    lag_s!int The age of the oldest pending record
+    delivered!int Records delivered
+    dead_letters!int Records that the target rejected
+    lost!int Records that retention deleted first)"},
+  {"Source", "A source's progress", R"(
+    name!str Its name
+    kind!SinkKindName
+    from!any Its Kafka topics
+    to!str The MQTT topic that it publishes to
+    address!str Its Kafka brokers
+    state!SourceState
+    since_s!int Seconds in that state
+    last_error!str The last error, or empty
+    lag!int Records that it has not read
+    published!int Records published
+    dead_letters!int Records that could not be published
+    lost_records:int Records that Kafka deleted first)"},
+  {"Sinks", "All sinks and sources", R"(
+    sinks![Sink]
+    sources![Source]
+    missing:[int])"},
+  {"SinkTest", "The check of a sink's target", R"(
+    name!str The sink
+    ok!bool Whether the check passed
+    detail!str What was found, for people)"},
+  {"SinkRewind", "A sink sends records again", R"(
+    name!str The sink
+    to!int The time of receipt from which it sends
+    dry_run!bool Whether the records were only counted
+    records!int The number of records
+    truncated!bool Whether the stream no longer reaches back to that time
+    oldest_at:int The time of the stream's oldest record)"},
+  {"SinkSwitch", "A sink was paused or resumed", R"(
+    name!str The sink
+    paused!bool Whether it is paused
+    missing:[int]
+    stored:bool False if the record set was unavailable; repeat the request)"},
+});
+// clang-format on
+
+}  // namespace
+
+std::span<const BodySchema> telemetry_schemas() { return telemetry_bodies; }
+
+}  // namespace naru::broker
