@@ -14,6 +14,7 @@ Json body_schemas();
 // Returns the fields of a schema, separated by spaces. Empty if there is no such schema.
 Bytes body_field_names(BytesView schema);
 // Returns the parameter's schema and description, or null for one that only nodes send.
-Json query_parameter(BytesView name);
+// The name of a path parameter is in braces.
+Json describe_parameter(BytesView operation, BytesView name);
 
 }  // namespace naru::broker

@@ -15,10 +15,27 @@ namespace {
 
 Json string_schema() { return {{"schema", {{"type", "string"}}}}; }
 
+Json schema_reference(BytesView schema) {
+  return {{"$ref", "#/components/schemas/" + Bytes{schema}}};
+}
+
+// OpenAPI 3.1 has no field for the data of a server-sent event.
+Json event_stream_of(BytesView schema) {
+  Json media = string_schema();
+  media["x-event-data"] = schema_reference(schema);
+  return media;
+}
+
 Json content_of(BytesView schema) {
   if (schema == "text") return {{"text/plain", string_schema()}};
-  if (schema == "events") return {{"text/event-stream", string_schema()}};
-  return {{"application/json", {{"schema", {{"$ref", "#/components/schemas/" + Bytes{schema}}}}}}};
+  if (schema == "csv") return {{"text/csv", string_schema()}};
+  if (schema == "Track") {
+    return {{"application/geo+json", {{"schema", schema_reference(schema)}}},
+            {"application/gpx+xml", string_schema()},
+            {"text/csv", string_schema()}};
+  }
+  if (schema == "TopicsEvent") return {{"text/event-stream", event_stream_of(schema)}};
+  return {{"application/json", {{"schema", schema_reference(schema)}}}};
 }
 
 Json parameters_of(const RouteRow& row) {
@@ -26,12 +43,10 @@ Json parameters_of(const RouteRow& row) {
   const Json text{{"type", "string"}, {"minLength", 1}};
   std::istringstream segments{Bytes{row.pattern}}, names{Bytes{row.parameters}};
   for (Bytes each; std::getline(segments, each, '/');) {
-    if (!each.starts_with('{')) continue;
-    const Bytes name = each.substr(1, each.size() - 2);
-    list.push_back({{"name", name}, {"in", "path"}, {"required", true}, {"schema", text}});
+    if (each.starts_with('{')) list.push_back(describe_parameter(row.operation.id, each));
   }
   for (Bytes name; names >> name;) {
-    if (Json parameter = query_parameter(name); !parameter.is_null()) {
+    if (Json parameter = describe_parameter(row.operation.id, name); !parameter.is_null()) {
       list.push_back(std::move(parameter));
     }
   }
@@ -47,7 +62,8 @@ Json parameters_of(const RouteRow& row) {
 Json responses_of(const RouteRow& row) {
   Json responses;
   Json success{{"description", "Success"}, {"content", content_of(row.operation.response)}};
-  if (row.route == read_records) success["content"]["text/event-stream"] = string_schema();
+  if (row.route == read_records)
+    success["content"]["text/event-stream"] = event_stream_of("Record");
   std::istringstream statuses{Bytes{row.operation.statuses}};
   for (Bytes status; statuses >> status;) responses[status] = success;
   if (row.route == get_ready) {
@@ -82,7 +98,9 @@ Bytes openapi_document(const std::string& version) {
                   {"version", version},
                   {"description",
                    "Times are Unix milliseconds. `x-role` is the lowest role that may call an "
-                   "operation."}}}};
+                   "operation. `x-event-data` is the data of a server-sent event, and "
+                   "`x-stream-payloads` has the payload of each built-in stream. A later release "
+                   "can add fields and enum values."}}}};
   document["security"].push_back({{"bearer", Json::array()}});
   for (const RouteRow& row : route_table()) {
     if (row.role == Role::peer) continue;
@@ -91,6 +109,11 @@ Bytes openapi_document(const std::string& version) {
   }
   document["components"]["securitySchemes"]["bearer"] = {{"type", "http"}, {"scheme", "bearer"}};
   document["components"]["schemas"] = body_schemas();
+  document["x-stream-payloads"] = {{"presence", schema_reference("PresenceEvent")},
+                                   {"commands", schema_reference("CommandEvent")},
+                                   {"audit", schema_reference("AuditEvent")},
+                                   {"alerts", schema_reference("AlertEvent")},
+                                   {"trips", schema_reference("Trip")}};
   return dump(document);
 }
 

@@ -14,7 +14,7 @@
 
 namespace naru::broker {
 
-// The schemas are those of api_schemas.cpp.
+// The schemas are those of broker/api/schema.
 struct Operation {
   BytesView id, summary;
   BytesView response;

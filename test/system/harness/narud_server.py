@@ -249,7 +249,7 @@ class Server:
         connection = UnixConnection(self.api_socket, timeout)
         try:
             headers = {"Content-Type": "application/json"} if body is not None else {}
-            data = json.dumps(body) if body is not None else None
+            data = body if body is None or isinstance(body, bytes) else json.dumps(body)
             connection.request(method, path, data, headers)
             response = connection.getresponse()
             content = response.read()
