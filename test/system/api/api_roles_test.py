@@ -28,6 +28,11 @@ ROUTES_BY_ROLE = {
         GET /v1/devices/{device}/shadow
         GET /v1/devices/{device}/shadows
         GET /v1/devices/{device}/state
+        GET /v1/devices/{device}/tags
+        GET /v1/devices/{device}/history
+        GET /v1/devices/{device}/track
+        GET /v1/devices/{device}/events
+        GET /v1/devices/{device}/trips
         GET /v1/drain
         GET /v1/held-commands
         GET /v1/history
@@ -52,6 +57,14 @@ ROUTES_BY_ROLE = {
         GET /v1/streams/{stream}/records
         GET /v1/subscriptions
         GET /v1/topics
+        GET /v1/alerts
+        GET /v1/alerts/{name}
+        GET /v1/trips
+        GET /v1/trips/{name}
+        GET /v1/zones
+        GET /v1/zones/{name}
+        GET /v1/zone-shapes
+        GET /v1/open-alerts
     """,
     "commander": """
         POST /v1/campaigns
@@ -60,6 +73,10 @@ ROUTES_BY_ROLE = {
         DELETE /v1/devices/{device}/commands/{id}
         POST /v1/devices/{device}/shadow
         PATCH /v1/devices/{device}/state
+        PUT /v1/devices/{device}/tags
+        PATCH /v1/devices/{device}/tags
+        POST /v1/devices/{device}/alerts/{alert}/acknowledge
+        POST /v1/tags
         POST /v1/publish
         PUT /v1/streams/{stream}/consumers/{consumer}
     """,
@@ -88,6 +105,13 @@ ROUTES_BY_ROLE = {
         DELETE /v1/streams/{stream}/consumers/{consumer}
         DELETE /v1/streams/{stream}/records
         POST /v1/streams/{stream}/redrive
+        PUT /v1/alerts/{name}
+        DELETE /v1/alerts/{name}
+        PUT /v1/trips/{name}
+        DELETE /v1/trips/{name}
+        PUT /v1/zones/{name}
+        DELETE /v1/zones/{name}
+        POST /v1/alert-trials
     """,
     "admin": """
         GET /v1/acl
@@ -105,6 +129,7 @@ ROUTES_BY_ROLE = {
         POST /v1/cluster
         POST /v1/cluster/upgrade
         POST /v1/config/reload
+        DELETE /v1/devices/{device}
         GET /v1/sink-options
         GET /v1/sinks/{sink}
         PUT /v1/sinks/{sink}
@@ -184,7 +209,7 @@ def test_a_role_calls_its_routes_and_no_others(broker, role):
 def test_a_device_pattern_permits_only_calls_about_its_devices(broker):
     api = client_of(broker, "admin", "vans", devices="van-*")
     for (method, pattern), role in ROUTES.items():
-        if role == "none" or pattern in ("/v1/openapi.json", "/v1/identity"):
+        if role == "none" or pattern in ("/v1/openapi.json", "/v1/identity", "/v1/open-alerts"):
             api.request(method, pattern).expect(200)
             continue
         assert "limited to the devices 'van-*'" in api.request(method, path_of(pattern)).error(403)

@@ -24,7 +24,7 @@ def query_names(operation):
 
 
 def body_names(document, operation):
-    if "requestBody" not in operation:
+    if "application/json" not in operation.get("requestBody", {}).get("content", ()):
         return set()
     reference = operation["requestBody"]["content"]["application/json"]["schema"]["$ref"]
     return set(document["components"]["schemas"][reference.rpartition("/")[2]]["properties"])
@@ -35,7 +35,7 @@ def test_every_changing_route_refuses_the_names_that_it_would_ignore(api):
     changes = [(method.upper(), pattern, operation)
                for pattern, operations in document["paths"].items()
                for method, operation in operations.items()
-               if method != "get" and not pattern.endswith("/test")]
+               if method != "get" and not pattern.endswith(("/test", "/alert-trials"))]
     assert len(changes) > 40
     for method, pattern, operation in changes:
         path = re.sub(r"\{\w+\}", "nobody", pattern)

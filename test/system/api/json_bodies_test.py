@@ -17,7 +17,8 @@ def api(broker):
 def test_every_route_with_a_body_names_the_position_of_the_fault(api):
     paths = api.get("/v1/openapi.json").expect()["paths"]
     routes = [(method.upper(), re.sub(r"\{\w+\}", "x", pattern)) for pattern in paths
-              for method, operation in paths[pattern].items() if "requestBody" in operation]
+              for method, operation in paths[pattern].items()
+              if "application/json" in operation.get("requestBody", {}).get("content", ())]
     assert len(routes) >= 20
     for method, path in routes:
         error = api.request(method, path, '{\r\n "차": 1,}'.encode()).error(400)
