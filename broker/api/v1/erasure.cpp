@@ -25,7 +25,7 @@ bool is_erasable_id(BytesView device) {
 
 // Any doubt about the range is an error, because a request without one erases everything.
 Result<storage::ErasureScope> read_erasure_scope(const HttpRequest& request) {
-  constexpr WallMillis earliest_end = 100'000'000'000;  // Today's Unix seconds are below this.
+  constexpr WallMillis millis_min = 100'000'000'000;  // Today's Unix seconds are below this.
   const auto invalid = [](const Bytes& text) {
     return Error{Errc::invalid, text + "; nothing was erased"};
   };
@@ -46,7 +46,7 @@ Result<storage::ErasureScope> read_erasure_scope(const HttpRequest& request) {
     return invalid("a range needs both from and to");
   const Result<QueryTimes> times = query_times(query);
   if (!times) return invalid(times.error().text);
-  if (times->to < earliest_end)
+  if (times->to < millis_min || (times->from != 0 && times->from < millis_min))
     return invalid("from and to must be Unix milliseconds, not seconds");
   const Result<bool> any_key = flag_parameter(query, "any_key");
   if (!any_key) return invalid(any_key.error().text);
