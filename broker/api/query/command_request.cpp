@@ -65,8 +65,13 @@ NewCommand new_command(const CommandRequest& request, WallMillis wall, StoreMill
 }
 
 Result<void> check_format(const CommandRequest& request, FormatVersion version) {
-  if (!request.guard || !request.guard->waits || version >= device_records_version) return {};
-  return Error{Errc::refused, "a guard that waits needs format version 3, and the version is " +
+  if (!request.guard || version >= device_records_version) return {};
+  const auto condition = StateCondition::parse(request.guard->condition);
+  const bool has_new_calls =
+      condition && (condition->fields().reads_position() || condition->fields().reads_tags());
+  if (!request.guard->waits && !has_new_calls) return {};
+  const Bytes guard = has_new_calls ? "a guard with in_zone() or tag()" : "a guard that waits";
+  return Error{Errc::refused, guard + " needs format version 3, and the version is " +
                                   std::to_string(version) +
                                   "; upgrade and start every node, and remove max_format_version"};
 }
