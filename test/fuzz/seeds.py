@@ -210,6 +210,22 @@ def sink_service():
         f"<R><Code>c</Code>{xml}</R>")]
 
 
+def tag_sheets():
+    return [b"Cars\n\ndevice;depot;km\ncar-1;north;1.200\ncar-2;;\n", b"depot=north"]
+
+
+def zone():
+    outline = [[179 + x / 8, x % 2] for x in range(34)] + [[184, 9], [179, 9]]
+    polygon = {"type": "MultiPolygon", "coordinates": [[outline, [[180, 3], [181, 3], [181, 4]]]]}
+    circle = {"type": "Feature", "properties": {"name": "a", "radius": 50},
+              "geometry": {"type": "Point", "coordinates": [1, 2, 0]}}
+    return [json.dumps(each).encode() for each in (
+        {"type": "GeometryCollection", "geometries": [polygon]},
+        {"type": "Polygon", "coordinates": [[[1, 1], [2, 1], [2, 2], [1, 1]]]},
+        {"type": "FeatureCollection", "features": [circle],
+         "crs": {"properties": {"name": "EPSG:4326"}}})]
+
+
 SEEDS = {
     "sink_position": (lambda: [b"0:1,3:1f40", b";;10:z;;7:0", b"4 3 2 r7", b"9 1 2 7\n7 3"],
                       "rewound_marks_text"),
@@ -229,10 +245,11 @@ SEEDS = {
     "protobuf": (protobuf, "append_json_text"),
     "provisioning": (provisioning, "parse_certificate"),
     "rule": (rule, "iso_time"),
-    "saved_file": (saved_file, "choose_notations"),
+    "saved_file": (lambda: [*saved_file(), *tag_sheets()], "choose_notations"),
     "service_response": (service_response, "check_denying_object"),
     "sink_service": (sink_service, "empty_body_of"),
     "srv_answer": (srv_answer, "check_target"),
     "token": (token, "values_of"),
     "websocket": (websocket, "upgrade_reply"),
+    "zone": (zone, "feature_json"),
 }

@@ -1,0 +1,38 @@
+// Checks that a refusal is valid UTF-8, and that an accepted zone is written as JSON and contains
+// its own corners and centres.
+
+#include <cstddef>
+#include <cstdint>
+
+#include "broker/json/json_scan.hpp"
+#include "broker/mqtt/topics.hpp"
+#include "broker/zone/zone_index.hpp"
+#include "storage/base/check.hpp"
+
+namespace naru::broker {
+namespace {
+
+void check_zone(BytesView text) {
+  const Result<Zone> zone = Zone::parse(text, 100);
+  if (!zone) {
+    NARU_CHECK(mqtt::is_utf8(zone.error().text));
+    return;
+  }
+  ZoneSet zones;
+  zones.put("z", *zone);
+  NARU_CHECK(is_json(zones.shapes_json({}, 100)));
+  for (const ZoneShape& shape : zone->index().shapes()) {
+    const Bytes reference = shape.name.empty() ? "z" : "z/" + shape.name;
+    const GeoPoint point = shape.rings.empty() ? shape.centre : shape.rings[0][0];
+    NARU_CHECK(zones.locate(reference, point) == ZoneSide::inside);
+    NARU_CHECK(zones.locate(reference, {point.lat, point.lon - 0.0001}) != ZoneSide::outside);
+  }
+}
+
+}  // namespace
+}  // namespace naru::broker
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  naru::broker::check_zone({reinterpret_cast<const char*>(data), size});
+  return 0;
+}
