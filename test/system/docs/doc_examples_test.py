@@ -149,6 +149,7 @@ def etc(tmp_path_factory):
                                    + blocks(GUIDE / "authorization.md", "acl")[0])
     (directory / "vehicles.csv").write_text(blocks(GUIDE / "rules.md", "csv")[0])
     (directory / "car.proto").write_text(blocks(GUIDE / "payloads.md", "proto")[0])
+    (directory / "depot.geojson").write_text(blocks(GUIDE / "zones.md", "json")[0])
     third_party = {"AmazonRootCA1.pem": "ca.crt", "kafka-ca.crt": "ca.crt",
                    "thing.crt": "car1.crt", "thing.key": "car1.key"}
     for name, substitute in third_party.items():
