@@ -42,11 +42,11 @@ Result<std::vector<Bytes>> parse_history_signals(BytesView list) {
 // A built-in stream whose records are listed as they are.
 struct DeviceLog {
   BytesView list;
-  Bytes FleetSettings::* stream;
+  Bytes AlertStreams::* stream;
   BytesView begin_field, end_field;
 };
-constexpr DeviceLog device_events{"events", &FleetSettings::alert_stream, "at", "at"};
-constexpr DeviceLog device_trips{"trips", &FleetSettings::trip_stream, "started_at", "ended_at"};
+constexpr DeviceLog device_events{"events", &AlertStreams::alerts, "at", "at"};
+constexpr DeviceLog device_trips{"trips", &AlertStreams::trips, "started_at", "ended_at"};
 
 struct DeviceLogPage {
   // Returns false if the entry belongs to the next page.
@@ -86,7 +86,7 @@ Answer list_device_log(Call call, const DeviceLog* log) {
 
   Question<std::optional<DeviceScan>> question = [device, log,
                                                   since = times->from](ShardCore& core) {
-    return plan_device_scan(core, device, core.settings().fleet.*log->stream, since);
+    return plan_device_scan(core, device, core.settings().fleet.streams.*log->stream, since);
   };
   auto asking = ask<std::optional<DeviceScan>>(call.control, call.control->shard_of(device),
                                                std::move(question));

@@ -20,12 +20,18 @@ Bytes command_of_campaign(BytesView body) {
   return campaign && campaign->contains("command") ? dump(campaign->at("command")) : Bytes{};
 }
 
+bool reads_device_past(const RouteRow& row) {
+  return row.route == get_device_history || row.route == get_device_track ||
+         row.route == list_device_events || row.route == list_device_trips;
+}
+
 // Returns the feature that a node of an earlier release would ignore or
 // refuse, or an empty string.
 BytesView later_fleet_feature(const HttpRequest& request, const RouteRow& row) {
   if (row.route == change_tags || row.route == import_tags) return "setting tags";
   if (row.route == erase_device) return "erasing a device";
   if (request.passed_on) return {};
+  if (reads_device_past(row)) return "reading a device's history";
   if (row.route == list_devices) {
     const auto filter = parse_device_filter(request.target);
     return filter && !filter->selects_all() ? "selecting devices by tag or state" : "";
@@ -71,7 +77,8 @@ Result<void> check_request_format(const HttpRequest& request, const RouteRow& ro
 }  // namespace
 
 awaitable<std::optional<HttpResponse>> refuse_later_format(const Call* call, const RouteRow* row) {
-  if (row->method == "GET" && row->route != list_devices) co_return std::nullopt;
+  if (row->method == "GET" && row->route != list_devices && !reads_device_past(*row))
+    co_return std::nullopt;
   if (call->control->format().version == format_version_max) co_return std::nullopt;
   const Patience patience{call->request, format_rise_seconds};
   while (true) {
