@@ -1,6 +1,6 @@
 """Searches a node's files for bytes, also inside compressed data.
 
-Tables, blobs, stream packs and Raft blocks all store a varint size and then an LZ4 block. The search
+Tables, blobs, stream packs and Raft blocks store a varint size and then an LZ4 block. The search
 tries that at every position, so it also finds values that no index refers to any more. It skips
 blocks of less than 128 bytes.
 """

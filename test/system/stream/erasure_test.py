@@ -217,7 +217,7 @@ def test_a_doubtful_request_erases_nothing(broker, join):
 
 
 def test_the_bytes_leave_every_replica_also_one_that_was_down(start_cluster, join):
-    nodes = start_cluster("", BROKER_SECTIONS).nodes
+    nodes = start_cluster("", BROKER_SECTIONS)
     await_format(nodes)
     leave_traces(nodes[0], join)
     before = of_neighbor(nodes[0])
@@ -239,7 +239,7 @@ def test_the_bytes_leave_every_replica_also_one_that_was_down(start_cluster, joi
 @pytest.mark.long
 @pytest.mark.unreplicated
 def test_an_erasure_moves_with_its_lane(start_cluster, join):
-    nodes = start_cluster("", BROKER_SECTIONS).nodes
+    nodes = start_cluster("", BROKER_SECTIONS)
     await_format(nodes)
     leave_traces(nodes[0], join)
     before = of_neighbor(nodes[0])
