@@ -218,7 +218,8 @@ def test_a_device_pattern_permits_only_calls_about_its_devices(broker):
             assert_reaches_route(own, (method, pattern))
         else:
             assert "not about one device" in own.error(403)
-    assert "token:vans" not in {record["caller"] for record in audit_records(broker)}
+    changes = [each["target"] for each in audit_records(broker) if each["caller"] == "token:vans"]
+    assert changes == ["/v1/devices/van-1"]  # Erasing an unknown device succeeds.
 
 
 def test_internal_routes_are_only_for_other_nodes(broker):

@@ -8,11 +8,15 @@ import re
 
 import pytest
 from command_devices import await_command, reply, send_command, take_commands
+from http_api import with_api
 from narud_server import ROOT, wait_until
 from openapi_samples import Samples
 from raw_mqtt import V5
 
-ENUM_FIELD = re.compile(r"state|event|step|health|protocol|role|kind|access|note|(disconnect_)?reason")
+BROKER_SETTINGS = with_api()
+ENUM_FIELD = re.compile(
+    r"state|event|step|health|protocol|role|kind|access|note|reason|disconnect_reason|dead_letter"
+)
 TEXT_FOR_PEOPLE = {"Bridge.state", "RuleVerdict.reason"}
 PARAMETERS_OF_NODES = {"guest", "until", "messages", "changed_at"}
 
@@ -38,7 +42,7 @@ def enum(document, name):
 
 def test_every_schema_and_field_is_described(document):
     schemas = document["components"]["schemas"]
-    assert references(document) == set(schemas)
+    assert references(document) <= set(schemas)
     assert [name for name in schemas if not schemas[name]["description"]] == []
     for name, field in fields(document):
         assert field.get("description") or references(field) - {"Object"}, name

@@ -6,9 +6,10 @@ An action changes the broker and the model alike, and takes its random choices f
 
 import functools
 
-from fleet_clients import PASSWORD
+from cluster_actions import await_format
+from fleet_clients import PASSWORD, next_millisecond
 from fleet_driver import GUARD_AGE_SECONDS
-from fleet_model import Command, merge
+from fleet_model import ALERTS, DEPOT, Command, merge
 from fleet_site import PATIENCE_SECONDS
 from http_api import ROLES
 from narud_server import wait_until
@@ -35,6 +36,11 @@ def set_up(fleet):
     acl = ["readwrite vehicles/%u/#", "readwrite $aws/things/%u/#"]
     fleet.define("ca/templates", "device", acl=acl)
     fleet.create_token("reader", "admin")
+    await_format(fleet.site.nodes)
+    fleet.define("zones", "depot", geojson=DEPOT, margin_m=30)
+    fleet.define("trips", "drive", begin="ignition = true")
+    for name, options in ALERTS.items():
+        fleet.define("alerts", name, **options)
     for kind in ("car", *KINDS) * 2:
         fleet.add_device(kind)
 
@@ -81,6 +87,7 @@ def delete_state(fleet):
     car = fleet.pick("car")
     fleet.site.call("DELETE", f"/v1/devices/{car.name}/state")
     car.reported, car.desired = {}, {}
+    car.set_alert("low-battery", False)
     fleet.send_command(car, fleet.new_guard())
     fleet.report(car, {"speed": 90, "lat": 35, "lon": 129})
 
@@ -103,6 +110,100 @@ def delete_named_shadow(fleet):
         device = fleet.choices.choice(devices)
         name, _ = device.shadows.popitem()
         fleet.site.call("DELETE", f"/v1/devices/{device.name}/shadow?shadow={name}")
+
+
+# Tags, alerts, trips and erasure
+
+
+def set_tags(fleet, device, **tags):
+    fleet.site.call("PATCH", f"/v1/devices/{device.name}/tags", {"tags": tags})
+    merge(device.tags, tags)
+
+
+@action(2)
+def change_tags(fleet):
+    set_tags(fleet, fleet.pick(), depot=fleet.choices.choice(("north", "성수", None)))
+
+
+@action()
+def import_tags(fleet):
+    lines = ["device,depot"]
+    for device in fleet.choices.sample(list(fleet.model.devices.values()), 4):
+        device.tags["depot"] = fleet.choices.choice(("north", "007"))
+        lines.append(f"{device.name},{device.tags['depot']}")
+    fleet.site.call("POST", "/v1/tags", "\r\n".join(lines).encode())
+
+
+@action(2)
+def report_battery(fleet):
+    for device in map(fleet.pick, KINDS):
+        for level in fleet.choices.choices((10, 15, 22, 80), k=3):
+            fleet.report(device, {"battery": level})
+
+
+@action()
+def acknowledge_alert(fleet):
+    device = fleet.pick()
+    fleet.report(device, {"battery": 5})
+    fleet.site.call("POST", f"/v1/devices/{device.name}/alerts/low-battery/acknowledge")
+    device.open_alerts["low-battery"] = True
+
+
+@action()
+def redefine_zone(fleet):
+    """The other definitions, and their open alerts, must stay as they are."""
+    if "yard" in fleet.model.definitions["zones"]:
+        fleet.undefine("zones", "yard")
+    fleet.define("zones", "yard", geojson=DEPOT, margin_m=fleet.choices.randrange(100))
+
+
+def drive_out_of_depot(fleet, car, status):
+    set_tags(fleet, car, status=status)
+    route = [
+        {"ignition": speed != 0, "speed": speed, "lat": lat, "lon": 127}
+        for speed, lat in ((90, 37.999), (90, 38.001), (0, 38.002))
+    ]
+    for values in route:
+        fleet.report(car, values)
+    car.trips.append(route)
+
+
+@action()
+def make_trips(fleet):
+    for status in ("rented", "parked"):
+        drive_out_of_depot(fleet, fleet.pick("car"), status)
+
+
+def add_used_car(fleet):
+    fleet.add_device("car")
+    car = fleet.model.of_kind("car")[-1]
+    drive_out_of_depot(fleet, car, "parked")
+    fleet.report(car, {"battery": 5})
+    return car
+
+
+@action()
+def erase_car(fleet):
+    car = add_used_car(fleet)
+    fleet.send_command(car)
+    fleet.site.call("DELETE", f"/v1/devices/{car.name}")
+    fleet.clients.pop(car.name).link.drop()
+    del fleet.model.devices[car.name]
+    fleet.model.erased_devices.add(car.name)
+    fleet.model.erase_records(car.name)
+
+
+@action()
+def erase_rental(fleet):
+    """The trips before and after the rental stay."""
+    car = add_used_car(fleet)
+    start, first_serial = next_millisecond(), next(fleet.numbers)
+    before = list(car.events), list(car.trips)
+    drive_out_of_depot(fleet, car, "parked")
+    fleet.site.call("DELETE", f"/v1/devices/{car.name}?from={start}&to={next_millisecond()}")
+    car.events, car.trips = before
+    fleet.model.erase_records(car.name, first_serial)
+    drive_out_of_depot(fleet, car, "rented")
 
 
 # Commands and guards
@@ -211,6 +312,8 @@ def start_campaign(fleet):
         ({"match": "car-*"}, fleet.model.of_kind("car")),
         ({"where": f"lat = {lat}"}, [each for each in everything if each.reported["lat"] == lat]),
     ]
+    if parked := [each for each in everything if each.tags.get("status") == "parked"]:
+        selections.append(({"tags": {"status": "parked"}}, parked))
     selection, devices = fleet.choices.choice(selections)
     name, guard = fleet.new_name("recall"), fleet.choices.choice((None, fleet.new_guard()))
     command_id = f"campaign-{name}"

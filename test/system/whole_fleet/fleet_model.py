@@ -6,6 +6,14 @@ import functools
 
 # Each holds for the speed 0, and for no other speed that a device of this test reports.
 STOPPED = ("speed = 0", "speed < 5", "speed != 90", "not (speed > 0)")
+ALERTS = {
+    "low-battery": {"when": "battery < 20", "clear": "battery > 25"},
+    "stolen": {"when": "ignition = true and tag('status') = 'parked' and not in_zone('depot')"},
+}
+DEPOT = {
+    "type": "Polygon",
+    "coordinates": [[[126, 36], [128, 36], [128, 38], [126, 38], [126, 36]]],
+}
 
 
 def merge(document, update):
@@ -39,6 +47,10 @@ class Device:
     desired: dict = empty(dict)
     shadows: dict = empty(dict)  # The desired values of each named shadow.
     commands: dict = empty(dict)  # By id, oldest first.
+    tags: dict = empty(dict)
+    open_alerts: dict = empty(dict)  # Whether each is acknowledged.
+    events: list = empty(list)  # Pairs of an alert and "raised" or "cleared".
+    trips: list = empty(list)  # The reports of each.
     # A merged speed sets both flags. A report that is not merged or comes from the future clears
     # the first, and a new connection the second.
     speed_is_fit: bool = False
@@ -51,6 +63,20 @@ class Device:
         merge(self.reported, values)
         if "speed" in values:
             self.speed_is_fit = self.speed_is_of_this_connection = True
+        if "battery" in values and not 20 <= values["battery"] <= 25:
+            self.set_alert("low-battery", values["battery"] < 20)
+        if "ignition" in values:
+            is_outside = values["ignition"] and not 36 < values["lat"] < 38
+            self.set_alert("stolen", is_outside and self.tags.get("status") == "parked")
+
+    def set_alert(self, name, is_raised):
+        if is_raised == (name in self.open_alerts):
+            return
+        self.events.append((name, "raised" if is_raised else "cleared"))
+        if is_raised:
+            self.open_alerts[name] = False
+        else:
+            del self.open_alerts[name]
 
     def queued(self):
         return [name for name, command in self.commands.items() if command.state == "queued"]
@@ -90,6 +116,14 @@ class Model:
     consumers: dict = empty(dict)  # How many records of the stream `telemetry` each has read.
     # By sink: how many requests the webhook had when it lost that sink's records.
     rewinds: dict = empty(dict)
+    erased_devices: set = empty(set)
+    erased_records: set = empty(set)  # Sinks may have delivered them before.
+
+    def erase_records(self, key, first_serial=0):
+        """The records must be newer than the position of every consumer."""
+        for records in self.streams.values():
+            self.erased_records |= {(k, n) for k, n in records if k == key and n >= first_serial}
+            records[:] = [each for each in records if each not in self.erased_records]
 
     def of_kind(self, *kinds):
         return [device for device in self.devices.values() if device.kind in kinds]

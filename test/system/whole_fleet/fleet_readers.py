@@ -9,7 +9,8 @@ import json
 from aws_fleet import iot_data
 from cluster_actions import lane_of, number_of
 from fleet_clients import PASSWORD
-from fleet_site import FILE_RULES, FILE_STREAMS, SHARDS
+from fleet_model import ALERTS
+from fleet_site import ALERT_STREAMS, FILE_RULES, FILE_STREAMS, SHARDS
 from http_api import ApiClient
 
 READERS = []
@@ -18,8 +19,9 @@ READERS = []
 NOT_READING = {
     "": "naru",
     "naru": "acl bench ca campaign cluster cmd config devices drain drill fleet import passwd pub "
-    "retained rule store stream token user",
+    "retained rule store stream token user alert trip zone",
     "naru acl": "delete set",
+    "naru alert": "ack delete set",
     "naru bench": "connect fan-in fan-out filters idle mixed offline pairs retained storm",
     "naru ca": "import init issue remove revoke template token",
     "naru ca template": "delete set",
@@ -28,6 +30,7 @@ NOT_READING = {
     "naru cluster": "backup init restart-lanes restore retire upgrade",
     "naru cmd": "cancel send",
     "naru config": "reload",
+    "naru devices": "erase import-tags",
     "naru drill": "sim",
     "naru lanes": "move",
     "naru retained": "clear",
@@ -36,9 +39,12 @@ NOT_READING = {
     "naru store": "backup restore",
     "naru stream": "clear delete redrive set",
     "naru token": "create revoke",
+    "naru trip": "delete set",
     "naru user": "delete set",
+    "naru zone": "delete set",
 }
 UNMODELLED_VALUES = ("serial", "measured_at", "lorawan")
+METRES_PER_DEGREE = 111_195  # Of latitude.
 
 
 def reader(function):
@@ -93,6 +99,94 @@ def states(read, model):
     assert table(read.get("positions")["positions"], "id", "lat") == latitudes
     device = read.sample()
     assert modelled(read.json("devices state", device.name)["reported"]) == device.reported
+
+
+@reader
+def tags(read, model):
+    for name, device in model.devices.items():
+        assert read.get("devices/{}/tags", name)["tags"] == device.tags
+    north = {name: d.tags for name, d in model.devices.items() if d.tags.get("depot") == "north"}
+    assert table(read.pages("devices", "devices?tag=depot=north"), "id", "tags") == north
+    levels = {name: device.reported.get("battery", 100) for name, device in model.devices.items()}
+    low = read.pages("devices", "devices?where=battery%3C20&signals=battery")
+    assert table(low, "id", "signals") == {
+        name: {"battery": level} for name, level in levels.items() if level < 20
+    }
+    assert read.json("devices tags", read.sample().name)["tags"] == read.sample().tags
+
+
+@reader
+def alert_definitions(read, model):
+    for kind in ("alert", "trip", "zone"):
+        expected = sorted(model.definitions[f"{kind}s"])
+        assert names(read.get(f"{kind}s")[f"{kind}s"]) == read.column(f"{kind} list") == expected
+        assert read.json(f"{kind} show", expected[0])["name"] == expected[0]
+    drawn = [each["properties"]["zone"] for each in read.get("zone-shapes")["features"]]
+    assert sorted(drawn) == sorted(model.definitions["zones"])
+
+
+@reader
+def open_alerts(read, model):
+    expected = sorted(
+        (name, *alert) for name, each in model.devices.items() for alert in each.open_alerts.items()
+    )
+    listed = read.pages("alerts", "open-alerts")
+    assert [(a["device"], a["alert"], bool(a["acknowledged_at"])) for a in listed] == expected
+    assert read.column("alert open") == [entry[0] for entry in expected]
+
+
+@reader
+def alert_events(read, model):
+    for name, device in model.devices.items():
+        events = read.pages("events", "devices/{}/events", name)
+        assert [(each["alert"], each["event"]) for each in events] == device.events, name
+    car = max(model.of_kind("car"), key=lambda each: len(each.events))
+    assert read.column("devices events", car.name, index=1) == sorted(a for a, _ in car.events)
+    body = {"alert": ALERTS["low-battery"], "stream": "telemetry"}
+    tried = read.site.call("POST", "/v1/alert-trials", body)["events"]
+    drained = {car.name for car in model.of_kind("car") if ("low-battery", "raised") in car.events}
+    assert {each["device"] for each in tried} == drained
+    options = ("--when", "battery < 20", "--stream", "telemetry")
+    assert set(read.column("alert try", *options, index=1)) == drained
+
+
+@reader
+def trips(read, model):
+    for name, device in model.devices.items():
+        listed = read.pages("trips", "devices/{}/trips", name)
+        assert len(listed) == len(device.trips), name
+        for trip, route in zip(listed, device.trips, strict=True):
+            assert trip["top_speed"] == max(each["speed"] for each in route)
+            metres = (route[-1]["lat"] - route[0]["lat"]) * METRES_PER_DEGREE
+            assert abs(trip["distance_m"] - metres) < 3, trip
+            times = trip["started_at"], trip["ended_at"]
+            line = read.get("devices/{}/track?from={}&to={}", name, *times)["geometry"]
+            assert {lat for _, lat in line["coordinates"]} == {each["lat"] for each in route}
+    car = max(model.of_kind("car"), key=lambda each: len(each.trips))
+    assert len(read.column("devices trips", car.name)) == len(car.trips)
+    assert ",37.5,127\n" in read.text("devices track", car.name, "--format", "csv")
+
+
+@reader
+def history(read, model):
+    def check(name, answer):
+        expected = {serial for key, serial in model.streams["telemetry"] if key == name}
+        assert {serial for _, serial in answer["signals"]["serial"]} == expected
+
+    for car in model.of_kind("car"):
+        check(car.name, read.get("devices/{}/history?signals=serial", car.name))
+    name = read.sample("car").name
+    check(name, read.json("devices history", name, "--signals", "serial"))
+
+
+@reader
+def erased_devices(read, model):
+    for name in model.erased_devices:
+        for route in ("devices/{}", "devices/{}/state", "clients/{}"):
+            read.get(route, name, status=404)
+        for field in ("commands", "events", "trips"):
+            assert read.get("devices/{}/" + field, name)[field] == []
+        assert read.get("devices/{}/history", name)["signals"] == {}
 
 
 @reader
@@ -185,7 +279,7 @@ def definitions(read, model):
     assert names(read.pages("records", "records/{}", "depots")) == sorted(defined["records/depots"])
     for name in defined["users"]:
         assert read.get("users/{}", name)["name"] == name
-    for collection in ("acl", "streams", "rules", "sinks"):
+    for collection in ("acl", "streams", "rules", "sinks", "alerts", "trips", "zones"):
         for name, body in defined[collection].items():
             assert body.items() <= read.get(collection + "/{}", name).items()
     for name, body in defined["records/depots"].items():
@@ -234,10 +328,13 @@ def check_records(model, records, expected):
 @reader
 def streams(read, model):
     counts = table(read.get("streams")["streams"], "name", "records")
-    assert set(counts) == {*FILE_STREAMS, *model.definitions["streams"]}
+    assert set(counts) == {*FILE_STREAMS, *ALERT_STREAMS, *model.definitions["streams"]}
     for name in counts:
         records = read.node.records(name)
-        assert len(records) == counts[name]
+        read.site.samples.add_records(records)
+        assert not model.erased_devices & {record["key"] for record in records}
+        erased = counts[name] - len(records)  # The count includes them.
+        assert erased == 0 or (erased > 0 and model.erased_records and name != "uplinks")
         if name in model.streams:
             check_records(model, records, model.streams[name])
     telemetry = model.streams["telemetry"]
@@ -259,7 +356,7 @@ def sink(read, model):
     files = [file for node in read.site.nodes for file in node.directory.glob("archive/*/*/[!.]*")]
     records = [json.loads(line) for file in files for line in file.read_text().splitlines()]
     written = {(record["key"], record["payload"]["serial"]) for record in records}
-    assert written == set(model.streams["telemetry"])
+    assert written - model.erased_records == set(model.streams["telemetry"])
     assert read.site.is_cluster or len(records) == len(written)  # A new leader can repeat lines.
     expected = sorted(["archive", *model.definitions["sinks"]])
     assert table(read.get("sinks")["sinks"], "name", "lag") == dict.fromkeys(expected, 0)
@@ -279,7 +376,7 @@ def defined_sinks(read, model):
         requests = hook.requests[model.rewinds.get(name, 0) :]
         records = [line for each in requests if each.target == f"/{name}" for line in each.lines()]
         posted = {(record["key"], record["payload"]["serial"]) for record in records}
-        assert posted == set(model.streams["telemetry"])
+        assert posted - model.erased_records == set(model.streams["telemetry"])
 
 
 @reader
@@ -357,4 +454,7 @@ def stopped_store(read, model):
     by_kind = {row["kind"]: row for row in map(json.loads, own.splitlines())}
     assert "presence" in by_kind and "sink" not in by_kind
     assert modelled(json.loads(by_kind["state"]["reported"])) == device.reported
+    assert by_kind.get("tags", {}).get("tags", {}) == device.tags
+    stored_alerts = by_kind.get("alerts", {}).get("open", [])
+    assert [each["alert"] for each in stored_alerts] == sorted(device.open_alerts)
     assert "\tapi_record\t" in rows

@@ -28,7 +28,10 @@ class Reading:
         return "/v1/" + route.format(*parameters)
 
     def get(self, route, *parameters, status=200):
-        return self.api.get(self.path(route, *parameters)).expect(status)
+        path = self.path(route, *parameters)
+        body = self.api.get(path).expect(status)
+        self.site.samples.add_response("GET", path, status, body)
+        return body
 
     def pages(self, field, route, *parameters):
         """Returns the entries of all pages."""

@@ -6,6 +6,7 @@ from certificates import openssl
 from device_ca import DeviceCa
 from http_api import await_record_set
 from narud_server import Server, wait_until
+from openapi_samples import Samples
 from replicated_cluster import ReplicatedCluster, await_balance, await_leaders
 from scripted_http import ScriptedServer
 
@@ -24,6 +25,7 @@ api_sink_host 127.0.0.1:{hook_port} secret=hook
 """
 FILE_RULES = {"telemetry", "last-state", "batches", "uplinks"}
 FILE_STREAMS = {"telemetry", "uplinks", "dead-letter", "presence", "commands", "audit"}
+ALERT_STREAMS = {"alerts", "trips"}
 SECTIONS = """
 stream telemetry
 stream uplinks
@@ -64,6 +66,7 @@ class Site:
 
     def __init__(self, count, directory, choices):
         self.choices = choices
+        self.samples = Samples()
         self.ca = DeviceCa(directory)
         for name in ("empty", "commands.key"):
             (directory / name).touch(0o600)
@@ -121,6 +124,7 @@ class Site:
             return not (self.is_cluster and responses[-1][0] in (429, 503))
 
         wait_until(is_answered, PATIENCE_SECONDS, f"an answer to {method} {path}")
+        self.samples.add_response(method, path, *responses[-1])
         return *responses[-1], len(responses) > 1
 
     def call(self, method, path, body=None):

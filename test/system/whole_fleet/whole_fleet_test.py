@@ -32,6 +32,7 @@ SEEDS = CHOSEN_SEEDS or range(1, 13 if IS_LONG else 2)
 WITHOUT = os.environ.get("NARU_FLEET_WITHOUT")
 # The other readers expect three healthy nodes, and streams without gaps.
 DATA_READERS = "presence states shadows commands campaigns definitions credentials messages".split()
+DATA_READERS += ["tags", "open_alerts"]
 
 
 def selected(functions):
@@ -84,6 +85,7 @@ def test_the_broker_matches_the_model(count, seed, servers, tmp_path, reading_co
         for number in range(ROUNDS):
             run_round(fleet, kill_all_nodes if number % 2 else kill_one_node, called)
         routes = Reading(fleet, site.any_node(), called).reading_routes()
+        assert site.samples.faults(site.call("GET", "/v1/openapi.json")) == ""
         site.stop()
         for node in site.nodes:
             stopped_store(Reading(fleet, node, called), fleet.model)
