@@ -103,6 +103,13 @@ Result<void> check_sheet_size(BytesView text) {
   return {};
 }
 
+bool is_label_of_totals(BytesView cell) {
+  constexpr auto labels =
+      std::to_array<BytesView>({"total", "totals", "subtotal", "grand total", "sum"});
+  if (cell.ends_with(':')) cell.remove_suffix(1);
+  return std::ranges::count(labels, BytesView{fold_case(cell)}) != 0;
+}
+
 Result<DeviceSheet> read_sheet(const ListRow& header, std::size_t id_column,
                                std::span<const ListRow> rows) {
   const CsvRecord& names = header.cells;
@@ -116,6 +123,7 @@ Result<DeviceSheet> read_sheet(const ListRow& header, std::size_t id_column,
     if (id_column >= row.cells.size() || row.cells[id_column].empty())
       return list_error(row, "has no device id");
     const Bytes& device = row.cells[id_column];
+    if (is_label_of_totals(device)) return list_error(row, "is a row of totals; remove it");
     if (id_column_in({device}))
       return list_error(row, "is a second header; remove the lines above it, or split the file");
     CsvRecord cells;

@@ -46,6 +46,7 @@ BAD_FILES = {
     "misplaced quote": GOOD_ROWS + 'x,"south\n',
     "line 52: '3.5E+14' is not a valid device id": GOOD_ROWS + "3.5E+14,south\n",
     "at most 256 bytes": GOOD_ROWS + "x," + "y" * 257,
+    "row of totals": GOOD_ROWS + "Total,50\n",
     "second header": GOOD_ROWS + "device,model\n",
     "line 52: device 'full' would have more than 32 tags": GOOD_ROWS + "full,south\n",
     "line 52 is not UTF-8": GOOD_ROWS.encode() + b"x,K\xf6ln\n",
