@@ -46,7 +46,8 @@ def test_every_other_change_is_refused(api):
         operation["operationId"]
         for path, methods in api.get("/v1/openapi.json").expect()["paths"].items()
         for method, operation in methods.items()
-        if method != "get" and api.request(method.upper(), re.sub("{.*?}", "x", path)).status != 403}
+        if method != "get"
+        and api.request(method.upper(), re.sub("{.*?}", "x", path)).status != 403}
     assert admitted == {"sendCommand", "cancelCommand", "createCampaign", "cancelCampaign"}
 
 

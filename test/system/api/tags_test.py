@@ -123,7 +123,8 @@ def test_a_bad_selection_is_refused(broker):
 
 def test_the_list_has_the_chosen_signals(broker):
     report(broker, "gauges", speed=0, tyres={"front": 2.4}, other=1, **{"Cabin.Temp": 21})
-    expected = {"speed": 0, "tyres": {"front": 2.4}, "tyres.front": 2.4, "Cabin.Temp": 21, "x": None}
+    expected = {"speed": 0, "tyres": {"front": 2.4}, "tyres.front": 2.4, "Cabin.Temp": 21,
+                "missing": None}
     [[device]] = pages_of(broker, prefix="gauges", signals=",".join(expected))
     assert (device["signals"], device["tags"]) == (expected, {})
 

@@ -90,7 +90,8 @@ def test_a_key_that_is_limited_to_commands_can_only_read(broker, backend):
     with iot_data(broker, create_access_key(broker, "renter", commands=["lock"])) as renter:
         assert json.load(renter.get_thing_shadow(thingName="rental")["payload"])["version"] == 1
         assert error_of(renter.publish, topic="cmd/rental/unlock") == "ForbiddenException"
-        assert error_of(renter.update_thing_shadow, thingName="rental", payload=STATE) == "ForbiddenException"
+        error = error_of(renter.update_thing_shadow, thingName="rental", payload=STATE)
+        assert error == "ForbiddenException"
 
 
 def test_a_key_has_the_role_and_devices_of_its_token(broker):
