@@ -1,0 +1,138 @@
+"""Seeded drives give exactly the model's events and trips, although their leaders are killed."""
+import collections
+import json
+import random
+import resource
+import time
+
+import pytest
+
+from cluster_actions import await_format
+from drive_model import DEFINITIONS, MARGIN_M, Model, Plane
+from narud_server import wait_until
+from raw_mqtt import Client, Closed, Kind
+from replicated_cluster import await_green, await_leaders
+from seeded_drives import make_drive, make_messages, make_zones
+
+RULES = """
+rule single
+from single/+
+time at
+to $state
+key ${topic[1]}
+
+rule batch
+from batch/+
+split samples
+time at
+to $state
+key ${topic[1]}
+"""
+WINDOW = 4  # Messages that a car has in flight.
+
+
+class Car:
+    """Publishes in order, and resends what is not acknowledged on a new connection."""
+
+    def __init__(self, name, messages):
+        self.name, self.unsent = name, list(messages)
+        self.client, self.in_flight = None, 0
+
+    def send(self, node):
+        if not self.client:
+            self.client = Client(node.port)
+            self.client.connect(self.name, keep_alive=0)
+        for samples in self.unsent[:WINDOW]:
+            topic, body = ("batch", {"samples": samples}) if samples[1:] else ("single", samples[0])
+            self.client.publish_unanswered(f"{topic}/{self.name}", json.dumps(body).encode())
+            self.in_flight += 1
+
+    def take_acknowledgements(self):
+        try:
+            while self.in_flight and self.client.await_kind(Kind.PUBACK, 60).code < 0x80:
+                self.in_flight -= 1
+                del self.unsent[0]
+            self.client.ping()
+        except Closed:
+            self.close()
+        if self.in_flight:
+            self.close()
+
+    def close(self):
+        if self.client:
+            self.client.close()
+        self.client, self.in_flight = None, 0
+
+
+def deliver(nodes, drives, kills, choices):
+    """Kills a node in every other round, while messages are in flight. Returns the live nodes."""
+    cars, live = [Car(*each) for each in drives.items()], nodes
+    victims = {1 + 2 * number: nodes[number] for number in range(kills)}
+    for round_number in range(1000):
+        if not cars:
+            break
+        victim = victims.pop(round_number, None)
+        if victim and live != nodes:
+            next(node for node in nodes if node not in live).start()
+            await_green(nodes)
+        for car in cars:
+            car.send(choices.choice(live))
+        if victim:
+            victim.kill9()
+            live = [node for node in nodes if node is not victim]
+            await_leaders(live)
+        for car in cars:
+            car.take_acknowledgements()
+            if not car.unsent:
+                car.close()
+        cars = [car for car in cars if car.unsent]
+    assert not cars and not victims
+    return live
+
+
+def sections_of(zones, directory):
+    sections = RULES + DEFINITIONS
+    for name, features in zones.items():
+        file = directory / f"{name}.geojson"
+        file.write_text(json.dumps({"type": "FeatureCollection", "features": features}))
+        sections += f"\nzone {name}\nfile {file}\nmargin {MARGIN_M}\n"
+    return sections
+
+
+def by_device(node, stream):
+    wait_until(lambda: node.api("GET", f"/v1/streams/{stream}/records")[0] == 200, 30, stream)
+    found = collections.defaultdict(list)
+    for record in node.records(stream):
+        found[record["key"]].append(json.loads(record["payload"]))
+    return found
+
+
+def compare(node, model, drives):
+    """Returns the number of trips, and of events by alert and kind."""
+    events, trips = by_device(node, "alerts"), by_device(node, "trips")
+    counts = collections.Counter()
+    assert {*events, *trips} <= set(drives)
+    for car, messages in drives.items():
+        seen = [(each["at"], each["event"], each["alert"]) for each in events[car]]
+        assert seen == model.events(messages), car
+        expected = [(*exact, pytest.approx(metres, rel=0.001, abs=1))
+                    for *exact, metres in model.trips(messages)]
+        assert [(each["started_at"], each["ended_at"], each["top_speed"], each["distance_m"])
+                for each in trips[car]] == expected, car
+        counts.update([each[1:] for each in seen] + ["trips"] * len(expected))
+    return counts
+
+
+@pytest.mark.parametrize("cars, kills", [(40, 1), pytest.param(1000, 3, marks=pytest.mark.long)])
+def test_drives_give_the_events_of_the_model(start_cluster, tmp_path, cars, kills):
+    files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
+    choices, plane = random.Random(cars), Plane(126.978, 37.5665)
+    zones = make_zones(plane, choices)
+    model, yesterday = Model(plane, zones), (int(time.time()) - 86_400) * 1000
+    drives = {f"car-{number}": make_messages(make_drive(model, choices, yesterday), choices)
+              for number in range(cars)}
+    nodes = await_format(start_cluster("shards 2", sections_of(zones, tmp_path)))
+    counts = compare(deliver(nodes, drives, kills, choices)[0], model, drives)
+    print(counts)
+    assert len(counts) == 2 * DEFINITIONS.count("alert ") + 1 and min(counts.values()) > cars / 4
