@@ -11,15 +11,16 @@
 #   --help             this text
 #
 # It installs missing packages (deploy/packages.txt), builds, starts narud and a fleet, shows
-# telemetry flowing, a command on its way to a vehicle, and the same over HTTP. Then it prints a
-# link to the dashboard. Run it again as often as you like: nothing is started twice.
+# telemetry flowing, a command on its way to a vehicle, the same over HTTP, and a car that leaves
+# its zone. Then it prints a link to the dashboard. Run it again as often as you like: nothing is
+# started twice.
 set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 bin=$root/build/release/bin
 preset=${NARU_PRESET:-release}  # The tests choose `test`, which adds -Werror.
 step=0
-steps=7
+steps=8
 
 die() {
   printf '\nrun.sh: %s\n' "$*" >&2
@@ -326,6 +327,62 @@ check_api() {
   dashboard="$base/#/login?token=$token"
 }
 
+# ---------------------------------------------------------------------- zone
+
+rental=demo-rental
+
+# control PATH [CURL OPTION...]: calls the API on the control socket.
+control() { curl -sS --fail-with-body --unix-socket "$socket" "${@:2}" "http://localhost/v1/$1"; }
+
+define() {  # define PATH JSON
+  local answer
+  say "PUT /v1/$1 $2"
+  answer=$(control "$1" -X PUT -d "$2") || die "$1 could not be defined: $answer"
+}
+
+count_of() { { grep -oF "$1" || true; } | wc -l; }
+
+has_alert_format() { [ "$(status_value format_version)" -ge 3 ]; }
+
+# drive_rental SPEED METRES...: reports positions that far north of the depot's centre, on a bend.
+drive_rental() {
+  local metres
+  for metres in "${@:2}"; do
+    printf '{"lat":37.%06d,"lon":126.%06d,"speed":%d}\n' \
+      $((566500 + metres * 9)) $((978000 + metres * metres / 60)) "$1" |
+      "$bin/naru" pub --port "$port" --id "$rental" --topic "vehicles/$rental/telemetry" --lines \
+        > /dev/null || die "$rental could not report"
+    sleep 0.2
+  done
+}
+
+check_zone() {
+  local since events trips circle='{"type":"Point","coordinates":[126.978,37.5665],"radius":150}'
+  wait_for 30 has_alert_format || die "alerts need format version 3: restart the running broker"
+  drive_rental 0 0  # Brings the car back after an earlier run.
+  define zones/demo-depot "{\"geojson\":$circle,\"margin_m\":30}"
+  define alerts/demo-left-depot "{\"when\":\"not in_zone('demo-depot')\",\"match\":\"$rental\"}"
+  define trips/demo-drive "{\"begin\":\"speed > 0\",\"match\":\"$rental\"}"
+  since=$(date +%s%3N)
+  say "$rental drives to the edge, drifts over it twice, leaves and parks"
+  drive_rental 20 0 50 100 135
+  drive_rental 2 155 140 160 140
+  drive_rental 45 200 250 300 350 400 450
+  drive_rental 0 500
+  events=$(control "devices/$rental/events?from=$since") || die "no events: $events"
+  trips=$(control "devices/$rental/trips?from=$since") || die "no trips: $trips"
+  say "$events"
+  say "$trips"
+  [[ $(count_of '"demo-left-depot"' <<< "$events") -eq 1 && $events == *'"raised"'* ]] ||
+    die "expected exactly one alert"
+  [[ $(count_of '"demo-drive"' <<< "$trips") -eq 1 ]] || die "expected exactly one trip"
+  [[ $(control "open-alerts?device=$rental") == *demo-left-depot* ]] || die "the alert is not open"
+  [[ $(control "devices/$rental/track?from=$since") == *LineString*37.571* ]] ||
+    die "the map lacks the track"
+  [[ $(control 'zone-shapes?bbox=126.97,37.56,126.98,37.57') == *demo-depot* ]] ||
+    die "the map lacks the zone"
+}
+
 # ---------------------------------------------------------------------- main
 
 finish_once() {
@@ -347,7 +404,8 @@ finish_once() {
     wait "$narud_pid" || die "narud did not end cleanly; see $data/narud.log"
     narud_pid=''
   fi
-  say "all seen: $before vehicles, telemetry without gaps, a command from queued to succeeded"
+  say "all seen: $before vehicles, telemetry without gaps, a command from queued to succeeded,"
+  say "one alert for the car that left its zone, and its trip"
 }
 has_grown() { [ "$(grep -c . "$records")" -gt "$1" ]; }
 
@@ -375,10 +433,12 @@ Try next:
 
 See the cars drive, and unlock one. This link logs you in:
   $dashboard
+Then see the zone, the alert and the trip of $rental on its map:
+  ${dashboard%%#*}#/fleet/$rental
 TEXT
 }
 
-[ "$once" -eq 0 ] || steps=8
+[ "$once" -eq 0 ] || steps=9
 mkdir -p "$data"
 data=$(cd "$data" && pwd)
 socket=$data/naru.sock
@@ -405,6 +465,8 @@ next_step "A command to a vehicle"
 check_command
 next_step "The fleet's API: list the cars, read the state of one, unlock it"
 check_api
+next_step "A car leaves its zone: one alert, and its trip"
+check_zone
 if [ "$once" -eq 1 ]; then
   finish_once
 else
