@@ -5,7 +5,8 @@ Prints a Markdown table with the medians of each set-up and rate. CPU is summed 
 disk and memory are per node. Each node has one shard. Nothing else should run. The set-up `nats`
 needs nats-server 2.15 or later on the PATH; it stores the messages and keeps no state.
 `state-12` and `state-300` send 2 fields to one node, whose states have that many. `tls` and `kafka`
-have three nodes; the CPU of Kafka itself is not counted. A second table has the ratios.
+have three nodes; the CPU of Kafka itself is not counted. `one-alerts` and `three-alerts` add
+20 alerts and 5,000 zones to `one` and `three`. A second table has the ratios.
 """
 import argparse
 import collections
@@ -20,6 +21,7 @@ import traceback
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system" / "harness"))
 
 import node_usage
+from alert_load import alert_sections
 from certificates import Authority
 from cluster_actions import await_format
 from fleet_load import ask, connect_cars, raise_file_limit
@@ -36,6 +38,8 @@ RATES = {
     "no-rules": [SATURATED],
     "one": [SATURATED],
     "three": [2000, SATURATED],
+    "one-alerts": [SATURATED],
+    "three-alerts": [2000, SATURATED],
     "nats": [2000, SATURATED],
     "pi": [200],
     "state-12": [SATURATED],
@@ -76,9 +80,15 @@ def start(setup, lines=()):
             wait_until(lambda: all(node.accepts_clients() for node in nodes), 60, "NATS")
             sleep(nodes[0], {"archive": "vehicles/+/telemetry"}, V311)  # So it keeps them.
             yield nodes
-    elif setup in ("three", "tls", "kafka"):
+    elif setup == "one-alerts":
+        with tempfile.TemporaryDirectory() as directory, \
+                contextlib.closing(Server(settings, RULES + alert_sections(directory))) as node:
+            yield await_format([node.start()])
+    elif setup in ("three", "three-alerts", "tls", "kafka"):
         with tempfile.TemporaryDirectory() as directory, contextlib.ExitStack() as stack:
             sections = RULES
+            if setup == "three-alerts":
+                sections += alert_sections(directory)
             if setup == "tls":
                 certificate, key = Authority(directory).issue("broker", "localhost")
                 settings += f"\nlistener auto 127.0.0.1\ncertfile {certificate}\nkeyfile {key}"
@@ -92,11 +102,11 @@ def start(setup, lines=()):
             yield [node.start()]
 
 
-def count_stored(setup, node):
+def count_stored(setup, node, stream="telemetry"):
     if setup == "nats":
         return node.stored_messages()
     streams = node.get("/v1/streams")["streams"]
-    return sum(each["records"] for each in streams if each["name"] == "telemetry")
+    return sum(each["records"] for each in streams if each["name"] == stream)
 
 
 def is_sink_drained(nodes):
@@ -142,6 +152,10 @@ def measure(setup, options):
             print(format_row(setup, rate, figures[rate]), file=sys.stderr)
         expected = 0 if setup == "no-rules" else cars + sum(counts.values())
         wait_until(lambda: count_stored(setup, nodes[0]) == expected, 60, "every message")
+        if setup.endswith("-alerts"):
+            events = count_stored(setup, nodes[0], "alerts")
+            assert events, "no alert was raised"
+            print(f"{setup}: {events:,} events from {expected:,} messages", file=sys.stderr)
     return figures
 
 
@@ -159,6 +173,9 @@ def print_ratios(medians, rounds):
     compare("p99", "three", "nats", 2000, 1)
     compare("CPU", "one", "no-rules", SATURATED, 2)
     compare("CPU", "state-300", "state-12", SATURATED, 1.5)
+    for base in "one", "three":
+        for rate in RATES[base]:
+            compare("CPU", f"{base}-alerts", base, rate, 1.25)
     if three := medians.get(("three", SATURATED)):
         row("Disk over payload of three, saturated", f"{three.disk:.1f}", 3)
     if pi := rounds.get(("pi", 200)):
