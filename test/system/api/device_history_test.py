@@ -168,6 +168,14 @@ def test_a_bad_parameter_is_named(broker, target):
     assert (status, answer["error"].split()[0]) == (400, target.split("?")[1].split("=")[0])
 
 
+def test_an_earlier_format_version_is_refused(start_broker):
+    held = start_broker("max_format_version 2")
+    routes = [f"devices/car/{route}" for route in ("history", "track", "events", "trips")]
+    for route in *routes, "streams/telemetry/records?to=1":
+        status, answer = held.api("GET", f"/v1/{route}")
+        assert status == 409 and "format version 3" in answer["error"]
+
+
 def check_end_time(node, client, cars):
     """The cursor of a read with `to` continues with exactly the later records."""
     start = node.get("/v1/streams/logs/records?from=latest")["cursor"]
