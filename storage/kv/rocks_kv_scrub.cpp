@@ -12,6 +12,7 @@ namespace {
 struct FamilyFiles {
   std::set<std::uint64_t> numbers;
   std::uint64_t table_bytes = 0, blob_bytes = 0;
+  int last_level = 1;  // A manual compaction ends there.
 };
 
 FamilyFiles list_files(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
@@ -19,10 +20,26 @@ FamilyFiles list_files(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
   db.GetColumnFamilyMetaData(family, &all);
   FamilyFiles files{{}, all.size, all.blob_file_size};
   for (const auto& level : all.levels) {
+    if (!level.files.empty()) files.last_level = std::max(files.last_level, level.level);
     for (const auto& table : level.files) files.numbers.insert(table.file_number);
   }
   for (const auto& blob : all.blob_files) files.numbers.insert(blob.blob_file_number);
   return files;
+}
+
+// A concurrent compaction can move old values below the levels that a pass rewrites.
+Result<void> replace_files(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
+                           const rocksdb::CompactRangeOptions& how, const FamilyFiles& old) {
+  constexpr int passes_max = 4;
+  const auto is_old = [&](std::uint64_t file) { return old.numbers.contains(file); };
+  for (int pass = 0, last_level = old.last_level; pass < passes_max; ++pass) {
+    const rocksdb::Status status = db.CompactRange(how, family, nullptr, nullptr);
+    if (!status.ok()) return to_error(status, "scrub");
+    const FamilyFiles now = list_files(db, family);
+    if (now.last_level <= last_level && std::ranges::none_of(now.numbers, is_old)) return {};
+    last_level = now.last_level;
+  }
+  return Error{Errc::busy, "a file of '" + family->GetName() + "' was not rewritten"};
 }
 
 }  // namespace
@@ -46,12 +63,7 @@ Result<void> RocksKv::scrub(std::atomic<bool>& is_cancelled) {
       return Error{Errc::no_space, "rewriting the store needs " + std::to_string(needed) +
                                        " bytes; free some disk space"};
     }
-    const rocksdb::Status status = db.CompactRange(how, family, nullptr, nullptr);
-    if (!status.ok()) return to_error(status, "scrub");
-    // A concurrent compaction can move a table below the levels that were rewritten.
-    if (std::ranges::any_of(list_files(db, family).numbers,
-                            [&](std::uint64_t each) { return old.numbers.contains(each); }))
-      return Error{Errc::busy, "a file of '" + family->GetName() + "' was not rewritten"};
+    if (auto replaced = replace_files(db, family, how, old); !replaced) return replaced;
   }
   return {};
 }

@@ -1,5 +1,6 @@
 """Erasing a device, or one of its time ranges: from readers at once, and then from the files."""
 import json
+import os
 import time
 
 import pytest
@@ -9,7 +10,7 @@ from file_search import files_with
 from http_api import client_of, with_api
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, let_pass, wait_until
 from raw_mqtt import V5, Kind, Will, keep
-from replicated_cluster import ReplicatedCluster, await_balance, await_leaders
+from replicated_cluster import ReplicatedCluster, await_balance, await_leaders, await_settled
 
 CAR = "car1"
 NEIGHBOR = next(f"car1{n}" for n in range(9999) if lane_of(f"car1{n}") == lane_of(CAR))
@@ -77,7 +78,7 @@ def await_scrub(node, seconds=30):
 
 def leave_traces(node, join):
     """Puts SECRET wherever a car's data can be, and returns the connected car."""
-    will = Will(f"vehicles/{CAR}/telemetry", json.dumps({"note": SECRET}), 1, True)
+    will = Will(f"vehicles/{CAR}/telemetry", json.dumps({"note": SECRET}).encode(), 1, True)
     car, neighbor = join(node, client_id=CAR, will=will, **keep(V5)), join(node, client_id=NEIGHBOR)
     for n in range(10):
         report(car, CAR, f"{SECRET}{n}", battery=10, speed=9 - n, lat=37.5, lon=127)
@@ -124,7 +125,7 @@ def test_a_device_leaves_all_readers_and_files_despite_a_crash(start_broker, joi
     assert {path.suffix for path in compressed} >= {".sst", ".blob"}
     assert {each["stream"] for each in everything(node) if each["key"] == CAR} >= {
         "telemetry", "orders", "dead-letter", "alerts", "trips"}
-    car = join(node, client_id=CAR, will=Will(f"orders/{CAR}", SECRET, 1), **keep(V5))
+    car = join(node, client_id=CAR, will=Will(f"orders/{CAR}", SECRET.encode(), 1), **keep(V5))
     before, last = of_neighbor(node), of_key(node, CAR)[-1]
 
     assert erase(node) == {"device": CAR, "known": True, "from": None, "to": None}
@@ -216,6 +217,7 @@ def test_a_doubtful_request_erases_nothing(broker, join):
     assert of_key(broker, CAR) == []
 
 
+@pytest.mark.long
 def test_the_bytes_leave_every_replica_also_one_that_was_down(start_cluster, join):
     nodes = start_cluster("", BROKER_SECTIONS)
     await_format(nodes)
@@ -271,3 +273,30 @@ def test_the_bytes_leave_the_logs_of_a_witness(found, join):
     wait_until(lambda: files_with(nodes[2], SECRET))
     erase(nodes[0])
     wait_until(lambda: let_pass(3) or not files_with(nodes[2], SECRET), 90)
+
+
+@pytest.mark.long
+@pytest.mark.both_modes
+def test_scrubs_beside_writes_keep_all_other_records(start_cluster, join):
+    nodes = start_cluster("write_buffer 2097152", DEFAULT_SECTIONS + STATE_RULE)
+    await_format(nodes)
+    client, kept = join(nodes[0]), []
+    for round_number in range(8):
+        for _ in range(100):
+            for device in [CAR, NEIGHBOR] * 5:
+                note = os.urandom(3000 if len(kept) % 20 == 0 else 400).hex()
+                client.publish_unanswered(f"vehicles/{device}/telemetry", json.dumps({"n": note}))
+                if device == NEIGHBOR:
+                    kept.append(note)
+            assert {client.expect(Kind.PUBACK).code for _ in range(10)} <= {0, 0x10}
+        erase(nodes[round_number % 3], query=f"?from=0&to={now()}" if round_number % 2 else "")
+        let_pass(round_number % 3)
+    for node in nodes:
+        wait_until(lambda: "store_scrubbed" in node.log(10**7), 60)
+        assert "store_not_scrubbed" not in node.log(10**7)
+    for node in nodes:
+        node.crash_and_restart()
+    await_settled(nodes)
+    records = nodes[1].records("telemetry")
+    assert [json.loads(each["payload"])["n"] for each in records] == kept
+    assert nodes[1].get(f"/v1/devices/{NEIGHBOR}/state")["reported"] == {"n": kept[-1]}
