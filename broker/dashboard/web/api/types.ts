@@ -262,6 +262,8 @@ export interface AlertEvent {
   alert: string;
   device: string;
   event: "raised" | "cleared";
+  /** Set if the alert was cleared by something other than its condition. */
+  reason?: string;
   at: number;
   values: JsonObject;
 }

@@ -60,7 +60,7 @@ export function Streets({ map, painter }: { map: Leaflet; painter: Painter }): V
         </button>
         {isOn && hasFailed
           ? "This browser cannot load the streets from OpenStreetMap."
-          : "With streets, OpenStreetMap sees your IP address, this site's address and the places you view."}
+          : "With streets, OpenStreetMap sees your IP address, this site's name and where you look."}
       </small>
     </>
   );

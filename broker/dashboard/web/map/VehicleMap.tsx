@@ -20,7 +20,7 @@ interface Props {
   focus?: LonLat[];
   /** The view is fitted at first, and again when this changes. */
   subject?: string;
-  /** Keeps the first vehicle in view. */
+  /** Keeps the first vehicle in view, unless the user has moved the view away from it. */
   follows?: boolean;
   /** The zones are loaded again when this changes. */
   zoneRevision?: string;
@@ -42,6 +42,7 @@ export function VehicleMap(props: Props): VNode {
   onCorner.current = props.onCorner;
   const box = useRef<HTMLDivElement>(null);
   const canvas = useRef<HTMLCanvasElement>(null);
+  const followed = useRef<Vehicle | undefined>(undefined);
   const fitted = useRef<string | null>(null);
   const [view, setView] = useState<{ map: Leaflet; painter: Painter }>();
   const shownTheme = useStore(theme);
@@ -89,10 +90,13 @@ export function VehicleMap(props: Props): VNode {
   useEffect(() => {
     const [first] = vehicles;
     if (!view) return;
+    const before = followed.current;
+    followed.current = first;
+    const wasInView = before && view.map.getBounds().contains([before.lat, before.lon]);
     if ((first || focus?.length) && fitted.current !== subject) {
       fitted.current = subject;
       fit(view.map, vehicles, focus);
-    } else if (first && follows) {
+    } else if (first && follows && wasInView && first.at !== before.at) {
       view.map.panInside([first.lat, first.lon], { padding: [40, 40], animate: false });
     }
     view.painter.show(vehicles, { zones, track, draft });

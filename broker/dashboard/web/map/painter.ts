@@ -74,8 +74,8 @@ export class Painter {
       if (this.map.getZoom() <= OUTLINE_ZOOM_MAX) this.drawCountries(pen);
       else this.drawGrid(pen, size);
     }
-    drawShapes(pen, this.map, this.shapes);
     if (!this.hasTiles && this.map.getZoom() > OUTLINE_ZOOM_MAX) this.drawLocator(pen, size);
+    drawShapes(pen, this.map, this.shapes);
     const bounds = this.map.getBounds().pad(0.02);
     const [south, north] = [bounds.getSouth(), bounds.getNorth()];
     const [west, east] = [bounds.getWest(), bounds.getEast()];

@@ -31,8 +31,10 @@ export function ringsOf({ geometry, properties }: ZoneShape): LonLat[][] {
 
 function lineOf(map: Leaflet, places: LonLat[], isClosed: boolean): Path2D {
   const line = new Path2D();
+  // latLngToContainerPoint() rounds to pixels, which makes a curve jagged.
+  const origin = map.getPixelBounds().getTopLeft();
   for (const [lon, lat] of places) {
-    const { x, y } = map.latLngToContainerPoint([lat, lon]);
+    const { x, y } = map.project([lat, lon]).subtract(origin);
     line.lineTo(x, y);
   }
   if (isClosed) line.closePath();

@@ -116,7 +116,7 @@ function DeviceList({ query, chosenTags }: { query: ListQuery; chosenTags: strin
     3000,
   );
   const known = new Set(page.data?.devices.flatMap((each) => Object.keys(each.tags ?? {})));
-  const tags = chosenTags.length > 0 ? chosenTags : [...known].sort().slice(0, 2);
+  const tags = chosenTags.length > 0 ? chosenTags : [...known].sort().slice(0, 1);
   const empty =
     query.search || query.connected || query.where ? (
       <Empty title="No device matches">Change the search or the filter.</Empty>
@@ -231,7 +231,7 @@ export function Fleet(): VNode {
         </a>
       </PageHead>
       <ListOptions key={[where, signals, tags].join("/")} />
-      <div class="fleet">
+      <div class={signals || tags ? "fleet wide-list" : "fleet"}>
         <Card
           title="Devices"
           tools={<Choice label="Sort by" options={orders} value={sort} set={setSort} />}

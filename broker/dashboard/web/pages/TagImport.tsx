@@ -40,7 +40,10 @@ function ImportDialog({ onClose }: { onClose: () => void }) {
       onClose={onClose}
     >
       <div class="stack">
-        <p>The first row names the tags, and the first column the devices.</p>
+        <p>
+          The column <code>device</code> has the ids, and each other column is a tag. An empty cell
+          removes its tag.
+        </p>
         <pre>{"device,depot,model\ncar-0001,north,van"}</pre>
         <Field label="CSV file">
           <input

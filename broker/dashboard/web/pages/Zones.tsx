@@ -1,6 +1,6 @@
 // The zones, and a new one from the map or from a GeoJSON file.
 import type { VNode } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { call, path } from "../api/client";
 import { createDefinition, listDefinitions } from "../api/definitions";
 import { useAction, useFields, useGet, usePoll } from "../api/hooks";
@@ -48,7 +48,9 @@ function NewZone(props: {
 }) {
   const { corners, setCorners, onClose } = props;
   const { values, set, bind } = useFields({ name: "", margin: "", file: "" });
-  const { run, busy, error } = useAction();
+  const { run, clear, busy, error } = useAction();
+  // An error is about the input as it was.
+  useEffect(() => clear(), [clear, corners, values]);
   const save = async () => {
     const geojson = geojsonOf(corners, values.file);
     await createDefinition("zones", values.name, { geojson, margin_m: Number(values.margin) });

@@ -95,7 +95,7 @@ export function ConfirmDialog(props: Confirmation & { onClose: () => void }): VN
     <dialog ref={dialog} onClose={props.onClose} aria-label={props.title}>
       <div class="stack">
         <h2>{props.title}</h2>
-        <div>{props.children}</div>
+        <div onInput={action.clear}>{props.children}</div>
         <Failure error={action.error} />
         <div class="row end">
           <button type="button" onClick={close}>

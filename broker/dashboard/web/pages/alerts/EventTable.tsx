@@ -1,16 +1,16 @@
 import type { VNode } from "preact";
 import type { AlertEvent } from "../../api/types";
-import { moment, readings } from "../../ui/format";
+import { moment, readings, words } from "../../ui/format";
 import { Badge, DeviceLink, Table } from "../../ui/parts";
 
 /** `subject` is the column in which the events differ. */
 export function EventTable(props: { events: AlertEvent[]; subject: "Alert" | "Device" }): VNode {
   return (
     <Table columns={["Time", props.subject, "Event", "Values"]}>
-      {props.events.map(({ at, alert, device, event, values }, index) => (
+      {props.events.map(({ at, alert, device, event, values, reason }, index) => (
         <tr key={index}>
           <td>{moment(at)}</td>
-          <td>
+          <td class="brief">
             {props.subject === "Device" ? (
               <DeviceLink id={device} />
             ) : (
@@ -20,7 +20,7 @@ export function EventTable(props: { events: AlertEvent[]; subject: "Alert" | "De
           <td>
             <Badge state={event} tone={event === "raised" ? "bad" : "good"} />
           </td>
-          <td class="text">{readings(values)}</td>
+          <td class="text">{reason ? words(reason) : readings(values)}</td>
         </tr>
       ))}
     </Table>

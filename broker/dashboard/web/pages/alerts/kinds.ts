@@ -26,7 +26,7 @@ export const ALERT: Kind = {
   purpose: "An alert is raised once when a device's state meets a condition, and cleared once.",
   put: "putAlert",
   remove: "deleteAlert",
-  removal: "Its open alerts disappear. Its past events stay in their stream.",
+  removal: "Its open alerts are cleared. Its past events stay in their stream.",
   options: [
     {
       key: "when",

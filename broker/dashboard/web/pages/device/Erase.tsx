@@ -45,8 +45,10 @@ function EraseDialog({ id, onRangeErased, onClose }: Props & { onClose: () => vo
         </div>
         <p>
           This erases the{" "}
-          {isWhole ? "session, state, tags, commands, alerts, trips and records" : "records"} of{" "}
-          <code>{id}</code>
+          {isWhole
+            ? "session, state, tags, commands, alerts, trips and records"
+            : "records, reported values, trips and ended commands"}{" "}
+          of <code>{id}</code>
           {!isWhole && " between two local times"}. <strong>It cannot be undone.</strong> Sinks and
           backups keep their copies.
         </p>

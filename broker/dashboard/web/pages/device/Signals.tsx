@@ -47,6 +47,14 @@ function Signal(props: {
   const past = (props.past ?? []).filter((point): point is Point => typeof point[1] === "number");
   const pastEnd = past.at(-1)?.[0] ?? from;
   const points = [...past, ...live.filter(([at]) => at > pastEnd && at <= to)];
+  if (points.length === 0) {
+    return (
+      <figure class="chart muted" aria-label={name}>
+        <span class="name">{name}</span>
+        <small>No values in this range.</small>
+      </figure>
+    );
+  }
   const values = points.map(([, value]) => value);
   return (
     <Chart
