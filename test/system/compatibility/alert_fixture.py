@@ -1,0 +1,66 @@
+"""Writes fixtures of format version 3 with an open alert and trip, tags, a last fix and an erasure.
+
+Run it as replicated_fixture.py is run.
+"""
+
+import contextlib
+
+from cluster_actions import await_format
+from feature_fixture import write_archives
+from format_3_fixture import STEM, publish_report
+from store_fixture import connect
+
+ALERT_STEM = STEM.with_name("format_3_alerts")
+DEPOT = {
+    "type": "Polygon",
+    "coordinates": [[[126, 36], [128, 36], [128, 38], [126, 38], [126, 36]]],
+}
+DEFINITIONS = {
+    "zones/depot": {"geojson": DEPOT, "margin_m": 30},
+    "alerts/stolen": {"when": "tag('status') = 'parked' and not in_zone('depot')"},
+    "trips/drive": {"begin": "speed > 0"},
+}
+TAGS = {"depot": "성수", "status": "parked"}
+
+
+def change(node, method, path, body=None):
+    status, answer = node.api(method, f"/v1/{path}", body)
+    assert status in (200, 201), answer
+
+
+def write_alerts(node):
+    """The car has left the depot and is in a tunnel, without a fix."""
+    await_format([node])
+    for path, body in DEFINITIONS.items():
+        change(node, "PUT", path, body)
+    for name in ("car", "erased"):
+        change(node, "PUT", f"devices/{name}/tags", {"tags": TAGS})
+        with contextlib.closing(connect(node, name)) as car:
+            for speed, lat, lon in ((30, 37.999, 127), (70, 38.001, 127), (50, 0, 0)):
+                publish_report(car, {"speed": speed, "lat": lat, "lon": lon})
+    change(node, "POST", "devices/car/alerts/stolen/acknowledge")
+    change(node, "DELETE", "devices/erased")
+
+
+def use_alerts(node):
+    for path, body in DEFINITIONS.items():
+        assert body.items() <= node.get(f"/v1/{path}").items()
+    assert node.api("GET", "/v1/devices/erased")[0] == 404
+    assert [each["key"] for each in node.records("telemetry")] == ["car"] * 3
+    device = node.get("/v1/devices/car")
+    assert (device["tags"], device["position"]["lat"]) == (TAGS, 38.001)
+    (alert,) = node.get("/v1/open-alerts")["alerts"]
+    assert alert["device"] == "car" and alert["acknowledged_at"]
+
+    with contextlib.closing(connect(node, "car")) as car:
+        publish_report(car, {"speed": 40, "lat": 38.002, "lon": 127})
+        publish_report(car, {"speed": 0, "lat": 37.999, "lon": 127})
+    events = node.get(f"/v1/devices/car/events?from={alert['acknowledged_at'] + 1}")["events"]
+    assert [(each["event"], each.get("reason")) for each in events] == [("cleared", None)]
+    (trip,) = node.get("/v1/devices/car/trips")["trips"]
+    assert (trip["start"]["lat"], trip["top_speed"]) == (37.999, 70)
+    assert 660 < trip["distance_m"] < 670  # 0.006 degrees of latitude.
+
+
+if __name__ == "__main__":
+    write_archives(ALERT_STEM, lambda node, _ca: write_alerts(node))
