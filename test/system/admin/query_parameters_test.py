@@ -55,7 +55,9 @@ def test_every_route_names_an_unknown_parameter_and_answers_as_before(broker):
     for method, path in ROUTES:
         status, warning = head_of(broker, f"{method} {path}")
         assert warning is None
-        assert head_of(broker, f"{method} {path}?colour=red") == (status, unknown("colour")), path
+        is_erasure = (method, path) == ("DELETE", "/v1/devices/DEVICE")
+        expected = (400, None) if is_erasure else (status, unknown("colour"))
+        assert head_of(broker, f"{method} {path}?colour=red") == expected, path
     assert head_of(broker, "GET /v1/streams/telemetry/records?form=latest",
                    {"Accept": "text/event-stream"}) == (200, unknown("form"))
 
