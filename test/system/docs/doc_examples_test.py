@@ -21,7 +21,7 @@ USER_PAGES = [ROOT / "README.md", *sorted(EXAMPLES.rglob("*.md")),
 ALL_PAGES = [ROOT / "README.md",
              *(page for folder in ("broker", "cluster", "deploy", "storage", "test", "tools")
                for page in sorted((ROOT / folder).rglob("*.md")))]
-LANGUAGES = {"acl", "conf", "csv", "diagram", "ini", "json", "proto", "python", "sh", "sql"}
+LANGUAGES = {"acl", "conf", "csv", "diagram", "ini", "json", "proto", "python", "sh", "sql", "yaml"}
 FENCE = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 SCRIPT = re.compile(r"(deploy|test)/\S+\.sh\b")
 
