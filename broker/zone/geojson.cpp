@@ -138,9 +138,10 @@ class GeoJsonReader {
     } else if (type == "LineString" || type == "MultiLineString") {
       fail("a " + type + " has no area; draw a polygon, or remove the line");
     } else {
-      fail((type.empty() ? "\"type\" is missing"
-                         : "the type " + excerpt(type) + " is not supported here") +
-           Bytes{"; expected a GeoJSON Polygon, MultiPolygon, or Point with a radius"});
+      fail((type.empty()
+                ? "\"type\" is missing"
+                : "the type '" + repair_utf8(type.substr(0, 60)) + "' is not supported here") +
+           Bytes{"; expected a GeoJSON Feature, Polygon, MultiPolygon, or Point with a radius"});
     }
   }
 
