@@ -9,7 +9,7 @@
 #include <boost/geometry/index/rtree.hpp>
 #include <boost/iterator/function_output_iterator.hpp>
 
-BOOST_GEOMETRY_REGISTER_POINT_2D(naru::broker::GeoPoint, double, cs::cartesian, lon, lat)
+BOOST_GEOMETRY_REGISTER_POINT_2D(naru::broker::GeoPoint, double, cs::cartesian, lon, lat);
 
 namespace naru::broker {
 namespace {

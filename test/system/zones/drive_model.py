@@ -136,7 +136,7 @@ class Model:
         trips, driven = [], []
         runs = [list(group) for _, group in
                 itertools.groupby(counted_samples(messages), lambda each: each["speed"] > 0)]
-        for run, following in zip(runs, runs[1:] + [runs[-1][-1:]]):
+        for run, following in zip(runs, runs[1:] + [runs[-1][-1:]], strict=True):
             if run[0]["speed"] > 0:
                 driven += run
             elif driven:
