@@ -2,7 +2,9 @@
 #include "broker/api/erasure/late_records.hpp"
 
 #include <algorithm>
+#include <map>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "broker/api/query/ask.hpp"
 #include "broker/history/sample_reader.hpp"
@@ -14,19 +16,44 @@
 namespace naru::broker {
 namespace {
 
+// Turns a dead letter or a redriven copy into the record that it stands for. Returns its stream.
+Bytes restore_record(storage::StreamRow& row, BytesView stored_in, const RuleSet& rules) {
+  const auto note = static_cast<StreamNote>(row.note);
+  Bytes stream{stored_in};
+  if (!is_dead(note) && note != StreamNote::redriven) return stream;
+  const BytesView writer = parse_note_text(row.note_text).rule;
+  BytesView split = split_of(note, row.note_text);
+  if (const std::optional<SinkNote> sink = parse_sink_note(writer)) {
+    stream = sink->stream;
+    split = sink->split;
+  }
+  for (const Rule& rule : rules) {
+    if (rule.name != writer) continue;
+    stream = rule.stream;
+    split = rule.split;
+  }
+  row.note = static_cast<std::uint8_t>(split.empty() ? StreamNote::none : StreamNote::envelope);
+  row.note_text = text_of(writer, SplitNote{split});
+  return stream;
+}
+
 struct LateScan {
   storage::ErasureScope scope;
   storage::ErasedStream found;
   std::uint64_t next = 0;
-  SampleReader samples;
-  bool has_events = false;  // Set for the streams of alerts and trips.
+  RuleSnapshot rules;
+  std::set<Bytes> event_streams;
+  std::map<Bytes, SampleReader> readers{};  // By stream.
 
-  bool is_late(const storage::StreamRow& row) const {
+  bool is_late(storage::StreamRow& row) {
     storage::MessageView message;
     if (row.key != scope.device || !row.message ||
         !storage::decode_message(*row.message, message) || message.stamp.received_at <= scope.to)
       return false;
-    if (!has_events) {
+    const Bytes stream = restore_record(row, found.name, *rules.rules);
+    if (!event_streams.contains(stream)) {
+      const SampleReader& samples =
+          readers.try_emplace(stream, rules, stream, SampleReader::Mode::history).first->second;
       return std::ranges::any_of(samples.read(row),
                                  [&](const TimedSample& each) { return scope.contains(each.at); });
     }
@@ -70,8 +97,8 @@ LateScans plan_late_scans(ShardCore& core, const storage::ErasureScope& scope) {
         LateScan{scope,
                  {name, stream.end()},
                  stream.seek(scope.to),
-                 SampleReader{settings.rules, name, SampleReader::Mode::history},
-                 name == settings.fleet.streams.alerts || name == settings.fleet.streams.trips}));
+                 settings.rules,
+                 {settings.fleet.streams.alerts, settings.fleet.streams.trips}}));
   }
   return scans;
 }

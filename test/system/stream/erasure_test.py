@@ -161,6 +161,8 @@ def test_a_range_spares_other_times_and_readers_lose_nothing(start_broker, join,
     end = now()
     report(car, CAR, KEPT, speed=0)
     report(car, CAR, SECRET, ts=end - 1)  # A late upload.
+    for note, at in (SECRET, end - 1), (KEPT, end + 1):  # Dead letters, since they have no key.
+        car.publish(f"orders/{CAR}", json.dumps({"note": note, "ts": at}), 1)
     assert files_with(node, SECRET) and of_key(node, CAR, "trips")
 
     erase(node, query=f"?from={start}&to={end}")
@@ -168,6 +170,7 @@ def test_a_range_spares_other_times_and_readers_lose_nothing(start_broker, join,
     assert node.get(f"/v1/devices/{CAR}/state")["reported"] == {
         "model": "van", "note": KEPT, "speed": 0}
     assert of_key(node, CAR, "trips") == []
+    assert [KEPT in each["payload"] for each in node.records("dead-letter")] == [True]
     notes = node.get(f"/v1/devices/{CAR}/history?signals=note")["signals"]["note"]
     assert [value for _, value in notes] == [KEPT, KEPT]
     page = node.get("/v1/streams/telemetry/records?consumer=etl")
