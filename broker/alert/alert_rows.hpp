@@ -59,19 +59,30 @@ struct SampleStamp {
   }
 };
 
+// The sample that has last changed an alert or a trip.
+struct LastChange {
+  std::uint64_t definition = 0;
+  SampleStamp sample{};
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(definition, sample);
+  }
+};
+
 struct AlertRow {
   std::vector<OpenAlert> open;  // Sorted by name.
   std::vector<PendingCondition> pending;
   std::vector<SavedTimer> timers;
-  // Times cannot order the samples of one millisecond, so their repeats are detected by this.
-  SampleStamp last_change;
+  // Times cannot order the samples of one millisecond, so their repeats are detected by these.
+  std::vector<LastChange> changes;
 
   bool empty() const {
-    return open.empty() && pending.empty() && timers.empty() && last_change.at == 0;
+    return open.empty() && pending.empty() && timers.empty() && changes.empty();
   }
   template <class Archive>
   void fields(Archive& a) {
-    a(open, pending, timers, last_change);
+    a(open, pending, timers, changes);
   }
 };
 

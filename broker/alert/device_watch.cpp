@@ -60,9 +60,17 @@ void DeviceWatch::add_event(AlertEvent event) {
   has_changed_alerts = true;
 }
 
-bool DeviceWatch::is_repeat(const SampleNote& sample) const {
-  const SampleStamp& last = alerts.last_change;
-  if (sample.stamp.at != last.at) return false;
+void DeviceWatch::note_change(std::uint64_t definition, const SampleStamp& sample) {
+  erase_definition(alerts.changes, definition);
+  alerts.changes.push_back({definition, sample});
+}
+
+bool DeviceWatch::is_repeat(std::uint64_t definition, const SampleNote& sample) const {
+  if (!sample.is_duplicate && !sample.is_in_doubt) return false;
+  const auto change = std::ranges::find(alerts.changes, definition, &LastChange::definition);
+  if (change == alerts.changes.end()) return false;
+  const SampleStamp& last = change->sample;
+  if (sample.stamp.at > last.at) return false;
   if (sample.stamp.epoch != last.epoch) return sample.is_duplicate;
   return sample.is_in_doubt && sample.stamp.publish < last.publish;
 }

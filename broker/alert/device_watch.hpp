@@ -57,7 +57,8 @@ struct DeviceWatch {
   void cancel(std::uint64_t definition);
 
   void add_event(AlertEvent event);
-  bool is_repeat(const SampleNote& sample) const;
+  void note_change(std::uint64_t definition, const SampleStamp& sample);
+  bool is_repeat(std::uint64_t definition, const SampleNote& sample) const;
   // Returns false for a sample of a batch that only the samples after it should speak for.
   // `is_known_time` says that the state had values of its time or later before the batch.
   bool counts_sample(const Report& batch, std::size_t index, bool is_known_time) const;

@@ -57,12 +57,8 @@ void close_watch(DeviceWatch& watch, BytesView device, WallMillis now) {
 }
 
 void WatchStep::on_sample(const SampleNote& sample) {
-  if (watch_.is_repeat(sample)) return;
   sample_ = &sample;
-  const bool had_changed = std::exchange(watch_.has_changed_alerts, false);
   run();
-  if (watch_.has_changed_alerts) watch_.alerts.last_change = sample.stamp;
-  if (had_changed) watch_.has_changed_alerts = true;
 }
 
 void WatchStep::on_time() {
@@ -78,23 +74,22 @@ void WatchStep::run() {
   scope_.set_time(now);
   if (context_.is_set_confirmed) retire_definitions();
   const std::ptrdiff_t earlier_events = std::ssize(watch_.events);
-  const auto takes_step = [this](const CompiledDefinition& each, const auto& entries) {
-    if (!each.applies_to(context_.device)) return false;
-    if (!context_.is_set_confirmed && has_other_version(entries, each)) return false;
+  const auto take = [this](const CompiledDefinition& each, const auto& entries, auto step) {
+    if (!each.applies_to(context_.device)) return;
+    if (!context_.is_set_confirmed && has_other_version(entries, each)) return;
     const WallMillis newest = select(each);
-    return sample_ == nullptr || each.silent_ms != 0 || newest <= sample_->stamp.at;
+    if (sample_ == nullptr || each.silent_ms != 0) return (this->*step)();
+    if (newest > sample_->stamp.at || watch_.is_repeat(each.id, *sample_)) return;
+    const bool had_changed = std::exchange(watch_.has_changed_alerts, false);
+    (this->*step)();
+    if (watch_.has_changed_alerts) watch_.note_change(each.id, sample_->stamp);
+    if (had_changed) watch_.has_changed_alerts = true;
   };
-  for (const CompiledDefinition& each : context_.set.alerts()) {
-    if (!takes_step(each, watch_.alerts.open)) continue;
-    if (each.silent_ms != 0) {
-      step_silence();
-    } else {
-      step_alert();
-    }
-  }
-  for (const CompiledDefinition& each : context_.set.trips()) {
-    if (takes_step(each, watch_.trips.open)) step_trip();
-  }
+  for (const CompiledDefinition& each : context_.set.alerts())
+    take(each, watch_.alerts.open,
+         each.silent_ms != 0 ? &WatchStep::step_silence : &WatchStep::step_alert);
+  for (const CompiledDefinition& each : context_.set.trips())
+    take(each, watch_.trips.open, &WatchStep::step_trip);
   std::ranges::sort(watch_.events.begin() + earlier_events, watch_.events.end(), {},
                     [now](const AlertEvent& each) {
                       return std::tuple{std::min(each.at, now), each.kind, BytesView{each.name}};
@@ -126,6 +121,9 @@ void WatchStep::retire_definitions() {
   std::erase_if(watch_.alerts.open, is_retired);
   std::erase_if(watch_.trips.open, is_retired);
   std::erase_if(watch_.timers, is_retired);
+  // A report skips the longest list, because new definitions also lead to on_time().
+  if (sample_ == nullptr && std::erase_if(watch_.alerts.changes, is_retired) != 0)
+    watch_.has_changed_alerts = true;
   if (std::erase_if(watch_.alerts.pending, is_retired) +
           std::erase_if(watch_.alerts.timers, is_retired) !=
       0)

@@ -177,11 +177,7 @@ void LaneAlerts::wake(LaneState& lane, BytesView device) {
   const WatchContext context = context_of(lane, device);
   reading_.read(context.set, reported, context.conditions.last_fix_row);
   WatchStep{context, reading_, watch}.on_time();
-  if (!is_enabled()) {
-    watch.alerts.last_change = {};  // The row is deleted with the last definition.
-    watch.has_changed_alerts = true;
-    forget(lane.lane(), device);
-  }
+  if (!is_enabled()) forget(lane.lane(), device);
   UnitDraft unit{context_.units};
   store(lane, device, std::move(watch), unit);
   unit.submit(false);

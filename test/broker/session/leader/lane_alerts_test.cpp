@@ -39,9 +39,10 @@ struct AlertBench : command_dialogue::Bench {
     view.sender = sender;
     view.topic = "telemetry";
     view.payload = payload;
-    view.stamp = {1, publish, time};
+    view.stamp = {is_duplicate ? 2U : 1U, publish, time};
     hop::StreamAppend append = append_to_state(device, storage::Message::make(view), repeat);
     append.note_text = "last-state";
+    if (is_duplicate) append.note = resent_report_note;
     core.fleet().on(append);
     core.end_turn();
   }
@@ -55,6 +56,7 @@ struct AlertBench : command_dialogue::Bench {
   }
 
   BytesView sender = device;
+  bool is_duplicate = false;  // Set for reports that the client resends on a new connection.
   StoreMillis time = 1'000;
   Bytes events;
   int records = 0;
@@ -97,6 +99,24 @@ TEST_CASE("a failover repeats no event of reports with one time", "[alert]") {
   }
   bench.report(low, 3, Repeat::in_doubt);
   CHECK(bench.pass(1) == "+-+");
+}
+
+TEST_CASE("a resent report is a repeat only for the alerts that it has changed", "[alert]") {
+  AlertBench bench{{{"low", "battery < 20"}, {"crash", "crash"}, {"fast", "speed > 9"}}};
+  bench.report(low, 1);
+  bench.report(high, 2);
+  if (GENERATE(false, true)) {
+    ++bench.time;
+    bench.report(R"({"speed":30})", 3);
+    --bench.time;
+  }
+  bench.commit();
+  bench.events.clear();
+  bench.is_duplicate = true;
+  bench.report(low, 1);
+  bench.report(high, 2);
+  bench.report(R"({"crash":true})", 3);
+  CHECK(bench.pass(1) == "+");
 }
 
 TEST_CASE("a stall and a full disk are no silence", "[alert]") {
