@@ -38,8 +38,8 @@ void StateReading::read(const AlertSet& set, BytesView row, const Bytes* last_fi
   const auto is_new = [&](std::size_t leaf) {
     return leaf < leaves_.size() && leaves_[leaf].at == at;
   };
-  if (hint.version != 0 && ++hint.version == head.version && is_new(hint.latitude) &&
-      is_new(hint.longitude))
+  if (hint.version != 0) ++hint.version;
+  if (hint.version == head.version && is_new(hint.latitude) && is_new(hint.longitude))
     position_ = parse_coordinates(leaves_[hint.latitude].value, leaves_[hint.longitude].value);
   if (position_) {
     position_at_ = at;
