@@ -9,6 +9,7 @@
 #include "broker/api/query/query_times.hpp"
 #include "broker/api/v1/routes.hpp"
 #include "broker/mqtt/topics.hpp"
+#include "broker/rules/date_alone.hpp"
 #include "broker/session/shard_core.hpp"
 #include "storage/base/limits.hpp"
 #include "storage/base/log.hpp"

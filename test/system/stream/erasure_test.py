@@ -204,6 +204,7 @@ def test_a_doubtful_request_erases_nothing(broker, join):
     path, late = f"/v1/devices/{CAR}", now()
     for query in ("", "form=0", f"start=0&end={late}", "from=0", f"to={late}", "from=&to=",
                   f"from=0&to={late // 1000}", f"from={late // 1000}&to={late}", "from=x&to=y",
+                  "from=2026-01-01&to=2026-01-02",
                   f"from={late + 1}&to={late}", "dry_run=true", "force=true", "any_key=maybe"):
         assert broker.api("DELETE", f"{path}?{query}")[0] == 400, query
     assert broker.api("DELETE", path, {"range": [0, late]})[0] == 400
@@ -212,6 +213,7 @@ def test_a_doubtful_request_erases_nothing(broker, join):
     for words, status in ((["--yes"], 2), (["--all"], 1), (["--from=-1h", "--yes"], 2),
                           (["--from", "", "--to", "", "--yes"], 2),
                           (["--from=-1h", "--to=-0s"], 1),
+                          (["--from=2026-01-01", "--to=2026-01-02", "--yes"], 2),
                           (["--from=-2h", "--to=-1h", "--yes"], 0)):
         assert run_naru(broker, "devices", "erase", CAR, *words).returncode == status, words
     assert "not known" in run_naru(broker, "devices", "erase", "car", "--all", "--yes").stderr

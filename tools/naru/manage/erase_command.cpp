@@ -4,6 +4,7 @@
 #include <CLI/CLI.hpp>
 #include <memory>
 
+#include "broker/rules/date_alone.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/output.hpp"
 #include "tools/naru/cli/time_argument.hpp"
@@ -28,6 +29,9 @@ Outcome run_erase(ControlClient& broker, bool json, const EraseOptions& options)
     const auto from = parse_time(options.from, now), to = parse_time(options.to, now);
     if (!from) return from.error();
     if (!to) return to.error();
+    if (broker::is_date_alone(options.to))
+      return Error{Errc::invalid,
+                   "--to: a date alone means 00:00 and would spare that day, so add a time of day"};
     if (*from > *to) return Error{Errc::invalid, "--from must not be after --to"};
     path += "&from=" + std::to_string(*from) + "&to=" + std::to_string(*to);
     what = "the records of " + options.device + " from " + format_time(*from) + " to " +
