@@ -22,6 +22,7 @@ struct AlertBench : command_dialogue::Bench {
       if (const auto* const appended = std::get_if<storage::StreamAppended>(&record.body))
         events += appended->row.message->find("raised") != Bytes::npos ? '+' : '-';
     };
+    turn(time);
     define(alerts);
     report(high);
     pass(1);
@@ -41,7 +42,7 @@ struct AlertBench : command_dialogue::Bench {
     view.payload = payload;
     view.stamp = {is_duplicate ? 2U : 1U, publish, time};
     hop::StreamAppend append = append_to_state(device, storage::Message::make(view), repeat);
-    append.note_text = "last-state";
+    append.note_text = "last-state: " + std::to_string(time);
     if (is_duplicate) append.note = resent_report_note;
     core.fleet().on(append);
     core.end_turn();
@@ -57,7 +58,7 @@ struct AlertBench : command_dialogue::Bench {
 
   BytesView sender = device;
   bool is_duplicate = false;  // Set for reports that the client resends on a new connection.
-  StoreMillis time = 1'000;
+  StoreMillis time = 1'800'000'000'000;
   Bytes events;
   int records = 0;
 };
