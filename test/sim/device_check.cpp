@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 
+#include "broker/alert/alert_set.hpp"
 #include "broker/device/device_state.hpp"
 #include "broker/session/leader/device_rows.hpp"
 #include "storage/tables/schema.hpp"
@@ -15,9 +16,24 @@ namespace {
 constexpr BytesView state_filter = "load/+/1";
 
 struct DeviceFindings {
-  std::map<Bytes, bool> is_connected;  // By the last event.
+  std::map<Bytes, bool> is_connected;            // By the last event.
+  std::map<Bytes, std::set<Bytes>> open_alerts;  // The topics, by device.
   std::set<Bytes> states;
   std::vector<std::string> faults;
+
+  void read_alert(BytesView value) {
+    storage::StreamRow row;
+    const auto message =
+        storage::decode_row(value, row) ? storage::Message::decode(*row.message) : nullptr;
+    if (!message) return faults.push_back("an alert event cannot be read");
+    const storage::MessageView& event = message->view();
+    std::set<Bytes>& open = open_alerts[row.key];
+    const bool is_change = event.payload.find("raised") != BytesView::npos
+                               ? open.emplace(event.topic).second
+                               : open.erase(Bytes{event.topic}) != 0;
+    if (!is_change || open.size() > 1)
+      faults.push_back("an alert event is repeated or out of order: " + Bytes{event.payload});
+  }
 
   void read_event(BytesView value) {
     storage::StreamRow row;
@@ -37,6 +53,10 @@ void turn_devices_on(SimNodeOptions& options) {
   constexpr WallMillis day = 86'400'000;
   options.settings.fleet = {100, day, "presence", "commands", 0, nullptr};
   options.settings.state_log_bytes = 100;  // Compactions are frequent, and take several steps.
+  const std::vector<broker::AlertDefinition> alerts{{"even", "received_at() % 2 = 0"},
+                                                    {"odd", "received_at() % 2 = 1"}};
+  options.settings.fleet.alerts = broker::AlertSet::compile(alerts, {}).value();
+  options.settings.fleet.streams.alerts = "alerts";
   broker::RuleText rule;
   rule.name = "state";
   rule.from = {Bytes{state_filter}};
@@ -50,6 +70,7 @@ std::vector<std::string> check_devices(const std::vector<const storage::KvStore*
                                        const Timeline& run, bool has_all_events) {
   constexpr std::size_t lane_bytes = 2;
   const Bytes events = storage::stream_prefix(0, "presence").substr(lane_bytes) + 'r';
+  const Bytes alerts = storage::stream_prefix(0, "alerts").substr(lane_bytes) + 'r';
   const Bytes states =
       storage::consumer_key(0, storage::device_rows_stream, Bytes{'\0', 's'}).substr(lane_bytes);
   DeviceFindings found;
@@ -59,12 +80,16 @@ std::vector<std::string> check_devices(const std::vector<const storage::KvStore*
       const BytesView key = rows->key().substr(lane_bytes);
       const Bytes value{rows->value()};
       if (has_all_events && key.starts_with(events)) found.read_event(value);
+      if (key.starts_with(alerts)) found.read_alert(value);
       if (key.starts_with(states) && broker::decode_state(&value).value().version != 0)
         found.states.emplace(key.substr(states.size()));
     }
   }
   if (has_all_events && found.is_connected.empty())
     found.faults.emplace_back("there are no presence events");
+  for (const auto& [device, open] : found.open_alerts) {
+    if (open.empty()) found.faults.push_back("a report's alert events are incomplete: " + device);
+  }
   for (const Publish& publish : run.publishes) {
     const BytesView topic = run.history.text(publish.topic);
     if (publish.qos == 0 || publish.acked == never || !filter_matches(state_filter, topic))

@@ -21,7 +21,8 @@ inline bool has_devices(std::uint64_t seed) { return seed % 4 == 2; }
 void turn_devices_on(SimNodeOptions& options);
 
 // Every device with an acknowledged message has a state. If `has_all_events`, each device's events
-// alternate between connected and disconnected; a full disk leaves some out.
+// alternate between connected and disconnected; a full disk leaves some out. Of two alerts with
+// opposite conditions, exactly one is open after each report.
 std::vector<std::string> check_devices(const std::vector<const storage::KvStore*>& stores,
                                        const Timeline& run, bool has_all_events);
 
