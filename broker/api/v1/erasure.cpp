@@ -47,6 +47,8 @@ Result<storage::ErasureScope> read_erasure_scope(const HttpRequest& request) {
     return invalid("a range needs both from and to");
   const Result<QueryTimes> times = query_times(query);
   if (!times) return invalid(times.error().text);
+  if (query.contains("to") && is_date_alone(query.find("to")->second))
+    return invalid("to: a date alone means 00:00 and would spare that day, so add a time of day");
   if (times->to < millis_min || (times->from != 0 && times->from < millis_min))
     return invalid("from and to must be Unix milliseconds, not seconds");
   const Result<bool> any_key = flag_parameter(query, "any_key");
