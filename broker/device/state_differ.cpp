@@ -110,7 +110,7 @@ bool StateDiffer::edit_reported(ByteReader& row, std::size_t left_at_head, WallM
     if (next != values_.end() && next->path == path) {
       if (stored_at > at) return false;
       next->is_different = next->json != json;
-      if (next->is_different && can_end_fix(path, next->json)) return false;
+      if (can_end_fix(path, next->json)) return false;
       json = (next++)->json;
       Encoder{edits_}(distance, json);
       left_at_edit = row.left();
