@@ -2,6 +2,7 @@
 #include "broker/session/publish/direct_router.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 #include "broker/session/publish/publish_spool.hpp"
 
@@ -121,6 +122,25 @@ bool DirectRouter::resend(OpenPublish::FarPart& part, OpenPublish& open) {
     store(queue, part.number, std::move(copy));
   }
   return true;
+}
+
+// A lane's former node rejects what reaches it after the move, and the outbox then repeats that.
+// Meanwhile the client's later messages must not reach the lane's new node.
+void DirectRouter::follow_leaders(const ClusterView& before, LiveSink& /*live*/) {
+  if (open_.size() == 0) return;
+  std::set<MemberNumber> former;
+  for (LaneId lane = 0; lane < cluster::lane_count; ++lane) {
+    if (before.home_of(lane) != settings_.cluster.home_of(lane))
+      former.insert(before.home_of(lane));
+  }
+  const auto can_be_late = [&](const OpenPublish::FarPart& part) {
+    return !part.is_live && former.contains(part.node);
+  };
+  for (OpenPublish& open : open_.all()) {
+    if (open.parts != 0 && open.waiter.kind == Waiter::Kind::outbox &&
+        std::ranges::any_of(open.far, can_be_late))
+      open_.miss(open);
+  }
 }
 
 // The heir of a lost lane is unknown until the lane's groups exist again.

@@ -28,6 +28,8 @@ class DirectRouter final : public LaneRouter {
   void on_forwarded(const hop::Forward& forward, OpenPublish& open) override;
   bool resend(OpenPublish::FarPart& part, OpenPublish& open) override;
 
+  void follow_leaders(const ClusterView& before, LiveSink& live) override;
+
  private:
   // Returns the node in whose spool a hop for this lane must wait, or 0 if it can be sent.
   MemberNumber spool_for(LaneId lane) const;
