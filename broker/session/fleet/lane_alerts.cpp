@@ -91,6 +91,10 @@ void LaneAlerts::store(LaneState& lane, BytesView device, DeviceWatch watch, Uni
   if (watch.has_changed_trips) put(DeviceRowKind::trips, watch.trips);
   for (const AlertEvent& event : watch.events) emit(lane, event, unit);
   if (!is_enabled()) return;
+  // The first definition can be deleted again before a tick has seen it. The lane needs a scan
+  // then.
+  auto& scanned_for = lanes_[lane.lane()].scanned_for;
+  if (scanned_for != context_.settings.fleet.alerts) scanned_for.reset();
   Device& known = remember(lane.lane(), device);
   wake_by(lane.lane(), device, known, watch.next_wake());
   known.timers = std::move(watch.timers);

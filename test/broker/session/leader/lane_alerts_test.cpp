@@ -120,6 +120,14 @@ TEST_CASE("a resent report is a repeat only for the alerts that it has changed",
   CHECK(bench.pass(1) == "+");
 }
 
+TEST_CASE("an alert that exists only between two ticks is cleared", "[alert]") {
+  AlertBench bench{std::vector<AlertDefinition>{}};
+  bench.define({{"low", "battery < 20"}});
+  bench.report(low, 2);
+  bench.define({});
+  CHECK(bench.pass(1) == "+-");
+}
+
 TEST_CASE("a stall and a full disk are no silence", "[alert]") {
   AlertBench bench{{{.name = "quiet", .silent_ms = 10'000}}};
   bench.time += 3'600'000;
