@@ -7,6 +7,7 @@
 #include "broker/replication/payload_pool.hpp"
 #include "storage/tables/journal.hpp"
 #include "storage/tables/lane_reader.hpp"
+#include "storage/tables/lane_rows.hpp"
 #include "storage/tables/schema.hpp"
 #include "storage/tables/stream_packs.hpp"
 
@@ -19,9 +20,11 @@ LaneSnapshot::LaneSnapshot(const storage::KvStore& store, const LaneState& lane,
     : store_(store), lane_(lane.lane()) {
   const Bytes prefix = storage::lane_prefix(lane_);
   for (const Family family : {Family::session, Family::cursor, Family::ledger, Family::stream}) {
-    if (family == Family::stream && !with_streams) continue;
+    const bool skips = family == Family::stream && !with_streams;  // Device rows are not a stream.
+    const Bytes from =
+        skips ? storage::consumer_key(lane_, storage::device_rows_stream, {}) : prefix;
     rows_.push_back(
-        {family, storage::scan_unpacked(store, family, prefix, storage::end_of_prefix(prefix))});
+        {family, storage::scan_unpacked(store, family, from, storage::end_of_prefix(from))});
   }
   for (const Seen& step : lane.seen()) origins_.push_back(OriginRow::of(step));
   for (const Arrived& each : arrivals) {
