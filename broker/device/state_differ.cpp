@@ -75,7 +75,7 @@ bool StateDiffer::flatten(BytesView object, BytesView parent, std::size_t depth)
   const std::size_t before = values_.size();
   JsonWalk walk{object};
   for (JsonWalk::Entry each; walk.next(each);) {
-    const BytesView name = each.name.substr(1, each.name.size() - 2);
+    const BytesView name{&each.name[1], each.name.size() - 2};
     const std::size_t start = paths_.size(), size = parent.size() + name.size() + 1;
     if (start + size > state_bytes_max || name.find('\\') != BytesView::npos ||
         each.value.kind == JsonSpan::Kind::null)
@@ -102,11 +102,18 @@ bool StateDiffer::flatten(BytesView object, BytesView parent, std::size_t depth)
 bool StateDiffer::edit_reported(ByteReader& row, std::size_t left_at_head, WallMillis at) {
   std::size_t left_at_edit = left_at_head;
   auto next = values_.begin();
+  BytesView time_bytes;  // Of stored_at. Most values share their time, so it is decoded once.
+  WallMillis stored_at = 0;
   for (std::uint64_t left = row.leb(); left != 0 && row.ok(); --left) {
     const BytesView path = row.block();
     const std::size_t distance = left_at_edit - row.left();
     BytesView json = row.block();
-    const WallMillis stored_at = row.leb();
+    if (const BytesView rest = row.rest(); !time_bytes.empty() && rest.starts_with(time_bytes)) {
+      row.bytes(time_bytes.size());
+    } else {
+      stored_at = row.leb();
+      time_bytes = {rest.data(), rest.size() - row.left()};
+    }
     if (next != values_.end() && next->path == path) {
       if (stored_at > at) return false;
       next->is_different = next->json != json;

@@ -40,7 +40,10 @@ StateChange::Outcome StateChange::apply(BytesView row, Bytes& changed) const {
   while (!in.empty()) {
     append(old.bytes(static_cast<std::size_t>(in.leb())));
     old.block();
-    old.leb();
+    // Skipping the old time costs much less than decoding it.
+    const BytesView rest = old.rest();
+    const auto last = std::ranges::find_if(rest, [](char each) { return (each & 0x80) == 0; });
+    old.bytes(static_cast<std::size_t>(last - rest.begin()) + 1);
     const BytesView value = in.rest();  // With its length.
     in.block();
     if (!in.ok()) break;
