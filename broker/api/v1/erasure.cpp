@@ -93,7 +93,9 @@ Answer erase_device(Call call) {
   const auto scope = read_erasure_scope(call.request);
   if (!scope) co_return refuse(scope.error());
   if (control->format().version < device_records_version)
-    co_return refuse(409, "erasing a device needs format version 3; upgrade all nodes first");
+    co_return refuse(409,
+                     "erasing a device needs format version 3; upgrade all nodes, and remove "
+                     "max_format_version");
   auto asking = ask<bool>(control, 0, [device = scope->device](ShardCore& core) {
     return std::ranges::count(core.settings().bridge_clients, device) != 0;
   });

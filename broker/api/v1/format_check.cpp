@@ -60,12 +60,16 @@ Result<void> check_request_format(const HttpRequest& request, const RouteRow& ro
   const Bytes& body = request.body;
   if (row.route == put_definition && request.path[1] == "sinks" &&
       version < device_records_version) {
-    return Error{Errc::refused, "defining a sink needs format version 3; upgrade all nodes first"};
+    return Error{
+        Errc::refused,
+        "defining a sink needs format version 3; upgrade all nodes, and remove max_format_version"};
   }
   const Bytes& collection = request.path[1];
   if ((collection == "alerts" || collection == "trips" || collection == "zones") &&
       version < device_records_version) {
-    return Error{Errc::refused, collection + " need format version 3; upgrade all nodes first"};
+    return Error{
+        Errc::refused,
+        collection + " need format version 3; upgrade all nodes, and remove max_format_version"};
   }
   if (row.route == put_definition)
     return request.path[1] == "rules" ? check_rule_format(body, version) : Result<void>{};

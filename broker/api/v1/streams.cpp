@@ -61,7 +61,8 @@ Result<WallMillis> parse_end_time(const Control& control, const Query& query, co
   if (*to < start.since) return Error{Errc::invalid, "from must not be after to"};
   // A node of an earlier release would ignore it.
   if (control.format().version < device_records_version && !query.contains("local"))
-    return Error{Errc::busy, "to needs format version 3; upgrade all nodes first"};
+    return Error{Errc::busy,
+                 "to needs format version 3; upgrade all nodes, and remove max_format_version"};
   return to;
 }
 
