@@ -23,7 +23,7 @@ struct ProtoType;
 
 struct ProtoField {
   const google::protobuf::FieldDescriptor* descriptor = nullptr;
-  google::protobuf::FieldDescriptor::Type type{};
+  google::protobuf::FieldDescriptor::Type type = google::protobuf::FieldDescriptor::TYPE_BYTES;
   int number = 0;
   Bytes member;                        // "name":
   const ProtoType* message = nullptr;  // Set for messages and maps.

@@ -57,7 +57,7 @@ std::optional<Error> add_expressions(const RuleText& text, Rule& rule, BytesView
   if (!text.where.empty()) {
     const auto fault = parse_whole(text.where, rule.fields, rule.where);
     if (fault) return fail("where", *fault);
-    rule.where_at_first = rule.where->parts_without_payload();
+    if (rule.where) rule.where_at_first = rule.where->parts_without_payload();
     // These conditions are checked before the payload is decompressed.
     if (text.input.compression != PayloadCompression::none)
       std::erase_if(rule.where_at_first, [](const Expression& each) {

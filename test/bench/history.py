@@ -64,7 +64,7 @@ def main():
             assert read_hour(broker, stream, now - int(ago * 3600), 10_000)[1] == 1800
     medians = [statistics.median(times[case]) for case in cases]
     print("| Hours in the stream | The hour begins | Median, ms | Ratio |\n|---|---|---|---|")
-    for (stream, ago), median in zip(cases, medians):
+    for (stream, ago), median in zip(cases, medians, strict=False):
         print(f"| {HOURS[stream]} | {ago} hours ago | {median:.1f} | {median / medians[0]:.2f} |")
     return int(max(medians) > 2 * medians[0])
 

@@ -47,7 +47,7 @@ def of_all_cars(*numbers):
 def time_after_records(broker):
     after = max(record["received_at"] for record in broker.records("reports")) + 1
     wait_until(lambda: time.time() * 1000 > after + 20)
-    moment = datetime.datetime.fromtimestamp(after / 1000, datetime.timezone.utc)
+    moment = datetime.datetime.fromtimestamp(after / 1000, datetime.UTC)
     return moment.isoformat(timespec="milliseconds")
 
 

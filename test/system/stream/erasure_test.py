@@ -297,7 +297,7 @@ def test_scrubs_beside_writes_keep_all_other_records(start_cluster, join):
         erase(nodes[round_number % 3], query=f"?from=0&to={now()}" if round_number % 2 else "")
         let_pass(round_number % 3)
     for node in nodes:
-        wait_until(lambda: "store_scrubbed" in node.log(10**7), 60)
+        wait_until(lambda node=node: "store_scrubbed" in node.log(10**7), 60)
         assert "store_not_scrubbed" not in node.log(10**7)
     for node in nodes:
         node.crash_and_restart()
