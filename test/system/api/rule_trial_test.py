@@ -102,7 +102,8 @@ def test_what_rules_leave_out_is_counted(start_broker, join, tmp_path):
     car.publish("joined", odd, 1)
 
     rows = run_naru(broker, "rule", "list").stdout.splitlines()
-    assert [row.split("\t")[8] for row in rows] == ["skipped=1", "lookup_misses=1 odd_fields=1"]
+    assert [row.split("\t")[8] for row in rows] == [
+        "skipped=1 odd_fields=1", "lookup_misses=1 odd_fields=1"]
     assert "lookup_misses\t1\n" in run_naru(broker, "rule", "stat", "joined").stdout
     metrics = run_naru(broker, "metrics").stdout.splitlines()
     for reason in "too_old", "no_values", "not_object":
