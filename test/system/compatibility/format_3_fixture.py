@@ -16,7 +16,7 @@ from store_fixture import DAY, NEVER, PATIENCE_SECONDS, connect
 
 STEM = pathlib.Path(__file__).resolve().parent / "formats" / "format_3"
 WAITING_GUARD = {**GUARD, "max_age_s": 600, "wait": True}
-UNMERGEABLE = {"speed": 90, "log": "x" * 40_000}  # Above the size limit of a state.
+UNMERGEABLE = {"log": "x" * 40_000}  # Above the size limit of a state.
 
 
 def publish_report(car, values):
