@@ -19,8 +19,7 @@ constexpr unsigned report_taken = 200, report_taken_in_part = 206, state_too_lar
 // A will states the time of its CONNECT, but follows all that its connection has reported. Its own
 // arrival would be too late: the next connection's first values can be older.
 void date_will(Report& will, const StateSection& reported) {
-  WallMillis newest = 0;
-  for (const StateLeaf& leaf : reported.leaves()) newest = std::max(newest, leaf.at);
+  const WallMillis newest = newest_time(reported.leaves(), UINT64_MAX);
   for (Report::Sample& each : will.samples) {
     each.note = {.time = each.note.time == 0 ? 0 : newest, .is_untimed = true};
   }
