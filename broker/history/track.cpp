@@ -87,7 +87,7 @@ bool TrackBuilder::note_coordinates(const TimedSample& sample) {
       known = coordinates_.insert(known, leaf);
     }
     known->value = leaf.value;
-    known->at = ++updates_;  // Differs for the two coordinates, so a single 0 is no fix.
+    known->at = ++updates_;  // Differs for the two coordinates, so a single 0 is not a fix.
     has_any = true;
   }
   return has_any;

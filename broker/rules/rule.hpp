@@ -45,7 +45,7 @@ struct Rule {
     Bytes note_text;               // "RULE", or "RULE: TEXT" where there is a note.
     std::optional<Bytes> payload;  // Where it is another than the message's.
     bool is_skipped =
-        false;  // Set if a state rule leaves out a sample, or a payload that is no object.
+        false;  // Set if a state rule leaves out a sample, or a payload that is not an object.
     RuleFindings findings{};
   };
   Outcome judge(const storage::MessageView& message, const LookupTable* table) const;

@@ -20,7 +20,7 @@ namespace {
 using storage::Family, storage::Message, storage::MessageRef, storage::StreamRow;
 
 constexpr std::size_t large_row_bytes = 16'384;
-// Records of different keys can overtake each other on their way to the lane.
+// Records of different keys can overtake each other before they reach the lane.
 constexpr WallMillis keys_disorder_max = 60'000;
 
 // One lane on its way through the stream, standing at a record or at its end. All 256 lanes stand

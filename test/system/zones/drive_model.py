@@ -140,7 +140,7 @@ class Model:
             if run[0]["speed"] > 0:
                 driven += run
             elif driven:
-                driven.append(run[0])  # The drift of a standing car is no distance.
+                driven.append(run[0])  # The drift of a standing car does not count.
                 if following[0]["at"] - run[0]["at"] > LASTS_MS:
                     places = [self.place(each) for each in driven if has_fix(each)]
                     trips.append((driven[0]["at"], run[0]["at"],
