@@ -112,7 +112,13 @@ std::string_view cluster_state(const std::vector<MemberFacts>& members,
                                                          : "healthy";
   if (!status->has_majority || status->has_outage) return "outage";
   if (lacks_member) return "degraded";
-  if (tally_replicas(status).complete != cluster::lane_count) return "rebalancing";
+  if (tally_replicas(status).complete != cluster::lane_count) {
+    // Raft misses a member before its link is closed.
+    const bool has_suspect = std::ranges::any_of(members, [](const MemberFacts& each) {
+      return each.state == "suspect" || each.state == "dead";
+    });
+    return has_suspect ? "degraded" : "rebalancing";
+  }
   return members.size() < cluster::lane_replicas ? "degraded" : "healthy";
 }
 

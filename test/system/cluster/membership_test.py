@@ -65,6 +65,8 @@ def test_only_a_new_node_replaces_a_member_and_by_its_name(found, dial):
         node.kill9()
         node.sections = ADDRESS.sub(address, node.sections)
     await_leaders([early.start(), other])
+    # Raft can elect leaders before gossip suspects the missing member.
+    wait_until(lambda: members(other)[1]["state"] != "alive", 30, "a member that is missed")
     assert other.status()["cluster"]["state"] == "degraded"
     await_balance([late.start(), other, early])
     assert set(members(other)) == {1, 2, 3}
