@@ -16,7 +16,7 @@ void BatchQueue::add(BatchItem item, Instant now) {
 }
 
 void BatchQueue::make_ready(BatchItem item, Instant due_at) {
-  Track& track = tracks_[odd_keys_.contains(item.key_hash) ? odd : usual];
+  Track& track = tracks_[odd_keys_.contains(order_key(item)) ? odd : usual];
   track.due_at = track.ready.empty() ? due_at : std::min(track.due_at, due_at);
   track.ready_bytes += item.data.size();
   track.ready.push_back(std::move(item));
@@ -33,20 +33,20 @@ void BatchQueue::release_key(std::uint64_t key_hash, Instant now) {
   entry->second.pop_front();
 }
 
-void BatchQueue::set_key_aside(std::uint64_t key_hash, Instant now) {
+void BatchQueue::set_key_aside(std::uint64_t key, Instant now) {
   constexpr std::size_t odd_keys_max = 1024;
   constexpr Seconds odd_keys_lifetime{600};
   forget_odd_keys_at_ = now + odd_keys_lifetime;
-  if (odd_keys_.size() == odd_keys_max || !odd_keys_.insert(key_hash).second) return;
+  if (odd_keys_.size() == odd_keys_max || !odd_keys_.insert(key).second) return;
   const auto move_items = [&](auto& items) {
-    const auto has_key = [&](const BatchItem& item) { return item.key_hash == key_hash; };
+    const auto has_key = [&](const BatchItem& item) { return order_key(item) == key; };
     std::uint64_t bytes = 0;
     for (BatchItem& item : items) {
       if (!has_key(item)) continue;
       bytes += item.data.size();
       make_ready(std::move(item), now);
     }
-    std::erase_if(items, has_key);  // A move leaves the hash as it was.
+    std::erase_if(items, has_key);  // A move leaves the key as it was.
     return bytes;
   };
   // These halves have not been sent yet, so no retry changes.
@@ -114,7 +114,7 @@ std::vector<BatchItem> BatchQueue::on_attempt(std::vector<BatchItem> batch,
   if (attempt.is_rejected && pending.size() == 1) {
     batch.emplace_back(std::move(pending.front())).reject(attempt.error);
     pending.clear();
-    if (!limits_.keeps_lane_order) set_key_aside(batch.back().key_hash, now);
+    set_key_aside(order_key(batch.back()), now);
   }
   if (!batch.empty()) back_off_.reset();
   for (const BatchItem& item : batch) release_key(item.key_hash, now);

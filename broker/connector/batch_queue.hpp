@@ -4,7 +4,8 @@
 // One batch is in flight at a time, and its unfinished items are sent again before any later item.
 // A batch that the service rejects as a whole is halved until the rejected record is alone.
 // That record's key is then odd: its items go into separate batches, which take turns with those of
-// the other keys. So the halving for its further bad records does not delay them.
+// the other keys. So the halving for its further bad records does not delay them. With
+// keeps_lane_order, the key's whole lane is odd.
 //
 // No IO. Lives on the sink's thread. Owned by ServiceTarget. Bounded by SinkSettings.
 #pragma once
@@ -82,7 +83,7 @@ class BatchQueue {
   }
 
  private:
-  // All unfinished items of a key are in one track.
+  // All unfinished items of an order key are in one track.
   struct Track {
     std::deque<BatchItem> ready;
     std::uint64_t ready_bytes = 0;
@@ -92,7 +93,11 @@ class BatchQueue {
   static constexpr std::size_t usual = 0, odd = 1;
 
   Instant deadline_of(const Track& track) const;
-  void set_key_aside(std::uint64_t key_hash, Instant now);
+  // Items with the same order key must be sent in order.
+  std::uint64_t order_key(const BatchItem& item) const {
+    return limits_.keeps_lane_order ? item.place.lane : item.key_hash;
+  }
+  void set_key_aside(std::uint64_t key, Instant now);
   void make_ready(BatchItem item, Instant due_at);
   void release_key(std::uint64_t key_hash, Instant now);
   void schedule_retry(std::vector<BatchItem> batch, const BatchAttempt& attempt, Instant now);

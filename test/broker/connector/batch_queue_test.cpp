@@ -79,21 +79,25 @@ TEST_CASE("Each item is delivered once and in its key's order, or rejected alone
 TEST_CASE("The halving for an odd key does not delay the other keys", "[sink]") {
   const bool keeps_lane_order = GENERATE(false, true);
   BatchQueue queue{{.records = 500, .bytes = 500, .keeps_lane_order = keeps_lane_order}, Rng{1}};
-  for (std::uint64_t offset = 0; offset < 400; ++offset) queue.add(item_at(offset, offset % 2), {});
-  std::vector<std::uint64_t> finished;
+  for (std::uint64_t offset = 0; offset < 400; ++offset) {
+    BatchItem item = item_at(offset, offset % 4);
+    item.place.lane = static_cast<LaneId>(offset % 2);  // Key 3 shares the lane of the odd key 1.
+    queue.add(std::move(item), {});
+  }
+  std::map<LaneId, std::vector<std::uint64_t>> finished;
   std::size_t requests = 0;
-  for (std::size_t delivered = 0; delivered < 200; ++requests) {
+  for (; finished[0].size() < 200; ++requests) {
     std::vector<BatchItem> batch = queue.next({});
     REQUIRE_FALSE(batch.empty());
     const bool is_rejected = std::ranges::count(batch, 1u, &BatchItem::key_hash) != 0;
     if (!is_rejected) {
       for (BatchItem& item : batch) item.fate = Fate::delivered;
-      delivered += batch.size();
     }
     for (const BatchItem& item : queue.on_attempt(std::move(batch), {"", is_rejected}, {}))
-      finished.push_back(item.place.offset);
+      finished[item.place.lane].push_back(item.place.offset);
   }
-  CHECK((keeps_lane_order ? std::ranges::is_sorted(finished) : requests < 30));
+  CHECK(requests < 30);
+  CHECK((keeps_lane_order ? std::ranges::is_sorted(finished[1]) : finished[1].size() >= 100));
 }
 
 TEST_CASE("A batch waits to fill, and a retry waits as long as the service asks", "[sink]") {
