@@ -49,8 +49,9 @@ void SinkCore::judge(Instant now) {
 void SinkCore::moved(Instant now) {
   moved_at_ = now;
   if (state_ == State::paused || screen_.is_stalled()) return;
-  enter(State::delivering, now);
-  last_error_.clear();
+  const auto stuck = suspects_.stuck_reason(feeds_);
+  enter(stuck ? State::stalled : State::delivering, now);
+  last_error_ = stuck.value_or("");
   back_off_.reset();
 }
 
@@ -68,6 +69,11 @@ void SinkCore::fail(BytesView why, Instant now) {
   drop_target();
   retry_at_ = now + back_off_.next(rng_);
   if (state_ != State::paused) enter(State::stalled, now);
+}
+
+void SinkCore::stall_at(SinkPlace place, BytesView why, Instant now) {
+  suspects_.on_stuck(place, why);
+  fail(why, now);
 }
 
 void SinkCore::begin(bool paused, Instant now) {
@@ -90,7 +96,7 @@ bool SinkCore::is_at_rest() const {
 bool SinkCore::wants_flush() const {
   if (load_.under_way == 0) return false;
   if (state_ != State::delivering || batches_.single || screen_.is_active()) return true;
-  return !has_room() && !committing_ &&
+  return is_full() && !committing_ &&
          std::ranges::none_of(feeds_, [](const auto& feed) { return feed.second.wants_commit(); });
 }
 
@@ -106,6 +112,7 @@ void SinkCore::on_ready(const std::vector<SinkPlace>& held, Instant now) {
     }
   }
   moved_at_ = now;
+  suspects_.on_target_ready(now);
   // Whether one that has failed is well shows when something arrives.
   if (state_ == State::connecting) moved(now);
 }
@@ -203,19 +210,32 @@ bool SinkCore::has_room() const {
          (load_.parts < settings_.records_max && load_.bytes < settings_.bytes_max);
 }
 
+// A lane may hold three times the capacity that is still free. So a key whose records the target
+// handles slowly leaves a quarter of the capacity to the other lanes.
+bool SinkCore::has_room(const SinkFeed& feed) const {
+  if (!has_room()) return false;
+  if (feeds_.size() == 1 || feed.parts() == 0) return true;
+  return feed.parts() / 3 < settings_.records_max - load_.parts &&
+         feed.bytes() / 3 < settings_.bytes_max - load_.bytes;
+}
+
+bool SinkCore::is_full() const {
+  return !has_room() || std::ranges::any_of(feeds_, [this](const auto& feed) {
+    return feed.second.has_more() && !has_room(feed.second);
+  });
+}
+
 bool SinkCore::take(SinkPlace place, const SinkParcel& parcel, Instant now) {
   const auto feed = feeds_.find(place.lane);
-  if (!ready_ || !has_room() || feed == feeds_.end()) return false;
+  if (!ready_ || feed == feeds_.end() || !has_room(feed->second)) return false;
   if (!feed->second.can_add(place.offset)) {
     feed->second.wait_at_gap();
     return false;
   }
   if (load_.under_way == 0) moved_at_ = now;
   counters_.lost += feed->second.add(place.offset, parcel);
-  if (batches_.single) {  // The target is not replaced while this record is in flight.
-    std::uint64_t& last = suspects_[place.lane];
-    last = std::max(last, place.offset);
-  }
+  // The target is not replaced while this record is in flight.
+  if (batches_.single) suspects_.add(place);
   return true;
 }
 
@@ -244,6 +264,10 @@ void SinkCore::on_refused(SinkPlace place, Refusal refusal, BytesView why, Insta
       refusal == Refusal::homeless ? settings_.buries_homeless : settings_.buries_unfit;
   if (is_certain && buries) {
     if (feed->second.bury(place.offset)) {
+      // Other targets find a bad record without the help of single records.
+      const bool spoils_batches =
+          refusal == Refusal::together || (refusal == Refusal::unfit && settings_.is_atomic);
+      if (spoils_batches && !screen_.is_probing()) suspects_.on_dead_letter(place.lane, now);
       Bury bury{place, refusal == Refusal::together ? Refusal::unfit : refusal, Bytes{why}};
       if ((settings_.screens_rejections && bury.refusal == Refusal::unfit) ||
           screen_.holds(place.lane)) {
@@ -256,20 +280,15 @@ void SinkCore::on_refused(SinkPlace place, Refusal refusal, BytesView why, Insta
     feed->second.arrive(place.offset);
     return;
   }
-  std::uint64_t& last = suspects_[place.lane];
-  last = std::max(last, place.offset);
-  if (is_certain) return fail(why, now);
+  if (is_certain) return stall_at(place, why, now);
+  suspects_.on_batch_rejected(place);
   last_error_ = why;  // More of the same batch are to be told; next() goes on with them.
 }
 
 void SinkCore::on_buried(SinkPlace place, bool ok, Instant now) {
   const auto feed = feeds_.find(place.lane);
   if (feed == feeds_.end() || !feed->second.is_buried(place.offset)) return;
-  if (!ok) {  // It goes alone when this begins again, so that what is before it arrives.
-    std::uint64_t& suspect = suspects_[place.lane];
-    suspect = std::max(suspect, place.offset);
-    return fail("the store has no space for a dead letter", now);
-  }
+  if (!ok) return stall_at(place, "the store has no space for a dead letter", now);
   ++counters_.buried;
   feed->second.arrive(place.offset);
   moved(now);
@@ -297,7 +316,8 @@ std::optional<SinkCore::Action> SinkCore::next(Instant now) {
   deadline_ = Instant::never();
   screen_rejections(now);
   judge(now);
-  if (batches_.single) clear_suspects();
+  suspects_.prune(feeds_, now);
+  const bool is_draining = end_turn_if_due(now);
   // From one target to the other kind.
   if (open_ && batches_.single != wants_single()) drop_target();
   if (open_ && state_ == State::paused && load_.under_way == 0) drop_target();
@@ -312,7 +332,7 @@ std::optional<SinkCore::Action> SinkCore::next(Instant now) {
   }
   if (auto commit = next_commit(now)) return commit;
   if (auto bury = next_burial()) return bury;
-  return state_ == State::paused ? std::nullopt : next_of_target(now);
+  return state_ == State::paused || is_draining ? std::nullopt : next_of_target(now);
 }
 
 RejectionScreen::OtherLanes SinkCore::other_lanes() const {
@@ -379,48 +399,35 @@ std::optional<SinkCore::Action> SinkCore::next_of_target(Instant now) {
     return Open{batches_};
   }
   if (!ready_ || !has_room()) return std::nullopt;
-  if (!batches_.single) return next_read();
-  return screen_.is_active() ? next_probe() : next_suspect();
+  return next_read();
 }
 
 // The next refusal concerns half as many.
 void SinkCore::choose_batches() {
-  const bool was_single = std::exchange(batches_.single, wants_single());
-  const bool was_refused = batches_.single && !was_single;
-  if (was_refused && batches_.halvings < halvings_max) ++batches_.halvings;
+  batches_.single = wants_single();
+  if (!batches_.single && suspects_.take_batch_fault() && batches_.halvings < halvings_max)
+    ++batches_.halvings;
 }
 
-void SinkCore::clear_suspects() {
-  std::erase_if(suspects_, [&](const auto& suspect) {
-    const auto feed = feeds_.find(suspect.first);
-    return feed == feeds_.end() || feed->second.done() > suspect.second;
-  });
-}
-
-std::optional<SinkCore::Action> SinkCore::next_suspect() {
-  for (const auto& [lane, last] : suspects_) {
-    const SinkFeed& feed = feeds_.at(lane);
-    const bool is_free = settings_.is_atomic ? feed.next() <= last : feed.next() == feed.done();
-    if (!is_free || !feed.has_more() || lanes_.unclaimed.test(lane)) continue;
-    const std::uint64_t end =
-        settings_.is_atomic ? std::min(last + 1, feed.end()) : feed.next() + 1;
-    return Read{lane, feed.next(), end};
+bool SinkCore::end_turn_if_due(Instant now) {
+  if (screen_.is_active()) return false;
+  const Instant end = suspects_.turn_ends_at(feeds_);
+  if (now < end) {
+    wait_until(end);
+    return false;
   }
-  return std::nullopt;
+  if (load_.under_way != 0) return true;
+  suspects_.pass_turn();
+  return false;
 }
 
-// One record of each lane in turn, to learn whether the target accepts any.
-std::optional<SinkCore::Action> SinkCore::next_probe() {
-  if (!screen_.wants_records()) return std::nullopt;
-  auto entry = feeds_.upper_bound(lanes_.last_read);
-  for (std::size_t checked = 0; checked < feeds_.size(); ++checked, ++entry) {
-    if (entry == feeds_.end()) entry = feeds_.begin();
-    const auto& [lane, feed] = *entry;
-    if (feed.next() != feed.done() || !feed.has_more() || lanes_.unclaimed.test(lane)) continue;
-    lanes_.last_read = lane;
-    return Read{lane, feed.next(), feed.next() + 1};
-  }
-  return std::nullopt;
+std::uint64_t SinkCore::read_end(LaneId lane, const SinkFeed& feed) const {
+  if (!feed.has_more() || lanes_.unclaimed.test(lane) || !has_room(feed)) return 0;
+  if (!batches_.single) return suspects_.contains(lane) ? 0 : feed.end();
+  // The screen needs a record of each lane, to learn whether the target accepts any.
+  if (screen_.is_active()) return screen_.wants_records() ? feed.done() + 1 : 0;
+  if (!suspects_.contains(lane)) return 0;
+  return settings_.is_atomic ? suspects_.transaction_end(lane, feed) : feed.done() + 1;
 }
 
 // The lanes take turns.
@@ -428,9 +435,10 @@ std::optional<SinkCore::Action> SinkCore::next_read() {
   auto feed = feeds_.upper_bound(lanes_.last_read);
   for (std::size_t looked = 0; looked < feeds_.size(); ++looked, ++feed) {
     if (feed == feeds_.end()) feed = feeds_.begin();
-    if (!feed->second.has_more() || lanes_.unclaimed.test(feed->first)) continue;
+    const std::uint64_t end = read_end(feed->first, feed->second);
+    if (end <= feed->second.next()) continue;
     lanes_.last_read = feed->first;
-    return Read{feed->first, feed->second.next(), feed->second.end()};
+    return Read{feed->first, feed->second.next(), end};
   }
   return std::nullopt;
 }

@@ -17,8 +17,9 @@
 // one begins behind the last record that was delivered without a gap: what comes twice was under
 // way, and the order of a key never turns round. A batch that was refused goes again as single
 // records, one of each lane at a time: that finds the one that is at fault, and trying it again
-// repeats little else. Each refusal halves the batches that follow, until the target fails.
-// RejectionScreen decides whether a record that was refused alone becomes a dead letter.
+// repeats little else. If none is at fault, the batches that follow are halved, until the target
+// fails. SuspectLanes gives the other lanes their turns meanwhile. RejectionScreen decides whether
+// a record that was refused alone becomes a dead letter.
 #pragma once
 
 #include <bitset>
@@ -29,6 +30,7 @@
 
 #include "broker/connector/rejection_screen.hpp"
 #include "broker/connector/sink_values.hpp"
+#include "broker/connector/suspect_lanes.hpp"
 #include "storage/base/back_off.hpp"
 #include "storage/base/result.hpp"
 
@@ -101,16 +103,20 @@ class SinkCore {
   void fail(BytesView why, Instant now);
   void moved(Instant now);
   bool has_room() const;
-  bool wants_single() const { return !suspects_.empty() || screen_.is_probing(); }
+  bool has_room(const SinkFeed& feed) const;
+  bool is_full() const;
+  void stall_at(SinkPlace place, BytesView why, Instant now);
+  bool wants_single() const { return suspects_.have_turn() || screen_.is_probing(); }
   RejectionScreen::OtherLanes other_lanes() const;
   void screen_rejections(Instant now);
   void choose_batches();
-  void clear_suspects();
+  // Returns true if the turn is over, but records are still in flight.
+  bool end_turn_if_due(Instant now);
   std::optional<Action> next_burial();
   std::optional<Action> next_of_target(Instant now);
   std::optional<Action> next_read();
-  std::optional<Action> next_suspect();
-  std::optional<Action> next_probe();
+  // Returns the offset up to which the lane may be read now.
+  std::uint64_t read_end(LaneId lane, const SinkFeed& feed) const;
   std::optional<Action> next_commit(Instant now);
   void wait_until(Instant at) { deadline_ = std::min(deadline_, at); }
 
@@ -133,8 +139,7 @@ class SinkCore {
   SinkLoad load_;  // Of all feeds.
   SinkCounters counters_;
   std::uint64_t lost_before_ = 0;  // When it came into its state.
-  // Of lanes, the last record that was refused, or came with one. Up to there each goes alone.
-  std::map<LaneId, std::uint64_t> suspects_;
+  SuspectLanes suspects_;
   bool has_news_ = true, looking_ = false, committing_ = false;
   bool open_ = false, ready_ = false, closing_ = false;
   SinkBatches batches_;  // Of the target that is open.

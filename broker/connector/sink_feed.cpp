@@ -33,7 +33,10 @@ SinkFeed::~SinkFeed() {
 }
 
 void SinkFeed::forget(const Row& row) {
-  load_.parts -= std::max<std::uint32_t>(row.parcel.parts, 1);
+  const std::uint32_t parts = std::max<std::uint32_t>(row.parcel.parts, 1);
+  parts_ -= parts;
+  bytes_ -= row.parcel.bytes;
+  load_.parts -= parts;
   load_.bytes -= row.parcel.bytes;
 }
 
@@ -55,7 +58,10 @@ std::uint64_t SinkFeed::add(std::uint64_t offset, const SinkParcel& parcel) {
   NARU_CHECK(can_add(offset) && offset >= next_);
   const std::uint64_t lost = offset != next_ ? jump(offset) : 0;
   at_gap_ = false;
-  load_.parts += std::max<std::uint32_t>(parcel.parts, 1);
+  const std::uint32_t parts = std::max<std::uint32_t>(parcel.parts, 1);
+  parts_ += parts;
+  bytes_ += parcel.bytes;
+  load_.parts += parts;
   load_.bytes += parcel.bytes;
   rows_.push_back({parcel, parcel.parts, false});
   ++next_;

@@ -112,6 +112,9 @@ class SinkFeed {
   std::uint64_t done() const { return done_; }
   std::uint64_t next() const { return next_; }
   std::uint64_t end() const { return end_; }
+  // This lane's part of the SinkLoad.
+  std::uint64_t parts() const { return parts_; }
+  std::uint64_t bytes() const { return bytes_; }
   bool is_under_way(std::uint64_t offset) const { return find(offset) != nullptr; }
   // REQUIRES: is_under_way(offset).
   SinkParcel parcel_at(std::uint64_t offset) const {
@@ -137,6 +140,7 @@ class SinkFeed {
   std::deque<Row> rows_;  // From base_ to next_.
   std::uint64_t base_ = 1, done_ = 1, next_ = 1, end_ = 1;
   std::uint64_t committed_ = 1;
+  std::uint64_t parts_ = 0, bytes_ = 0;  // Of rows_.
   OffsetGaps gaps_;  // rows_ never spans one: the feed crosses it when all before is committed.
   WallMillis since_ = 0;
   bool at_gap_ = false;  // Records are missing behind next_.

@@ -131,7 +131,7 @@ TEST_CASE("Of a batch that is refused only what is unfit becomes a dead letter",
   CHECK(first_times(stage, 3) == fit);
   CHECK(stage.core->state() == State::delivering);
   CHECK_FALSE(stage.batches.single);
-  CHECK(stage.batches.halvings == 1);
+  CHECK(stage.batches.halvings == 0);  // The size of the batch was not the cause.
 }
 
 TEST_CASE("Records that are too large only together go in smaller batches from then on", "[sink]") {

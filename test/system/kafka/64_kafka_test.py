@@ -208,6 +208,24 @@ def test_a_missing_topic_stalls_the_sink_until_it_is_there(kafka, start_broker, 
     assert broker.records("dead-letter") == []
 
 
+@pytest.mark.parametrize("exactly_once", ["false", "true"])
+def test_the_missing_topic_of_one_device_stops_only_its_lane(
+        kafka, start_broker, join, unique, exactly_once):
+    stem = unique("device")
+    kafka.create_topic(f"{stem}-b")
+    broker = start_broker(
+        "", sections(kafka, stem + "-${topic[1]}", f"exactly_once {exactly_once}"))
+    send(join(broker), "a", range(50))
+    wait_until(lambda: "topic" in sink(broker)["last_error"], 30, "the reason")
+    send(join(broker), "b", range(2000))
+    wait_until(lambda: sink(broker)["delivered"] == 2000, 60, "the other device's records")
+    assert (sink(broker)["state"], sink(broker)["lag"]) == ("stalled", 50)
+    kafka.create_topic(f"{stem}-a")
+    await_drained(broker)
+    assert check(kafka.records(f"{stem}-a"), {"a": range(50)}) == 0
+    assert check(kafka.records(f"{stem}-b"), {"b": range(2000)}) == 0
+
+
 def test_a_missing_topic_can_make_dead_letters(kafka, start_broker, join, unique):
     broker = start_broker("", sections(kafka, unique("never"), "missing_topic dead_letter"))
     send(join(broker), "a", range(20))

@@ -10,6 +10,7 @@ import time
 
 import pytest
 
+from cluster_actions import lane_of, naru
 from kafka_checks import Devices, await_drained, await_state, sink
 from kafka_destination import KAFKA_DESTINATIONS, MESSAGE_BYTES_MAX
 from narud_server import wait_until
@@ -213,3 +214,37 @@ def test_the_acknowledged_records_are_delivered(
     assert first_arrivals == devices.acknowledged
     if target.is_exactly_once:
         assert len(arrived) == len(set(arrived))
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "kind",
+    [
+        pytest.param(kind, marks=pytest.mark.xdist_group(kind))
+        for kind in DESTINATIONS | KAFKA_DESTINATIONS
+        if not kind.startswith(("s3", "file"))
+    ],
+)
+def test_other_keys_overtake_a_flood_of_bad_records(kind, destination, start_broker, join):
+    flood, records_per_car = 4000, 30
+    target = destination(kind)
+    broker = start_broker("", target.sections("in_flight_bytes 2M"))
+    devices = Devices(join, [car for car in CARS if lane_of(car) != lane_of(ODD_KEY)])
+    devices.send(broker, 1)
+    await_drained(broker, 120)
+    payload = json.dumps({"n": 0, "noise": os.urandom(MESSAGE_BYTES_MAX).hex()})
+    with rejecting_odd_key(target):
+        naru(broker, "sinks", "pause", "main")
+        await_state(broker, "paused")
+        odd = join(broker)
+        for _ in range(flood):
+            odd.publish(f"report/{ODD_KEY}", payload, 1)
+        devices.send(broker, records_per_car)
+        naru(broker, "sinks", "resume", "main")
+        sent = {(car, n) for car, numbers in devices.acknowledged.items() for n in numbers}
+        wait_until(lambda: sink(broker)["delivered"] >= len(sent), 120, "the other keys")
+        assert sink(broker)["dead_letters"] < flood / 2
+        arrived = set()
+        wait_until(lambda: arrived.update(target.arrived()) or arrived == sent, 60, "all of them")
+        wait_until(lambda: sink(broker)["dead_letters"] > 0, 60, "a dead letter")
+        broker.stop()
