@@ -36,7 +36,7 @@ constexpr std::string_view journal_keeps = "sessions and messages are always per
 
 constexpr ForeignKeys foreign_keys[] = {
   {"persistence retained_persistence", {harmless, {}, "true", journal_keeps}},
-  {"check_retain_source", {harmless, {}, "false", "a retained message stays after its publisher loses permission: clear it with 'naru retained clear FILTER'"}},
+  {"check_retain_source", {harmless, {}, "false", "subscribers still receive a retained message after its publisher loses write access: clear it with 'naru retained clear FILTER'"}},
   {"retain_expiry_interval", {harmless, {}, {}, "expired retained messages are never delivered, so it has no effect and can be removed"}},
   {"enable_control_api", {harmless, {}, "false", "the $CONTROL topics are not served: use the naru command or the HTTP API"}},
   {"allow_duplicate_messages", {harmless, {}, "false", "a client with overlapping subscriptions gets one copy of a message"}},
