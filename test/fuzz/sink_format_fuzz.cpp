@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "broker/connector/odd_fields.hpp"
 #include "broker/connector/sink_format.hpp"
 #include "storage/base/check.hpp"
 
@@ -31,6 +32,27 @@ void try_payload(const SinkFormat& format, BytesView payload) {
   NARU_CHECK(place && place->is_last && place->place == (SinkPlace{7, 8}));
 }
 
+Bytes json_line(const Bytes& key, BytesView payload) {
+  storage::MessageView view;
+  view.payload = payload;
+  Bytes line = formats[0].line_of({7, 8}, {key, 1, storage::Message::make(view)});
+  line.pop_back();
+  return line;
+}
+
+// Screening keeps a line valid, and changes it at most once.
+void try_screening(BytesView line) {
+  OddFields fields;
+  for (const char* key : {"a", "b", "c"}) fields.count(json_line(key, R"({"a":1,"b":[{"c":2}]})"));
+  fields.count(line);
+  if (!fields.decide()) return;
+  Bytes once;
+  fields.append_screened(once, line);
+  Bytes twice;
+  fields.append_screened(twice, BytesView{once}.substr(0, once.size() - 1));
+  NARU_CHECK(once == twice && (is_json(once) || !is_json(line)));
+}
+
 }  // namespace
 }  // namespace naru::broker
 
@@ -42,5 +64,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const auto other = format.place_of(bytes);
     NARU_CHECK(!other || other->place.lane < naru::cluster::lane_count);
   }
+  try_screening(json_line("odd", bytes));
+  try_screening(bytes);
   return 0;
 }
