@@ -1,21 +1,24 @@
 // broker/connector/file_layout.cpp
 #include "broker/connector/file_layout.hpp"
 
-#include "broker/text/ascii_case.hpp"
+#include <algorithm>
 
 namespace naru::broker {
 
 Result<void> check_partition_names(const FileLayout& layout) {
   const auto table = TableLayout::make(layout.columns, {});
   if (!table) return {};  // make_format() reports that.
-  const Bytes path = '/' + ascii_lower(layout.partition);
-  for (const TableColumn& column : table->columns()) {
-    if (path.find('/' + ascii_lower(column.name) + '=') == Bytes::npos) continue;
-    return Error{Errc::invalid,
-                 "partition " + layout.partition + " hides the column '" + column.name +
-                     "' from readers: change the partition, or rename the column with 'as NAME'"};
+  TableLayout renamed = *table;
+  renamed.rename_hidden_columns(layout.partition);
+  const auto [hidden, written] = std::ranges::mismatch(table->columns(), renamed.columns());
+  if (hidden == table->columns().end()) return {};
+  const Bytes fault =
+      "partition " + layout.partition + " hides the column '" + hidden->name + "' from readers";
+  if (layout.format == SinkFormat::Kind::ndjson) {
+    return Error{Errc::invalid, fault + ": change the partition"};
   }
-  return {};
+  return Error{Errc::invalid, fault + ", so files must name it '" + written->name +
+                                  "': change the partition, or rename the column with 'as NAME'"};
 }
 
 Result<SinkFormat> make_format(const FileLayout& layout) {
@@ -27,7 +30,8 @@ Result<SinkFormat> make_format(const FileLayout& layout) {
     return Error{Errc::invalid, "column_types are for Parquet: add 'format parquet'"};
   }
 
-  return SinkFormat::make(layout.format, layout.columns, layout.csv_text, layout.column_types);
+  return SinkFormat::make(layout.format, layout.columns, layout.csv_text, layout.column_types,
+                          layout.partition);
 }
 
 // strftime() copies unknown specifiers, and some known ones put blanks or line breaks into a path.

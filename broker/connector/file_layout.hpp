@@ -16,11 +16,15 @@
 
 namespace naru::broker {
 
+// Whether OddFields checks JSON lines. In the order of the words of the option json_fields.
+enum class PayloadFields : std::uint8_t { safe, exact };
+
 struct FileLayout {
   SinkFormat::Kind format = SinkFormat::Kind::ndjson;
   std::vector<std::string> columns;  // Without any, the payload is one column.
   std::vector<std::string> column_types;
   CsvText csv_text = CsvText::safe;
+  PayloadFields json_fields = PayloadFields::safe;
   std::string partition;  // A format of strftime().
   FileCompression file_compression = FileCompression::none;
   Millis rotate_after{0};
@@ -31,8 +35,8 @@ struct FileLayout {
 
 // The text of an error begins with the key of the wrong option.
 Result<SinkFormat> make_format(const FileLayout& layout);
-// Readers make a column of each NAME=VALUE in a path. It hides a file's column of that name,
-// whatever the case, or fails the query. Releases have accepted such a layout in the file.
+// Fails if a column has the name of a partition. Releases have accepted such a layout in the
+// configuration file, so make_format() renames the column.
 Result<void> check_partition_names(const FileLayout& layout);
 std::optional<TextFault> fault_in_partition(std::string_view pattern);
 
@@ -54,6 +58,7 @@ std::vector<OptionRow<Target>> file_layout_options(std::string_view rotate_size,
     access_option<&L::columns, Target>({.key = "columns", .repeats = true, .help = "Payload fields that get their own CSV or Parquet columns, in a rule's select syntax: 'device_no, position.lat as lat'. A payload that does not match, or any payload if this is not set, goes whole into the payload column."}),
     column_types_option<Target>(),
     access_option<&L::csv_text, Target>({.key = "csv_text", .type = word, .default_text = "safe", .words = "safe exact", .help = "How CSV holds strings. safe puts an apostrophe before a string that a spreadsheet would evaluate as a formula; exact writes every string unchanged, for programs."}),
+    access_option<&L::json_fields, Target>({.key = "json_fields", .type = word, .default_text = "safe", .words = "safe exact", .help = "How JSON lines hold a field that breaks schema inference, such as one device's Speed for speed. safe omits it from payload and adds the whole payload as payload_text; exact writes every payload unchanged."}),
     access_option<&L::file_compression, Target>({.key = "compression", .type = word, .default_text = compression, .words = "none gzip zstd", .help = "Compression of finished files, whose names then end in .gz or .zst. Parquet is compressed inside the file."}),
   };
 }

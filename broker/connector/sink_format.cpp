@@ -101,24 +101,25 @@ bool take_number(BytesView& text, BytesView name, std::uint64_t& number) {
 }  // namespace
 
 Result<SinkFormat> SinkFormat::make(Kind kind, const std::vector<Bytes>& columns, CsvText text,
-                                    const std::vector<Bytes>& types) {
+                                    const std::vector<Bytes>& types, BytesView partition) {
   SinkFormat format;
   format.kind_ = kind;
   format.text_ = text;
+  if (kind == Kind::ndjson) return format;
+  auto table = TableLayout::make(columns, types);
+  if (!table) return table.error();
+  table->rename_hidden_columns(partition);
   if (kind == Kind::parquet) {
-    auto table = TableLayout::make(columns, types);
-    if (!table) return table.error();
     format.table_ = std::move(*table);
     format.head_ = format.table_.head();
+    return format;
   }
-  if (kind != Kind::csv) return format;
   for (const Bytes& line : columns) {
     const auto fault = format.columns_.add(line, format.fields_);
     if (fault) return Error{Errc::invalid, "columns: " + fault->text};
   }
-  format.head_ = own_columns;
-  for (const Bytes& name : format.columns_.names()) add_name(format.head_, name, text);
-  format.head_.append(payload_columns).append("\n");
+  for (const TableColumn& column : table->columns()) add_name(format.head_, column.name, text);
+  format.head_.erase(0, 1).push_back('\n');  // Each cell has a leading comma.
   return format;
 }
 

@@ -38,8 +38,8 @@ class SinkFormat {
 
   // columns: lines as `select` has them, not for NDJSON. Without any the payload is one column.
   static Result<SinkFormat> make(Kind kind, const std::vector<Bytes>& columns,
-                                 CsvText text = CsvText::safe,
-                                 const std::vector<Bytes>& types = {});
+                                 CsvText text = CsvText::safe, const std::vector<Bytes>& types = {},
+                                 BytesView partition = {});
   static std::optional<TextFault> fault_in_columns(BytesView line);
 
   // Returns NDJSON for an unknown ending.

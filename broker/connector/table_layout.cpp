@@ -9,6 +9,7 @@
 #include "broker/json/device_json.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/rules/unix_time.hpp"
+#include "broker/text/ascii_case.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/base/options.hpp"
@@ -145,6 +146,21 @@ Result<TableLayout> TableLayout::make(const std::vector<Bytes>& columns,
   }
   all.insert(all.end(), {{"payload", json}, {"payload_base64", string}});
   return layout;
+}
+
+void TableLayout::rename_hidden_columns(BytesView partition) {
+  const Bytes path = '/' + ascii_lower(partition);
+  const auto is_hidden = [&path](BytesView name) {
+    return path.find('/' + ascii_lower(name) + '=') != Bytes::npos;
+  };
+  const auto lower_name = [](const TableColumn& column) { return ascii_lower(column.name); };
+  for (TableColumn& column : columns_) {
+    if (!is_hidden(column.name)) continue;
+    do {
+      column.name.push_back('_');
+    } while (is_hidden(column.name) ||
+             std::ranges::count(columns_, lower_name(column), lower_name) > 1);
+  }
 }
 
 Bytes TableLayout::head() const {

@@ -9,7 +9,7 @@
 //   "lane" int64 <tab> "offset" int64 <tab> ... "speed" double <tab> "payload" json <tab> ...
 //   5 <tab> 101 <tab> ... 30.5 <tab> <tab>
 //
-// No IO. Never changes after make(), so any thread may use it.
+// No IO. Any thread may use a const layout.
 #pragma once
 
 #include <optional>
@@ -37,6 +37,10 @@ class TableLayout {
   // `columns` has lines in the syntax of select, and `types` lines such as "speed double, n int64".
   static Result<TableLayout> make(const std::vector<Bytes>& columns,
                                   const std::vector<Bytes>& types);
+
+  // Readers make a column of each NAME=VALUE in a path. It hides a file's column of that name,
+  // whatever the case, or fails the query. Appends '_' to such names until they are unique.
+  void rename_hidden_columns(BytesView partition);
 
   const std::vector<TableColumn>& columns() const { return columns_; }
   Bytes head() const;  // Ends with a newline.

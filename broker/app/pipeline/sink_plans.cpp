@@ -74,8 +74,15 @@ void fit_to_service(SinkLink::Plan& plan, const ServiceTraits& traits) {
 }  // namespace
 
 FileSettings file_settings(const SinkConfig& one, std::uint64_t node, bool is_replicated) {
-  return {one.directory,   one.partition,        name_of_writer(one, node), one.rotate_after,
-          one.rotate_size, one.file_compression, make_format(one).value(),  is_replicated};
+  return {one.directory,
+          one.partition,
+          name_of_writer(one, node),
+          one.rotate_after,
+          one.rotate_size,
+          one.file_compression,
+          make_format(one).value(),
+          is_replicated,
+          one.json_fields == PayloadFields::safe};
 }
 
 SinkLink::Plan plan_of(const SinkConfig& one, std::uint64_t node, bool is_replicated) {

@@ -6,6 +6,7 @@ import os
 import pytest
 
 import sink_servers
+from file_destination import FILE_DESTINATIONS
 from kafka_destination import KAFKA_DESTINATIONS
 from scripted_http import ScriptedServer
 from sink_destinations import DESTINATIONS
@@ -51,7 +52,7 @@ def destination(service, unique, request):
             if make_one := KAFKA_DESTINATIONS.get(kind):
                 server = request.getfixturevalue("kafka")
             else:
-                make_one = DESTINATIONS[kind]
+                make_one = (DESTINATIONS | FILE_DESTINATIONS)[kind]
                 server = make_one.server_name and service(make_one.server_name)
             return stack.enter_context(contextlib.closing(make_one(server, unique("fleet"))))
 

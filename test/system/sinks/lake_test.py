@@ -341,4 +341,45 @@ def test_a_partition_that_hides_a_column_is_reported_but_starts(tmp_path):
         f"stream s\nsink file f\nfrom s\ndirectory {tmp_path}\nformat csv\ncolumns Hour\n")
     done = subprocess.run([narud_binary(), "--check", "-c", "naru.conf"], cwd=tmp_path,
                           capture_output=True, text=True, check=True)
-    assert "hides the column 'Hour'" in done.stdout + done.stderr
+    assert "'Hour' from readers, so files must name it 'Hour_'" in done.stdout + done.stderr
+
+
+@pytest.mark.parametrize("kind, more", [("csv", ""), ("parquet", "column_types hour int64")])
+def test_a_column_with_the_name_of_a_partition_is_readable(start_broker, join, tmp_path, kind, more):
+    import pyarrow.dataset
+
+    lines = f"directory {tmp_path}\nrotate_after 1s\nformat {kind}\ncolumns hour, dt, dt_\n{more}"
+    broker = start_broker("", sections("file", lines))
+    join(broker).publish("report/a", '{"hour":99,"dt":"a","dt_":"b"}', 1)
+    wait_until(lambda: list(tmp_path.rglob(f"*.{kind}")), 60, "a finished file")
+    query = f"select hour_, dt__, dt_, hour::int < 24 from '{tmp_path}/*/*/*.{kind}'"
+    assert duckdb.connect().sql(query).fetchall() == [(99, "a", "b", True)]
+    table = pyarrow.dataset.dataset(tmp_path, format=kind, partitioning="hive").to_table()
+    assert table.select(["hour_", "dt__"]).to_pylist() == [{"hour_": 99, "dt__": "a"}]
+
+
+@pytest.mark.parametrize("kind", ["file", "s3"])
+@pytest.mark.parametrize("option", ["", pytest.param("json_fields exact", marks=pytest.mark.long)])
+def test_one_odd_device_does_not_break_schema_inference(
+    destination, start_broker, join, tmp_path, kind, option
+):
+    target = destination(kind)
+    broker = start_broker("", target.sections(option))
+    car = join(broker)
+    for key in "abcd":
+        car.publish(f"report/{key}", '{"n":30,"at":{"lat":1}}', 1)
+    await_drained(broker)
+    odd = ['{"N":1}', '{"n":30, "N":1}', '{"n":1,"n":30}', '{"at":{"Lat":1}}', '{"x":1,"X":2}']
+    odd += ['{"":1}', '{"n":"n/a"}', '{"n":', '{"n":nan}', '\ufeff{"n":1}', ""]
+    for payload in odd:
+        car.publish("report/odd", payload, 1)
+    await_drained(broker)
+    target.download(tmp_path)
+    query = f"""select avg(payload.n), max(payload.at.lat),
+        list(payload_text order by sequence) filter (key = 'odd')
+        from read_json_auto('{tmp_path}/**/*.gz')"""
+    if option:
+        texts = b"".join(gzip.decompress(file.read_bytes()) for file in tmp_path.rglob("*.gz"))
+        assert b'"payload":{"N":1}}' in texts and b"payload_text" not in texts
+    else:
+        assert duckdb.connect().sql(query).fetchall() == [(30, 1, odd)]

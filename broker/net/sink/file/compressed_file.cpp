@@ -35,6 +35,23 @@ bool write_synced(const fs::path& to, Step step) {
 
 }  // namespace
 
+bool screen_json_lines(OddFields& fields, const fs::path& path, const fs::path& temporary) {
+  ::unlink(temporary.c_str());  // A crash may have left it.
+  std::ifstream in{path, std::ios::binary};
+  Bytes line;
+  fields.begin_file();
+  while (std::getline(in, line)) fields.count(line);
+  if (!in.eof()) return false;
+  if (!fields.decide()) return true;
+  in.clear();
+  in.seekg(0);
+  const bool is_written = write_synced(temporary, [&](Bytes& bytes) {
+    if (std::getline(in, line)) fields.append_screened(bytes, line);
+    return static_cast<bool>(in);
+  });
+  return is_written && in.eof() && ::rename(temporary.c_str(), path.c_str()) == 0;
+}
+
 bool compress(FileCompression compression, const fs::path& from, const fs::path& to) {
   std::ifstream in{from, std::ios::binary};
   if (!in) return false;

@@ -280,18 +280,17 @@ fs::path FileTarget::finished(const fs::path& part, FileCompression compression)
 }
 
 void FileTarget::on_lanes(const std::vector<SinkLane>& lanes) {
-  knows_lanes_ = true;
-  committed_.fill({});
+  committed_.assign(cluster::lane_count, {});
   for (const SinkLane& each : lanes)
     committed_[each.lane] = {each.lane, std::max<std::uint64_t>(each.next, 1), each.rewind};
 }
 
 // A lane that another node leads now was committed by that node, or comes there again.
 bool FileTarget::is_committed(const Part& part) const {
-  return knows_lanes_ && std::ranges::all_of(part.behind, [&](const auto& lane) {
-           const SinkPlace& next = committed_[lane.first];
-           return next.offset == 0 || next.rewind != part.rewind || next.offset >= lane.second;
-         });
+  return !committed_.empty() && std::ranges::all_of(part.behind, [&](const auto& lane) {
+    const SinkPlace& next = committed_[lane.first];
+    return next.offset == 0 || next.rewind != part.rewind || next.offset >= lane.second;
+  });
 }
 
 void FileTarget::rotate() {
@@ -315,9 +314,13 @@ bool FileTarget::finish(const Part& part) {
   const fs::path target = finished(part.path, settings_.compression);
   const bool is_parquet = kind_of_part(part.path) == SinkFormat::Kind::parquet;
   const bool is_copied = is_parquet || settings_.compression != FileCompression::none;
-  fs::path whole = part.path;
+  const fs::path temporary = part.path.native() + ".tmp";  // Matches no finished file's pattern.
+  if (settings_.screens_fields && kind_of_part(part.path) == SinkFormat::Kind::ndjson &&
+      !screen_json_lines(odd_fields_, part.path, temporary)) {
+    return fail("cannot write", temporary);
+  }
+  const fs::path& whole = is_copied ? temporary : part.path;
   if (is_copied) {
-    whole += ".tmp";  // No pattern for finished files takes it for one.
     const auto copy = is_parquet ? convert_to_parquet : compress;
     if (!copy(settings_.compression, part.path, whole)) return fail("cannot write", whole);
   }

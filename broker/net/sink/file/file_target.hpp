@@ -17,11 +17,11 @@
 //   - a part is finished only when the lanes have committed all that is in it.
 #pragma once
 
-#include <array>
 #include <filesystem>
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include <boost/asio/steady_timer.hpp>
 
@@ -42,6 +42,7 @@ struct FileSettings {
   FileCompression compression = FileCompression::none;
   SinkFormat format = {};
   bool adopts_orphans = false;  // See OrphanParts.
+  bool screens_fields = false;  // See OddFields.
 };
 
 class FileTarget final : public SinkTarget {
@@ -88,12 +89,14 @@ class FileTarget final : public SinkTarget {
   boost::asio::steady_timer timer_;
   std::vector<PartRef> parts_;
   std::optional<OrphanParts> orphans_;
+  OddFields odd_fields_;
   Part* writing_ = nullptr;  // The only one that has lines which are not on disk.
   std::map<std::pair<LaneId, RewindId>, std::uint64_t> held_;  // The offset behind what parts hold.
-  std::array<SinkPlace, cluster::lane_count> committed_{};     // Offset 0: another node leads it.
-  std::vector<SinkPlace> unsynced_;                            // One for each part of a record.
+  // By lane; empty until on_lanes(). Offset 0: another node leads the lane.
+  std::vector<SinkPlace> committed_;
+  std::vector<SinkPlace> unsynced_;  // One for each part of a record.
   std::uint64_t files_ = 0;
-  bool is_ready_ = false, knows_lanes_ = false;
+  bool is_ready_ = false;
   Bytes failure_;
   const std::shared_ptr<int> alive_ = std::make_shared<int>();  // For handlers that come late.
 };

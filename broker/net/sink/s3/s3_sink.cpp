@@ -6,6 +6,7 @@
 
 #include "broker/auth/digest.hpp"
 #include "broker/connector/encoding/parquet_writer.hpp"
+#include "broker/connector/odd_fields.hpp"
 #include "broker/net/aws/aws_documents.hpp"
 #include "broker/net/sink/s3/s3_bucket.hpp"
 #include "broker/net/sink/s3/upload_journal.hpp"
@@ -146,7 +147,7 @@ class S3Lake final : public SinkService {
     own_outcomes_.clear();
     journal_ = std::move(journal);
     etag_ = reply.header("etag");
-    upload.body = make_object(format_, layout_.file_compression, chosen);
+    upload.body = make_object(format_, layout_.file_compression, chosen, find_odd_fields(chosen));
     upload_ = std::move(upload);
     return true;
   }
@@ -186,11 +187,30 @@ class S3Lake final : public SinkService {
     key.remove_suffix(ending_of(compression).size());
     const auto kind = SinkFormat::kind_of_ending(key.substr(std::min(key.rfind('.'), key.size())));
     return make_object(kind == format_.kind() ? format_ : SinkFormat::make(kind, {}).value(),
-                       compression, {});
+                       compression, {}, false);
   }
 
-  static Bytes make_object(const SinkFormat& format, FileCompression compression,
-                           const BatchItems& items) {
+  // Returns true if the items' lines must pass through odd_fields_.
+  bool find_odd_fields(const BatchItems& items) {
+    if (format_.kind() != SinkFormat::Kind::ndjson || layout_.json_fields == PayloadFields::exact) {
+      return false;
+    }
+    odd_fields_.begin_file();
+    for (const BatchItem* item : items) {
+      for (BytesView lines = item->data; !lines.empty();)
+        odd_fields_.count(take_until(lines, '\n'));
+    }
+    return odd_fields_.decide();
+  }
+
+  Bytes screened(BytesView lines) const {
+    Bytes out;
+    while (!lines.empty()) odd_fields_.append_screened(out, take_until(lines, '\n'));
+    return out;
+  }
+
+  Bytes make_object(const SinkFormat& format, FileCompression compression, const BatchItems& items,
+                    bool has_odd_fields) const {
     Bytes body;
     if (format.kind() == SinkFormat::Kind::parquet) {
       ParquetWriter writer{format.table().columns(), compression};
@@ -203,7 +223,13 @@ class S3Lake final : public SinkService {
     }
     Compressor compressor{compression, Compressor::Effort::fastest};
     compressor.write(format.head(), body);
-    for (const BatchItem* item : items) compressor.write(item->data, body);
+    for (const BatchItem* item : items) {
+      if (has_odd_fields) {
+        compressor.write(screened(item->data), body);
+      } else {
+        compressor.write(item->data, body);
+      }
+    }
     compressor.finish(body);
     return body;
   }
@@ -213,6 +239,7 @@ class S3Lake final : public SinkService {
   const Bytes stem_;
   SinkFormat format_;
   // The rest belongs to the worker thread.
+  OddFields odd_fields_;
   std::optional<UploadJournal> journal_;  // As last read or written.
   Bytes etag_;                            // Of journal_. Empty if there is no such object.
   std::optional<Upload> upload_;          // Announced, and not known to be stored.
