@@ -115,6 +115,12 @@ def test_command_walkthrough_works(own_broker, tmp_path):
     assert own_broker.get("/v1/devices/car1/commands/c1")["state"] == "succeeded"
 
 
+def test_binary_frame_example_gives_its_state(tmp_path):
+    (tmp_path / "frames.conf").write_text(block_with("trackers.md", "conf", "payload raw"))
+    output = shell(block_with("trackers.md", "sh", "frame.bin"), tmp_path)
+    assert block_with("trackers.md", "json", '"locked":true').strip() in output
+
+
 def test_tls_walkthrough_works(etc, start_broker):
     listener = block_with("tls.md", "conf", "require_certificate")
     broker = start_broker(listener.replace("8883", "auto 127.0.0.1").replace("/etc/naru", str(etc)))
