@@ -4,6 +4,7 @@
 #include <bitset>
 #include <nlohmann/json.hpp>
 
+#include "broker/api/query/all_nodes.hpp"
 #include "broker/http/reply.hpp"
 #include "broker/session/erasure/device_erasure.hpp"
 #include "broker/session/erasure/message_erasure.hpp"
@@ -48,22 +49,6 @@ awaitable<bool> erase_retained(Control* control, storage::ErasureScope scope) {
   co_return true;
 }
 
-awaitable<std::vector<LaneId>> erase_on_peer(Control* control, std::uint16_t node,
-                                             storage::ErasureScope scope) {
-  HttpRequest request;
-  request.method = "POST";
-  request.target = "/v1/internal/erasures";
-  request.body = storage::encode_row(scope);
-  request.abandoned = [patience = Patience{request, erasure_step_seconds}] {
-    return patience.over();
-  };
-  auto passing = control->pass_on(node, std::move(request));
-  const std::optional<HttpResponse> response = co_await std::move(passing);
-  std::vector<LaneId> lanes;
-  if (!response || response->status != 200 || !decode_fields(response->body, lanes)) lanes.clear();
-  co_return lanes;
-}
-
 // A second round finds the lanes that were changing their leader.
 awaitable<bool> erase_in_all_lanes(Control* control, storage::ErasureScope scope,
                                    LateRecords late) {
@@ -76,8 +61,11 @@ awaitable<bool> erase_in_all_lanes(Control* control, storage::ErasureScope scope
     const std::vector<MemberFacts> members = control->members();
     for (const MemberFacts& member : members) {
       if (member.state == "self" || !member.linked) continue;
-      auto asking = erase_on_peer(control, member.number, scope);
-      const std::vector<LaneId> lanes = co_await std::move(asking);
+      auto posting = post_to_peer(control, member.number, "/v1/internal/erasures",
+                                  storage::encode_row(scope), erasure_step_seconds);
+      const std::optional<Bytes> answer = co_await std::move(posting);
+      std::vector<LaneId> lanes;
+      if (!answer || !decode_fields(*answer, lanes)) continue;
       for (const LaneId lane : lanes) {
         if (lane < erased.size()) erased.set(lane);
       }

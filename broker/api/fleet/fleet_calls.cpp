@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/fleet/fleet_answers.hpp"
+#include "broker/api/query/all_nodes.hpp"
 #include "broker/api/query/control.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
@@ -18,18 +19,11 @@ constexpr std::size_t lanes_per_count = 32, ids_per_lookup = 2'000;
 constexpr std::uint64_t fleet_call_seconds = 10;
 
 awaitable<std::optional<Json>> call_peer(Control* control, std::uint16_t node, Bytes body) {
-  if (node == Control::no_leader) co_return std::nullopt;
-  HttpRequest request;
-  request.method = "POST";
-  request.target = "/v1/internal/fleet";
-  request.body = std::move(body);
-  request.abandoned = [patience = Patience{request, fleet_call_seconds}] {
-    return patience.over();
-  };
-  auto passing = control->pass_on(node, std::move(request));
-  const std::optional<HttpResponse> response = co_await std::move(passing);
-  if (!response || response->status != 200) co_return std::nullopt;
-  co_return parse_json(response->body);
+  auto posting =
+      post_to_peer(control, node, "/v1/internal/fleet", std::move(body), fleet_call_seconds);
+  const std::optional<Bytes> answer = co_await std::move(posting);
+  if (!answer) co_return std::nullopt;
+  co_return parse_json(*answer);
 }
 
 awaitable<std::optional<Json>> call_node(Control* control, std::uint16_t node, Json call) {

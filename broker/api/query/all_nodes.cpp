@@ -100,6 +100,20 @@ awaitable<OtherNodes> ask_others(Control* control, Bytes target, const char* met
   co_return others;
 }
 
+awaitable<std::optional<Bytes>> post_to_peer(Control* control, std::uint16_t node, Bytes target,
+                                             Bytes body, std::uint64_t seconds) {
+  if (node == Control::no_leader) co_return std::nullopt;
+  HttpRequest request;
+  request.method = "POST";
+  request.target = std::move(target);
+  request.body = std::move(body);
+  request.abandoned = [patience = Patience{request, seconds}] { return patience.over(); };
+  auto passing = control->pass_on(node, std::move(request));
+  std::optional<HttpResponse> response = co_await std::move(passing);
+  if (!response || response->status != 200) co_return std::nullopt;
+  co_return std::move(response->body);
+}
+
 awaitable<void> await_fresh_status(Control* control) {
   const std::optional<ReplicationStatus> first = control->replication();
   while (first && control->replication().value_or(*first).counts.ticks < first->counts.ticks + 2) {

@@ -27,6 +27,11 @@ struct OtherNodes {
 // asked.
 awaitable<OtherNodes> ask_others(Control* control, Bytes target, const char* method = "GET");
 
+// Returns the body of the response. Returns nothing unless the node responds in time with status
+// 200.
+awaitable<std::optional<Bytes>> post_to_peer(Control* control, std::uint16_t node, Bytes target,
+                                             Bytes body, std::uint64_t seconds);
+
 // Waits until Control::replication() reflects everything that happened before the call.
 awaitable<void> await_fresh_status(Control* control);
 
