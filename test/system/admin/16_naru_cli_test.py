@@ -218,6 +218,7 @@ def test_errors_say_what_to_do(naru, own_broker):
 
 def test_help_and_version(naru):
     assert "naru pub" in naru.run("--help")
+    assert "explain" not in naru.run("config", "--help")
     assert re.fullmatch(r"naru [0-9.]+ \([0-9a-f]{8,}(-dirty)?\)\n", naru.run("--version"))
     for command in "status", "clients", "pub", "sub", "cmd", "stream":
         assert "Example" in naru.run(command, "--help")

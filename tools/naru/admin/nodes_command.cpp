@@ -32,7 +32,7 @@ Outcome run_forget(const Invocation& invocation, const std::string& number, bool
   return ExitCode::done;
 }
 
-Outcome run_nodes(const Invocation& invocation) {
+Outcome run_nodes(const Invocation& invocation, bool is_wide) {
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto nodes = broker->get("/v1/nodes");
@@ -41,7 +41,7 @@ Outcome run_nodes(const Invocation& invocation) {
   if (shape == Shape::json) {
     print_json(*nodes);
   } else {
-    print(nodes_text(*nodes, shape));
+    print(nodes_text(*nodes, shape, is_wide));
     print_cluster_notice(*nodes);
   }
   return ExitCode::done;
@@ -61,10 +61,13 @@ void add_nodes_command(CLI::App& app, Invocation& invocation) {
   const auto is_forced = std::make_shared<bool>(false);
   command->add_flag("--force", *is_forced,
                     "Remove the node even if the cluster or a lane has no majority without it");
+  const auto is_wide = std::make_shared<bool>(false);
+  command->add_flag("--wide", *is_wide, "Print each node's name and version in a pipe too");
   command->footer("Example: naru nodes");
-  command->callback([&invocation, number, is_forced] {
-    invocation.run = [&invocation, number, is_forced] {
-      return number->empty() ? run_nodes(invocation) : run_forget(invocation, *number, *is_forced);
+  command->callback([&invocation, number, is_forced, is_wide] {
+    invocation.run = [&invocation, number, is_forced, is_wide] {
+      return number->empty() ? run_nodes(invocation, *is_wide)
+                             : run_forget(invocation, *number, *is_forced);
     };
   });
 }

@@ -30,7 +30,7 @@ void print_cluster_notice(const Json& answer) {
   if (notice.is_string()) print_error(cell(notice));
 }
 
-std::string nodes_text(const Json& answer, Shape shape) {
+std::string nodes_text(const Json& answer, Shape shape, bool is_wide) {
   const Json nodes = find_member(answer, "nodes");
   std::string problems;
   for (const Json& problem : find_member(answer, "problems")) problems += cell(problem) + "\n";
@@ -45,7 +45,9 @@ std::string nodes_text(const Json& answer, Shape shape) {
   std::vector<std::string> details;
   for (const auto& [head, field] : {std::pair{"NAME", "name"}, std::pair{"VERSION", "version"}}) {
     const auto has_field = [key = field](const Json& node) { return node.contains(key); };
-    if (shape == Shape::tabs || std::none_of(nodes.begin(), nodes.end(), has_field)) continue;
+    const bool is_default =
+        shape != Shape::tabs && std::any_of(nodes.begin(), nodes.end(), has_field);
+    if (!is_default && !is_wide) continue;
     heads.emplace_back(head);
     details.emplace_back(field);
   }

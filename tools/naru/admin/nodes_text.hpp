@@ -12,8 +12,9 @@
 
 namespace naru::tools {
 
+// With `is_wide`, each member's line ends with its name and version in either shape.
 // REQUIRES: shape is not json.
-std::string nodes_text(const Json& answer, Shape shape);
+std::string nodes_text(const Json& answer, Shape shape, bool is_wide = false);
 // A sentence for each member that came when all lanes had a home. Empty: there is none.
 std::string laneless_text(const Json& answer);
 

@@ -161,8 +161,7 @@ CLI::App* add_on_file(CLI::App& config, Invocation& invocation, const char* name
 }  // namespace
 
 void add_config_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* config =
-      app.add_subcommand("config", "Check, print, explain and reload configurations");
+  CLI::App* config = app.add_subcommand("config", "Check, print and reload configurations");
   config->require_subcommand(1);
   config->fallthrough();
   config->footer("Example: naru config check /etc/naru/naru.conf && naru config reload");

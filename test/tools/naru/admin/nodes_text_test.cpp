@@ -48,6 +48,14 @@ TEST_CASE("Who joined when all lanes had a home is said to have none", "[tools][
   CHECK(laneless_text(late).empty());
 }
 
+TEST_CASE("A pipe gets names and versions only on request", "[tools][cluster]") {
+  Json known = answer();
+  known["nodes"][0]["version"] = "0.3.0";
+  CHECK(nodes_text(known, Shape::tabs) == nodes_text(answer(), Shape::tabs));
+  CHECK(nodes_text(known, Shape::tabs, true)
+            .starts_with("1\t10.0.0.1:7883\tself\t-\t86\t-\t0.3.0\n"));
+}
+
 TEST_CASE("A node without a cluster says so", "[tools][cluster]") {
   CHECK(nodes_text(Json::parse(R"({"nodes":[],"problems":[]})"), Shape::tabs) ==
         "this node belongs to no cluster\n");
