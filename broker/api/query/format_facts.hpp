@@ -15,6 +15,7 @@ struct FormatFacts {
   FormatVersion highest = format_version_max;  // This node's max_format_version.
   // The members that run an earlier release, have a lower max_format_version or do not answer.
   std::vector<std::uint16_t> held_by{};
+  bool has_asked = false;  // Set once the members have been asked. Until then held_by is empty.
 };
 
 }  // namespace naru::broker

@@ -44,6 +44,18 @@ void add_replica_facts(Json& node, const ReplicationStatus& status) {
   node["draining"] = role.is_draining;
 }
 
+// Just after a start, no other member has answered yet.
+std::vector<std::uint16_t> list_format_holders(const FormatFacts& format,
+                                               const std::vector<MemberFacts>& members) {
+  if (format.has_asked || format.version == format_version_max) return format.held_by;
+  std::vector<std::uint16_t> holders;
+  for (const MemberFacts& member : members) {
+    if (member.state != "self" || format.highest <= format.version)
+      holders.push_back(member.number);
+  }
+  return holders;
+}
+
 }  // namespace
 
 Json cluster_json(Control& control) {
@@ -94,7 +106,7 @@ Answer list_nodes(Call call) {
     const FormatFacts format = call.control->format();
     json["format_version"] = format.version;
     json["max_format_version"] = format.highest;
-    json["format_held_by"] = format.held_by;
+    json["format_held_by"] = list_format_holders(format, call.control->members());
     json["own_problems"] = call.control->own_problems();
     json["cluster"] = cluster_json(*call.control);
   }

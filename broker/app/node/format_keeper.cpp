@@ -80,6 +80,7 @@ awaitable<void> FormatKeeper::ask_members(Control* control) {
   }
   if (others.empty()) cluster_->raise_format(common, std::move(supporters));
   facts_.held_by = std::move(others);
+  facts_.has_asked = !members.empty();
 }
 
 // The file `cluster` has the version already, so an earlier release cannot start meanwhile.

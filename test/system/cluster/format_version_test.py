@@ -1,7 +1,7 @@
 """The format version rises when every node supports it, and never falls."""
 import pytest
 
-from cluster_actions import await_format, number_of
+from cluster_actions import await_format, naru, number_of
 from narud_server import wait_until
 
 HELD = "max_format_version 2"
@@ -43,9 +43,13 @@ def test_one_member_holds_the_cluster_back(start_cluster, is_replicated):
     for node in nodes:
         await_held_by(node, numbers[0])
         expect_held_back(node)
+    own = next(each for each in second.get("/v1/nodes")["nodes"] if each["state"] == "self")
+    assert own["version"] not in naru(second, "nodes")
+    assert f"\t{own['version']}\n" in naru(second, "nodes", "--wide")
 
     absent.terminate()  # It could return with an earlier release.
     restart_with(holder, "")
+    assert numbers[2] in holder.get("/v1/nodes")["format_held_by"]
     await_held_by(second, numbers[2])
     assert second.status()["format_version"] == 2
     absent.start()
