@@ -7,11 +7,11 @@
 #include <set>
 
 #include "broker/api/query/ask.hpp"
+#include "broker/api/query/stream_start.hpp"
 #include "broker/history/sample_reader.hpp"
 #include "broker/http/json_text.hpp"
 #include "broker/session/shard_core.hpp"
-#include "storage/tables/schema.hpp"
-#include "storage/tables/stream_packs.hpp"
+#include "storage/tables/stream_scan.hpp"
 
 namespace naru::broker {
 namespace {
@@ -40,10 +40,11 @@ Bytes restore_record(storage::StreamRow& row, BytesView stored_in, const RuleSet
 struct LateScan {
   storage::ErasureScope scope;
   storage::ErasedStream found;
-  std::uint64_t next = 0;
+  StreamStart start;
   RuleSnapshot rules;
   std::set<Bytes> event_streams;
   std::map<Bytes, SampleReader> readers{};  // By stream.
+  std::uint64_t next = 0;                   // 0 before the first step.
 
   bool is_late(storage::StreamRow& row) {
     storage::MessageView message;
@@ -67,22 +68,15 @@ struct LateScan {
   }
 
   Result<void> step(const storage::KvStore& store) {
-    constexpr std::size_t step_bytes = std::size_t{1} << 20;
-    const LaneId lane = cluster::lane_of(scope.device);
-    const auto rows =
-        store.scan(storage::Family::stream, storage::stream_key(lane, found.name, next),
-                   storage::stream_key(lane, found.name, found.end));
-    storage::StreamRow row;
-    for (std::size_t bytes = 0; rows->valid(); rows->next()) {
-      const auto key = storage::StreamRecordKey::parse(rows->key());
-      if (!key) continue;
-      next = key->offset;
-      if (bytes > step_bytes) return {};
-      bytes += rows->key().size() + rows->value().size();
-      if (storage::decode_row(rows->value(), row) && is_late(row)) found.offsets.push_back(next);
-    }
-    next = found.end;
-    return rows->status();
+    if (next == 0) next = start.find(store, found.name);
+    const auto collect = [&](std::uint64_t offset, storage::StreamRow& row) {
+      if (is_late(row)) found.offsets.push_back(offset);
+    };
+    const auto reached = storage::scan_stream_step(
+        store, {cluster::lane_of(scope.device), found.name, next}, found.end, collect);
+    if (!reached) return reached.error();
+    next = *reached;
+    return {};
   }
 };
 
@@ -96,7 +90,7 @@ LateScans plan_late_scans(ShardCore& core, const storage::ErasureScope& scope) {
     scans.push_back(std::make_shared<LateScan>(
         LateScan{scope,
                  {name, stream.end()},
-                 stream.seek(scope.to),
+                 {cluster::lane_of(scope.device), stream, scope.to},
                  settings.rules,
                  {settings.fleet.streams.alerts, settings.fleet.streams.trips}}));
   }
