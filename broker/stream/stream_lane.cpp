@@ -75,6 +75,7 @@ void StreamLane::apply(Place place, BytesView key, std::size_t message_bytes,
   sequence.reserved = std::max(sequence.reserved, sequence.applied);
   sequence.last = place.offset;
   bytes_ += key.size() + message_bytes;
+  runs_.add(place.offset, received_at);
   if (times_.empty()) return times_.push_back({place.offset, received_at});
   const WallMillis last = times_.back().received_at;
   const WallMillis apart = received_at > last ? received_at - last : last - received_at;
@@ -84,6 +85,7 @@ void StreamLane::apply(Place place, BytesView key, std::size_t message_bytes,
 void StreamLane::apply(const storage::StreamTrimmed& trim) {
   const std::uint64_t before = records();
   first_ = std::max(first_, trim.first_offset);
+  runs_.trim(first_);
   if (before != 0) bytes_ = bytes_ / before * records();
   while (times_.size() > 1 && times_[1].offset <= first_) times_.pop_front();
 }
@@ -91,6 +93,7 @@ void StreamLane::apply(const storage::StreamTrimmed& trim) {
 void StreamLane::apply(const storage::StreamMarked& mark) {
   marked_ = std::max(marked_, mark.offset);
   first_ = std::max(first_, mark.first_offset);
+  runs_.trim(first_);
   forgotten_sequence_ = std::max(forgotten_sequence_, mark.forgotten_sequence);
   if (mark.forgotten_before != 0) {
     erase_if(keys_, [&](const auto& key) { return key.second.is_gone(mark.forgotten_before); });
@@ -114,6 +117,10 @@ void StreamLane::load_first(std::uint64_t offset, WallMillis received_at) {
 
 void StreamLane::load_marked(std::uint64_t offset, WallMillis received_at) {
   unmarked_end_ = offset;
+  runs_.add(offset, received_at);
+  // The time mark dates all records before it, and the marked record can be a redriven one.
+  for (const storage::TimeRun& run : runs_.closed())
+    received_at = std::max(received_at, run.newest);
   if (times_.empty() || times_.back().offset < offset) times_.push_back({offset, received_at});
 }
 
@@ -124,8 +131,11 @@ void StreamLane::date(std::uint64_t offset, StoreMillis appended_at) {
 }
 
 void StreamLane::date_loaded(const std::function<StoreMillis(WallMillis)>& store_time) {
+  StoreMillis previous = 0;  // No record was appended before its predecessor.
   for (TimeMark& mark : times_) {
-    if (mark.appended_at == undated) mark.appended_at = store_time(mark.received_at);
+    if (mark.appended_at == undated)
+      mark.appended_at = std::max(previous, store_time(mark.received_at));
+    previous = mark.appended_at;
   }
 }
 

@@ -15,6 +15,7 @@
 #include "broker/routing/filter_index.hpp"
 #include "broker/stream/age_tally.hpp"
 #include "broker/stream/offset_gaps.hpp"
+#include "broker/stream/time_runs.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/tables/records.hpp"
 
@@ -48,6 +49,7 @@ class StreamLane {
   void apply(Place place, BytesView key, std::size_t message_bytes, WallMillis received_at);
   void apply(const storage::StreamTrimmed& trim);
   void apply(const storage::StreamMarked& mark);
+  void apply(const storage::TimeRunsPut& stored) { runs_.load(stored.runs); }
   void apply(OffsetGaps gaps);
 
   // When a record was appended, which is what retention goes by. Undated ones stay.
@@ -66,6 +68,7 @@ class StreamLane {
   std::uint64_t reserved_end() const { return reserved_ + 1; }  // With uncommitted records.
   std::uint64_t records() const { return gaps_.count(first_, applied_ + 1); }
   const OffsetGaps& gaps() const { return gaps_; }
+  const TimeRuns& runs() const { return runs_; }
   std::uint64_t bytes() const { return bytes_; }  // About.
   std::uint64_t marked() const { return marked_; }
 
@@ -112,6 +115,7 @@ class StreamLane {
 
   TextMap<Sequence> keys_;
   std::deque<TimeMark> times_;
+  TimeRuns runs_;
   std::uint64_t first_ = 1;
   std::uint64_t reserved_first_ = 0;
   OffsetGaps gaps_;

@@ -59,6 +59,9 @@ std::optional<Body> stream_body(ByteReader key, BytesView value) {
   if (tag == 'm') {
     StreamMarked body;
     if (decode_row(value, body)) return body;
+  } else if (tag == 'o') {
+    TimeRunsPut body;
+    if (decode_row(value, body)) return body;
   } else if (tag == 'p') {
     PacePut body{stream, Bytes{key.rest()}, {}};
     if (decode_row(value, body.row)) return body;

@@ -34,7 +34,7 @@ using Body = std::variant<SessionPut, SessionErased, FiltersPut, FiltersErased, 
                           OutboxPut, OutboxReleased, OutboxErased, OriginForgotten, CommandPut,
                           CommandErased, StreamAppended, StreamTrimmed, StreamMarked, ConsumerPut,
                           DelayedPut, DelayedPutAs, CommandPutIn, PacePut, PacePassed, DevicePut,
-                          StatesChanged, StatesCompacted, StreamsErased>;
+                          StatesChanged, StatesCompacted, StreamsErased, TimeRunsPut>;
 
 // Origin and stamp of a record are those of the message it carries, encoded inside it.
 struct Record {

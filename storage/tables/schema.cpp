@@ -101,6 +101,9 @@ struct RowWriter {
   void operator()(const StreamMarked& body) const {
     unit.rows.put(Family::stream, stream_mark_key(head.lane, body.stream), encode_row(body));
   }
+  void operator()(const TimeRunsPut& body) const {
+    unit.rows.put(Family::stream, time_runs_key(head.lane, body.stream), encode_row(body));
+  }
   void operator()(const StreamsErased& body) const {
     unit.rows.put(Family::stream, erasure_key(head.lane, 0), encode_row(StreamsErased{}));
     if (body.id != 0)
@@ -255,6 +258,10 @@ Bytes stream_key(std::uint16_t lane, BytesView stream, std::uint64_t offset) {
 
 Bytes stream_mark_key(std::uint16_t lane, BytesView stream) {
   return stream_prefix(lane, stream) + 'm';
+}
+
+Bytes time_runs_key(std::uint16_t lane, BytesView stream) {
+  return stream_prefix(lane, stream) + 'o';
 }
 
 Bytes consumer_key(std::uint16_t lane, BytesView stream, BytesView consumer) {

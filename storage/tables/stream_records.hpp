@@ -69,6 +69,27 @@ struct StreamMarked {
     a(stream, offset, first_offset, keys, forgotten_before, forgotten_sequence);
   }
 };
+// Consecutive records, after which the time of receipt steps back. The run begins where the
+// previous one ends.
+struct TimeRun {
+  std::uint64_t end = 0;
+  std::uint64_t newest = 0;  // The latest time of receipt.
+  bool is_sorted = true;     // Cleared when runs are merged.
+  template <class Archive>
+  void fields(Archive& a) {
+    a(end, newest, is_sorted);
+  }
+};
+// Precedes a StreamMarked, because a start does not read the marked records. Needs
+// device_records_version.
+struct TimeRunsPut {
+  Bytes stream;
+  std::vector<TimeRun> runs;
+  template <class Archive>
+  void fields(Archive& a) {
+    a(stream, runs);
+  }
+};
 struct ConsumerPut {
   Bytes stream;
   Bytes consumer;

@@ -54,6 +54,13 @@ void LaneStreams::failed(const storage::Record& record, const MessageRef& messag
   arrived_.erase(name_of(message->view().origin, record.head.lane, body.stream, rule));
 }
 
+void LaneStreams::add_mark(LaneState& lane, StreamMarked mark, UnitDraft& unit) {
+  const std::vector<TimeRun>& runs = lane.stream(mark.stream).runs().closed();
+  if (!runs.empty() && context_.settings.cluster.is_above_base_format())
+    unit.add(lane, TimeRunsPut{mark.stream, runs});
+  unit.add(lane, std::move(mark));
+}
+
 // Where there are too many, those without a record make room.
 bool LaneStreams::has_no_key_left(LaneState& lane, BytesView name, BytesView key, UnitDraft& unit) {
   const auto most = context_.settings.stream_keys.find(name);
@@ -63,7 +70,7 @@ bool LaneStreams::has_no_key_left(LaneState& lane, BytesView name, BytesView key
   if (has_room || stream.knows(key)) return false;
   auto mark = stream.forget_keys(name, lane.markable(name));
   if (!mark) return true;
-  unit.add(lane, std::move(*mark));
+  add_mark(lane, std::move(*mark), unit);
   return false;
 }
 
@@ -156,7 +163,7 @@ void LaneStreams::appended(LaneState& lane, const StreamAppended& record) {
   const std::uint64_t enough = stream.marked() + mark_every;
   if (record.offset < enough || lane.markable(record.stream) < enough) return;
   UnitDraft unit{context_.units};
-  unit.add(lane, stream.mark(record.stream, lane.markable(record.stream)));
+  add_mark(lane, stream.mark(record.stream, lane.markable(record.stream)), unit);
   unit.submit(false);
 }
 
@@ -188,7 +195,7 @@ void LaneStreams::trim(LaneState& lane, BytesView stream, std::uint64_t point, U
   if (point <= known.first()) return;
   unit.add(lane, StreamTrimmed{Bytes{stream}, point});
   known.reserve_trim(point);
-  unit.add(lane, known.mark(stream, most));
+  add_mark(lane, known.mark(stream, most), unit);
 }
 
 bool LaneStreams::clear(BytesView stream, std::uint64_t request) {
@@ -206,7 +213,7 @@ void LaneStreams::mark_all() {
     UnitDraft unit{context_.units};
     for (const auto& [name, stream] : lane.streams()) {
       const std::uint64_t most = lane.markable(name);
-      if (most > stream.marked()) unit.add(lane, stream.mark(name, most));
+      if (most > stream.marked()) add_mark(lane, stream.mark(name, most), unit);
     }
     unit.submit(true);
   });

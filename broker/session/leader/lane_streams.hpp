@@ -73,7 +73,8 @@ class LaneStreams {
   using Arrivals = RecentMap<Name, std::uint64_t>;
   static constexpr std::size_t arrived_most = 32'768;
   Name name_of(const storage::Origin& origin, LaneId lane, BytesView stream, BytesView rule);
-  static void trim(LaneState& lane, BytesView stream, std::uint64_t point, UnitDraft& unit);
+  void add_mark(LaneState& lane, storage::StreamMarked mark, UnitDraft& unit);
+  void trim(LaneState& lane, BytesView stream, std::uint64_t point, UnitDraft& unit);
   bool has_arrived(LaneState& lane, const hop::StreamAppend& append);
   bool has_no_key_left(LaneState& lane, BytesView name, BytesView key, UnitDraft& unit);
 

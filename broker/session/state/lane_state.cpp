@@ -149,6 +149,7 @@ struct LaneState::Applier {
   }
   void operator()(const StreamTrimmed& body) const { lane.stream(body.stream).apply(body); }
   void operator()(const StreamMarked& body) const { lane.stream(body.stream).apply(body); }
+  void operator()(const TimeRunsPut& body) const { lane.stream(body.stream).apply(body); }
   void operator()(const StreamsErased&) const {}  // ErasingStore follows its rows.
   void operator()(const ConsumerPut& body) const {
     lane.load_consumer(body.stream, body.consumer, body.cursor);

@@ -349,6 +349,9 @@ class Loader {
     if (!read) return read;
     if (read = load_paces(lane, name); !read) return read;
     StreamLane& stream = lane.stream(name);
+    const auto runs = store_.get(Family::stream, time_runs_key(lane_id, name));
+    if (!runs) return runs.error();
+    if (TimeRunsPut row; *runs && decode_row(**runs, row)) stream.apply(row);
     StreamMarked mark;
     const auto marked = store_.get(Family::stream, stream_mark_key(lane_id, name));
     if (!marked) return marked.error();

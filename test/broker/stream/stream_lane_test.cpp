@@ -148,6 +148,24 @@ TEST_CASE("What a mark stands for at a start is not as old as the oldest record"
   CHECK(lane.trim_point(hour + 3 * minute) == lane.end());
 }
 
+TEST_CASE("After a start, a redriven record does not expire newer ones", "[stream]") {
+  const std::vector<WallMillis> times{wall, wall + hour, wall + minute};
+  StreamLane before, lane;
+  for (std::uint64_t i = 1; i <= 3; ++i) before.apply(record(i, "a", i), times[i - 1]);
+  const auto marked = GENERATE(as<std::uint64_t>{}, 1, 2, 3);
+  lane.apply(storage::TimeRunsPut{"s", before.runs().closed()});
+  lane.load_first(1, wall);
+  lane.apply(before.mark("s", marked));
+  lane.load_marked(marked, times[marked - 1]);
+  for (std::uint64_t i = marked + 1; i <= 3; ++i) lane.apply(record(i, "a", i), times[i - 1]);
+  lane.date_loaded([](WallMillis received_at) { return received_at - wall; });
+  CHECK(lane.trim_point(hour) <= 2);
+  CHECK(lane.trim_point(2 * hour) == lane.end());
+  CHECK(lane.runs().closed().size() == 1);
+  lane.apply(storage::StreamTrimmed{"s", 3});
+  CHECK(lane.runs().closed().empty());
+}
+
 TEST_CASE("What was not read has the size of what was, and goes with what is trimmed", "[stream]") {
   StreamLane lane;
   lane.load_first(11, wall);

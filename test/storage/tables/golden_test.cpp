@@ -157,6 +157,7 @@ void check_keys() {
       {"stream_prefix", "key stream", stream_prefix(0x1f, "tele")},
       {"stream_key", "key stream record", stream_key(0x1f, "tele", number)},
       {"stream_mark_key", "key stream mark", stream_mark_key(0x1f, "tele")},
+      {"time_runs_key", "key time runs", time_runs_key(0x1f, "t")},
       {"consumer_key", "key consumer", consumer_key(0x1f, "tele", "me")},
       {"pace_key", "key pace", pace_key(0x1f, "tele", "car")},
       {"pace_next_key", "key pace next", pace_next_key(0x1f, "tele", "car")},

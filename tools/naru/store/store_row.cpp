@@ -275,6 +275,13 @@ bool read_stream(const RowView& row, Json& out, About& about) {
     out["keys"] = mark.keys.size();
     return true;
   }
+  if (tag == 'o') {
+    storage::TimeRunsPut stored;
+    out["kind"] = "time_runs";
+    if (!storage::decode_row(row.value, stored)) return false;
+    out["runs"] = stored.runs.size();
+    return true;
+  }
   if (tag == 'p' || tag == 'q') {
     storage::PaceRow pace;
     out["kind"] = "pace";

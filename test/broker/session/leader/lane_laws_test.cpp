@@ -63,6 +63,7 @@ TEST_CASE("A busy node commits records of every kind", "[laws]") {
   }
   for (std::size_t kind = 0; kind < kinds.size(); ++kind) {
     if (kind == Body{storage::StreamsErased{}}.index()) continue;  // It changes no LaneState.
+    if (kind == Body{storage::TimeRunsPut{}}.index()) continue;    // It repeats derived state.
     INFO("kind " << kind << " of storage::Body");
     CHECK(kinds[kind] > 0);
   }
