@@ -26,10 +26,10 @@ SinkLink::SinkLink(SinkHost& host, Plan plan, Rng rng)
       plan_(std::move(plan)),
       core_(plan_.settings, rng),
       letters_("sink_dead_letter", "sink", plan_.identity.name) {
-  facts_.name = plan_.identity.name;
-  facts_.kind = plan_.kind;
-  facts_.stream = plan_.identity.stream;
-  facts_.target = plan_.target;
+  shared_.facts.name = plan_.identity.name;
+  shared_.facts.kind = plan_.kind;
+  shared_.facts.stream = plan_.identity.stream;
+  shared_.facts.target = plan_.target;
   if (plan_.make_former) make_fence(rng.fork());
 }
 
@@ -120,19 +120,30 @@ void SinkLink::set_paused(bool paused) {
 // ---- what the core asks for --------------------------------------------------------------------
 
 void SinkLink::turn() {
+  bool is_reading_ahead = false;
   while (auto action = core_.next(host_.now())) {
+    const auto* const read = std::get_if<SinkCore::Read>(&*action);
+    is_reading_ahead = read != nullptr && !read_ahead(read->lane);
+    if (is_reading_ahead) break;
     std::visit([this](auto& each) { perform(each); }, *action);
   }
   if (target_ && core_.wants_flush()) target_->flush();
   if (!stopping_) tell_state();
   keep_facts();
-  arm_timer();
+  arm_timer(is_reading_ahead ? host_.now() : core_.next_deadline());
   end_if_at_rest();
+}
+
+bool SinkLink::read_ahead(LaneId lane) {
+  const Result<bool> is_done = filter_.read_ahead(host_.store(), lane);
+  if (!is_done) core_.on_failed("the store cannot be read", host_.now());
+  return is_done && *is_done;
 }
 
 void SinkLink::perform(SinkCore::Look) {
   host_.look_at_lanes(plan_.identity, [this](std::vector<SinkLane> lanes) {
     asio::post(context_, [this, lanes = std::move(lanes)]() mutable {
+      filter_.on_lanes(lanes);
       if (fence_) fence_->screen(lanes);
       core_.on_looked(lanes, host_.now());
       if (target_) target_->on_lanes(lanes);
@@ -157,8 +168,7 @@ void SinkLink::perform(const SinkCore::Read& read) {
     const SinkPlace place{read.lane, number.u64(), core_.rewind_of(read)};
     storage::StreamRow row;
     std::vector<SinkRecord> records;
-    if (storage::decode_row(at->value(), row) &&
-        is_for_sink(static_cast<StreamNote>(row.note), row.note_text, plan_.identity.name))
+    if (storage::decode_row(at->value(), row) && filter_.should_send(place, row))
       records = plan_.records.of(row);
     if (!core_.take(place, parcel_of(records), host_.now())) break;
     for (const SinkRecord& each : records) target_->send(place, each);
@@ -217,20 +227,20 @@ void SinkLink::tell_state() {
 }
 
 void SinkLink::keep_facts() {
-  const std::lock_guard lock{facts_mutex_};
-  facts_.state = core_.state();
-  state_since_ = core_.since();
-  facts_.last_error = core_.last_error();
-  facts_.lag = core_.lag();
-  facts_.counters = core_.counters();
-  facts_.lost_in_state = core_.lost_in_state();
+  const std::lock_guard lock{shared_.mutex};
+  shared_.facts.state = core_.state();
+  shared_.state_since = core_.since();
+  shared_.facts.last_error = core_.last_error();
+  shared_.facts.lag = core_.lag();
+  shared_.facts.counters = core_.counters();
+  shared_.facts.lost_in_state = core_.lost_in_state();
 }
 
 SinkFacts SinkLink::facts() const {
-  const std::lock_guard lock{facts_mutex_};
-  SinkFacts facts = facts_;
+  const std::lock_guard lock{shared_.mutex};
+  SinkFacts facts = shared_.facts;
   const Instant now = host_.now(), beat = beat_;
-  Instant since = state_since_;
+  Instant since = shared_.state_since;
   if (now - beat > hangs_after) {  // A file system that is away does that.
     facts.state = SinkCore::State::stalled;
     facts.last_error = "the target is hung";
@@ -240,8 +250,7 @@ SinkFacts SinkLink::facts() const {
   return facts;
 }
 
-void SinkLink::arm_timer() {
-  const Instant at = core_.next_deadline();
+void SinkLink::arm_timer(Instant at) {
   if (at == Instant::never()) return;
   timer_.expires_after(std::max(Duration{0}, at - host_.now()));
   timer_.async_wait([this](const boost::system::error_code& error) {

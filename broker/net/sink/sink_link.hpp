@@ -18,6 +18,7 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 
+#include "broker/connector/resend_filter.hpp"
 #include "broker/connector/sink_facts.hpp"
 #include "broker/net/sink/letter_log.hpp"
 #include "broker/net/sink/sink_target.hpp"
@@ -91,6 +92,8 @@ class SinkLink final : public SinkTargetOwner {
   void make_fence(Rng rng);
   void beat();
   void turn();
+  // Returns false if the lane cannot be read yet. The core then repeats its Read.
+  bool read_ahead(LaneId lane);
   void perform(SinkCore::Look);
   void perform(const SinkCore::Open& open);
   void perform(SinkCore::Close) { target_.reset(); }
@@ -99,7 +102,7 @@ class SinkLink final : public SinkTargetOwner {
   void perform(const SinkCore::Bury& bury);
   void tell_state();
   void keep_facts();
-  void arm_timer();
+  void arm_timer(Instant at);
   void end_if_at_rest();
 
   SinkHost& host_;
@@ -108,6 +111,7 @@ class SinkLink final : public SinkTargetOwner {
   boost::asio::steady_timer timer_{context_}, stop_timer_{context_}, beat_timer_{context_};
   bool stopping_ = false;
   SinkCore core_;
+  ResendFilter filter_{plan_.identity.stream, plan_.identity.name};
   LetterLog letters_;
   std::unique_ptr<SinkTarget> target_;
   std::optional<WriterFence> fence_;
@@ -117,9 +121,11 @@ class SinkLink final : public SinkTargetOwner {
   } logged_;
   std::atomic<bool> awake_{false};  // It has been told that there is news.
   std::atomic<Instant> beat_{};     // When its thread was last free.
-  mutable std::mutex facts_mutex_;
-  SinkFacts facts_;
-  Instant state_since_{};
+  struct Shared {
+    mutable std::mutex mutex;
+    SinkFacts facts;
+    Instant state_since{};
+  } shared_;
   std::promise<void> ended_;
   std::thread thread_;
 };
