@@ -108,6 +108,26 @@ Answer set_paused(Call call, bool paused) {
   co_return reply(answer);
 }
 
+// Returns why the sink cannot deliver its pending records on some node, or an empty string.
+awaitable<Bytes> ask_stall_reason(const Call* call) {
+  std::vector<Json> parts(1);
+  parts[0]["sinks"] = sinks_json(call->control->facts().sinks, call->control->wall());
+  auto asking = ask_others(call->control, "/v1/sinks");
+  const OtherNodes others = co_await std::move(asking);
+  for (const OtherNodes::Told& node : others.told) {
+    if (auto part = parse_json(node.body)) parts.push_back(std::move(*part));
+  }
+  for (const Json& part : parts) {
+    for (const Json& sink : part.at("sinks")) {
+      if (sink.at("name") == call->request.path[2] && sink.at("state") == "stalled" &&
+          sink.at("lag") != 0)
+        co_return "the target responds, but the sink is stalled: " +
+            sink.at("last_error").get<Bytes>();
+    }
+  }
+  co_return Bytes{};
+}
+
 }  // namespace
 
 std::uint64_t lag_seconds(const SinkLag& lag, WallMillis now) {
@@ -166,13 +186,18 @@ Answer list_sinks(Call call) {
 // POST /v1/sinks/NAME/test
 Answer test_sink(Call call) {
   auto testing = call.control->test_sink(call.request.path[2]);
-  const Result<SinkTest> outcome = co_await std::move(testing);
+  Result<SinkTest> outcome = co_await std::move(testing);
   if (!outcome) {
     const Errc code = outcome.error().code;
     co_return refuse(code == Errc::not_found ? 404
                      : code == Errc::busy    ? 409
                                              : 503,
                      outcome.error().text);
+  }
+  if (outcome->is_ok) {  // The test writes no record, so it cannot see that records are rejected.
+    auto asking = ask_stall_reason(&call);
+    Bytes reason = co_await std::move(asking);
+    if (!reason.empty()) *outcome = {false, std::move(reason)};
   }
   const Json answer{
       {"name", call.request.path[2]}, {"ok", outcome->is_ok}, {"detail", outcome->detail}};

@@ -129,7 +129,8 @@ void add_sinks_command(CLI::App& app, Invocation& invocation) {
   add_change(*sinks, invocation, "resume", "Resume delivery from where it was paused");
   add_sink_rewind_command(*sinks, invocation);
   add_change(*sinks, invocation, "test",
-             "Check the target's address, credentials and permissions; exit 1 if one is wrong",
+             "Check the target's address, credentials and permissions; exit 1 if one is wrong or "
+             "the sink is stalled",
              run_sink_test);
   sinks->footer("Example: naru sinks pause main");
   sinks->callback([sinks, &invocation] {
