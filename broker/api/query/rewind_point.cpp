@@ -1,6 +1,7 @@
 // broker/api/query/rewind_point.cpp
 #include "broker/api/query/rewind_point.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "storage/base/byte_reader.hpp"
@@ -41,9 +42,9 @@ struct RewindRange {
     return DatedOffset{end, UINT64_MAX};
   }
 
-  // Redriven dead letters keep their old times, and would send a bisection past the point. So this
-  // probes from the front, ignores a probe that is older than an earlier one, and stays one probe
-  // behind.
+  // Marks from before format version 3 have no runs, and a redriven record would send a bisection
+  // past the point. So this probes from the front, ignores a probe that is older than an earlier
+  // one, and stays one probe behind.
   Result<void> narrow(WallMillis time) {
     constexpr std::uint64_t probes = 32;
     const std::uint64_t stride = size() / probes;
@@ -62,23 +63,41 @@ struct RewindRange {
   }
 };
 
-}  // namespace
-
-Result<RewindPoint> find_rewind_point(const storage::KvStore& store, BytesView stream,
-                                      const SinkLane& lane, WallMillis time) {
+// Returns an offset of a sorted range, before which all records are older than `time`.
+Result<std::uint64_t> skip_older_records(RewindRange range, WallMillis time) {
   constexpr std::uint64_t scanned_records = 1024;
-  RewindRange range{store, stream, lane};
-  const Result<DatedOffset> first = range.scan(lane.first, 0);
-  if (!first) return first.error();
-  if (first->offset == lane.end) return RewindPoint{lane.end, std::nullopt};
+  time -= std::min(time, TimeRuns::error_max);
   for (std::uint64_t before = UINT64_MAX;
        range.size() > scanned_records && range.size() < before;) {
     before = range.size();
     if (const auto narrowed = range.narrow(time); !narrowed) return narrowed.error();
   }
-  const Result<DatedOffset> found = range.scan(range.begin, time);
-  if (!found) return found.error();
-  return RewindPoint{found->offset, first->received_at};
+  return range.begin;
+}
+
+}  // namespace
+
+Result<RewindPoint> find_rewind_point(const storage::KvStore& store, BytesView stream,
+                                      const SinkLane& lane, const TimeRuns& runs, WallMillis time) {
+  RewindRange range{store, stream, lane};
+  const Result<DatedOffset> first = range.scan(lane.first, 0);
+  if (!first) return first.error();
+  if (first->offset == lane.end) return RewindPoint{lane.end, std::nullopt};
+  std::vector<storage::TimeRun> all = runs.closed();
+  all.push_back({lane.end, UINT64_MAX, true});
+  range.end = lane.first;
+  for (const storage::TimeRun& run : all) {
+    range.begin = range.end;
+    range.end = std::clamp(run.end, range.begin, lane.end);
+    if (range.size() == 0 || run.newest < time - std::min(time, TimeRuns::error_max)) continue;
+    Result<std::uint64_t> from = range.begin;
+    if (run.is_sorted) from = skip_older_records(range, time);
+    if (!from) return from.error();
+    const Result<DatedOffset> found = range.scan(*from, time);
+    if (!found) return found.error();
+    if (found->offset < range.end) return RewindPoint{found->offset, first->received_at};
+  }
+  return RewindPoint{lane.end, first->received_at};
 }
 
 }  // namespace naru::broker

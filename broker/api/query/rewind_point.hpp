@@ -2,10 +2,12 @@
 //
 // Finds the record of a lane from which a rewound sink sends again.
 //
-// Reads the store, on its reader thread. Takes time logarithmic in the length of the lane.
+// Reads the store, on its reader thread. Takes logarithmic time in a sorted run, and scans an
+// unsorted one.
 #pragma once
 
 #include "broker/connector/sink_feed.hpp"
+#include "broker/stream/time_runs.hpp"
 #include "storage/kv/kv_store.hpp"
 
 namespace naru::broker {
@@ -17,6 +19,6 @@ struct RewindPoint {
 
 // Returns the first record that was received at `time` or later.
 Result<RewindPoint> find_rewind_point(const storage::KvStore& store, BytesView stream,
-                                      const SinkLane& lane, WallMillis time);
+                                      const SinkLane& lane, const TimeRuns& runs, WallMillis time);
 
 }  // namespace naru::broker

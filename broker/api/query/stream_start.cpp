@@ -12,6 +12,7 @@ StreamStart::StreamStart(LaneId lane, const StreamLane& stream, WallMillis since
                 .first = stream.first(),
                 .end = stream.unmarked_end(),
                 .gaps = stream.gaps()},
+      runs_(stream.runs()),
       by_marks_(stream.seek(since)),
       since_(since) {}
 
@@ -22,7 +23,7 @@ std::optional<std::uint64_t> StreamStart::known() const {
 
 std::uint64_t StreamStart::find(const storage::KvStore& store, BytesView stream) const {
   if (const auto offset = known()) return *offset;
-  const Result<RewindPoint> point = find_rewind_point(store, stream, unmarked_, since_);
+  const Result<RewindPoint> point = find_rewind_point(store, stream, unmarked_, runs_, since_);
   if (!point) return unmarked_.first;
   return point->offset < unmarked_.end ? point->offset : std::max(by_marks_, unmarked_.end);
 }

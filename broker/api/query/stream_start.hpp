@@ -23,6 +23,7 @@ class StreamStart {
 
  private:
   SinkLane unmarked_;
+  TimeRuns runs_;
   std::uint64_t by_marks_ = 1;
   WallMillis since_ = 0;
 };

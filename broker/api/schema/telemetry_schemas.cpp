@@ -252,6 +252,7 @@ constexpr auto telemetry_bodies = std::to_array<BodySchema>({
     to!int The time of receipt from which it sends
     dry_run!bool Whether the records were only counted
     records!int The number of records
+    exact!bool False if the range is so large that `records` is an upper bound
     truncated!bool Whether the stream no longer reaches back to that time
     oldest_at:int The time of the stream's oldest record)"},
   {"SinkSwitch", "A sink was paused or resumed", R"(

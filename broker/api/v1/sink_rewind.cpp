@@ -9,6 +9,7 @@
 
 #include "broker/api/query/all_nodes.hpp"
 #include "broker/api/query/ask.hpp"
+#include "broker/api/query/resend_count.hpp"
 #include "broker/api/query/rewind_point.hpp"
 #include "broker/api/v1/routes.hpp"
 #include "broker/session/leader/lane_streams.hpp"
@@ -27,56 +28,87 @@ struct RewindPass {
 struct RewindTotals {
   std::set<LaneId> lanes;  // That were counted or rewound.
   std::uint64_t records = 0;
+  bool is_exact = true;         // Cleared if `records` includes records that were not read.
+  std::size_t count_steps = 0;  // Of this node only.
   WallMillis oldest = UINT64_MAX;
   bool is_trimmed = false;  // Set if a lane has deleted the record just before its point.
   RewindId highest_id = 0;
 
   Json json() const {
-    return {{"lanes", lanes},
-            {"records", records},
-            {"oldest", oldest},
-            {"trimmed", is_trimmed},
-            {"highest_id", highest_id}};
+    return {{"lanes", lanes},   {"records", records},    {"exact", is_exact},
+            {"oldest", oldest}, {"trimmed", is_trimmed}, {"highest_id", highest_id}};
   }
 
   void add_node(const Json& node) {
     for (const Json& lane : node.at("lanes")) lanes.insert(lane.get<LaneId>());
     records += node.at("records").get<std::uint64_t>();
+    is_exact = is_exact && node.value("exact", false);
     oldest = std::min(oldest, node.at("oldest").get<WallMillis>());
     is_trimmed = is_trimmed || node.at("trimmed").get<bool>();
     highest_id = std::max(highest_id, node.at("highest_id").get<RewindId>());
   }
 
   void add_lane(const SinkLane& lane, const RewindPoint& point) {
-    records += lane.gaps.count(point.offset, start_of(lane));
     oldest = std::min(oldest, point.oldest.value_or(oldest));
     is_trimmed = is_trimmed || (point.offset == lane.first && lane.gaps.count(1, lane.first) != 0);
     highest_id = std::max(highest_id, lane.rewind);
   }
 };
 
-awaitable<std::vector<SinkLane>> ask_rewind_lanes(const RewindPass* pass, std::uint16_t shard) {
-  return ask<std::vector<SinkLane>>(pass->control, shard, [copy = *pass](ShardCore& core) {
-    return core.lanes().streams().sink_lanes(copy.stream, copy.sink);
+struct RewindLane {
+  SinkLane position;
+  TimeRuns runs;
+};
+
+awaitable<std::vector<RewindLane>> ask_rewind_lanes(const RewindPass* pass, std::uint16_t shard) {
+  return ask<std::vector<RewindLane>>(pass->control, shard, [copy = *pass](ShardCore& core) {
+    std::vector<RewindLane> lanes;
+    for (const SinkLane& each : core.lanes().streams().sink_lanes(copy.stream, copy.sink)) {
+      const auto& streams = core.lanes().lane(each.lane).streams();
+      const auto stream = streams.find(copy.stream);
+      lanes.push_back({each, stream != streams.end() ? stream->second.runs() : TimeRuns{}});
+    }
+    return lanes;
   });
+}
+
+// Adds the lane to the totals, and returns the offset to rewind it to.
+awaitable<Result<std::uint64_t>> plan_lane_rewind(const RewindPass* pass, const SinkLane* lane,
+                                                  const TimeRuns* runs, RewindTotals* totals) {
+  // The response must not wait until a large stream has been read.
+  constexpr std::size_t count_steps_max = 512;
+  std::function<Result<RewindPoint>(const storage::KvStore&)> search =
+      [stream = pass->stream, to = pass->to, span = *lane,
+       order = *runs](const storage::KvStore& store) {
+        return find_rewind_point(store, stream, span, order, to);
+      };
+  auto searching = ask_store(pass->control, std::move(search));
+  const Result<RewindPoint> point = co_await std::move(searching);
+  if (!point) co_return point.error();
+  const auto count = std::make_shared<ResendCount>(pass->stream, pass->sink, *lane, point->offset);
+  for (; !count->is_done() && totals->count_steps < count_steps_max; ++totals->count_steps) {
+    auto counting = ask_store<Result<void>>(
+        pass->control, [count](const storage::KvStore& store) { return count->step(store); });
+    const Result<void> counted = co_await std::move(counting);
+    if (!counted) co_return counted.error();
+  }
+  totals->records += count->records();
+  totals->is_exact = totals->is_exact && count->is_done();
+  totals->add_lane(*lane, *point);
+  co_return point->offset;
 }
 
 // A lane that cannot be read or written stays out of `totals->lanes`.
 awaitable<void> rewind_shard(const RewindPass* pass, std::uint16_t shard, RewindTotals* totals) {
   auto asking = ask_rewind_lanes(pass, shard);
-  const std::vector<SinkLane> lanes = co_await std::move(asking);
+  const std::vector<RewindLane> lanes = co_await std::move(asking);
   std::vector<SinkPlace> places;
-  for (const SinkLane& lane : lanes) {
-    std::function<std::optional<RewindPoint>(const storage::KvStore&)> search =
-        [stream = pass->stream, to = pass->to, lane](const storage::KvStore& store) {
-          const Result<RewindPoint> found = find_rewind_point(store, stream, lane, to);
-          return found ? std::optional{*found} : std::nullopt;
-        };
-    auto searching = ask_store(pass->control, std::move(search));
-    const std::optional<RewindPoint> point = co_await std::move(searching);
-    if (!point) continue;
-    totals->add_lane(lane, *point);
-    places.push_back({lane.lane, point->offset, pass->id});
+  for (const RewindLane& each : lanes) {
+    const SinkLane& lane = each.position;
+    auto planning = plan_lane_rewind(pass, &lane, &each.runs, totals);
+    const Result<std::uint64_t> offset = co_await std::move(planning);
+    if (!offset) continue;
+    places.push_back({lane.lane, *offset, pass->id});
     if (pass->id == 0) totals->lanes.insert(lane.lane);
   }
   if (pass->id == 0) co_return;
@@ -88,9 +120,9 @@ awaitable<void> rewind_shard(const RewindPass* pass, std::uint16_t shard, Rewind
   co_await std::move(committing);
   // A commit also succeeds when it skips a lane that has changed its leader.
   auto checking = ask_rewind_lanes(pass, shard);
-  const std::vector<SinkLane> stored = co_await std::move(checking);
-  for (const SinkLane& lane : stored) {
-    if (lane.rewind == pass->id) totals->lanes.insert(lane.lane);
+  const std::vector<RewindLane> stored = co_await std::move(checking);
+  for (const RewindLane& each : stored) {
+    if (each.position.rewind == pass->id) totals->lanes.insert(each.position.lane);
   }
 }
 
@@ -175,11 +207,9 @@ Answer rewind_sink(Call call) {  // NOLINT(performance-unnecessary-value-param):
           503, "some lanes could not store the rewind; repeat it when naru status is green");
     }
   }
-  Json answer{{"name", pass->sink},
-              {"to", pass->to},
-              {"dry_run", *is_dry},
-              {"records", totals.records},
-              {"truncated", is_cut_by_retention(*pass, totals)}};
+  Json answer{{"name", pass->sink},       {"to", pass->to},
+              {"dry_run", *is_dry},       {"records", totals.records},
+              {"exact", totals.is_exact}, {"truncated", is_cut_by_retention(*pass, totals)}};
   if (totals.oldest != UINT64_MAX) answer["oldest_at"] = totals.oldest;
   co_return reply(answer);
 }

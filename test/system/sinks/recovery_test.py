@@ -13,7 +13,8 @@ from kafka_destination import KAFKA_DESTINATIONS
 from narud_server import wait_until
 from replicated_cluster import ReplicatedCluster, await_balance, await_leaders, wipe
 from scripted_http import Response
-from sink_destinations import DESTINATIONS, STREAM, dead_letters, keys_and_numbers, sections
+from sink_destinations import (DESTINATIONS, STREAM, check_sink, dead_letters, keys_and_numbers,
+                               sections)
 
 CARS = [f"car{number}" for number in range(12)]
 SMOKE = {("file", "running"), ("s3", "killed"), ("postgres", "failover")}
@@ -205,10 +206,14 @@ def test_a_webhook_gets_a_new_idempotency_key(scripted, start_broker, join):
     assert len(set(keys)) == 3
 
 
+def await_all_drained(broker):
+    wait_until(lambda: not any(each["lag"] for each in broker.get("/v1/sinks")["sinks"]))
+
+
 def redrive(broker):
     status, done = broker.api("POST", "/v1/streams/dead-letter/redrive", {})
     assert status == 200, done
-    wait_until(lambda: not any(each["lag"] for each in broker.get("/v1/sinks")["sinks"]))
+    await_all_drained(broker)
     return done["taken"], done["dead_letters"]
 
 
@@ -227,6 +232,55 @@ def test_a_redrive_reaches_only_its_sink(split, is_cluster, destination, start_n
     expected = [("a", 7)] * (2 if split else 1)
     assert main.arrived() == other.arrived() == expected
     assert len(broker.records("reports")) == len(expected)
+
+    for name in "main", "main2":
+        for query in "&dry_run=true", "":
+            _, answer = broker.api("POST", f"/v1/sinks/{name}/rewind?to=0{query}")
+            assert (answer["records"], answer["exact"]) == (1, True)
+    await_all_drained(broker)
+    assert main.arrived() == other.arrived() == 2 * expected
+
+
+def test_a_rewind_sends_a_redriven_record_once(destination, start_broker, join):
+    target, devices = destination("http"), Devices(join, "a")
+    broker = start_broker("", target.sections())
+    with target.scripted(lambda request: Response(422)):
+        devices.send(broker, 1)
+        await_drained(broker)
+    after_original = time_after_records(broker)
+    for number in 1, 2:  # The copy is more than one step of the search away.
+        join(broker).publish("report/a", json.dumps({"n": number, "pad": "x" * 600_000}), 1)
+    assert redrive(broker) == (1, 0)
+    for to in "earliest", after_original:
+        pause(broker)
+        assert rewind(broker, to)["records"] == 3
+        broker.crash_and_restart()
+        naru_sinks(broker, "resume", "main")
+        await_drained(broker)
+    assert target.arrived() == 3 * [("a", 1), ("a", 2), ("a", 0)]
+
+
+@pytest.mark.parametrize("is_cluster", [False, pytest.param(True, marks=pytest.mark.long)])
+def test_a_stalled_sink_fails_its_test(is_cluster, destination, start_nodes, join):
+    target = destination("postgres")
+    # With one key, only one node of the cluster stalls.
+    nodes = start_nodes(target.sections("refused_record stall" if is_cluster else ""), is_cluster)
+    broker, devices = nodes[0], Devices(join, "a" if is_cluster else CARS)
+    devices.send(broker, 1)
+    await_drained(broker)
+    pause(broker)
+    target.run("alter table reports add constraint closed check (false) not valid")
+    devices.send(broker, 1)
+    naru_sinks(broker, "resume", "main")
+
+    def names_the_cause(node):
+        code, detail = check_sink(node)
+        return code == 1 and "is stalled" in detail and '"closed"' in detail
+    await_state(broker, "stalled")
+    wait_until(lambda: all(map(names_the_cause, nodes)), 30, "the cause")
+    target.run("alter table reports drop constraint closed")
+    await_drained(broker)
+    wait_until(lambda: check_sink(broker)[0] == 0, 30, "a test that passes")
 
 
 def test_the_dead_letter_of_a_removed_sink_waits_for_it(destination, start_broker, join):

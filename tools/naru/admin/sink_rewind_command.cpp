@@ -37,9 +37,10 @@ Outcome run_sink_rewind(ControlClient& broker, bool json, const RewindOptions& o
     print_json(*answer);
   } else {
     const std::string count = member_cell(*answer, "records");
-    print("sink " + options.sink + ": " + count + (count == "1" ? " record" : " records") +
-          (*to == 0 ? "" : " since " + format_time(*to)) + (options.is_dry ? " would" : " will") +
-          " be sent again\n");
+    const bool is_exact = find_member(*answer, "exact") == true;
+    print("sink " + options.sink + (is_exact ? ": " : ": up to ") + count +
+          (count == "1" ? " record" : " records") + (*to == 0 ? "" : " since " + format_time(*to)) +
+          (options.is_dry ? " would" : " will") + " be sent again\n");
   }
   warn_of_truncation(*answer);
   return ExitCode::done;
