@@ -1,4 +1,4 @@
-// test/broker/api/replication_facts_test.cpp
+// test/broker/api/query/replication_facts_test.cpp
 
 #include "broker/api/query/replication_facts.hpp"
 
@@ -14,6 +14,7 @@ TEST_CASE("Replicas that lack a suspect member are degraded, not rebalancing", "
   }
   ReplicationStatus status;
   status.has_majority = true;
+  status.groups.resize(cluster::lane_count);
   CHECK(cluster_state(members, status) == "rebalancing");
   members[1].state = GENERATE("suspect", "dead");
   CHECK(cluster_state(members, status) == "degraded");
