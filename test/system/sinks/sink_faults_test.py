@@ -50,6 +50,15 @@ def await_error(broker):
     assert "sink main has been stalled" in str(broker.status()["problems"])
 
 
+@contextlib.contextmanager
+def paused(broker):
+    """The sink gets the records at once, however long the devices take to send them."""
+    naru(broker, "sinks", "pause", "main")
+    await_state(broker, "paused")
+    yield
+    naru(broker, "sinks", "resume", "main")
+
+
 def refuses(target, broker, devices):
     with target.refusing():
         devices.send(broker, ROUND)
@@ -81,7 +90,8 @@ def fails_with_200(target, broker, devices):
 def rejects_everything(target, broker, devices):
     """A fault of the target makes no dead letters."""
     with rejecting_all(target) as cause:
-        devices.send(broker, ROUND)
+        with paused(broker):
+            devices.send(broker, ROUND)
         await_error(broker)
         wait_until(lambda: cause in str(broker.status()["problems"]), 30, "the cause")
         devices.send(broker, ROUND)
@@ -234,17 +244,15 @@ def test_other_keys_overtake_a_flood_of_bad_records(kind, destination, start_bro
     await_drained(broker, 120)
     payload = json.dumps({"n": 0, "noise": os.urandom(MESSAGE_BYTES_MAX).hex()})
     with rejecting_odd_key(target):
-        naru(broker, "sinks", "pause", "main")
-        await_state(broker, "paused")
-        odd = join(broker)
-        for _ in range(flood):
-            odd.publish(f"report/{ODD_KEY}", payload, 1)
-        devices.send(broker, records_per_car)
-        naru(broker, "sinks", "resume", "main")
+        with paused(broker):
+            odd = join(broker)
+            for _ in range(flood):
+                odd.publish(f"report/{ODD_KEY}", payload, 1)
+            devices.send(broker, records_per_car)
         sent = {(car, n) for car, numbers in devices.acknowledged.items() for n in numbers}
         wait_until(lambda: sink(broker)["delivered"] >= len(sent), 120, "the other keys")
         assert sink(broker)["dead_letters"] < flood / 2
         arrived = set()
         wait_until(lambda: arrived.update(target.arrived()) or arrived == sent, 60, "all of them")
         wait_until(lambda: sink(broker)["dead_letters"] > 0, 60, "a dead letter")
-        broker.stop()
+        broker.kill9()
