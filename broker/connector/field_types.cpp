@@ -5,6 +5,7 @@
 #include <bit>
 #include <functional>
 #include <numeric>
+#include <utility>
 
 #include "broker/text/ascii_case.hpp"
 
@@ -23,6 +24,15 @@ FieldType field_type_of(const JsonSpan& value) {
                               std::ranges::count(placeholders, ascii_lower(text)) != 0;
   return is_placeholder ? FieldType::placeholder : FieldType::text;
 }
+
+BytesView field_type_name(FieldType type) {
+  if (type == FieldType::number) return "float";
+  if (type == FieldType::boolean) return "boolean";
+  if (type == FieldType::date) return "date";
+  return type == FieldType::object ? "object" : "string";
+}
+
+Bytes typed_field_suffix(FieldType type) { return Bytes{"__"}.append(field_type_name(type)); }
 
 FieldId field_id(FieldId parent, BytesView name) {
   constexpr FieldId odd_multiplier = 0x9e3779b97f4a7c15;
@@ -122,6 +132,24 @@ bool FieldTypes::is_outvoted(FieldId id, FieldType type) const {
 bool FieldTypes::is_shared(FieldId id) const {
   const auto found = fields_.find(id);
   return found != fields_.end() && std::popcount(found->second.all_voters()) >= quorum;
+}
+
+bool FieldTypes::is_stored(FieldId id, FieldType type) const {
+  const auto found = fields_.find(id);
+  if (type == FieldType::placeholder) type = FieldType::text;
+  return found != fields_.end() && found->second.is_stored(type);
+}
+
+bool FieldTypes::is_stored_otherwise(FieldId id, FieldType type) const {
+  const auto found = fields_.find(id);
+  if (found == fields_.end()) return false;
+  const Field& field = found->second;
+  if (type == FieldType::placeholder) type = FieldType::text;
+  return field.stored != 0 && !field.is_stored(type) && !field.is_stored(FieldType::custom);
+}
+
+bool FieldTypes::announce_majority(FieldId id, FieldType type) {
+  return has_majority(id, type) && !std::exchange(fields_.at(id).is_announced, true);
 }
 
 }  // namespace naru::broker

@@ -30,6 +30,11 @@ enum class FieldType : std::uint8_t {
 // Never returns `date`. REQUIRES: the value is neither null nor an array.
 FieldType field_type_of(const JsonSpan& value);
 
+// "float", "boolean", "string", "date" or "object". The first three are InfluxDB's names.
+BytesView field_type_name(FieldType type);
+// A value that its own field cannot hold goes into one with this suffix, such as speed__float.
+Bytes typed_field_suffix(FieldType type);
+
 // A hash of a field's path, which starts with its measurement or index.
 using FieldId = std::uint64_t;
 FieldId field_id(FieldId parent, BytesView name);
@@ -58,6 +63,11 @@ class FieldTypes {
   bool is_outvoted(FieldId id, FieldType type) const;
   // Returns true if a quorum of keys sends the field.
   bool is_shared(FieldId id) const;
+  bool is_stored(FieldId id, FieldType type) const;
+  // Returns true if the field is stored, but neither with this type nor with a custom one.
+  bool is_stored_otherwise(FieldId id, FieldType type) const;
+  // Returns true once for each field, when the type has a majority. For a log line.
+  bool announce_majority(FieldId id, FieldType type);
 
  private:
   struct Field {
@@ -65,7 +75,8 @@ class FieldTypes {
     std::array<std::uint64_t, static_cast<std::size_t>(FieldType::custom)> voters{};
     std::uint8_t stored = 0;  // A bit for each type.
     FieldType latest = FieldType::number;
-    std::uint8_t run = 0;  // Values of the type `latest` in a row, up to run_min.
+    std::uint8_t run = 0;       // Values of the type `latest` in a row, up to run_min.
+    bool is_announced = false;  // Set by announce_majority().
 
     std::uint64_t all_voters() const;
     int votes(FieldType type) const;
