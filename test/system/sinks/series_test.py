@@ -2,6 +2,7 @@
 
 import itertools
 import json
+import re
 
 import pytest
 
@@ -112,6 +113,7 @@ def test_what_line_protocol_cannot_hold_becomes_a_dead_letter(destination, start
 
 
 FLEET = [f"car{number}" for number in range(12)]
+COLUMN_LIMIT = "Update to schema would exceed number of columns"
 SHARD_SECONDS = 7 * 86_400
 
 
@@ -165,10 +167,87 @@ def test_a_shard_with_an_odd_type_loses_no_point(destination, start_broker, join
     report(broker, join, ["odd"], speed="fast")
     report(broker, join, FLEET[:1], speed=1)
     report(broker, join, FLEET[1:], speed=1)
+    report(broker, join, ["odd"], 1, speed="again")
     report(broker, join, FLEET, 1, speed=2)
+    assert values_of(database, "speed__string") == ["again"]
+    wait_until(lambda: re.search("sink_field_outvoted.*speed__float", broker.log()))
     assert values_of(database, "speed__float") == [1] * len(FLEET)
     assert values_of(database, "speed") == [2] * len(FLEET)
     assert sink(broker)["dead_letters"] == 0
+
+
+def influxdb_3(destination):
+    """InfluxDB 1 parses and stores the lines, behind the ping of version 3."""
+    database = destination("influxdb")
+    database.front.script = lambda request: (
+        Response(200, {"version": "3.4.0"}) if request.target == "/ping" else database.serve(request)
+    )
+    return database
+
+
+@pytest.mark.parametrize("version, writes", [(1, 2), (3, 1)])
+def test_outvoted_fields_cost_no_request_each_and_survive_a_restart(
+    destination, start_broker, join, version, writes
+):
+    database = influxdb_3(destination) if version == 3 else destination("influxdb")
+    broker = start_broker("", database.sections("time ${at}"))
+    usual = dict.fromkeys("abcdef", "P")
+    report(broker, join, ["odd"], **dict.fromkeys(usual, True))
+    report(broker, join, FLEET, **usual)
+    database.front.requests.clear()
+    report(broker, join, ["next"], **usual)
+    assert sum(map(database.is_write, database.front.requests)) == writes
+    broker.kill9()
+    broker.start()
+    report(broker, join, ["last"], **usual)
+    assert values_of(database, "f__string") == ["P"] * (len(FLEET) + 2)
+
+
+def test_one_device_does_not_use_up_the_columns_of_influxdb_3(destination, start_broker, join):
+    database = influxdb_3(destination)
+    broker = start_broker("", database.sections())
+    report(broker, join, ["odd"], **{f"f{n}": n for n in range(600)}, **{"a b": 'x"y'})
+    (point,) = database.points()
+    folded = ",".join(f"f{n}={n}" for n in range(374, 600))
+    assert (point["f373"], point["naru_overflow"]) == (373, folded + r',a\ b="x\"y"')
+    wait_until(lambda: re.search("sink_share_exceeded.*f374", broker.log()))
+    broker.kill9()
+    broker.start()
+    report(broker, join, ["odd"], **{f"g{n}": n for n in range(600)})
+    report(broker, join, FLEET, speed=1)
+    assert values_of(database, "speed") == [1] * len(FLEET)
+    assert len(database.points("show field keys")) < 400
+
+
+@pytest.mark.parametrize("version", [1, 3])
+def test_a_gateway_keeps_its_many_fields(destination, start_broker, join, version):
+    database = influxdb_3(destination) if version == 3 else destination("influxdb")
+    fields = {f"f{n}": n for n in range(480)}
+    if version == 3:
+        line = "reports " + ",".join(f"{name}=0" for name in fields)
+        database.server.request("POST", f"/write?db={database.name}", line.encode())
+    report(start_broker("", database.sections()), join, ["gateway"], **fields)
+    assert 479 in values_of(database, "f479") and not values_of(database, "naru_overflow")
+
+
+def test_one_device_does_not_use_up_the_tables_of_influxdb_3(destination, start_broker, join):
+    database = influxdb_3(destination)
+    tables = [{"name": f"old{n}", "values": [["v", "float"]]} for n in range(1980)]
+    serve = database.front.script
+    database.front.script = lambda request: (
+        Response(200, {"results": [{"series": tables}]})
+        if request.target.startswith("/query")
+        else serve(request)
+    )
+    broker = start_broker("", database.sections("measurement ${type}\nfields v\ntime ${at}"))
+    publish_all(join(broker), [{"type": f"t ={n}", "v": n, "at": 1795338000} for n in range(30)])
+    await_drained(broker)
+    report(broker, join, FLEET, type="reports", v=1)
+    assert values_of(database, "v") == [1] * len(FLEET)
+    assert {
+        point["naru_measurement"]: point["naru_overflow"]
+        for point in database.points("select * from naru_overflow")
+    } == {f"t ={n}": f"v={n}" for n in range(2, 30)}
 
 
 @pytest.mark.parametrize("options", ["", "org o"])
@@ -179,7 +258,7 @@ def test_influxdb_3_names_its_bad_lines_without_halving(scripted, start_broker, 
     def script(request):
         lines = request.body.decode().splitlines()
         bad = [
-            {"line_number": number, "error_message": "too many columns"}
+            {"line_number": number, "error_message": COLUMN_LIMIT}
             for number, line in enumerate(lines, 1)
             if "key=odd" in line
         ]
@@ -187,7 +266,7 @@ def test_influxdb_3_names_its_bad_lines_without_halving(scripted, start_broker, 
             stored.extend(lines)
             return Response(204)
         if request.target.startswith("/api/v3/write_lp?db=d&precision=nanosecond"):
-            return Response(400, {"error": "partial write of line protocol occurred", "data": bad})
+            return Response(422, {"error": "partial write of line protocol occurred", "data": bad})
         if request.target.startswith("/api/v2/"):
             return Response(400, {"code": "invalid", "message": "write buffer error: parsing"})
         return Response(400, {"error": "parsing failed for write_lp endpoint", "data": bad[0]})
@@ -199,7 +278,7 @@ def test_influxdb_3_names_its_bad_lines_without_halving(scripted, start_broker, 
         "", sections("influxdb", f"url {server.url}\ndatabase d\n{batch}\n{options}")
     )
     report(broker, join, keys)
-    assert len(stored) == len(keys) - 2 and "too many columns" in str(dead_letters(broker, 2))
+    assert len(stored) == len(keys) - 2 and COLUMN_LIMIT in str(dead_letters(broker, 2))
     assert sum(request.method == "POST" for request in server.requests) == 3
 
 

@@ -5,7 +5,6 @@
 #include <array>
 
 #include "broker/net/aws/aws_documents.hpp"
-#include "broker/net/http_client/http_transport.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
@@ -13,73 +12,25 @@ namespace {
 
 constexpr Seconds field_keys_interval{30};
 
-// Reads the fields of a line in order. Names are valid until the next call.
-class LineFields {
- public:
-  explicit LineFields(const BatchItem& item) : line_(item.data) {
-    if (item.fate != BatchItem::Fate::pending) line_ = {};
-    measurement = unescape(take(',', ' '), measurement_scratch_);
-    series_ = field_id(0, measurement);
-    take(' ', ' ');
-  }
-
-  bool next() {
-    if (at_ >= line_.size() || (name_end != 0 && line_[at_] == ' ')) return false;
-    ++at_;
-    name = unescape(take('=', '='), name_scratch_);
-    id = field_id(series_, name);
-    name_end = at_++;
-    const JsonSpan::Kind kind = kind_of_json(line_.at(at_));
-    if (kind == JsonSpan::Kind::text) {
-      ++at_;
-      take('"', '"');
-    }
-    take(',', ' ');
-    type = field_type_of({kind, line_.substr(name_end + 1, at_ - name_end - 1)});
-    return true;
-  }
-
-  BytesView measurement, name;
-  FieldId id = 0;
-  FieldType type = FieldType::number;
-  std::size_t name_end = 0;  // An offset in the line.
-
- private:
-  // Advances to the first of these characters that is not escaped.
-  BytesView take(char end, char other_end) {
-    const std::size_t begin = at_;
-    while (at_ < line_.size() && line_[at_] != end && line_[at_] != other_end) {
-      at_ += line_[at_] == '\\' ? 2U : 1U;
-    }
-    return line_.substr(begin, at_ - begin);
-  }
-
-  // A name has no backslash of its own.
-  static BytesView unescape(BytesView escaped, Bytes& scratch) {
-    if (escaped.find('\\') == BytesView::npos) return escaped;
-    std::erase(scratch.assign(escaped), '\\');
-    return scratch;
-  }
-
-  BytesView line_;
-  std::size_t at_ = 0;
-  FieldId series_ = 0;
-  Bytes measurement_scratch_, name_scratch_;
-};
-
-BytesView influx_type_name(FieldType type) {
-  if (type == FieldType::number) return "float";
-  return type == FieldType::boolean ? "boolean" : "string";
-}
-
 FieldType parse_influx_type(BytesView name) {
   for (const FieldType type : {FieldType::number, FieldType::boolean, FieldType::text}) {
-    if (name == influx_type_name(type)) return type;
+    if (name == field_type_name(type)) return type;
   }
   return FieldType::custom;
 }
 
-Bytes moved_field_suffix(FieldType type) { return "__" + Bytes{influx_type_name(type)}; }
+// Gives the suffix of its type to each field for which `must_move` returns true.
+template <class Predicate>
+void move_fields(BatchItem& item, Predicate must_move) {
+  Bytes changed;
+  std::size_t copied = 0;
+  for (LineFields field{item}; field.next();) {
+    if (!must_move(field)) continue;
+    changed.append(item.data, copied, field.name_end - copied) += typed_field_suffix(field.type);
+    copied = field.name_end;
+  }
+  item.data.replace(0, copied, changed);
+}
 
 // Returns the text from after `before` up to any character of `ends`. Empty if `before` is missing.
 BytesView text_after(BytesView text, BytesView before, BytesView ends) {
@@ -126,26 +77,33 @@ Bytes string_element(BytesView array, std::size_t index) {
 
 bool InfluxSchema::needs_field_keys(Instant now) const {
   const std::lock_guard lock{mutex_};
-  return !loaded_at_ || (has_conflict_ && now >= *loaded_at_ + field_keys_interval);
+  const bool is_stale = is_stale_ || (shares_ && shares_->has_new_names());
+  return !loaded_at_ || (is_stale && now >= *loaded_at_ + field_keys_interval);
 }
 
-void InfluxSchema::load_field_keys(BytesView response, Instant now) {
+void InfluxSchema::load_field_keys(const HttpReply& reply, bool is_version_3, Instant now) {
   const std::lock_guard lock{mutex_};
-  const bool is_reload = has_conflict_;
+  const bool is_reload = is_stale_;
   loaded_at_ = now;
-  has_conflict_ = has_warned_ = false;
-  const JsonSpan result = json_value_at(response, {"results", std::size_t{0}});
-  if (result.kind != JsonSpan::Kind::object) return;
-  if (!json_string_member(result.raw, "error").empty()) return;
+  has_logged_move_ = has_logged_share_ = false;
+  const JsonSpan result = json_value_at(reply.body, {"results", std::size_t{0}});
+  const bool is_answered =
+      result.kind == JsonSpan::Kind::object && json_string_member(result.raw, "error").empty();
+  is_stale_ = !is_answered && reply.status != 401 && reply.status != 403;
+  if (!is_answered) return;
   if (is_reload) types_.forget_stored();
+  if (is_version_3 && !shares_) shares_.emplace();
+  InfluxShares::Tables tables;
   JsonWalk::Entry series, row;
   for (JsonWalk all = walk_array_at(result.raw, {"series"}); all.next(series);) {
-    const FieldId measurement = field_id(0, json_string_member(series.value.raw, "name"));
+    const FieldId table = field_id(0, json_string_member(series.value.raw, "name"));
     for (JsonWalk rows = walk_array_at(series.value.raw, {"values"}); rows.next(row);) {
-      types_.add_stored(field_id(measurement, string_element(row.value.raw, 0)),
-                        parse_influx_type(string_element(row.value.raw, 1)));
+      const FieldId id = field_id(table, string_element(row.value.raw, 0));
+      types_.add_stored(id, parse_influx_type(string_element(row.value.raw, 1)));
+      if (shares_) tables[table].insert(id);
     }
   }
+  if (shares_) shares_->load(std::move(tables));
 }
 
 void InfluxSchema::screen(std::span<BatchItem> items) {
@@ -153,28 +111,67 @@ void InfluxSchema::screen(std::span<BatchItem> items) {
   for (const BatchItem& item : items) {
     for (LineFields field{item}; field.next();) types_.vote(field.id, field.type, item.key_hash);
   }
-  for (BatchItem& item : items) screen_line(item);
+  for (BatchItem& item : items) {
+    screen_types(item);
+    const auto refused = shares_ ? shares_->screen(item, types_) : std::nullopt;
+    if (!refused || std::exchange(has_logged_share_, true)) continue;
+    log(Severity::warning, "sink_share_exceeded",
+        {{"sink", sink_},
+         {"name", printable_excerpt(*refused)},
+         {"to", InfluxShares::overflow_name}});
+  }
 }
 
-void InfluxSchema::screen_line(BatchItem& item) {
-  Bytes changed;
-  std::size_t copied = 0;
-  for (LineFields field{item}; field.next();) {
-    const FieldTypes::Verdict verdict = types_.check(field.id, field.type);
-    if (verdict == FieldTypes::Verdict::fits) continue;
-    has_conflict_ = true;
-    if (verdict == FieldTypes::Verdict::odd) {
-      return item.reject("field type conflict: '" + printable_excerpt(field.name) + "' is a " +
-                         Bytes{influx_type_name(field.type)} +
-                         " here, but not in other points of '" +
-                         printable_excerpt(field.measurement) + "'");
-    }
-    const Bytes suffix = moved_field_suffix(field.type);
-    if (field.name.ends_with(suffix)) continue;  // An earlier attempt has moved the value.
-    changed.append(item.data, copied, field.name_end - copied).append(suffix);
-    copied = field.name_end;
+InfluxSchema::Action InfluxSchema::choose_action(const LineFields& field) const {
+  const FieldTypes::Verdict verdict = types_.check(field.id, field.type);
+  // InfluxDB 3 never changes a column's type. Earlier versions do with the next shard, unless the
+  // outvoted device comes first again.
+  const bool must_yield = shares_ ? types_.is_stored_otherwise(field.id, field.type)
+                                  : types_.is_outvoted(field.id, field.type) &&
+                                        !types_.is_stored(field.id, FieldType::custom);
+  if (verdict == FieldTypes::Verdict::fits && !must_yield) return Action::keep;
+  const Bytes suffix = typed_field_suffix(field.type);
+  // After a restart there are no votes, and only the typed field shows that a type is in use.
+  const FieldId typed = field_id(field.table, Bytes{field.name} + suffix);
+  if (verdict == FieldTypes::Verdict::odd && !types_.is_stored(typed, field.type)) {
+    return Action::reject;
   }
-  item.data.replace(0, copied, changed);
+  // An earlier attempt can have moved the value.
+  return field.name.ends_with(suffix) ? Action::keep : Action::move;
+}
+
+void InfluxSchema::screen_types(BatchItem& item) {
+  Bytes error;
+  move_fields(item, [&](const LineFields& field) {
+    const Action action = error.empty() ? choose_action(field) : Action::keep;
+    if (action == Action::keep) return false;
+    is_stale_ = true;
+    if (action == Action::move) {
+      log_move(field);
+      return true;
+    }
+    error = "field type conflict: '" + printable_excerpt(field.name) + "' is a " +
+            Bytes{field_type_name(field.type)} + " here, but not in other points of '" +
+            printable_excerpt(field.measurement) + "'";
+    return false;
+  });
+  if (!error.empty()) item.reject(std::move(error));
+}
+
+void InfluxSchema::log_move(const LineFields& field) {
+  const bool is_majority = types_.announce_majority(field.id, field.type);
+  if (!is_majority && std::exchange(has_logged_move_, true)) return;
+  const Bytes name = printable_excerpt(field.name), to = name + typed_field_suffix(field.type);
+  if (!is_majority) {
+    return log(Severity::warning, "sink_field_moved",
+               {{"sink", sink_}, {"field", name}, {"to", to}});
+  }
+  log(Severity::warning, "sink_field_outvoted",
+      {{"sink", sink_},
+       {"measurement", printable_excerpt(field.measurement)},
+       {"field", name},
+       {"to", to},
+       {"remedy", "query " + to + ", or choose a new measurement and rewind the sink"}});
 }
 
 void InfluxSchema::on_stored(std::span<const BatchItem> items) {
@@ -192,24 +189,29 @@ bool InfluxSchema::avoid_conflict(BytesView message, std::span<BatchItem> items)
     return false;
   }
   const std::lock_guard lock{mutex_};
-  has_conflict_ = true;
+  is_stale_ = true;
+  const auto can_move = [this](const LineFields& field) {
+    return field.type == FieldType::number || types_.has_majority(field.id, field.type);
+  };
+  const auto is_named = [&](const LineFields& field) {
+    return (conflict.measurement.empty() || field.measurement == conflict.measurement) &&
+           field.name == conflict.field && field_type_name(field.type) == conflict.sent;
+  };
   bool is_changed = false;
   for (BatchItem& item : items) {
-    for (LineFields field{item}; field.next();) {
-      if (!conflict.measurement.empty() && field.measurement != conflict.measurement) break;
-      if (field.name != conflict.field || influx_type_name(field.type) != conflict.sent) continue;
-      if (type == FieldType::number || types_.has_majority(field.id, type)) {
-        item.data.insert(field.name_end, moved_field_suffix(type));
-        is_changed = true;
-      }
-      break;
+    bool is_affected = false;
+    for (LineFields field{item}; !is_affected && field.next();) {
+      is_affected = is_named(field) && can_move(field);
     }
-  }
-  if (is_changed && !std::exchange(has_warned_, true)) {
-    log(Severity::warning, "sink_field_moved",
-        {{"sink", sink_},
-         {"field", printable_excerpt(conflict.field)},
-         {"to", printable_excerpt(conflict.field) + moved_field_suffix(type)}});
+    if (!is_affected) continue;
+    is_changed = true;
+    // A response names one conflict, and a request for each of the others would slow every batch.
+    move_fields(item, [&](const LineFields& field) {
+      const bool is_moved =
+          can_move(field) && (is_named(field) || types_.is_stored_otherwise(field.id, field.type));
+      if (is_moved) log_move(field);
+      return is_moved;
+    });
   }
   return is_changed;
 }

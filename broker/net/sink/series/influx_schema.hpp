@@ -2,7 +2,8 @@
 //
 // InfluxSchema keeps one device from setting the type of a field in InfluxDB. It rejects a line
 // whose value has an odd type. A value that is not odd, but cannot be stored under its own name,
-// moves to a field with its type in the name, such as speed__float.
+// moves to a field with its type in the name, such as speed__float. For InfluxDB 3, it also
+// applies InfluxShares.
 //
 // Each item is one line of the sink's own line protocol. Only pending items are read.
 //
@@ -12,8 +13,9 @@
 #include <mutex>
 #include <span>
 
-#include "broker/connector/batch_queue.hpp"
-#include "broker/connector/field_types.hpp"
+#include "broker/net/http_client/http_transport.hpp"
+#include "broker/net/sink/series/influx_shares.hpp"
+#include "broker/net/sink/series/line_fields.hpp"
 
 namespace naru::broker {
 
@@ -21,10 +23,10 @@ class InfluxSchema {
  public:
   explicit InfluxSchema(Bytes sink) : sink_(std::move(sink)) {}
 
-  // Returns true at first, and some time after a conflict, which an operator may have resolved.
+  // Returns true at first, and some time after a failed query, a conflict or a new column.
   bool needs_field_keys(Instant now) const;
   // Takes the response to SHOW FIELD KEYS. Any other text leaves the known types as they are.
-  void load_field_keys(BytesView response, Instant now);
+  void load_field_keys(const HttpReply& reply, bool is_version_3, Instant now);
 
   void screen(std::span<BatchItem> items);
   void on_stored(std::span<const BatchItem> items);
@@ -32,14 +34,20 @@ class InfluxSchema {
   bool avoid_conflict(BytesView message, std::span<BatchItem> items);
 
  private:
-  void screen_line(BatchItem& item);
+  enum class Action : std::uint8_t { keep, move, reject };
+  Action choose_action(const LineFields& field) const;
+  void screen_types(BatchItem& item);
+  void log_move(const LineFields& field);
 
   const Bytes sink_;
   mutable std::mutex mutex_;  // Guards the members below.
   FieldTypes types_;
   std::optional<Instant> loaded_at_;
-  // Set by a conflict and by its log line; cleared by load_field_keys().
-  bool has_conflict_ = false, has_warned_ = false;
+  std::optional<InfluxShares> shares_;  // Set once InfluxDB 3 has listed its fields.
+  // Set by a failed query, and by a conflict, which an operator may resolve. Cleared by a load.
+  bool is_stale_ = false;
+  // Set by their log lines; cleared by a load.
+  bool has_logged_move_ = false, has_logged_share_ = false;
 };
 
 }  // namespace naru::broker

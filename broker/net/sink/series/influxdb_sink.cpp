@@ -62,7 +62,7 @@ void append_line_time(Bytes& out, const SeriesPoint& point, const SinkRecord& re
 }
 
 struct InfluxUrls {
-  HttpUrl write, partial_write, field_keys;
+  HttpUrl write, partial_write, field_keys, ping;
 };
 
 InfluxUrls make_influx_urls(ServiceSetup& setup) {
@@ -78,14 +78,15 @@ InfluxUrls make_influx_urls(ServiceSetup& setup) {
           : url.below("/api/v2/write",
                       "bucket=" + database + "&org=" + percent_encode(config.organization)),
       url.below("/api/v3/write_lp", "db=" + database + "&precision=nanosecond&accept_partial=true"),
-      url.below("/query", "db=" + database + "&q=" + percent_encode(query))};
+      url.below("/query", "db=" + database + "&q=" + percent_encode(query)), url.below("/ping")};
 }
 
 // Returns the member in which InfluxDB 3 describes one rejected line, or an array of them.
 JsonSpan find_rejected_lines(const HttpReply& reply) {
   static const JsonPath path{"data"};
   JsonSpan found;
-  return reply.status == 400 && scan_json(reply.body, {&path, 1}, {&found, 1}) ? found : JsonSpan{};
+  const bool is_rejected = reply.status == 400 || reply.status == 422;  // 422: a limit is reached.
+  return is_rejected && scan_json(reply.body, {&path, 1}, {&found, 1}) ? found : JsonSpan{};
 }
 
 class InfluxDb final : public SinkService {
@@ -119,7 +120,7 @@ class InfluxDb final : public SinkService {
 
   // A 400 leaves the valid lines written. Writing them again is harmless.
   BatchAttempt deliver(const ServiceIo& io, std::span<BatchItem> items) override {
-    const bool is_query_unanswered = !load_field_keys(io);
+    const std::optional<HttpReply> failed_query = load_field_keys(io);
     schema_.screen(items);
     std::vector<BatchItem*> lines;
     Bytes body;
@@ -131,7 +132,7 @@ class InfluxDb final : public SinkService {
     if (lines.empty()) return {};
     const HttpReply reply = post(io, urls_.write, body);
     if (reply.is_success()) {
-      if (is_query_unanswered) schema_.load_field_keys({}, SystemClock{}.now());
+      if (failed_query) schema_.load_field_keys(*failed_query, false, SystemClock{}.now());
       schema_.on_stored(items);
       for (BatchItem* line : lines) line->fate = BatchItem::Fate::delivered;
       return {};
@@ -156,12 +157,17 @@ class InfluxDb final : public SinkService {
   }
 
  private:
-  // Returns false if the query is to be repeated. Credentials that may only write are no fault.
-  bool load_field_keys(const ServiceIo& io) {
-    if (!schema_.needs_field_keys(SystemClock{}.now())) return true;
-    const HttpReply reply = io.http.perform({"GET", urls_.field_keys});
-    if (reply.is_success()) schema_.load_field_keys(reply.body, SystemClock{}.now());
-    return reply.is_success();
+  // Returns the reply of a request that has failed. Credentials that may only write are no fault.
+  std::optional<HttpReply> load_field_keys(const ServiceIo& io) {
+    if (!schema_.needs_field_keys(SystemClock{}.now())) return std::nullopt;
+    HttpReply reply = io.http.perform({"GET", urls_.field_keys});
+    if (!reply.is_success()) return reply;
+    // Earlier versions answer a ping without a body.
+    HttpReply ping = io.http.perform({"GET", urls_.ping});
+    const bool is_version_3 = json_string_member(ping.body, "version").starts_with("3.");
+    schema_.load_field_keys(reply, is_version_3, SystemClock{}.now());
+    if (ping.status == 0 || ping.status >= 500) return ping;
+    return std::nullopt;
   }
 
   // Rejects or changes the lines that InfluxDB 3 has named. Returns false if there are none.
@@ -189,7 +195,8 @@ class InfluxDb final : public SinkService {
     char separator = ' ';
     for (const auto& [name, value] : point.fields) {
       // InfluxDB reserves the name time, and version 3 refuses a field with the name of a tag.
-      const bool is_taken = name == "time" || layout_.has_tag(name);
+      const bool is_taken =
+          name == "time" || name == InfluxShares::overflow_name || layout_.has_tag(name);
       const auto named = append_line_name(out += separator, name, ",= ", "\\\"");
       if (!named) return named;
       append_line_value(out += is_taken ? "_=" : "=", value);
