@@ -210,6 +210,107 @@ def test_members_that_would_harm_the_mapping_move_to_payload_text(scripted, star
     assert third["payload"] == {"speed": "n/a", "wide": [{"f0": 2}]}
 
 
+class ScriptedCluster:
+    """Answers a GET from `pages`, and stores the documents that `rejects` lets pass."""
+
+    def __init__(self, pages, rejects=lambda payload: False):
+        self.pages, self.rejects, self.stored = pages, rejects, []
+
+    def __call__(self, request):
+        if not request.target.startswith("/_bulk"):
+            return Response(200, self.pages.get(request.target.partition("?")[0], {}))
+        lines, items = request.lines(), []
+        for action, document in zip(lines[::2], lines[1::2], strict=True):
+            is_rejected = self.rejects(document["payload"])
+            items.append({"create": {"status": 400 if is_rejected else 201}})
+            if not is_rejected:
+                self.stored.append((action["create"]["_index"], document["payload"]))
+        return Response(200, {"errors": True, "items": items})
+
+
+def test_a_type_from_another_node_rejects_no_document(scripted, start_broker, join):
+    def rejects(payload):
+        fields = {"payload": {"properties": {"speed": {"type": "boolean"}}}}
+        cluster.pages["/fleet"] = {"fleet": {"mappings": {"properties": fields}}}
+        return "speed" in payload
+
+    cluster = ScriptedCluster({}, rejects)
+    broker = start_broker("", sections("opensearch", f"url {scripted(cluster).url}\nindex fleet"))
+    report(broker, join, FLEET, {"speed": 1})
+    assert cluster.stored == [("fleet", {"speed__float": 1})] * len(FLEET)
+    wait_until(lambda: re.search("sink_field_outvoted.*speed__float", broker.log()))
+
+
+def test_a_rejected_document_does_not_disturb_its_batch(scripted, start_broker, join):
+    cluster = ScriptedCluster({}, lambda payload: not payload)
+    lines = f"url {scripted(cluster).url}\nindex fleet\nbatch_wait 60s\nbatch_records 3"
+    broker = start_broker("", sections("opensearch", lines))
+    car = join(broker)
+    for payload in {}, {"speed": 1}, {"speed": "n/a"}:
+        car.publish("report/a", json.dumps(payload), 1)
+    dead_letters(broker, 1)
+    assert cluster.stored == [("fleet", {"speed": 1}), ("fleet", {"speed": "n/a"})]
+
+
+def test_only_new_indices_beyond_a_keys_share_overflow(scripted, start_broker, join):
+    year = datetime.datetime.now(datetime.UTC).year
+    pages = {
+        "/_cluster/health": {"number_of_data_nodes": 2, "active_shards": 1960},
+        "/_resolve/index/fleet-%2A": {
+            "indices": [{"name": f"fleet-8-{year - 1}"}],
+            "aliases": [{"name": f"fleet-9-{year}"}],
+        },
+    }
+    cluster = ScriptedCluster(pages)
+    lines = f"url {scripted(cluster).url}\nindex fleet-${{n}}\nindex_date %Y"
+    broker = start_broker("", sections("opensearch", lines))
+    send(join(broker), "odd", range(10))
+    await_drained(broker)
+    report(broker, join, ["car"], {"n": 10})
+    names = [0, 1, *["naru_overflow"] * 6, 8, 9, 10]
+    assert cluster.stored == [(f"fleet-{name}-{year}", {"n": n}) for n, name in enumerate(names)]
+
+
+@real_server
+def test_one_device_does_not_use_up_the_shards(service, start_broker, join, request):
+    server = service("opensearch")
+
+    def limit_shards(count):
+        settings = {"transient": {"cluster.max_shards_per_node": count}}
+        server.call("PUT", "/_cluster/settings", settings)
+
+    request.addfinalizer(lambda: limit_shards(None))
+    limit_shards(len(server.call("GET", "/_cat/shards?format=json")) + 32)
+    broker = start_broker("", sections("opensearch", f"url {server.url}\nindex many-${{n}}"))
+    assert "use up the shards" not in check_sink(broker)[1]
+    for numbers in range(30), range(30, 60):
+        send(join(broker), "odd", numbers)
+        await_drained(broker, 120)
+        broker.kill9()
+        broker.start()
+    report(broker, join, FLEET, {"n": 100})
+    assert len(server.documents("many-100")) == len(FLEET)
+    assert len({hit["_id"] for hit in server.documents("many-*")}) == 60 + len(FLEET)
+
+
+@real_server
+def test_the_fleets_values_are_searchable_after_an_odd_first_value(destination, start_broker, join):
+    index = destination("opensearch")
+    broker = start_broker("", index.sections())
+    odd = {"a": "error", "b": True, "c": {"x": 1}, "d": "2026-11-22", "e": 0, "f": 0, "g.h": "x"}
+    usual = {"a": 20, "b": 20, "c": 20, "d": 20, "e": "P", "f": {"x": 20}, "g": {"h": [20]}}
+    report(broker, join, ["odd"], odd)
+    report(broker, join, FLEET[:1], usual)
+    report(broker, join, FLEET[1:-1], usual)
+    broker.kill9()
+    broker.start()
+    report(broker, join, FLEET[-1:], usual)
+    numbers = ["a__float", "b__float", "c__float", "d__float", "f__object.x", "g.h__float"]
+    for query in ["e__string:P", *(f"{name}:[3 TO 100]" for name in numbers)]:
+        assert count_matches(index.server, index.name, f"payload.{query}") == len(FLEET), query
+    assert count_matches(index.server, index.name, "payload.a:error") == 1
+
+
 @real_server
 def test_one_device_neither_sets_a_type_nor_uses_up_the_fields(destination, start_broker, join):
     index = destination("opensearch")

@@ -37,14 +37,30 @@ FieldType detect_mapped_type(const JsonSpan& value, std::optional<FieldType> map
   return looks_like_date(value.raw) ? FieldType::date : field_type_of(value);
 }
 
+// Returns false if queries for a value of this type would fail, miss it or compare it as text.
+bool is_searchable_as(FieldType type, FieldType mapped) {
+  if (type == mapped || type == FieldType::placeholder || mapped == FieldType::custom) return true;
+  return mapped == FieldType::text && (type == FieldType::boolean || type == FieldType::date);
+}
+
+// A member whose value is not searchable in its own field.
+struct MistypedMember {
+  BytesView name;  // With its quotes.
+  FieldId id = 0;
+  FieldType type = FieldType::number;
+  bool has_typed_field = false;
+};
+
 // Calls `admit(id, type, mapped type if any)` for each field of a payload as OpenSearch sees it: an
 // array's elements share a field, and a dot in a name makes an object. With `out`, copies the
-// payload without the values that are not admitted. scan_depth_max bounds the recursion.
+// payload without the values that are not admitted, and repeats a member under a typed name if
+// `wants_copy` returns true. scan_depth_max bounds the recursion.
 template <class Admit>
 class PayloadFilter {
  public:
-  PayloadFilter(const IndexMapping& mapping, Admit admit, Bytes* out = nullptr)
-      : mapping_(mapping), admit_(admit), out_(out) {}
+  PayloadFilter(const IndexMapping& mapping, Admit admit, Bytes* out = nullptr,
+                std::function<bool(const MistypedMember&)> wants_copy = {})
+      : mapping_(mapping), admit_(admit), out_(out), wants_copy_(std::move(wants_copy)) {}
 
   void run(const IndexedPayload& payload) {
     const FieldId id = field_id(payload.root, "payload");
@@ -53,6 +69,7 @@ class PayloadFilter {
     if (!payload.json.empty() && !is_custom) copy_entries(payload.json, id);
   }
   BytesView first_omitted() const { return first_omitted_; }  // A name, with its quotes.
+  bool is_changed() const { return has_copies_ || !first_omitted_.empty(); }
 
  private:
   std::optional<FieldType> mapped(FieldId id) const {
@@ -78,8 +95,35 @@ class PayloadFilter {
         out_->resize(size);
         if (first_omitted_.empty()) first_omitted_ = name_;
       }
+      if (is_object && wants_copy_ && add_typed_copy(entry, id, separator)) separator = ",";
     }
     write(is_object ? "}" : "]");
+  }
+
+  bool add_typed_copy(const JsonWalk::Entry& member, FieldId parent, BytesView separator) {
+    JsonWalk::Entry first = member;  // An array has the type of its first element.
+    while (first.value.kind == JsonSpan::Kind::array) {
+      if (!JsonWalk{first.value.raw}.next(first)) return false;
+    }
+    Bytes scratch;
+    BytesView name = said({JsonSpan::Kind::text, member.name}, scratch);
+    while (name.find('.') != BytesView::npos) parent = field_id(parent, take_until(name, '.'));
+    const FieldId id = field_id(parent, name);
+    const std::optional<FieldType> own = mapped(id);
+    if (!own || first.value.kind == JsonSpan::Kind::null) return false;
+    const FieldType type = detect_mapped_type(first.value, own);
+    if (is_searchable_as(type, *own)) return false;
+    const Bytes suffix = typed_field_suffix(type);
+    const FieldId typed = field_id(parent, Bytes{name} + suffix);
+    if (!wants_copy_({member.name, id, type, mapped(typed).has_value()})) return false;
+    const std::size_t size = out_->size();
+    out_->append(separator).append(member.name, 0, member.name.size() - 1).append(suffix) += "\":";
+    if (!admit_(typed, type, mapped(typed)) || !copy_value(member.value, typed)) {
+      out_->resize(size);
+      return false;
+    }
+    has_copies_ = true;
+    return true;
   }
 
   bool copy_member(const JsonWalk::Entry& member, FieldId id) {
@@ -112,7 +156,9 @@ class PayloadFilter {
   const IndexMapping& mapping_;
   Admit admit_;
   Bytes* out_;
+  std::function<bool(const MistypedMember&)> wants_copy_;
   BytesView name_, first_omitted_;
+  bool has_copies_ = false;
 };
 
 // OpenSearch converts or ignores a scalar of another type, except in a boolean field.
@@ -147,11 +193,7 @@ void MappingGuard::load(BytesView name, std::optional<IndexMapping> mapping, Ins
   index.loaded_at = now;
   index.has_new_fields = false;
   if (mapping) index.mapping = std::move(*mapping);
-  // A document that was rejected must not keep its claims.
-  for (const auto& [id, key_hash] : std::exchange(index.claimed, {})) {
-    if (index.mapping.fields.contains(id)) continue;
-    if (--index.claims_of_key[key_hash] == 0) index.claims_of_key.erase(key_hash);
-  }
+  index.shares.on_load([&](FieldId id) { return index.mapping.fields.contains(id); }, 1);
 }
 
 void MappingGuard::inherit(const IndexMapping& mapping) {
@@ -166,26 +208,31 @@ bool MappingGuard::vote(const IndexedPayload& payload) {
   const auto count = [&](FieldId id, FieldType type, std::optional<FieldType> mapped) {
     types_.vote(id, type, payload.key_hash);
     if (!mapped) index.has_new_fields = true;
-    if (!mapped || !fits_mapped_type(type, *mapped)) needs_screening = true;
+    if (!mapped || !fits_mapped_type(type, *mapped) || !is_searchable_as(type, *mapped)) {
+      needs_screening = true;
+    }
     return true;
   };
   PayloadFilter{index.mapping, count}.run(payload);
   return needs_screening;
 }
 
-// The first half of an index's fields is free for all. After that, a key's own fields may be an
-// eighth of the rest, so that a restart, which forgets the counts, cannot hand it all the rest.
 bool MappingGuard::claim(Index& index, FieldId id, std::uint64_t key_hash) const {
-  if (index.claimed.contains(id)) return true;
-  const std::size_t used = index.mapping.fields.size() + index.claimed.size();
-  const std::size_t limit = index.mapping.fields_max;
-  if (used >= limit) return false;
-  const auto own = index.claims_of_key.find(key_hash);
-  const bool has_its_share = own != index.claims_of_key.end() && own->second >= (limit - used) / 8;
-  if (used > limit / 2 && has_its_share && !types_.is_shared(id)) return false;
-  index.claimed.emplace(id, key_hash);
-  ++index.claims_of_key[key_hash];
-  return true;
+  const std::size_t stored = index.mapping.fields.size(), limit = index.mapping.fields_max;
+  if (stored + index.shares.claims() >= limit) return index.shares.is_claimed(id);
+  return index.shares.claim(id, key_hash, {stored, limit, limit / 2}, types_.is_shared(id));
+}
+
+void MappingGuard::log_outvoted(BytesView index, BytesView name, FieldType type) const {
+  Bytes scratch;
+  const Bytes field = printable_excerpt(said({JsonSpan::Kind::text, name}, scratch));
+  const Bytes to = field + typed_field_suffix(type);
+  log(Severity::warning, "sink_field_outvoted",
+      {{"sink", sink_},
+       {"index", index},
+       {"field", field},
+       {"to", to},
+       {"remedy", "query " + to + ", or choose a new index and rewind the sink"}});
 }
 
 std::optional<Bytes> MappingGuard::screen(const IndexedPayload& payload, bool is_final) {
@@ -196,11 +243,18 @@ std::optional<Bytes> MappingGuard::screen(const IndexedPayload& payload, bool is
     return types_.check(id, type) == FieldTypes::Verdict::fits && !types_.is_outvoted(id, type) &&
            claim(index, id, payload.key_hash);
   };
+  const auto wants_copy = [&](const MistypedMember& member) {
+    if (types_.announce_majority(member.id, member.type)) {
+      log_outvoted(payload.index, member.name, member.type);
+    }
+    return member.has_typed_field ||
+           types_.check(member.id, member.type) != FieldTypes::Verdict::odd;
+  };
   Bytes kept;
-  PayloadFilter filter{index.mapping, admit, &kept};
+  PayloadFilter filter{index.mapping, admit, &kept, wants_copy};
   filter.run(payload);
-  if (filter.first_omitted().empty()) return std::nullopt;
-  if (is_final && !std::exchange(index.has_warned, true)) {
+  if (!filter.is_changed()) return std::nullopt;
+  if (is_final && !filter.first_omitted().empty() && !std::exchange(index.has_warned, true)) {
     Bytes scratch;
     const BytesView field = said({JsonSpan::Kind::text, filter.first_omitted()}, scratch);
     log(Severity::warning, "sink_field_moved",
@@ -217,8 +271,8 @@ void MappingGuard::on_stored(const IndexedPayload& payload) {
   Index& index = find_or_add(payload.index);
   const auto add = [&](FieldId id, FieldType type, std::optional<FieldType> mapped) {
     if (mapped) return true;
-    if (index.claimed.erase(id) == 0) ++index.claims_of_key[payload.key_hash];
-    index.mapping.fields.emplace(id, type);
+    index.shares.on_stored(id, payload.key_hash);
+    index.mapping.fields.emplace(id, type == FieldType::placeholder ? FieldType::text : type);
     types_.add_stored(id, type);
     return true;
   };

@@ -10,6 +10,7 @@
 #include <map>
 #include <mutex>
 
+#include "broker/connector/key_shares.hpp"
 #include "broker/net/sink/opensearch/index_mapping.hpp"
 #include "storage/base/clock.hpp"
 
@@ -37,7 +38,8 @@ class MappingGuard {
 
   // Returns false if the index has all fields of the payload. The calls below can then be skipped.
   bool vote(const IndexedPayload& payload);
-  // Returns the payload without the members that must not be indexed, or nothing if there are none.
+  // Returns the payload without the members that must not be indexed, and with typed copies such as
+  // speed__float. Returns nothing if the payload needs no change.
   // `is_final` is set if the result will be sent either way.
   std::optional<Bytes> screen(const IndexedPayload& payload, bool is_final);
   void on_stored(const IndexedPayload& payload);
@@ -45,9 +47,7 @@ class MappingGuard {
  private:
   struct Index {
     IndexMapping mapping;
-    // Fields of documents in flight, with their keys. None of them is in `mapping`.
-    boost::unordered_flat_map<FieldId, std::uint64_t> claimed;
-    boost::unordered_flat_map<std::uint64_t, std::size_t> claims_of_key;  // Stored ones too.
+    KeyShares shares;
     std::optional<Instant> loaded_at;
     bool has_new_fields = false;  // Set by vote(); cleared by load().
     bool has_warned = false;      // Set by the one log line about this index.
@@ -56,6 +56,8 @@ class MappingGuard {
   Index& find_or_add(BytesView name);
   // Returns false if the key may not add the field.
   bool claim(Index& index, FieldId id, std::uint64_t key_hash) const;
+  // `name` is a JSON string.
+  void log_outvoted(BytesView index, BytesView name, FieldType type) const;
 
   const Bytes sink_;
   std::mutex mutex_;  // Guards the members below.

@@ -5,10 +5,12 @@
 #include <array>
 #include <atomic>
 #include <set>
+#include <utility>
 
 #include "broker/connector/record_json.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/net/aws/aws_documents.hpp"
+#include "broker/net/sink/opensearch/index_guard.hpp"
 #include "broker/net/sink/opensearch/mapping_guard.hpp"
 #include "broker/text/ascii_case.hpp"
 #include "broker/text/format_utc.hpp"
@@ -65,8 +67,17 @@ struct BulkDocument {
   BatchItem* item = nullptr;
   IndexedPayload payload{};  // Points into the item.
   bool needs_screening = false;
-  std::optional<Bytes> screened{};  // The payload to index, if members were left out.
+  std::optional<Bytes> screened{};  // The payload to index, if the guard has changed it.
+  // Set for a first attempt that relies on the known mapping. Another node or connection can have
+  // added the same field with another type, so a rejection then leaves the item pending.
+  bool is_tentative = false;
 };
+
+// An index name needs no escapes.
+BytesView bulk_index_of(const BatchItem& item) {
+  const BytesView rest = BytesView{item.data}.substr(bulk_action_start.size() + 1);
+  return rest.substr(0, rest.find('"'));
+}
 
 void append_bulk_document(Bytes& out, const BulkDocument& document) {
   const Bytes& data = document.item->data;
@@ -86,7 +97,9 @@ BytesView opensearch_signing_name(const HttpUrl& url) {
 
 // Returns the error if the document is to be sent again. `is_authorized` is set if the sink's
 // credentials have worked for another document.
-Bytes judge_bulk_item(BytesView result, BatchItem& item, bool is_index_fixed, bool is_authorized) {
+Bytes judge_bulk_item(BytesView result, const BulkDocument& document, bool is_index_fixed,
+                      bool is_authorized) {
+  BatchItem& item = *document.item;
   static const std::array<JsonPath, 2> paths = {JsonPath{"create", "status"},
                                                 JsonPath{"create", "error"}};
   std::array<JsonSpan, 2> found;
@@ -107,7 +120,7 @@ Bytes judge_bulk_item(BytesView result, BatchItem& item, bool is_index_fixed, bo
                               type == "index_not_found_exception" ||
                               (status == "403" && is_forbidden);
   if (is_about_index ? is_index_fixed : status != "400") return error;
-  item.reject(std::move(error));
+  if (is_about_index || !document.is_tentative) item.reject(std::move(error));
   return {};
 }
 
@@ -127,8 +140,7 @@ BatchAttempt judge_bulk_reply(const HttpReply& reply, std::span<const BulkDocume
   }
   BatchAttempt attempt;
   for (std::size_t index = 0; index < documents.size(); ++index) {
-    Bytes error =
-        judge_bulk_item(results[index], *documents[index].item, is_index_fixed, is_authorized);
+    Bytes error = judge_bulk_item(results[index], documents[index], is_index_fixed, is_authorized);
     if (attempt.error.empty()) attempt.error = std::move(error);
   }
   return attempt;
@@ -144,7 +156,8 @@ class OpenSearch final : public SinkService {
         installs_template_(setup.config.installs_template),
         traits_{url_.text(), setup.limits(),
                 Bytes{setup.config.region.empty() ? "" : opensearch_signing_name(url_)}},
-        guard_(setup.sink) {
+        guard_(setup.sink),
+        index_guard_(setup.sink) {
     const Bytes& index = setup.require(setup.config.destination, "index NAME");
     if (index.empty()) return;
     index_ = setup.key_template("index", index);
@@ -196,14 +209,50 @@ class OpenSearch final : public SinkService {
   }
 
   BatchAttempt deliver(const ServiceIo& io, std::span<BatchItem> items) override {
-    std::vector<BulkDocument> documents, odd;
+    std::vector<BulkDocument> documents;
     documents.reserve(items.size());
     for (BatchItem& item : items) documents.push_back({&item});
     if (!installs_template_) return send(io, documents, items);
+    if (!is_index_fixed_) screen_indices(io, items);
     find_payloads(documents);
-    if (const auto loaded = load_mappings(io, documents); !loaded) return {loaded.error().text};
-    for (BulkDocument& document : documents)
+    BatchAttempt attempt = screen_and_send(io, documents, items, Round::first);
+    if (!attempt.error.empty()) return attempt;
+    std::erase_if(documents, [](const BulkDocument& each) {
+      return each.item->fate != BatchItem::Fate::pending;
+    });
+    return screen_and_send(io, std::move(documents), items, Round::after_rejection);
+  }
+
+  Result<Bytes> test(const ServiceIo& io) override {
+    if (const auto prepared = prepare(io); !prepared) return prepared.error();
+    if (const auto judged = judge_empty_batch(post_bulk(io, {})); !judged) return judged;
+    Bytes report{"the bulk API is reachable and does not refuse the credentials"};
+    if (installs_template_) report += "; the index template is installed";
+    if (installs_template_ && is_template_overridden(io)) {
+      report += ", but one with a higher priority overrides it, so choose another index name";
+    }
+    if (installs_template_ && !is_index_fixed_) {
+      if (const auto usage = read_shard_usage(io.http, url_, pattern_); !usage) {
+        report += "; one device can use up the shards, because the sink cannot read " +
+                  usage.error().text;
+      }
+    }
+    report += "; permissions on the index show only with a document";
+    return report;
+  }
+
+ private:
+  enum class Round : std::uint8_t { first, after_rejection };
+
+  BatchAttempt screen_and_send(const ServiceIo& io, std::vector<BulkDocument> documents,
+                               std::span<BatchItem> items, Round round) {
+    if (const auto loaded = load_mappings(io, documents, round); !loaded)
+      return {loaded.error().text};
+    for (BulkDocument& document : documents) {
       document.needs_screening = guard_.vote(document.payload);
+      document.is_tentative = document.needs_screening && round == Round::first;
+    }
+    std::vector<BulkDocument> odd;
     for (BulkDocument& document : documents) {
       if (document.needs_screening) document.screened = guard_.screen(document.payload, false);
       if (document.screened) odd.push_back(document);
@@ -215,19 +264,26 @@ class OpenSearch final : public SinkService {
     return send(io, odd, items);
   }
 
-  Result<Bytes> test(const ServiceIo& io) override {
-    if (const auto prepared = prepare(io); !prepared) return prepared.error();
-    if (const auto judged = judge_empty_batch(post_bulk(io, {})); !judged) return judged;
-    Bytes report{"the bulk API is reachable and does not refuse the credentials"};
-    if (installs_template_) report += "; the index template is installed";
-    if (installs_template_ && is_template_overridden(io)) {
-      report += ", but one with a higher priority overrides it, so choose another index name";
+  // Readdresses the documents whose keys may not create their indices.
+  void screen_indices(const ServiceIo& io, std::span<BatchItem> items) {
+    std::set<BytesView> admitted;
+    bool may_load = true;
+    for (BatchItem& item : items) {
+      const BytesView index = bulk_index_of(item);
+      if (admitted.contains(index) || index_guard_.exists(index)) continue;
+      if (std::exchange(may_load, false) && index_guard_.needs_load(SystemClock{}.now())) {
+        Result<ShardUsage> usage = read_shard_usage(io.http, url_, pattern_);
+        index_guard_.load(std::move(usage), SystemClock{}.now());
+      }
+      const Bytes overflow = index_prefix_ + "naru_overflow" + date_suffix(item.received_at);
+      if (index_guard_.admit({index, previous_index(item), overflow}, item.key_hash)) {
+        admitted.insert(index);
+      } else {
+        item.data.replace(bulk_action_start.size() + 1, index.size(), overflow);
+      }
     }
-    report += "; permissions on the index show only with a document";
-    return report;
   }
 
- private:
   Bytes template_name() const {
     Bytes name = "naru-" + pattern_;
     std::ranges::replace(name, '*', '_');
@@ -252,17 +308,18 @@ class OpenSearch final : public SinkService {
            reply.body.find(R"("name":")" + template_name() + '"') != Bytes::npos;
   }
 
-  // An index name needs no escapes, and the strings before the payload have no bare quotes.
+  // The strings before the payload have no bare quotes.
   void find_payloads(std::span<BulkDocument> documents) const {
     IndexedPayload payload;
     for (BulkDocument& document : documents) {
-      BytesView data = BytesView{document.item->data}.substr(bulk_action_start.size() + 1);
+      BytesView data = document.item->data;
       data.remove_suffix(bulk_document_end.size());
-      if (const BytesView index = data.substr(0, data.find('"')); index != payload.index) {
-        payload.index = index;
+      const BytesView index = bulk_index_of(*document.item);
+      if (index != payload.index) {
         payload.root = field_id(
             0, index.substr(0, index.size() - date_suffix(document.item->received_at).size()));
       }
+      payload.index = index;  // Never that of another item, whose rejection would free it.
       const std::size_t at = data.find(bulk_payload_member);
       payload.json = at == BytesView::npos ? "" : data.substr(at + bulk_payload_member.size());
       payload.key_hash = document.item->key_hash;
@@ -271,13 +328,14 @@ class OpenSearch final : public SinkService {
   }
 
   // Fails only if the server is unavailable. Credentials that may only write are no fault.
-  Result<void> load_mappings(const ServiceIo& io, std::span<const BulkDocument> documents) {
+  Result<void> load_mappings(const ServiceIo& io, std::span<const BulkDocument> documents,
+                             Round round) {
     std::set<BytesView> checked;
     for (const BulkDocument& document : documents) {
       const IndexedPayload& payload = document.payload;
       if (!checked.insert(payload.index).second) continue;
       const MappingGuard::Need need = guard_.need(payload.index, SystemClock{}.now());
-      if (need == MappingGuard::Need::nothing) continue;
+      if (need == MappingGuard::Need::nothing && round == Round::first) continue;
       HttpReply reply = get_index(io, payload.index);
       if (reply.status == 404) reply = simulate_index(io, payload.index);
       if (reply.status == 0) return Error{Errc::io, reply.fault};
@@ -289,20 +347,24 @@ class OpenSearch final : public SinkService {
     return {};
   }
 
-  void inherit_types(const ServiceIo& io, const BulkDocument& document) {
+  // Returns the item's index with the previous date. Empty without index_date.
+  Bytes previous_index(const BatchItem& item) const {
     constexpr WallMillis hour = 3'600'000, day = 24 * hour;
-    const WallMillis time = document.item->received_at;
-    const BytesView index = document.payload.index;
+    const WallMillis time = item.received_at;
+    const BytesView index = bulk_index_of(item);
     const Bytes suffix = date_suffix(time);
     for (const WallMillis age : {hour, day, 7 * day, 28 * day, 31 * day, 366 * day}) {
       const Bytes earlier = date_suffix(time - std::min(age, time));
-      if (earlier == suffix) continue;
-      const HttpReply reply =
-          get_index(io, Bytes{index.substr(0, index.size() - suffix.size())} + earlier);
-      if (const auto mapping = IndexMapping::parse(reply.body, document.payload.root))
-        guard_.inherit(*mapping);
-      return;
+      if (earlier != suffix) return Bytes{index.substr(0, index.size() - suffix.size())} + earlier;
     }
+    return {};
+  }
+
+  void inherit_types(const ServiceIo& io, const BulkDocument& document) {
+    const Bytes previous = previous_index(*document.item);
+    if (previous.empty()) return;
+    const auto mapping = IndexMapping::parse(get_index(io, previous).body, document.payload.root);
+    if (mapping) guard_.inherit(*mapping);
   }
 
   HttpReply get_index(const ServiceIo& io, BytesView index) const {
@@ -354,6 +416,7 @@ class OpenSearch final : public SinkService {
   bool is_index_fixed_ = false;
   Bytes pattern_;  // Matches every index of this sink.
   MappingGuard guard_;
+  IndexGuard index_guard_;
   std::atomic<bool> has_stored_ = false;  // Set by the first stored document.
 };
 
@@ -366,7 +429,7 @@ ServiceKind opensearch_kind() {
     service_option<&S::url>({.key = "url", .help = "URL of OpenSearch or Elasticsearch. With region, requests are signed for Amazon OpenSearch Service."}),
     service_option<&S::destination>({.key = "index", .help = "Index name, as a template that begins with fixed text: fleet-${type}."}),
     service_option<&S::time>({.key = "index_date", .help = "strftime format, such as %Y.%m.%d. The time of receipt in UTC is then appended to the index name, after a dash."}),
-    service_option<&S::installs_template>({.key = "index_template", .type = OptionType::boolean, .default_text = "true", .help = "Install an index template for these indices, unless the sink's template exists, and keep single devices from setting field types or using up fields."}),
+    service_option<&S::installs_template>({.key = "index_template", .type = OptionType::boolean, .default_text = "true", .help = "Install an index template for these indices, unless the sink's template exists, and keep single devices from setting field types or using up fields or shards."}),
   };
   return {"opensearch", join_options({own, login_options(), batch_options({"2000", "4M", "2", 10'000}), tls_options(), aws_options<S>()}), make_service<OpenSearch>};
 }
