@@ -3,12 +3,14 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include <google/protobuf/compiler/parser.h>
 #include <google/protobuf/descriptor.pb.h>
 #include <google/protobuf/io/tokenizer.h>
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 
+#include "broker/text/ascii_case.hpp"
 #include "broker/text/saved_text.hpp"
 
 namespace naru::broker {
@@ -67,14 +69,42 @@ class SourceInput : public pb::io::CopyingInputStream {
   pb::io::Tokenizer tokens_;
 };
 
+// Finds a name that two optional fields of one message have. The parser makes up a distinct oneof
+// for each such field before it compares their names, and that takes cubic time.
+class OptionalFields {
+ public:
+  // Returns false at the '=' after a repeated name.
+  bool add_token(const Bytes& token) {
+    if (token == "=" && std::exchange(is_in_field_, false))
+      return blocks_.back().insert(is_group_ ? ascii_lower(previous_) : previous_).second;
+    is_group_ = previous_ == "group";
+    if (token == "{") blocks_.emplace_back();
+    if (token == "}" && blocks_.size() > 1) blocks_.pop_back();
+    if (previous_ == ";" || previous_ == "{" || previous_ == "}")
+      is_in_field_ = token == "optional";
+    previous_ = token;
+    return true;
+  }
+  const Bytes& repeated_name() const { return previous_; }
+
+ private:
+  std::vector<std::set<Bytes>> blocks_{1};  // The names in the file, and in each open brace.
+  Bytes previous_;
+  bool is_group_ = false;     // Set if previous_ names a group, whose field is in lower case.
+  bool is_in_field_ = false;  // Set from the label `optional` to the field's '='.
+};
+
 void check_tokens(BytesView text, FirstError& error) {
   SourceInput input{text, error};
+  OptionalFields optional_fields;
   for (int count = 0, depth = 0; input.tokens().Next(); ++count) {
     const pb::io::Tokenizer::Token& token = input.tokens().current();
     const auto fail = [&](const Bytes& why) { error.AddError(token.line, token.column, why); };
     if (count == 0 && token.text == "edition")
       fail("editions are not supported; use syntax \"proto2\" or \"proto3\"");
     if (count == proto_tokens_max) fail(schema_exceeds(proto_tokens_max, "tokens").text);
+    if (!optional_fields.add_token(token.text))
+      fail("the field " + optional_fields.repeated_name() + " is defined twice");
     if (token.text == "}") --depth;
     if (token.text == "{") ++depth;
     if (depth > proto_nesting_max)

@@ -262,6 +262,7 @@ BAD_SCHEMAS = {
     'line 2, column 13: "B" is not defined': PROTO3 + "message A { B b = 1; }",
     "editions are not supported": 'edition = "2023";',
     "groups are not supported": "message A { optional group G = 1 {} }",
+    "field a is defined twice": PROTO3 + "message A {" + "optional A a = 1;" * 30_000 + "}",
     "defines no message": PROTO3,
     "set proto_message to one of A, B": "message A {} message B {}",
     "30 levels": "message A {" * 50_000,
