@@ -74,6 +74,7 @@ FixHint StateReading::find_fix(const Bytes* last_fix_row, std::uint64_t version)
   if (!fix) return {};
   position_ = fix->point;
   position_at_ = std::max(fix->latitude->at, fix->longitude->at);
+  if (fix->is_stand_in) return {};
   return {version, static_cast<std::size_t>(fix->latitude - leaves.data()),
           static_cast<std::size_t>(fix->longitude - leaves.data())};
 }

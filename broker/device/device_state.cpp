@@ -93,6 +93,19 @@ bool DeviceState::merge(const StateUpdate& update, WallMillis at, StateSection::
   return desired.merge(update.desired, at, order) || is_reported;
 }
 
+const GeoPosition* DeviceState::unstored_fix(const Bytes* stored_row) const {
+  if (!earlier_fix) return nullptr;
+  const std::optional<GeoPosition> known = find_position(reported.leaves(), stored_row);
+  return !known || earlier_fix->is_better_than(*known) ? &*earlier_fix : nullptr;
+}
+
+const Bytes* DeviceState::last_fix_row(const Bytes* stored_row, Bytes& scratch) const {
+  const GeoPosition* const fix = unstored_fix(stored_row);
+  if (fix == nullptr) return stored_row;
+  scratch = storage::encode_row(*fix);
+  return &scratch;
+}
+
 StateSection::Order DeviceState::place_own(Position& message, bool has_own_time) {
   // A lane that was restored from a backup can give lower epochs, so only the clock can make a
   // message of another connection late.

@@ -54,6 +54,13 @@ struct DeviceState {
   // Returns how to merge the message, and corrects its time.
   StateSection::Order place_own(Position& message, bool has_own_time);
 
+  // Returns `earlier_fix` if it is better than both the reported position and the stored row of
+  // the last fix, which may be null. Otherwise returns null.
+  const GeoPosition* unstored_fix(const Bytes* stored_row) const;
+  // Returns the row of the last fix as it will be once this state is written: `stored_row`, or a
+  // new row in `scratch`.
+  const Bytes* last_fix_row(const Bytes* stored_row, Bytes& scratch) const;
+
   std::size_t bytes() const { return reported.bytes() + desired.bytes(); }
   bool is_too_large() const { return bytes() > state_bytes_max; }
   Bytes delta_json() const { return values_json(desired.missing_from(reported)); }

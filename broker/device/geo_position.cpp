@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <charconv>
 #include <cmath>
+#include <tuple>
 
 #include "broker/rules/report_note.hpp"
 #include "broker/text/ascii_case.hpp"
@@ -15,6 +16,7 @@ namespace naru::broker {
 namespace {
 
 constexpr BytesView word_ends{"\0._", 3};
+constexpr std::uint8_t named_rank = 0, landmark_rank = 5;
 
 // A path without its last word, and that word: "gps." and "lat".
 struct LastWord {
@@ -43,7 +45,7 @@ struct LastWord {
 
 // Returns nothing if the names say that the device is not there.
 std::optional<std::uint8_t> rank_under(BytesView parent) {
-  if (parent.starts_with(own_position_name)) return 0;
+  if (parent.starts_with(own_position_name)) return named_rank;
   const Bytes lower = ascii_lower(parent);
   for (const BytesView other :
        {"destination", "active_route", "target", "waypoint", "originlocation", "accel"}) {
@@ -51,6 +53,10 @@ std::optional<std::uint8_t> rank_under(BytesView parent) {
   }
   const LastWord name{parent};
   if (parent.empty() || (name.before.empty() && name.is_receiver())) return 1;
+  for (const BytesView landmark : {"home", "cell", "lbs", "wifi", "gateway", "station", "charg",
+                                   "depot", "fence", "pickup", "dropoff"}) {
+    if (lower.find(landmark) != Bytes::npos) return landmark_rank;
+  }
   if (!name.is_place()) return 4;
   return name.before.empty() || name.is_receiver() ? 2 : 3;
 }
@@ -108,7 +114,8 @@ struct FixSearch {
 
 FixSearch search_fix(const StateLeaves& reported) {
   FixSearch search;
-  std::array<int, 5> searches_left{16, 16, 16, 16, 16};  // By rank. Keeps the search linear.
+  std::uint8_t first_rank = landmark_rank;
+  std::array<int, 6> searches_left{16, 16, 16, 16, 16, 16};  // By rank. Keeps the search linear.
   for (const StateLeaf& leaf : reported) {
     const LastWord name{leaf.path};
     const bool is_text = leaf.value.starts_with('"') && (name.is_pair() || name.is_place());
@@ -117,6 +124,7 @@ FixSearch search_fix(const StateLeaves& reported) {
     if (!rank || --searches_left[*rank] < 0) continue;
     const auto found = is_text ? fix_in_leaf(leaf) : fix_beside(leaf, name.before, reported);
     const GeoPosition place{{}, {}, leaf.at, *rank};
+    if (found || is_missing_coordinate(leaf)) first_rank = std::min(first_rank, *rank);
     if (found && (!search.fix || place.is_better_than(search.best))) {
       search.fix = found;
       search.best = place;
@@ -125,6 +133,7 @@ FixSearch search_fix(const StateLeaves& reported) {
       search.lost = place;
     }
   }
+  if (search.fix) search.fix->is_stand_in = first_rank < search.best.rank;
   return search;
 }
 
@@ -132,6 +141,15 @@ FixSearch search_fix(const StateLeaves& reported) {
 
 double GeoPosition::lat() const { return degrees_of(latitude, 90).value_or(0); }
 double GeoPosition::lon() const { return degrees_of(longitude, 180).value_or(0); }
+
+bool GeoPosition::is_better_than(const GeoPosition& other) const {
+  const auto merit = [](const GeoPosition& each) {
+    constexpr WallMillis lead_per_rank = 300'000;
+    const WallMillis lead = lead_per_rank * (landmark_rank - WallMillis{each.rank});
+    return std::tuple{each.rank == named_rank, each.rank != landmark_rank, each.at + lead, lead};
+  };
+  return merit(*this) > merit(other);
+}
 
 std::optional<GeoPosition> find_position(const StateLeaves& reported) {
   FixSearch search = search_fix(reported);

@@ -22,14 +22,14 @@ struct GeoPosition {
 
   double lat() const;
   double lon() const;
-  bool is_better_than(const GeoPosition& other) const {
-    return rank != other.rank ? rank < other.rank : at > other.at;
-  }
+  // Each step down in rank counts as five minutes of age. Age does not overrule the position that a
+  // rule has named, and never favours a landmark such as `home` or `cell`.
+  bool is_better_than(const GeoPosition& other) const;
 };
 
 // Looks for a latitude beside a longitude, or both in one text. The position that a rule has named
-// goes first, then a pair at the top or under a name such as `gps`. A destination never counts, and
-// 0, 0 means no fix.
+// goes first, then a pair at the top or under a name such as `gps`, unless it is stale. A
+// destination never counts, and 0, 0 means no fix.
 std::optional<GeoPosition> find_position(const StateLeaves& reported);
 // The same, or the position in the row of the last fix if that is better. The row may be null.
 std::optional<GeoPosition> find_position(const StateLeaves& reported, const Bytes* last_fix_row);
@@ -39,6 +39,7 @@ struct CurrentFix {
   GeoPoint point;
   const StateLeaf* latitude = nullptr;
   const StateLeaf* longitude = nullptr;
+  bool is_stand_in = false;  // Set if a pair with a more likely name is stale, and could resume.
 };
 // Like find_position(), but returns nothing while the fix is lost: neither the last fix nor a pair
 // with a less likely name, such as `home.lat`, stands in for it.

@@ -99,10 +99,10 @@ void TrackBuilder::add(const TimedSample& sample) {
   std::optional<GeoPosition> position = find_position(sample.values);
   const bool is_half = !position && has_coordinate;
   if (is_half) position = find_position(coordinates_);
-  if (!position || position->rank > rank_) return;
-  if (position->rank < std::exchange(rank_, position->rank)) track_ = {};
+  if (!position) return;
 
-  std::vector<TrackPoint>& points = track_.points;
+  Source& source = sources_[position->rank];
+  std::vector<TrackPoint>& points = source.points;
   const TrackPoint point{sample.at, position->lat(), position->lon()};
   Half half = Half::none;
   if (is_half && !points.empty()) {
@@ -110,20 +110,41 @@ void TrackBuilder::add(const TimedSample& sample) {
     if (point.lat == last.lat && point.lon == last.lon) return;
     half = point.lon == last.lon ? Half::lat : Half::lon;
     // The device never was at its new latitude and its old longitude.
-    if (half_ != Half::none && half != half_ && point.at <= last.at + halves_apart_max) {
+    if (source.half != Half::none && half != source.half &&
+        point.at <= last.at + halves_apart_max) {
       points.pop_back();
       half = Half::none;
     }
   }
-  half_ = half;
+  source.half = half;
   if (points.size() == 3 * history_points_max && thin_track(points, history_points_max))
-    track_.is_thinned = true;
+    source.is_thinned = true;
   points.push_back(point);
+  source.minutes.insert(point.at - point.at % 60'000);
+}
+
+bool TrackBuilder::is_outranked(const TrackPoint& point, std::uint8_t rank) const {
+  for (const auto& [other_rank, other] : sources_) {
+    if (other_rank >= rank) break;
+    const auto next = other.minutes.lower_bound(point.at);
+    WallMillis apart = next != other.minutes.end() ? *next - point.at : point.at;
+    if (next != other.minutes.begin()) apart = std::min(apart, point.at - *std::prev(next));
+    if (GeoPosition{{}, {}, 0, other_rank}.is_better_than({{}, {}, apart, rank})) return true;
+  }
+  return false;
 }
 
 DeviceTrack TrackBuilder::finish(std::size_t points) {
-  if (thin_track(track_.points, points)) track_.is_thinned = true;
-  return std::move(track_);
+  DeviceTrack track;
+  for (const auto& [rank, source] : sources_) {
+    for (const TrackPoint& point : source.points) {
+      if (is_outranked(point, rank)) continue;
+      track.points.push_back(point);
+      track.is_thinned = track.is_thinned || source.is_thinned;
+    }
+  }
+  if (thin_track(track.points, points)) track.is_thinned = true;
+  return track;
 }
 
 }  // namespace naru::broker

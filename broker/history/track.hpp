@@ -2,8 +2,12 @@
 //
 // TrackBuilder collects a device's positions from samples, and thins them to a number of points.
 //
-// No IO. One thread at a time. It thins as it goes, and holds at most 30,000 points.
+// No IO. One thread at a time. It thins as it goes, and holds at most 30,000 points for each
+// GeoPosition::rank.
 #pragma once
+
+#include <map>
+#include <set>
 
 #include "broker/history/sample_reader.hpp"
 
@@ -33,14 +37,23 @@ class TrackBuilder {
   DeviceTrack finish(std::size_t points);
 
  private:
-  bool note_coordinates(const TimedSample& sample);
+  enum class Half : std::uint8_t { none, lat, lon };
+  // The positions of one rank.
+  struct Source {
+    std::vector<TrackPoint> points;
+    std::set<WallMillis> minutes;  // The start of each minute with a point, also a thinned one.
+    // The coordinate in which alone the last point has moved, if it came without the other one.
+    Half half = Half::none;
+    bool is_thinned = false;
+  };
 
-  DeviceTrack track_;
-  StateLeaves coordinates_;        // The last values whose names can be those of coordinates.
-  std::uint64_t updates_ = 0;      // Of coordinates_.
-  std::uint8_t rank_ = UINT8_MAX;  // GeoPosition::rank of all points.
-  // The coordinate in which alone the last point has moved, if it came without the other one.
-  enum class Half : std::uint8_t { none, lat, lon } half_ = Half::none;
+  bool note_coordinates(const TimedSample& sample);
+  // Returns true if a source with a more likely name has a point near enough in time.
+  bool is_outranked(const TrackPoint& point, std::uint8_t rank) const;
+
+  std::map<std::uint8_t, Source> sources_;  // By GeoPosition::rank.
+  StateLeaves coordinates_;    // The last values whose names can be those of coordinates.
+  std::uint64_t updates_ = 0;  // Of coordinates_.
 };
 
 }  // namespace naru::broker

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <set>
 #include "broker/rules/report_note.hpp"
-#include "storage/tables/schema.hpp"
 
 namespace naru::broker {
 
@@ -17,11 +16,7 @@ Bytes GuardCheck::check(LaneState& lane, BytesView device, const CommandGuard& g
                          rows_.latest(lane, {DeviceRowKind::tags, device}),
                          rows_.latest(lane, {DeviceRowKind::last_fix, device})};
   Bytes unwritten_fix;
-  if (const auto& earlier = draft.state.earlier_fix) {
-    const auto stored = find_position({}, known.last_fix_row);
-    unwritten_fix = storage::encode_row(*earlier);
-    if (!stored || earlier->is_better_than(*stored)) known.last_fix_row = &unwritten_fix;
-  }
+  known.last_fix_row = draft.state.last_fix_row(known.last_fix_row, unwritten_fix);
   Bytes failure = check_guard(guard, device, draft.state.reported, context_.wall,
                               connection ? connection->connected_at : 0, known);
   if (!failure.empty() || guard.max_age_s == 0 || doubted_.until == 0 ||

@@ -61,13 +61,9 @@ void LaneAlerts::observe(const LaneState& lane, BytesView device, const DeviceSt
                          const SampleNote& sample, DeviceWatch& watch) {
   WatchContext context = context_of(lane, device);
   Bytes unwritten_fix;
-  if (state.earlier_fix && context.set.reads_position()) {
-    const auto stored = find_position({}, context.conditions.last_fix_row);
-    unwritten_fix = storage::encode_row(*state.earlier_fix);
-    if (!stored || state.earlier_fix->is_better_than(*stored))
-      context.conditions.last_fix_row = &unwritten_fix;
-  }
-  reading_.read(context.set, state.reported.leaves(), context.conditions.last_fix_row);
+  const Bytes*& last_fix = context.conditions.last_fix_row;
+  if (context.set.reads_position()) last_fix = state.last_fix_row(last_fix, unwritten_fix);
+  reading_.read(context.set, state.reported.leaves(), last_fix);
   WatchStep{context, reading_, watch}.on_sample(sample);
 }
 

@@ -89,12 +89,11 @@ void LaneDeviceStates::write(Draft& draft, UnitDraft& unit) {
 }
 
 void LaneDeviceStates::keep_last_fix(const Draft& draft, UnitDraft& unit) {
-  const std::optional<GeoPosition>& earlier = draft.state.earlier_fix;
-  if (!earlier || context_.settings.cluster.format_version < device_records_version) return;
+  if (!draft.state.earlier_fix || context_.settings.cluster.format_version < device_records_version)
+    return;
   const DeviceRowName name{DeviceRowKind::last_fix, draft.device};
-  const auto known = find_position(draft.state.reported.leaves(), rows_.latest(draft.lane, name));
-  if (!known || earlier->is_better_than(*known))
-    rows_.put(draft.lane, name, storage::encode_row(*earlier), unit);
+  if (const GeoPosition* const fix = draft.state.unstored_fix(rows_.latest(draft.lane, name)))
+    rows_.put(draft.lane, name, storage::encode_row(*fix), unit);
 }
 
 void LaneDeviceStates::forget_last_fix(const Draft& draft, UnitDraft& unit) {

@@ -37,6 +37,15 @@ TEST_CASE("A single change survives repeated thinning", "[history]") {
   CHECK(json.ends_with(R"([99,true],[1,false]]},"thinned":true,"truncated":false})"));
 }
 
+TEST_CASE("A track follows a nested position while the top-level one is stale", "[history]") {
+  TrackBuilder builder;
+  builder.add(sample(3'600'000, R"({"data":{"lat":3,"lon":3}})"));
+  builder.add(sample(1'000, R"({"lat":1,"lon":1})"));
+  builder.add(sample(2'000, R"({"data":{"lat":2,"lon":2}})"));
+  builder.add(sample(7'200'000, R"({"home":{"lat":4,"lon":4}})"));
+  CHECK(builder.finish(9).points == std::vector<TrackPoint>{{1'000, 1, 1}, {3'600'000, 3, 3}});
+}
+
 TEST_CASE("A thinned track keeps the end of a dead-end road", "[history]") {
   std::vector<TrackPoint> points;
   for (int step = 0; step <= 1'000; ++step)

@@ -104,6 +104,17 @@ def test_the_position_is_the_cars_own(broker, car, own):
     assert SEOUL.items() <= position(broker, car).items()
 
 
+@pytest.mark.parametrize("name", ["location", "vehicle"])
+def test_a_live_position_replaces_a_stale_one(broker, car, name):
+    for age_s, values, expected in [
+            (7200, SEOUL, SEOUL), (7100, {name: BUSAN}, SEOUL),
+            (3600, {"home": {"location": BUSAN}, "cell": BUSAN}, SEOUL),
+            (60, {name: BUSAN}, BUSAN), (50, {name: {"lat": 0, "lon": 0}}, BUSAN),
+            (40, {**SEOUL, name: BUSAN}, SEOUL)]:
+        publish(car, "plain/CAR", {**values, "ts": time.time() - age_s})
+        assert expected.items() <= position(broker, car).items(), age_s
+
+
 def test_select_keeps_what_a_message_lacks_or_garbles(broker, car):
     publish(car, "plain/CAR", BUSAN)
     publish(car, "chosen/CAR", {"sp": 0, "y": 3750, "x": 12700})
@@ -145,6 +156,7 @@ def test_a_will_updates_the_state_but_satisfies_no_guard(broker, join, is_timed)
 
 def test_a_device_behind_a_gateway_has_a_last_seen_time(broker, car):
     before = int(time.time() * 1000)
+    car.ping()  # A shard reads the clock once for each event loop iteration.
     publish(car, "plain/trailer", {"speed": 0, "ts": time.time() - 3600})
     trailer = broker.get("/v1/devices/trailer")
     assert not trailer["connected"] and trailer["last_seen"] >= before
