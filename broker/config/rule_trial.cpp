@@ -49,21 +49,21 @@ Result<void> try_report(const Rule::Outcome& outcome, const storage::MessageView
   if (!report->has_values()) verdict.skipped = "the report has no values";
   if (verdict.findings.odd_field.empty()) verdict.findings.odd_field = report->fault;
   verdict.state = values_json(state.reported.leaves());
-  std::optional<GeoPosition> fix = find_position(state.reported.leaves());
-  if (state.earlier_fix && (!fix || state.earlier_fix->is_better_than(*fix)))
-    fix = state.earlier_fix;
-  verdict.position = std::move(fix);
+  Bytes scratch;
+  verdict.position = find_position(state.reported.leaves(), state.last_fix_row(nullptr, scratch));
   return {};
 }
 
-std::string reason_for_skip(const Rule& rule, const Rule::Outcome& outcome, BytesView payload) {
-  // Only a rule that has looked at the elements leaves a payload.
-  if (outcome.payload) return "no element of '" + rule.split + "' makes a record";
-  if (outcome.is_skipped)
-    return "the payload is not a JSON object; set payload, compression or select";
-  const bool needs_object = rule.stream == state_stream && rule.select.empty();
-  if (!rule.where || (needs_object && payload.empty())) return "the payload is empty";
-  return "'where' does not hold";
+std::string describe_omission(const Rule& rule, Rule::Omission omission) {
+  using enum Rule::Omission;
+  switch (omission) {
+    case filtered: return "'where' does not hold";
+    case empty_payload: return "the payload is empty";
+    case not_object: return "the payload is not a JSON object; set payload, compression or select";
+    case no_element: return "no element of '" + rule.split + "' makes a record";
+    case none: break;
+  }
+  return {};
 }
 
 void judge(const Rule& rule, const LookupTable* table, const storage::MessageView& message,
@@ -72,7 +72,7 @@ void judge(const Rule& rule, const LookupTable* table, const storage::MessageVie
   verdict.is_taken = outcome.is_taken;
   verdict.findings = outcome.findings;
   if (!outcome.is_taken) {
-    verdict.skipped = reason_for_skip(rule, outcome, message.payload);
+    verdict.skipped = describe_omission(rule, outcome.omission);
     return;
   }
   const auto reject = [&](StreamNote note, BytesView text) {

@@ -37,10 +37,6 @@ bool keeps_fields(const Rule& rule) {
   return rule.select.empty() && (!rule.elements || rule.elements->select.empty());
 }
 
-bool stores_json(const Rule& rule) {
-  return !rule.select.empty() || !rule.split.empty() || rule.payload == PayloadKind::protobuf;
-}
-
 StateLeaves leaves_of_object(BytesView json) {
   Result<Report> report = Report::parse(json, {});
   return report ? std::move(report->samples.front().update.reported) : StateLeaves{};
@@ -98,7 +94,7 @@ SampleReader::SampleReader(const RuleSnapshot& rules, BytesView stream, Mode mod
       StateRule state{all[place], place < rules.tables.size() ? rules.tables[place] : nullptr};
       if (rule.input.compression != PayloadCompression::none)
         state.rule.input.compression = PayloadCompression::none;
-      if (stores_json(rule)) state.rule.payload = PayloadKind::json;
+      if (rule.converts_to_json()) state.rule.payload = PayloadKind::json;
       writer.state_rules.push_back(std::move(state));
     }
   }
@@ -133,7 +129,7 @@ bool SampleReader::replay(const StateRule& state, BytesView key,
 // The part may still have the fields from which a state rule takes the time and the position.
 TimedSample SampleReader::read_part(const Writer* writer, const storage::MessageView& part) {
   DecodedPayload decoded{part};
-  if (writer != nullptr && !stores_json(writer->rule) &&
+  if (writer != nullptr && !writer->rule.converts_to_json() &&
       !decoded.convert(writer->rule.payload, writer->rule.input))
     return {};
   TimedSample sample{0, leaves_of_object(decoded.json())};

@@ -9,6 +9,7 @@
 #include <span>
 
 #include "broker/rules/scope.hpp"
+#include "storage/base/format_version.hpp"
 
 namespace naru::broker {
 
@@ -20,6 +21,7 @@ struct FunctionRow {
   // may be left out; a last '*' repeats what stands before it.
   BytesView kinds;
   Value (*call)(Scope& scope, std::span<const Value> arguments);
+  FormatVersion since = base_format_version;  // Nodes of earlier versions lack the function.
   bool needs_device = false;  // Set if only an expression about a device's state can call it.
 
   std::size_t least() const;

@@ -19,8 +19,8 @@ std::size_t beside(const MessageView& message) {
   return message.sender.size() + message.topic.size() + message.properties.size();
 }
 
-Rule::Outcome not_taken(bool is_skipped = false) {
-  return {false, {}, StreamNote::none, {}, std::nullopt, is_skipped};
+Rule::Outcome not_taken(Rule::Omission why) {
+  return {false, {}, StreamNote::none, {}, std::nullopt, why == Rule::Omission::not_object, why};
 }
 
 bool starts_like_object(BytesView payload) {
@@ -74,7 +74,7 @@ Result<void> Rule::read(DecodedPayload& decoded, std::span<JsonSpan> found) cons
 }
 
 Rule::Outcome Rule::judge(const MessageView& message, const LookupTable* table) const {
-  if (is_out_at_first(message)) return not_taken();
+  if (is_out_at_first(message)) return not_taken(Omission::filtered);
   DecodedPayload decoded{message};
   if (input.compression != PayloadCompression::none) {
     const Result<void> plain = decoded.decompress(input.compression);
@@ -82,7 +82,7 @@ Rule::Outcome Rule::judge(const MessageView& message, const LookupTable* table) 
   }
   if (stream == state_stream && payload == PayloadKind::json && select.empty() && split.empty() &&
       !starts_like_object(decoded.json()))
-    return not_taken(!decoded.json().empty());
+    return not_taken(decoded.json().empty() ? Omission::empty_payload : Omission::not_object);
 
   boost::container::small_vector<JsonSpan, scan_paths_max> fields_found(paths().size());
   const std::span<JsonSpan> found{fields_found.data(), fields_found.size()};
@@ -96,7 +96,7 @@ Rule::Outcome Rule::judge(const MessageView& message, const LookupTable* table) 
   if (table != nullptr) join.find_row(scope, scanned);
   const bool is_wanted = !where || where->holds(scope, "where");
   if (scope.fault) return dead(message, StreamNote::wrong_type, *scope.fault);
-  Outcome outcome = is_wanted ? make(decoded, scope) : not_taken();
+  Outcome outcome = is_wanted ? make(decoded, scope) : not_taken(Omission::filtered);
   note_findings(scope, join, scanned, outcome.findings);
   outcome.findings.unknown_fields = decoded.unknown_fields();
   return outcome;
@@ -121,8 +121,7 @@ Rule::Outcome Rule::make(const DecodedPayload& decoded, Scope& scope) const {
   Outcome outcome{true, std::move(made.key), StreamNote::none, name, std::nullopt};
   const bool is_state = stream == state_stream;
   if (select.empty()) {
-    outcome.payload = decoded.changed(!split.empty() || is_state || payload == PayloadKind::json ||
-                                      payload == PayloadKind::protobuf);
+    outcome.payload = decoded.changed(payload == PayloadKind::json || converts_to_json());
   } else {
     outcome.payload =
         select.make(scope, is_state ? Selection::Mode::report : Selection::Mode::record);
@@ -165,6 +164,7 @@ Rule::Outcome Rule::make_parts(Scope& scope, Outcome outcome) const {
           made.error().code == Errc::no_space ? StreamNote::not_split : StreamNote::wrong_type,
           made.error().text);
     outcome.is_taken = !made->payload.empty();
+    if (!outcome.is_taken) outcome.omission = Omission::no_element;
     outcome.is_skipped = made->is_incomplete;
     outcome.payload = std::move(made->payload);
     if (elements->is_state)

@@ -38,19 +38,27 @@ struct Rule {
   std::optional<ElementRule> elements = {};  // Set if the rule itself looks at each element.
   FieldList fields = {};  // That all of these ask for, the key's first. None: only the key's.
 
+  // Why a rule has not taken a message.
+  enum class Omission : std::uint8_t { none, filtered, empty_payload, not_object, no_element };
   struct Outcome {
-    bool is_taken = true;  // False: `where` does not hold, and nothing else is said.
+    bool is_taken = true;  // If false, `omission` has the reason.
     Bytes key;             // Of a dead letter: whose it is.
     StreamNote note = StreamNote::none;
     Bytes note_text;               // "RULE", or "RULE: TEXT" where there is a note.
     std::optional<Bytes> payload;  // Where it is another than the message's.
     bool is_skipped =
         false;  // Set if a state rule leaves out a sample, or a payload that is not an object.
+    Omission omission = Omission::none;
     RuleFindings findings{};
   };
   Outcome judge(const storage::MessageView& message, const LookupTable* table) const;
   // Returns the key of a message that judge() did not take, or its sender if the key is unknown.
   Bytes device_of(const storage::MessageView& message, const LookupTable* table) const;
+  // Returns true if the rule's output is JSON, whatever the encoding of the payload.
+  bool converts_to_json() const {
+    return payload == PayloadKind::protobuf || !select.empty() || !split.empty() ||
+           stream == state_stream;
+  }
   // A column that it looks up and these leave out; null: none.
   const Bytes* missing_column(const std::vector<Bytes>& columns) const;
   // For a message that was judged already and has found no room under its key.

@@ -91,6 +91,7 @@ std::optional<TextFault> Selection::add(BytesView line, FieldList& fields) {
       computed_.push_back({parser.expression(), std::move(column.value)});
       if (!parser.take("}")) parser.fail("this '${' has no '}'");
       fields.ask_computed_name();
+      fields.note_version_3_syntax("a computed name");
       continue;
     }
     column.name = has_name ? parser.name() : name_of(column.value, fields);

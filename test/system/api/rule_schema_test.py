@@ -83,7 +83,8 @@ def test_what_an_earlier_release_cannot_parse_needs_format_version_3(start_broke
     for fields in (
             {**RULE, "proto": CAR}, {"compression": "none"}, {"time_zone": "UTC"},
             {**RULE, "proto_descriptor_set": base64.b64encode(CAR_SET).decode()},
-            {"position": "a, b"}, {"split": "a"}, {"where": "BITS (a, 1) = 1"},
+            {"position": "a, b"}, {"split": "a"}, {"where": "bits (a, 1) = 1"},
+            {"name": "r", "time": "coalesce(a, b).at"},
             {"select": ["a", "b[-1] as b"]}, {"select": "payload as ${topic[0]}"},
             {"key": "car's-${topic[-1]}"}):
         status, answer = broker.api("PUT", "/v1/rules/r", {**plain, **fields})
