@@ -355,8 +355,8 @@ void LaneReplica::note_arrival(const Prepared& prepared) {
   const storage::Origin& origin = prepared.message->view().origin;
   const storage::Body& body = prepared.record.body;
   if (const auto* const appended = std::get_if<storage::StreamAppended>(&body)) {
-    context_.arrivals.add(
-        {lane(), origin, appended->stream, rule_of(appended->row), appended->offset});
+    context_.arrivals.add_record(lane(), origin, appended->stream, appended->offset,
+                                 appended->row.note_text);
   } else if (const auto* const queued = std::get_if<storage::Enqueued>(&body)) {
     // A retained copy has the same origin, and does not stand for the publish.
     const auto is_publish = [](const storage::Reference& to) {

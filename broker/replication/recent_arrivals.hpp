@@ -10,6 +10,7 @@
 #include <deque>
 #include <vector>
 
+#include "broker/rules/stream_note.hpp"
 #include "broker/session/state/arrived.hpp"
 
 namespace naru::broker {
@@ -22,6 +23,12 @@ class RecentArrivals {
     std::deque<Arrived>& recent = arrived.stream.empty() ? queues_ : streams_;
     if (recent.size() == capacity) recent.pop_front();
     recent.push_back(std::move(arrived));
+  }
+
+  // Adds a stream record under the rule that its note names.
+  void add_record(cluster::LaneId lane, const storage::Origin& origin, BytesView stream,
+                  std::uint64_t offset, BytesView note_text) {
+    add({lane, origin, Bytes{stream}, Bytes{parse_note_text(note_text).rule}, offset});
   }
 
   std::vector<Arrived> of_lane(cluster::LaneId lane) const {

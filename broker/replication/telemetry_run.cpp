@@ -2,7 +2,6 @@
 #include "broker/replication/telemetry_run.hpp"
 
 #include <map>
-#include "broker/rules/stream_note.hpp"
 #include "storage/tables/schema.hpp"
 #include "storage/tables/stream_packs.hpp"
 
@@ -70,8 +69,8 @@ void TelemetryRun::apply(LaneState& lane, RecentArrivals& arrivals, StoreMillis 
     stream.apply(each.place, text(each.key), each.message_bytes, each.received_at);
     stream.date(each.place.offset, now);
     if (each.is_acknowledged)
-      arrivals.add({lane.lane(), each.origin, Bytes{text(each.stream)},
-                    Bytes{parse_note_text(text(each.note_text)).rule}, each.place.offset});
+      arrivals.add_record(lane.lane(), each.origin, text(each.stream), each.place.offset,
+                          text(each.note_text));
   }
   if (!changes_.changes.empty()) lane.devices().defer(changes_);
 }

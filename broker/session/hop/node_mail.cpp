@@ -61,19 +61,13 @@ class Packer {
     const hop::StreamAppend* const previous = std::exchange(last_append_, append);
     if (append != nullptr && previous != nullptr && place != 0 &&
         append->message.message == previous->message.message) {
-      hop::StreamAppend light = *append;
-      light.message = {};
-      put(Hop{std::move(light)}, mail);
-      return mail.shared.push_back({place, place - 1});
+      return put_shared(*append, {place, place - 1}, mail);
     }
     const auto* const deliver = std::get_if<hop::QueueDeliver>(&hop);
     if (deliver == nullptr) return put(hop, mail);
     const auto [first, is_new] = places_.try_emplace(deliver->message.message.get(), place);
     if (is_new) return put(hop, mail);
-    hop::QueueDeliver light = *deliver;
-    light.message = {};
-    put(Hop{std::move(light)}, mail);
-    mail.shared.push_back({place, first->second});
+    put_shared(*deliver, {place, first->second}, mail);
   }
   void begin() { places_.clear(); }
 
@@ -82,6 +76,13 @@ class Packer {
     encoded_.clear();
     encode_variant(hop, encoded_);
     mail.hops.add(encoded_);
+  }
+
+  template <class Kind>
+  void put_shared(Kind hop, mail::SharedMessage shared, mail::Hops& mail) {
+    hop.message = {};
+    put(Hop{std::move(hop)}, mail);
+    mail.shared.push_back(shared);
   }
 
   const bool joins_appends_;
