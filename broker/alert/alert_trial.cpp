@@ -1,8 +1,6 @@
 // broker/alert/alert_trial.cpp
 #include "broker/alert/alert_trial.hpp"
 
-#include "storage/tables/schema.hpp"
-
 namespace naru::broker {
 
 void AlertTrial::add(BytesView device, const Report& report, WallMillis received_at,
@@ -22,7 +20,6 @@ void AlertTrial::add(BytesView device, const Report& report, WallMillis received
       state = std::move(*before);
       break;
     }
-    if (state.earlier_fix) known.last_fix_row = storage::encode_row(*state.earlier_fix);
     if (known.watch.counts_sample(report, i, at <= newest))
       step(device, known, received_at).on_sample({{at}});
   }
@@ -34,9 +31,13 @@ void AlertTrial::finish(WallMillis until) {
 }
 
 WatchStep AlertTrial::step(BytesView id, Device& device, WallMillis now) {
-  const auto row = [](const Bytes& bytes) { return bytes.empty() ? nullptr : &bytes; };
-  reading_.read(*set_, device.state.reported.leaves(), row(device.last_fix_row));
-  return {{*set_, id, {zones_.get(), row(device.tags_row)}, now, now}, reading_, device.watch};
+  Bytes scratch;
+  reading_.read(*set_, device.state.reported.leaves(), device.state.last_fix_row(nullptr, scratch));
+  for (std::size_t input = 0; input < set_->inputs().size(); ++input) {
+    if (reading_.field(input).value.kind != JsonSpan::Kind::missing) found_inputs_.insert(input);
+  }
+  const Bytes* const tags_row = device.tags_row.empty() ? nullptr : &device.tags_row;
+  return {{*set_, id, {zones_.get(), tags_row}, now, now}, reading_, device.watch};
 }
 
 void AlertTrial::run_timers(BytesView id, Device& device, WallMillis until) {

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 
 #include "broker/alert/watch_step.hpp"
 #include "broker/device/report.hpp"
@@ -28,12 +29,14 @@ class AlertTrial {
   void finish(WallMillis until);
   // The events of each device are in order.
   const std::vector<AlertEvent>& events() const { return events_; }
+  // The places in AlertSet::inputs() of the fields that any device has had.
+  const std::set<std::size_t>& found_inputs() const { return found_inputs_; }
 
  private:
   struct Device {
     DeviceState state;
     DeviceWatch watch;
-    Bytes tags_row, last_fix_row;
+    Bytes tags_row;
   };
 
   WatchStep step(BytesView id, Device& device, WallMillis now);
@@ -44,6 +47,7 @@ class AlertTrial {
   std::map<Bytes, Device> devices_;
   StateReading reading_;
   std::vector<AlertEvent> events_;
+  std::set<std::size_t> found_inputs_;
 };
 
 }  // namespace naru::broker

@@ -57,6 +57,14 @@ void add_alert_streams(Config& config, const ApiStreamUse& api) {
   config.trip_stream = add_alert_stream(config, api, "trips", !config.trips.empty());
 }
 
+std::vector<StreamConfig> default_alert_streams(const Config& config) {
+  Config bare;
+  bare.profile = config.profile;
+  for (const char* const name : {"alerts", "trips", "naru-alerts", "naru-trips"})
+    add_builtin_stream(bare, name, alert_stream_retention);
+  return std::move(bare.streams);
+}
+
 Result<void> check_alert_sinks_kept(const Config& before, const Config& after) {
   Result<void> kept = check_renamed_stream(before, after, before.alert_stream, after.alert_stream,
                                            !after.alerts.empty());

@@ -20,6 +20,9 @@ struct ApiStreamUse {
 // Sets `alert_stream` and `trip_stream`. Defines each if it has a writer, or a sink reads it.
 void add_alert_streams(Config& config, const ApiStreamUse& api = {});
 
+// Returns the streams under their usual names, with their default limits.
+std::vector<StreamConfig> default_alert_streams(const Config& config);
+
 // Returns an error if a sink would lose or gain the events because their stream changes its name.
 Result<void> check_alert_sinks_kept(const Config& before, const Config& after);
 

@@ -38,7 +38,9 @@ TagRows copy_tag_rows(ShardCore& core, LaneId lane) {
 // Replays one lane after another. Shard 0 and the reader thread use it in turns.
 class LaneReplayer {
  public:
-  explicit LaneReplayer(const AlertReplay& plan) : plan_(plan), reader_(plan.rules, plan.stream) {}
+  explicit LaneReplayer(const AlertReplay& plan) : plan_(plan), reader_(plan.rules, plan.stream) {
+    for (const AlertSet::Input& input : plan.alerts->inputs()) unknown_fields_.insert(input.label);
+  }
 
   void begin_lane(LaneId lane, const LaneSpan& span, TagRows tags) {
     next_key_ = storage::stream_key(lane, plan_.stream, std::max(span.first, span.since));
@@ -76,8 +78,13 @@ class LaneReplayer {
       budget.add_entry(json.size());
       if (auto event = parse_json(json)) events.push_back(std::move(*event));
     }
-    return {{"stream", plan_.stream},     {"records", records_}, {"samples", samples_},
-            {"raised", raised_},          {"cleared", cleared_}, {"truncated", is_truncated_},
+    return {{"stream", plan_.stream},
+            {"records", records_},
+            {"samples", samples_},
+            {"raised", raised_},
+            {"cleared", cleared_},
+            {"truncated", is_truncated_},
+            {"unknown_fields", unknown_fields_},
             {"events", std::move(events)}};
   }
 
@@ -115,6 +122,8 @@ class LaneReplayer {
       events_.emplace(event.at, event.json);
       if (events_.size() > replay_events_max) events_.erase(std::prev(events_.end()));
     }
+    for (const std::size_t input : trial_->found_inputs())
+      unknown_fields_.erase(plan_.alerts->inputs()[input].label);
     trial_.reset();
   }
 
@@ -124,6 +133,7 @@ class LaneReplayer {
   Bytes next_key_, end_key_;
   TagRows tags_;
   std::multimap<WallMillis, Bytes> events_;
+  std::set<Bytes> unknown_fields_;  // The alert reads them, and no sample has had them yet.
   std::size_t work_ = 0, records_ = 0, samples_ = 0, raised_ = 0, cleared_ = 0;
   bool is_truncated_ = false;
 };
@@ -168,6 +178,9 @@ void add_replay_result(Json& result, const Json& part) {
     result[count] = result.at(count).get<std::uint64_t>() + part.at(count).get<std::uint64_t>();
   }
   if (part.at("truncated").get<bool>()) result["truncated"] = true;
+  const auto unknown = part.at("unknown_fields").get<std::set<Bytes>>();
+  std::erase_if(result.at("unknown_fields").get_ref<Json::array_t&>(),
+                [&](const Json& field) { return !unknown.contains(field.get<Bytes>()); });
   auto& events = result.at("events").get_ref<Json::array_t&>();
   events.insert(events.end(), part.at("events").begin(), part.at("events").end());
   std::ranges::stable_sort(events, {},

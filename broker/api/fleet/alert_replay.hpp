@@ -24,8 +24,8 @@ struct AlertReplay {
   QueryTimes times;  // Of receipt.
 };
 
-// Returns {stream, records, samples, raised, cleared, truncated, events}. The counts cover all that
-// was read, and `events` has the earliest 1,000 at most.
+// Returns {stream, records, samples, raised, cleared, truncated, unknown_fields, events}. The
+// counts cover all that was read, and `events` has the earliest 1,000 at most.
 awaitable<Result<Json>> replay_alert(Control* control, AlertReplay plan,
                                      std::function<bool()> abandoned);
 void add_replay_result(Json& result, const Json& part);

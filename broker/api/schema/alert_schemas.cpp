@@ -60,6 +60,7 @@ constexpr auto alert_bodies = std::to_array<BodySchema>({
     raised!int Events that raise the alert
     cleared!int Events that clear it
     truncated!bool Whether the trial stopped at its limit
+    unknown_fields![str] The fields that the alert reads and no sample had
     events![AlertEvent] The earliest 1,000 at most
     missing:[int])"},
   {"TripRequest", "The options of a kind of trip", R"(

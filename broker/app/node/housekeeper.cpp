@@ -7,6 +7,7 @@
 #include <boost/asio/detached.hpp>
 
 #include "broker/api/v1/routes.hpp"
+#include "broker/app/store/left_event_streams.hpp"
 #include "broker/app/store/scrubber.hpp"
 #include "broker/app/store/stream_keeper.hpp"
 #include "broker/session/leader/lane_commands.hpp"
@@ -67,6 +68,7 @@ void Housekeeper::run() {
   if (NodeReplication* const replication = membership_.replication.get())
     purge_logs = [replication](auto then) { replication->purge_logs(std::move(then)); };
   Scrubber scrubber{clock_.system(), store_, membership_.cluster != nullptr, std::move(purge_logs)};
+  LeftEventStreams left_streams{config_, *store_.kv, shards_, rules_};
   std::uint64_t round = 0;
   Instant next = clock_.now() + round_interval;
   while (true) {
@@ -81,6 +83,7 @@ void Housekeeper::run() {
     if (clock_.now() < next) continue;
     next = clock_.now() + round_interval;
     do_round(++round);
+    left_streams.tick(round);
     scrubber.tick();
   }
 }

@@ -64,6 +64,7 @@ void RuleBook::apply(Change change, RouteTable& routes, const Distribute& distri
   };
   std::unique_lock lock{mutex_};
   streams_ = std::move(change.streams);
+  drop_redefined_streams();
   if (change.added.empty() && change.removed.empty()) return;
   std::size_t place = 0;
   for (Entry& entry : change.added) {
@@ -104,7 +105,26 @@ RuleSnapshot RuleBook::snapshot() const {
 
 std::vector<StreamConfig> RuleBook::streams() const {
   const std::lock_guard lock{mutex_};
-  return streams_;
+  std::vector<StreamConfig> all = streams_;
+  all.insert(all.end(), left_streams_.begin(), left_streams_.end());
+  return all;
+}
+
+bool RuleBook::defines_stream(const std::string& name) const {
+  const std::lock_guard lock{mutex_};
+  return std::ranges::count(streams_, name, &StreamConfig::name) != 0;
+}
+
+void RuleBook::set_left_streams(std::vector<StreamConfig> streams) {
+  const std::lock_guard lock{mutex_};
+  left_streams_ = std::move(streams);
+  drop_redefined_streams();
+}
+
+void RuleBook::drop_redefined_streams() {
+  std::erase_if(left_streams_, [this](const StreamConfig& each) {
+    return std::ranges::count(streams_, each.name, &StreamConfig::name) != 0;
+  });
 }
 
 std::size_t RuleBook::filters() const {

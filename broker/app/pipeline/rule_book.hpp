@@ -48,7 +48,11 @@ class RuleBook {
   void apply(Change change, RouteTable& routes, const Distribute& distribute);
 
   RuleSnapshot snapshot() const;
+  // Returns the streams that have a retention: the defined ones, and those of set_left_streams().
   std::vector<StreamConfig> streams() const;
+  bool defines_stream(const std::string& name) const;
+  // See LeftEventStreams. A definition of the same name replaces such a stream.
+  void set_left_streams(std::vector<StreamConfig> streams);
   std::size_t filters() const;
   bool refresh();  // True: a table has changed.
 
@@ -67,12 +71,13 @@ class RuleBook {
 
  private:
   static bool refresh(Entry& entry);
-  void collect_rules();  // REQUIRES: mutex_ is held.
+  void drop_redefined_streams();  // REQUIRES: mutex_ is held.
+  void collect_rules();           // REQUIRES: mutex_ is held.
 
   mutable std::mutex mutex_;
   std::vector<Entry> entries_;  // By place.
   std::shared_ptr<const RuleSet> rules_ = std::make_shared<RuleSet>();
-  std::vector<StreamConfig> streams_;
+  std::vector<StreamConfig> streams_, left_streams_;
   Switches switches_;
   Wait wait_ = Wait::none;
   mutable std::uint64_t snapshots_ = 0;

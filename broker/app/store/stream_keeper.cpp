@@ -77,7 +77,7 @@ void tell_of_left_streams(const AllShards& shards, const std::vector<StreamConfi
          {"records", records},
          {"text",
           "the stream is no longer configured; its records are kept until you run `naru stream "
-          "clear`"}});
+          "clear`, but events of alerts and trips still expire"}});
   }
 }
 

@@ -8,6 +8,7 @@ import pytest
 from http_api import client_of, run_naru, with_api
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, narud_binary, wait_until
 from replicated_cluster import ReplicatedCluster, await_balance, await_leaders, wipe
+from stepped_clock import SteppedClock
 
 SECTIONS = f"{DEFAULT_SECTIONS}\n{STATE_RULE}\n"
 SETTINGS = with_api("max_api_request_rate 0")
@@ -173,6 +174,25 @@ def test_a_sink_can_precede_the_first_alert_and_keeps_its_stream(start_broker, j
                            for each in (tmp_path / "out").rglob("*") if each.is_file()))
 
 
+@pytest.mark.unsanitized
+def test_events_expire_without_an_alert_but_a_users_records_stay(start_broker, join):
+    own = "stream trips\nrule mine\nfrom vehicles/#\nto trips\n"
+    broker = start_broker("", SECTIONS + LOW_SECTION + own)
+    client = join(broker)
+    for battery in 5, 50:
+        report(client, "car", battery=battery)
+    assert len(events(broker)) == 2
+    edit_sections(broker, LOW_SECTION + own, "")
+    SteppedClock(broker).set(31 * 86400, has_ntp=True)
+    broker.restart()
+
+    def filled():
+        return {each["name"] for each in broker.get("/v1/streams")["streams"] if each["records"]}
+
+    wait_until(lambda: "alerts" not in filled(), 90, "the expiry of the events")
+    assert len(broker.records("trips")) == 2
+
+
 def test_open_alerts_are_paged_filtered_and_acknowledged(start_broker, join):
     broker = start_broker(SETTINGS, SECTIONS + LOW_SECTION)
     api, client = client_of(broker), join(broker)
@@ -212,7 +232,10 @@ def test_a_trial_gives_the_events_of_the_live_alert(start_broker, join):
     live = [json.loads(each["payload"]) for each in broker.records("alerts")]
     assert sorted(result.pop("events"), key=str) == sorted(live, key=str)
     assert result == {"stream": "telemetry", "records": 18, "samples": 18, "raised": 6,
-                      "cleared": 3, "truncated": False}
+                      "cleared": 3, "truncated": False, "unknown_fields": []}
+    misspelt = {"when": "battery < 20 or battery[0] = 1", "clear": "batery > 25"}
+    assert trial(alert=misspelt).expect()["unknown_fields"] == ["batery", "battery[0]"]
+    assert "no sample has the field soc" in run_naru(broker, "alert", "try", "--when", "soc").stderr
     assert trial(device="car-01").expect()["raised"] == 2
     assert trial(to="2020-01-01T00:00:00Z").expect()["records"] == 0
     assert "audit" in trial(stream="audit").error(404)

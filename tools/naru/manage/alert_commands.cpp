@@ -50,6 +50,10 @@ void print_alert_trial(const Json& result) {
   print_error(member_cell(result, "raised") + " raised and " + member_cell(result, "cleared") +
               " cleared in " + member_cell(result, "samples") + " samples of stream " +
               member_cell(result, "stream"));
+  if (result.at("samples") != 0) {
+    for (const Json& field : result.at("unknown_fields"))
+      print_error("no sample has the field " + field.get<std::string>() + "; check its spelling");
+  }
   if (result.at("truncated").get<bool>()) {
     print_error("the trial stopped at its limit; narrow it with --from, --to or --device");
   }

@@ -15,6 +15,7 @@ interface Outcome extends ClusterAnswer {
   raised: number;
   cleared: number;
   truncated: boolean;
+  unknown_fields: string[];
   events: AlertEvent[];
 }
 
@@ -29,6 +30,11 @@ function Result({ outcome }: { outcome: Outcome }) {
         {truncated && " The trial stopped early. Choose one device or a shorter period."}
         {events.length < raised + cleared && ` The table has ${count(events.length, "event")}.`}
       </Note>
+      {records > 0 && outcome.unknown_fields.length > 0 && (
+        <Note tone="warn">
+          No record has <code>{outcome.unknown_fields.join(", ")}</code>. Check the spelling.
+        </Note>
+      )}
       {events.length > 0 && <EventTable events={events} subject="Device" />}
     </>
   );
