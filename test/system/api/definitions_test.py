@@ -326,5 +326,5 @@ def test_definitions_are_in_force_on_every_node(servers, dial, login, tmp_path):
             assert define_rule(others[0], version)["missing"]
             absent.start()
             wait_until(lambda version=version: try_publish(absent, version), 120, "a connection")
-        await_leaders(nodes)
+        await_balance(nodes)  # A read omits a lane that is being handed over.
         assert payloads(others[0], "alerts") == expected

@@ -9,7 +9,8 @@ import bounds
 from cluster_actions import await_format, await_problem, metric, names_on, naru, number_of
 from command_devices import send_command
 from narud_network import Lan
-from replicated_cluster import ReplicatedCluster, await_balance, await_leaders
+from narud_server import wait_until
+from replicated_cluster import ReplicatedCluster, await_balance, await_leaders, pin_leaders
 from sleepers import Sleepers
 from small_disk import SmallDisk
 
@@ -34,7 +35,7 @@ def test_a_broadcast_is_not_copied_for_each_lane(found, dial, join):
         assert metric(node, "naru_commit_bytes_total") < 40 * len(payload)
     for node in nodes:
         node.kill9()
-    await_leaders([node.start() for node in nodes[1:]])
+    pin_leaders([node.start() for node in nodes[1:]])
     some = sleepers.names[::60]
     assert sleepers.wake(nodes[1], some) == dict.fromkeys(some, payload)
 
@@ -47,6 +48,7 @@ def test_a_broadcast_outlives_the_sessions_that_got_it_first(found, dial):
     payload = os.urandom(MEGABYTE // 2)
     assert sleepers.publish(nodes[0], payload) == 0
     for group in groups:
+        await_balance(nodes)  # A handover would close a connection before its CONNACK.
         assert sleepers.wake(nodes[0], group) == dict.fromkeys(group, payload)
         for node in nodes:
             node.kill9()
@@ -56,6 +58,7 @@ def test_a_broadcast_outlives_the_sessions_that_got_it_first(found, dial):
 def test_a_refill_stores_a_broadcast_once(found, dial, tmp_path):
     cluster = found(ReplicatedCluster(1, own_lines=["cluster_replicas 3"]))
     [first] = await_format(cluster.nodes)
+    await_leaders([first])
     sleepers = Sleepers(dial, first, (f"car{n}" for n in range(100)))
     payload = os.urandom(MEGABYTE // 2)
     assert sleepers.publish(first, payload) == 0
@@ -66,13 +69,14 @@ def test_a_refill_stores_a_broadcast_once(found, dial, tmp_path):
     for node in first, *refilled:
         node.kill9()
     assert "payload_in_entry" in naru(first, "store", "dump", "--data", refilled[0].data)
-    await_leaders([node.start() for node in refilled])
+    pin_leaders([node.start() for node in refilled])
     naru(refilled[0], "cluster", "backup", tmp_path / "backup")
     assert sleepers.wake(refilled[0]) == dict.fromkeys(sleepers.names, payload)
 
     restored = ReplicatedCluster(1, own_lines=["cluster_replicas 3"])
     naru(first, "cluster", "restore", tmp_path / "backup", "--data", restored.nodes[0].data)
-    assert sleepers.wake(found(restored).nodes[0]) == dict.fromkeys(sleepers.names, payload)
+    await_leaders(found(restored).nodes)
+    assert sleepers.wake(restored.nodes[0]) == dict.fromkeys(sleepers.names, payload)
 
 
 def test_a_publish_that_cannot_fit_into_memory_is_refused(found, dial):
@@ -100,7 +104,8 @@ def test_one_end_of_a_cut_link_steps_aside(servers, dial):
         assert sleepers.publish(serving, b"across") == 0
         assert sleepers.wake(serving) == dict.fromkeys(cars, b"across")
         assert metric(third, "naru_leader_changes_total") >= changes + 85
-        assert metric(third, "naru_elections_total") >= 85 and "leaders_changed" in third.log()
+        assert metric(third, "naru_elections_total") >= 85
+        wait_until(lambda: "leaders_changed" in third.log(), 30, "the log event")
         lan.network.heal()
         lan.await_whole()
 

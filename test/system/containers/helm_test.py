@@ -114,5 +114,7 @@ def test_the_pods_form_a_cluster_grow_and_restart_at_a_new_address(image, networ
     wait_until(lambda: is_settled(3), 90, "the restarted pod")
     started.append(release.start_pod(image, 3))
     wait_until(lambda: is_settled(4), 90, "the fourth pod")
-    records = started[3].run("naru", "stream", "tail", "telemetry", "--from", "earliest").stdout
+    # Lanes still move to the new pod, and a read omits a lane that is being handed over.
+    tail = "naru", "stream", "tail", "telemetry", "--from", "earliest"
+    records = wait_until(lambda: started[3].run(*tail).stdout, 60, "the records")
     assert [line.split("\t")[-1] for line in records.splitlines()] == ["before", "during"]

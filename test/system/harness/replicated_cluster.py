@@ -3,7 +3,7 @@ import contextlib
 import itertools
 import shutil
 
-from cluster_actions import await_links, number_of
+from cluster_actions import await_links, naru, number_of
 from narud_cluster import NODES, Cluster, UnreplicatedCluster
 from narud_server import DEFAULT_SECTIONS, wait_until
 
@@ -25,11 +25,27 @@ def await_leaders(nodes):
         state = replication_of(node)
         if not state or state["leaderless"] != 0:
             return False
-        leaders = {each["number"] for each in node.get("/v1/nodes")["nodes"] if each["lanes"]}
+        shares = {each["number"]: each["lanes"] for each in node.get("/v1/nodes")["nodes"]}
         is_ready = node.api("GET", "/v1/health/ready")[0] == 200
-        return is_ready and leaders <= set(map(number_of, nodes))
+        return is_ready and sum(shares.get(number_of(each), 0) for each in nodes) == 256
     wait_until(lambda: all(map(replication_of, nodes)) and all(map(serves, nodes)), SETTLE_SECONDS,
                "a leader for every lane")
+
+
+def pin_leaders(nodes):
+    """Waits for leaders and keeps their lanes with them, where await_balance() lacks a member.
+
+    Otherwise lanes return to their preferred leaders a few seconds after a restart, and each
+    handover closes the connections whose CONNECT is unanswered.
+    """
+    await_leaders(nodes)
+    lanes = {number_of(node): [] for node in nodes}
+    for each in nodes[0].get("/v1/lanes")["lanes"]:
+        lanes[each["node"] or min(lanes)].append(each["lane"])  # 0 during a handover.
+    for number, own in lanes.items():
+        if own:
+            naru(nodes[0], "lanes", "move", *own, "--to", number)
+    await_leaders(nodes)
 
 
 def await_green(nodes):
