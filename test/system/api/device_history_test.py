@@ -183,6 +183,7 @@ def check_end_time(node, client, cars):
         report(client, car, "log", n=1)
     end = max(each["received_at"] for each in node.records("logs", f"from={start}"))
     wait_until(lambda: time.time() * 1000 > end + 20)
+    client.ping()  # A shard reads the clock once for each event loop iteration.
     for car in cars:
         report(client, car, "log", n=2)
     page = node.get(f"/v1/streams/logs/records?from={start}&to={end}")
@@ -210,6 +211,7 @@ def test_a_redrive_hides_no_record_and_a_very_late_upload_is_found(join):
             for _ in range(6):
                 report(client, "car", speed=minute)
         broker.set_clock(21 * 60 + 30)
+        client.ping()  # The shard's next iteration has the new time.
         report(client, "car", speed=99, ts=T0)
         report(client, "car", speed=100)
         since = broker.records("s")[-1]["received_at"] - 10_000

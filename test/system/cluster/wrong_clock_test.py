@@ -149,7 +149,7 @@ def test_a_member_that_boots_with_a_slow_clock_goes_by_the_cluster(start_cluster
     clocks[0].set(-HOUR)
     let_pass(5)
     slow.start()
-    assert "3600 s behind" in await_problem(right, "the system clock")
+    await_problem(right, "the system clock is 3600 s behind")
     assert abs(metric(slow, "naru_clock_offset_milliseconds") - HOUR * 1000) < 1000
     assert abs(max(lead() for _ in range(5)) - before) < 2500, "its absence was not counted"
     wait_until(lambda: slow.api("GET", "/v1/health/ready")[0] == 200, 60, "readiness")

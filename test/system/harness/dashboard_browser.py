@@ -85,7 +85,10 @@ class Tab:
     def fill(self, **values):
         """The names are those of the labels, with underscores for spaces."""
         for label, value in values.items():
-            self.page.get_by_role("textbox", name=label.replace("_", " "), exact=True).fill(value)
+            field = self.page.get_by_role("textbox", name=label.replace("_", " "), exact=True)
+            # A new page takes the focus after its first frame, and text typed then would be lost.
+            field.evaluate("() => new Promise((go) => requestAnimationFrame(() => setTimeout(go)))")
+            field.fill(value)
 
     def screenshot(self, name):
         if directory := os.environ.get("NARU_SCREENSHOTS"):

@@ -25,9 +25,19 @@ def example(start_broker, tmp_path):
 def test_compressed_batches_put_the_cars_on_the_map(example, join, compression, magic):
     watcher = join(example)
     watcher.subscribe("report/car-0001", 0)
-    subprocess.run([naru_binary(), "fleet", "--profile", "sharing", "-n", "3", "--speed", "600",
-                    "--duration", "2s", "--compression", compression, "-p", str(example.port)],
-                   check=True, timeout=60, capture_output=True)
+    command = [naru_binary(), "fleet", "--profile", "sharing", "-n", "3", "--speed", "600",
+               "--compression", compression, "-p", str(example.port)]
+
+    def each_car_has_two_batches():
+        keys = [each["key"] for each in example.records("seconds")]
+        return sum(keys.count(car) > 60 for car in set(keys)) == 3
+
+    with subprocess.Popen(command) as fleet:
+        try:
+            wait_until(each_car_has_two_batches, 60, "two batches of each car")
+        finally:
+            fleet.terminate()  # It still waits for its acknowledgements.
+    assert fleet.returncode == 0
     assert watcher.receive().payload.hex().startswith(magic)
     assert example.records("dead-letter") == []
     newest = {each["key"]: json.loads(each["payload"]) for each in example.records("seconds")}

@@ -8,6 +8,7 @@ import pytest
 from cluster_actions import await_format, lane_of, naru, restore, run_naru
 from file_search import files_with
 from http_api import client_of, with_api
+from kafka_checks import await_drained
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, let_pass, wait_until
 from raw_mqtt import V5, Kind, Will, keep
 from replicated_cluster import ReplicatedCluster, await_balance, await_leaders, await_settled
@@ -155,10 +156,12 @@ def test_a_range_spares_other_times_and_readers_lose_nothing(start_broker, join,
     car = join(node, client_id=CAR, **keep(V5))
     report(car, CAR, KEPT, model="van")
     start = now()
+    car.ping()  # A shard reads the clock once for each event loop iteration.
     report(car, CAR, SECRET, destination=SECRET, speed=50)
     report(car, CAR, SECRET + "!")
     report(car, NEIGHBOR, KEPT)
     end = now()
+    car.ping()
     report(car, CAR, KEPT, speed=0)
     report(car, CAR, SECRET, ts=end - 1)  # A late upload.
     for note, at in (SECRET, end - 1), (KEPT, end + 1):  # Dead letters, since they have no key.
@@ -181,6 +184,7 @@ def test_a_range_spares_other_times_and_readers_lose_nothing(start_broker, join,
     files = wait_until(lambda: list(tmp_path.rglob("[!.]*.ndjson")))
     assert [json.loads(line)["payload"]["note"] for path in files
             for line in path.read_text().splitlines()] == [KEPT] * 3
+    await_drained(node)
     assert [(each["lag"], each["lost"]) for each in node.get("/v1/sinks")["sinks"]] == [(0, 0)]
 
 
