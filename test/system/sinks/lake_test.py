@@ -345,7 +345,7 @@ def test_a_partition_that_hides_a_column_is_reported_but_starts(tmp_path):
 
 
 @pytest.mark.parametrize("kind, more", [("csv", ""), ("parquet", "column_types hour int64")])
-def test_a_column_with_the_name_of_a_partition_is_readable(start_broker, join, tmp_path, kind, more):
+def test_a_column_named_like_a_partition_is_readable(start_broker, join, tmp_path, kind, more):
     import pyarrow.dataset
 
     lines = f"directory {tmp_path}\nrotate_after 1s\nformat {kind}\ncolumns hour, dt, dt_\n{more}"
