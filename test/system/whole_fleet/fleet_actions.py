@@ -10,7 +10,7 @@ from cluster_actions import await_format
 from fleet_clients import PASSWORD, next_millisecond
 from fleet_driver import GUARD_AGE_SECONDS
 from fleet_model import ALERTS, DEPOT, Command, merge
-from fleet_site import PATIENCE_SECONDS
+from fleet_site import PATIENCE_SECONDS, REPORT_SCHEMA
 from http_api import ROLES
 from narud_server import wait_until
 
@@ -41,6 +41,14 @@ def set_up(fleet):
     fleet.define("trips", "drive", begin="ignition = true")
     for name, options in ALERTS.items():
         fleet.define("alerts", name, **options)
+    route = {"from": "vehicles/+/protobuf", "to": "$state", "time": "measured_at"}
+    fleet.define("rules", "protobuf", **route, payload="protobuf", proto=REPORT_SCHEMA)
+    for worker in fleet.workers:
+        name = worker.client_id
+        fleet.define("users", name, password=PASSWORD)
+        fleet.define("acl", name, user=name, access="read", topic="vehicles/+/jobs")
+        worker.run(worker.take_jobs)
+        fleet.disconnect(worker)
     for kind in ("car", *KINDS) * 2:
         fleet.add_device(kind)
 
@@ -278,6 +286,19 @@ def upload_batch_through_tunnel(fleet):
 
 
 @action()
+def stop_with_protobuf_report(fleet):
+    """Protobuf does not encode 0 and false, and they must still reach the state and a guard."""
+    car = fleet.pick("car")
+    client = fleet.clients[car.name]
+    for values in ({"speed": 90, "locked": True}, {"speed": 0, "locked": False}):
+        fleet.settle(car)
+        client.link.run(functools.partial(client.send_protobuf, values))
+        car.report(values)
+    fleet.settle(car)
+    fleet.send_command(car, fleet.new_guard())
+
+
+@action()
 def drive_with_speed_as_text(fleet):
     car = park_a_car(fleet)
     fleet.report(car, {"speed": "unknown"})
@@ -330,6 +351,48 @@ def start_campaign(fleet):
     fleet.settle_all()
 
 
+# A pool of workers, which is offline between the actions
+
+
+def send_jobs(fleet, car):
+    """Returns their serial numbers."""
+    client, first = fleet.clients[car.name], len(fleet.model.jobs)
+    serials = list(range(first, first + 4))
+    for serial in serials:
+        client.link.run(functools.partial(client.send_job, serial))
+    fleet.model.jobs.update(serials)
+    fleet.settle(car)
+    return serials
+
+
+@action(2)
+def queue_jobs(fleet):
+    send_jobs(fleet, fleet.pick("car"))
+
+
+@action()
+def run_workers(fleet):
+    """No job may be lost. A car can move while a worker joins or a leader changes, so it sends
+    jobs until one worker gets a whole series in order. With round robin, none would."""
+    car = fleet.pick("car")
+
+    def has_all_jobs():
+        for worker in fleet.workers:
+            worker.run(worker.take_jobs)
+        return {job for worker in fleet.workers for job in worker.jobs} == fleet.model.jobs
+
+    def stays_on_one_worker():
+        serials = send_jobs(fleet, car)
+        wait_until(has_all_jobs, PATIENCE_SECONDS, "the new jobs")
+        shares = [[job for job in worker.jobs if job in serials] for worker in fleet.workers]
+        return sorted(shares) == [[], serials]
+
+    wait_until(has_all_jobs, PATIENCE_SECONDS, "the queued jobs")
+    wait_until(stays_on_one_worker, PATIENCE_SECONDS, f"one worker for {car.name}")
+    for worker in fleet.workers:
+        fleet.disconnect(worker)
+
+
 # Credentials, definitions and other stored items
 
 
@@ -357,7 +420,7 @@ def rotate_token(fleet):
 
 @action(2)
 def define_stream_and_rule(fleet):
-    if len(rules := fleet.model.definitions["rules"]) > 1:
+    if len(rules := fleet.model.copy_rules()) > 1:
         old = fleet.choices.choice(list(rules))
         fleet.undefine("rules", old)
         fleet.undefine("streams", old)
@@ -378,13 +441,31 @@ def define_sink(fleet):
     fleet.define("sinks", name, **body, header="X-Key ${secret:hook}", batch_records=size)
 
 
+def pick_sink(fleet):
+    if not (sinks := fleet.model.definitions["sinks"]):
+        define_sink(fleet)
+    return fleet.choices.choice(list(sinks))
+
+
+@action()
+def stall_sink(fleet):
+    """The round goes on while the webhook hangs, and the sink must then catch up."""
+    name = pick_sink(fleet)
+    fleet.site.hook.stall(name)
+    fleet.report(fleet.pick("car"), {"speed": 90})
+
+    def shows_lag():
+        sinks = fleet.site.call("GET", "/v1/sinks")["sinks"]
+        return any(each["name"] == name and each["lag"] for each in sinks)
+
+    wait_until(shows_lag, PATIENCE_SECONDS, f"the lag of {name}")
+
+
 @action()
 def rewind_sink(fleet):
     """The webhook loses what one sink has sent, and must get all of it again."""
-    if not (sinks := fleet.model.definitions["sinks"]):
-        define_sink(fleet)
-    name = fleet.choices.choice(list(sinks))
-    fleet.model.rewinds[name] = len(fleet.site.hook.requests)
+    name = pick_sink(fleet)
+    fleet.model.rewinds[name] = len(fleet.site.hook.accepted)
     fleet.site.call("POST", f"/v1/sinks/{name}/rewind?to=0")
 
 

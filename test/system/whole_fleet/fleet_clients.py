@@ -114,6 +114,13 @@ class Car:
         payload = json.dumps({"samples": timed[::-1]}).encode()
         self.link.publish(f"{self.prefix}/batch", gzip.compress(payload))
 
+    def send_protobuf(self, values):
+        message = self.link.site.report_type(**values, measured_at=next_millisecond())
+        self.link.publish(f"{self.prefix}/protobuf", message.SerializeToString())
+
+    def send_job(self, serial):
+        self.link.publish(f"{self.prefix}/jobs", str(serial))
+
     def receive(self, expected):
         for message in self.link.take_messages(lambda: expected <= self.received):
             command = json.loads(message.payload)
@@ -157,6 +164,18 @@ class Thing:
     def finish(self, command_id, state):
         status = json.dumps({"status": state.upper()})
         self.link.publish(f"{self.prefix}/jobs/{command_id}/update", status)
+
+
+class Worker(Link):
+    """A member of the shared subscription to the cars' jobs."""
+
+    def __init__(self, site, name):
+        super().__init__(site, name, "$share/pool/vehicles/+/jobs")
+        self.jobs = []  # Serial numbers, in the order of arrival.
+
+    def take_jobs(self):
+        for message in self.take_messages(lambda: True):
+            self.jobs.append(int(message.payload))
 
 
 class NetworkServer(Link):

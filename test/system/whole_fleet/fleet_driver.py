@@ -3,7 +3,7 @@
 import base64
 import itertools
 
-from fleet_clients import PASSWORD, Car, Meter, NetworkServer, Thing
+from fleet_clients import PASSWORD, Car, Meter, NetworkServer, Thing, Worker
 from fleet_model import STOPPED, Command, Device, Model
 from fleet_site import PATIENCE_SECONDS
 from narud_server import wait_until
@@ -20,6 +20,7 @@ class Fleet:
         self.clients = {}  # By device.
         self.secrets = {}  # The response that created each token, also of revoked ones.
         self.network_server = NetworkServer(site)
+        self.workers = [Worker(site, f"worker-{letter}") for letter in "ab"]
         self.numbers = itertools.count(1)
 
     def new_name(self, stem):
@@ -30,7 +31,7 @@ class Fleet:
         return self.choices.choice(self.model.of_kind(*kinds or ("car", "thing", "meter")))
 
     def links(self):
-        return list(dict.fromkeys(client.link for client in self.clients.values()))
+        return [*dict.fromkeys(client.link for client in self.clients.values()), *self.workers]
 
     # Definitions and credentials
 

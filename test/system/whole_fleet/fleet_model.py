@@ -114,8 +114,9 @@ class Model:
     streams: dict = mapping_to(list)
     resent: set = empty(set)  # Serial numbers that a client sent again, which may be stored twice.
     consumers: dict = empty(dict)  # How many records of the stream `telemetry` each has read.
-    # By sink: how many requests the webhook had when it lost that sink's records.
+    # By sink: how many requests the webhook had accepted when it lost that sink's records.
     rewinds: dict = empty(dict)
+    jobs: set = empty(set)  # The serial numbers that the pool of workers must get.
     erased_devices: set = empty(set)
     erased_records: set = empty(set)  # Sinks may have delivered them before.
 
@@ -128,9 +129,13 @@ class Model:
     def of_kind(self, *kinds):
         return [device for device in self.devices.values() if device.kind in kinds]
 
+    def copy_rules(self):
+        """Returns the rules of the API that copy the telemetry to a stream of their name."""
+        rules = self.definitions["rules"]
+        return {name: rule for name, rule in rules.items() if rule["to"] == name}
+
     def append_telemetry(self, car, serial):
-        """Every rule of the API copies the telemetry to a stream of its own."""
-        for stream in ("telemetry", *(rule["to"] for rule in self.definitions["rules"].values())):
+        for stream in ("telemetry", *self.copy_rules()):
             self.streams[stream].append((car.name, serial))
 
     def campaign_results(self, campaign):

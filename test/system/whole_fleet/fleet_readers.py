@@ -143,9 +143,10 @@ def alert_events(read, model):
     car = max(model.of_kind("car"), key=lambda each: len(each.events))
     assert read.column("devices events", car.name, index=1) == sorted(a for a, _ in car.events)
     body = {"alert": ALERTS["low-battery"], "stream": "telemetry"}
-    tried = read.site.call("POST", "/v1/alert-trials", body)["events"]
+    trial = read.site.call("POST", "/v1/alert-trials", body)
+    assert trial["unknown_fields"] == []
     drained = {car.name for car in model.of_kind("car") if ("low-battery", "raised") in car.events}
-    assert {each["device"] for each in tried} == drained
+    assert {each["device"] for each in trial["events"]} == drained
     options = ("--when", "battery < 20", "--stream", "telemetry")
     assert set(read.column("alert try", *options, index=1)) == drained
 
@@ -294,7 +295,7 @@ def rules(read, model):
     expected = sorted({*FILE_RULES, *model.definitions["rules"]})
     assert names(read.get("rules")["rules"]) == read.column("rule list") == expected
     topic = "vehicles/sample/telemetry"
-    for name, rule in model.definitions["rules"].items():
+    for name, rule in model.copy_rules().items():
         assert read.json("rule show", name)["to"] == read.json("rule stat", name)["to"] == name
         sample = {"rule": rule, "topic": topic, "payload": {}}
         assert read.api.post(f"/v1/rules/{name}/test", sample).expect()["stream"] == name
@@ -373,7 +374,7 @@ def defined_sinks(read, model):
     }
     for name, body in model.definitions["sinks"].items():
         assert read.json("sinks show", name) == {"name": name, **body}
-        requests = hook.requests[model.rewinds.get(name, 0) :]
+        requests = hook.accepted[model.rewinds.get(name, 0) :]
         records = [line for each in requests if each.target == f"/{name}" for line in each.lines()]
         posted = {(record["key"], record["payload"]["serial"]) for record in records}
         assert posted - model.erased_records == set(model.streams["telemetry"])

@@ -1,14 +1,16 @@
 """The processes of the whole-fleet test: their configuration, their faults and their API."""
 
 import contextlib
+import threading
 
 from certificates import openssl
 from device_ca import DeviceCa
 from http_api import await_record_set
 from narud_server import Server, wait_until
 from openapi_samples import Samples
+from protobuf_types import message_types
 from replicated_cluster import ReplicatedCluster, await_balance, await_leaders
-from scripted_http import ScriptedServer
+from scripted_http import Response, ScriptedServer
 
 PATIENCE_SECONDS = 60  # Only a failing test waits this long.
 SHARDS = 3
@@ -16,6 +18,7 @@ SETTINGS = """
 shards {shards}
 aws_iot true
 chirpstack true
+shared_subscription_strategy by_publisher
 allow_anonymous false
 password_file {directory}/empty
 acl_file {directory}/empty
@@ -59,6 +62,38 @@ from telemetry
 directory archive
 rotate_after 1s
 """
+REPORT_SCHEMA = """
+syntax = "proto3";
+message Report { uint64 measured_at = 1; uint32 speed = 2; bool locked = 3; }
+"""
+
+
+class Webhook(ScriptedServer):
+    """Each defined sink posts to the path of its name."""
+
+    def __init__(self):
+        self.accepted = []
+        self.stalls = {}  # By sink: the event that ends its stall.
+        super().__init__(self.respond)
+
+    def respond(self, request):
+        if stall := self.stalls.get(request.target[1:]):
+            stall.wait()
+            return Response(503)
+        self.accepted.append(request)
+        return Response()
+
+    def stall(self, sink):
+        """The sink's requests get no response until resume(), and then fail."""
+        self.stalls.setdefault(sink, threading.Event())
+
+    def resume(self):
+        while self.stalls:
+            self.stalls.popitem()[1].set()
+
+    def close(self):
+        self.resume()
+        super().close()
 
 
 class Site:
@@ -71,7 +106,9 @@ class Site:
         for name in ("empty", "commands.key"):
             (directory / name).touch(0o600)
         openssl("genpkey", "-algorithm", "ed25519", "-out", directory / "commands.key")
-        self.hook = ScriptedServer()  # Each defined sink posts to the path of its name.
+        self.hook = Webhook()
+        (directory / "report.proto").write_text(REPORT_SCHEMA)
+        self.report_type = message_types(directory / "report.proto")["Report"]
         lines = SETTINGS.format(shards=SHARDS, directory=directory, hook_port=self.hook.port)
         settings = self.ca.settings(lines)
         self.is_cluster = count > 1

@@ -66,6 +66,7 @@ def run_round(fleet, fault, called):
     for step in steps:
         print(step.__name__)
         step(fleet)
+    fleet.site.hook.resume()
     fleet.site.start()
     fleet.settle_all()
     for reader in selected(READERS):
@@ -104,6 +105,7 @@ def run_actions(fleet):
     for action in fleet.choices.sample(ACTIONS, len(ACTIONS)):
         print(action.__name__)
         action(fleet)
+    fleet.site.hook.resume()
     check_data(fleet)
 
 
