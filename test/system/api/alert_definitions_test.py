@@ -2,6 +2,7 @@
 import contextlib
 import json
 import subprocess
+import time
 
 import pytest
 
@@ -118,6 +119,19 @@ def test_a_zone_in_use_stays(start_broker, tmp_path):
     naru(broker, "trip", "delete", "out")
     naru(broker, "zone", "delete", "depot")
     assert api.get("/v1/zone-shapes").expect()["features"] == []
+
+
+def test_a_zone_alert_follows_the_live_position(start_broker, join):
+    broker = start_broker(SETTINGS, f"{SECTIONS}time ts\n")
+    api, client = client_of(broker), join(broker)
+    api.put("/v1/zones/depot", {"geojson": square()}).expect(201)
+    api.put("/v1/alerts/away", {"when": "not in_zone('depot')"}).expect(201)
+    now, inside, outside = int(time.time()), {"lat": 37.05, "lon": 127.05}, {"lat": 35, "lon": 129}
+    report(client, "car", ts=now - 3600, **inside)
+    for age_s in 9, 8, 7:
+        report(client, "car", ts=now - age_s, location=outside)
+    report(client, "car", ts=now, location=outside, **inside)
+    assert events(broker) == [("car", "away", "raised"), ("car", "away", "cleared")]
 
 
 def test_reload_reads_zones_again_and_a_lost_zone_clears_nothing(start_broker, join, tmp_path):
