@@ -7,7 +7,7 @@
 #include <boost/asio/detached.hpp>
 
 #include "broker/api/v1/routes.hpp"
-#include "broker/app/store/left_event_streams.hpp"
+#include "broker/app/pipeline/left_event_streams.hpp"
 #include "broker/app/store/scrubber.hpp"
 #include "broker/app/store/stream_keeper.hpp"
 #include "broker/session/leader/lane_commands.hpp"

@@ -1,4 +1,4 @@
-// broker/app/store/left_event_streams.hpp
+// broker/app/pipeline/left_event_streams.hpp
 //
 // LeftEventStreams finds the built-in streams of alerts and trips that have outlived their last
 // definition, so that their records still expire. A user's stream that is no longer configured can

@@ -1,5 +1,5 @@
-// broker/app/store/left_event_streams.cpp
-#include "broker/app/store/left_event_streams.hpp"
+// broker/app/pipeline/left_event_streams.cpp
+#include "broker/app/pipeline/left_event_streams.hpp"
 
 #include <atomic>
 #include <map>
