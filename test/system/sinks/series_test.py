@@ -179,8 +179,9 @@ def test_a_shard_with_an_odd_type_loses_no_point(destination, start_broker, join
 def influxdb_3(destination):
     """InfluxDB 1 parses and stores the lines, behind the ping of version 3."""
     database = destination("influxdb")
+    ping = Response(200, {"version": "3.4.0"})
     database.front.script = lambda request: (
-        Response(200, {"version": "3.4.0"}) if request.target == "/ping" else database.serve(request)
+        ping if request.target == "/ping" else database.serve(request)
     )
     return database
 
