@@ -11,6 +11,7 @@ import time
 import pytest
 
 from cluster_actions import lane_of, naru
+from file_destination import FILE_DESTINATIONS
 from kafka_checks import Devices, await_drained, await_state, sink
 from kafka_destination import KAFKA_DESTINATIONS, MESSAGE_BYTES_MAX
 from narud_server import wait_until
@@ -28,6 +29,7 @@ CARS = [f"car{number}" for number in range(24)]
 ROUND = 3  # Records of each car in each step.
 TIMEOUT_SECONDS = 2
 SMOKE = {
+    ("file", "refuses"),
     ("postgres", "rejects_everything"),
     ("http", "rejects_one_key"),
     ("opentsdb", "fails_with_200"),
@@ -146,6 +148,14 @@ def narud_is_killed(target, broker, devices):
     broker.start()
 
 
+def killed_while_refused(target, broker, devices):
+    with target.refusing():
+        devices.send(broker, ROUND)
+        await_error(broker)
+        broker.kill9()
+    broker.start()
+
+
 def leader_is_lost(target, nodes, devices):
     with target.hanging():
         devices.send(nodes[1], ROUND)
@@ -170,21 +180,26 @@ def leader_freezes(target, nodes, devices):
     await_balance(nodes)
 
 
+def faults_of(kind):
+    node_faults = [narud_is_killed, leader_is_lost, leader_freezes]
+    if kind in FILE_DESTINATIONS:
+        return [refuses, killed_while_refused, *(node_faults if kind == "file" else [])]
+    return [
+        refuses,
+        hangs,
+        throttles,
+        *([fails_with_200] if kind in FAILURE_BODIES else []),
+        rejects_everything,
+        rejects_one_key,
+        stays_slow,
+        restarts,
+        *node_faults,
+    ]
+
+
 def cases():
-    for kind in DESTINATIONS | KAFKA_DESTINATIONS:
-        for fault in (
-            refuses,
-            hangs,
-            throttles,
-            *([fails_with_200] if kind in FAILURE_BODIES else []),
-            rejects_everything,
-            rejects_one_key,
-            stays_slow,
-            restarts,
-            narud_is_killed,
-            leader_is_lost,
-            leader_freezes,
-        ):
+    for kind in DESTINATIONS | KAFKA_DESTINATIONS | FILE_DESTINATIONS:
+        for fault in faults_of(kind):
             marks = [pytest.mark.xdist_group(kind)] if kind == "opensearch" else []
             if (kind, fault.__name__) not in SMOKE:
                 marks.append(pytest.mark.long)
@@ -196,11 +211,13 @@ def test_the_acknowledged_records_are_delivered(
     kind, fault, destination, start_broker, servers, join
 ):
     target = destination(kind)
-    sections = target.sections("" if target.kind == "kafka" else f"timeout {TIMEOUT_SECONDS}s")
+    has_timeout = target.kind not in ("kafka", "file")
+    sections = target.sections(f"timeout {TIMEOUT_SECONDS}s" if has_timeout else "")
     devices = Devices(join, CARS)
     with contextlib.ExitStack() as stack:
         if fault in (leader_is_lost, leader_freezes):
             cluster = stack.enter_context(contextlib.closing(ReplicatedCluster(sections=sections)))
+            target.is_shared = True
             servers.extend(cluster.nodes)
             subject = cluster.start().nodes
             await_balance(subject)
