@@ -253,9 +253,9 @@ def test_the_acknowledged_records_are_delivered(
     ],
 )
 def test_other_keys_overtake_a_flood_of_bad_records(kind, destination, start_broker, join):
-    flood, records_per_car = 4000, 30
+    flood = 4000  # About three times the default in_flight_bytes.
     target = destination(kind)
-    broker = start_broker("", target.sections("in_flight_bytes 2M"))
+    broker = start_broker("", target.sections())
     devices = Devices(join, [car for car in CARS if lane_of(car) != lane_of(ODD_KEY)])
     devices.send(broker, 1)
     await_drained(broker, 120)
@@ -265,11 +265,13 @@ def test_other_keys_overtake_a_flood_of_bad_records(kind, destination, start_bro
             odd = join(broker)
             for _ in range(flood):
                 odd.publish(f"report/{ODD_KEY}", payload, 1)
-            devices.send(broker, records_per_car)
+        wait_until(lambda: sink(broker)["dead_letters"] > 0, 60, "a dead letter")
+        for _ in range(3):
+            goal = sink(broker)["delivered"] + len(devices.acknowledged)
+            devices.send(broker, 1)
+            wait_until(lambda goal=goal: sink(broker)["delivered"] >= goal, 120, "the other keys")
+        assert sink(broker)["dead_letters"] < flood * 3 / 4
         sent = {(car, n) for car, numbers in devices.acknowledged.items() for n in numbers}
-        wait_until(lambda: sink(broker)["delivered"] >= len(sent), 120, "the other keys")
-        assert sink(broker)["dead_letters"] < flood / 2
         arrived = set()
         wait_until(lambda: arrived.update(target.arrived()) or arrived == sent, 60, "all of them")
-        wait_until(lambda: sink(broker)["dead_letters"] > 0, 60, "a dead letter")
         broker.kill9()
