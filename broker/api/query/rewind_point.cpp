@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/rules/stream_note.hpp"
 #include "storage/base/byte_reader.hpp"
 #include "storage/tables/message.hpp"
 #include "storage/tables/schema.hpp"
@@ -98,6 +99,24 @@ Result<RewindPoint> find_rewind_point(const storage::KvStore& store, BytesView s
     if (found->offset < range.end) return RewindPoint{found->offset, first->received_at};
   }
   return RewindPoint{lane.end, first->received_at};
+}
+
+Result<RewindPoint> include_redriven(const storage::KvStore& store, BytesView stream,
+                                     const SinkLane& lane, RewindPoint point) {
+  for (std::uint64_t offset = point.offset; offset > lane.first;) {
+    offset = lane.gaps.previous(offset - 1);
+    if (offset < lane.first) break;
+    const auto stored =
+        store.get(storage::Family::stream, storage::stream_key(lane.lane, stream, offset));
+    if (!stored) return stored.error();
+    const auto& value = *stored;
+    storage::StreamRow row;
+    if (!value || !storage::decode_row(*value, row) ||
+        static_cast<StreamNote>(row.note) != StreamNote::redriven)
+      break;
+    point.offset = offset;
+  }
+  return point;
 }
 
 }  // namespace naru::broker

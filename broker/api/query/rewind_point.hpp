@@ -21,4 +21,9 @@ struct RewindPoint {
 Result<RewindPoint> find_rewind_point(const storage::KvStore& store, BytesView stream,
                                       const SinkLane& lane, const TimeRuns& runs, WallMillis time);
 
+// Moves the point back over the redriven records directly before it. Only their first time of
+// receipt is stored, so a sink may have delivered them after the time of the rewind.
+Result<RewindPoint> include_redriven(const storage::KvStore& store, BytesView stream,
+                                     const SinkLane& lane, RewindPoint point);
+
 }  // namespace naru::broker

@@ -80,7 +80,8 @@ awaitable<Result<std::uint64_t>> plan_lane_rewind(const RewindPass* pass, const 
   std::function<Result<RewindPoint>(const storage::KvStore&)> search =
       [stream = pass->stream, to = pass->to, span = *lane,
        order = *runs](const storage::KvStore& store) {
-        return find_rewind_point(store, stream, span, order, to);
+        const Result<RewindPoint> found = find_rewind_point(store, stream, span, order, to);
+        return found ? include_redriven(store, stream, span, *found) : found;
       };
   auto searching = ask_store(pass->control, std::move(search));
   const Result<RewindPoint> point = co_await std::move(searching);

@@ -250,6 +250,7 @@ def test_a_rewind_sends_a_redriven_record_once(destination, start_broker, join):
     after_original = time_after_records(broker)
     for number in 1, 2:  # The copy is more than one step of the search away.
         join(broker).publish("report/a", json.dumps({"n": number, "pad": "x" * 600_000}), 1)
+    before_redrive = time_after_records(broker)
     assert redrive(broker) == (1, 0)
     for to in "earliest", after_original:
         pause(broker)
@@ -258,6 +259,8 @@ def test_a_rewind_sends_a_redriven_record_once(destination, start_broker, join):
         naru_sinks(broker, "resume", "main")
         await_drained(broker)
     assert target.arrived() == 3 * [("a", 1), ("a", 2), ("a", 0)]
+    assert rewind(broker, before_redrive)["records"] == 1
+    wait_until(lambda: target.arrived()[9:] == [("a", 0)], 30, "the redriven record")
 
 
 @pytest.mark.parametrize("is_cluster", [False, pytest.param(True, marks=pytest.mark.long)])
