@@ -95,7 +95,9 @@ bool SinkCore::is_at_rest() const {
 
 bool SinkCore::wants_flush() const {
   if (load_.under_way == 0) return false;
-  if (state_ != State::delivering || batches_.single || screen_.is_active()) return true;
+  if (batches_.single || screen_.is_active() || suspects_.is_draining()) return true;
+  const bool has_stuck_lane = state_ == State::stalled && suspects_.stuck_reason(feeds_);
+  if (state_ != State::delivering && !has_stuck_lane) return true;
   return is_full() && !committing_ &&
          std::ranges::none_of(feeds_, [](const auto& feed) { return feed.second.wants_commit(); });
 }
@@ -317,7 +319,7 @@ std::optional<SinkCore::Action> SinkCore::next(Instant now) {
   screen_rejections(now);
   judge(now);
   suspects_.prune(feeds_, now);
-  const bool is_draining = end_turn_if_due(now);
+  end_turn_if_due(now);
   // From one target to the other kind.
   if (open_ && batches_.single != wants_single()) drop_target();
   if (open_ && state_ == State::paused && load_.under_way == 0) drop_target();
@@ -332,7 +334,7 @@ std::optional<SinkCore::Action> SinkCore::next(Instant now) {
   }
   if (auto commit = next_commit(now)) return commit;
   if (auto bury = next_burial()) return bury;
-  return state_ == State::paused || is_draining ? std::nullopt : next_of_target(now);
+  return state_ == State::paused || suspects_.is_draining() ? std::nullopt : next_of_target(now);
 }
 
 RejectionScreen::OtherLanes SinkCore::other_lanes() const {
@@ -409,21 +411,18 @@ void SinkCore::choose_batches() {
     ++batches_.halvings;
 }
 
-bool SinkCore::end_turn_if_due(Instant now) {
-  if (screen_.is_active()) return false;
+void SinkCore::end_turn_if_due(Instant now) {
+  if (screen_.is_active()) return;
   const Instant end = suspects_.turn_ends_at(feeds_);
-  if (now < end) {
-    wait_until(end);
-    return false;
-  }
-  if (load_.under_way != 0) return true;
+  if (now < end) return wait_until(end);
+  if (load_.under_way != 0) return suspects_.begin_draining();
   suspects_.pass_turn();
-  return false;
 }
 
 std::uint64_t SinkCore::read_end(LaneId lane, const SinkFeed& feed) const {
   if (!feed.has_more() || lanes_.unclaimed.test(lane) || !has_room(feed)) return 0;
   if (!batches_.single) return suspects_.contains(lane) ? 0 : feed.end();
+  if (suspects_.must_wait(lane, feed)) return 0;
   // The screen needs a record of each lane, to learn whether the target accepts any.
   if (screen_.is_active()) return screen_.wants_records() ? feed.done() + 1 : 0;
   if (!suspects_.contains(lane)) return 0;

@@ -110,8 +110,7 @@ class SinkCore {
   RejectionScreen::OtherLanes other_lanes() const;
   void screen_rejections(Instant now);
   void choose_batches();
-  // Returns true if the turn is over, but records are still in flight.
-  bool end_turn_if_due(Instant now);
+  void end_turn_if_due(Instant now);
   std::optional<Action> next_burial();
   std::optional<Action> next_of_target(Instant now);
   std::optional<Action> next_read();

@@ -23,6 +23,7 @@ void SuspectLanes::on_stuck(SinkPlace place, BytesView why) {
   if (!have_turn()) turn_began_.reset();
   add(place);
   lanes_[place.lane].stuck_at = place.offset;
+  lanes_[place.lane].stuck_number = ++stuck_count_;
   stuck_reason_ = why;
 }
 
@@ -42,6 +43,26 @@ void SuspectLanes::prune(const Feeds& feeds, Instant now) {
     const auto feed = feeds.find(id);
     return feed == feeds.end() || (!lane.is_odd && feed->second.done() > lane.last);
   });
+  is_draining_ = false;
+  choose_retried(feeds);
+}
+
+void SuspectLanes::choose_retried(const Feeds& feeds) {
+  retried_.reset();
+  for (const auto& [id, lane] : lanes_) {
+    const SinkFeed& feed = feeds.at(id);
+    if (feed.behind() == 0) continue;
+    if (feed.done() != lane.stuck_at) {
+      if (!lane.is_odd) return retried_.reset();
+    } else if (!retried_ || lane.stuck_number < lanes_.at(*retried_).stuck_number) {
+      retried_ = id;
+    }
+  }
+}
+
+bool SuspectLanes::must_wait(LaneId lane, const SinkFeed& feed) const {
+  const auto suspect = lanes_.find(lane);
+  return suspect != lanes_.end() && feed.done() == suspect->second.stuck_at && retried_ != lane;
 }
 
 Instant SuspectLanes::turn_ends_at(const Feeds& feeds) const {

@@ -40,17 +40,22 @@ class SuspectLanes {
   }
   void erase(LaneId lane) { lanes_.erase(lane); }
 
-  // Removes the lanes that are gone or no longer suspect.
+  // Removes the lanes that are gone or no longer suspect, and chooses the stuck lane to retry.
   void prune(const Feeds& feeds, Instant now);
   // Returns the time from which the group that has the turn must read no more records.
   Instant turn_ends_at(const Feeds& feeds) const;
-  // REQUIRES: no record is in flight.
+  // Call this when the turn is over but records are in flight, and pass_turn() once none is.
+  void begin_draining() { is_draining_ = true; }
   void pass_turn();
 
   // Returns true, once, if a batch was rejected although none of its records was rejected alone.
   bool take_batch_fault() { return std::exchange(is_batch_at_fault_, false); }
 
   bool have_turn() const { return have_turn_ && !lanes_.empty(); }
+  bool is_draining() const { return is_draining_; }
+  // A rejection of a stuck lane fails the whole target. So stuck lanes wait for the other suspects,
+  // and are then retried one at a time.
+  bool must_wait(LaneId lane, const SinkFeed& feed) const;
   bool contains(LaneId lane) const { return lanes_.contains(lane); }
   // Returns the offset after the records that one transaction may send. REQUIRES: contains(lane).
   std::uint64_t transaction_end(LaneId lane, const SinkFeed& feed) const;
@@ -59,14 +64,20 @@ class SuspectLanes {
 
  private:
   struct Lane {
-    std::uint64_t last = 0;      // The last offset that is sent alone, unless the lane is odd.
-    std::uint64_t stuck_at = 0;  // The lane is stuck until it has passed this offset.
+    std::uint64_t last = 0;          // The last offset that is sent alone, unless the lane is odd.
+    std::uint64_t stuck_at = 0;      // The lane is stuck until it has passed this offset.
+    std::uint64_t stuck_number = 0;  // The value of stuck_count_ at its latest rejection.
     bool is_odd = false;
   };
+
+  void choose_retried(const Feeds& feeds);
 
   std::map<LaneId, Lane> lanes_;
   std::map<LaneId, Instant> last_dead_letter_;
   Bytes stuck_reason_;
+  std::uint64_t stuck_count_ = 0;
+  std::optional<LaneId> retried_;
+  bool is_draining_ = false;  // Cleared by prune().
   bool is_batch_at_fault_ = false;
   bool have_turn_ = false;
   std::optional<Instant> turn_began_;  // Empty until the turn's target is ready.

@@ -94,4 +94,25 @@ TEST_CASE("A missing topic stops only its lane, and the sink stays stalled", "[s
   CHECK(stage.core->state() == SinkCore::State::delivering);
 }
 
+TEST_CASE("A stuck lane starves no repaired lane, and the others still fill their batches",
+          "[sink]") {
+  SinkStage stage{{.buries_unfit = false}};
+  stage.refusal = Refusal::unfit;
+  stage.refused.alone = [](SinkPlace) { return true; };
+  stage.append(odd_lane, 5);
+  stage.append(good_lane, 5);
+  stage.run();
+  const LaneId repaired = GENERATE(odd_lane, good_lane);
+  stage.refused.alone = [&](SinkPlace place) { return place.lane != repaired; };
+  stage.run();
+  CHECK(stage.committed == std::map<LaneId, std::uint64_t>{{repaired, 6}});
+
+  stage.append(repaired, 5);
+  for (int step = 0; stage.batches.single || stage.under_way.empty(); ++step) {
+    REQUIRE(step < 10'000);
+    if (!stage.step()) stage.now = stage.now + Millis{10};
+  }
+  CHECK_FALSE(stage.core->wants_flush());
+}
+
 }  // namespace naru::broker::suspect_lanes_test

@@ -219,7 +219,8 @@ def test_the_missing_topic_of_one_device_stops_only_its_lane(
     wait_until(lambda: "topic" in sink(broker)["last_error"], 30, "the reason")
     send(join(broker), "b", range(2000))
     wait_until(lambda: sink(broker)["delivered"] == 2000, 60, "the other device's records")
-    assert (sink(broker)["state"], sink(broker)["lag"]) == ("stalled", 50)
+    wait_until(lambda: sink(broker)["lag"] == 50, 30, "their commit")
+    assert sink(broker)["state"] == "stalled"
     kafka.create_topic(f"{stem}-a")
     await_drained(broker)
     assert check(kafka.records(f"{stem}-a"), {"a": range(50)}) == 0
