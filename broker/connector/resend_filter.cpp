@@ -1,6 +1,7 @@
 // broker/connector/resend_filter.cpp
 #include "broker/connector/resend_filter.hpp"
 
+#include <algorithm>
 #include <bitset>
 
 #include "broker/rules/stream_note.hpp"
@@ -28,6 +29,7 @@ void ResendFilter::on_lanes(const std::vector<SinkLane>& lanes) {
     Lane& lane = lanes_[each.lane];
     if (lane.rewind != each.rewind) lane = {each.rewind, each.end, start_of(each)};
     lane.end = each.end;
+    lane.resend_end = std::min(lane.resend_end, lane.end);
     if (start_of(each) >= lane.resend_end) lane = {each.rewind};
     copies_ += lane.copies.size();
   }
@@ -37,7 +39,19 @@ void ResendFilter::on_lanes(const std::vector<SinkLane>& lanes) {
 Result<bool> ResendFilter::read_ahead(const storage::KvStore& store, LaneId lane) {
   const auto found = lanes_.find(lane);
   if (found == lanes_.end()) return true;
-  Lane& search = found->second;
+  // Lanes are searched one after another, so that the first ones can be sent meanwhile.
+  if (found->second.next < found->second.resend_end) {
+    const auto first = std::ranges::find_if(
+        lanes_, [](const auto& each) { return each.second.next < each.second.resend_end; });
+    if (first != found) {
+      const Result<bool> is_done = search_step(store, first->first, first->second);
+      return is_done ? Result<bool>{false} : is_done;
+    }
+  }
+  return search_step(store, lane, found->second);
+}
+
+Result<bool> ResendFilter::search_step(const storage::KvStore& store, LaneId lane, Lane& search) {
   const auto collect = [&](std::uint64_t offset, const storage::StreamRow& row) {
     search.next = offset + 1;  // No copy is collected twice after a read error.
     const auto note = static_cast<StreamNote>(row.note);

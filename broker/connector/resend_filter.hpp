@@ -46,6 +46,7 @@ class ResendFilter {
   };
 
   static std::optional<Identity> identify(const storage::StreamRow& row);
+  Result<bool> search_step(const storage::KvStore& store, LaneId lane, Lane& search);
 
   Bytes stream_, sink_;
   std::map<LaneId, Lane> lanes_;  // Only rewound lanes.

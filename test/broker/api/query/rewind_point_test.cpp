@@ -57,7 +57,7 @@ TEST_CASE("No order of times hides a record from the search", "[sink]") {
               storage::encode_row(row));
     runs.add(offset, times.back());
   }
-  CHECK(runs.closed().size() == std::min<std::size_t>(lane.end / period, TimeRuns::runs_max));
+  CHECK(runs.closed().size() == std::min<std::uint64_t>(lane.end / period, TimeRuns::runs_max));
   storage::MemKv store;
   REQUIRE(store.commit(batch, storage::Durability::synced).has_value());
   for (WallMillis time = 0; time < 950'000; time += 23'456) {
