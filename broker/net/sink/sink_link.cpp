@@ -10,6 +10,7 @@
 #include "storage/base/byte_reader.hpp"
 #include "storage/base/log.hpp"
 #include "storage/tables/schema.hpp"
+#include "storage/tables/stream_scan.hpp"
 
 namespace naru::broker {
 
@@ -146,10 +147,32 @@ void SinkLink::perform(SinkCore::Look) {
       filter_.on_lanes(lanes);
       if (fence_) fence_->screen(lanes);
       core_.on_looked(lanes, host_.now());
-      if (target_) target_->on_lanes(lanes);
+      if (target_) {
+        for (const SinkLane& lane : lanes) pass_samples(lane);
+        target_->on_lanes(lanes);
+      }
       turn();
     });
   });
+}
+
+void SinkLink::pass_samples(const SinkLane& lane) {
+  constexpr std::uint64_t records_max = 4;
+  constexpr std::size_t bytes_max = std::size_t{32} << 10;
+  if (!target_->wants_samples(lane.lane)) return;
+  const std::uint64_t end = start_of(lane);
+  if (end <= lane.first) return;
+  const std::uint64_t from = end - std::min(records_max, end - lane.first);
+  std::size_t bytes = 0;
+  const auto pass = [&](std::uint64_t offset, const storage::StreamRow& row) {
+    for (const SinkRecord& each : plan_.records.of(row)) {
+      bytes += each.message->encoded().size();
+      if (bytes <= bytes_max) target_->on_sample({lane.lane, offset}, each);
+    }
+  };
+  // The next Read reports a store that cannot be read.
+  (void)storage::scan_stream_step(host_.store(), {lane.lane, plan_.identity.stream, from}, end,
+                                  pass);
 }
 
 void SinkLink::perform(const SinkCore::Open& open) {

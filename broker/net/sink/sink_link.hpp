@@ -100,6 +100,7 @@ class SinkLink final : public SinkTargetOwner {
   void perform(const SinkCore::Read& read);
   void perform(SinkCore::Commit& commit);
   void perform(const SinkCore::Bury& bury);
+  void pass_samples(const SinkLane& lane);
   void tell_state();
   void keep_facts();
   void arm_timer(Instant at);

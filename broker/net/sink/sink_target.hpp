@@ -35,6 +35,11 @@ class SinkTarget {
   // Of one place all parts come one after another, in the order of the stream.
   virtual void send(SinkPlace place, const SinkRecord& record) = 0;
   virtual void on_lanes(const std::vector<SinkLane>&) {}  // As they are now.
+  // A target that compares devices asks for the latest delivered records of a lane that on_lanes()
+  // has not listed yet. Otherwise, it would take the first device after a restart for the whole
+  // fleet.
+  virtual bool wants_samples(LaneId) const { return false; }
+  virtual void on_sample(SinkPlace, const SinkRecord&) {}
   virtual void flush() {}  // Sends what it has without waiting for more.
 };
 

@@ -369,6 +369,9 @@ def test_one_odd_device_does_not_break_schema_inference(
     for key in "abcd":
         car.publish(f"report/{key}", '{"n":30,"at":{"lat":1}}', 1)
     await_drained(broker)
+    target.download(tmp_path)
+    broker.crash_and_restart()  # The odd device is then alone in its files.
+    car = join(broker)
     odd = ['{"N":1}', '{"n":30, "N":1}', '{"n":1,"n":30}', '{"at":{"Lat":1}}', '{"x":1,"X":2}']
     odd += ['{"":1}', '{"n":"n/a"}', '{"n":', '{"n":nan}', '\ufeff{"n":1}', ""]
     for payload in odd:

@@ -49,7 +49,11 @@ bool screen_json_lines(OddFields& fields, const fs::path& path, const fs::path& 
     if (std::getline(in, line)) fields.append_screened(bytes, line);
     return static_cast<bool>(in);
   });
-  return is_written && in.eof() && ::rename(temporary.c_str(), path.c_str()) == 0;
+  if (is_written && in.eof() && ::rename(temporary.c_str(), path.c_str()) == 0) return true;
+  const int cause = errno;
+  ::unlink(temporary.c_str());  // It would keep a full disk full.
+  errno = cause;
+  return false;
 }
 
 bool compress(FileCompression compression, const fs::path& from, const fs::path& to) {

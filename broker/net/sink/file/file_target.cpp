@@ -279,6 +279,18 @@ fs::path FileTarget::finished(const fs::path& part, FileCompression compression)
   return part.parent_path() / name;
 }
 
+bool FileTarget::wants_samples(LaneId lane) const {
+  return settings_.screens_fields && settings_.format.kind() == SinkFormat::Kind::ndjson &&
+         (committed_.empty() || committed_[lane].offset == 0);
+}
+
+void FileTarget::on_sample(SinkPlace place, const SinkRecord& record) {
+  Bytes line;
+  settings_.format.append_line(line, place, record);
+  line.pop_back();
+  odd_fields_.count(line);
+}
+
 void FileTarget::on_lanes(const std::vector<SinkLane>& lanes) {
   committed_.assign(cluster::lane_count, {});
   for (const SinkLane& each : lanes)

@@ -58,6 +58,8 @@ class FileTarget final : public SinkTarget {
   static Bytes finish_left_parts(FileSettings settings);
 
   void send(SinkPlace place, const SinkRecord& record) override;
+  bool wants_samples(LaneId lane) const override;
+  void on_sample(SinkPlace place, const SinkRecord& record) override;
   void on_lanes(const std::vector<SinkLane>& lanes) override;
 
  private:

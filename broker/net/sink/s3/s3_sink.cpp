@@ -2,6 +2,7 @@
 #include "broker/net/sink/s3/s3_sink.hpp"
 
 #include <algorithm>
+#include <mutex>
 #include <set>
 
 #include "broker/auth/digest.hpp"
@@ -64,6 +65,13 @@ class S3Lake final : public SinkService {
   Result<void> encode(SinkPlace place, const SinkRecord& record, Bytes& out) const override {
     format_.append_line(out, place, record);
     return {};
+  }
+
+  bool wants_samples() const override { return screens_fields(); }
+
+  void add_sample(SinkPlace place, const SinkRecord& record) override {
+    const std::lock_guard lock{samples_mutex_};
+    format_.append_line(samples_, place, record);
   }
 
   Result<void> prepare(const ServiceIo& io) override { return load_journal(io.http); }
@@ -190,16 +198,25 @@ class S3Lake final : public SinkService {
                        compression, {}, false);
   }
 
+  bool screens_fields() const {
+    return format_.kind() == SinkFormat::Kind::ndjson && layout_.json_fields == PayloadFields::safe;
+  }
+
+  Bytes take_samples() {
+    const std::lock_guard lock{samples_mutex_};
+    return std::exchange(samples_, {});
+  }
+
+  void count_fields(BytesView lines) {
+    while (!lines.empty()) odd_fields_.count(take_until(lines, '\n'));
+  }
+
   // Returns true if the items' lines must pass through odd_fields_.
   bool find_odd_fields(const BatchItems& items) {
-    if (format_.kind() != SinkFormat::Kind::ndjson || layout_.json_fields == PayloadFields::exact) {
-      return false;
-    }
+    if (!screens_fields()) return false;
+    count_fields(take_samples());
     odd_fields_.begin_file();
-    for (const BatchItem* item : items) {
-      for (BytesView lines = item->data; !lines.empty();)
-        odd_fields_.count(take_until(lines, '\n'));
-    }
+    for (const BatchItem* item : items) count_fields(item->data);
     return odd_fields_.decide();
   }
 
@@ -238,7 +255,9 @@ class S3Lake final : public SinkService {
   const FileLayout layout_;
   const Bytes stem_;
   SinkFormat format_;
-  // The rest belongs to the worker thread.
+  std::mutex samples_mutex_;
+  Bytes samples_;  // Lines that odd_fields_ has not counted yet.
+                   // The rest belongs to the worker thread.
   OddFields odd_fields_;
   std::optional<UploadJournal> journal_;  // As last read or written.
   Bytes etag_;                            // Of journal_. Empty if there is no such object.

@@ -82,6 +82,14 @@ void ServiceTarget::send(SinkPlace place, const SinkRecord& record) {
   wake_at({});
 }
 
+bool ServiceTarget::wants_samples(LaneId lane) const {
+  return committed_.at(lane) == 0 && service_->wants_samples();
+}
+
+void ServiceTarget::on_sample(SinkPlace place, const SinkRecord& record) {
+  service_->add_sample(place, record);
+}
+
 void ServiceTarget::on_lanes(const std::vector<SinkLane>& lanes) {
   for (const SinkLane& lane : lanes) committed_.at(lane.lane) = lane.next;
 }

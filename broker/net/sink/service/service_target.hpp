@@ -29,6 +29,8 @@ class ServiceTarget final : public SinkTarget {
   ~ServiceTarget() override;
 
   void send(SinkPlace place, const SinkRecord& record) override;
+  bool wants_samples(LaneId lane) const override;
+  void on_sample(SinkPlace place, const SinkRecord& record) override;
   void on_lanes(const std::vector<SinkLane>& lanes) override;
   void flush() override;
 

@@ -41,6 +41,10 @@ class SinkService {
   // sink's thread, at the same time as the functions below.
   virtual Result<void> encode(SinkPlace place, const SinkRecord& record, Bytes& out) const = 0;
 
+  // As in SinkTarget. These run on the sink's thread, too.
+  virtual bool wants_samples() const { return false; }
+  virtual void add_sample(SinkPlace, const SinkRecord&) {}
+
   // The other functions block, on worker threads. prepare() runs once, before the first batch.
   virtual Result<void> prepare(const ServiceIo&) { return {}; }
   // Sets the fate of each item that the service has accepted or rejected. The pending items come
