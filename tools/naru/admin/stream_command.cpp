@@ -366,8 +366,8 @@ void add_stream_command(CLI::App& app, Invocation& invocation) {
   redrive->footer(
       "Example: naru stream redrive\n\n"
       "Processes the dead letters added since the last redrive. If interrupted, run it again: none "
-      "is lost, but some may be stored twice. Exits with status 1 if any become dead letters "
-      "again.");
+      "is lost, but some may be stored twice. Exits with status 1 if a rule rejects any again. A "
+      "sink tries its records afterwards; see 'naru sinks'.");
   redrive->callback([&invocation] { invocation.run = [&] { return run_redrive(invocation); }; });
   add_tail_command(*stream, invocation);
 }
