@@ -165,7 +165,9 @@ class Scanner {
   bool text() {
     if (!take('"')) return false;
     while (true) {
-      while (at_ != end_ && plain_bytes[byte_of(*at_)]) ++at_;
+      const char* at = at_;  // A byte could alias at_, which would then be stored in every step.
+      while (at != end_ && plain_bytes[byte_of(*at)]) ++at;
+      at_ = at;
       if (at_ == end_) return false;
       if (take('"')) return true;
       if (take('\\')) {

@@ -50,9 +50,12 @@ class LineFields {
   // Advances to the first of these characters that is not escaped.
   BytesView take(char end, char other_end) {
     const std::size_t begin = at_;
-    while (at_ < line_.size() && line_[at_] != end && line_[at_] != other_end) {
-      at_ += line_[at_] == '\\' ? 2U : 1U;
+    std::size_t at = begin;
+    for (; at < line_.size() && line_[at] != end && line_[at] != other_end; ++at) {
+      if (line_[at] == '\\') [[unlikely]]
+        ++at;
     }
+    at_ = at;
     return line_.substr(begin, at_ - begin);
   }
 
