@@ -128,18 +128,18 @@ install_packages() {
 
 # --------------------------------------------------------------------- build
 
-# A compiler of these sources may take 1.5 GB: no more at once than fit into memory.
+# A compiler of these sources may take 1.9 GB: no more at once than fit into memory.
 build_jobs() {
   local cores memory_kb fit
   cores=$(nproc)
   memory_kb=$(awk '/^MemAvailable:/ {print $2}' /proc/meminfo)
-  fit=$((memory_kb / 1500000))
+  fit=$((memory_kb / 1900000))
   [ "$fit" -ge 1 ] || fit=1
   echo $((fit < cores ? fit : cores))
 }
 
-# The first build takes this many minutes of one core of a 2 GHz Xeon.
-build_cpu_minutes=31
+# The first build takes this many minutes of one core of a 2.6 GHz Xeon.
+build_cpu_minutes=13
 
 say_build_time() {
   local jobs minutes
@@ -150,7 +150,7 @@ say_build_time() {
   jobs=$(build_jobs)
   minutes=$(((build_cpu_minutes + jobs - 1) / jobs))
   [ "$minutes" -ge 2 ] || minutes=2  # The longest file takes a minute by itself.
-  say "compiling $jobs files at a time: the first build takes about $minutes minutes on a 2 GHz"
+  say "compiling $jobs files at a time: the first build takes about $minutes minutes on a 2.6 GHz"
   say "server, and several times as long on a Raspberry Pi"
 }
 

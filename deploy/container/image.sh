@@ -20,11 +20,11 @@ install_packages() {
     "${wanted[@]}"
 }
 
-# One compiler process can take 1.5 GB.
+# One compiler process can take 1.9 GB.
 compile() {
   local jobs
   jobs=$(awk -v cores="$(nproc)" '/^MemAvailable:/ {
-    fit = int($2 / 1500000); print (fit < 1 ? 1 : fit < cores ? fit : cores)}' /proc/meminfo)
+    fit = int($2 / 1900000); print (fit < 1 ? 1 : fit < cores ? fit : cores)}' /proc/meminfo)
   cmake --preset release -Wno-dev
   cmake --build --preset release --parallel "$jobs" --target narud naru
 }
