@@ -128,7 +128,7 @@ def test_an_orderly_restart_publishes_nothing_twice(kafka, start_source, join, d
     car = dial(broker, V5)
     car.connect("car1", **keep(V5))
     assert [int(car.take().payload) for _ in range(300)] == list(range(300))
-    assert broker.session("car1")["queued"] <= 1
+    wait_until(lambda: broker.session("car1")["queued"] == 0, 30, "the last PUBACKs")
 
 
 def test_a_source_shows_a_token(kafka, start_broker, join, unique, tmp_path):
