@@ -113,7 +113,7 @@ if(NARU_FUZZ)
   target_sources(http_fuzz PRIVATE ../broker/http/json_text.cpp ../broker/http/target.cpp
                  ../broker/http/query_warning.cpp ../broker/http/json_fields.cpp
                  ../broker/api/access/api_token.cpp ../broker/api/fleet/campaign.cpp
-                 ../broker/api/query/publish_request.cpp
+                 ../broker/api/fleet/tag_input.cpp ../broker/api/query/publish_request.cpp
                  ../broker/api/query/command_request.cpp ../broker/api/query/stream_cursor.cpp)
   target_link_libraries(http_fuzz PRIVATE boost_url broker_command broker_device cluster_net)
   target_link_libraries(device_state_fuzz PRIVATE broker_device)

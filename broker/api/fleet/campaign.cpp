@@ -7,8 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/access/api_token.hpp"
-#include "broker/api/fleet/device_filter.hpp"
-#include "broker/api/fleet/tag_calls.hpp"
+#include "broker/api/fleet/tag_input.hpp"
 #include "broker/api/query/command_request.hpp"
 #include "broker/auth/digest.hpp"
 #include "broker/http/json_fields.hpp"

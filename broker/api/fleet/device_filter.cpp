@@ -9,12 +9,6 @@ namespace {
 
 const ZoneSet* zones_of(const ShardCore& core) { return core.settings().fleet.zones.get(); }
 
-Bytes string_literal(BytesView text) {
-  Bytes literal = "'";
-  for (const char each : text) literal.append(each == '\'' ? 2 : 1, each);
-  return literal + "'";
-}
-
 }  // namespace
 
 bool DeviceFilter::matches(const ShardCore& core, const DeviceTable& devices,
@@ -50,15 +44,6 @@ Result<DeviceFilter> parse_device_filter(BytesView target) {
   if (!condition) return Error{Errc::invalid, "where: " + condition.error().text};
   filter.condition = std::move(*condition);
   return filter;
-}
-
-Bytes condition_with_tags(const std::vector<DeviceTag>& tags, const Bytes& where) {
-  Bytes text;
-  for (const auto& [key, value] : tags) {
-    text.append(text.empty() ? "tag(" : " and tag(").append(string_literal(key));
-    text.append(") = ").append(string_literal(value));
-  }
-  return text.empty() || where.empty() ? text + where : text + " and (" + where + ")";
 }
 
 awaitable<std::optional<HttpResponse>> refuse_unknown_zones(Control* control, Bytes where) {

@@ -23,9 +23,6 @@ struct DeviceFilter {
 
 // Reads `where` and each `tag` from the target of a request.
 Result<DeviceFilter> parse_device_filter(BytesView target);
-// Returns a condition that selects the devices with these tags for which `where` holds.
-// REQUIRES: no value is empty, and `where` is empty or a valid condition.
-Bytes condition_with_tags(const std::vector<DeviceTag>& tags, const Bytes& where);
 // Returns a refusal if the condition names a zone that is not defined. A coroutine on shard 0.
 awaitable<std::optional<HttpResponse>> refuse_unknown_zones(Control* control, Bytes where);
 

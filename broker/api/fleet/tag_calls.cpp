@@ -59,21 +59,6 @@ Json tags_json(const std::vector<DeviceTag>& tags) {
   return object;
 }
 
-Result<std::vector<DeviceTag>> parse_tags_json(const Json& object) {
-  if (!object.is_object())
-    return Error{Errc::invalid, R"(tags must be an object, such as {"depot":"north"})"};
-  std::vector<DeviceTag> tags;
-  for (const auto& [key, value] : object.items()) {
-    if (!value.is_string() && !value.is_null()) {
-      return Error{Errc::invalid, "tag " + list_cells({key}) +
-                                      " must be a string or null; put its value in quotes"};
-    }
-    tags.push_back({key, value.is_null() ? Bytes{} : value.get<Bytes>()});
-  }
-  if (const auto checked = check_tags(tags); !checked) return checked.error();
-  return tags;
-}
-
 awaitable<std::optional<TagVerdict>> commit_tags(Control* control, TagBatch batch) {
   const std::uint16_t shard = control->shard_of(batch.changes.at(0).device);
   const auto verdict = std::make_shared<TagVerdict>();

@@ -13,8 +13,6 @@
 namespace naru::broker {
 
 Json tags_json(const std::vector<DeviceTag>& tags);
-// Reads and checks an object of strings. Null becomes an empty value.
-Result<std::vector<DeviceTag>> parse_tags_json(const Json& object);
 
 // For a lane that this node leads.
 awaitable<std::optional<TagVerdict>> commit_tags(Control* control, TagBatch batch);

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/fleet/tag_calls.hpp"
+#include "broker/api/fleet/tag_input.hpp"
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/command_request.hpp"
 #include "broker/api/v1/memory_check.hpp"
