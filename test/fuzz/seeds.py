@@ -228,7 +228,7 @@ def zone():
 
 SEEDS = {
     "sink_position": (lambda: [b"0:1,3:1f40", b";;10:z;;7:0", b"4 3 2 r7", b"9 1 2 7\n7 3"],
-                      "rewound_marks_text"),
+                      "check_rewound_marks"),
     "aws_iot": (aws_iot, "shadow_updated_json"),
     "chirpstack": (chirpstack, "downlink_id"),
     "decompress": (decompress, "read_snappy_chunk"),

@@ -11,10 +11,22 @@
 #include "broker/text/take_until.hpp"
 #include "storage/base/check.hpp"
 
+namespace {
+
+// Not inlined, so that the coverage report shows whether an input has reached it.
+[[gnu::noinline]] void check_rewound_marks(const naru::broker::SinkMarks& marks) {
+  NARU_CHECK(naru::broker::text_of(marks).starts_with(';'));
+}
+
+}  // namespace
+
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace naru::broker;
   naru::BytesView text{reinterpret_cast<const char*>(data), size};
-  if (const auto marks = parse_marks(text)) NARU_CHECK(parse_marks(text_of(*marks)) == marks);
+  if (const auto marks = parse_marks(text)) {
+    NARU_CHECK(parse_marks(text_of(*marks)) == marks);
+    if (!marks->empty() && marks->begin()->second.rewind != 0) check_rewound_marks(*marks);
+  }
   if (const auto mark = DeliveryMark::parse(text))
     NARU_CHECK(DeliveryMark::parse(mark->text()) == mark);
 
