@@ -13,7 +13,7 @@ constexpr BytesView payload_field = "payload";
 struct JsonLine {
   std::uint32_t key = 0;
   BytesView before_payload;
-  JsonSpan payload;
+  BytesView rest;  // Up to the closing brace. Not JSON if the line was screened before.
 };
 
 // The searches cannot match inside a string, where quotes are escaped.
@@ -28,11 +28,16 @@ std::optional<JsonLine> split_json_line(BytesView line) {
   parts.before_payload = line.substr(0, payload_at + payload_start.size());
   line.remove_prefix(parts.before_payload.size());
   line.remove_suffix(1);
-  if (!is_json(line)) return std::nullopt;
-  const std::size_t first = line.find_first_not_of(" \t\r\n");
-  line = line.substr(first, line.find_last_not_of(" \t\r\n") + 1 - first);
-  parts.payload = {kind_of_json(line.front()), line};
+  parts.rest = line;
   return parts;
+}
+
+std::optional<JsonSpan> scan_line_payload(const JsonLine& line) {
+  BytesView text = line.rest;
+  if (!is_json(text)) return std::nullopt;
+  const std::size_t first = text.find_first_not_of(" \t\r\n");
+  text = text.substr(first, text.find_last_not_of(" \t\r\n") + 1 - first);
+  return JsonSpan{kind_of_json(text.front()), text};
 }
 
 BytesView name_of_member(const JsonWalk::Entry& member, Bytes& scratch) {
@@ -71,9 +76,11 @@ void OddFields::begin_file() {
 void OddFields::count(BytesView line) {
   const auto parts = split_json_line(line);
   if (!parts) return;
+  const auto payload = scan_line_payload(*parts);
+  if (!payload) return;
   key_ = parts->key;
   records_.add(key_);
-  count_member(0, payload_field, parts->payload, ++objects_);
+  count_member(0, payload_field, *payload, ++objects_);
 }
 
 void OddFields::count_member(FieldId parent, BytesView name, const JsonSpan& value,
@@ -148,11 +155,13 @@ bool OddFields::is_odd(FieldId id, const JsonSpan& value) const {
 void OddFields::append_screened(Bytes& out, BytesView line) const {
   const auto parts = split_json_line(line);
   if (!parts || !odd_keys_.contains(parts->key)) return out.append(line).push_back('\n');
+  const auto payload = scan_line_payload(*parts);
+  if (!payload) return out.append(line).push_back('\n');
   const FieldId id = field_id(0, payload_field);
   const BytesView before = parts->before_payload;
-  if (is_odd(id, parts->payload)) {
+  if (is_odd(id, *payload)) {
     out.append(before).append(R"(null,"payload_text":)").append(line.substr(before.size()));
-  } else if (Bytes kept; append_value(kept, id, parts->payload)) {
+  } else if (Bytes kept; append_value(kept, id, *payload)) {
     out.append(before).append(kept).append(R"(,"payload_text":)");
     append_json_text(out, line.substr(before.size(), line.size() - before.size() - 1));
     out.push_back('}');
