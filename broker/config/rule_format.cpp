@@ -37,12 +37,9 @@ Bytes version_3_feature_in(BytesView definition) {
 }  // namespace
 
 Result<void> check_rule_format(BytesView definition, FormatVersion version) {
-  if (version >= device_records_version) return {};
-  const Bytes feature = version_3_feature_in(definition);
-  if (feature.empty()) return {};
-  return Error{Errc::refused, feature + " needs format version 3, and the version is " +
-                                  std::to_string(version) +
-                                  "; upgrade and start every node, and remove max_format_version"};
+  if (supports(version, Feature::rule_options)) return {};
+  const Bytes option = version_3_feature_in(definition);
+  return option.empty() ? Result<void>{} : require_feature(version, Feature::rule_options, option);
 }
 
 }  // namespace naru::broker

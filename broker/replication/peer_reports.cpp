@@ -22,7 +22,7 @@ void PeerReports::set_shortage(std::uint8_t shortage) {
 
 void PeerReports::tick(const cluster::Directory& directory) {
   const Instant now = host_.now();
-  if (!directory.is_above_base_format() || now < send_at_) return;
+  if (!directory.supports(Feature::peer_reports) || now < send_at_) return;
   outbox_.enable_urgent_frames();
   send_at_ = now + report_interval;
   std::erase_if(reports_, [&](const auto& each) {

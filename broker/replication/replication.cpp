@@ -197,7 +197,7 @@ void Replication::tick() {
 }
 
 void Replication::pump(bool starts_write) {
-  if (directory_.is_above_base_format()) {
+  if (directory_.supports(Feature::packed_logs)) {
     parts_->context.packs_streams = true;
     replicas_.compress_blocks();
   }

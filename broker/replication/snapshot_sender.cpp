@@ -55,7 +55,7 @@ void SnapshotSender::start_due(const cluster::Directory& directory) {
       }
       if (is_running || running >= transfers_max) continue;
       Transfer& transfer = transfers_[++last_id_] = {
-          id, to, has_data, directory.is_above_base_format(), now + chunk_timeout};
+          id, to, has_data, directory.supports(Feature::shared_payloads), now + chunk_timeout};
       transfer.chunk.term = group.term();
       transfer.chunk.transfer = last_id_;
       replicas_.touch(id).work.when_idle.emplace_back([this, number = last_id_] { open(number); });

@@ -6,6 +6,7 @@
 // Sans-IO; pure but for Scope. Lives on any thread.
 #pragma once
 
+#include <optional>
 #include <span>
 
 #include "broker/rules/scope.hpp"
@@ -21,7 +22,7 @@ struct FunctionRow {
   // may be left out; a last '*' repeats what stands before it.
   BytesView kinds;
   Value (*call)(Scope& scope, std::span<const Value> arguments);
-  FormatVersion since = base_format_version;  // Nodes of earlier versions lack the function.
+  std::optional<Feature> feature{};  // Set if nodes of earlier releases lack the function.
   bool needs_device = false;  // Set if only an expression about a device's state can call it.
 
   std::size_t least() const;

@@ -145,7 +145,7 @@ struct Directory {
 
   bool operator==(const Directory&) const = default;
   bool is_replicated() const { return feature_level >= replicated_level; }
-  bool is_above_base_format() const { return format_version > base_format_version; }
+  bool supports(Feature feature) const { return naru::supports(format_version, feature); }
   DirectoryVersion version() const { return {lanes[0].term, number}; }
   // nullptr: there is no such member. Removed ones are found, too.
   const DirectoryMember* find(const NodeId& node) const;
@@ -156,7 +156,7 @@ struct Directory {
     versions(a);
     a(cluster, name, number, members, lanes);
     if (is_replicated()) a(roles, groups);
-    if (!is_above_base_format()) return;
+    if (!supports(Feature::node_names)) return;
     for (DirectoryMember& each : members) a(each.name);
     for (GroupPlan& each : groups) a(each.restart);
   }

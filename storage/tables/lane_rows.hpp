@@ -28,7 +28,7 @@ enum class DeviceRowKind : char {
   shadow = 'n',
   shadows = 'i',
   lorawan = 'l',
-  // These need device_records_version.
+  // These need format version 3.
   unfit_values = 'u',
   waiting_guard = 'w',
   hold = 'h',

@@ -81,7 +81,7 @@ struct TimeRun {
   }
 };
 // Precedes a StreamMarked, because a start does not read the marked records. Needs
-// device_records_version.
+// Feature::stream_time_runs.
 struct TimeRunsPut {
   Bytes stream;
   std::vector<TimeRun> runs;

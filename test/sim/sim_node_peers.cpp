@@ -39,8 +39,9 @@ void SimNode::send(std::uint16_t from, Place place, std::vector<Hop> hops, Insta
   if (member != options_.member) {
     const std::uint32_t known = shards_[from]->settings().cluster.losses_of(member);
     if (known != peers_.losses[member]) return;
-    for (Bytes& mail : encode_hops(place, own_store(now), hops,
-                                   shards_[from]->settings().cluster.is_above_base_format())) {
+    for (Bytes& mail :
+         encode_hops(place, own_store(now), hops,
+                     shards_[from]->settings().cluster.supports(Feature::joined_appends))) {
       away_.emplace_back(member, std::move(mail));
     }
     return;
@@ -202,7 +203,7 @@ void SimNode::tell_all(MemberNumber peer) {
     away_.emplace_back(peer, encode_mail(mail::Placed{directory}));
   }
   peers_.routes->begin_table(peer, 0);
-  if (replication_ && options_.file->directory.is_above_base_format())
+  if (replication_ && options_.file->directory.supports(Feature::lane_route_tables))
     peers_.routes->describe_table(peer);
   while (peers_.routes->send_step([](MemberNumber) { return true; })) {
   }

@@ -65,15 +65,12 @@ NewCommand new_command(const CommandRequest& request, WallMillis wall, StoreMill
 }
 
 Result<void> check_format(const CommandRequest& request, FormatVersion version) {
-  if (!request.guard || version >= device_records_version) return {};
+  if (!request.guard) return {};
   const auto condition = StateCondition::parse(request.guard->condition);
-  const bool has_new_calls =
-      condition && (condition->fields().reads_position() || condition->fields().reads_tags());
-  if (!request.guard->waits && !has_new_calls) return {};
-  const Bytes guard = has_new_calls ? "a guard with in_zone() or tag()" : "a guard that waits";
-  return Error{Errc::refused, guard + " needs format version 3, and the version is " +
-                                  std::to_string(version) +
-                                  "; upgrade and start every node, and remove max_format_version"};
+  if (condition && (condition->fields().reads_position() || condition->fields().reads_tags())) {
+    if (auto fits = require_feature(version, Feature::zone_and_tag_guards); !fits) return fits;
+  }
+  return request.guard->waits ? require_feature(version, Feature::waiting_guards) : Result<void>{};
 }
 
 Result<void> check_device(BytesView device) {

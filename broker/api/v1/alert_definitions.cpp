@@ -30,9 +30,8 @@ Json alerting_sections_json(const std::vector<Section>& sections,
         json[Bytes{row.spec.key}] = format_option(row.spec, values.front());
     }
     if (!section.problem.empty()) json["problem"] = section.problem;
-    if (version < device_records_version) {
-      json["problem"] = section.name + " is inactive below format version 3; upgrade all nodes";
-    }
+    if (const auto fits = require_feature(version, Feature::alerts, section.name); !fits)
+      json["problem"] = fits.error().text;
   }
   return list;
 }

@@ -92,10 +92,8 @@ Answer erase_device(Call call) {
   Control* const control = call.control;
   const auto scope = read_erasure_scope(call.request);
   if (!scope) co_return refuse(scope.error());
-  if (control->format().version < device_records_version)
-    co_return refuse(409,
-                     "erasing a device needs format version 3; upgrade all nodes, and remove "
-                     "max_format_version");
+  if (const auto fits = require_feature(control->format().version, Feature::erasure); !fits)
+    co_return refuse(409, fits.error().text);
   auto asking = ask<bool>(control, 0, [device = scope->device](ShardCore& core) {
     return std::ranges::count(core.settings().bridge_clients, device) != 0;
   });

@@ -25,54 +25,49 @@ bool reads_device_past(const RouteRow& row) {
          row.route == list_device_events || row.route == list_device_trips;
 }
 
-// Returns the feature that a node of an earlier release would ignore or
-// refuse, or an empty string.
-BytesView later_fleet_feature(const HttpRequest& request, const RouteRow& row) {
-  if (row.route == change_tags || row.route == import_tags) return "setting tags";
-  if (row.route == erase_device) return "erasing a device";
-  if (request.passed_on) return {};
-  if (reads_device_past(row)) return "reading a device's history";
+std::optional<Feature> feature_of_definition(BytesView collection) {
+  if (collection == "sinks") return Feature::defined_sinks;
+  if (collection == "alerts" || collection == "trips" || collection == "zones")
+    return Feature::alerts;
+  return std::nullopt;
+}
+
+bool selects_by_tag_or_zone(BytesView campaign_body) {
+  const auto campaign = parse_campaign(campaign_body);
+  if (!campaign || campaign->plan.where.empty()) return false;
+  const FieldList fields = StateCondition::parse(campaign->plan.where)->fields();
+  return fields.reads_tags() || fields.reads_position();
+}
+
+// Returns the feature that the request uses outside a rule or a command, if any.
+std::optional<Feature> feature_of_request(const HttpRequest& request, const RouteRow& row) {
+  if (row.route == change_tags || row.route == import_tags) return Feature::tags;
+  if (row.route == erase_device) return Feature::erasure;
+  if (row.route == put_definition) return feature_of_definition(request.path[1]);
+  if (request.passed_on) return std::nullopt;
+  if (reads_device_past(row)) return Feature::history;
   if (row.route == list_devices) {
     const auto filter = parse_device_filter(request.target);
-    return filter && !filter->selects_all() ? "selecting devices by tag or state" : "";
+    if (filter && !filter->selects_all()) return Feature::device_filters;
   }
   if (row.route == create_token) {
     const auto token = parse_token_request(request.body, 0);
-    return token && !token->commands.empty() ? "limiting a token to commands" : "";
+    if (token && !token->commands.empty()) return Feature::command_tokens;
   }
-  if (row.route != post_campaign) return {};
-  const auto campaign = parse_campaign(request.body);
-  if (!campaign || campaign->plan.where.empty()) return {};
-  const FieldList fields = StateCondition::parse(campaign->plan.where)->fields();
-  return fields.reads_tags() || fields.reads_position() ? "selecting devices by tag or zone" : "";
+  if (row.route == post_campaign && selects_by_tag_or_zone(request.body))
+    return Feature::device_filters;
+  return std::nullopt;
 }
 
 Result<void> check_request_format(const HttpRequest& request, const RouteRow& row,
                                   FormatVersion version) {
-  if (const BytesView feature = later_fleet_feature(request, row);
-      !feature.empty() && version < device_records_version) {
-    return Error{Errc::refused, Bytes{feature} +
-                                    " needs format version 3; upgrade and start every node, and "
-                                    "remove max_format_version"};
+  if (const std::optional<Feature> feature = feature_of_request(request, row)) {
+    if (auto fits = require_feature(version, *feature); !fits) return fits;
   }
-  if (row.route != post_campaign && row.route != post_command && row.route != put_definition)
-    return {};
   const Bytes& body = request.body;
-  if (row.route == put_definition && request.path[1] == "sinks" &&
-      version < device_records_version) {
-    return Error{
-        Errc::refused,
-        "defining a sink needs format version 3; upgrade all nodes, and remove max_format_version"};
-  }
-  const Bytes& collection = request.path[1];
-  if ((collection == "alerts" || collection == "trips" || collection == "zones") &&
-      version < device_records_version) {
-    return Error{
-        Errc::refused,
-        collection + " need format version 3; upgrade all nodes, and remove max_format_version"};
-  }
-  if (row.route == put_definition)
-    return request.path[1] == "rules" ? check_rule_format(body, version) : Result<void>{};
+  if (row.route == put_definition && request.path[1] == "rules")
+    return check_rule_format(body, version);
+  if (row.route != post_campaign && row.route != post_command) return {};
   const auto command = parse_command(row.route == post_campaign ? command_of_campaign(body) : body);
   if (!command) return {};  // The route refuses it.
   return check_format(*command, version);

@@ -18,8 +18,6 @@ namespace naru::broker {
 namespace {
 
 constexpr std::uint64_t gone_seconds = 5, restart_seconds = 20;
-constexpr BytesView needs_format_3 =
-    "this needs format version 3; upgrade all members, and see naru nodes";
 
 // Waits until this node no longer counts the member, so that the caller's next request sees that.
 awaitable<bool> await_gone(Control* control, std::uint16_t number, Patience patience) {
@@ -112,7 +110,8 @@ std::string retirement_obstacle(Control& control, const std::vector<MemberFacts>
   if (absent != members.end())
     return "node " + std::to_string(absent->number) +
            " is unreachable; start it, or remove it with naru nodes --forget";
-  if (control.format().version == base_format_version) return Bytes{needs_format_3};
+  if (const auto fits = require_feature(control.format().version, Feature::retirement); !fits)
+    return fits.error().text;
   const std::optional<ReplicationStatus> status = control.replication();
   const bool has_heir =
       status ? std::ssize(status->may_lead) > std::ranges::count(status->may_lead, number)
@@ -240,7 +239,9 @@ Answer restart_lost_lanes(Call call) {
     co_return refuse(
         409,
         "this is not a replicated cluster; naru nodes --forget restarts the lanes of a lost node");
-  if (call.control->format().version == base_format_version) co_return refuse(409, needs_format_3);
+  if (const auto fits = require_feature(call.control->format().version, Feature::lane_restart);
+      !fits)
+    co_return refuse(409, fits.error().text);
   if (!awaited_voters(*status).empty() || (status->stuck.empty() && status->has_outage)) {
     co_return refuse(409,
                      "the lanes without a leader may still return; first start or remove the "

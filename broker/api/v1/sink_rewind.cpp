@@ -185,10 +185,9 @@ Answer rewind_sink(Call call) {  // NOLINT(performance-unnecessary-value-param):
   if (!pass) co_return refuse(pass.error().code == Errc::not_found ? 404 : 400, pass.error().text);
   const auto is_dry = flag_parameter(call.request.query, "dry_run");
   if (!is_dry) co_return refuse(is_dry.error());
-  if (call.control->format().version < device_records_version) {
-    co_return refuse(
-        409, "a rewind needs format version 3; upgrade all nodes and remove max_format_version");
-  }
+  if (const auto fits = require_feature(call.control->format().version, Feature::sink_rewind);
+      !fits)
+    co_return refuse(409, fits.error().text);
   auto counting = run_rewind_pass(&*pass, &call.request);
   RewindTotals totals = co_await std::move(counting);
   if (call.request.passed_on) co_return reply(totals.json());

@@ -85,7 +85,8 @@ Answer set_paused(Call call, bool paused) {
     co_return refuse(404, "there is no sink '" + sink + "'");
   }
   Json answer{{"name", sink}, {"paused", paused}};
-  if (call.control->lanes() != nullptr && call.control->format().version > base_format_version &&
+  if (call.control->lanes() != nullptr &&
+      supports(call.control->format().version, Feature::stored_sink_pause) &&
       !is_local(call.request)) {
     Call inner = call;
     inner.request.path = {"v1", "internal", "sink-pauses", sink};

@@ -195,9 +195,9 @@ awaitable<Result<void>> ClusterBackup::write(std::string directory) {
 awaitable<Result<BackupTold>> ClusterBackup::take(std::string directory) {
   if (members_.empty())
     co_return Error{Errc::busy, "this node is not in a cluster; use naru store backup"};
-  if (manifest_.format == base_format_version)
+  if (const auto fits = require_feature(manifest_.format, Feature::cluster_backup); !fits)
     co_return Error{Errc::busy,
-                    "this needs format version 3; until then, use naru store backup on each node"};
+                    fits.error().text + "; until then, use naru store backup on each node"};
   auto beginning = run_([partial = partial_, directory]() -> Result<void> {
     const auto made = backup_files::begin_backup(directory);
     if (!made) return made.error();

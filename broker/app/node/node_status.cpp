@@ -63,7 +63,8 @@ std::vector<std::string> gather_own_problems(const NodeStatus& node) {
 bool awaits_member_names(const NodeStatus& node) {
   constexpr Seconds naming_time{10};
   if (node.config.cluster.node_name.empty() || node.store.node.incarnation != 1 ||
-      node.config.max_format_version == base_format_version || node.clock.uptime() > naming_time)
+      node.config.max_format_version < version_of(Feature::node_names) ||
+      node.clock.uptime() > naming_time)
     return false;
   return std::ranges::any_of(node.membership.members(),
                              [](const MemberFacts& each) { return each.details.name.empty(); });

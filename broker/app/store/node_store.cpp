@@ -215,7 +215,7 @@ Result<void> judge_clock(NodeStore& store) {
   log(Severity::warning, "clock_doubted",
       {{"reason", is_behind ? "the system clock shows a time before the last run ended"
                             : "the system clock is not synchronized yet"}});
-  if (store.node.format_version() == base_format_version) return {};
+  if (!supports(store.node.format_version(), Feature::cluster_time)) return {};
   last.clock_trust.expects_sync = true;  // This run overwrites the time that proves it wrong.
   store.first_rows.put(storage::Family::meta, storage::clock_trust_key,
                        storage::encode_row(last.clock_trust));

@@ -46,7 +46,7 @@ struct ClusterView {
   bool is_starting = false;
   bool needs_second_copy = false;  // It is replicated, and has at least three members.
   FormatVersion format_version = format_version_max;  // Of the cluster, or of a single node.
-  bool is_above_base_format() const { return format_version > base_format_version; }
+  bool supports(Feature feature) const { return naru::supports(format_version, feature); }
 
   bool has_leaderless_lane() const { return std::ranges::find(homes, 0) != homes.end(); }
   bool can_publish() const { return knows_all && !is_late; }

@@ -190,7 +190,7 @@ void LaneAlerts::tick() {
                              settings.cluster.can_publish() && settings.fleet.devices_per_lane != 0;
   if (takes_reports) uptime_ += std::min(gap, alert_tick_gap_max);
   if (!context_.room.sessions || !settings.fleet.are_definitions_confirmed ||
-      settings.cluster.format_version < device_records_version)
+      !settings.cluster.supports(Feature::alerts))
     return;
   std::size_t woken = 0;
   for (std::size_t i = 0; i < cluster::lane_count && woken < alert_wakes_per_tick; ++i) {

@@ -34,8 +34,7 @@ class LaneAlerts {
         publisher_(publisher) {}
 
   bool is_enabled() const {
-    return context_.settings.fleet.alerts &&
-           context_.settings.cluster.format_version >= device_records_version;
+    return context_.settings.fleet.alerts && context_.settings.cluster.supports(Feature::alerts);
   }
 
   // A change of a decoded state loads the watch, observes each sample, and stores the watch.

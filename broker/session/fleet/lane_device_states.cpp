@@ -89,8 +89,7 @@ void LaneDeviceStates::write(Draft& draft, UnitDraft& unit) {
 }
 
 void LaneDeviceStates::keep_last_fix(const Draft& draft, UnitDraft& unit) {
-  if (!draft.state.earlier_fix || context_.settings.cluster.format_version < device_records_version)
-    return;
+  if (!draft.state.earlier_fix || !context_.settings.cluster.supports(Feature::last_fix)) return;
   const DeviceRowName name{DeviceRowKind::last_fix, draft.device};
   if (const GeoPosition* const fix = draft.state.unstored_fix(rows_.latest(draft.lane, name)))
     rows_.put(draft.lane, name, storage::encode_row(*fix), unit);
@@ -118,7 +117,7 @@ void LaneDeviceStates::write_and_announce(Draft& draft, UnitDraft& unit) {
 }
 
 bool LaneDeviceStates::log_report(const hop::StreamAppend& report, WallMillis time) {
-  if (context_.settings.cluster.format_version < device_records_version) return false;
+  if (!context_.settings.cluster.supports(Feature::logged_reports)) return false;
   if (time == 0 ? report.note == resent_report_note : time < year_2010) return false;
   LaneState& lane = context_.led(cluster::lane_of(report.key));
   const Bytes* const row = rows_.latest(lane, {DeviceRowKind::state, report.key});

@@ -47,8 +47,7 @@ TagVerdict change_lane_tags(LaneShard& lanes, const LanePresence& presence, cons
   LaneState& lane = context.led(cluster::lane_of(first));
   std::vector<Bytes> encoded;
   TagVerdict verdict = decide_tags(lanes, lane, presence, batch, encoded);
-  const bool can_store =
-      context.room.sessions && context.settings.cluster.format_version >= device_records_version;
+  const bool can_store = context.room.sessions && context.settings.cluster.supports(Feature::tags);
   if (!can_store || verdict.status != 200 || batch.is_dry_run) {
     context.output.answered.push_back({request, !can_store});
     return verdict;

@@ -12,7 +12,7 @@
 namespace naru::broker {
 
 // The note of an append to `$state` whose PUBLISH had the DUP flag: its values were measured before
-// the client connected. It is no StreamNote, and needs device_records_version.
+// the client connected. It is no StreamNote, and needs Feature::resent_reports.
 inline constexpr std::uint8_t resent_report_note = 0x80;
 
 inline hop::StreamAppend append_to_state(BytesView device, const storage::MessageRef& message,

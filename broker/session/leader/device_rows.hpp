@@ -22,7 +22,7 @@ class DeviceRows {
   const Bytes* latest(const LaneState& lane, DeviceRowName name) const;
   // An empty value deletes the row.
   void put(LaneState& lane, DeviceRowName name, Bytes value, UnitDraft& unit);
-  // Writes a state as a change to `row`, which is its latest(). It needs device_records_version.
+  // Writes a state as a change to `row`, which is its latest(). It needs Feature::logged_reports.
   void change_state(LaneState& lane, BytesView row, const storage::StateChange& change,
                     UnitDraft& unit);
   StateChangeLog& changes() { return changes_; }

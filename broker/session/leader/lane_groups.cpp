@@ -204,7 +204,8 @@ void LaneGroups::pass_on(Session& session, const Carried& message, std::uint8_t 
   Carried offered = message;
   // A node of an earlier release would take a declined offer for a new publish.
   const ClusterView& nodes = context_.settings.cluster;
-  const bool is_understood = declined || nodes.member == 0 || nodes.is_above_base_format();
+  const bool is_understood =
+      declined || nodes.member == 0 || nodes.supports(Feature::group_handback);
   if (group.size() > 1 && is_understood) {
     const std::uint32_t first = declined ? declined->first : member->serial;
     offered = with_offer(
@@ -400,8 +401,9 @@ void LaneGroups::requeue(LaneState& lane, Session& session, std::uint64_t number
 // The front authorizes a message only when it is sent. A user that keeps its send window full could
 // otherwise hold messages that it may not read for as long as it stays connected.
 void LaneGroups::recall_from_stalled_members() {
-  const AnswerKind kind =
-      context_.settings.cluster.is_above_base_format() ? AnswerKind::stalled : AnswerKind::returned;
+  const AnswerKind kind = context_.settings.cluster.supports(Feature::group_handback)
+                              ? AnswerKind::stalled
+                              : AnswerKind::returned;
   for (const auto& [key, backlog] : std::exchange(backlogs_, {})) {
     if (!context_.decides(key.first)) continue;
     LaneState& lane = context_.led(key.first);

@@ -94,7 +94,8 @@ void LaneQueues::stop_sending() {
   context_.each_lane([&](LaneState& lane) {
     if (!context_.decides(lane.lane())) return;
     save_sent(lane);
-    if (context_.units.is_replicated() && context_.settings.cluster.is_above_base_format())
+    if (context_.units.is_replicated() &&
+        context_.settings.cluster.supports(Feature::clean_stop_marks))
       parts_.clients.note_clean_stop(lane);
   });
 }

@@ -56,7 +56,7 @@ void LaneStreams::failed(const storage::Record& record, const MessageRef& messag
 
 void LaneStreams::add_mark(LaneState& lane, StreamMarked mark, UnitDraft& unit) {
   const std::vector<TimeRun>& runs = lane.stream(mark.stream).runs().closed();
-  if (!runs.empty() && context_.settings.cluster.is_above_base_format())
+  if (!runs.empty() && context_.settings.cluster.supports(Feature::stream_time_runs))
     unit.add(lane, TimeRunsPut{mark.stream, runs});
   unit.add(lane, std::move(mark));
 }

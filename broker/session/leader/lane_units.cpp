@@ -104,9 +104,9 @@ void LaneUnits::submit(PendingUnit pending, CommitUnit unit, bool urgent) {
   pending.bytes = unit_bytes + unit.rows.size_bytes() + unit.parts.size() +
                   (unit.message ? unit.message->size() : 0);
   if (is_proposed)
-    pending.bytes += replicated_.propose(pending, settings_.cluster.is_above_base_format()
-                                                      ? settings_.shared_payload_min
-                                                      : SIZE_MAX);
+    pending.bytes += replicated_.propose(
+        pending, settings_.cluster.supports(Feature::shared_payloads) ? settings_.shared_payload_min
+                                                                      : SIZE_MAX);
   bytes_ += pending.bytes;
   filters_ += pending.filters;
   if (is_proposed) return replicated_.add(std::move(pending));

@@ -19,7 +19,8 @@ bool fits_in_memory(const ShardSettings& settings, std::uint64_t bytes, std::siz
   constexpr std::uint64_t copies = 16, copies_in_lane = 4, always_fits = 2u << 20;
   const std::uint64_t limit = settings.limits.node_memory;
   if (limit == 0) return true;
-  if (!settings.cluster.is_above_base_format() && bytes * lanes * copies_in_lane > limit)
+  if (!settings.cluster.supports(Feature::shared_payloads) &&
+      bytes * lanes * copies_in_lane > limit)
     return false;
   return bytes <= always_fits || bytes * copies <= limit;
 }

@@ -160,12 +160,12 @@ std::span<hop::StreamAppend> RuleEngine::ask_all(std::span<const std::size_t> pl
   }
   for (std::size_t i = 0; i < notices; ++i)
     date_unmerged(appends_[i], std::span{appends_}.subspan(notices));
-  if (received.is_resent && settings_.cluster.format_version >= device_records_version) {
+  if (received.is_resent && settings_.cluster.supports(Feature::resent_reports)) {
     for (hop::StreamAppend& each : appends_) {
       if (each.stream == state_stream) each.note = resent_report_note;
     }
   }
-  if (settings_.cluster.format_version < device_records_version) unpack_batches(appends_);
+  if (!settings_.cluster.supports(Feature::rule_options)) unpack_batches(appends_);
   return appends_;
 }
 
@@ -199,8 +199,7 @@ hop::StreamAppend RuleEngine::back_to_stream(const DeadLetter& letter, const Sin
     outcome.note = StreamNote::envelope;
     outcome.note_text.append(": ").append(was.split);
   }
-  if (settings_.cluster.format_version >= device_records_version)
-    outcome.note = StreamNote::redriven;
+  if (settings_.cluster.supports(Feature::redrive_to_sink)) outcome.note = StreamNote::redriven;
   Rule rule;
   rule.stream = was.stream;
   return append_of(rule, std::move(outcome), letter.message, Repeat::none);

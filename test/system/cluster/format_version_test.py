@@ -1,7 +1,7 @@
 """The format version rises when every node supports it, and never falls."""
 import pytest
 
-from cluster_actions import await_format, naru, number_of
+from cluster_actions import LATEST_FORMAT, await_format, naru, number_of
 from narud_server import wait_until
 
 HELD = "max_format_version 2"
@@ -27,7 +27,7 @@ def test_a_single_node_rises_at_its_start(start_broker):
     expect_held_back(node)
     for settings, event in ("", "format_version_raised"), (HELD, "format_version_not_held"):
         restart_with(node, settings)
-        assert node.status()["format_version"] == node.get("/v1/store")["format"] == 3
+        assert node.status()["format_version"] == node.get("/v1/store")["format"] == LATEST_FORMAT
         assert node.api("POST", "/v1/devices/car/commands", WAITING)[0] == 201
         assert event in node.log()
 
@@ -57,6 +57,6 @@ def test_one_member_holds_the_cluster_back(start_cluster, is_replicated):
     absent.crash_and_restart()
     for node in nodes:
         answer = node.get("/v1/nodes")
-        assert (answer["format_version"], answer["format_held_by"]) == (3, [])
+        assert (answer["format_version"], answer["format_held_by"]) == (LATEST_FORMAT, [])
         assert answer["feature_level"] == (2 if is_replicated else 1)
-        assert node.get("/v1/store")["format"] == 3
+        assert node.get("/v1/store")["format"] == LATEST_FORMAT

@@ -55,7 +55,10 @@ def restore(node, backup):
     return node.start()
 
 
-def await_format(nodes, version=3):
+LATEST_FORMAT = 4
+
+
+def await_format(nodes, version=LATEST_FORMAT):
     """Waits until the format version has risen on these nodes, and returns them."""
     wait_until(lambda: all(node.status()["format_version"] == version for node in nodes), 60,
                "the format version")
