@@ -1,4 +1,4 @@
-"""The documentation's examples work, its links resolve, and api.md has every endpoint.
+"""The documentation's examples work, each page is listed, and api.md has every endpoint.
 
 Examples are fenced blocks: `sh` for shell commands, `conf` for a complete configuration of narud.
 """
@@ -18,9 +18,6 @@ EXAMPLES = ROOT / "deploy" / "examples"
 GENERATED = {"command-line.md", "configuration.md", "metrics.md"}
 USER_PAGES = [ROOT / "README.md", *sorted(EXAMPLES.rglob("*.md")),
               *(page for page in sorted(GUIDE.glob("*.md")) if page.name not in GENERATED)]
-ALL_PAGES = [ROOT / "README.md",
-             *(page for folder in ("broker", "cluster", "deploy", "storage", "test", "tools")
-               for page in sorted((ROOT / folder).rglob("*.md")))]
 LANGUAGES = {"acl", "conf", "csv", "diagram", "ini", "json", "proto", "python", "sh", "sql", "yaml"}
 FENCE = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 SCRIPT = re.compile(r"(deploy|test)/\S+\.sh\b")
@@ -187,32 +184,12 @@ def test_every_example_names_its_language(page):
     assert not re.findall(r"^ {4}.*|^ *```.*", prose(page), re.MULTILINE)
 
 
-# Links and references
-
-
-def anchors(page):
-    """The ids that GitHub gives to the headings."""
-    headings = re.findall(r"^#+ (.*)", prose(page), re.MULTILINE)
-    return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
-
-
-def links(page):
-    """Yields the file and the anchor of each relative link."""
-    for link in re.findall(r"\]\(([^)\s]+)\)", re.sub(r"`[^`\n]*`", "", prose(page))):
-        if "://" not in link:
-            path, _, anchor = link.partition("#")
-            yield ((page.parent / path).resolve() if path else page), anchor
-
-
-@pytest.mark.parametrize("page", ALL_PAGES, ids=name_of)
-def test_links_resolve(page):
-    broken = [f"{file}#{anchor}" for file, anchor in links(page)
-              if not file.exists() or (anchor and anchor not in anchors(file))]
-    assert not broken
+# References. tools/check_markdown.py checks that links resolve.
 
 
 def test_readme_links_to_every_guide_page():
-    assert set(GUIDE.glob("*.md")) <= {file for file, _ in links(ROOT / "README.md")}
+    listed = set(re.findall(r"\]\(deploy/guide/([\w-]+\.md)", prose(ROOT / "README.md")))
+    assert listed == {page.name for page in GUIDE.glob("*.md")}
 
 
 def test_api_page_has_exactly_the_endpoints():
