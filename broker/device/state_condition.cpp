@@ -4,24 +4,13 @@
 #include <algorithm>
 #include <array>
 
+#include "broker/device/path_text.hpp"
 #include "broker/rules/report_note.hpp"
 
 namespace naru::broker {
 namespace {
 
 constexpr std::size_t shown_value_bytes = 64;
-
-Bytes path_text(const JsonPath& path) {
-  Bytes text;
-  for (const JsonStep& step : path) {
-    if (const Bytes* const name = std::get_if<Bytes>(&step)) {
-      text.append(text.empty() ? "" : ".").append(*name);
-    } else {
-      text += "[" + std::to_string(std::get<std::size_t>(step)) + "]";
-    }
-  }
-  return text.empty() ? "the state" : text;
-}
 
 Bytes values_text(const std::vector<JsonPath>& paths, std::span<const JsonSpan> values) {
   Bytes text;

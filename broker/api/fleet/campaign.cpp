@@ -55,6 +55,7 @@ void add_campaign_tags(JsonFields& fields, const Json& object, CampaignPlan& pla
 void read_campaign_target(JsonFields& fields, CampaignRequest& request) {
   const Json* const list = fields.find("devices");
   const auto pattern = fields.text("match"), where = fields.text("where");
+  const auto selection = fields.text("selection");
   const Json* const tags = fields.find("tags");
   fields.require((list != nullptr) != (pattern || where || tags != nullptr),
                  "give either devices, or any of match, where and tags");
@@ -67,8 +68,12 @@ void read_campaign_target(JsonFields& fields, CampaignRequest& request) {
     const auto condition = where ? StateCondition::parse(*where) : StateCondition{};
     fields.require(condition.has_value(), condition ? "" : "where: " + condition.error().text);
     if (tags != nullptr) add_campaign_tags(fields, *tags, request.plan);
+    fields.require(!selection || selection->size() == 2 * sha256_bytes,
+                   "selection must be the value that a dry run has returned");
+    request.selection = selection.value_or("");
     return;
   }
+  fields.require(!selection, "selection belongs to match, where and tags, not to devices");
   fields.require(list->is_array(), "devices must be a list of ids");
   std::set<BytesView> seen;
   for (const Json& each : *list) {
@@ -108,7 +113,8 @@ BytesView stage_name(const Campaign& campaign, WallMillis now) {
 }  // namespace
 
 Result<CampaignRequest> parse_campaign(BytesView body) {
-  JsonFields fields{body, "id command devices match where tags start_at rate abort dry_run",
+  JsonFields fields{body,
+                    "id command devices match where tags selection start_at rate abort dry_run",
                     R"({"command":{"name":"lock"},"match":"car-*"})"};
   CampaignRequest request;
   if (auto id = fields.text("id")) {
@@ -153,7 +159,7 @@ bool Campaign::exceeds_abort_threshold() const {
 Bytes campaign_digest(const CampaignRequest& request) {
   Bytes encoded;
   Encoder{encoded}(request.plan, request.devices);
-  return sha256(encoded);
+  return sha256(encoded + request.selection);
 }
 
 Json campaign_json(const Campaign& campaign, WallMillis now) {

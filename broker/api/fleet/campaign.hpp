@@ -18,6 +18,7 @@ struct CampaignRequest {
   Bytes id;  // Empty if none was given.
   CampaignPlan plan;
   std::vector<Bytes> devices;  // In the order of the request, without repeats.
+  Bytes selection;  // The selection_digest() of a dry run whose devices are wanted, or empty.
   bool is_dry_run = false;
 };
 Result<CampaignRequest> parse_campaign(BytesView body);

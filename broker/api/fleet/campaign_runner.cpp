@@ -41,6 +41,7 @@ void CampaignRunner::wake() {
 awaitable<void> CampaignRunner::run() {
   while (!is_stopped_) {
     is_woken_ = false;
+    selections_.expire(SystemClock{}.now());
     auto round = do_round();
     const Duration pause = co_await std::move(round);
     timer_.expires_after(is_woken_ ? Duration{0} : pause);

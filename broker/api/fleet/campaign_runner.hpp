@@ -15,6 +15,7 @@
 #include <boost/asio/steady_timer.hpp>
 
 #include "broker/api/fleet/campaign_store.hpp"
+#include "broker/api/fleet/kept_selections.hpp"
 
 namespace naru::broker {
 
@@ -31,6 +32,7 @@ class CampaignRunner {
   // Keeps two requests from preparing one campaign at the same time. Returns null if the id is
   // locked. The id stays locked as long as the result lives.
   std::shared_ptr<void> try_lock(const Bytes& id);
+  KeptSelections& selections() { return selections_; }
 
  private:
   struct Pace {
@@ -53,6 +55,7 @@ class CampaignRunner {
   boost::asio::steady_timer timer_;
   std::map<Bytes, Pace> paces_;  // By campaign.
   std::map<Bytes, std::weak_ptr<void>> locks_;
+  KeptSelections selections_;
   bool is_woken_ = false;  // Set by wake(); cleared when a round begins.
   bool is_stopped_ = false;
 };

@@ -7,6 +7,7 @@
 #include "broker/api/fleet/device_filter.hpp"
 #include "broker/api/fleet/fleet_calls.hpp"
 #include "broker/api/fleet/tag_calls.hpp"
+#include "broker/api/fleet/unknown_names.hpp"
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/command_request.hpp"
 #include "broker/session/fleet/lane_fleet.hpp"
@@ -60,6 +61,22 @@ LaneVisitor selector(Bytes pattern, const Bytes& condition_text) {
       if (!check_device(id) || !core.fleet().presence().describe(lane, id)) continue;
       if (filter.matches(core, lane.devices(), id)) answer["ids"].push_back(id);
     }
+  };
+}
+
+LaneVisitor name_finder(Bytes pattern, const Bytes& condition_text) {
+  return [pattern = std::move(pattern),
+          fields = StateCondition::parse(condition_text).value().fields()](
+             ShardCore& /*core*/, LaneState& lane, Json& answer) {
+    const DeviceTable& table = lane.devices();
+    std::set<std::size_t> places;
+    for (const auto& [id, device] : table.devices()) {
+      if (places.size() == fields.paths().size() + fields.tags().size()) break;
+      if (!matches_device(pattern, id)) continue;
+      add_known_names(fields, table.find({DeviceRowKind::state, id}),
+                      table.find({DeviceRowKind::tags, id}), places);
+    }
+    for (const std::size_t place : places) answer["names"].push_back(place);
   };
 }
 
@@ -192,6 +209,10 @@ awaitable<std::optional<Json>> answer_fleet_call(Control* control, Json call) {
   if (op == "tags") return answer_tags_call(control, std::move(call));
   if (op == "denial") return answer_denial(control, text("client_id"), text("topic"));
   auto lanes = call.at("lanes").get<std::vector<LaneId>>();
+  if (op == "select" && call.contains("find_names")) {
+    return visit_lanes(control, std::move(lanes), {{"names", Json::array()}},
+                       name_finder(text("pattern"), text("condition")));
+  }
   if (op == "select") {
     return visit_lanes(control, std::move(lanes), {{"ids", Json::array()}},
                        selector(text("pattern"), text("condition")));

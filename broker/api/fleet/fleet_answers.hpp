@@ -10,7 +10,9 @@
 //   tags     keys, rows, dry_run, reserved    the status and counts of a TagVerdict
 //
 // A batch with `find_unknown` also gets `unknown`: the places of the ids that are no known device.
-// Release 2269cbe4 ignores that field.
+// Release 2269cbe4 ignores that field. A select with `find_names` gets `names` instead of `ids`:
+// the places of unknown_names.hpp that some matching device has. Release 2790be1f ignores that
+// field.
 //
 // A coroutine on shard 0.
 #pragma once

@@ -91,6 +91,7 @@ constexpr auto device_bodies = std::to_array<BodySchema>({
   {"Devices", "A page of devices", R"(
     devices![Device]
     next!str?
+    warnings:[str] With `check_names`: the fields and tags in `where` that no device has
     missing:[int])"},
   {"PresenceEvent", "The payload in the stream `presence` and under `$events/presence/`", R"(
     device!str The client id
@@ -203,6 +204,7 @@ constexpr auto device_bodies = std::to_array<BodySchema>({
     match:str Select the known devices that match this pattern
     where:str Select the known devices that satisfy this condition
     tags:{str} Select the devices that have all these tags
+    selection:str Reach exactly the devices of the dry run that returned this value
     start_at:int The time at which it starts
     rate:int The most devices a second
     abort:AbortThreshold
@@ -221,7 +223,10 @@ constexpr auto device_bodies = std::to_array<BodySchema>({
     ended_at!int? The time of its end
     devices!int The number of its devices
     totals!{int} The number of devices in each CampaignResultState
-    unknown_devices:[str]? Listed ids that match no known device)"},
+    unknown_devices:[str]? Listed ids that match no known device
+    warnings:[str] The fields and tags in `where` or in the guard that no device has
+    preview:[str] In a dry run: up to 10 of the devices
+    selection:str In a dry run: identifies the selected devices)"},
   {"Campaigns", "Campaigns, newest first", R"(
     campaigns![Campaign])"},
   {"CampaignResult", "The outcome of a campaign for one device", R"(

@@ -24,6 +24,7 @@ constexpr auto parameter_rows = std::to_array<ParameterSchema>({
   {"any_key", "bool", "Also erase the records that the device has published under other keys"},
   {"bbox", "str", "Only shapes in WEST,SOUTH,EAST,NORTH, in degrees"},
   {"client", "str", "Only this client"},
+  {"check_names", "bool", "Warn of fields and tags in `where` that no device has"},
   {"connected", "bool", "Only those that are connected, or only those that are offline"},
   {"consumer", "str", "Without `from`, start at this consumer's position"},
   {"device", "str", "Only this device"},

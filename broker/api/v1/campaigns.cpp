@@ -7,6 +7,7 @@
 
 #include "broker/api/fleet/campaign_runner.hpp"
 #include "broker/api/fleet/device_filter.hpp"
+#include "broker/api/fleet/unknown_names.hpp"
 #include "broker/api/query/command_request.hpp"
 #include "broker/api/query/control.hpp"
 #include "broker/api/v1/memory_check.hpp"
@@ -16,7 +17,7 @@ namespace naru::broker {
 namespace {
 
 constexpr std::ptrdiff_t open_campaigns_max = 32;
-constexpr std::size_t results_per_read = 500, reads_per_page = 20;
+constexpr std::size_t results_per_read = 500, reads_per_page = 20, preview_devices = 10;
 constexpr std::uint64_t campaign_wait_seconds = 10;
 
 HttpResponse lane_unreachable() {
@@ -38,18 +39,63 @@ Answer answer_with_totals(Control* control, Campaign campaign, unsigned status) 
   co_return reply(campaign_json(campaign, control->wall()), status);
 }
 
-using UnknownDevices = std::optional<std::vector<Bytes>>;  // Unset if a node could not be asked.
+// Returns the members of the answer that name what the request names and no device has.
+awaitable<Json> find_slips(Control* control, const CampaignRequest* request) {
+  Json slips = Json::object();
+  auto checking = find_unknown_devices(control, request->devices);
+  const std::optional<std::vector<Bytes>> unknown = co_await std::move(checking);
+  if (!unknown || !unknown->empty()) slips["unknown_devices"] = unknown ? Json(*unknown) : Json{};
+  const CampaignPlan& plan = request->plan;
+  const Bytes pattern = plan.pattern.empty() ? Bytes{"*"} : plan.pattern;
+  auto checking_where = warn_of_unknown_names(control, "where", plan.where, pattern);
+  const std::vector<Bytes> of_where = co_await std::move(checking_where);
+  for (const Bytes& warning : of_where) slips["warnings"].push_back(warning);
+  const std::optional<CommandGuard> guard = parse_command(plan.command).value().guard;
+  if (!guard) co_return slips;
+  auto checking_guard = warn_of_unknown_names(control, "guard", guard->condition, pattern);
+  const std::vector<Bytes> of_guard = co_await std::move(checking_guard);
+  for (const Bytes& warning : of_guard) slips["warnings"].push_back(warning);
+  co_return slips;
+}
 
-HttpResponse reply_with_new(const Campaign& campaign, const UnknownDevices& unknown,
-                            unsigned status) {
+// Returns nothing if a node did not answer.
+awaitable<std::optional<std::vector<Bytes>>> devices_of_request(const Call* call,
+                                                                const CampaignRequest* request) {
+  const CampaignPlan& plan = request->plan;
+  if (plan.pattern.empty()) co_return request->devices;
+  std::optional<std::vector<Bytes>> devices =
+      call->campaigns->selections().find(request->selection);
+  if (devices) co_return devices;
+  auto selecting = select_devices(call->control, plan.pattern, plan.where, campaign_devices_max);
+  devices = co_await std::move(selecting);
+  co_return devices;
+}
+
+HttpResponse reply_with_new(const Campaign& campaign, const Json& further, unsigned status) {
   Json json = campaign_json(campaign, campaign.created_at);
-  if (!unknown || !unknown->empty()) json["unknown_devices"] = unknown ? Json(*unknown) : Json{};
+  json.update(further);
   return reply(json, status);
 }
 
+HttpResponse reply_to_dry_run(const Call& call, Campaign campaign,
+                              const std::vector<Bytes>& devices, Json further) {
+  campaign.devices = devices.size();
+  campaign.created_at = call.control->wall();
+  // The ids are spread over the list, whose first ones often have much in common.
+  const std::size_t shown = std::min(devices.size(), preview_devices);
+  further["preview"] = Json::array();
+  for (std::size_t i = 0; i < shown; ++i)
+    further["preview"].push_back(devices[i * devices.size() / shown]);
+  if (!campaign.plan.pattern.empty()) {
+    const Bytes digest = selection_digest(campaign.plan, devices);
+    call.campaigns->selections().keep(digest, devices, SystemClock{}.now());
+    further["selection"] = digest;
+  }
+  return reply_with_new(campaign, further, 200);
+}
+
 // `campaign` is new, or was left in preparation by an earlier attempt of the same request.
-Answer store_campaign(Call call, Campaign campaign, std::vector<Bytes> devices,
-                      UnknownDevices unknown) {
+Answer store_campaign(Call call, Campaign campaign, std::vector<Bytes> devices, Json slips) {
   if (auto refusal = refuse_without_memory(*call.control, "a campaign"))
     co_return std::move(*refusal);
   auto peeking = peek_campaigns(call.control);
@@ -82,7 +128,7 @@ Answer store_campaign(Call call, Campaign campaign, std::vector<Bytes> devices,
   }
   if (!is_stored) co_return not_committed();
   call.campaigns->wake();
-  co_return reply_with_new(campaign, unknown, 201);
+  co_return reply_with_new(campaign, slips, 201);
 }
 
 Json result_json(const Bytes& device, const std::optional<CommandOutcome>& outcome) {
@@ -155,26 +201,28 @@ Answer post_campaign(Call call) {
   if (refusal) co_return std::move(*refusal);
   campaign->digest = digest;
   campaign->plan = request->plan;
-  auto checking = find_unknown_devices(call.control, request->devices);
-  UnknownDevices unknown = co_await std::move(checking);
-  std::optional<std::vector<Bytes>> devices = std::move(request->devices);
-  if (!request->plan.pattern.empty()) {
-    auto selecting = select_devices(call.control, request->plan.pattern, request->plan.where,
-                                    campaign_devices_max);
-    devices = co_await std::move(selecting);
-  }
+  auto checking = find_slips(call.control, &*request);
+  Json slips = co_await std::move(checking);
+  auto selecting = devices_of_request(&call, &*request);
+  std::optional<std::vector<Bytes>> devices = co_await std::move(selecting);
   if (!devices) co_return lane_unreachable();
   if (devices->size() > campaign_devices_max)
     co_return refuse(413, "a campaign can reach at most 1,500,000 devices; narrow it");
-  if (request->is_dry_run) {
-    campaign->devices = devices->size();
-    campaign->created_at = call.control->wall();
-    co_return reply_with_new(*campaign, unknown, 200);
+  if (!request->selection.empty() &&
+      selection_digest(request->plan, *devices) != request->selection) {
+    co_return refuse(409,
+                     "the selection has changed since the dry run, and nothing was sent; review it "
+                     "again");
   }
-  if (devices->empty())
-    co_return refuse(409, "the campaign selects no device; see GET /v1/devices");
-  Answer storing = store_campaign(std::move(call), std::move(*campaign), std::move(*devices),
-                                  std::move(unknown));
+  if (request->is_dry_run)
+    co_return reply_to_dry_run(call, std::move(*campaign), *devices, std::move(slips));
+  if (devices->empty()) {
+    co_return refuse(409, "the campaign selects no device; " +
+                              (slips.contains("warnings") ? slips["warnings"][0].get<Bytes>()
+                                                          : Bytes{"see GET /v1/devices"}));
+  }
+  Answer storing =
+      store_campaign(std::move(call), std::move(*campaign), std::move(*devices), std::move(slips));
   HttpResponse response = co_await std::move(storing);
   co_return response;
 }

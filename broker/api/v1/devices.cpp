@@ -6,6 +6,7 @@
 #include "broker/api/fleet/device_list.hpp"
 #include "broker/api/fleet/fleet_answers.hpp"
 #include "broker/api/fleet/position_list.hpp"
+#include "broker/api/fleet/unknown_names.hpp"
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/command_request.hpp"
 #include "broker/api/v1/list_pieces.hpp"
@@ -56,6 +57,20 @@ Answer list_devices(Call call) {
     parts.push_back(std::move(part));
   }
   co_return reply(merge_devices(parts, call.request.query));
+}
+
+// The check can read every device, so it runs only on request, and only for the first page.
+Answer add_name_warnings(Call call, HttpResponse page) {
+  const Query& query = call.request.query;
+  const auto is_wanted = flag_parameter(query, "check_names");
+  if (!is_wanted) co_return refuse(is_wanted.error());
+  if (!*is_wanted || page.status != 200 || !text_parameter(query, "after").empty()) co_return page;
+  auto checking = warn_of_unknown_names(call.control, "where", text_parameter(query, "where"), "*");
+  const std::vector<Bytes> warnings = co_await std::move(checking);
+  if (warnings.empty()) co_return page;
+  Json body = parse_json(page.body).value();
+  body["warnings"] = warnings;
+  co_return reply(body);
 }
 
 // GET /v1/positions?after=

@@ -82,6 +82,7 @@ Answer cancel_held_commands(Call call);
 
 // devices.cpp
 Answer list_devices(Call call);
+Answer add_name_warnings(Call call, HttpResponse page);
 Answer list_positions(Call call);
 Answer get_device(Call call);
 Answer get_state(Call call);
