@@ -74,7 +74,7 @@ void StreamLane::apply(Place place, BytesView key, std::size_t message_bytes,
   sequence.applied = std::max(sequence.applied, place.sequence);
   sequence.reserved = std::max(sequence.reserved, sequence.applied);
   sequence.last = place.offset;
-  bytes_ += key.size() + message_bytes;
+  spans_.add(place.offset, key.size() + message_bytes, received_at);
   runs_.add(place.offset, received_at);
   if (times_.empty()) return times_.push_back({place.offset, received_at});
   const WallMillis last = times_.back().received_at;
@@ -83,10 +83,9 @@ void StreamLane::apply(Place place, BytesView key, std::size_t message_bytes,
 }
 
 void StreamLane::apply(const storage::StreamTrimmed& trim) {
-  const std::uint64_t before = records();
   first_ = std::max(first_, trim.first_offset);
   runs_.trim(first_);
-  if (before != 0) bytes_ = bytes_ / before * records();
+  spans_.trim(first_);
   while (times_.size() > 1 && times_[1].offset <= first_) times_.pop_front();
 }
 
@@ -94,6 +93,7 @@ void StreamLane::apply(const storage::StreamMarked& mark) {
   marked_ = std::max(marked_, mark.offset);
   first_ = std::max(first_, mark.first_offset);
   runs_.trim(first_);
+  spans_.trim(first_);
   forgotten_sequence_ = std::max(forgotten_sequence_, mark.forgotten_sequence);
   if (mark.forgotten_before != 0) {
     erase_if(keys_, [&](const auto& key) { return key.second.is_gone(mark.forgotten_before); });
@@ -124,7 +124,12 @@ void StreamLane::load_marked(std::uint64_t offset, WallMillis received_at) {
   if (times_.empty() || times_.back().offset < offset) times_.push_back({offset, received_at});
 }
 
+void StreamLane::assume_sizes(std::uint64_t bytes_each) {
+  if (records() != 0) spans_.add_unread(first(), applied_ + 1, records() * bytes_each);
+}
+
 void StreamLane::date(std::uint64_t offset, StoreMillis appended_at) {
+  spans_.date(offset, appended_at);
   for (auto mark = times_.rbegin(); mark != times_.rend() && mark->offset >= offset; ++mark) {
     if (mark->offset == offset) mark->appended_at = appended_at;
   }
@@ -136,6 +141,19 @@ void StreamLane::date_loaded(const std::function<StoreMillis(WallMillis)>& store
     if (mark.appended_at == undated)
       mark.appended_at = std::max(previous, store_time(mark.received_at));
     previous = mark.appended_at;
+  }
+  spans_.date_by_receipt(store_time);
+}
+
+void StreamLane::on_read(const RecordSpan& span, const RecordSpans& found) {
+  const bool is_unread = spans_.unread() != nullptr && spans_.unread()->end == span.end;
+  if (!spans_.replace(span, found) || !is_unread) return;
+  // A time mark dates all records before it, and the loaded marks came from two records.
+  for (const RecordSpan& part : found.all()) {
+    for (TimeMark& mark : times_) {
+      if (mark.offset + 1 >= part.end || &mark == &times_.back())
+        mark.appended_at = std::max(mark.appended_at, part.appended_at);
+    }
   }
 }
 
@@ -149,48 +167,6 @@ std::uint64_t StreamLane::trim_point(StoreMillis since) const {
   if (times_.empty() || times_.back().appended_at == undated) return point;
   if (times_.back().appended_at + mark_span < since) point = end();
   return point;
-}
-
-// Behind the last mark they came within a minute.
-StreamLane::Stretch StreamLane::stretch(std::size_t mark, StoreMillis now) const {
-  const TimeMark& begin = times_[mark];
-  if (begin.appended_at == undated) return {begin.offset, begin.offset, now, now};
-  Stretch here{begin.offset, end(), std::min(begin.appended_at, now), now};
-  const bool is_last = mark + 1 == times_.size();
-  if (!is_last) here.end = times_[mark + 1].offset;
-  const StoreMillis to =
-      is_last ? begin.appended_at + time_mark_every : times_[mark + 1].appended_at;
-  here.to = std::clamp(to, here.from, now);
-  if (first_ <= here.begin || here.end <= here.begin) return here;
-  const std::uint64_t retained = std::min(first_, here.end);
-  const std::uint64_t all = std::max<std::uint64_t>(gaps_.count(here.begin, here.end), 1);
-  here.from += (here.to - here.from) * gaps_.count(here.begin, retained) / all;
-  here.begin = retained;
-  return here;
-}
-
-std::uint64_t StreamLane::point_at(StoreMillis since, StoreMillis now) const {
-  std::uint64_t point = first_;
-  for (std::size_t mark = 0; mark < times_.size(); ++mark) {
-    const Stretch here = stretch(mark, now);
-    if (here.from >= since) break;
-    const bool is_whole = here.to < since;
-    const std::uint64_t all = gaps_.count(here.begin, here.end);
-    const std::uint64_t part = is_whole ? all : all * (since - here.from) / (here.to - here.from);
-    point = std::max(point, gaps_.advance(here.begin, part));
-    if (!is_whole) break;
-  }
-  return point;
-}
-
-void StreamLane::tally_ages(StoreMillis now, AgeTally& tally) const {
-  if (records() == 0) return;
-  const double bytes_each = static_cast<double>(bytes_) / static_cast<double>(records());
-  for (std::size_t mark = 0; mark < times_.size(); ++mark) {
-    const Stretch here = stretch(mark, now);
-    const double bytes = bytes_each * static_cast<double>(gaps_.count(here.begin, here.end));
-    tally.add(static_cast<std::uint64_t>(bytes), now - here.to, now - here.from);
-  }
 }
 
 WallMillis StreamLane::received_at(std::uint64_t offset) const {

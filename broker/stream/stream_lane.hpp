@@ -13,8 +13,8 @@
 #include <optional>
 
 #include "broker/routing/filter_index.hpp"
-#include "broker/stream/age_tally.hpp"
 #include "broker/stream/offset_gaps.hpp"
+#include "broker/stream/record_spans.hpp"
 #include "broker/stream/time_runs.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/tables/records.hpp"
@@ -58,9 +58,11 @@ class StreamLane {
   // At a start: the oldest record that is there, and the one the mark stands on.
   void load_first(std::uint64_t offset, WallMillis received_at);
   void load_marked(std::uint64_t offset, WallMillis received_at);
-  // What lies between the two is not read: each record of it is taken to have so many bytes.
-  void assume_sizes(std::uint64_t bytes_each) { bytes_ += records() * bytes_each; }
+  // The records between the two are not read. The estimate of their size is only for display.
+  void assume_sizes(std::uint64_t bytes_each);
   void date_loaded(const std::function<StoreMillis(WallMillis)>& store_time);
+  // Takes the sizes and times that a read of one of spans() has found.
+  void on_read(const RecordSpan& span, const RecordSpans& found);
 
   // The oldest retained offset, and the offset of the next record to be committed.
   std::uint64_t first() const { return gaps_.next(first_); }
@@ -69,16 +71,13 @@ class StreamLane {
   std::uint64_t records() const { return gaps_.count(first_, applied_ + 1); }
   const OffsetGaps& gaps() const { return gaps_; }
   const TimeRuns& runs() const { return runs_; }
-  std::uint64_t bytes() const { return bytes_; }  // About.
+  const RecordSpans& spans() const { return spans_; }
+  std::uint64_t bytes() const { return spans_.bytes(); }  // About.
   std::uint64_t marked() const { return marked_; }
 
   // The first offset to keep so that everything appended since then stays; first() when
-  // nothing may go.
+  // nothing may go. It is an estimate while a span is unread.
   std::uint64_t trim_point(StoreMillis since) const;
-  // About the first offset that was appended since then: for a limit of bytes, which need not keep
-  // every record that is young enough.
-  std::uint64_t point_at(StoreMillis since, StoreMillis now) const;
-  void tally_ages(StoreMillis now, AgeTally& tally) const;
   // When the record at an offset was received, at most a minute early.
   WallMillis received_at(std::uint64_t offset) const;
   // Where a reader that wants `since` and later has to begin; it may get a few older ones.
@@ -106,16 +105,10 @@ class StreamLane {
     StoreMillis appended_at = undated;
   };
 
-  // What lies between two time marks, taken as evenly spread.
-  struct Stretch {
-    std::uint64_t begin = 0, end = 0;
-    StoreMillis from = 0, to = 0;
-  };
-  Stretch stretch(std::size_t mark, StoreMillis now) const;
-
   TextMap<Sequence> keys_;
   std::deque<TimeMark> times_;
   TimeRuns runs_;
+  RecordSpans spans_;
   std::uint64_t first_ = 1;
   std::uint64_t reserved_first_ = 0;
   OffsetGaps gaps_;
@@ -123,7 +116,6 @@ class StreamLane {
   std::uint64_t reserved_ = 0;
   std::uint64_t marked_ = 0;
   std::uint64_t unmarked_end_ = 0;
-  std::uint64_t bytes_ = 0;
   std::uint64_t forgotten_sequence_ = 0;  // No forgotten key had a higher one.
   std::uint64_t all_needed_ = 0;          // first_ when every key had a record; 0: never.
   bool is_forgetting_ = false;

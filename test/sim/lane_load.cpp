@@ -146,8 +146,9 @@ void LaneLoad::operate() {
   if (what < 7) return end_some_command();
   if (what == 7) return put_consumer();
   if (what == 8) return some.mark_streams();
+  const StoreMillis since = std::max<StoreMillis>(store_now(), 10'000) - 10'000;
   some.streams().enforce_retention(
-      stream, {.by_time = std::max<StoreMillis>(store_now(), 10'000) - 10'000});
+      stream, [since](LaneId, const StreamLane& records) { return records.trim_point(since); });
 }
 
 void LaneLoad::submit_command() {

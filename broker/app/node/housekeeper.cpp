@@ -69,6 +69,7 @@ void Housekeeper::run() {
     purge_logs = [replication](auto then) { replication->purge_logs(std::move(then)); };
   Scrubber scrubber{clock_.system(), store_, membership_.cluster != nullptr, std::move(purge_logs)};
   LeftEventStreams left_streams{config_, *store_.kv, shards_, rules_};
+  StreamKeeper stream_keeper{shards_, membership_.reader_of(store_)};
   std::uint64_t round = 0;
   Instant next = clock_.now() + round_interval;
   while (true) {
@@ -83,6 +84,7 @@ void Housekeeper::run() {
     if (clock_.now() < next) continue;
     next = clock_.now() + round_interval;
     do_round(++round);
+    stream_keeper.tick(rules_.streams(), store_.clock, clock_.store_now());
     left_streams.tick(round);
     scrubber.tick();
   }
@@ -92,7 +94,6 @@ void Housekeeper::do_round(std::uint64_t round) {
   store_clock(round);
   store_clock_trust(round);
   watch_clock();
-  trim_streams(shards_, rules_.streams(), clock_.store_now());
   const bool has_waited =
       round == definition_wait_rounds && rules_.end_wait(RuleBook::Wait::briefly);
   if (rules_.refresh() || has_waited) {

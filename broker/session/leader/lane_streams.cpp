@@ -167,23 +167,13 @@ void LaneStreams::appended(LaneState& lane, const StreamAppended& record) {
   unit.submit(false);
 }
 
-void LaneStreams::tally_ages(BytesView stream, AgeTally& tally) const {
-  context_.each_lane([&](const LaneState& lane) {
-    const auto found = lane.streams().find(stream);
-    if (found != lane.streams().end()) found->second.tally_ages(context_.store_now, tally);
-  });
-}
-
-void LaneStreams::enforce_retention(BytesView stream, KeepSince since) {
+void LaneStreams::enforce_retention(BytesView stream, const FirstToKeep& first_to_keep) {
   context_.each_lane([&](LaneState& lane) {
     if (!context_.decides(lane.lane())) return;
     const auto found = lane.streams().find(stream);
     if (found == lane.streams().end()) return;
     UnitDraft unit{context_.units};
-    trim(lane, stream,
-         std::max(found->second.trim_point(since.by_time),
-                  found->second.point_at(since.by_bytes, context_.store_now)),
-         unit);
+    trim(lane, stream, first_to_keep(lane.lane(), found->second), unit);
     unit.submit(false);
   });
 }

@@ -39,13 +39,9 @@ class LaneStreams {
         arrived.offset;
   }
   void failed(const storage::Record& record, const storage::MessageRef& message);
-  // What was appended earlier goes: by the limit of time, where every record that is younger stays,
-  // and by that of bytes.
-  struct KeepSince {
-    StoreMillis by_time = 0, by_bytes = 0;
-  };
-  void enforce_retention(BytesView stream, KeepSince since);
-  void tally_ages(BytesView stream, AgeTally& tally) const;
+  // Trims each lane that this shard leads to the offset that `first_to_keep` returns for it.
+  using FirstToKeep = std::function<std::uint64_t(LaneId, const StreamLane&)>;
+  void enforce_retention(BytesView stream, const FirstToKeep& first_to_keep);
   // All records that are on disk go. False: there are none.
   bool clear(BytesView stream, std::uint64_t request);
   // So that the next start reads little; then nothing more is appended.

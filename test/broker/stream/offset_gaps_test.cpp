@@ -80,7 +80,6 @@ TEST_CASE("A stream continues above its floor and counts only its records", "[st
   CHECK(record.offset == floor + 1);
   CHECK(record.row.sequence == floor + 1);
   CHECK(lane.records() == 3);
-  CHECK(lane.point_at(300'001, 700'000) == 2);
   lane.apply(storage::StreamTrimmed{"s", 3});
   CHECK(lane.records() == 1);
   CHECK(lane.first() == floor + 1);

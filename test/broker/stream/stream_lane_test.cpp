@@ -178,26 +178,27 @@ TEST_CASE("What was not read has the size of what was, and goes with what is tri
   CHECK(lane.bytes() == 0);
 }
 
-TEST_CASE("For a limit of bytes what lies between two marks is evenly spread", "[stream]") {
-  StreamLane lane;
+TEST_CASE("A read corrects the age that a start has taken from the marked record", "[stream]") {
+  const auto store_time = [](WallMillis received_at) { return received_at - wall; };
+  StreamLane lane;  // As in format 2, which stores no time runs. The marked record was redriven.
   lane.load_first(1, wall);
-  lane.apply(storage::StreamMarked{"s", 1'000, 1, {}});
-  lane.load_marked(1'001, wall + 10 * hour);
+  lane.apply(storage::StreamMarked{"s", 3, 1, {}});
+  lane.load_marked(3, wall + minute);
   lane.assume_sizes(50);
-  lane.date_loaded([](WallMillis received_at) { return received_at - wall; });
-  const StoreMillis now = 10 * hour;
-  for (const std::uint64_t trimmed : {1, 201, 301}) {
-    lane.apply(storage::StreamTrimmed{"s", trimmed});
-    CHECK(lane.point_at(0, now) == trimmed);
-    CHECK(lane.point_at(hour, now) == std::max<std::uint64_t>(trimmed, 101));
-    CHECK(lane.point_at(4 * hour, now) == 401);
-    CHECK(lane.point_at(11 * hour, now) == lane.end());
-    AgeTally tally;
-    lane.tally_ages(now, tally);
-    CHECK(tally.total() == lane.bytes());
-    const double age = static_cast<double>(tally.age_of(100 * 50).value());
-    CHECK(age == Approx(hour).epsilon(0.03));
-  }
+  lane.date_loaded(store_time);
+  REQUIRE(lane.trim_point(hour) == lane.end());
+  REQUIRE(lane.spans().unread() != nullptr);
+
+  RecordSpans found;
+  found.add(1, 10, wall);
+  found.add(2, 10, wall + 2 * hour);
+  found.add(3, 10, wall + minute);
+  found.date_by_receipt(store_time);
+  lane.on_read(RecordSpan{*lane.spans().unread()}, found);
+  CHECK(lane.spans().unread() == nullptr);
+  CHECK(lane.bytes() == 30);
+  CHECK(lane.trim_point(hour) == 1);
+  CHECK(lane.trim_point(3 * hour) == lane.end());
 }
 
 TEST_CASE("A mark and the records behind it are as good as all records", "[stream]") {

@@ -211,3 +211,31 @@ def test_a_stream_holds_no_more_than_it_may(start_broker, join):
     listed = subprocess.run([naru_binary(), "--socket", broker.api_socket, "stream", "list"],
                             text=True, check=True, stdout=subprocess.PIPE).stdout
     assert "\t2d, 2M\n" in listed
+
+
+@pytest.mark.parametrize("sizes, limit", [([20] * 1000 + [100_000], 1 << 20),
+                                          ([20] + [1000] * 1000 + [20], 200_000)],
+                         ids=["below the limit", "above the limit"])
+def test_a_restart_trims_by_exact_sizes(start_broker, join, sizes, limit):
+    """A start sees only the first and the last record, which are unlike the others."""
+    rule = "rule r\nfrom s/+\nto s\nkey ${topic[1]}\n"
+    broker = start_broker("", "stream s\n" + rule)
+    car = join(broker)
+    for size in sizes:
+        car.publish_unanswered("s/car", "x" * size, 1)
+    for _ in sizes:
+        car.receive()
+
+    def stored():
+        return {each["name"]: each for each in broker.get("/v1/streams")["streams"]}["s"]
+
+    exact = stored()["bytes"]
+    broker.sections = f"stream s\nretention_bytes {limit}\n" + rule
+    broker.restart()
+    if exact <= limit:
+        wait_until(lambda: stored()["bytes"] == exact, 20, "the exact size")
+        assert len(broker.records("s")) == len(sizes)
+    else:
+        wait_until(lambda: stored()["records"] < len(sizes) and stored()["bytes"] <= limit, 20,
+                   "the trim")
+        assert 0.88 <= len(broker.records("s")) * exact / len(sizes) / limit <= 1.02
