@@ -6,7 +6,7 @@
 
 namespace naru::broker {
 
-Bytes command_event(const CommandRow& row) {
+Bytes command_event(const CommandRow& row, BytesView sender) {
   JsonObjectWriter event;
   event.text("device", row.device);
   event.text("id", row.id);
@@ -20,6 +20,7 @@ Bytes command_event(const CommandRow& row) {
     event.raw("payload", row.payload);
     event.number("expires_at", row.expires_wall);
   }
+  if (!sender.empty()) event.text("sender", sender);
   return event.finish();
 }
 

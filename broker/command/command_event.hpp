@@ -10,6 +10,7 @@
 namespace naru::broker {
 
 // Returns the JSON event for the row's last step. Only the first one has the command's payload.
-Bytes command_event(const storage::CommandRow& row);
+// `sender` is empty except in the first event.
+Bytes command_event(const storage::CommandRow& row, BytesView sender);
 
 }  // namespace naru::broker

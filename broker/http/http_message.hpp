@@ -13,6 +13,7 @@
 #include "broker/http/awaitable.hpp"
 #include "broker/http/target.hpp"
 #include "storage/base/bytes.hpp"
+#include "storage/base/clock.hpp"
 
 namespace naru::broker {
 
@@ -21,10 +22,22 @@ struct HttpPeer {
   Bytes network;  // What limits count by: an IPv4 address, or the /64 of an IPv6 address.
 };
 
+// The range of time that a token is limited to. Both ends belong to it.
+struct GrantedTimes {
+  static constexpr WallMillis no_end = ~WallMillis{0};
+  WallMillis from = 0, to = no_end;
+  bool contains(WallMillis time) const { return from <= time && time <= to; }
+};
+
 // What the caller's credential permits. Empty on the API's Unix socket, which permits everything.
 struct HttpGrant {
   Bytes role, devices;
   std::vector<Bytes> commands{}, groups{};  // As in ApiToken.
+  // Of an API token: its id, its expiry or 0, and a version of the record set that has it.
+  Bytes token_id{};
+  WallMillis expires_at = 0;
+  std::uint64_t records_version = 0;
+  std::optional<GrantedTimes> times{};
 };
 
 struct RequestHeaders {
@@ -52,6 +65,7 @@ struct HttpRequest {
   Bytes caller{};
   HttpGrant grant{};
   RequestHeaders headers{};
+  Bytes source{};  // The name of the Kafka source that makes this request, if one does.
 };
 
 struct HttpResponse {

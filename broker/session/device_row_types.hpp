@@ -38,6 +38,7 @@ bool decode_device_row(DeviceRowKind kind, BytesView value, const Visitor& visit
     case DeviceRowKind::alerts: return as("alerts", AlertRow{});
     case DeviceRowKind::trips: return as("trips", TripRow{});
     case DeviceRowKind::tags: return as("tags", DeviceTags{});
+    case DeviceRowKind::sender: return as("sender", CommandSender{});
   }
   return false;
 }

@@ -35,7 +35,9 @@ enum class DeviceRowKind : char {
   last_fix = 'f',
   alerts = 'a',
   trips = 'r',
-  tags = 't'
+  tags = 't',
+  // These need format version 4.
+  sender = 'c',
 };
 
 struct DeviceRowName {

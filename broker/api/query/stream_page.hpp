@@ -57,6 +57,7 @@ struct PageRequest {
   Bytes key = {};                          // If not empty, only the records with this key count.
   // Each lane ends before its first record that was received later, and the cursor stays there.
   WallMillis to = UINT64_MAX;
+  bool hides_audit = false;  // Set if audit records must be left out; await_page() does that.
 };
 
 struct Page {

@@ -59,7 +59,7 @@ bool LaneJobs::is_job(const CommandRow& row) const {
 
 bool LaneJobs::is_held(LaneState& lane, const CommandRow& row) {
   if (commands_.holds().has(lane, row)) return true;
-  return state_of(row) <= CommandState::delivered && commands_.guards().hold(lane, row);
+  return state_of(row) <= CommandState::delivered && commands_.defer(lane, row);
 }
 
 LaneJobs::Rows LaneJobs::pending(LaneState& lane, BytesView device) {

@@ -10,6 +10,9 @@ constexpr std::size_t small_payload_bytes = 1'024;
 constexpr std::uint64_t device_share = 32, small_device_share = 12, node_share = 4;
 // Beside the lanes that it leads, a node holds three times as many replicas.
 constexpr std::uint64_t replicated_copies = 4;
+// A limited token gets these fractions of a device's limits, and of the node's share.
+constexpr std::uint64_t token_share = 8, token_node_share = 2;
+constexpr std::uint64_t token_commands_max = 32;  // Open ones, of one device.
 
 Bytes beyond_share(const char* subject, std::uint64_t bytes) {
   return Bytes{subject} + " would exceed their share of memory_limit, " +
@@ -43,6 +46,32 @@ Bytes check_command_quota(const LaneContext& context, Ledger::Usage device, std:
   if (device.bytes > memory / small_device_share)
     return beyond_share("the commands of this device", memory / small_device_share);
   return context.settings.low_memory ? check_node_share(context, memory) : Bytes{};
+}
+
+Bytes check_token_quota(const LaneContext& context, CommandSenders::Usage token,
+                        std::size_t payload) {
+  const ShardSettings& settings = context.settings;
+  const std::uint64_t open_max =
+      settings.max_queued_messages == 0
+          ? token_commands_max
+          : std::clamp<std::uint64_t>(settings.max_queued_messages / token_share, 1,
+                                      token_commands_max);
+  if (token.open >= open_max) {
+    return "this token can have " + std::to_string(open_max) +
+           " open commands for one device; cancel some, or wait until they end";
+  }
+  const bool is_small = payload <= small_payload_bytes;
+  if (settings.max_queued_bytes != 0 && (token.open != 0 || !is_small) &&
+      token.open_bytes + payload > settings.max_queued_bytes / token_share) {
+    return "the open commands of this token would exceed an eighth of max_queued_bytes; cancel "
+           "some, or use smaller payloads";
+  }
+  const std::uint64_t memory = settings.limits.node_memory;
+  const std::uint64_t share = memory / (is_small ? small_device_share : device_share) / token_share;
+  if (token.bytes + payload > share)
+    return beyond_share("the commands of this token for this device", share);
+  return is_small && !settings.low_memory ? Bytes{}
+                                          : check_node_share(context, memory / token_node_share);
 }
 
 Bytes check_result_quota(const LaneContext& context, Ledger::Usage device, std::size_t result) {

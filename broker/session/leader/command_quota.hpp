@@ -6,6 +6,7 @@
 // No IO. Used on one shard.
 #pragma once
 
+#include "broker/session/leader/command_senders.hpp"
 #include "broker/session/leader/lane_context.hpp"
 
 namespace naru::broker {
@@ -15,6 +16,9 @@ inline constexpr std::size_t open_commands_max = 10'000, held_commands_max = 32;
 // `device` is what the device's commands take, with those that are being committed.
 // Returns why a new command with a payload of this size is refused, or an empty string.
 Bytes check_command_quota(const LaneContext& context, Ledger::Usage device, std::size_t payload);
+// The same for a token that is limited to command names. `token` is its usage of the device.
+Bytes check_token_quota(const LaneContext& context, CommandSenders::Usage token,
+                        std::size_t payload);
 // The same for a device's result, which gets twice the room.
 Bytes check_result_quota(const LaneContext& context, Ledger::Usage device, std::size_t result);
 

@@ -46,7 +46,8 @@ LaneCommands::LaneCommands(LaneContext& context, LaneParts& parts, Publisher& pu
       parts_(parts),
       publisher_(publisher),
       guards_(context, parts.rows),
-      holds_(context, parts.rows) {}
+      holds_(context, parts.rows),
+      senders_(context, parts.rows) {}
 
 // A command as its device gets it.
 MessageRef LaneCommands::message_of(const CommandRow& row) {
@@ -137,12 +138,25 @@ Bytes LaneCommands::check_room(const NewCommand& command) {
   const LaneId id = cluster::lane_of(command.device);
   if (!context_.decides(id) || latest(context_.led(id), command.device, command.id) != nullptr)
     return {};
+  if (command.sender.is_limited) {
+    return check_token_quota(context_, senders_.usage_of(command.device, command.sender.token_id),
+                             command.payload.size());
+  }
+  const LaneState& lane = context_.led(id);
+  const auto is_counted = [&](const Bytes& held) {
+    const CommandRow* const row = lane.ledger().find(command.device, held);
+    return row != nullptr && !CommandSenders::find(lane, *row).is_limited;
+  };
   if (command.guard && command.guard->waits &&
-      guards_.count_held(command.device) >= held_commands_max) {
+      std::cmp_greater_equal(std::ranges::count_if(guards_.held_ids(command.device), is_counted),
+                             held_commands_max)) {
     return "32 commands of this device are waiting for their guards; cancel some";
   }
-  return check_command_quota(context_, usage_of(context_.led(id), command.device),
-                             command.payload.size());
+  Ledger::Usage usage = usage_of(lane, command.device);
+  const CommandSenders::Usage limited = senders_.usage_of(command.device, {});
+  usage.open -= std::min(usage.open, limited.open);
+  usage.bytes -= std::min(usage.bytes, limited.bytes);
+  return check_command_quota(context_, usage, command.payload.size());
 }
 
 Bytes LaneCommands::check_room(LaneState& lane, BytesView device, BytesView id, BytesView result) {
@@ -178,29 +192,34 @@ bool LaneCommands::submit(const NewCommand& command, std::uint64_t request) {
   MessageRef message = waits ? nullptr : reserve_in_session(lane, row);
   UnitDraft unit{context_.units};
   supersede(lane, row, unit);
-  add_step(lane, row, CommandState::queued, unit);
-  if (command.guard) {  // Before the command, which can be delivered as soon as it is applied.
-    guards_.put(lane, row, *command.guard, unit);
-  }
+  add_step(lane, row, CommandState::queued, unit, command.sender.name);
+  // These precede the command, which can be delivered as soon as it is applied.
+  senders_.put(lane, row, command.sender, unit);
+  if (command.guard) guards_.put(lane, row, *command.guard, unit);
   put(lane, std::move(row), unit, std::move(message));
   unit.request(request);
   unit.submit(true);
   return true;
 }
 
-void LaneCommands::add_step(LaneState& lane, CommandRow& row, CommandState state, UnitDraft& unit) {
+void LaneCommands::add_step(LaneState& lane, CommandRow& row, CommandState state, UnitDraft& unit,
+                            BytesView sender) {
   if (row.steps.size() >= progress_steps_max && state == state_of(row)) row.steps.pop_back();
   row.steps.push_back({state, context_.wall});
   const Bytes& stream = context_.settings.fleet.command_stream;
   if (stream.empty()) return;
   const MessageRef event =
       make_device_event(publisher_, row.device, event_topic("commands", row.device),
-                        command_event(row), {0, 0, context_.wall});
+                        command_event(row, sender), {0, 0, context_.wall});
   parts_.streams.append_event(lane, stream, event, unit);
 }
 
+bool LaneCommands::defer(LaneState& lane, const CommandRow& row) {
+  return senders_.defer(lane, row) || guards_.hold(lane, row);
+}
+
 bool LaneCommands::pass_guard(LaneState& lane, const CommandRow& row) {
-  if (holds_.has(lane, row)) return false;
+  if (holds_.has(lane, row) || senders_.defer(lane, row)) return false;
   const std::optional<CommandGuard> guard = LaneGuards::find(lane, row);
   if (!guard) return true;
   if (guard->waits) return !guards_.hold(lane, row);
@@ -212,20 +231,38 @@ bool LaneCommands::pass_guard(LaneState& lane, const CommandRow& row) {
 void LaneCommands::on_state(LaneState& lane, BytesView device) {
   for (const Bytes& id : guards_.take_held(device)) {
     const CommandRow* const row = lane.ledger().find(device, id);
-    if (row == nullptr || is_ending(lane, *row) || guards_.hold(lane, *row)) continue;
-    queue(lane, *row);
-    const Presence* const presence = parts_.clients.find(device);
-    if (presence != nullptr && presence->takes_commands) offer(lane, *row, presence->connection);
-    context_.notify(&DeviceEvents::on_command_released, lane, device);
+    if (row != nullptr) release(lane, *row);
   }
 }
 
-// A waiting guard that no longer holds takes its command out of the queue without a record.
+void LaneCommands::release(LaneState& lane, const CommandRow& row) {
+  if (is_ending(lane, row) || defer(lane, row)) return;
+  queue(lane, row);
+  const Presence* const presence = parts_.clients.find(row.device);
+  if (presence != nullptr && presence->takes_commands) offer(lane, row, presence->connection);
+  context_.notify(&DeviceEvents::on_command_released, lane, row.device);
+}
+
+void LaneCommands::follow_senders() {
+  using Right = CommandSenders::Right;
+  for (const auto& [lane, row, right] : senders_.decide()) {
+    if (right == Right::valid) {
+      release(*lane, *row);
+    } else if (right == Right::revoked) {
+      stop(*lane, *row, CommandState::cancelled, "the sender's token was revoked");
+    } else {
+      step(*lane, row->device, row->id, CommandState::expired, true);
+    }
+  }
+}
+
+// A command that is deferred leaves its queue without a record.
 Session* LaneCommands::session_of(LaneState& lane, const CommandRow& row) {
   Session* const session = lane.find_session(row.session);
-  const bool has_left = session != nullptr && row.queue_number <= session->queue.last() &&
-                        !session->queue.is_open(row.queue_number) &&
-                        LaneGuards::has_waiting_guard(lane, row);
+  const bool has_left =
+      session != nullptr && row.queue_number <= session->queue.last() &&
+      !session->queue.is_open(row.queue_number) &&
+      (LaneGuards::has_waiting_guard(lane, row) || CommandSenders::find(lane, row).is_limited);
   return has_left ? nullptr : session;
 }
 
@@ -263,7 +300,7 @@ void LaneCommands::supersede(LaneState& lane, const CommandRow& by, UnitDraft& u
 void LaneCommands::queue(LaneState& lane, const CommandRow& row) {
   const CommandRow* const now = latest(lane, row.device, row.id);
   if (now == nullptr || state_of(*now) > CommandState::sent) return;
-  if (session_of(lane, *now) != nullptr || holds_.has(lane, row) || guards_.hold(lane, row)) return;
+  if (session_of(lane, *now) != nullptr || holds_.has(lane, row) || defer(lane, row)) return;
   CommandRow changed = *now;
   MessageRef message = reserve_in_session(lane, changed);
   if (!message) return;
@@ -297,6 +334,7 @@ void LaneCommands::withdraw(LaneState& lane, Session& session, const CommandRow&
 void LaneCommands::follow(LaneState& lane, const CommandRow& row) {
   const Bytes name = name_in(row.device, row.id);
   holds_.note(lane, row);
+  senders_.note(lane, row);
   Session* const session = session_of(lane, row);
   if (has_ended(state_of(row))) {
     guards_.release(row);
@@ -496,6 +534,7 @@ void LaneCommands::due(LaneState& lane, BytesView name) {
 void LaneCommands::erase(LaneState& lane, const CommandRow& row, UnitDraft& unit) {
   unit.add(lane, CommandErased{row.device, row.id});
   guards_.erase(lane, row, unit);
+  senders_.erase(lane, row, unit);
   holds_.erase_mark(lane, row, unit);
 }
 
@@ -513,12 +552,14 @@ void LaneCommands::committed(LaneState& lane, const CommandRow& row) {
 
 void LaneCommands::failed(LaneState& lane, const CommandRow& row) {
   forget_latest(row);
+  if (lane.ledger().find(row.device, row.id) == nullptr) senders_.forget(row);
   context_.notify(&DeviceEvents::on_command_settled, lane, row, true);
   failed_.push_back({lane.lane(), row.device, row.id, state_of(row)});
 }
 
 void LaneCommands::retry() {
   for (const FailedCommand& each : std::exchange(failed_, {})) retry_one(each);
+  follow_senders();
 }
 
 // What the broker itself knew of a command found no room. Who asked for the rest was told so.

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "broker/session/leader/command_holds.hpp"
+#include "broker/session/leader/command_senders.hpp"
 #include "broker/session/leader/lane_context.hpp"
 #include "broker/session/leader/lane_guards.hpp"
 #include "broker/session/leader/presence.hpp"
@@ -31,6 +32,7 @@ class LaneCommands {
 
   LaneGuards& guards() { return guards_; }
   CommandHolds& holds() { return holds_; }
+  CommandSenders& senders() { return senders_; }
   // The wall clock is right. Expires the commands of earlier runs by it, and releases the others.
   void trust_clock();
   // Releases or cancels the held commands, and returns their number. A release trusts the clock.
@@ -56,13 +58,15 @@ class LaneCommands {
   void committed(LaneState& lane, const storage::CommandRow& row);
   // Its record was not written: tried again by retry().
   void failed(LaneState& lane, const storage::CommandRow& row);
-  void retry();
+  void retry();  // Call regularly. It also applies changes of the senders' tokens.
   // Those that wait in the ledger alone enter the session, where it has subscribed to them.
   void queue_all(LaneState& lane, BytesView device);
   bool is_ending(LaneState& lane, const storage::CommandRow& row);  // Or has ended.
   void restart(LaneState& lane);  // For those that the last run or leader has left.
   // Ends the holds that trust_clock() has skipped while the lane was closed.
   void reopen(LaneState& lane);
+  // Returns true if the command must wait outside every queue, for its guard or its sender's token.
+  bool defer(LaneState& lane, const storage::CommandRow& row);
   // Call at the moment of delivery. Returns false if its guard fails. The command is then rejected,
   // or held if the guard waits.
   bool pass_guard(LaneState& lane, const storage::CommandRow& row);
@@ -75,7 +79,7 @@ class LaneCommands {
   void on_state(LaneState& lane, BytesView device);
   // Returns true while a record of one of the device's commands is uncommitted.
   bool is_writing(BytesView device) const;
-  // Erases an ended command with its guard and its hold.
+  // Erases an ended command with its guard, its hold and its sender.
   void erase(LaneState& lane, const storage::CommandRow& row, UnitDraft& unit);
   // Returns the command with the changes that are not committed yet, or null.
   const storage::CommandRow* latest(LaneState& lane, BytesView device, BytesView id);
@@ -94,7 +98,11 @@ class LaneCommands {
   void resume_where(LaneState& lane, const std::function<bool(const CommandRow&)>& is_due);
   // Adds the step to the row, and its event to the unit.
   void add_step(LaneState& lane, storage::CommandRow& row, storage::CommandState state,
-                UnitDraft& unit);
+                UnitDraft& unit, BytesView sender = {});
+  // Ends the commands of limited tokens that have ended, and delivers those that were deferred.
+  void follow_senders();
+  // Delivers a command that was deferred, unless it must wait again.
+  void release(LaneState& lane, const storage::CommandRow& row);
   void put(LaneState& lane, storage::CommandRow row, UnitDraft& unit, storage::MessageRef message);
   void supersede(LaneState& lane, const storage::CommandRow& by, UnitDraft& unit);
   Ledger::Usage usage_of(const LaneState& lane, BytesView device) const;
@@ -115,6 +123,7 @@ class LaneCommands {
   Publisher& publisher_;
   LaneGuards guards_;
   CommandHolds holds_;
+  CommandSenders senders_;
   // With a record on its way, as they will be: by device, zero, id.
   LaneLocal<std::map<Bytes, LatestCommand, std::less<>>> latest_{context_.leading};
   std::vector<FailedCommand> failed_;

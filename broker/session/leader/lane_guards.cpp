@@ -59,20 +59,19 @@ bool LaneGuards::hold(LaneState& lane, const CommandRow& command) {
 }
 
 std::vector<Bytes> LaneGuards::take_held(BytesView device) {
+  std::vector<Bytes> ids = held_ids(device);
+  if (!ids.empty()) held_.of(device).erase(Bytes{device});
+  return ids;
+}
+
+std::vector<Bytes> LaneGuards::held_ids(BytesView device) const {
   std::vector<Bytes> ids;
   auto& held = held_.of(device);
   const auto found = held.find(device);
   if (found == held.end()) return ids;
   ids.reserve(found->second.size());
   for (const auto& [created_at, id] : found->second) ids.push_back(id);
-  held.erase(found);
   return ids;
-}
-
-std::size_t LaneGuards::count_held(BytesView device) const {
-  auto& held = held_.of(device);
-  const auto found = held.find(device);
-  return found == held.end() ? 0 : found->second.size();
 }
 
 void LaneGuards::release(const CommandRow& command) {

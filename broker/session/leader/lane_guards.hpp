@@ -29,7 +29,8 @@ class LaneGuards {
   bool hold(LaneState& lane, const CommandRow& command);
   // Returns the ids of the device's held commands, oldest first, and holds them no longer.
   std::vector<Bytes> take_held(BytesView device);
-  std::size_t count_held(BytesView device) const;
+  // Returns the same ids, and goes on holding them.
+  std::vector<Bytes> held_ids(BytesView device) const;
   // Call when the command has ended.
   void release(const CommandRow& command);
 

@@ -145,7 +145,7 @@ bool LaneQueues::send_waiting(LaneState& lane, Session& session, std::uint64_t n
   }
   if (is_command) {
     const CommandRow* const row = lane.ledger().find(session.client_id, command->second);
-    if (row == nullptr || has_ended(state_of(*row)) || parts_.commands.guards().hold(lane, *row)) {
+    if (row == nullptr || has_ended(state_of(*row)) || parts_.commands.defer(lane, *row)) {
       session.queue.drop(number);
       session.commands.erase(command);
       return true;

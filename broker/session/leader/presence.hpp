@@ -9,6 +9,7 @@
 
 #include <memory>
 
+#include "broker/command/command_sender.hpp"
 #include "broker/device/state_condition.hpp"
 #include "broker/session/hop/hop_values.hpp"
 #include "storage/base/clock.hpp"
@@ -39,6 +40,7 @@ struct NewCommand {
   WallMillis expires_wall = 0;
   StoreMillis expires_at = 0;
   std::optional<CommandGuard> guard{};
+  CommandSender sender{};
 };
 
 }  // namespace naru::broker

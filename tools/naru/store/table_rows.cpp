@@ -30,6 +30,12 @@ void describe_row(const broker::CommandGuard& row, Json& out) {
   out["max_age_s"] = row.max_age_s;
 }
 
+void describe_row(const broker::CommandSender& row, Json& out) {
+  out["sender"] = text_or_base64(row.name);
+  out["token_id"] = text_or_base64(row.token_id);
+  out["limited"] = row.is_limited;
+}
+
 void describe_row(const broker::HoldRow& row, Json& out) {
   out["backup_at"] = time_text(row.backup_at);
 }
