@@ -159,7 +159,7 @@ bool Campaign::exceeds_abort_threshold() const {
 Bytes campaign_digest(const CampaignRequest& request) {
   Bytes encoded;
   Encoder{encoded}(request.plan, request.devices);
-  return sha256(encoded + request.selection);
+  return sha256(encoded);
 }
 
 Json campaign_json(const Campaign& campaign, WallMillis now) {

@@ -6,10 +6,12 @@
 
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
+#include "tools/naru/cli/confirmation.hpp"
 #include "tools/naru/cli/control_client.hpp"
 #include "tools/naru/cli/output.hpp"
 #include "tools/naru/cli/pages.hpp"
 #include "tools/naru/cli/time_argument.hpp"
+#include "tools/naru/manage/record_loss.hpp"
 
 namespace naru::tools {
 namespace {
@@ -20,6 +22,7 @@ struct ClientsOptions {
   std::string filter, topic;
   std::uint64_t limit = no_limit;
   bool connected = false;
+  Confirmation confirmation;
 };
 using Options = std::shared_ptr<ClientsOptions>;
 
@@ -147,6 +150,15 @@ Outcome run_kick(const Invocation& invocation, const ClientsOptions& options) {
 Outcome run_forget(const Invocation& invocation, const ClientsOptions& options) {
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
+  if (options.confirmation.is_needed()) {
+    const auto client = broker->get(client_path(options.client_id));
+    if (!client) return with_remedy(client.error(), who_is_there);
+    const auto meant =
+        options.confirmation.require("the session of " + in_quotes(options.client_id) +
+                                     " would end, with its subscriptions and " +
+                                     count_text(find_member(*client, "queued"), "queued message"));
+    if (!meant) return meant.error();
+  }
   const auto answer =
       broker->call({.method = "DELETE", .path = client_path(options.client_id) + "/session"});
   if (!answer) return with_remedy(answer.error(), who_is_there);
@@ -257,6 +269,7 @@ void add_clients_command(CLI::App& app, Invocation& invocation) {
       "forget", "Delete an offline client's session, with its subscriptions and queued messages");
   forget->footer("Example: naru clients forget local.house7");
   add_client_id(forget, options);
+  options->confirmation.add_flag(*forget);
   call_back(forget, invocation, options, run_forget);
 }
 

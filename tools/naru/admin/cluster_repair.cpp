@@ -7,6 +7,7 @@
 #include <CLI/CLI.hpp>
 
 #include "tools/naru/admin/lane_commands.hpp"
+#include "tools/naru/cli/confirmation.hpp"
 #include "tools/naru/cli/control_client.hpp"
 #include "tools/naru/cli/output.hpp"
 
@@ -57,9 +58,17 @@ std::string loss_text(const Json& lost) {
   return text;
 }
 
-Outcome run_restart_lanes(const Invocation& invocation, bool is_forced) {
+Outcome run_restart_lanes(const Invocation& invocation, bool is_forced,
+                          const Confirmation& confirmation) {
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
+  if (is_forced && confirmation.is_needed()) {
+    const auto listed = broker->get("/v1/lanes/lost");
+    if (!listed) return listed.error();
+    const auto meant =
+        confirmation.require(loss_text(*listed) + "lost lanes would restart without their data");
+    if (!meant) return meant.error();
+  }
   const auto lost =
       is_forced
           ? broker->call(
@@ -99,8 +108,12 @@ void add_cluster_repair_commands(CLI::App& cluster, Invocation& invocation) {
   const auto is_forced = std::make_shared<bool>(false);
   restart->add_flag("--force", *is_forced, "Restart them without the lost data");
   restart->footer("Example: naru cluster restart-lanes --force");
-  restart->callback([&invocation, is_forced] {
-    invocation.run = [&invocation, is_forced] { return run_restart_lanes(invocation, *is_forced); };
+  const auto confirmation = std::make_shared<Confirmation>();
+  confirmation->add_flag(*restart);
+  restart->callback([&invocation, is_forced, confirmation] {
+    invocation.run = [&invocation, is_forced, confirmation] {
+      return run_restart_lanes(invocation, *is_forced, *confirmation);
+    };
   });
 }
 

@@ -5,15 +5,18 @@
 #include <CLI/CLI.hpp>
 
 #include "tools/naru/cli/commands.hpp"
+#include "tools/naru/cli/confirmation.hpp"
 #include "tools/naru/cli/control_client.hpp"
 #include "tools/naru/cli/output.hpp"
 #include "tools/naru/cli/time_argument.hpp"
+#include "tools/naru/manage/record_loss.hpp"
 
 namespace naru::tools {
 namespace {
 
 struct HeldOptions {
   bool releases = false, cancels = false;
+  Confirmation confirmation;
 };
 
 void print_held(const Json& held, Shape shape) {
@@ -37,6 +40,13 @@ Outcome run_held(const Invocation& invocation, const HeldOptions& options) {
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const std::string path = "/v1/held-commands";
+  if (options.cancels && options.confirmation.is_needed()) {
+    const auto listed = broker->get(path);
+    if (!listed) return listed.error();
+    const auto meant = options.confirmation.require(
+        count_text(find_member(*listed, "count"), "held command") + " would be cancelled");
+    if (!meant) return meant.error();
+  }
   const bool decides = options.releases || options.cancels;
   const auto held = decides
                         ? broker->call({.method = "POST",
@@ -65,6 +75,7 @@ void add_held_command(CLI::App& app, Invocation& invocation) {
       command->add_flag("--release", options->releases,
                         "Deliver all of them that have not expired by the clock as it is now");
   command->add_flag("--cancel", options->cancels, "Cancel all of them")->excludes(release);
+  options->confirmation.add_flag(*command);
   command->footer("Example: naru held --cancel");
   command->callback([&invocation, options] {
     invocation.run = [&invocation, options] { return run_held(invocation, *options); };

@@ -5,15 +5,21 @@
 
 #include "tools/naru/admin/nodes_text.hpp"
 #include "tools/naru/cli/commands.hpp"
+#include "tools/naru/cli/confirmation.hpp"
 #include "tools/naru/cli/control_client.hpp"
 #include "tools/naru/cli/output.hpp"
 
 namespace naru::tools {
 namespace {
 
-Outcome run_forget(const Invocation& invocation, const std::string& number, bool is_forced) {
+Outcome run_forget(const Invocation& invocation, const std::string& number, bool is_forced,
+                   const Confirmation& confirmation) {
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
+  const auto meant = confirmation.require("node " + number +
+                                          " would be removed permanently; sessions, messages and "
+                                          "records that no other node has would be lost");
+  if (!meant) return meant.error();
   const auto told = broker->call(
       {.method = "DELETE",
        .path = "/v1/nodes/" + percent_encode(number) + (is_forced ? "?force=true" : "")});
@@ -63,11 +69,13 @@ void add_nodes_command(CLI::App& app, Invocation& invocation) {
                     "Remove the node even if the cluster or a lane has no majority without it");
   const auto is_wide = std::make_shared<bool>(false);
   command->add_flag("--wide", *is_wide, "Print each node's name and version in a pipe too");
+  const auto confirmation = std::make_shared<Confirmation>();
+  confirmation->add_flag(*command);
   command->footer("Example: naru nodes");
-  command->callback([&invocation, number, is_forced, is_wide] {
-    invocation.run = [&invocation, number, is_forced, is_wide] {
+  command->callback([&invocation, number, is_forced, is_wide, confirmation] {
+    invocation.run = [&invocation, number, is_forced, is_wide, confirmation] {
       return number->empty() ? run_nodes(invocation, *is_wide)
-                             : run_forget(invocation, *number, *is_forced);
+                             : run_forget(invocation, *number, *is_forced, *confirmation);
     };
   });
 }

@@ -6,9 +6,11 @@
 
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
+#include "tools/naru/cli/confirmation.hpp"
 #include "tools/naru/cli/control_client.hpp"
 #include "tools/naru/cli/output.hpp"
 #include "tools/naru/cli/pages.hpp"
+#include "tools/naru/manage/record_loss.hpp"
 
 namespace naru::tools {
 namespace {
@@ -16,7 +18,7 @@ namespace {
 struct RetainedOptions {
   std::string filter;
   std::uint64_t limit = no_limit;
-  bool yes = false;
+  Confirmation confirmation{Confirmation::InScript::needs_yes};
 };
 
 void print_retained(const Json& list, bool json) {
@@ -42,20 +44,29 @@ Outcome run_list(const Invocation& invocation, const RetainedOptions& options) {
   return ExitCode::done;
 }
 
-// Without --yes only what would be cleared is printed, and the exit code is 1: nothing happened.
 Outcome run_clear(const Invocation& invocation, const RetainedOptions& options) {
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
-  const auto list =
-      collect_pages(*broker, {.method = options.yes ? "DELETE" : "GET",
-                              .path = "/v1/retained?filter=" + percent_encode(options.filter) + "&",
-                              .name = "retained"});
-  if (!list) return list.error();
-  print_retained(*list, invocation.json);
-  if (options.yes || list->empty()) return ExitCode::done;
-  print_error("these " + std::to_string(list->size()) +
-              " would be cleared; nothing was done without --yes");
-  return ExitCode::not_done;
+  const std::string path = "/v1/retained?filter=" + percent_encode(options.filter) + "&";
+  const bool lists_first = options.confirmation.is_needed();
+  if (lists_first) {
+    const auto list = collect_pages(*broker, {.path = path, .name = "retained"});
+    if (!list) return list.error();
+    print_retained(*list, invocation.json);
+    if (list->empty()) return ExitCode::done;
+    const auto meant =
+        options.confirmation.require("these " + std::to_string(list->size()) + " would be cleared");
+    if (!meant) return meant.error();
+  }
+  const auto cleared =
+      collect_pages(*broker, {.method = "DELETE", .path = path, .name = "retained"});
+  if (!cleared) return cleared.error();
+  if (lists_first) {
+    print_error(count_text(cleared->size(), "retained message") + " cleared");
+  } else {
+    print_retained(*cleared, invocation.json);
+  }
+  return ExitCode::done;
 }
 
 }  // namespace
@@ -79,7 +90,7 @@ void add_retained_command(CLI::App& app, Invocation& invocation) {
   CLI::App* clear = retained->add_subcommand("clear", "Remove the retained messages that match");
   clear->footer("Example: naru retained clear 'old/#' --yes");
   clear->add_option("filter", options->filter, "Topic filter")->required()->check(refuse_empty);
-  clear->add_flag("--yes", options->yes, "Confirm; without it, only print what would be cleared");
+  options->confirmation.add_flag(*clear);
   clear->callback([&invocation, options] {
     invocation.run = [&invocation, options] { return run_clear(invocation, *options); };
   });

@@ -10,10 +10,12 @@
 #include "tools/naru/cli/absence.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
+#include "tools/naru/cli/confirmation.hpp"
 #include "tools/naru/cli/control_client.hpp"
 #include "tools/naru/cli/output.hpp"
 #include "tools/naru/cli/pages.hpp"
 #include "tools/naru/cli/time_argument.hpp"
+#include "tools/naru/manage/record_loss.hpp"
 
 namespace naru::tools {
 namespace {
@@ -65,15 +67,30 @@ Outcome list_streams(const Invocation& invocation) {
   return ExitCode::done;
 }
 
+Result<void> forget_consumer(ControlClient& broker, const std::string& stream,
+                             const std::string& name, const Confirmation& confirmation) {
+  const std::string path = "/v1/streams/" + percent_encode(stream) + "/consumers";
+  Json lag;
+  const auto answer = broker.get(path);
+  for (const Json& each : answer ? find_member(*answer, "consumers") : Json{}) {
+    if (member_cell(each, "name") == name) lag = find_member(each, "lag");
+  }
+  const std::string position = "its position, with " + count_text(lag, "record") + " unread";
+  if (auto meant = confirmation.require("consumer '" + name + "' would lose " + position); !meant)
+    return meant;
+  const auto told = broker.call({.method = "DELETE", .path = path + "/" + percent_encode(name)});
+  if (!told) return with_remedy(told.error(), "`naru stream consumers NAME` lists them");
+  print_error("consumer '" + name + "' has lost " + position);
+  return {};
+}
+
 Outcome run_consumers(const Invocation& invocation, const std::string& name,
-                      const std::string& forgotten) {
+                      const std::string& forgotten, const Confirmation& confirmation) {
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   if (!forgotten.empty()) {
-    const auto told = broker->call({.method = "DELETE",
-                                    .path = "/v1/streams/" + percent_encode(name) + "/consumers/" +
-                                            percent_encode(forgotten)});
-    if (!told) return with_remedy(told.error(), "`naru stream consumers NAME` lists them");
+    if (const auto done = forget_consumer(*broker, name, forgotten, confirmation); !done)
+      return done.error();
   }
   const auto answer = broker->get("/v1/streams/" + percent_encode(name) + "/consumers");
   if (!answer) return with_remedy(answer.error(), which_streams);
@@ -92,21 +109,24 @@ Outcome run_consumers(const Invocation& invocation, const std::string& name,
   return ExitCode::done;
 }
 
-// Without --yes nothing happens, and the exit code says so.
-Outcome run_clear(const Invocation& invocation, const std::string& name, bool is_meant) {
+Result<void> confirm_clear(ControlClient& broker, const std::string& name,
+                           const Confirmation& confirmation) {
+  if (!confirmation.is_needed()) return {};
+  const auto answer = broker.get("/v1/streams");
+  if (!answer) return answer.error();
+  for (const Json& stream : find_member(*answer, "streams")) {
+    if (member_cell(stream, "name") != name) continue;
+    return confirmation.require("all " + member_cell(stream, "records") + " records of '" + name +
+                                "' would be lost, also for sinks and consumers");
+  }
+  return with_remedy(Error{Errc::not_found, "there is no stream '" + name + "'"}, which_streams);
+}
+
+Outcome run_clear(const Invocation& invocation, const std::string& name,
+                  const Confirmation& confirmation) {
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
-  if (!is_meant) {
-    const auto answer = broker->get("/v1/streams");
-    if (!answer) return answer.error();
-    for (const Json& stream : find_member(*answer, "streams")) {
-      if (member_cell(stream, "name") != name) continue;
-      print_error("all " + member_cell(stream, "records") + " records of '" + name +
-                  "' would be lost, also for sinks and consumers; nothing was done without --yes");
-      return ExitCode::not_done;
-    }
-    return with_remedy(Error{Errc::not_found, "there is no stream '" + name + "'"}, which_streams);
-  }
+  if (const auto meant = confirm_clear(*broker, name, confirmation); !meant) return meant.error();
   const auto told = broker->call(
       {.method = "DELETE", .path = "/v1/streams/" + percent_encode(name) + "/records"});
   if (!told) return with_remedy(told.error(), which_streams);
@@ -344,20 +364,22 @@ void add_stream_command(CLI::App& app, Invocation& invocation) {
   consumers->add_option("--forget", *forgotten, "Delete this consumer's position")
       ->type_name("CONSUMER")
       ->check(refuse_empty);
-  consumers->callback([&invocation, name, forgotten] {
-    invocation.run = [&invocation, name, forgotten] {
-      return run_consumers(invocation, *name, *forgotten);
+  const auto forgetting = std::make_shared<Confirmation>();
+  forgetting->add_flag(*consumers);
+  consumers->callback([&invocation, name, forgotten, forgetting] {
+    invocation.run = [&invocation, name, forgotten, forgetting] {
+      return run_consumers(invocation, *name, *forgotten, *forgetting);
     };
   });
 
   CLI::App* clear = stream->add_subcommand("clear", "Delete all records of a stream");
-  const auto is_meant = std::make_shared<bool>(false);
+  const auto clearing = std::make_shared<Confirmation>(Confirmation::InScript::needs_yes);
   clear->footer("Example: naru stream clear old-telemetry --yes");
   clear->add_option("name", *name, "The stream")->required()->check(refuse_empty);
-  clear->add_flag("--yes", *is_meant, "Confirm; without it, only print what would be deleted");
-  clear->callback([&invocation, name, is_meant] {
-    invocation.run = [&invocation, name, is_meant] {
-      return run_clear(invocation, *name, *is_meant);
+  clearing->add_flag(*clear);
+  clear->callback([&invocation, name, clearing] {
+    invocation.run = [&invocation, name, clearing] {
+      return run_clear(invocation, *name, *clearing);
     };
   });
 

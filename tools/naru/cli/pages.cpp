@@ -24,6 +24,10 @@ void warn_of_missing(const Json& answer) {
   }
 }
 
+void print_warnings(const Json& answer) {
+  for (const Json& warning : find_member(answer, "warnings")) print_error(cell(warning));
+}
+
 Result<Json> collect_pages(ControlClient& broker, const PagedRequest& request) {
   Json list = Json::array();
   std::string after;
@@ -33,6 +37,7 @@ Result<Json> collect_pages(ControlClient& broker, const PagedRequest& request) {
     if (!after.empty()) path += "&after=" + percent_encode(after);
     const auto answer = broker.call({.method = request.method, .path = std::move(path)});
     if (!answer) return answer.error();
+    print_warnings(*answer);
     for (const Json& element : find_member(*answer, request.name)) list.push_back(element);
     const Json next = find_member(*answer, "next");
     if (!next.is_string()) {

@@ -25,6 +25,7 @@ struct PagedRequest {
 
 // Says which nodes of the cluster have not given their part of a list.
 void warn_of_missing(const Json& answer);
+void print_warnings(const Json& answer);  // Its member `warnings`, on stderr.
 Result<Json> collect_pages(ControlClient& broker, const PagedRequest& request);
 
 // --json prints the list; else the columns, a title and the path of a member each.

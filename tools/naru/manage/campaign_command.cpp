@@ -16,6 +16,7 @@
 #include "tools/naru/cli/file_argument.hpp"
 #include "tools/naru/cli/pages.hpp"
 #include "tools/naru/cli/time_argument.hpp"
+#include "tools/naru/manage/record_loss.hpp"
 #include "tools/naru/manage/tags_command.hpp"
 
 namespace naru::tools {
@@ -113,6 +114,32 @@ void warn_of_unknown_devices(const Json& campaign) {
               "; --dry-run --json lists all of them");
 }
 
+// "4 devices: 'car-1', 'car-2', ..."
+std::string preview_text(const Json& dry_run) {
+  const auto ids = dry_run.value("preview", std::vector<std::string>{});
+  const std::string devices = count_text(find_member(dry_run, "devices"), "device");
+  if (ids.empty()) return devices;
+  const bool is_whole = Json(ids.size()) == dry_run.at("devices");
+  return devices + (is_whole ? ": " : ", such as ") + broker::list_cells(ids);
+}
+
+// Returns the dry run, or the campaign that was started. Reports slips before it starts one.
+Result<Json> review_and_post(ControlClient& broker, const CampaignOptions& options, Json body) {
+  const bool reviews = options.is_dry_run || options.is_list || options.confirmation.is_needed();
+  auto answer = post_campaign(broker, body, reviews);
+  if (!answer) return answer;
+  warn_of_unknown_devices(*answer);
+  print_warnings(*answer);
+  if (!reviews || options.is_dry_run) return answer;
+  if (answer->contains("warnings") && answer->at("devices") != Json(0)) {
+    const auto meant = options.confirmation.require(in_quotes(member_cell(body, "command.name")) +
+                                                    " would go to " + preview_text(*answer));
+    if (!meant) return meant.error();
+  }
+  if (answer->contains("selection")) body["selection"] = answer->at("selection");
+  return post_campaign(broker, body, false);
+}
+
 Result<WallMillis> parse_start(const std::string& text) {
   const WallMillis now = SystemClock{}.wall();
   if (!text.starts_with('+')) return parse_time(text, now);
@@ -196,6 +223,7 @@ void add_campaign_options(CLI::App& send, CampaignOptions& options) {
       ->needs(abort);
   send.add_flag("--dry-run", options.is_dry_run,
                 "Print how many devices the campaign would reach, and send nothing");
+  options.confirmation.add_flag(send);
 }
 
 Outcome start_campaign(ControlClient& broker, const CampaignOptions& options, CampaignStart start) {
@@ -221,11 +249,7 @@ Outcome start_campaign(ControlClient& broker, const CampaignOptions& options, Ca
     if (!time) return time.error();
     body["start_at"] = *time;
   }
-  auto campaign = post_campaign(broker, body, options.is_dry_run || options.is_list);
-  if (campaign && options.is_list) {
-    warn_of_unknown_devices(*campaign);
-    if (!options.is_dry_run) campaign = post_campaign(broker, body, false);
-  }
+  const auto campaign = review_and_post(broker, options, std::move(body));
   if (!campaign) return campaign.error();
   const std::string id = member_cell(*campaign, "id"), devices = member_cell(*campaign, "devices");
   if (!options.is_dry_run && (start.waits || output_shape(start.json) == Shape::aligned)) {
@@ -233,6 +257,10 @@ Outcome start_campaign(ControlClient& broker, const CampaignOptions& options, Ca
       print_error("campaign " + id +
                   " goes on if you interrupt this; `naru campaign cancel` stops it");
     return follow_campaign(broker, *campaign, start.json, start.deadline);
+  }
+  if (output_shape(start.json) == Shape::aligned) {
+    print(preview_text(*campaign) + "\n");
+    return ExitCode::done;
   }
   start.json ? print_json(*campaign)
              : print(options.is_dry_run ? devices + "\n" : id + "\t" + devices + "\n");

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "tools/naru/cli/api_command.hpp"
+#include "tools/naru/cli/confirmation.hpp"
 
 namespace naru::tools {
 
@@ -14,6 +15,7 @@ struct CampaignOptions {
   std::string where, start;
   std::vector<std::string> tags;
   std::uint64_t rate = 0, abort_percent = 0, abort_min_results = 0;
+  Confirmation confirmation;  // Of a campaign with warnings.
 
   bool is_campaign() const { return is_pattern || is_list || !where.empty() || !tags.empty(); }
   bool has_campaign_flags() const {

@@ -14,10 +14,12 @@
 #include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
+#include "tools/naru/cli/confirmation.hpp"
 #include "tools/naru/cli/file_argument.hpp"
 #include "tools/naru/cli/pages.hpp"
 #include "tools/naru/cli/password_input.hpp"
 #include "tools/naru/manage/alert_commands.hpp"
+#include "tools/naru/manage/record_loss.hpp"
 
 namespace naru::tools {
 namespace {
@@ -27,6 +29,10 @@ struct DefinitionOptions {
   std::map<std::string, std::vector<std::string>> fields{};
   bool scram = false;
   std::vector<std::string> assignments{};  // KEY=VALUE, for the options of a sink.
+  // Set for the kinds of definition whose change can give up records.
+  std::optional<RecordLoss> (*find_loss)(ControlClient&, const std::string& name,
+                                         const Json& body) = nullptr;
+  Confirmation confirmation{};
 
   std::string path() const { return "/v1/" + collection + "/" + percent_encode(name); }
 };
@@ -37,15 +43,23 @@ struct DefinitionField {
   bool is_required = false, repeats = false;
 };
 
+// Deletes the definition if `body` is null.
 Outcome send_definition(ControlClient& broker, bool json, const DefinitionOptions& options,
-                        const char* method, std::string body) {
-  const auto answer = broker.call({.method = method,
+                        const Json& body) {
+  const std::optional<RecordLoss> loss =
+      options.find_loss != nullptr ? options.find_loss(broker, options.name, body) : std::nullopt;
+  if (loss) {
+    if (const auto meant = options.confirmation.require(loss->expected); !meant)
+      return meant.error();
+  }
+  const auto answer = broker.call({.method = body.is_null() ? "DELETE" : "PUT",
                                    .path = options.path(),
-                                   .body = std::move(body),
+                                   .body = body.is_null() ? "" : json_text(body),
                                    .limit = cluster_change_time});
   if (!answer) return answer.error();
   const char* const outcome = answer->contains("deleted") ? " is deleted\n" : " is in force\n";
   json ? print_json(*answer) : print(options.noun + " " + printable(options.name) + outcome);
+  if (loss) print_error(loss->done);
   warn_of_unreached_nodes(*answer);
   return ExitCode::done;
 }
@@ -73,7 +87,7 @@ Outcome set_definition(ControlClient& broker, bool json, const DefinitionOptions
   if (options.collection == "rules" && body.contains("proto_file")) {
     if (const Result<void> attached = attach_schema(body); !attached) return attached.error();
   }
-  return send_definition(broker, json, options, "PUT", json_text(body));
+  return send_definition(broker, json, options, body);
 }
 
 Outcome set_sink(ControlClient& broker, bool json, const DefinitionOptions& options) {
@@ -95,7 +109,7 @@ Outcome set_zone(ControlClient& broker, bool json, const DefinitionOptions& opti
   for (const std::string& margin : options.fields.at("margin")) {
     body["margin_m"] = read_json(margin).value_or(Json(margin));
   }
-  return send_definition(broker, json, options, "PUT", json_text(body));
+  return send_definition(broker, json, options, body);
 }
 
 // Only the hash leaves this machine.
@@ -105,12 +119,12 @@ Outcome set_user(ControlClient& broker, bool json, const DefinitionOptions& opti
   const Bytes salt = broker::make_salt();
   const auto hash = options.scram ? broker::hash_for_scram(*password, salt)
                                   : broker::hash_password(*password, salt);
-  return send_definition(broker, json, options, "PUT",
-                         json_text({{"password_hash", broker::format_password_hash(hash)}}));
+  return send_definition(broker, json, options,
+                         Json{{"password_hash", broker::format_password_hash(hash)}});
 }
 
 Outcome delete_definition(ControlClient& broker, bool json, const DefinitionOptions& options) {
-  return send_definition(broker, json, options, "DELETE", {});
+  return send_definition(broker, json, options, Json{});
 }
 
 Outcome show_definition(ControlClient& broker, bool json, const DefinitionOptions& options) {
@@ -175,6 +189,8 @@ struct DefinitionCommands {
       command.add_option("name", options->name, "Name of the " + options->noun)
           ->required()
           ->check(refuse_empty);
+    if (options->find_loss != nullptr && run != show_definition)
+      options->confirmation.add_flag(command);
     return command;
   }
 
@@ -231,6 +247,7 @@ void add_acl_command(CLI::App& app, Invocation& invocation) {
 
 void add_sink_definitions(CLI::App& group, Invocation& invocation) {
   const DefinitionCommands sinks = commands_under(group, invocation, "sinks", "sink");
+  sinks.options->find_loss = loss_of_sink_change;
   const auto check_assignment = [](const std::string& text) -> std::string {
     return text.find('=') == std::string::npos ? "expected KEY=VALUE" : "";
   };
@@ -337,6 +354,7 @@ void add_definition_commands(CLI::App& app, Invocation& invocation) {
 
   const DefinitionCommands streams =
       commands_under(*app.get_subcommand("stream"), invocation, "streams", "stream");
+  streams.options->find_loss = loss_of_stream_change;
   streams.add_set("Create a stream on all nodes, or replace its options",
                   "stream set speeding --retention 7d",
                   {{"retention", "How long a record is kept"},

@@ -6,6 +6,7 @@
 #include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
+#include "tools/naru/cli/confirmation.hpp"
 #include "tools/naru/cli/pages.hpp"
 #include "tools/naru/manage/erase_command.hpp"
 #include "tools/naru/manage/tags_command.hpp"
@@ -19,6 +20,7 @@ struct DevicesOptions {
   std::uint64_t limit = no_limit;
   std::optional<std::uint64_t> version;
   bool connected = false, offline = false, deletes = false, shows_tags = false;
+  Confirmation confirmation;
 };
 
 constexpr const char* devices_remedy = "`naru devices list` lists them";
@@ -30,7 +32,8 @@ Outcome list_devices(ControlClient& broker, bool json, const DevicesOptions& opt
     path += options.connected ? "connected=true&" : "connected=false&";
   for (const std::string& tag : options.tags)
     path.append("tag=").append(percent_encode(tag)).append("&");
-  if (!options.where.empty()) path += "where=" + percent_encode(options.where) + "&";
+  if (!options.where.empty())
+    path += "check_names=true&where=" + percent_encode(options.where) + "&";
   if (!options.signals.empty()) path += "signals=" + percent_encode(options.signals) + "&";
   const auto devices =
       collect_pages(broker, {.path = path, .name = "devices", .limit = options.limit});
@@ -74,8 +77,14 @@ Outcome run_state(ControlClient& broker, bool json, const DevicesOptions& option
     request.method = "PATCH";
     request.body = json_text(update);
   }
+  const std::string whole = "the reported and desired state of " + in_quotes(options.device);
+  if (options.deletes) {
+    if (const auto meant = options.confirmation.require(whole + " would be deleted"); !meant)
+      return meant.error();
+  }
   auto state = broker.call(request);
   if (!state) return with_remedy(state.error(), devices_remedy);
+  if (options.deletes) print_error(whole + " was deleted");
   if (!json) state->erase("metadata");
   print_object(*state, json);
   return ExitCode::done;
@@ -142,6 +151,7 @@ void add_devices_command(CLI::App& app, Invocation& invocation) {
   state
       .add_option("--if-version", options->version, "Change the state only if it has this version")
       ->excludes(deletes);
+  options->confirmation.add_flag(state);
   add_tags_commands(devices, invocation);
   add_erase_command(devices, invocation);
 }
