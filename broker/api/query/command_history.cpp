@@ -6,6 +6,7 @@
 #include <tuple>
 
 #include "broker/http/reply.hpp"
+#include "broker/session/leader/lane_guards.hpp"
 #include "storage/base/base64.hpp"
 
 namespace naru::broker {
@@ -67,20 +68,22 @@ Result<HistoryQuery> parse_history_query(const Query& query, BytesView piece) {
   return history;
 }
 
-HistoryPage history_page(const Ledger& ledger, BytesView device, const HistoryQuery& query) {
+HistoryPage history_page(LaneState& lane, BytesView device, const HistoryQuery& query) {
   HistoryPage page;
   PageBudget budget = query.budget;
   for (const CommandRow* row :
-       ledger.of(device, query.limit ? ~std::size_t{0} : unpaged_ended_max)) {
+       lane.ledger().of(device, query.limit ? ~std::size_t{0} : unpaged_ended_max)) {
     if (!is_selected(*row, query)) continue;
     if (page.commands.size() == query.limit || budget.is_spent()) {
       page.next = position_of(page.commands.back());
       break;
     }
+    std::optional<CommandGuard> guard = LaneGuards::find(lane, *row);
     budget.add_entry(row->device.size() + row->id.size() + row->name.size() + row->group.size() +
                      row->payload.size() + row->result.size() +
+                     (guard ? guard->condition.size() : 0) +
                      row->steps.size() * sizeof(storage::CommandStep));
-    page.commands.push_back(*row);
+    page.commands.push_back({*row, std::move(guard)});
   }
   return page;
 }

@@ -8,9 +8,12 @@
 
 #include "broker/api/query/page_budget.hpp"
 #include "broker/command/ledger.hpp"
+#include "broker/device/state_condition.hpp"
 #include "broker/http/target.hpp"
 
 namespace naru::broker {
+
+class LaneState;
 
 struct HistoryQuery {
   // Unset if the request has none of the parameters. It then gets the open commands and the newest
@@ -23,13 +26,17 @@ struct HistoryQuery {
   PageBudget budget;
 };
 
+struct ListedCommand : CommandRow {
+  std::optional<CommandGuard> guard;
+};
+
 struct HistoryPage {
-  std::vector<CommandRow> commands;
+  std::vector<ListedCommand> commands;
   Bytes next;  // Empty on the last page.
 };
 
 // A query without parameters continues at `piece`, which is the `next` of a page or empty.
 Result<HistoryQuery> parse_history_query(const Query& query, BytesView piece);
-HistoryPage history_page(const Ledger& ledger, BytesView device, const HistoryQuery& query);
+HistoryPage history_page(LaneState& lane, BytesView device, const HistoryQuery& query);
 
 }  // namespace naru::broker

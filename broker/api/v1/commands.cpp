@@ -16,18 +16,22 @@ namespace naru::broker {
 
 namespace {
 
-struct GuardedCommand : CommandRow {
-  std::optional<CommandGuard> guard;
+struct GuardedCommand : ListedCommand {
   QueuedReason reason;
 };
 using MaybeCommand = std::optional<GuardedCommand>;
 
-HttpResponse reply_with(const GuardedCommand& command, unsigned status = 200) {
+Json listed_command_json(const ListedCommand& command) {
   Json json = command_json(command);
   if (command.guard) json["guard"]["condition"] = command.guard->condition;
   if (command.guard && command.guard->max_age_s != 0)
     json["guard"]["max_age_s"] = command.guard->max_age_s;
   if (command.guard && command.guard->waits) json["guard"]["wait"] = true;
+  return json;
+}
+
+HttpResponse reply_with(const GuardedCommand& command, unsigned status = 200) {
+  Json json = listed_command_json(command);
   if (!command.reason.text.empty()) json["queued_reason"] = command.reason.text;
   return reply(json, status);
 }
@@ -40,7 +44,7 @@ Ledger& ledger_of(ShardCore& core, BytesView device) {
 MaybeCommand copy_command(ShardCore& core, BytesView device, BytesView id) {
   const CommandRow* const row = ledger_of(core, device).find(device, id);
   if (row == nullptr) return std::nullopt;
-  return GuardedCommand{*row, LaneGuards::find(core.lanes().lane(cluster::lane_of(device)), *row),
+  return GuardedCommand{{*row, LaneGuards::find(core.lanes().lane(cluster::lane_of(device)), *row)},
                         find_queued_reason(core, *row)};
 }
 
@@ -187,13 +191,13 @@ Answer list_commands(Call call) {
   const bool is_paged = query->limit.has_value();
   if (!is_paged) query->budget = piece.budget;
   Question<HistoryPage> question = [device, query = std::move(*query)](ShardCore& core) {
-    return history_page(ledger_of(core, device), device, query);
+    return history_page(core.lanes().lane(cluster::lane_of(device)), device, query);
   };
   auto asking = ask<HistoryPage>(call.control, call.control->shard_of(device), std::move(question));
   const HistoryPage page = co_await std::move(asking);
   Json body;
   Json& list = body["commands"] = Json::array();
-  for (const CommandRow& row : page.commands) list.push_back(command_json(row));
+  for (const ListedCommand& each : page.commands) list.push_back(listed_command_json(each));
   if (!is_paged) co_return reply_with_piece(piece, "commands", std::move(list), page.next);
   if (!page.next.empty()) body["next"] = page.next;
   co_return reply(body);
