@@ -79,6 +79,8 @@ class SinkCore {
   void on_buried(SinkPlace place, bool ok, Instant now);
   void on_committed(const std::vector<SinkPlace>& offsets, bool ok, Instant now);
   void on_trouble(BytesView why);  // The target goes on trying.
+  // A pending record was erased. The target is dropped with its copy, and the rest is read again.
+  void on_erased() { drop_target(); }
   // The target holds its records on purpose, until their batch is full. That is not a stall.
   void on_collecting(Instant now) { moved_at_ = now; }
   // Returns true if the target should not wait for fuller batches.
@@ -93,6 +95,7 @@ class SinkCore {
   const SinkCounters& counters() const { return counters_; }
   std::uint64_t lost_in_state() const { return counters_.lost - lost_before_; }
   SinkLag lag() const;
+  const std::map<LaneId, SinkFeed>& feeds() const { return feeds_; }
   RewindId rewind_of(const Read& read) const { return feeds_.at(read.lane).rewind(); }
 
  private:

@@ -80,6 +80,14 @@ SinkFeed::Row* SinkFeed::find(std::uint64_t offset) {
   return const_cast<Row*>(std::as_const(*this).find(offset));
 }
 
+std::vector<std::uint64_t> SinkFeed::pending() const {
+  std::vector<std::uint64_t> offsets;
+  for (std::uint64_t offset = done_; offset < next_; ++offset) {
+    if (find(offset)->parts_left != 0) offsets.push_back(offset);
+  }
+  return offsets;
+}
+
 bool SinkFeed::arrive(std::uint64_t offset) {
   Row* const row = find(offset);
   if (row == nullptr || row->parts_left == 0) return false;

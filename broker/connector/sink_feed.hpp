@@ -11,6 +11,7 @@
 
 #include <deque>
 #include <optional>
+#include <vector>
 
 #include "broker/stream/offset_gaps.hpp"
 #include "cluster/lanes/lane_id.hpp"
@@ -116,6 +117,8 @@ class SinkFeed {
   std::uint64_t parts() const { return parts_; }
   std::uint64_t bytes() const { return bytes_; }
   bool is_under_way(std::uint64_t offset) const { return find(offset) != nullptr; }
+  // Returns the offsets, ascending, of the records that the target has not answered in full.
+  std::vector<std::uint64_t> pending() const;
   // REQUIRES: is_under_way(offset).
   SinkParcel parcel_at(std::uint64_t offset) const {
     return rows_.at(static_cast<std::size_t>(offset - base_)).parcel;

@@ -35,6 +35,8 @@ class ErasureIndex final : public storage::RowFilter {
   // Returns null if the lane has had no erasure.
   std::shared_ptr<const LaneErasures> of_lane(cluster::LaneId lane) const;
 
+  // Rises with each erasure, once reads no longer return its records.
+  std::uint64_t serial() const { return serial_; }
   // Returns the newest serial number that waits for a scrub, or 0.
   std::uint64_t pending() const;
   // Ends the erasures up to that number. Fails, and does not, if the store still has a record that

@@ -362,9 +362,18 @@ void Node::serve_cluster(const Recovered& recovered) {
 
 Result<void> Node::start_pipeline() {
   auto step = bridges_.start(config_, store_, membership_.cluster != nullptr);
-  if (step)
-    step = sinks_.start(reloader_.effective(), membership_.reader_of(store_), store_.node.node,
-                        membership_.replication != nullptr);
+  SinkNode node{store_.node.node, membership_.replication != nullptr};
+  node.erasure_serial = [this] { return store_.erasures.index.serial(); };
+  if (membership_.cluster) {
+    node.is_member = [this](std::string_view id) {
+      for (MemberFacts& each : membership_.cluster->members()) {
+        std::erase(each.node, '-');  // A UUID, whose first half is the id of the member's store.
+        if (each.node.starts_with(id)) return true;
+      }
+      return false;
+    };
+  }
+  if (step) step = sinks_.start(reloader_.effective(), membership_.reader_of(store_), node);
   if (!step) return step;
   sources_.prepare(
       config_, store_.node.node, [this] { return clock_.store_now(); },
@@ -401,6 +410,17 @@ Result<void> Node::start_listeners() {
 
 namespace {
 
+// Returns true if the node was removed, or is drained and so can be removed while it is down.
+bool may_stop_for_good(const ClusterMembership& membership) {
+  if (!membership.cluster) return false;
+  return std::ranges::any_of(membership.cluster->members(), [&](const MemberFacts& each) {
+    if (each.state != "self") return false;
+    const LaneControl* const lanes = membership.lanes();
+    return each.details.is_removed ||
+           (each.lanes.empty() && lanes != nullptr && lanes->moving().draining);
+  });
+}
+
 // Asks a shard on its own thread. False as well when it does not answer within the limit.
 bool ask(Shard& shard, std::function<bool()> question) {
   if (!shard.is_running()) return true;
@@ -425,6 +445,7 @@ void Node::stop() {
   }
   bridges_.stop();
   sinks_.stop();
+  if (may_stop_for_good(membership_)) sinks_.finish_files();
   const bool is_clean = drain_shards();
   if (membership_.cluster) membership_.cluster->stop();
   if (threads_.committer) threads_.committer->stop();

@@ -71,21 +71,27 @@ void fit_to_service(SinkLink::Plan& plan, const ServiceTraits& traits) {
   if (traits.limits.one_per_key) plan.settings.turn_records = mixing_turn_records;
 }
 
+// Without replication, a member that returns continues its own files, to write each record once.
+OrphanParts::MayAdopt adoption_of(const SinkNode& node) {
+  if (!node.is_member) return {};
+  return [node](std::string_view writer) { return node.is_replicated || !node.is_member(writer); };
+}
+
 }  // namespace
 
-FileSettings file_settings(const SinkConfig& one, std::uint64_t node, bool is_replicated) {
+FileSettings file_settings(const SinkConfig& one, const SinkNode& node) {
   return {one.directory,
           one.partition,
-          name_of_writer(one, node),
+          name_of_writer(one, node.id),
           one.rotate_after,
           one.rotate_size,
           one.file_compression,
           make_format(one).value(),
-          is_replicated,
+          adoption_of(node),
           one.json_fields == PayloadFields::safe};
 }
 
-SinkLink::Plan plan_of(const SinkConfig& one, std::uint64_t node, bool is_replicated) {
+SinkLink::Plan plan_of(const SinkConfig& one, const SinkNode& node) {
   SinkLink::Plan plan{{one.name, one.from}, std::string{kind_of(one).name}, {},
                       settings_of(one),     SinkRecords{std::nullopt},      {}};
   if (!one.refusal.empty()) {
@@ -98,9 +104,9 @@ SinkLink::Plan plan_of(const SinkConfig& one, std::uint64_t node, bool is_replic
     case SinkKind::kafka:
       plan.target = one.brokers;
       plan.records = kafka_records(one);
-      plan.make_target = kafka_maker(one, node);
-      if (!is_replicated || !one.exactly_once) break;
-      plan.node = node;
+      plan.make_target = kafka_maker(one, node.id);
+      if (!node.is_replicated || !one.exactly_once) break;
+      plan.node = node.id;
       plan.make_former = [one = std::make_shared<SinkConfig>(one)](
                              io_context& context, SinkTargetOwner& owner, std::uint64_t former) {
         return kafka_maker(*one, former)(context, owner, {});
@@ -108,7 +114,7 @@ SinkLink::Plan plan_of(const SinkConfig& one, std::uint64_t node, bool is_replic
       break;
     case SinkKind::file:
       plan.target = one.directory;
-      plan.make_target = [settings = file_settings(one, node, is_replicated)](
+      plan.make_target = [settings = file_settings(one, node)](
                              io_context& context, SinkTargetOwner& owner, const SinkBatches&) {
         return std::make_unique<FileTarget>(context, owner, settings);
       };

@@ -7,7 +7,6 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "broker/app/pipeline/sink_plans.hpp"
 #include "broker/http/json_text.hpp"
 #include "broker/session/leader/lane_streams.hpp"
 #include "broker/session/shard_core.hpp"
@@ -71,22 +70,21 @@ bool continues_files(const SinkConfig& one, const SinkConfig& next) {
 
 }  // namespace
 
-Result<void> Sinks::start(const Config& config, const storage::KvStore& store, std::uint64_t node,
-                          bool is_replicated) {
+Result<void> Sinks::start(const Config& config, const storage::KvStore& store, SinkNode node) {
   const std::vector<std::string> faults = faults_of_sinks(config);
   if (!faults.empty()) return Error{Errc::invalid, faults.front()};
   const auto paused = storage::read_paused_sinks(store);
   if (!paused) return paused.error();
   paused_ = paused->names;
   store_ = &store;
-  node_ = node;
-  awaits_pauses_ = is_replicated_ = is_replicated;
+  node_ = std::move(node);
+  awaits_pauses_ = node_.is_replicated;
   apply(config.sinks);
   return {};
 }
 
 void Sinks::start_one(const SinkConfig& one) {
-  SinkLink::Plan plan = plan_of(one, node_, is_replicated_);
+  SinkLink::Plan plan = plan_of(one, node_);
   std::random_device device;
   const Rng rng{std::uint64_t{device()} << 32 | device()};
   const std::scoped_lock lock{paused_mutex_, running_mutex_};
@@ -110,8 +108,7 @@ std::vector<std::string> Sinks::apply(const std::vector<SinkConfig>& sinks) {
       return continues_files(each.config, next);
     };
     if (each.config.kind == SinkKind::file && std::ranges::none_of(sinks, continues)) {
-      const Bytes failure =
-          FileTarget::finish_left_parts(file_settings(each.config, node_, is_replicated_));
+      const Bytes failure = FileTarget::finish_left_parts(file_settings(each.config, node_));
       if (!failure.empty()) problems.push_back("sink " + each.config.name + ": " + failure);
     }
     const std::lock_guard lock{running_mutex_};
@@ -159,6 +156,19 @@ void Sinks::stop() {
   for (const Running& each : all) each.link->begin_stop();
   for (const Running& each : all) {
     if (!each.link->stop()) hung_.push_back(each.config.name);
+  }
+}
+
+void Sinks::finish_files() {
+  const std::lock_guard changing{change_mutex_};
+  for (const Running& each : running()) {
+    const SinkConfig& sink = each.config;
+    if (sink.kind != SinkKind::file || !sink.refusal.empty()) continue;
+    const Bytes failure = std::ranges::count(hung_, sink.name) != 0
+                              ? Bytes{"the target is hung"}
+                              : FileTarget::finish_left_parts(file_settings(sink, node_));
+    if (!failure.empty())
+      log(Severity::error, "sink_files_unfinished", {{"sink", sink.name}, {"why", failure}});
   }
 }
 
@@ -249,8 +259,8 @@ void Sinks::commit_claims(const SinkIdentity& sink, std::vector<SinkClaim> claim
                   keeping(sink, std::move(then)));
 }
 
-void Sinks::bury(const SinkIdentity& sink, const storage::StreamRow& row, const SinkCore::Bury& why,
-                 std::function<void(bool)> then) {
+void Sinks::bury(const SinkIdentity& sink, const storage::StreamRow& row, std::uint64_t read_at,
+                 const SinkCore::Bury& why, std::function<void(Burial)> then) {
   const bool is_homeless = why.refusal == Refusal::homeless;
   storage::StreamRow letter = row;
   letter.note = static_cast<std::uint8_t>(is_homeless ? StreamNote::no_topic : StreamNote::refused);
@@ -258,11 +268,14 @@ void Sinks::bury(const SinkIdentity& sink, const storage::StreamRow& row, const 
   letter.note_text = text_of(SinkNote{sink.name, sink.stream, split}) + ": " + why.text;
   const LaneId lane = why.place.lane;
   Shard* const edge = shards_[lane % shards_.size()].get();
-  edge->post([edge, lane, letter = std::move(letter),
+  edge->post([this, edge, lane, read_at, letter = std::move(letter),
               then = keeping(sink, std::move(then))](ShardCore& core) {
+    if (core.lanes().streams().is_erasing(lane) || erasure_serial() != read_at)
+      return then(Burial::outdated);
     const auto refused = std::make_shared<bool>(false);
-    const std::uint64_t request =
-        edge->expect_answer([refused, then](bool failed) { then(!failed && !*refused); });
+    const std::uint64_t request = edge->expect_answer([refused, then](bool failed) {
+      then(failed || *refused ? Burial::failed : Burial::stored);
+    });
     *refused = !core.lanes().streams().bury(lane, letter, request);
     if (*refused) edge->answer_now(request);
   });

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "broker/app/pipeline/sink_checks.hpp"
+#include "broker/app/pipeline/sink_plans.hpp"
 #include "broker/config/config.hpp"
 #include "broker/net/shard/shards.hpp"
 #include "broker/net/sink/sink_link.hpp"
@@ -23,13 +24,13 @@ class Sinks final : public SinkHost {
  public:
   Sinks(const Clock& clock, const Shards& shards) : clock_(clock), shards_(shards) {}
 
-  // node: its id in the store, which a new store has not.
-  Result<void> start(const Config& config, const storage::KvStore& store, std::uint64_t node,
-                     bool is_replicated);
+  Result<void> start(const Config& config, const storage::KvStore& store, SinkNode node);
   // Stops the sinks that are gone or have changed, and starts the new ones. Returns a sentence for
   // each sink that did not stop, and so was not replaced.
   std::vector<std::string> apply(const std::vector<SinkConfig>& sinks);
   void stop();  // At once, whatever the targets do.
+  // For a node that may never start again. REQUIRES: stop() has returned.
+  void finish_files();
   // When all else is saved: ends the process, if the thread of a sink is stuck in its target.
   void end();
   void wake();  // Something was committed.
@@ -41,14 +42,15 @@ class Sinks final : public SinkHost {
   // ---- SinkHost ----
   Instant now() const override { return clock_.now(); }
   const storage::KvStore& store() const override { return *store_; }
+  std::uint64_t erasure_serial() const override { return node_.erasure_serial(); }
   void look_at_lanes(const SinkIdentity& sink,
                      std::function<void(std::vector<SinkLane>)> then) override;
   void commit_offsets(const SinkIdentity& sink, std::vector<SinkPlace> offsets,
                       std::function<void(bool ok)> then) override;
   void commit_claims(const SinkIdentity& sink, std::vector<SinkClaim> claims,
                      std::function<void(bool ok)> then) override;
-  void bury(const SinkIdentity& sink, const storage::StreamRow& row, const SinkCore::Bury& why,
-            std::function<void(bool ok)> then) override;
+  void bury(const SinkIdentity& sink, const storage::StreamRow& row, std::uint64_t read_at,
+            const SinkCore::Bury& why, std::function<void(Burial)> then) override;
 
   // Applies the pauses among the cluster's records that have changed since the last call.
   void use_pauses(const storage::Definitions& records);
@@ -74,8 +76,7 @@ class Sinks final : public SinkHost {
   const Clock& clock_;
   const Shards& shards_;
   const storage::KvStore* store_ = nullptr;
-  std::uint64_t node_ = 0;
-  bool is_replicated_ = false;
+  SinkNode node_;
   std::mutex change_mutex_;  // Held while sinks start or stop. Guards the next two.
   bool is_stopped_ = false;
   std::vector<Bytes> hung_;  // Sinks whose threads were abandoned. They stay in running_.

@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 
+#include <algorithm>
 #include <utility>
 
 #include <boost/asio/executor_work_guard.hpp>
@@ -103,9 +104,9 @@ bool SinkLink::stop() {
 }
 
 void SinkLink::wake() {
-  if (awake_.exchange(true)) return;
+  if (shared_.is_awake.exchange(true)) return;
   asio::post(context_, [this] {
-    awake_ = false;
+    shared_.is_awake = false;
     core_.on_news();
     turn();
   });
@@ -122,7 +123,7 @@ void SinkLink::set_paused(bool paused) {
 
 void SinkLink::turn() {
   bool is_reading_ahead = false;
-  while (auto action = core_.next(host_.now())) {
+  while (auto action = next_action()) {
     const auto* const read = std::get_if<SinkCore::Read>(&*action);
     is_reading_ahead = read != nullptr && !read_ahead(read->lane);
     if (is_reading_ahead) break;
@@ -133,6 +134,33 @@ void SinkLink::turn() {
   keep_facts();
   arm_timer(is_reading_ahead ? host_.now() : core_.next_deadline());
   end_if_at_rest();
+}
+
+// Each commit wakes the sink, so the check follows an erasure at once, also while the sink is
+// paused. Only an affected target is dropped, because that repeats its other records.
+std::optional<SinkCore::Action> SinkLink::next_action() {
+  const std::uint64_t serial = host_.erasure_serial();
+  if (std::exchange(erasures_checked_, serial) != serial && holds_erased_record())
+    core_.on_erased();
+  return core_.next(host_.now());
+}
+
+bool SinkLink::holds_erased_record() const {
+  for (const auto& [lane, feed] : core_.feeds()) {
+    const std::vector<std::uint64_t> pending = feed.pending();
+    std::size_t stored = 0;
+    const auto count = [&](std::uint64_t offset, const storage::StreamRow&) {
+      if (std::ranges::binary_search(pending, offset)) ++stored;
+    };
+    for (std::uint64_t next = feed.done(); next < feed.next();) {
+      const auto reached = storage::scan_stream_step(
+          host_.store(), {lane, plan_.identity.stream, next}, feed.next(), count);
+      if (!reached) return true;
+      next = *reached;
+    }
+    if (stored != pending.size()) return true;
+  }
+  return false;
 }
 
 bool SinkLink::read_ahead(LaneId lane) {
@@ -213,6 +241,7 @@ void SinkLink::perform(SinkCore::Commit& commit) {
 
 void SinkLink::perform(const SinkCore::Bury& bury) {
   const SinkPlace place = bury.place;
+  const std::uint64_t read_at = host_.erasure_serial();
   const auto stored =
       host_.store().get(storage::Family::stream,
                         storage::stream_key(place.lane, plan_.identity.stream, place.offset));
@@ -221,13 +250,23 @@ void SinkLink::perform(const SinkCore::Bury& bury) {
   if (!stored || !*stored || !storage::decode_row(**stored, row)) {
     return core_.on_buried(place, stored.has_value(), host_.now());
   }
-  letters_.add(row.key, bury.text, host_.now());
-  host_.bury(plan_.identity, row, bury, [this, place](bool ok) {
-    asio::post(context_, [this, place, ok] {
-      core_.on_buried(place, ok, host_.now());
-      turn();
-    });
-  });
+  host_.bury(plan_.identity, row, read_at, bury,
+             [this, bury, key = row.key](SinkHost::Burial outcome) {
+               asio::post(context_, [this, bury, key, outcome] { on_burial(bury, key, outcome); });
+             });
+}
+
+void SinkLink::on_burial(const SinkCore::Bury& bury, BytesView key, SinkHost::Burial outcome) {
+  if (outcome != SinkHost::Burial::outdated) {
+    letters_.add(key, bury.text, host_.now());
+    core_.on_buried(bury.place, outcome == SinkHost::Burial::stored, host_.now());
+    return turn();
+  }
+  turn();  // This may drop the target, and the rejection with it.
+  const auto feed = core_.feeds().find(bury.place.lane);
+  if (feed == core_.feeds().end() || !feed->second.is_buried(bury.place.offset)) return;
+  perform(bury);
+  turn();
 }
 
 // ---- what others see ---------------------------------------------------------------------------

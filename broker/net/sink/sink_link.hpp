@@ -34,9 +34,17 @@ struct SinkIdentity {
 
 class SinkHost {
  public:
+  enum class Burial : std::uint8_t {
+    stored,
+    failed,
+    outdated,  // An erasure may cover the row. Read it again.
+  };
+
   virtual ~SinkHost() = default;
   virtual Instant now() const = 0;
   virtual const storage::KvStore& store() const = 0;
+  // Rises with each erasure, once store() no longer returns its records.
+  virtual std::uint64_t erasure_serial() const = 0;
   // `then` is called once, on a thread of the host's.
   virtual void look_at_lanes(const SinkIdentity& sink,
                              std::function<void(std::vector<SinkLane>)> then) = 0;
@@ -44,8 +52,9 @@ class SinkHost {
                               std::function<void(bool ok)> then) = 0;
   virtual void commit_claims(const SinkIdentity& sink, std::vector<SinkClaim> claims,
                              std::function<void(bool ok)> then) = 0;
-  virtual void bury(const SinkIdentity& sink, const storage::StreamRow& row,
-                    const SinkCore::Bury& why, std::function<void(bool ok)> then) = 0;
+  // `read_at` is erasure_serial() from before the row was read.
+  virtual void bury(const SinkIdentity& sink, const storage::StreamRow& row, std::uint64_t read_at,
+                    const SinkCore::Bury& why, std::function<void(Burial)> then) = 0;
 };
 
 class SinkLink final : public SinkTargetOwner {
@@ -92,6 +101,9 @@ class SinkLink final : public SinkTargetOwner {
   void make_fence(Rng rng);
   void beat();
   void turn();
+  std::optional<SinkCore::Action> next_action();
+  // Returns true if the store lacks a record that the target still holds, or cannot be read.
+  bool holds_erased_record() const;
   // Returns false if the lane cannot be read yet. The core then repeats its Read.
   bool read_ahead(LaneId lane);
   void perform(SinkCore::Look);
@@ -100,6 +112,7 @@ class SinkLink final : public SinkTargetOwner {
   void perform(const SinkCore::Read& read);
   void perform(SinkCore::Commit& commit);
   void perform(const SinkCore::Bury& bury);
+  void on_burial(const SinkCore::Bury& bury, BytesView key, SinkHost::Burial outcome);
   void pass_samples(const SinkLane& lane);
   void tell_state();
   void keep_facts();
@@ -120,10 +133,11 @@ class SinkLink final : public SinkTargetOwner {
     SinkCore::State state = SinkCore::State::connecting;
     std::uint64_t lost = 0;
   } logged_;
-  std::atomic<bool> awake_{false};  // It has been told that there is news.
-  std::atomic<Instant> beat_{};     // When its thread was last free.
+  std::uint64_t erasures_checked_ = 0;  // The host's erasure_serial() at the last check.
+  std::atomic<Instant> beat_{};         // When its thread was last free.
   struct Shared {
-    mutable std::mutex mutex;
+    std::atomic<bool> is_awake{false};  // It has been told that there is news.
+    mutable std::mutex mutex;           // Guards the rest.
     SinkFacts facts;
     Instant state_since{};
   } shared_;

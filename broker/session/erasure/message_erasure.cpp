@@ -49,6 +49,7 @@ std::vector<LaneId> erase_stream_records(LaneShard& lanes, const storage::Erasur
       if (found != late.end() && lane.lane() == cluster::lane_of(scope.device))
         record.streams.back().offsets = found->offsets;
     }
+    lanes.streams().on_erasure(lane);
     unit.add(lane, std::move(record));
     led.push_back(lane.lane());
   });

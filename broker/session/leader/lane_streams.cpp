@@ -285,6 +285,14 @@ bool LaneStreams::put_claims(BytesView stream, BytesView sink, const std::vector
   return units.submit(request, true);
 }
 
+bool LaneStreams::is_erasing(LaneId lane) const {
+  if (!context_.decides(lane)) return false;
+  const cluster::LaneLog& log = context_.led(lane).log();
+  const cluster::LanePosition erasure = last_erasure_[lane];
+  return erasure.term == log.term() && log.applied() < erasure.index &&
+         erasure.index <= log.reserved();
+}
+
 bool LaneStreams::bury(LaneId lane_id, StreamRow row, std::uint64_t request) {
   const MessageRef message = row.message ? Message::decode(*row.message) : nullptr;
   // A record that is there already, where the others behind it would wait for room.

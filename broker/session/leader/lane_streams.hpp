@@ -61,6 +61,11 @@ class LaneStreams {
                    std::uint64_t request);
   // A record of that lane becomes a dead letter under its own key. False: there is no room.
   bool bury(LaneId lane, storage::StreamRow row, std::uint64_t request);
+  // Call when the lane's next record is an erasure.
+  void on_erasure(const LaneState& lane) { last_erasure_[lane.lane()] = lane.log().next(); }
+  // Returns true while an erasure is not committed. It covers no record that is appended meanwhile,
+  // so a stored record must not be copied.
+  bool is_erasing(LaneId lane) const;
 
  private:
   // Where it lies what another node has sent: it comes again where the link broke before that node
@@ -78,6 +83,7 @@ class LaneStreams {
   LaneOrigins& origins_;
   LanePaces paces_;
   Arrivals arrived_{arrived_most};
+  LaneLocal<cluster::LanePosition> last_erasure_{context_.leading};
   TextMap<std::uint32_t> names_;  // Of stream and rule.
 };
 

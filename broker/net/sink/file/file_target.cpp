@@ -87,8 +87,9 @@ struct FileTarget::Part {
 FileTarget::FileTarget(boost::asio::io_context& context, SinkTargetOwner& owner,
                        FileSettings settings)
     : FileTarget(context, &owner, std::move(settings)) {
-  if (settings_.adopts_orphans) {
-    orphans_.emplace(settings_.directory, settings_.stem, settings_.rotate_after);
+  if (settings_.may_adopt) {
+    orphans_.emplace(settings_.directory, settings_.stem, settings_.rotate_after,
+                     settings_.may_adopt);
   }
   is_ready_ = failure_.empty();
   arm(Duration{0});

@@ -41,8 +41,8 @@ struct FileSettings {
   std::uint64_t rotate_size = 0;
   FileCompression compression = FileCompression::none;
   SinkFormat format = {};
-  bool adopts_orphans = false;  // See OrphanParts.
-  bool screens_fields = false;  // See OddFields.
+  OrphanParts::MayAdopt may_adopt{};  // Empty: no file of another node is finished.
+  bool screens_fields = false;        // See OddFields.
 };
 
 class FileTarget final : public SinkTarget {

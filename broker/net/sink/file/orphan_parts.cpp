@@ -11,17 +11,20 @@ constexpr Seconds orphan_grace{10};           // For a running writer to commit 
 
 }  // namespace
 
-OrphanParts::OrphanParts(std::filesystem::path directory, std::string stem, Millis rotate_after)
+OrphanParts::OrphanParts(std::filesystem::path directory, std::string stem, Millis rotate_after,
+                         MayAdopt may_adopt)
     : directory_(std::move(directory)),
       stem_(std::move(stem)),
-      idle_time_(rotate_after + orphan_grace) {}
+      idle_time_(rotate_after + orphan_grace),
+      may_adopt_(std::move(may_adopt)) {}
 
 // A name is .SINK@STREAM-NODE-TIME-NUMBER.FORMAT.part, and all node ids have one length.
 bool OrphanParts::is_foreign_part(const std::string& name) const {
   const std::string own = "." + stem_ + "-";
   const std::size_t id_at = stem_.rfind('-') + 2;
   return name.ends_with(".part") && !name.starts_with(own) &&
-         name.starts_with(own.substr(0, id_at)) && name.find('-', id_at) == own.size() - 1;
+         name.starts_with(own.substr(0, id_at)) && name.find('-', id_at) == own.size() - 1 &&
+         may_adopt_(std::string_view{name}.substr(id_at, own.size() - 1 - id_at));
 }
 
 void OrphanParts::scan() {
