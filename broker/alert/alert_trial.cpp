@@ -12,7 +12,7 @@ void AlertTrial::add(BytesView device, const Report& report, WallMillis received
   const WallMillis newest = newest_time(state.reported.leaves(), received_at);
   for (std::size_t i = 0; i < report.samples.size(); ++i) {
     const Report::Sample& sample = report.samples[i];
-    const WallMillis at = sample.note.time != 0 ? sample.note.time : received_at;
+    const WallMillis at = sample.measured_at() != 0 ? sample.measured_at() : received_at;
     std::optional<DeviceState> before;
     if (state.bytes() + sample.bytes > state_bytes_max) before = state;
     if (!state.merge(sample.update, at, StateSection::Order::wins_ties)) continue;

@@ -79,7 +79,8 @@ bool DeviceWatch::is_repeat(std::uint64_t definition, const SampleNote& sample) 
 bool DeviceWatch::counts_sample(const Report& batch, std::size_t index, bool is_known_time) const {
   if (index + 1 == batch.samples.size()) return true;
   if (event_bytes > batch_event_bytes_max) return false;
-  return !is_known_time || batch.samples[index].note.time != batch.samples[index + 1].note.time;
+  return !is_known_time ||
+         batch.samples[index].measured_at() != batch.samples[index + 1].measured_at();
 }
 
 }  // namespace naru::broker

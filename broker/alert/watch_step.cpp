@@ -6,7 +6,7 @@
 
 #include "broker/alert/open_trip.hpp"
 #include "broker/json/json_object_writer.hpp"
-#include "broker/rules/report_note.hpp"
+#include "broker/rules/evidence.hpp"
 
 namespace naru::broker {
 namespace {
@@ -136,7 +136,7 @@ WallMillis WatchStep::select(const CompiledDefinition& definition) {
   WallMillis newest = 0;
   const auto note_time = [&](WallMillis at) {
     // A later time was stored before the clock was set back.
-    if (at <= context_.wall + ReportNote::clock_tolerance) newest = std::max(newest, at);
+    if (at <= context_.wall + clock_tolerance) newest = std::max(newest, at);
   };
   if (definition.reads_position) note_time(reading_.position_at());
   for (const std::size_t input : definition.inputs) {

@@ -32,16 +32,15 @@ std::vector<std::string> records_of(const Rule::Outcome& outcome, storage::Messa
 Result<void> try_report(const Rule::Outcome& outcome, const storage::MessageView& message,
                         RuleVerdict& verdict) {
   const BytesView payload = outcome.payload ? BytesView{*outcome.payload} : message.payload;
-  const ReportNote note = ReportNote::parse(outcome.note_text);
-  const Result<Report> report = Report::parse(payload, note);
+  const Result<Report> report = Report::parse(payload, outcome.head);
   if (!report) return report.error();
   DeviceState state;
   for (const Report::Sample& each : report->samples) {
-    const WallMillis at = each.note.time != 0 ? each.note.time : message.stamp.received_at;
+    const WallMillis at = each.measured_at() != 0 ? each.measured_at() : message.stamp.received_at;
     state.merge(each.update, at, StateSection::Order::wins_ties);
     if (state.is_too_large()) return Error{Errc::no_space, "the state would exceed 32 KiB"};
   }
-  if (note.is_batch) {
+  if (outcome.head.kind == ReportHead::Kind::batch) {
     for (const BatchSample& each : decode_batch(payload)) verdict.records.emplace_back(each.json);
   } else {
     verdict.records.emplace_back(payload);

@@ -84,7 +84,7 @@ bool DeviceState::merge(const StateUpdate& update, WallMillis at, StateSection::
     if (fix && !(earlier_fix && earlier_fix->is_better_than(*fix))) earlier_fix = std::move(fix);
   }
   for (const Bytes& path : update.left_out) reported.distrust(path, at);
-  bool is_reported = reported.merge(update.reported, at, order);
+  bool is_reported = reported.merge(update.reported, at, order, update.evidence);
   for (const StateLeaf& leaf : update.reported) {
     if (is_missing_coordinate(leaf)) reported.distrust(leaf.path, at);
   }

@@ -16,6 +16,7 @@ struct StateUpdate {
   std::optional<std::uint64_t> version;  // The document must have it; 0 if it must not exist.
   std::vector<Bytes> empty_objects{};    // See flatten_patch().
   std::vector<Bytes> left_out{};  // Paths that were reported, and whose values cannot be merged.
+  Evidence evidence{};            // Of the reported values.
 };
 
 // Parses {"reported": ..., "desired": ..., "version": N, "client_token": "..."}.

@@ -6,7 +6,7 @@
 #include <cmath>
 #include <tuple>
 
-#include "broker/rules/report_note.hpp"
+#include "broker/rules/report_head.hpp"
 #include "broker/text/ascii_case.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/tables/schema.hpp"

@@ -2,6 +2,7 @@
 #include "broker/device/report.hpp"
 
 #include <algorithm>
+#include <set>
 
 #include "broker/json/device_json.hpp"
 
@@ -44,8 +45,9 @@ struct SoundValues {
 };
 
 Result<void> add_sample(Report& report, const BatchSample& source) {
-  Report::Sample& sample = report.samples.emplace_back(Report::Sample{source.note, {}});
+  Report::Sample& sample = report.samples.emplace_back();
   StateUpdate& update = sample.update;
+  update.evidence = source.evidence;
   auto leaves = flatten_patch({JsonSpan::Kind::object, source.json}, false, &update.empty_objects);
   if (leaves) {
     update.reported = std::move(*leaves);
@@ -66,16 +68,17 @@ Result<void> add_sample(Report& report, const BatchSample& source) {
 
 }  // namespace
 
-Result<Report> Report::parse(BytesView payload, const ReportNote& note) {
+Result<Report> Report::parse(BytesView payload, const ReportHead& head) {
   std::vector<BatchSample> sources;
   Result<Bytes> repaired;
-  if (note.is_batch) {
+  if (head.kind == ReportHead::Kind::batch) {
     sources = decode_batch(payload);
+    for (BatchSample& each : sources) each.evidence = each.evidence.within(head.evidence);
   } else {
     const JsonPath whole;
     JsonSpan found;
     if (!scan_device_json(payload, {&whole, 1}, {&found, 1}, repaired)) return repaired.error();
-    if (found.kind == JsonSpan::Kind::object) sources.push_back({note, found.raw});
+    if (found.kind == JsonSpan::Kind::object) sources.push_back({head.evidence, found.raw});
   }
   if (sources.empty()) return Error{Errc::invalid, "the payload is not a JSON object"};
   Report report;
@@ -90,6 +93,25 @@ Result<Report> Report::parse(BytesView payload, const ReportNote& note) {
 bool Report::has_values() const {
   return std::ranges::any_of(samples,
                              [](const Sample& each) { return !each.update.reported.empty(); });
+}
+
+bool Report::keep_affordable(const StateSection& reported) {
+  constexpr std::size_t value_bytes_min = 3, values_max = state_bytes_max / value_bytes_min;
+  if (samples.size() * values_max <= sample_values_max) return false;
+  std::set<BytesView> added;
+  for (const Sample& sample : samples) {
+    for (const StateLeaf& leaf : sample.update.reported) {
+      if (!reported.has(leaf.path)) added.insert(leaf.path);
+    }
+  }
+  const std::size_t values = std::min(reported.leaves().size() + added.size(), values_max);
+  if (samples.size() * values <= sample_values_max) return false;
+  const auto kept = samples.end() - static_cast<std::ptrdiff_t>(sample_values_max / values);
+  for (auto each = samples.begin(); each != kept; ++each) bytes -= each->bytes;
+  samples.erase(samples.begin(), kept);
+  fault = "a state of " + std::to_string(values) + " values takes only the newest " +
+          std::to_string(samples.size()) + " samples of a batch";
+  return true;
 }
 
 void Report::keep_known(const StateSection& reported) {

@@ -5,7 +5,7 @@
 #include <array>
 
 #include "broker/device/path_text.hpp"
-#include "broker/rules/report_note.hpp"
+#include "broker/rules/evidence.hpp"
 
 namespace naru::broker {
 namespace {
@@ -54,8 +54,7 @@ struct Freshness {
       return " is not known: a later report was not merged, its report was resent, or the device's "
              "clock is wrong";
     }
-    if (at > now + ReportNote::clock_tolerance)
-      return " is not known: its time is ahead of this node's clock";
+    if (at > now + clock_tolerance) return " is not known: its time is ahead of this node's clock";
     if (at < connected_at) return " was measured before the device last connected";
     const WallMillis age = now - std::min(now, at);
     if (max_age_s == 0 || age <= max_age_s * 1000) return {};
@@ -107,7 +106,7 @@ Bytes StateCondition::check_values(const StateSection& reported, WallMillis now,
   const auto fix = find_current_fix(reported.leaves(), context.last_fix_row);
   if (!fix) return "the position is not known: the device has no fix";
   for (const StateLeaf* const leaf : {fix->latitude, fix->longitude}) {
-    const Bytes fault = freshness.check(leaf->at, leaf->is_unfit);
+    const Bytes fault = freshness.check(leaf->at, !leaf->is_fit);
     if (!fault.empty()) return "the position" + fault;
   }
   return {};

@@ -8,7 +8,6 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/json/exact_json.hpp"
-#include "broker/rules/report_note.hpp"
 
 namespace naru::broker {
 namespace {
@@ -141,10 +140,11 @@ bool StateSection::note_removal(const Bytes& path, WallMillis at) {
 }
 
 bool StateSection::is_in_future(WallMillis at) const {
-  return now_ != 0 && at > now_ + ReportNote::clock_tolerance;
+  return now_ != 0 && at > now_ + clock_tolerance;
 }
 
-bool StateSection::apply(const StateLeaf& change, WallMillis at, Order order) {
+bool StateSection::apply(const StateLeaf& change, WallMillis at, Order order,
+                         const Evidence& evidence) {
   const Range range = overlapping(change.path);
   const auto first = leaves_.begin() + static_cast<std::ptrdiff_t>(range.first);
   const auto last = leaves_.begin() + static_cast<std::ptrdiff_t>(range.last);
@@ -168,8 +168,8 @@ bool StateSection::apply(const StateLeaf& change, WallMillis at, Order order) {
       std::ranges::any_of(removals_, blocks)) {
     // Times this close may come from two clocks, or be rounded, so the later arrival may be newer.
     for (auto each = first; each != last && order == Order::wins_ties; ++each) {
-      const bool is_close = each->at <= at + ReportNote::clock_tolerance;
-      each->is_unfit = each->is_unfit || (is_close && each->value != change.value);
+      const bool is_close = each->at <= at + clock_tolerance;
+      if (is_close && each->value != change.value) each->is_fit = false;
     }
     return false;
   }
@@ -178,7 +178,7 @@ bool StateSection::apply(const StateLeaf& change, WallMillis at, Order order) {
   }
   const bool is_late =
       order != Order::always_wins && at < unfit_before_ && !is_in_future(unfit_before_);
-  StateLeaf merged{change.path, change.value, at, change.is_unfit || is_late};
+  StateLeaf merged{change.path, change.value, at, is_fit(evidence) && !is_late};
   if (last - first == 1) {
     *first = std::move(merged);
   } else {
@@ -189,7 +189,8 @@ bool StateSection::apply(const StateLeaf& change, WallMillis at, Order order) {
 
 // Each insertion into leaves_ moves the leaves after it. So the leaves wait in a tree, and leaves_
 // holds only those that the current change overlaps.
-bool StateSection::merge_wide(const StateLeaves& patch, WallMillis at, Order order) {
+bool StateSection::merge_wide(const StateLeaves& patch, WallMillis at, Order order,
+                              const Evidence& evidence) {
   std::map<BytesView, const StateLeaf*> last_change;  // Of a repeated name, the last counts.
   for (const StateLeaf& change : patch) last_change[change.path] = &change;
   std::map<Bytes, StateLeaf> waiting;
@@ -208,18 +209,20 @@ bool StateSection::merge_wide(const StateLeaves& patch, WallMillis at, Order ord
       leaves_.push_back(std::move(each->second));
       each = waiting.erase(each);
     }
-    is_changed = apply(change, at, order) || is_changed;
+    is_changed = apply(change, at, order, evidence) || is_changed;
     put_back();
   }
   for (auto& [path, leaf] : waiting) leaves_.push_back(std::move(leaf));
   return is_changed;
 }
 
-bool StateSection::merge(const StateLeaves& patch, WallMillis at, Order order) {
+bool StateSection::merge(const StateLeaves& patch, WallMillis at, Order order,
+                         const Evidence& evidence) {
   constexpr std::size_t narrow_leaves_max = 256;
-  if (patch.size() > narrow_leaves_max) return merge_wide(patch, at, order);
+  if (patch.size() > narrow_leaves_max) return merge_wide(patch, at, order, evidence);
   bool is_changed = false;
-  for (const StateLeaf& change : patch) is_changed = apply(change, at, order) || is_changed;
+  for (const StateLeaf& change : patch)
+    is_changed = apply(change, at, order, evidence) || is_changed;
   return is_changed;
 }
 
@@ -260,12 +263,12 @@ std::optional<WallMillis> StateSection::time_of(const JsonPath& path) const {
 }
 
 bool StateSection::is_unfit(const JsonPath& path) const {
-  return std::ranges::any_of(leaves_of(path), &StateLeaf::is_unfit);
+  return !std::ranges::all_of(leaves_of(path), &StateLeaf::is_fit);
 }
 
 void StateSection::note_unmerged(WallMillis at, bool is_own_time) {
   unfit_before_ = is_in_future(unfit_before_) ? at : std::max(unfit_before_, at);
-  for (StateLeaf& leaf : leaves_) leaf.is_unfit = leaf.is_unfit || !is_own_time || leaf.at <= at;
+  for (StateLeaf& leaf : leaves_) leaf.is_fit = leaf.is_fit && is_own_time && leaf.at > at;
 }
 
 bool StateSection::note_object(BytesView path, WallMillis at) {
@@ -273,14 +276,14 @@ bool StateSection::note_object(BytesView path, WallMillis at) {
       leaves_, path, {}, [](const StateLeaf& each) { return BytesView{each.path}; });
   if (after == leaves_.begin()) return false;
   StateLeaf& leaf = *std::prev(after);
-  return path.starts_with(leaf.path) && leaf.at <= at && !std::exchange(leaf.is_unfit, true);
+  return path.starts_with(leaf.path) && leaf.at <= at && std::exchange(leaf.is_fit, false);
 }
 
 void StateSection::distrust(BytesView path, WallMillis at) {
   const Range range = overlapping(path);
   if (range.first != range.last) unfit_before_ = std::max(unfit_before_, at);
   for (StateLeaf& leaf : std::span{leaves_}.subspan(range.first, range.last - range.first))
-    leaf.is_unfit = leaf.is_unfit || leaf.at <= at;
+    leaf.is_fit = leaf.is_fit && leaf.at > at;
 }
 
 bool StateSection::has(BytesView path) const {
@@ -288,10 +291,16 @@ bool StateSection::has(BytesView path) const {
   return range.first != range.last && leaves_[range.first].path == path;
 }
 
+bool StateSection::has_newer(BytesView path, WallMillis at) const {
+  const Range range = overlapping(path);
+  return std::ranges::any_of(std::span{leaves_}.subspan(range.first, range.last - range.first),
+                             [at](const StateLeaf& leaf) { return leaf.at > at; });
+}
+
 UnfitValues StateSection::unfit() const {
   UnfitValues values{{}, unfit_before_};
   for (const StateLeaf& leaf : leaves_) {
-    if (leaf.is_unfit) values.paths.push_back(leaf.path);
+    if (!leaf.is_fit) values.paths.push_back(leaf.path);
   }
   return values;
 }
@@ -299,7 +308,7 @@ UnfitValues StateSection::unfit() const {
 void StateSection::set_unfit(const UnfitValues& values) {
   unfit_before_ = values.before;
   for (StateLeaf& leaf : leaves_)
-    leaf.is_unfit = std::ranges::binary_search(values.paths, leaf.path);
+    leaf.is_fit = !std::ranges::binary_search(values.paths, leaf.path);
 }
 
 }  // namespace naru::broker

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "broker/json/json_scan.hpp"
+#include "broker/rules/evidence.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/base/result.hpp"
 
@@ -27,7 +28,9 @@ struct StateLeaf {
   Bytes path;   // The names from the top, each followed by a zero byte.
   Bytes value;  // JSON. In a patch, an empty string removes the path and all below it.
   WallMillis at = 0;
-  bool is_unfit = false;  // Set if no guard may rely on the value. Stored in UnfitValues.
+  // Set by a merge with fit evidence, and cleared when a later report may have replaced the value.
+  // A guard relies only on such values. UnfitValues stores the paths of the others.
+  bool is_fit = false;
 
   template <class Archive>
   void fields(Archive& a) {
@@ -66,7 +69,7 @@ class StateSection {
     loses_ties,
   };
   // Returns false if the patch has changed nothing, not even a time.
-  bool merge(const StateLeaves& patch, WallMillis at, Order order);
+  bool merge(const StateLeaves& patch, WallMillis at, Order order, const Evidence& evidence = {});
 
   // States the present time, unless a later one was stated. A stored time far beyond it comes from
   // a clock that was wrong or has been set back, and then keeps no newer value out.
@@ -90,7 +93,10 @@ class StateSection {
   // Makes the values at, below or around the path unfit, unless they are newer.
   void distrust(BytesView path, WallMillis at);
   bool has(BytesView path) const;
+  // Returns true if a value at, below or around the path is newer than `at`.
+  bool has_newer(BytesView path, WallMillis at) const;
   UnfitValues unfit() const;
+  // Call after decoding. The values that are not listed were fit when the section was stored.
   void set_unfit(const UnfitValues& values);
 
   template <class Archive>
@@ -106,8 +112,8 @@ class StateSection {
   // where the path belongs.
   Range overlapping(BytesView path) const;
   std::span<const StateLeaf> leaves_of(const JsonPath& path) const;
-  bool merge_wide(const StateLeaves& patch, WallMillis at, Order order);
-  bool apply(const StateLeaf& change, WallMillis at, Order order);
+  bool merge_wide(const StateLeaves& patch, WallMillis at, Order order, const Evidence& evidence);
+  bool apply(const StateLeaf& change, WallMillis at, Order order, const Evidence& evidence);
   // Returns false if this removal, or a newer one, is known.
   bool note_removal(const Bytes& path, WallMillis at);
 

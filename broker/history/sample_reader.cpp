@@ -51,7 +51,9 @@ WallMillis time_in_field(const StateLeaves& values, BytesView name, const LocalT
   const double time =
       unix_millis_of(value_of({kind_of_json(leaf->value[0]), leaf->value}, texts), local)
           .value_or(0);
-  return time < year_2000 ? 0 : ReportNote::of_time(time, static_cast<WallMillis>(local.near)).time;
+  return time < year_2000
+             ? 0
+             : Evidence::of_stated_time(time, static_cast<WallMillis>(local.near)).measured_at;
 }
 
 WallMillis guess_time(const StateLeaves& values, WallMillis received_at) {
@@ -118,11 +120,10 @@ bool SampleReader::replay(const StateRule& state, BytesView key,
   const Rule::Outcome outcome = state.rule.judge(message, state.table.get());
   if (!outcome.is_taken || is_dead(outcome.note) || outcome.key != key) return false;
   Result<Report> report =
-      Report::parse(outcome.payload ? BytesView{*outcome.payload} : message.payload,
-                    ReportNote::parse(outcome.note_text));
+      Report::parse(outcome.payload ? BytesView{*outcome.payload} : message.payload, outcome.head);
   if (!report) return false;
   for (Report::Sample& each : report->samples)
-    samples.push_back({each.note.time, std::move(each.update.reported)});
+    samples.push_back({each.measured_at(), std::move(each.update.reported)});
   return true;
 }
 
@@ -150,7 +151,8 @@ TimedSample SampleReader::read_part(const Writer* writer, const storage::Message
     if (!report.has_time() || (sample.at != 0 && !rule.elements)) continue;
     WallMillis time = time_in_field(sample.values, "measured_at", scope.local_time());
     if (time == 0)
-      time = ReportNote::of_time(report.time_of(scope).value_or(0), part.stamp.received_at).time;
+      time = Evidence::of_stated_time(report.time_of(scope).value_or(0), part.stamp.received_at)
+                 .measured_at;
     if (time != 0) sample.at = time;
   }
   return sample;

@@ -6,7 +6,7 @@
 
 #include "broker/auth/digest.hpp"
 #include "broker/json/json_object_writer.hpp"
-#include "broker/rules/report_note.hpp"
+#include "broker/rules/evidence.hpp"
 #include "broker/rules/time_text.hpp"
 #include "storage/base/byte_reader.hpp"
 
@@ -155,10 +155,9 @@ ChirpstackEvent parse_chirpstack_event(const ChirpstackTopic& topic, BytesView p
   event.is_from_device = topic.event == "up" || topic.event == "join" || topic.event == "status" ||
                          (topic.event == "ack" && fields.is_true(acknowledged));
   const std::int64_t stated = parse_time_text(fields.text(event_time)).value_or(0);
-  const ReportNote note = stated > 0 ? ReportNote::of_time(static_cast<double>(stated), received_at)
-                                     : ReportNote{received_at};
-  event.at = note.time;
-  event.is_ahead = note.is_ahead;
+  event.evidence = stated > 0 ? Evidence::of_stated_time(static_cast<double>(stated), received_at)
+                              : Evidence::of_arrival();
+  event.at = stated > 0 ? event.evidence.measured_at : received_at;
   if (!fields.is_json()) return event;
   if (topic.event == "up" && fields[object].kind == JsonSpan::Kind::object) {
     event.decoded = as_reported(fields[object].raw);

@@ -24,7 +24,7 @@ struct ChirpstackEvent {
   std::uint64_t key = 0;
   bool is_from_device = false;  // Set if a frame of the device has caused the event.
   WallMillis at = 0;
-  bool is_ahead = false;      // Set if the stated time was far in the future.
+  Evidence evidence{};        // As if the event had come live.
   bool is_undecoded = false;  // Set for an uplink with data but without values for the state.
   StateUpdate decoded;        // The values of the device profile's codec.
   StateUpdate link;           // The values under "lorawan".

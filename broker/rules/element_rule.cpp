@@ -6,7 +6,7 @@
 #include <set>
 
 #include "broker/rules/expansion.hpp"
-#include "broker/rules/report_note.hpp"
+#include "broker/rules/report_head.hpp"
 
 namespace naru::broker {
 
@@ -54,9 +54,10 @@ class SampleList {
                              [](const Sample& each) { return each.time.value_or(0); });
     std::vector<BatchSample> batch;
     for (const Sample& each : samples_) {
-      ReportNote note = each.time ? ReportNote::of_time(*each.time, arrival) : ReportNote{};
-      note.is_untimed = note.is_untimed || is_doubtful;
-      batch.push_back({note, each.json});
+      Evidence evidence =
+          each.time ? Evidence::of_stated_time(*each.time, arrival) : Evidence::of_arrival();
+      if (is_doubtful) evidence.source = TimeSource::unknown;
+      batch.push_back({evidence, each.json});
     }
     return batch;
   }
@@ -122,6 +123,7 @@ Result<ElementRule::Made> ElementRule::apply(BytesView envelope, const Scope& ou
   std::vector<JsonSpan> found(fields.paths().size());
   storage::MessageView message = outer.message;
   const BytesView array = each_part(envelope, split, [&](const Bytes& part, BytesView element) {
+    ++findings.elements;
     Texts texts;
     message.payload = part;
     Scope scope{message, found, texts, outer.table};
@@ -153,7 +155,7 @@ Result<ElementRule::Made> ElementRule::apply(BytesView envelope, const Scope& ou
         samples.in_time_order(message.stamp.received_at, made.is_incomplete);
     made.payload = encode_batch(batch);
     if (!is_json(made.payload)) return Error{Errc::invalid, "a sample nests too deeply"};
-    made.oldest = batch.front().note.time;
+    made.oldest = batch.front().evidence.measured_at;
   } else if (select.empty()) {
     made.payload = envelope;
     made.payload.replace(static_cast<std::size_t>(array.data() - envelope.data()), array.size(),

@@ -1,7 +1,8 @@
 // broker/rules/expression.hpp
 //
 // Expression computes a value from a message: `speed > 80 and topic[0] = 'vehicles'`. What it may
-// name is in deploy/guide/rules.md, what null means in value.hpp, its functions in functions.hpp.
+// name is in deploy/guide/expressions.md, what null means in value.hpp, its functions in
+// functions.hpp.
 //
 // Sans-IO. Made once from text (expression_parser.hpp) and never changed; any thread may evaluate
 // it. It allocates only where it makes new text.

@@ -2,7 +2,7 @@
 #include "broker/rules/report_fields.hpp"
 
 #include "broker/rules/expression_parser.hpp"
-#include "broker/rules/report_note.hpp"
+#include "broker/rules/report_head.hpp"
 #include "broker/rules/unix_time.hpp"
 
 namespace naru::broker {
@@ -28,7 +28,7 @@ std::optional<double> ReportFields::time_of(Scope& scope) const {
   if (scope.fault || value.is_null()) return std::nullopt;
   const std::optional<double> millis = unix_millis_of(value, scope.local_time());
   if (!millis) scope.fail("time is not a Unix or ISO 8601 time");
-  if (millis > static_cast<double>(scope.message.stamp.received_at + ReportNote::clock_tolerance) &&
+  if (millis > static_cast<double>(scope.message.stamp.received_at + clock_tolerance) &&
       scope.odd_field.empty())
     scope.odd_field = "the time is in the future; check the clock and time_zone";
   return millis;

@@ -6,7 +6,6 @@
 
 #include "broker/json/device_json.hpp"
 #include "broker/rules/expansion.hpp"
-#include "broker/rules/report_note.hpp"
 
 namespace naru::broker {
 
@@ -30,12 +29,11 @@ bool starts_like_object(BytesView payload) {
 
 }  // namespace
 
-// The note carries the time.
 Rule::Outcome Rule::make_state(const MessageView& message, Scope& scope, Outcome outcome) const {
   const std::optional<double> millis = report.time_of(scope);
   if (scope.fault) return dead(message, StreamNote::wrong_type, *scope.fault);
-  if (!millis) return outcome;
-  outcome.note_text = ReportNote::of_time(*millis, message.stamp.received_at).text(name);
+  outcome.head.evidence = millis ? Evidence::of_stated_time(*millis, message.stamp.received_at)
+                                 : Evidence::of_arrival();
   return outcome;
 }
 
@@ -76,6 +74,13 @@ Result<void> Rule::read(DecodedPayload& decoded, std::span<JsonSpan> found) cons
 Rule::Outcome Rule::judge(const MessageView& message, const LookupTable* table) const {
   if (is_out_at_first(message)) return not_taken(Omission::filtered);
   DecodedPayload decoded{message};
+  Outcome outcome = judge_payload(decoded, table);
+  outcome.findings.decoded_bytes = decoded.decoded_bytes();
+  return outcome;
+}
+
+Rule::Outcome Rule::judge_payload(DecodedPayload& decoded, const LookupTable* table) const {
+  const MessageView& message = decoded.message();  // As it has arrived.
   if (input.compression != PayloadCompression::none) {
     const Result<void> plain = decoded.decompress(input.compression);
     if (!plain) return dead(message, StreamNote::not_json, plain.error().text);
@@ -132,6 +137,7 @@ Rule::Outcome Rule::make(const DecodedPayload& decoded, Scope& scope) const {
     if (!outcome.payload) outcome.payload = message.payload;
     if (starts_like_object(*outcome.payload)) report.add_position(scope, *outcome.payload);
   }
+  outcome.head.evidence = Evidence::of_arrival();
   if (!report.has_time()) return outcome;
   return make_state(message, scope, std::move(outcome));
 }
@@ -158,17 +164,19 @@ Rule::Outcome Rule::make_parts(Scope& scope, Outcome outcome) const {
   }
   if (elements) {
     Result<ElementRule::Made> made = elements->apply(whole, scope, outcome.findings);
-    if (!made)
-      return dead(
-          message,
-          made.error().code == Errc::no_space ? StreamNote::not_split : StreamNote::wrong_type,
-          made.error().text);
+    if (!made) {
+      const bool is_large = made.error().code == Errc::no_space;
+      Outcome letter = dead(message, is_large ? StreamNote::not_split : StreamNote::wrong_type,
+                            made.error().text);
+      letter.findings.elements = outcome.findings.elements;
+      return letter;
+    }
     outcome.is_taken = !made->payload.empty();
     if (!outcome.is_taken) outcome.omission = Omission::no_element;
     outcome.is_skipped = made->is_incomplete;
     outcome.payload = std::move(made->payload);
     if (elements->is_state)
-      outcome.note_text = ReportNote{.time = made->oldest, .is_batch = true}.text(name);
+      outcome.head = {ReportHead::Kind::batch, {made->oldest, TimeSource::arrival}};
     if (elements->is_state || !outcome.is_taken) return outcome;
     envelope = judge_envelope(*outcome.payload, split, beside(message));
     if (auto rejected = reject_envelope(message, envelope)) return std::move(*rejected);
@@ -187,7 +195,7 @@ const Bytes* Rule::missing_column(const std::vector<Bytes>& columns) const {
 Rule::Outcome Rule::put_under(Bytes own_key, const MessageView& message) const {
   Outcome outcome{true, std::move(own_key), StreamNote::none, name, std::nullopt};
   if (stream == state_stream && !decode_batch(message.payload).empty()) {
-    outcome.note_text = ReportNote{.is_batch = true}.text(name);
+    outcome.head.kind = ReportHead::Kind::batch;
     return outcome;
   }
   if (stream != state_stream && !split.empty() &&
@@ -197,14 +205,13 @@ Rule::Outcome Rule::put_under(Bytes own_key, const MessageView& message) const {
   if (!report.has_time() && !(elements && elements->report.has_time())) return outcome;
   // The payload is the rule's output. If that no longer shows when it was measured, the report
   // counts as older than any other; its arrival would make a backlog fresh.
-  outcome.note_text = ReportNote{.time = 1}.text(name);
+  outcome.head.evidence.measured_at = 1;
   std::vector<JsonSpan> found(fields.paths().size());
   if (elements || !select.empty() || !scan_json(message.payload, fields.paths(), found))
     return outcome;
   Texts texts;
   Scope scope{message, found, texts};
   scope.zone = &input.zone;
-  outcome.note_text = name;
   return make_state(message, scope, std::move(outcome));
 }
 

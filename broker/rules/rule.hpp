@@ -15,6 +15,7 @@
 #include "broker/rules/expansion.hpp"
 #include "broker/rules/key_template.hpp"
 #include "broker/rules/payload_json.hpp"
+#include "broker/rules/report_head.hpp"
 #include "broker/rules/rule_input.hpp"
 #include "broker/rules/selection.hpp"
 #include "broker/rules/table_join.hpp"
@@ -50,6 +51,7 @@ struct Rule {
         false;  // Set if a state rule leaves out a sample, or a payload that is not an object.
     Omission omission = Omission::none;
     RuleFindings findings{};
+    ReportHead head{};  // Of a rule with `to $state`, as if the message had come live.
   };
   Outcome judge(const storage::MessageView& message, const LookupTable* table) const;
   // Returns the key of a message that judge() did not take, or its sender if the key is unknown.
@@ -66,6 +68,7 @@ struct Rule {
 
  private:
   bool is_out_at_first(const storage::MessageView& message) const;
+  Outcome judge_payload(DecodedPayload& decoded, const LookupTable* table) const;
   Outcome dead(const storage::MessageView& message, StreamNote why, BytesView text) const;
   void note_envelope(Outcome& outcome) const;
   Outcome make_state(const storage::MessageView& message, Scope& scope, Outcome outcome) const;

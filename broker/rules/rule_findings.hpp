@@ -13,6 +13,9 @@ struct RuleFindings {
   Bytes lookup_miss;               // The first key that had no row; empty if there was none.
   Bytes odd_field;                 // The first fault that has cost a field or a sample.
   std::size_t unknown_fields = 0;  // Of Protobuf.
+  // These two say what the message has cost beyond its own size.
+  std::size_t decoded_bytes = 0;  // What decompression and conversion have made, or tried to.
+  std::size_t elements = 0;       // Of its array, if the rule has looked at each.
 };
 
 }  // namespace naru::broker

@@ -7,6 +7,7 @@ namespace naru::broker {
 
 Result<void> DecodedPayload::decompress(PayloadCompression compression) {
   auto plain = decompress_payload(compression, message_->payload, decoded_bytes_max);
+  has_failed_ = !plain;
   if (!plain) return plain.error();
   plain_ = std::move(*plain);
   if (!plain_) return {};

@@ -38,6 +38,11 @@ class DecodedPayload {
   const storage::MessageView& message() const { return *message_; }  // Decompressed.
   BytesView json() const { return json_ ? BytesView{*json_} : message_->payload; }
   std::size_t unknown_fields() const { return unknown_fields_; }
+  // Returns how many bytes it has made. A failed decompression counts as the limit.
+  std::size_t decoded_bytes() const {
+    return has_failed_ ? decoded_bytes_max
+                       : (plain_ ? plain_->size() : 0) + (json_ ? json_->size() : 0);
+  }
   // Returns the JSON or only the decompressed bytes, or nothing if that is the original payload.
   const std::optional<Bytes>& changed(bool as_json) const {
     return as_json && json_ ? json_ : plain_;
@@ -48,6 +53,7 @@ class DecodedPayload {
   std::optional<storage::MessageView> decompressed_;
   std::optional<Bytes> plain_, json_;
   std::size_t unknown_fields_ = 0;
+  bool has_failed_ = false;
 };
 
 }  // namespace naru::broker

@@ -7,7 +7,7 @@
 #include "broker/session/front/front.hpp"
 #include "broker/session/hop/live_batch.hpp"
 #include "broker/session/leader/lane_groups.hpp"
-#include "broker/session/leader/spool.hpp"
+#include "broker/session/leader/lane_parts.hpp"
 #include "broker/session/peer/far_hops.hpp"
 #include "broker/session/shard_fleet.hpp"
 #include "storage/base/check.hpp"
@@ -18,6 +18,18 @@ namespace naru::broker {
 
 namespace {
 constexpr Millis look_again{20};  // Whether other nodes have answered.
+
+// Returns true if it has rejected the hop; see TakeoverFence. Without replication a lane cannot
+// tell a spool's acknowledged messages from other repeats.
+template <class StoredHop>
+bool refuse_if_taken_over(LaneShard& lanes, const StoredHop& hop) {
+  const ClusterView& cluster = lanes.context().settings.cluster;
+  if (!cluster.is_replicated || !cluster.supports(Feature::publisher_epochs) ||
+      lanes.parts().takeovers.admits(hop.message.message->view(), hop.repeat, hop.reply))
+    return false;
+  lanes.context().units.refuse(hop.reply);
+  return true;
+}
 }  // namespace
 
 ShardCore::ShardCore(ShardSettings settings, RouteTable& routes, const Gate& gate,
@@ -120,7 +132,7 @@ bool ShardCore::end_turn(unsigned rounds) {
   } while (!waiting.empty() && rounds != 0);
   routes_.end_turn();
   if (settings_.cluster.is_replicated) output_.horizon.clear();  // The replicas maintain it.
-  const std::size_t pending = lanes_.pending_bytes();
+  const std::size_t pending = std::max(lanes_.pending_bytes(), publisher_->grown_bytes());
   if (pending > limits::uncommitted_bytes_per_shard) is_disk_behind_ = true;
   if (pending < limits::uncommitted_bytes_per_shard / 2) is_disk_behind_ = false;
   const bool all_read = front_->resume_paused(node_pressure_ | (is_disk_behind_ ? on_disk : 0));
@@ -249,12 +261,15 @@ void ShardCore::on(hop::Forward& forward) {
 
 void ShardCore::on(hop::StreamAppend& append) {
   beat().note(append);
+  if (refuse_if_taken_over(lanes_, append)) return;
   if (append.stream == state_stream) return fleet().on(append);
   lanes_.on(append);
 }
 
 void ShardCore::on(const hop::Enqueue& enqueue) {
-  for (hop::PublishTo& part : publisher_->expand(enqueue, live_)) on(part);
+  for (hop::PublishTo& part : publisher_->expand(enqueue, live_)) {
+    if (!refuse_if_taken_over(lanes_, part)) on(part);
+  }
 }
 
 void ShardCore::on(hop::PublishTo& publish) {

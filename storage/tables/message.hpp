@@ -43,6 +43,13 @@ struct Stamp {
   WallMillis received_at = 0;  // When the front read it; for people.
 };
 
+// How a message has come from its sender to the rules.
+enum class Passage : std::uint8_t {
+  unknown,  // It may have waited for any time, as a delayed publish or a record of a source has.
+  live,
+  resent,  // Its PUBLISH had the DUP flag.
+};
+
 struct MessageView {
   Origin origin;
   Stamp stamp;
@@ -57,7 +64,7 @@ struct MessageView {
   // seconds until it expires.
   BytesView user{};
   std::optional<std::uint32_t> expires_in{};
-  bool is_resent = false;  // The DUP flag of the PUBLISH. Not part of the message either.
+  Passage passage = Passage::unknown;  // Not part of the message either.
 
   // A will has its connection's epoch and no publish number, as do the broker's events under '$'.
   bool is_will() const { return stamp.publish == 0 && stamp.epoch != 0 && !topic.starts_with('$'); }

@@ -11,7 +11,7 @@
 #include "broker/device/report.hpp"
 #include "broker/device/state_condition.hpp"
 #include "broker/device/state_differ.hpp"
-#include "broker/rules/report_note.hpp"
+#include "broker/rules/report_head.hpp"
 #include "storage/base/check.hpp"
 #include "storage/tables/schema.hpp"
 #include "storage/tables/state_changes.hpp"
@@ -39,13 +39,15 @@ void check_change(naru::broker::DeviceState state, naru::BytesView line) {
 
 void merge_report(naru::broker::DeviceState& state, naru::BytesView line, bool is_batch) {
   using namespace naru::broker;
-  auto report = Report::parse(line, {.is_batch = is_batch});
+  auto report =
+      Report::parse(line, {is_batch ? ReportHead::Kind::batch : ReportHead::Kind::sample});
   if (!report) return;
   NARU_CHECK(!report->samples.empty() && report->bytes <= report_bytes_max);
+  report->keep_affordable(state.reported);
   if (line.size() % 4 == 0) report->keep_known(state.reported);
   for (const Report::Sample& sample : report->samples) {
     can_end_fix(sample.update.reported);
-    state.merge(sample.update, 1 + sample.note.time % 7, StateSection::Order::wins_ties);
+    state.merge(sample.update, 1 + sample.measured_at() % 7, StateSection::Order::wins_ties);
   }
 }
 
@@ -65,9 +67,13 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     }
     check_change(state, line);
     for (const bool is_batch : {false, true}) merge_report(state, line, is_batch);
-    const ReportNote note = ReportNote::parse(line);
-    NARU_CHECK(ReportNote::parse(note.text("rule")).time == note.time);
-    if (note.is_unmerged) state.reported.note_unmerged(note.time, true);
+    const ReportHead head = ReportHead::decode(line);
+    NARU_CHECK(ReportHead::decode(head.encode("rule", naru::format_version_max)) == head);
+    const ReportHead released = ReportHead::decode(head.encode("rule", naru::base_format_version));
+    NARU_CHECK(released.kind == head.kind &&
+               released.evidence.measured_at == head.evidence.measured_at);
+    if (head.kind == ReportHead::Kind::lost)
+      state.reported.note_unmerged(head.evidence.measured_at, true);
     if (UnfitValues unfit; naru::storage::decode_row(line, unfit)) state.reported.set_unfit(unfit);
     check_guard({naru::Bytes{line}, 1}, "car", state.reported, 1);
     NARU_CHECK(is_json(state.json("car", client_token_of(line))));

@@ -8,7 +8,7 @@
 #include <cstdint>
 
 #include "broker/rules/expansion.hpp"
-#include "broker/rules/report_note.hpp"
+#include "broker/rules/report_head.hpp"
 #include "broker/rules/rule.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/check.hpp"

@@ -102,7 +102,7 @@ class LaneReplayer {
     Report report;
     for (TimedSample& each : reader_.read(row)) {
       Report::Sample& sample = report.samples.emplace_back();
-      sample.note.time = each.at;
+      sample.update.evidence.measured_at = each.at;
       for (const StateLeaf& leaf : each.values)
         sample.bytes += leaf.path.size() + leaf.value.size();
       sample.update.reported = std::move(each.values);

@@ -72,6 +72,7 @@ bool try_publish(PublishAttempt& attempt, ShardCore& core, std::uint64_t request
   view.qos = message.qos;
   view.retain = message.retain;
   view.user = attempt.user;
+  view.passage = storage::Passage::live;
   view.topic = message.topic;
   view.properties = message.properties;
   view.payload = message.payload;

@@ -27,6 +27,14 @@ constexpr std::size_t read_bytes = 256 * 1024;
 constexpr Duration mail_most{Millis{20}};  // What others want of this thread, in a turn.
 constexpr unsigned rounds_most = 16;       // Of hops to itself, which make others.
 
+bool may_be_long(const Hop& hop) {
+  constexpr std::size_t batch_bytes_min = 1024;  // A shorter payload has few samples.
+  if (const auto* const append = std::get_if<hop::StreamAppend>(&hop))
+    return append->message.message->view().payload.size() >= batch_bytes_min;
+  return std::holds_alternative<hop::PublishLive>(hop) ||
+         std::holds_alternative<hop::RetainedQuery>(hop);
+}
+
 }  // namespace
 
 Shard::Shard(ShardHost& host, ShardSettings settings, RouteTable& routes, const Gate& gate,
@@ -148,10 +156,9 @@ void Shard::take_mail() {
       post([hop](ShardCore& core) mutable { core.on_hop(hop); });  // Behind that of other nodes.
       continue;
     }
-    const bool may_be_long = std::holds_alternative<hop::PublishLive>(hop) ||
-                             std::holds_alternative<hop::RetainedQuery>(hop) || next_hop_ % 16 == 0;
+    const bool looks_at_time = may_be_long(hop) || next_hop_ % 16 == 0;
     core_.on_hop(hop);
-    if (may_be_long && next_hop_ < mail_.hops.size() && host_.now() >= enough) return wake();
+    if (looks_at_time && next_hop_ < mail_.hops.size() && host_.now() >= enough) return wake();
   }
   next_hop_ = 0;
   HopBatches::clear(mail_.hops);

@@ -3,6 +3,7 @@
 
 #include "broker/device/device_topics.hpp"
 #include "broker/session/fleet/device_replies.hpp"
+#include "broker/session/fleet/state_merge.hpp"
 #include "broker/session/leader/device_rows.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -112,7 +113,8 @@ void LaneShadows::on(const hop::StreamAppend& append, const AwsRequest& request)
   const AwsMessage message{view.payload};
   const bool is_own = view.sender == request.thing && view.stamp.publish != 0;
   UnitDraft unit{context_.units};
-  const Verdict verdict = serve(request, view.payload, message, is_own ? &append : nullptr, unit);
+  const Verdict verdict = serve(request, view.payload, message, is_own ? &append : nullptr,
+                                evidence_of_request(append), unit);
   if (verdict.status != shadow_ok) {
     if (request.name.empty()) states_.note_rejected(append, unit);
     replies_.add(request.thing,
@@ -131,7 +133,7 @@ ShadowVerdict LaneShadows::change(const AwsRequest& request, BytesView body, std
   }
   context_.notify(&DeviceEvents::flush);
   UnitDraft unit{context_.units};
-  Verdict verdict = serve(request, body, AwsMessage{body}, nullptr, unit);
+  Verdict verdict = serve(request, body, AwsMessage{body}, nullptr, Evidence::of_arrival(), unit);
   if (unit.empty()) {
     context_.output.answered.push_back({number, false});
   } else {
@@ -143,12 +145,13 @@ ShadowVerdict LaneShadows::change(const AwsRequest& request, BytesView body, std
 
 ShadowVerdict LaneShadows::serve(const AwsRequest& request, BytesView body,
                                  const AwsMessage& message, const hop::StreamAppend* own,
-                                 UnitDraft& unit) {
+                                 const Evidence& evidence, UnitDraft& unit) {
   const ShadowName shadow{request.thing, request.name};
   if (auto error = check_shadow_request(shadow.name, body, message)) {
     return {error->code, std::move(error->message)};
   }
-  if (request.kind == AwsRequest::Kind::shadow_update) return update(shadow, message, own, unit);
+  if (request.kind == AwsRequest::Kind::shadow_update)
+    return update(shadow, message, own, evidence, unit);
   if (request.kind == AwsRequest::Kind::shadow_delete) return erase(shadow, message, own, unit);
   const LaneDeviceStates::Draft draft = open(shadow);
   if (draft.is_unreadable) return {500, unreadable_state};
@@ -164,10 +167,12 @@ ShadowVerdict LaneShadows::accept(ShadowName shadow, BytesView operation, Bytes 
 }
 
 ShadowVerdict LaneShadows::update(ShadowName shadow, const AwsMessage& message,
-                                  const hop::StreamAppend* own, UnitDraft& unit) {
+                                  const hop::StreamAppend* own, const Evidence& evidence,
+                                  UnitDraft& unit) {
   StateUpdate patch;
   if (auto error = read_shadow_update(message, patch))
     return {error->code, std::move(error->message)};
+  patch.evidence = evidence;
   const WallMillis now = context_.wall;
   LaneDeviceStates::Draft draft = open(shadow);
   if (draft.is_unreadable) return {500, unreadable_state};
@@ -189,7 +194,6 @@ ShadowVerdict LaneShadows::update(ShadowName shadow, const AwsMessage& message,
   if (own != nullptr) {
     const storage::Stamp& stamp = own->message.message->view().stamp;
     state.last_request = {stamp.epoch, stamp.publish, stamp.received_at};
-    StateFitness::distrust_if_resent(*own, patch.reported);
   }
   state.merge(patch, now, StateSection::Order::always_wins);
   if (state.is_too_large()) return {413, "The shadow would exceed 32 KiB"};

@@ -44,9 +44,9 @@ class LaneShadows {
   // Each adds its writes to the unit and its accepted response to the replies, and returns that
   // response. `own` is set for the thing's own request.
   Verdict serve(const AwsRequest& request, BytesView body, const AwsMessage& message,
-                const hop::StreamAppend* own, UnitDraft& unit);
+                const hop::StreamAppend* own, const Evidence& evidence, UnitDraft& unit);
   Verdict update(ShadowName shadow, const AwsMessage& message, const hop::StreamAppend* own,
-                 UnitDraft& unit);
+                 const Evidence& evidence, UnitDraft& unit);
   Verdict erase(ShadowName shadow, const AwsMessage& message, const hop::StreamAppend* own,
                 UnitDraft& unit);
   Verdict accept(ShadowName shadow, BytesView operation, Bytes document);

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 #include <set>
-#include "broker/rules/report_note.hpp"
+#include "broker/rules/evidence.hpp"
 
 namespace naru::broker {
 
@@ -25,7 +25,7 @@ Bytes GuardCheck::check(LaneState& lane, BytesView device, const CommandGuard& g
   if (const auto found = doubted_.reported.find(device); found != doubted_.reported.end()) {
     WallMillis since = doubted_.since;
     for (const WallMillis stale : found->second) {
-      if (stale <= context_.wall + ReportNote::clock_tolerance) since = std::max(since, stale + 1);
+      if (stale <= context_.wall + clock_tolerance) since = std::max(since, stale + 1);
     }
     if (check_guard(guard, device, draft.state.reported, context_.wall, since, known).empty())
       return {};

@@ -7,7 +7,7 @@
 #include "broker/device/device_topics.hpp"
 #include "broker/json/device_json.hpp"
 #include "broker/json/json_object_writer.hpp"
-#include "broker/rules/report_note.hpp"
+#include "broker/rules/evidence.hpp"
 #include "broker/session/fleet/state_merge.hpp"
 #include "broker/session/hop/state_request.hpp"
 #include "broker/session/leader/lane_clients.hpp"
@@ -68,7 +68,7 @@ void LaneDeviceStates::observe(Draft& draft, const SampleNote& sample) {
 void LaneDeviceStates::observe_request(Draft& draft, const StateUpdate& update) {
   if (update.reported.empty() || !alerts_.is_enabled()) return;
   const WallMillis newest =
-      newest_time(draft.state.reported.leaves(), context_.wall + ReportNote::clock_tolerance);
+      newest_time(draft.state.reported.leaves(), context_.wall + clock_tolerance);
   observe(draft, {{std::max(context_.wall, newest)}});
 }
 
@@ -116,9 +116,10 @@ void LaneDeviceStates::write_and_announce(Draft& draft, UnitDraft& unit) {
   }
 }
 
-bool LaneDeviceStates::log_report(const hop::StreamAppend& report, WallMillis time) {
+bool LaneDeviceStates::log_report(const hop::StreamAppend& report, const Evidence& evidence) {
   if (!context_.settings.cluster.supports(Feature::logged_reports)) return false;
-  if (time == 0 ? report.note == resent_report_note : time < year_2010) return false;
+  const WallMillis time = evidence.measured_at;
+  if (!is_fit(evidence) || (time != 0 && time < year_2010)) return false;
   LaneState& lane = context_.led(cluster::lane_of(report.key));
   const Bytes* const row = rows_.latest(lane, {DeviceRowKind::state, report.key});
   if (row == nullptr || is_watched(report.key)) return false;
@@ -136,7 +137,7 @@ bool LaneDeviceStates::log_report(const hop::StreamAppend& report, WallMillis ti
   rows_.change_state(lane, *row, {report.key, version, *edits}, unit);
   replies_.begin_write(report.key);
   if (alerts_.is_enabled())
-    alerts_.on_logged_report(lane, report.key, describe_sample(report, at), unit);
+    alerts_.on_logged_report(lane, report.key, describe_sample(report, at, evidence), unit);
   acknowledge(report, unit);
   return true;
 }
@@ -163,10 +164,10 @@ void LaneDeviceStates::send_delta(LaneState& lane, BytesView device) {
 
 // ---- the API -----------------------------------------------------------------------------------
 
-StateVerdict LaneDeviceStates::update(BytesView device, const StateUpdate& update,
-                                      std::uint64_t request) {
+StateVerdict LaneDeviceStates::update(BytesView device, StateUpdate update, std::uint64_t request) {
   context_.notify(&DeviceEvents::flush);
   Draft draft = open(device);
+  update.evidence = Evidence::of_arrival();
   draft.state.merge(update, context_.wall, StateSection::Order::always_wins);
   StateVerdict verdict = check(draft, update.version);
   if (verdict.status != state_ok || !context_.room.sessions) {
@@ -239,7 +240,7 @@ void LaneDeviceStates::on_update(const hop::StreamAppend& append) {
   const BytesView request = *json;
   auto update = parse_state_update(request);
   if (!update) return reject(append, Verdict::of(update.error()));
-  StateFitness::distrust_if_resent(append, update->reported);
+  update->evidence = evidence_of_request(append);
   Draft draft = open(append.key);
   const storage::Stamp& stamp = append.message.message->view().stamp;
   const DeviceState::Position last =
@@ -253,8 +254,9 @@ void LaneDeviceStates::on_update(const hop::StreamAppend& append) {
       draft.state.merge(*update, context_.wall, StateSection::Order::always_wins);
       observe_request(draft, *update);
     } else {  // It may have waited while newer values came.
-      const auto at = merge_message(draft.state, *update, append, 0);
-      if (at && !update->reported.empty()) observe(draft, describe_sample(append, *at));
+      const auto at = merge_message(draft.state, *update, append);
+      if (at && !update->reported.empty())
+        observe(draft, describe_sample(append, *at, update->evidence));
     }
     const StateVerdict verdict = check(draft, update->version);
     if (verdict.status != state_ok) return reject(append, verdict);

@@ -30,9 +30,10 @@ class LaneDeviceStates {
     unsigned status = 200;  // As in HTTP.
     Bytes text;             // The document, or the error message.
 
-    static constexpr unsigned no_room = 507;
+    static constexpr unsigned too_large = 413, no_room = 507;
+    bool is_ok() const { return status == 200; }
     static Verdict of(const Error& error) {
-      return {error.code == Errc::no_space ? 413u : 400u, error.text};
+      return {error.code == Errc::no_space ? too_large : 400u, error.text};
     }
   };
 
@@ -49,7 +50,7 @@ class LaneDeviceStates {
 
   // Each completes `request`: at once if the status is an error, or else after the commit.
   // REQUIRES: this shard leads the device's lane.
-  Verdict update(BytesView device, const StateUpdate& update, std::uint64_t request);
+  Verdict update(BytesView device, StateUpdate update, std::uint64_t request);
   Verdict erase(BytesView device, std::uint64_t request);
 
   // Each answers the append.
@@ -89,9 +90,9 @@ class LaneDeviceStates {
   void erase_companions(const Draft& draft, UnitDraft& unit);
   // Writes, and reports the change to the device protocols.
   void write_and_announce(Draft& draft, UnitDraft& unit);
-  // Logs a report as a change and answers it. `time` is its own, or 0. Returns false, and does
-  // nothing, unless the report is ordinary for StateDiffer and nothing watches the document.
-  bool log_report(const hop::StreamAppend& report, WallMillis time);
+  // Logs a report as a change and answers it. Returns false, and does nothing, unless the report
+  // is fit, is ordinary for StateDiffer, and nothing watches the document.
+  bool log_report(const hop::StreamAppend& report, const Evidence& evidence);
   bool is_watched(BytesView device) const;  // See DeviceProtocol::watches_state().
   bool refuse_if_disk_full(const hop::StreamAppend& append);
   // Answers the append when the unit is committed, or at once if the unit is empty.

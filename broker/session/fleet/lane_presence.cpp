@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "broker/device/device_topics.hpp"
-#include "broker/rules/report_note.hpp"
+#include "broker/rules/report_head.hpp"
 #include "broker/session/leader/device_event.hpp"
 #include "broker/session/leader/lane_clients.hpp"
 #include "broker/session/leader/lane_outboxes.hpp"
@@ -155,7 +155,7 @@ void LanePresence::on_report(const hop::StreamAppend& report) {
   if (!row) {
     // Publishers choose the keys, so these rows never displace another.
     if (rows_.count(lane, DeviceRowKind::presence) >= context_.settings.fleet.devices_per_lane ||
-        ReportNote::parse(report.note_text).is_unmerged)
+        ReportHead::decode(report.note_text).kind == ReportHead::Kind::lost)
       return;
     row.emplace();
   }

@@ -6,7 +6,6 @@
 #include <optional>
 #include <utility>
 #include "broker/device/report.hpp"
-#include "broker/rules/report_note.hpp"
 #include "broker/session/fleet/state_merge.hpp"
 #include "broker/session/leader/lane_streams.hpp"
 
@@ -14,14 +13,12 @@ namespace naru::broker {
 
 namespace {
 
-constexpr unsigned report_taken = 200, report_taken_in_part = 206, state_too_large = 413;
-
 // A will states the time of its CONNECT, but follows all that its connection has reported. Its own
 // arrival would be too late: the next connection's first values can be older.
 void date_will(Report& will, const StateSection& reported) {
   const WallMillis newest = newest_time(reported.leaves(), UINT64_MAX);
   for (Report::Sample& each : will.samples) {
-    each.note = {.time = each.note.time == 0 ? 0 : newest, .is_untimed = true};
+    each.update.evidence = {each.measured_at() == 0 ? 0 : newest, TimeSource::unknown};
   }
 }
 
@@ -32,27 +29,33 @@ bool has_reported_since(const DeviceState& state, const hop::StreamAppend& will)
          state.updated_at + recently > view.stamp.received_at;
 }
 
+// Returns the time up to which a report that was not merged may have replaced values, or 0 for all.
+WallMillis end_of_loss(const ReportHead& head) {
+  const bool has_one_time =
+      head.kind != ReportHead::Kind::batch && head.evidence.source == TimeSource::device_clock;
+  return has_one_time ? head.evidence.measured_at : 0;
+}
+
 }  // namespace
 
 void LaneTelemetry::on(hop::StreamAppend& append) {
-  using Verdict = LaneDeviceStates::Verdict;
   if (states_.refuse_if_disk_full(append)) return;
   if (context_.settings.fleet.devices_per_lane == 0) return context_.units.accept(append.reply);
-  const ReportNote note = ReportNote::parse(append.note_text);
-  const bool is_plain = !note.is_unmerged && !note.is_ahead && !note.is_untimed && !note.is_batch &&
-                        !append.message.message->view().is_will();
-  if (is_plain && !open_.contains(append.key) && states_.log_report(append, note.time)) return;
-  const Verdict verdict = note.is_unmerged ? Verdict{} : merge(append, note);
-  if (!note.is_unmerged && verdict.status == report_taken) return;
+  const ReportHead head = head_of_report(append);
+  const bool is_lost = head.kind == ReportHead::Kind::lost;
+  const bool may_log = head.kind == ReportHead::Kind::sample && !open_.contains(append.key) &&
+                       !append.message.message->view().is_will();
+  if (may_log && states_.log_report(append, head.evidence)) return;
+  const auto [merged, reason] = is_lost ? MergeResult{Merged::refused} : merge(append, head);
+  if (merged == Merged::whole) return;
 
   flush();
   UnitDraft unit{context_.units};
-  if (verdict.status != report_taken_in_part)
-    states_.note_unmerged(append, note.is_ahead || note.is_batch ? 0 : note.time, unit);
-  if (note.is_unmerged) return states_.acknowledge(append, unit);
+  if (merged != Merged::in_part) states_.note_unmerged(append, end_of_loss(head), unit);
+  if (is_lost) return states_.acknowledge(append, unit);
   unit.submit(true);  // Before the dead letter, whose commit acknowledges the report.
-  if (verdict.status == Verdict::no_room) return streams_.reject_key(std::move(append));
-  streams_.to_dead_letters(std::move(append), StreamNote::wrong_type, verdict.text);
+  if (merged == Merged::no_room) return streams_.reject_key(std::move(append));
+  streams_.to_dead_letters(std::move(append), StreamNote::wrong_type, reason);
 }
 
 LaneTelemetry::OpenDocuments::iterator LaneTelemetry::open(BytesView device) {
@@ -65,23 +68,14 @@ LaneTelemetry::OpenDocuments::iterator LaneTelemetry::open(BytesView device) {
   return added;
 }
 
-void LaneTelemetry::mark_unfit(const hop::StreamAppend& append, Report& report) {
-  for (auto& [note, update, bytes] : report.samples) {
-    if (note.is_ahead) states_.fitness().note_clock_ahead(append.key, update.reported);
-    if (note.time == 0) StateFitness::distrust_if_resent(append, update.reported);
-    for (StateLeaf& leaf : update.reported) leaf.is_unfit = leaf.is_unfit || note.is_untimed;
-  }
-}
-
-LaneDeviceStates::Verdict LaneTelemetry::merge_samples(OpenDocument& document,
-                                                       const hop::StreamAppend& append,
-                                                       const Report& report) {
+std::optional<LaneDeviceStates::Verdict> LaneTelemetry::merge_samples(
+    OpenDocument& document, const hop::StreamAppend& append, const Report& report) {
   DeviceState& state = document.draft.state;
   std::optional<DeviceWatch>& watch = document.draft.watch;
   if (!watch && states_.alerts().is_enabled())
     watch = states_.alerts().load(document.draft.lane, append.key);
   const WallMillis newest =
-      watch ? newest_time(state.reported.leaves(), context_.wall + ReportNote::clock_tolerance) : 0;
+      watch ? newest_time(state.reported.leaves(), context_.wall + clock_tolerance) : 0;
   std::optional<LaneDeviceStates::Draft> before;  // Kept only if the result can be refused.
   if (state.version == 0 || document.bytes + report.bytes > state_bytes_max)
     before.emplace(document.draft);
@@ -89,12 +83,12 @@ LaneDeviceStates::Verdict LaneTelemetry::merge_samples(OpenDocument& document,
   std::optional<WallMillis> unobserved;
   for (std::size_t i = 0; i < report.samples.size(); ++i) {
     const Report::Sample& each = report.samples[i];
-    if (const auto at = merge_message(state, each.update, append, each.note.time)) {
+    if (const auto at = merge_message(state, each.update, append)) {
       is_changed = true;
       unobserved = at;
     }
     if (watch && unobserved && watch->counts_sample(report, i, *unobserved <= newest)) {
-      states_.observe(document.draft, describe_sample(append, *unobserved));
+      states_.observe(document.draft, describe_sample(append, *unobserved, each.update.evidence));
       unobserved.reset();
     }
     document.bytes += each.bytes;
@@ -103,7 +97,7 @@ LaneDeviceStates::Verdict LaneTelemetry::merge_samples(OpenDocument& document,
   }
   if (is_changed && before) {
     LaneDeviceStates::Verdict verdict = states_.check(document.draft, std::nullopt);
-    if (verdict.status != report_taken) {
+    if (!verdict.is_ok()) {
       state = std::move(before->state);
       watch = std::move(before->watch);
       return verdict;
@@ -112,37 +106,46 @@ LaneDeviceStates::Verdict LaneTelemetry::merge_samples(OpenDocument& document,
   if (is_changed) ++document.changes;
   if (!is_changed)
     ++(report.has_values() ? context_.counters.late_reports : context_.counters.empty_reports);
-  if (is_clock_reset(report.samples.front().note.time, state.reported)) {
+  if (is_clock_reset(report.samples.front().measured_at(), state.reported)) {
     ++context_.counters.unmerged_reports;
     state.reported.note_unmerged(append.message.message->view().stamp.received_at, false);
   }
-  return {};
+  return std::nullopt;
 }
 
-LaneDeviceStates::Verdict LaneTelemetry::merge(const hop::StreamAppend& append,
-                                               const ReportNote& note) {
+LaneTelemetry::MergeResult LaneTelemetry::merge(const hop::StreamAppend& append,
+                                                const ReportHead& head) {
+  using Verdict = LaneDeviceStates::Verdict;
   const storage::MessageView& message = append.message.message->view();
-  Result<Report> report = Report::parse(message.payload, note);
-  if (!report) return LaneDeviceStates::Verdict::of(report.error());
+  Result<Report> report = Report::parse(message.payload, head);
+  if (!report) return {Merged::refused, report.error().text};
   const auto document = open(append.key);
-  const LaneDeviceStates::Draft& draft = document->second.draft;
+  LaneDeviceStates::Draft& draft = document->second.draft;
   if (message.is_will()) date_will(*report, draft.state.reported);
-  mark_unfit(append, *report);
+  for (const Report::Sample& each : report->samples)
+    states_.fitness().note_clock(append.key, each.update.evidence);
+  const bool is_cut = report->keep_affordable(draft.state.reported);
+  if (is_cut) {
+    ++context_.counters.unmerged_reports;
+    const WallMillis first = report->samples.front().measured_at();
+    draft.state.reported.note_unmerged(first != 0 ? first : message.stamp.received_at, first != 0);
+  }
 
-  LaneDeviceStates::Verdict verdict;
+  std::optional<Verdict> refusal;
   if (message.is_will() && has_reported_since(draft.state, append)) {
     ++context_.counters.late_reports;
   } else {
-    verdict = merge_samples(document->second, append, *report);
+    refusal = merge_samples(document->second, append, *report);
   }
-  if (verdict.status == state_too_large) {
-    report->fault = verdict.text;
+  if (refusal && refusal->status == Verdict::too_large) {
+    report->fault = refusal->text;
     report->keep_known(draft.state.reported);
-    if (report->has_values()) verdict = merge_samples(document->second, append, *report);
+    if (report->has_values()) refusal = merge_samples(document->second, append, *report);
   }
-  if (verdict.status != report_taken) return verdict;
+  if (refusal)
+    return {refusal->status == Verdict::no_room ? Merged::no_room : Merged::refused, refusal->text};
   if (!report->fault.empty())
-    return {report_taken_in_part, report->fault + "; the other fields were merged"};
+    return {Merged::in_part, report->fault + (is_cut ? "" : "; the other fields were merged")};
 
   if (append.reply.number != 0) document->second.replies.push_back(append.reply);
   // A new document must count towards max_devices before the next one is checked.

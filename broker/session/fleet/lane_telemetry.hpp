@@ -22,7 +22,7 @@ namespace naru::broker {
 
 class LaneStreams;
 struct Report;
-struct ReportNote;
+struct ReportHead;
 
 class LaneTelemetry {
  public:
@@ -47,12 +47,22 @@ class LaneTelemetry {
   using OpenDocuments = std::map<Bytes, OpenDocument, std::less<>>;
 
   OpenDocuments::iterator open(BytesView device);
-  // Returns a status of 200 if it has taken the report, and will answer it.
-  LaneDeviceStates::Verdict merge(const hop::StreamAppend& append, const ReportNote& note);
-  void mark_unfit(const hop::StreamAppend& append, Report& report);
-  // Leaves the document unchanged unless it returns a status of 200.
-  LaneDeviceStates::Verdict merge_samples(OpenDocument& document, const hop::StreamAppend& append,
-                                          const Report& report);
+  enum class Merged : std::uint8_t {
+    whole,    // The report will be answered when its document is written.
+    in_part,  // The state has the rest, and the report becomes a dead letter.
+    refused,  // The report becomes a dead letter.
+    no_room,  // The same, because of max_devices.
+  };
+  struct MergeResult {
+    Merged merged = Merged::whole;
+    Bytes reason{};  // For the dead letter.
+  };
+
+  MergeResult merge(const hop::StreamAppend& append, const ReportHead& head);
+  // Returns why the changed document cannot be stored. It is then left unchanged.
+  std::optional<LaneDeviceStates::Verdict> merge_samples(OpenDocument& document,
+                                                         const hop::StreamAppend& append,
+                                                         const Report& report);
   void write(OpenDocuments::iterator document);
 
   LaneContext& context_;

@@ -1,7 +1,6 @@
 // broker/session/fleet/state_fitness.cpp
 #include "broker/session/fleet/state_fitness.hpp"
 
-#include "broker/session/hop/state_request.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -28,13 +27,8 @@ bool StateFitness::is_all_fit(const LaneState& lane, BytesView device, WallMilli
 
 void StateFitness::load(const LaneState& lane, BytesView device, StateSection& reported) const {
   const Bytes* const row = find_row(lane, device);
-  if (row == nullptr) return;
   UnfitValues values;
-  if (storage::decode_row(*row, values)) {
-    reported.set_unfit(values);
-  } else {
-    reported.note_unmerged(0, false);
-  }
+  if (row == nullptr || storage::decode_row(*row, values)) reported.set_unfit(values);
 }
 
 void StateFitness::store(LaneState& lane, BytesView device, const StateSection& reported,
@@ -70,13 +64,8 @@ void StateFitness::store_deferred() {
   });
 }
 
-void StateFitness::distrust_if_resent(const hop::StreamAppend& append, StateLeaves& report) {
-  if (append.note != resent_report_note) return;
-  for (StateLeaf& leaf : report) leaf.is_unfit = true;
-}
-
-void StateFitness::note_clock_ahead(BytesView device, StateLeaves& report) {
-  for (StateLeaf& leaf : report) leaf.is_unfit = true;
+void StateFitness::note_clock(BytesView device, const Evidence& evidence) {
+  if (evidence.source != TimeSource::clock_ahead) return;
   ++context_.counters.future_reports;
   if (context_.store_now >= noted_until_) {
     noted_until_ = context_.store_now + clock_log_interval;

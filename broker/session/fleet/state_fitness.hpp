@@ -19,7 +19,8 @@ class StateFitness {
  public:
   StateFitness(LaneContext& context, DeviceRows& rows) : context_(context), rows_(rows) {}
 
-  // Marks the unfit values of a section that was just decoded.
+  // Restores the fitness of a section that was just decoded. A state without the row, as of an
+  // earlier format, is fit.
   void load(const LaneState& lane, BytesView device, StateSection& reported) const;
   // Returns true if the device has no unfit value, and one of this time would be fit too.
   bool is_all_fit(const LaneState& lane, BytesView device, WallMillis at) const;
@@ -29,10 +30,8 @@ class StateFitness {
   // Call on each tick. Writes what was kept in memory once the format version has risen.
   void store_deferred();
 
-  // For a report whose time is far in the future: counts it, and makes its values unfit.
-  void note_clock_ahead(BytesView device, StateLeaves& report);
-  // For a report without a time of its own: makes its values unfit if the client has resent it.
-  static void distrust_if_resent(const hop::StreamAppend& append, StateLeaves& report);
+  // Call for each sample. Counts it if its time is far in the future.
+  void note_clock(BytesView device, const Evidence& evidence);
   // Returns the devices to log: each once in ten minutes, and at most 100 in that time.
   std::vector<Bytes> take_clocks_ahead() { return std::exchange(unlogged_, {}); }
 

@@ -41,17 +41,18 @@ inline MessagePlace place_message(DeviceState& state, const hop::StreamAppend& a
 
 // Returns the time of the values, or nothing if they have changed nothing.
 inline std::optional<WallMillis> merge_message(DeviceState& state, const StateUpdate& update,
-                                               const hop::StreamAppend& append, WallMillis time) {
-  const auto [at, order] = place_message(state, append, time);
+                                               const hop::StreamAppend& append) {
+  const auto [at, order] = place_message(state, append, update.evidence.measured_at);
   return state.merge(update, at, order) ? std::optional{at} : std::nullopt;
 }
 
-inline SampleNote describe_sample(const hop::StreamAppend& append, WallMillis at) {
+inline SampleNote describe_sample(const hop::StreamAppend& append, WallMillis at,
+                                  const Evidence& evidence) {
   const storage::MessageView& view = append.message.message->view();
   return {{at, view.stamp.epoch, view.stamp.publish},
           view.is_will(),
           append.repeat != Repeat::none,
-          append.note == resent_report_note};
+          evidence.may_be_repeat};
 }
 
 }  // namespace naru::broker

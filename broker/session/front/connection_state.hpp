@@ -30,8 +30,8 @@ namespace naru::broker {
 
 // A reason why no further packet of a connection is processed.
 enum class ReadBlock : std::uint8_t {
-  // Set when a publish could not be stored; cleared when every pending publish is answered.
-  // Publishes that were read meanwhile would fail too.
+  // Set when a publish could not be stored, since those that were read meanwhile would fail too,
+  // and when `rule_steps` reaches its limit. Cleared when every pending publish is answered.
   draining_acks = 1,
   // Set when the next packet must follow a pending SUBACK, UNSUBACK or route update from another
   // node; cleared when one arrives. The packet is then checked again.
@@ -135,8 +135,9 @@ struct InboundState {
   LazyMap<mqtt::PacketId, std::uint64_t> storing;
   LazyMap<mqtt::PacketId, UnreleasedMessage> unreleased;
   std::uint64_t unreleased_bytes = 0;
-  std::uint16_t repeats = 0;    // Retransmissions of a publish in `storing`; each awaits a PUBREC.
-  std::uint16_t open_qos2 = 0;  // Accepted QoS 2 publishes that have no PUBCOMP yet.
+  std::uint16_t repeats = 0;     // Retransmissions of a publish in `storing`; each awaits a PUBREC.
+  std::uint16_t open_qos2 = 0;   // Accepted QoS 2 publishes that have no PUBCOMP yet.
+  std::uint32_t rule_steps = 0;  // The RuleCost of its publishes since `acks` was last empty.
   // Of a persistent session in a replicated cluster. Subscriptions uses it too.
   std::unique_ptr<UnansweredRequests> unanswered;
 };

@@ -130,7 +130,7 @@ void Inbound::accept(Connection& c, const mqtt::Publish& p, std::uint32_t delay_
   if (p.expiry) view.expires_at = context_.store_now + std::uint64_t{*p.expiry} * 1000;
   view.qos = static_cast<std::uint8_t>(p.qos);
   view.retain = p.retain;
-  view.is_resent = p.dup;
+  view.passage = p.dup ? storage::Passage::resent : storage::Passage::live;
   view.sender = c.client_id;
   view.user = c.identity;
   view.topic = p.topic;
@@ -159,11 +159,13 @@ void Inbound::publish(Connection& c, mqtt::PacketId id, const MessageView& view,
     outcome = publisher_.publish(view, topic_, nullptr, route_of(c, context_.settings.place()),
                                  Publisher::Attempt::only, waiter, *this);
   }
+  read_gate_.charge_growth(c, outcome.cost.grown_bytes);
   if (!is_acknowledged) return;
   const ReasonCode reason =
       outcome.matched || !c.is_v5() ? ReasonCode::success : ReasonCode::no_matching_subscribers;
   if (outcome.waits) {
     c.inbound.acks.push({id, PacketType::puback, reason, false});
+    read_gate_.charge_pending(c, outcome.cost.steps);
   } else {
     acknowledge(c, id, PacketType::puback, reason);
   }
@@ -297,6 +299,7 @@ bool Inbound::on_pubrel(Connection& c, mqtt::PacketId id) {
   const auto outcome =
       publisher_.publish(view, topic_, message, route_of(c, context_.settings.place()),
                          Publisher::Attempt::only, waiter, *this);
+  read_gate_.charge_growth(c, outcome.cost.grown_bytes);
   if (!outcome.waits) on_published(waiter, false);
   return true;
 }
@@ -342,7 +345,10 @@ void Inbound::send_ready_acks(Connection& c) {
     write_ack(c, entry);
     ++context_.counters.control_packets_out;
   });
-  if (c.inbound.acks.empty()) c.reading.unblock(ReadBlock::draining_acks);
+  if (c.inbound.acks.empty()) {
+    c.inbound.rule_steps = 0;
+    c.reading.unblock(ReadBlock::draining_acks);
+  }
   context_.mark_dirty(c);
 }
 

@@ -9,6 +9,7 @@
 // No IO. Used on one shard's thread and owned by Front. It keeps one id per paused connection.
 #pragma once
 
+#include <algorithm>
 #include <vector>
 
 #include "broker/mqtt/decoder.hpp"
@@ -49,6 +50,16 @@ class ReadGate {
   // ---- after it was processed ----
   void charge_rate(Connection& c, const mqtt::Frame& frame) {
     if (c.reading.rate) throttle_.charge(*c.reading.rate, frame);
+  }
+  // While memory is short, the bytes that rules add to a publish count towards its client's rate.
+  void charge_growth(Connection& c, std::size_t bytes) {
+    if (c.reading.rate && context_.settings.low_memory) c.reading.rate->bytes.take(bytes);
+  }
+  // For a publish that awaits its commit. Its lane may be on another node, which has no budget for
+  // this client. So a client has at most a turn's worth of work in flight, and one publish more.
+  void charge_pending(Connection& c, std::uint64_t steps) {
+    c.inbound.rule_steps += static_cast<std::uint32_t>(std::min(steps, limits::steps_of_turn));
+    if (c.inbound.rule_steps >= limits::steps_of_turn) c.reading.block(ReadBlock::draining_acks);
   }
 
   // Applies the configured rate limits to the connection.

@@ -41,6 +41,9 @@ struct Carried {
 
 // Who publishes: a session of a lane, or a connection of a shard. owner 0: nobody in particular.
 struct PublisherId {
+  // In a replicated cluster, of the publishes that a spool has acknowledged before the upgrade.
+  static constexpr std::uint64_t spool_owner = ~std::uint64_t{0};
+
   std::uint16_t place = 0;
   std::uint64_t owner = 0;
   bool operator==(const PublisherId&) const = default;

@@ -14,6 +14,7 @@ inline storage::MessageRef make_device_event(Publisher& publisher, BytesView dev
   view.origin = publisher.next_origin();
   view.stamp = stamp;
   view.qos = 1;
+  view.passage = storage::Passage::live;
   view.sender = device;
   view.topic = topic;
   view.payload = payload;

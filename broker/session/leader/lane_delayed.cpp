@@ -107,6 +107,7 @@ bool LaneOutboxes::begin_delayed(LaneId lane, std::uint64_t id, Outbox& outbox) 
   }
   MessageView view = outbox.message->view();
   view.stamp.received_at = context_.wall;
+  view.passage = Passage::unknown;
   outbox.message = Message::make(view);
   return true;
 }

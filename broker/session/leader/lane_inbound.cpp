@@ -110,6 +110,7 @@ void LaneOutboxes::publish(LaneState& lane, const ReleasedLive& released, LiveSi
   MessageView view = released.message->view();
   const Route from = parts_.clients.route_of(lane, view.sender);
   if (released.user) view.user = *released.user;
+  if (view.passage == Passage::unknown) view.passage = Passage::live;  // Another node has read it.
   const auto outcome =
       publisher_.publish(view, released.message, from, Publisher::Attempt::only, waiter, live);
   if (!outcome.waits) live.on_published(waiter, false);

@@ -85,6 +85,9 @@ void LaneOutboxes::publish(LaneState& lane, std::uint64_t id, Outbox& outbox, Li
       asks_row ? judged_as(lane, outbox.row.client_id) : outbox.row.user;
   MessageView view = message->view();
   if (user) view.user = *user;
+  // A stored message has lost its passage. A released QoS 2 message and an event were not held.
+  if (view.passage == Passage::unknown && outbox.row.kind != OutboxKind::delayed && !view.is_will())
+    view.passage = Passage::live;
   const auto outcome = publisher_.publish(view, message, from, attempt, waiter, live);
   if (!outcome.waits) on_published(lane.lane(), id, false);
 }

@@ -17,6 +17,7 @@
 #include "broker/session/leader/lane_retained.hpp"
 #include "broker/session/leader/lane_streams.hpp"
 #include "broker/session/leader/spool.hpp"
+#include "broker/session/leader/takeover_fence.hpp"
 
 namespace naru::broker {
 
@@ -47,6 +48,7 @@ struct LaneParts {
   LaneClients clients;
   Spool spool;
   DeviceRows rows;
+  TakeoverFence takeovers;
 };
 
 }  // namespace naru::broker

@@ -6,6 +6,7 @@
 #include "broker/lorawan/downlink.hpp"
 #include "broker/session/fleet/lane_device_states.hpp"
 #include "broker/session/fleet/lane_presence.hpp"
+#include "broker/session/fleet/state_merge.hpp"
 #include "broker/session/leader/device_rows.hpp"
 #include "broker/session/leader/lane_commands.hpp"
 #include "broker/session/leader/lane_outboxes.hpp"
@@ -125,7 +126,8 @@ void LaneLorawan::merge_state(const hop::StreamAppend& append, ChirpstackEvent& 
   constexpr auto order = StateSection::Order::wins_ties;
   if (event.link.reported.empty()) return;
   const BytesView device = append.key;
-  if (event.is_ahead) states_.fitness().note_clock_ahead(device, event.decoded.reported);
+  event.decoded.evidence = event.link.evidence = event.evidence.within(evidence_of_request(append));
+  states_.fitness().note_clock(device, event.evidence);
   if (event.is_undecoded && has_decoded_values(states_.open(device).state))
     states_.note_unmerged(append, event.at, unit);
   for (const bool with_decoded : {true, false}) {

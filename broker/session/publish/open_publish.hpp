@@ -32,11 +32,12 @@ struct OpenPublish {
   std::vector<Place> failed_by;  // One for each part.
   PublisherId publisher;
   bool refused = false;
-  bool is_orphaned = false;  // It came from an outbox in a lane that is no longer led here.
-  bool away = false;         // Somebody who was to store it could not be reached.
-  ReplyTo forwarded;         // Who waits, where that is another node.
-  storage::Origin origin;    // Of what that node has forwarded.
-  std::vector<FarPart> far;  // Of other nodes.
+  bool is_orphaned = false;     // It came from an outbox in a lane that is no longer led here.
+  bool away = false;            // Somebody who was to store it could not be reached.
+  ReplyTo forwarded;            // Who waits, where that is another node.
+  storage::Origin origin;       // Of what that node has forwarded.
+  std::vector<FarPart> far;     // Of other nodes.
+  std::size_t grown_bytes = 0;  // See RuleCost.
 
   void wait_for(Place place, MemberNumber self) {
     ++parts;

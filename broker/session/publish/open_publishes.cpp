@@ -15,6 +15,8 @@ void OpenPublishes::settle(OpenPublish& open, LiveSink& live) {
   NARU_CHECK(open.parts > 0);
   if (--open.parts > 0) return;
   const OpenPublish done = std::move(open);
+  NARU_CHECK(done.grown_bytes <= grown_bytes_);
+  grown_bytes_ -= done.grown_bytes;
   for (const Place place : done.failed_by) heard_.pass_on(done.publisher, place);
   while (!open_.empty() && open_.front().parts == 0) {
     open_.pop_front();

@@ -32,6 +32,12 @@ class OpenPublishes {
   OpenPublish* find(std::uint64_t number);  // Returns null if it is no longer kept.
   std::deque<OpenPublish>& all() { return open_; }
   std::size_t size() const { return open_.size(); }
+  // Call after add(). The bytes count until that publish is complete.
+  void charge_newest(std::size_t bytes) {
+    open_.back().grown_bytes = bytes;
+    grown_bytes_ += bytes;
+  }
+  std::size_t grown_bytes() const { return grown_bytes_; }
   // Ends one part. After the last, it answers the waiter and invalidates `open`.
   void settle(OpenPublish& open, LiveSink& live);
 
@@ -54,6 +60,7 @@ class OpenPublishes {
   ShardOutput& output_;
   std::deque<OpenPublish> open_;
   std::uint64_t base_;  // The number of open_[0]. No answer to an earlier run can match one.
+  std::size_t grown_bytes_ = 0;  // The sum over the publishes that have parts.
   HeardFailures heard_;
   FailedPublishers* failed_ = nullptr;
   ForwardedPublishes forwarded_;

@@ -289,7 +289,11 @@ Publisher::Outcome Publisher::publish(const MessageView& view, const TopicClass&
   }
   sort_out(view, kept, from, attempt, live);
   const bool retains = view.retain && !overtakes && !topic.skips_subscribers() && !is_refused;
-  return {matched, hand_on(view, std::move(kept), from, attempt, retains, std::move(open))};
+  const bool waits = hand_on(view, std::move(kept), from, attempt, retains, std::move(open));
+  const RuleCost cost = rules_.take_cost();
+  budget_.spend(cost.steps);
+  if (waits) open_.charge_newest(cost.grown_bytes);
+  return {matched, waits, cost};
 }
 
 // To connections of other shards, where nobody has to store it and no retained copy races it.
@@ -378,13 +382,17 @@ Redriven Publisher::redrive(const std::vector<DeadLetter>& letters, const Waiter
   Redriven done;
   std::vector<hop::StreamAppend> appends;
   for (const DeadLetter& letter : letters) {
-    if (auto append = rules_.ask_again(letter)) {
-      ++(is_dead(static_cast<StreamNote>(append->note)) ? done.dead : done.taken);
-      appends.push_back(std::move(*append));
-    } else {
+    const std::span<hop::StreamAppend> made = rules_.ask_again(letter);
+    if (made.empty()) {
       ++done.left_out;
+      continue;
     }
+    const bool is_letter =
+        made.front().stream != state_stream && is_dead(static_cast<StreamNote>(made.front().note));
+    ++(is_letter ? done.dead : done.taken);
+    std::ranges::move(made, std::back_inserter(appends));
   }
+  budget_.spend(rules_.take_cost().steps);
   if (!appends.empty()) append(std::move(appends), waiter);
   return done;
 }

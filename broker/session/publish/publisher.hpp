@@ -33,6 +33,7 @@ class Publisher {
   struct Outcome {
     bool matched = false;  // Somebody wants it.
     bool waits = false;    // on_published() will follow; false: done already.
+    RuleCost cost{};       // It is charged to the turn already.
   };
 
   Publisher(const ShardSettings& settings, const RouteTable& routes, const RuleSet& rules,
@@ -104,6 +105,8 @@ class Publisher {
     return last_origin_;
   }
   std::size_t open() const { return open_.size(); }
+  // Returns by how much rules have grown the publishes that wait for a commit, on any node.
+  std::size_t grown_bytes() const { return open_.grown_bytes(); }
   void begin_turn(StoreMillis now);
   TurnBudget& budget() { return budget_; }
 

@@ -83,7 +83,7 @@ void ReplicatedRouter::send_spooled(const SpooledHop& hop, std::uint64_t number,
   const std::vector<LaneId> lanes = lanes_of(hop);
   open.parts = static_cast<std::uint32_t>(lanes.size());
   const auto relay = [&]<class Kind>(Kind copy) {
-    open.publisher = copy.reply.publisher;
+    open.publisher = {settings_.place(), PublisherId::spool_owner};
     copy.reply = {settings_.place(), number, open.publisher, 0};
     if constexpr (std::is_same_v<Kind, hop::Forward>) {
       relay_.send({copy.message, copy.from_kind, false, copy.repeat, {}, copy.reply}, lanes);

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/rules/report_note.hpp"
 #include "broker/session/context/message_expiry.hpp"
 #include "broker/session/hop/state_request.hpp"
+#include "broker/session/publish/released_reports.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
 namespace naru::broker {
@@ -18,6 +18,15 @@ namespace {
 // Ends the note of a dead letter whose topic the device has chosen.
 constexpr BytesView ingest_mark = " (Basic Ingest)";
 
+// A step is some 50 ns. An element's steps include those of its lane.
+constexpr std::size_t decoded_bytes_of_step = 16;
+constexpr std::uint64_t steps_of_element = 100;
+
+Evidence evidence_of(storage::Passage passage) {
+  if (passage == storage::Passage::unknown) return {};
+  return {0, TimeSource::arrival, passage == storage::Passage::resent};
+}
+
 // Returns false if the dead letter's topic may not have passed an ACL.
 bool may_change_state(const DeadLetter& letter) {
   if (letter.note == StreamNote::too_many_keys) {  // Its text is "RULE: STREAM: KEY".
@@ -28,35 +37,18 @@ bool may_change_state(const DeadLetter& letter) {
 
 // Gives the notice of an unmerged report the earliest time that another rule has read from it.
 void date_unmerged(hop::StreamAppend& notice, std::span<const hop::StreamAppend> others) {
-  ReportNote note{.is_unmerged = true};
+  const Bytes rule{parse_note_text(notice.note_text).rule};
+  WallMillis earliest = 0;
   for (const hop::StreamAppend& other : others) {
     if (other.stream != state_stream || other.key != notice.key) continue;
     // A batch with a lost sample says nothing about that sample's time.
-    if (parse_note_text(other.note_text).rule == parse_note_text(notice.note_text).rule) continue;
-    const WallMillis time = ReportNote::parse(other.note_text).time;
-    if (time != 0 && (note.time == 0 || time < note.time)) note.time = time;
+    if (parse_note_text(other.note_text).rule == rule) continue;
+    const WallMillis time = head_of_report(other).evidence.measured_at;
+    if (time != 0 && (earliest == 0 || time < earliest)) earliest = time;
   }
-  notice.note_text = note.text(parse_note_text(notice.note_text).rule);
-}
-
-// A leader of an earlier release takes one sample at a time.
-void unpack_batches(std::vector<hop::StreamAppend>& appends) {
-  const auto is_batch = [](const hop::StreamAppend& each) {
-    return each.stream == state_stream && ReportNote::parse(each.note_text).is_batch;
-  };
-  if (std::ranges::none_of(appends, is_batch)) return;
-  for (const hop::StreamAppend& append : std::exchange(appends, {})) {
-    if (!is_batch(append)) {
-      appends.push_back(append);
-      continue;
-    }
-    MessageView view = append.message.message->view();
-    for (const BatchSample& sample : decode_batch(view.payload)) {
-      view.payload = sample.json;
-      appends.emplace_back(append).message = Carried{storage::Message::make(view)};
-      appends.back().note_text = sample.note.text(parse_note_text(append.note_text).rule);
-    }
-  }
+  if (earliest == 0) return;
+  const ReportHead head{ReportHead::Kind::lost, {earliest, TimeSource::device_clock}};
+  notice.note_text = head.encode(rule, format_version_max);
 }
 
 std::optional<hop::StreamAppend> mark_ingested(std::optional<hop::StreamAppend> append) {
@@ -77,6 +69,8 @@ hop::StreamAppend RuleEngine::append_of(const Rule& rule, Rule::Outcome outcome,
     made.payload = *outcome.payload;
     message = storage::Message::make(made);
   }
+  if (!dead && rule.stream == state_stream)
+    outcome.note_text = outcome.head.encode(rule.name, format_version_max);
   const LaneId lane = cluster::lane_of(outcome.key);
   return {lane,
           dead ? Bytes{dead_letter_stream} : rule.stream,
@@ -96,8 +90,19 @@ void RuleEngine::replace(const RuleSet& rules) {
   rules_ = rules;
 }
 
+Rule::Outcome RuleEngine::judge(const Rule& rule, const MessageView& message,
+                                const LookupTable* table) {
+  Rule::Outcome outcome = rule.judge(message, table);
+  const std::size_t made = outcome.payload ? outcome.payload->size() : 0;
+  const std::size_t grown = made - std::min(made, message.payload.size());
+  cost_.grown_bytes += grown;
+  cost_.steps += std::max(grown, outcome.findings.decoded_bytes) / decoded_bytes_of_step +
+                 outcome.findings.elements * steps_of_element;
+  return outcome;
+}
+
 std::optional<hop::StreamAppend> RuleEngine::ask(std::size_t place, const MessageRef& kept,
-                                                 BytesView user, Repeat repeat,
+                                                 const MessageView& received, Repeat repeat,
                                                  std::optional<hop::StreamAppend>* unmerged) {
   if (rules_[place].name.empty()) return std::nullopt;
   RuleCounts& counts = counts_[place];
@@ -105,23 +110,23 @@ std::optional<hop::StreamAppend> RuleEngine::ask(std::size_t place, const Messag
   const LookupTable* const table =
       place < settings_.rules.tables.size() ? settings_.rules.tables[place].get() : nullptr;
   MessageView view = kept->view();
-  view.user = user;
+  view.user = received.user;
   view.expires_in = seconds_left(view, store_now_);
   const auto report_unmerged = [&] {
     if (unmerged == nullptr || rule.stream != state_stream || settings_.fleet.devices_per_lane == 0)
       return;
-    const Bytes note = ReportNote{.is_unmerged = true}.text(rule.name);
-    *unmerged = append_of(rule, {true, rule.device_of(view, table), StreamNote::none, note, "{}"},
-                          kept, repeat);
+    Rule::Outcome notice{true, rule.device_of(view, table), StreamNote::none, {}, "{}"};
+    notice.head.kind = ReportHead::Kind::lost;
+    *unmerged = append_of(rule, std::move(notice), kept, repeat);
   };
   if (is_disabled(place)) {
     ++counts.passed_over;
     if (rule.stream != state_stream) return std::nullopt;
-    const Rule::Outcome missed = rule.judge(view, table);
+    const Rule::Outcome missed = judge(rule, view, table);
     if (missed.is_taken || missed.is_skipped) report_unmerged();
     return std::nullopt;
   }
-  Rule::Outcome outcome = rule.judge(view, table);
+  Rule::Outcome outcome = judge(rule, view, table);
   if (outcome.is_skipped || is_dead(outcome.note)) report_unmerged();
   ++counts.matched;
   if (!outcome.findings.lookup_miss.empty()) ++counts.lookup_misses;
@@ -134,6 +139,7 @@ std::optional<hop::StreamAppend> RuleEngine::ask(std::size_t place, const Messag
   if (!outcome.is_taken) return std::nullopt;
   ++(is_dead(outcome.note) ? counts.dead_letters : counts.taken);
   if (is_dead(outcome.note)) ++counters_.dead_letters;
+  outcome.head.evidence = outcome.head.evidence.within(evidence_of(received.passage));
   return append_of(rule, std::move(outcome), kept, repeat);
 }
 
@@ -146,7 +152,7 @@ std::span<hop::StreamAppend> RuleEngine::ask_all(std::span<const std::size_t> pl
   std::size_t notices = 0;
   for (const std::size_t place : places) {
     std::optional<hop::StreamAppend> unmerged;
-    if (auto append = ask(place, kept, received.user, repeat, &unmerged))
+    if (auto append = ask(place, kept, received, repeat, &unmerged))
       appends_.push_back(std::move(*append));
     if (!unmerged) continue;
     appends_.insert(appends_.begin(), std::move(*unmerged));
@@ -154,37 +160,38 @@ std::span<hop::StreamAppend> RuleEngine::ask_all(std::span<const std::size_t> pl
   }
   if (topic != nullptr && topic->kind != TopicKind::rule_input) {
     appends_.push_back(append_to_state(topic->name, kept, repeat));
+    if (received.passage != storage::Passage::live &&
+        settings_.cluster.supports(Feature::resent_reports))
+      appends_.back().note = resent_report_note;
   } else if (topic != nullptr) {
-    if (auto append = ingest(*topic, kept->view(), received.user, repeat))
-      appends_.push_back(std::move(*append));
+    if (auto append = ingest(*topic, received, repeat)) appends_.push_back(std::move(*append));
   }
   for (std::size_t i = 0; i < notices; ++i)
     date_unmerged(appends_[i], std::span{appends_}.subspan(notices));
-  if (received.is_resent && settings_.cluster.supports(Feature::resent_reports)) {
-    for (hop::StreamAppend& each : appends_) {
-      if (each.stream == state_stream) each.note = resent_report_note;
-    }
-  }
-  if (!settings_.cluster.supports(Feature::rule_options)) unpack_batches(appends_);
+  return finish();
+}
+
+std::span<hop::StreamAppend> RuleEngine::finish() {
+  if (!settings_.cluster.supports(Feature::report_evidence))
+    rewrite_reports(appends_, settings_.cluster.format_version);
   return appends_;
 }
 
 std::optional<hop::StreamAppend> RuleEngine::ingest(const TopicClass& target,
-                                                    const MessageView& sent, BytesView user,
-                                                    Repeat repeat) {
-  MessageView view = sent;
+                                                    const MessageView& received, Repeat repeat) {
+  MessageView view = received;
   view.topic = target.rule_topic;
   const MessageRef message = storage::Message::make(view);
   const auto rule = std::ranges::find(rules_, target.name, &Rule::name);
   // The device chooses the topic, which no ACL has seen, and with it whose state would change.
   const bool is_known = rule != rules_.end(), is_allowed = is_known && rule->stream != state_stream;
   const auto place = static_cast<std::size_t>(rule - rules_.begin());
-  if (is_allowed) return mark_ingested(ask(place, message, user, repeat));
+  if (is_allowed) return mark_ingested(ask(place, message, received, repeat));
   // A redrive gives the dead letter to the rule, if that writes to a stream.
   const char* const reason =
       is_known ? ": Basic Ingest cannot change device state" : ": there is no rule of this name";
-  Rule::Outcome dead{true, Bytes{sent.sender}, StreamNote::no_topic, Bytes{target.name} + reason,
-                     std::nullopt};
+  Rule::Outcome dead{true, Bytes{received.sender}, StreamNote::no_topic,
+                     Bytes{target.name} + reason, std::nullopt};
   ++counters_.dead_letters;
   return append_of({}, std::move(dead), message, repeat);
 }
@@ -205,7 +212,14 @@ hop::StreamAppend RuleEngine::back_to_stream(const DeadLetter& letter, const Sin
   return append_of(rule, std::move(outcome), letter.message, Repeat::none);
 }
 
-std::optional<hop::StreamAppend> RuleEngine::ask_again(const DeadLetter& letter) {
+std::span<hop::StreamAppend> RuleEngine::ask_again(const DeadLetter& letter) {
+  appends_.clear();
+  if (auto append = redrive(letter)) appends_.push_back(std::move(*append));
+  return finish();
+}
+
+// A dead letter has lost its passage, so only a time of its own makes a report fit.
+std::optional<hop::StreamAppend> RuleEngine::redrive(const DeadLetter& letter) {
   const BytesView from = parse_note_text(letter.note_text).rule;
   const auto sink = parse_sink_note(from);
   if (sink && !letter.is_sink_removed && settings_.stream_keys.contains(sink->stream))
@@ -225,10 +239,11 @@ std::optional<hop::StreamAppend> RuleEngine::ask_again(const DeadLetter& letter)
   if (letter.note == StreamNote::too_many_keys) {
     const BytesView missed = parse_note_text(letter.note_text).text;
     Bytes key{parse_note_text(missed).text};
-    return append_of(*rule, rule->put_under(std::move(key), letter.message->view()), letter.message,
-                     Repeat::none);
+    Rule::Outcome outcome = rule->put_under(std::move(key), letter.message->view());
+    outcome.head.evidence = outcome.head.evidence.within({});
+    return append_of(*rule, std::move(outcome), letter.message, Repeat::none);
   }
-  auto append = ask(place, letter.message, {}, Repeat::none);
+  auto append = ask(place, letter.message, MessageView{}, Repeat::none);
   if (may_change_state(letter)) return append;
   return mark_ingested(std::move(append));
 }

@@ -8,6 +8,7 @@
 
 #include <optional>
 #include <span>
+#include <utility>
 #include <vector>
 
 #include "broker/rules/rule.hpp"
@@ -18,6 +19,12 @@
 #include "broker/session/publish/dead_letter.hpp"
 
 namespace naru::broker {
+
+// What rules have made of a message beyond its own size.
+struct RuleCost {
+  std::uint64_t steps = 0;      // Of a TurnBudget, for this shard and the lanes.
+  std::size_t grown_bytes = 0;  // Of the appends.
+};
 
 class RuleEngine {
  public:
@@ -30,18 +37,15 @@ class RuleEngine {
   // The counts of a place start again when it gets another rule.
   void replace(const RuleSet& rules);
   void on_time(StoreMillis now) { store_now_ = now; }
-  // place: of the rule; user: of the message's sender. Nothing: it does not want the message.
-  // If a state rule cannot take it, `unmerged` gets the append that reports this to the device's
-  // lane.
-  std::optional<hop::StreamAppend> ask(std::size_t place, const storage::MessageRef& kept,
-                                       BytesView user, Repeat repeat,
-                                       std::optional<hop::StreamAppend>* unmerged = nullptr);
   // Asks the rules at these places, and adds the append that `topic` asks for unless that is null.
   // The appends are valid until the next call.
   std::span<hop::StreamAppend> ask_all(std::span<const std::size_t> places, const TopicClass* topic,
                                        const storage::MessageRef& kept,
                                        const storage::MessageView& received, Repeat repeat);
-  std::optional<hop::StreamAppend> ask_again(const DeadLetter& letter);
+  // Returns what becomes of the dead letter. None if its rule leaves it out.
+  std::span<hop::StreamAppend> ask_again(const DeadLetter& letter);
+  // Returns the cost since the last call.
+  RuleCost take_cost() { return std::exchange(cost_, {}); }
 
   const RuleSet& rules() const { return rules_; }
   bool is_disabled(std::size_t place) const {
@@ -50,11 +54,20 @@ class RuleEngine {
   const std::vector<RuleCounts>& counts() const { return counts_; }  // By rule.
 
  private:
+  // Nothing: the rule at this place does not want the message. If a state rule cannot take it,
+  // `unmerged` gets the append that reports this to the device's lane.
+  std::optional<hop::StreamAppend> ask(std::size_t place, const storage::MessageRef& kept,
+                                       const storage::MessageView& received, Repeat repeat,
+                                       std::optional<hop::StreamAppend>* unmerged = nullptr);
+  Rule::Outcome judge(const Rule& rule, const storage::MessageView& message,
+                      const LookupTable* table);
   hop::StreamAppend append_of(const Rule& rule, Rule::Outcome outcome,
                               const storage::MessageRef& kept, Repeat repeat) const;
   std::optional<hop::StreamAppend> ingest(const TopicClass& target,
-                                          const storage::MessageView& sent, BytesView user,
-                                          Repeat repeat);
+                                          const storage::MessageView& received, Repeat repeat);
+  std::optional<hop::StreamAppend> redrive(const DeadLetter& letter);
+  // Returns `appends_`, in the form of the cluster's format version.
+  std::span<hop::StreamAppend> finish();
   hop::StreamAppend back_to_stream(const DeadLetter& letter, const SinkNote& was) const;
 
   const ShardSettings& settings_;
@@ -62,6 +75,7 @@ class RuleEngine {
   ShardCounters& counters_;
   std::vector<RuleCounts> counts_;
   std::vector<hop::StreamAppend> appends_;  // The result of ask_all().
+  RuleCost cost_;
   StoreMillis store_now_ = 0;
 };
 

@@ -19,10 +19,10 @@ struct Drive {
   void batch(const std::vector<std::pair<WallMillis, BytesView>>& samples) {
     std::vector<BatchSample> timed;
     for (const auto& [second, json] : samples) {
-      timed.push_back({{second * 1000}, json});
+      timed.push_back({{second * 1000, TimeSource::device_clock}, json});
       now = std::max(now, second * 1000);
     }
-    trial.add("car", Report::parse(encode_batch(timed), {.is_batch = true}).value(), now);
+    trial.add("car", Report::parse(encode_batch(timed), {ReportHead::Kind::batch}).value(), now);
   }
   void report(WallMillis second, BytesView json) { batch({{second, json}}); }
   Bytes events() {

@@ -19,8 +19,9 @@ using Order = StateSection::Order;
 using nlohmann::json;
 
 bool report(DeviceState& state, const Bytes& patch, WallMillis at) {
-  return state.merge(parse_state_update(R"({"reported":)" + patch + "}").value(), at,
-                     Order::wins_ties);
+  StateUpdate update = parse_state_update(R"({"reported":)" + patch + "}").value();
+  update.evidence = Evidence::of_arrival();
+  return state.merge(update, at, Order::wins_ties);
 }
 Bytes reported(const DeviceState& state) { return values_json(state.reported.leaves()); }
 

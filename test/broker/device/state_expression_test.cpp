@@ -22,8 +22,9 @@ struct Car {
               Zone::parse(R"({"type":"Point","coordinates":[10,50],"radius":100})", 50).value());
   }
   void report(const Bytes& patch, WallMillis at = 100'000) {
-    state.merge(parse_state_update(R"({"reported":)" + patch + "}").value(), at,
-                StateSection::Order::wins_ties);
+    StateUpdate update = parse_state_update(R"({"reported":)" + patch + "}").value();
+    update.evidence = Evidence::of_arrival();
+    state.merge(update, at, StateSection::Order::wins_ties);
   }
   Bytes guard(const Bytes& condition) const {
     return check_guard({condition, 10}, "car", state.reported, 100'000, 0, {&zones, &tags});
