@@ -75,7 +75,7 @@ void LaneDeviceStates::observe_request(Draft& draft, const StateUpdate& update) 
 void LaneDeviceStates::write(Draft& draft, UnitDraft& unit) {
   ++draft.state.version;
   draft.state.updated_at = context_.wall;
-  fitness_.store(draft.lane, draft.device, draft.state.reported, unit);
+  write_fitness(draft, unit);
   keep_last_fix(draft, unit);
   rows_.put(draft.lane, {DeviceRowKind::state, draft.device}, storage::encode_row(draft.state),
             unit);
@@ -86,6 +86,11 @@ void LaneDeviceStates::write(Draft& draft, UnitDraft& unit) {
   if (delta != draft.old_delta && clients_.find(draft.device) != nullptr) {
     publish_delta(draft.device, draft.state, delta);
   }
+}
+
+void LaneDeviceStates::write_fitness(const Draft& draft, UnitDraft& unit) {
+  runs_.observe(draft.lane, draft.device, draft.state);
+  fitness_.store(draft.lane, draft.device, draft.state.reported, unit);
 }
 
 void LaneDeviceStates::keep_last_fix(const Draft& draft, UnitDraft& unit) {
@@ -122,7 +127,7 @@ bool LaneDeviceStates::log_report(const hop::StreamAppend& report, const Evidenc
   if (!is_fit(evidence) || (time != 0 && time < year_2010)) return false;
   LaneState& lane = context_.led(cluster::lane_of(report.key));
   const Bytes* const row = rows_.latest(lane, {DeviceRowKind::state, report.key});
-  if (row == nullptr || is_watched(report.key)) return false;
+  if (row == nullptr || is_watched(report.key) || runs_.follows(report.key)) return false;
   DeviceState head;
   if (ByteReader in{*row}; !StateDiffer::read_head(in, head)) return false;
   head.reported.note_clock(context_.wall);
@@ -218,7 +223,7 @@ void LaneDeviceStates::note_unmerged(const hop::StreamAppend& report, WallMillis
   const bool is_own_time = time != 0 && !is_clock_reset(time, reported);
   reported.note_unmerged(is_own_time ? time : report.message.message->view().stamp.received_at,
                          is_own_time);
-  fitness_.store(draft.lane, draft.device, reported, unit);
+  write_fitness(draft, unit);
 }
 
 // The payload is searched and not parsed, since it may have been rejected as malformed.

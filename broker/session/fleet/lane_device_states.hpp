@@ -16,6 +16,7 @@
 #include "broker/device/state_differ.hpp"
 #include "broker/session/fleet/device_protocol.hpp"
 #include "broker/session/fleet/device_replies.hpp"
+#include "broker/session/fleet/guard_runs.hpp"
 #include "broker/session/fleet/lane_alerts.hpp"
 #include "broker/session/fleet/state_fitness.hpp"
 #include "broker/session/leader/device_rows.hpp"
@@ -46,7 +47,8 @@ class LaneDeviceStates {
         replies_(replies),
         protocols_(protocols),
         alerts_(alerts),
-        fitness_(context, rows) {}
+        fitness_(context, rows),
+        runs_(context, rows) {}
 
   // Each completes `request`: at once if the status is an error, or else after the commit.
   // REQUIRES: this shard leads the device's lane.
@@ -60,6 +62,8 @@ class LaneDeviceStates {
   void send_delta(LaneState& lane, BytesView device);
 
   StateFitness& fitness() { return fitness_; }
+  GuardRuns& runs() { return runs_; }
+  const GuardRuns& runs() const { return runs_; }
   // Call for a report that is acknowledged without being merged. `time` is its own, or 0.
   void note_unmerged(const hop::StreamAppend& report, WallMillis time, UnitDraft& unit);
   // The same for a rejected update, if it may have had reported values.
@@ -86,6 +90,8 @@ class LaneDeviceStates {
   void observe_request(Draft& draft, const StateUpdate& update);
   const LaneAlerts& alerts() const { return alerts_; }
   void write(Draft& draft, UnitDraft& unit);
+  // Writes only which values are fit for guards.
+  void write_fitness(const Draft& draft, UnitDraft& unit);
   // Call when the document is deleted. Deletes the rows that belong to it.
   void erase_companions(const Draft& draft, UnitDraft& unit);
   // Writes, and reports the change to the device protocols.
@@ -112,6 +118,7 @@ class LaneDeviceStates {
   LaneAlerts& alerts_;
 
   StateFitness fitness_;
+  GuardRuns runs_;
   StateDiffer differ_;
 };
 

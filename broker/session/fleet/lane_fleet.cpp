@@ -67,6 +67,7 @@ void LaneFleet::on_tick() {
   presence_.tick();
   alerts_.tick();
   states_.fitness().store_deferred();
+  states_.runs().sweep();
 }
 
 void LaneFleet::on_connected(const Presence& presence) {

@@ -79,14 +79,18 @@ std::optional<LaneDeviceStates::Verdict> LaneTelemetry::merge_samples(
   std::optional<LaneDeviceStates::Draft> before;  // Kept only if the result can be refused.
   if (state.version == 0 || document.bytes + report.bytes > state_bytes_max)
     before.emplace(document.draft);
+  const GuardRuns& runs = states_.runs();
   bool is_changed = false;
   std::optional<WallMillis> unobserved;
   for (std::size_t i = 0; i < report.samples.size(); ++i) {
     const Report::Sample& each = report.samples[i];
-    if (const auto at = merge_message(state, each.update, append)) {
+    const auto [at, order] = place_message(state, append, each.measured_at());
+    runs.note_sample(append.key, state, each.update.reported, at);
+    if (state.merge(each.update, at, order)) {
       is_changed = true;
       unobserved = at;
     }
+    runs.observe(document.draft.lane, append.key, state);
     if (watch && unobserved && watch->counts_sample(report, i, *unobserved <= newest)) {
       states_.observe(document.draft, describe_sample(append, *unobserved, each.update.evidence));
       unobserved.reset();
@@ -109,6 +113,7 @@ std::optional<LaneDeviceStates::Verdict> LaneTelemetry::merge_samples(
   if (is_clock_reset(report.samples.front().measured_at(), state.reported)) {
     ++context_.counters.unmerged_reports;
     state.reported.note_unmerged(append.message.message->view().stamp.received_at, false);
+    runs.observe(document.draft.lane, append.key, state);
   }
   return std::nullopt;
 }
@@ -129,6 +134,7 @@ LaneTelemetry::MergeResult LaneTelemetry::merge(const hop::StreamAppend& append,
     ++context_.counters.unmerged_reports;
     const WallMillis first = report->samples.front().measured_at();
     draft.state.reported.note_unmerged(first != 0 ? first : message.stamp.received_at, first != 0);
+    states_.runs().observe(draft.lane, append.key, draft.state);
   }
 
   std::optional<Verdict> refusal;
@@ -163,7 +169,7 @@ void LaneTelemetry::write(OpenDocuments::iterator document) {
     draft.state.version += changes - 1;  // The write counts the last one.
     states_.write_and_announce(draft, unit);
   } else if (!draft.is_unreadable) {
-    states_.fitness().store(draft.lane, draft.device, draft.state.reported, unit);
+    states_.write_fitness(draft, unit);
   }
   for (const ReplyTo& reply : replies) unit.reply(reply);
   if (unit.empty()) return unit.join(nullptr);

@@ -1,0 +1,51 @@
+// broker/session/fleet/guard_runs.hpp
+//
+// GuardRuns follows the states of the devices that have a guard with for_s. A run begins when a
+// command first asks for it. Runs are not stored, so a new leader begins them again.
+//
+// No IO. Used on one shard. Owned by LaneDeviceStates. Bounded by the commands that wait, and by
+// those that have waited within their max_age_s.
+#pragma once
+
+#include "broker/device/guard_run.hpp"
+#include "broker/session/leader/device_rows.hpp"
+
+namespace naru::broker {
+
+class GuardRuns {
+ public:
+  GuardRuns(LaneContext& context, const DeviceRows& rows) : context_(context), rows_(rows) {}
+
+  // Returns for how long the guard's condition has held in `state`, the device's newest.
+  std::uint64_t held_ms(const LaneState& lane, BytesView device, const DeviceState& state,
+                        const CommandGuard& guard) const;
+  // Returns true if observe() must see each sample of the device.
+  bool follows(BytesView device) const { return runs_.of(device).contains(device); }
+  // Call after each change of the state or its fitness.
+  void observe(const LaneState& lane, BytesView device, const DeviceState& state) const;
+  // Call for a sample that is about to be merged with the time `at`.
+  void note_sample(BytesView device, const DeviceState& state, const StateLeaves& sample,
+                   WallMillis at) const;
+  // Call on each tick. Forgets the runs that no command asks for.
+  void sweep();
+
+ private:
+  struct Entry {
+    Bytes condition;
+    std::uint64_t max_age_s = 0;
+    GuardRun run;
+    StoreMillis asked_at = 0;
+  };
+
+  LaneContext& context_;
+  const DeviceRows& rows_;
+  LaneLocal<TextMap<std::vector<Entry>>> runs_{context_.leading};  // By device. No list is empty.
+  StoreMillis sweep_at_ = 0;
+};
+
+// Returns what conditions read beside the state. `unwritten_fix` holds a part of the result.
+ConditionContext context_of_state(const LaneContext& context, const DeviceRows& rows,
+                                  const LaneState& lane, BytesView device, const DeviceState& state,
+                                  Bytes& unwritten_fix);
+
+}  // namespace naru::broker
