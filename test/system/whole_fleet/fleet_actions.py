@@ -339,6 +339,9 @@ def start_campaign(fleet):
     name, guard = fleet.new_name("recall"), fleet.choices.choice((None, fleet.new_guard()))
     command_id = f"campaign-{name}"
     body = {"id": name, "command": fleet.command_body(command_id, guard), **selection}
+    dry_run = fleet.site.call("POST", "/v1/campaigns", {**body, "dry_run": True})
+    assert set(dry_run["preview"]) <= {device.name for device in devices}, body
+    body["selection"] = dry_run.get("selection")
     assert fleet.site.call("POST", "/v1/campaigns", body)["devices"] == len(devices), body
     fleet.model.campaigns[name] = [device.name for device in devices]
     for device in devices:

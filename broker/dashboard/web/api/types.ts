@@ -94,10 +94,20 @@ export interface Client {
   delivery?: { receives: boolean; reasons: string[] };
 }
 
+export interface Guard {
+  condition: string;
+  max_age_s?: number;
+  for_s?: number;
+  wait?: boolean;
+}
+
 export interface Command {
   id: string;
   name: string;
   payload: Json;
+  group: string | null;
+  guard?: Guard;
+  sender?: string | null;
   state: string;
   created_at: number;
   expires_at: number;
@@ -108,13 +118,27 @@ export interface Command {
 export interface Campaign {
   id: string;
   state: string;
-  command: { name: string; payload?: Json };
+  command: {
+    name: string;
+    payload?: Json;
+    expires_s?: number;
+    group?: string | null;
+    guard?: Guard | null;
+  };
+  sender?: string | null;
   match: string | null;
   where: string | null;
   rate: number | null;
   created_at: number;
   devices: number;
   totals: Record<string, number>;
+}
+
+export interface DryRun extends Campaign {
+  warnings?: string[];
+  preview?: string[];
+  /** Absent if a node of an earlier release has answered. */
+  selection?: string;
 }
 
 export interface CampaignResult {

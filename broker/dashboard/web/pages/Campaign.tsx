@@ -1,11 +1,11 @@
-import type { VNode } from "preact";
+import type { ComponentChildren, VNode } from "preact";
 import { call, path } from "../api/client";
 import { FAILED_STATES } from "../api/commands";
 import { useGet } from "../api/hooks";
 import { may } from "../api/session";
 import type { Campaign, CampaignResult } from "../api/types";
 import { href, useParameter } from "../router";
-import { number, valueText } from "../ui/format";
+import { exactDuration, number, valueText } from "../ui/format";
 import { Choice, ConfirmButton, usePager } from "../ui/forms";
 import {
   Badge,
@@ -19,6 +19,7 @@ import {
   Time,
   When,
 } from "../ui/parts";
+import { GuardText } from "./CommandFields";
 
 const OPEN_STATES = ["preparing", "scheduled", "running"];
 
@@ -32,6 +33,17 @@ export function failuresOf(campaign: Campaign): number {
 
 export function selectionOf({ match, where }: Campaign): string {
   return (match ?? (where ? "*" : "a list")) + (where ? ` where ${where}` : "");
+}
+
+/** Rows for Facts. */
+export function commandFacts({ command }: Campaign): [string, ComponentChildren][] {
+  const { payload = null, guard, group, expires_s = 60 } = command;
+  return [
+    ["Payload", payload === null ? null : <code>{valueText(payload)}</code>],
+    ["Guard", guard ? <GuardText guard={guard} /> : "none"],
+    ["Group", group],
+    ["Expires after", exactDuration(expires_s)],
+  ];
 }
 
 export function CampaignBadge({ campaign }: { campaign: Campaign }): VNode {
@@ -137,6 +149,8 @@ export function CampaignPage({ id }: { id: string }): VNode {
                   ["Succeeded", number(total(campaign, ["succeeded"]))],
                   ["Failed", number(failuresOf(campaign))],
                   ["Selection", <code>{selectionOf(campaign)}</code>],
+                  ...commandFacts(campaign),
+                  ["Sent by", campaign.sender],
                   ["Rate", campaign.rate && `${number(campaign.rate)} per second`],
                   ["Created", <Time at={campaign.created_at} />],
                   ["Id", <code>{campaign.id}</code>],

@@ -1,64 +1,112 @@
 // The list of campaigns, and the form that starts one.
-import type { VNode } from "preact";
+import { Fragment, type VNode } from "preact";
 import { useState } from "preact/hooks";
 import { call, path } from "../api/client";
-import { commandJson, newId } from "../api/commands";
+import { newId } from "../api/commands";
 import { useAction, useFields, useGet } from "../api/hooks";
 import { may } from "../api/session";
-import type { Campaign } from "../api/types";
+import type { Campaign, DryRun } from "../api/types";
 import { href, navigate } from "../router";
-import { count, number } from "../ui/format";
-import { ConfirmDialog, ExpirySelect, Field, Form } from "../ui/forms";
-import { Card, Empty, Failure, PageHead, Table, Time, When } from "../ui/parts";
-import { CampaignBadge, CampaignProgress, failuresOf, selectionOf } from "./Campaign";
+import { count, number, sentence } from "../ui/format";
+import { ConfirmDialog, Field, Form } from "../ui/forms";
+import {
+  Card,
+  Empty,
+  Facts,
+  Failure,
+  Note,
+  PageHead,
+  Table,
+  Time,
+  Warnings,
+  When,
+} from "../ui/parts";
+import { CampaignBadge, CampaignProgress, commandFacts, failuresOf, selectionOf } from "./Campaign";
+import { CommandFields, useCommandDraft } from "./CommandFields";
+
+interface Review {
+  dryRun: DryRun;
+  /** Starts the campaign with the request and the devices of the dry run. */
+  start: () => Promise<Campaign>;
+}
+
+function ReviewDialog({ dryRun, start, onClose }: Review & { onClose: () => void }) {
+  const { devices, preview = [], warnings } = dryRun;
+  const others = devices - preview.length;
+  return (
+    <ConfirmDialog
+      title={`Send to ${count(devices, "device")}?`}
+      verb="Start campaign"
+      isDestructive={warnings !== undefined}
+      work={() => start().then(({ id }) => navigate("commands", id))}
+      onClose={onClose}
+    >
+      <div class="stack">
+        <Warnings texts={warnings} />
+        {!dryRun.selection && (
+          <Note tone="warn">
+            A node is not upgraded, so the devices are selected again at the start.
+          </Note>
+        )}
+        <p>
+          The command <code>{dryRun.command.name}</code> goes to <code>{selectionOf(dryRun)}</code>,
+          online or not. A command that a device has received cannot be taken back.
+        </p>
+        {preview.length > 0 && (
+          <p class="detail">
+            {preview.map((id, index) => (
+              <Fragment key={id}>
+                {index > 0 && ", "}
+                <code>
+                  <bdi>{id}</bdi>
+                </code>
+              </Fragment>
+            ))}
+            {others > 0 && ` and ${number(others)} more`}
+          </p>
+        )}
+        <Facts rows={commandFacts(dryRun)} />
+      </div>
+    </ConfirmDialog>
+  );
+}
 
 function NewCampaign() {
-  const { values, bind } = useFields({
-    name: "",
-    payload: "",
-    match: "",
-    where: "",
-    expires: "600",
-    rate: "",
-    abort: "",
-  });
-  const [planned, setPlanned] = useState<Campaign>();
+  const draft = useCommandDraft("600");
+  const { values, bind } = useFields({ match: "", where: "", rate: "", abort: "" });
+  const [planned, setPlanned] = useState<Review>();
   const action = useAction();
-  const post = (id: string, isDryRun: boolean) => {
-    const plan = JSON.stringify({
-      id,
-      dry_run: isDryRun,
+  const review = async () => {
+    const command = draft.json();
+    const plan = {
+      id: newId(),
       match: values.match,
       where: values.where || undefined,
       rate: Number(values.rate) || undefined,
       abort: values.abort ? { failed_percent: Number(values.abort), min_results: 10 } : undefined,
-    });
-    const fields = { name: values.name, expires_s: Number(values.expires) };
-    const command = commandJson(fields, values.payload);
-    return call<Campaign>("POST", path("campaigns"), `${plan.slice(0, -1)},"command":${command}}`);
-  };
-  const review = async () => {
-    const dryRun = await post(newId(), true);
-    if (dryRun.devices === 0) throw new Error("No known device matches this selection.");
-    setPlanned(dryRun);
+    };
+    const post = (more: object) => {
+      const fields = JSON.stringify({ ...plan, ...more }).slice(0, -1);
+      return call<DryRun>("POST", path("campaigns"), `${fields},"command":${command}}`);
+    };
+    const dryRun = await post({ dry_run: true });
+    if (dryRun.devices === 0) {
+      const reasons = (dryRun.warnings ?? []).map(sentence);
+      throw new Error(["No known device matches this selection.", ...reasons].join(" "));
+    }
+    setPlanned({ dryRun, start: () => post({ selection: dryRun.selection }) });
   };
   return (
     <Card title="New campaign">
       <Form onSubmit={() => action.run(review)}>
+        <CommandFields draft={draft} />
         <div class="fields">
-          <Field label="Command">
-            <input required placeholder="lock" {...bind("name")} />
-          </Field>
           <Field label="Devices" hint="* matches any text.">
             <input class="mono" required placeholder="car-*" {...bind("match")} />
           </Field>
           <Field label="Only where" hint="Optional. Tests the state and tag('KEY').">
             <input class="mono" placeholder="speed = 0" {...bind("where")} />
           </Field>
-          <Field label="Payload">
-            <input class="mono" placeholder="optional JSON" {...bind("payload")} />
-          </Field>
-          <ExpirySelect {...bind("expires")} />
           <Field label="Devices per second">
             <input type="number" min={1} placeholder="no limit" {...bind("rate")} />
           </Field>
@@ -73,18 +121,7 @@ function NewCampaign() {
           </button>
         </div>
       </Form>
-      {planned && (
-        <ConfirmDialog
-          title={`Send to ${count(planned.devices, "device")}?`}
-          verb="Start campaign"
-          work={() => post(planned.id, false).then(({ id }) => navigate("commands", id))}
-          onClose={() => setPlanned(undefined)}
-        >
-          The command <code>{planned.command.name}</code> goes to{" "}
-          <code>{selectionOf(planned)}</code>, online or not. A command that a device has received
-          cannot be taken back.
-        </ConfirmDialog>
-      )}
+      {planned && <ReviewDialog {...planned} onClose={() => setPlanned(undefined)} />}
     </Card>
   );
 }

@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
 import { useMemo } from "preact/hooks";
 import { get, path } from "../api/client";
-import { useFields, usePoll, useSettled, type Loaded } from "../api/hooks";
+import { useFields, useGet, usePoll, useSettled, type Loaded } from "../api/hooks";
 import { may } from "../api/session";
 import type { ClusterAnswer, Device, JsonObject, Vehicle } from "../api/types";
 import { VehicleMap } from "../map/VehicleMap";
@@ -17,6 +17,7 @@ import {
   PresenceBadge,
   Table,
   Time,
+  Warnings,
   When,
 } from "../ui/parts";
 import { TagImport } from "./TagImport";
@@ -200,6 +201,11 @@ export function Fleet(): VNode {
   const [signals] = useParameter("signals");
   const [tags] = useParameter("tags");
   const search = useSettled(typed.trim());
+  // The check can read every device, so it is not a part of the list's polling.
+  const checked = useGet<{ warnings?: string[] }>(
+    where ? path("devices", { where, check_names: true, limit: 1 }) : null,
+    60_000,
+  );
   const states: [string, string][] = [
     ["", "All"],
     ["true", "Online"],
@@ -231,6 +237,7 @@ export function Fleet(): VNode {
         </a>
       </PageHead>
       <ListOptions key={[where, signals, tags].join("/")} />
+      <Warnings texts={checked.data?.warnings} />
       <div class={signals || tags ? "fleet wide-list" : "fleet"}>
         <Card
           title="Devices"

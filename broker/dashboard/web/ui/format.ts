@@ -32,6 +32,13 @@ export function duration(seconds: number): string {
   return `${Math.floor(seconds / 86_400)} days`;
 }
 
+/** Uses the largest unit that needs no rounding. */
+export function exactDuration(seconds: number): string {
+  if (seconds % 86_400 === 0) return count(seconds / 86_400, "day");
+  if (seconds % 3600 === 0) return count(seconds / 3600, "hour");
+  return seconds % 60 === 0 ? count(seconds / 60, "minute") : count(seconds, "second");
+}
+
 export function ago(at: number): string {
   const seconds = (Date.now() - at) / 1000;
   return seconds < 5 ? "just now" : `${duration(seconds)} ago`;

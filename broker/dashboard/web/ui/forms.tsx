@@ -62,19 +62,6 @@ export function Choice(props: {
   );
 }
 
-export function ExpirySelect(props: { value: string; onInput: (event: Event) => void }): VNode {
-  return (
-    <Field label="Expires after">
-      <select {...props}>
-        <option value="60">1 minute</option>
-        <option value="600">10 minutes</option>
-        <option value="3600">1 hour</option>
-        <option value="86400">1 day</option>
-      </select>
-    </Field>
-  );
-}
-
 interface Confirmation extends Children {
   title: string;
   verb: string;

@@ -96,6 +96,18 @@ export function MissingNodes({ nodes }: { nodes?: number[] }): VNode | null {
   return <Note tone="warn">Incomplete: no response from node {nodes.join(", ")}.</Note>;
 }
 
+export function Warnings({ texts = [] }: { texts?: string[] }): VNode {
+  return (
+    <>
+      {texts.map((text) => (
+        <Note key={text} tone="warn">
+          {sentence(text.replace(/^where: /, ""))}
+        </Note>
+      ))}
+    </>
+  );
+}
+
 /** Shows the loading and error states of `of`, and otherwise its data. */
 export function When<T>(props: { of: Loaded<T>; children: (data: T) => ComponentChildren }): VNode {
   const { data, error } = props.of;

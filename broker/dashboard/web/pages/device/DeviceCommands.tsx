@@ -1,16 +1,24 @@
 import type { VNode } from "preact";
 import { useRef } from "preact/hooks";
 import { call, get, path } from "../../api/client";
-import { commandJson, FINAL_STATES, newId } from "../../api/commands";
-import { useAction, useFields, usePoll } from "../../api/hooks";
+import { FINAL_STATES, newId } from "../../api/commands";
+import { useAction, usePoll } from "../../api/hooks";
 import { may, session } from "../../api/session";
 import type { Command } from "../../api/types";
-import { duration, number, valueText } from "../../ui/format";
-import { ExpirySelect, Field, Form } from "../../ui/forms";
+import { duration, exactDuration, number, valueText } from "../../ui/format";
+import { Form } from "../../ui/forms";
 import { Badge, Card, Empty, Failure, Time, toneOf, When } from "../../ui/parts";
+import { CommandFields, GuardText, useCommandDraft } from "../CommandFields";
 
 const SHOWN_MAX = 30;
 const USUAL_NAMES = ["unlock", "lock", "honk"];
+
+interface History {
+  /** Newest first. */
+  shown: Command[];
+  /** By name: the newest command with a guard, or the newest of all if none has one. */
+  models: Map<string, Command>;
+}
 
 function isOpen(command: Command): boolean {
   return !FINAL_STATES.includes(command.state);
@@ -18,6 +26,13 @@ function isOpen(command: Command): boolean {
 
 function elapsed(ms: number): string {
   return ms < 1000 ? `${ms} ms` : ms < 60_000 ? `${number(ms / 1000)} s` : duration(ms / 1000);
+}
+
+function termsOf({ sender, group, created_at, expires_at }: Command): string {
+  const expiry = exactDuration(Math.max(1, Math.round((expires_at - created_at) / 1000)));
+  return [sender && `Sent by ${sender}`, group && `Group ${group}`, `Expiry ${expiry}`]
+    .filter(Boolean)
+    .join(" · ");
 }
 
 function Timeline({ command, cancel }: { command: Command; cancel: () => void }) {
@@ -52,6 +67,12 @@ function Timeline({ command, cancel }: { command: Command; cancel: () => void })
           Payload <code>{valueText(command.payload)}</code>
         </p>
       )}
+      {command.guard && (
+        <p class="detail">
+          Guard <GuardText guard={command.guard} />
+        </p>
+      )}
+      <p class="detail">{termsOf(command)}</p>
       {command.result !== null && (
         <p class="detail">
           Result <code>{valueText(command.result)}</code>
@@ -59,27 +80,31 @@ function Timeline({ command, cancel }: { command: Command; cancel: () => void })
       )}
       {command.state === "queued" && (
         <p class="detail">
-          Stored. It is sent when the device is online and subscribed with QoS 1.
+          Stored. It is sent when the device is online and subscribed with QoS 1
+          {command.guard?.wait ? ", and the guard holds." : "."}
         </p>
       )}
     </li>
   );
 }
 
-function SendForm(props: { id: string; names: string[]; onSent: () => void }) {
-  const { values, set, bind } = useFields({ name: "", payload: "", expires: "60" });
+function SendForm(props: { id: string; history?: History; onSent: () => void }) {
+  const { history } = props;
+  const draft = useCommandDraft("60", history?.models);
   const action = useAction();
+  // Nothing is suggested before the guards of earlier commands are known.
+  const used = new Set([...USUAL_NAMES, ...(history?.shown ?? []).map(({ name }) => name)]);
+  const names = history ? (session.value?.commands ?? [...used].slice(0, 8)) : [];
+  const choose = (name: string) => {
+    draft.rename(name);
+    draft.settle(name);
+  };
   // After an error the command may have been stored, so the same input keeps its id.
   const attempt = useRef({ input: "", id: "" });
   const send = async () => {
-    const input = JSON.stringify(values);
+    const input = draft.json();
     if (attempt.current.input !== input) attempt.current = { input, id: newId() };
-    const fields = { id: attempt.current.id, name: values.name, expires_s: Number(values.expires) };
-    await call(
-      "POST",
-      path(["devices", props.id, "commands"]),
-      commandJson(fields, values.payload),
-    );
+    await call("POST", path(["devices", props.id, "commands"]), draft.json(attempt.current.id));
     attempt.current.input = "";
     props.onSent();
   };
@@ -87,26 +112,20 @@ function SendForm(props: { id: string; names: string[]; onSent: () => void }) {
     <div class="body divided">
       <Form onSubmit={() => action.run(send)}>
         <div class="row" role="group" aria-label="Suggested commands">
-          {props.names.map((name) => (
+          {names.map((name) => (
             <button
               key={name}
               type="button"
               class="chip"
-              aria-pressed={name === values.name}
-              onClick={() => set({ name })}
+              aria-pressed={name === draft.values.name}
+              onClick={() => choose(name)}
             >
               <span class="name">{name}</span>
             </button>
           ))}
         </div>
-        <div class="inline-fields">
-          <Field label="Command">
-            <input required {...bind("name")} />
-          </Field>
-          <Field label="Payload">
-            <input class="mono" placeholder="optional JSON" {...bind("payload")} />
-          </Field>
-          <ExpirySelect {...bind("expires")} />
+        <CommandFields draft={draft} />
+        <div class="row">
           <button class="primary" disabled={action.busy}>
             Send
           </button>
@@ -117,40 +136,37 @@ function SendForm(props: { id: string; names: string[]; onSent: () => void }) {
   );
 }
 
-/** Newest first. After the first call it asks only for the time of those that are shown. */
-async function loadCommands(id: string, shown?: Command[]): Promise<Command[]> {
-  const since = shown?.length === SHOWN_MAX ? shown.at(-1)?.created_at : undefined;
+/** After the first call it asks only for the time of the commands that are shown. */
+async function loadCommands(id: string, known?: History): Promise<History> {
+  const since = known?.shown.length === SHOWN_MAX ? known.shown.at(-1)?.created_at : undefined;
   const url = (query = {}) => path(["devices", id, "commands"], query);
   type Page = { commands: Command[]; next?: string | null };
   let page = await get<Page>(url({ since }));
   if (page.next) page = await get<Page>(url());
-  return page.commands.slice(-SHOWN_MAX).reverse();
+  const models = new Map(known?.models);
+  for (const each of page.commands) {
+    if (each.guard || !models.get(each.name)?.guard) models.set(each.name, each);
+  }
+  return { shown: page.commands.slice(-SHOWN_MAX).reverse(), models };
 }
 
 export function DeviceCommands({ id }: { id: string }): VNode {
-  const commands = usePoll<Command[]>(
+  const commands = usePoll<History>(
     id,
-    (shown) => loadCommands(id, shown),
-    (shown) => (shown.some((each) => isOpen(each) && each.state !== "queued") ? 300 : 1000),
+    (known) => loadCommands(id, known),
+    ({ shown }) => (shown.some((each) => isOpen(each) && each.state !== "queued") ? 300 : 1000),
   );
   const action = useAction();
   const cancel = (command: Command) =>
     action.run(() =>
       call("DELETE", path(["devices", id, "commands", command.id])).then(commands.reload),
     );
-  const names = new Set([...USUAL_NAMES, ...(commands.data ?? []).map(({ name }) => name)]);
   return (
     <Card title="Commands" flush>
-      {may("sendCommand") && (
-        <SendForm
-          id={id}
-          names={session.value?.commands ?? [...names].slice(0, 8)}
-          onSent={commands.reload}
-        />
-      )}
+      {may("sendCommand") && <SendForm id={id} history={commands.data} onSent={commands.reload} />}
       <Failure error={action.error} />
       <When of={commands}>
-        {(list) =>
+        {({ shown: list }) =>
           list.length === 0 ? (
             <Empty title="No commands yet">
               {may("sendCommand") && "Choose a command and send it. Each step appears here."}

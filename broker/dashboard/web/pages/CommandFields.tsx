@@ -1,0 +1,161 @@
+// The fields of a command, and their display, for one device and for a campaign.
+import type { VNode } from "preact";
+import { useRef } from "preact/hooks";
+import { commandJson } from "../api/commands";
+import { useFields } from "../api/hooks";
+import type { Command, Guard } from "../api/types";
+import { exactDuration } from "../ui/format";
+import { Field } from "../ui/forms";
+
+const EXPIRIES = ["60", "600", "3600", "86400"];
+const NO_GUARD = { condition: "", maxAge: "", heldFor: "", waits: "" };
+
+type Values = typeof NO_GUARD & Record<"name" | "payload" | "group" | "expires", string>;
+
+export interface CommandDraft {
+  values: Values;
+  /** Changes the name. The other fields follow as useCommandDraft describes. */
+  rename: (name: string) => void;
+  /** Ties the payload and the group to a name that is complete; by default the present one. */
+  settle: (name?: string) => void;
+  edit: (change: Partial<Values>) => void;
+  /** Returns the request's JSON. Throws if the payload is not JSON. */
+  json: (id?: string) => string;
+}
+
+function suggestedValues(model?: Command): Partial<Values> {
+  const group = model?.group ? { group: model.group } : {};
+  if (!model?.guard) return group;
+  const { condition, max_age_s = "", for_s = "", wait } = model.guard;
+  const guard = { condition, maxAge: `${max_age_s}`, heldFor: `${for_s}`, waits: wait ? "on" : "" };
+  // A waiting guard needs its time. Other commands keep the short default.
+  const expires = `${Math.max(1, Math.round((model.expires_at - model.created_at) / 1000))}`;
+  return { ...group, ...guard, ...(wait && { expires }) };
+}
+
+function guardOf({ condition, maxAge, heldFor, waits }: Values): Guard | undefined {
+  if (condition.trim() === "") return undefined;
+  return {
+    condition,
+    max_age_s: Number(maxAge) || undefined,
+    wait: waits ? true : undefined,
+    for_s: (waits && Number(heldFor)) || undefined,
+  };
+}
+
+/**
+ * A payload, a group and an expiry belong to one name, and are dropped when the name changes. A new
+ * name takes the guard and group of its model. A guard that the user has typed stays otherwise.
+ */
+export function useCommandDraft(expires: string, models?: Map<string, Command>): CommandDraft {
+  const blank = { payload: "", group: "", expires, ...NO_GUARD };
+  const { values, set } = useFields<Values>({ name: "", ...blank });
+  // `owner` is empty while the first name is being typed, so the fields can be filled in any order.
+  const typed = useRef<{ owner: string; values: Partial<Values> }>({ owner: "", values: {} });
+  const settle = (name = values.name) => void (typed.current.owner = name);
+  const edit = (change: Partial<Values>) => {
+    const { condition, maxAge, heldFor, waits } = { ...values, ...change };
+    const isOfGuard = Object.keys(change).some((key) => key in NO_GUARD);
+    Object.assign(typed.current.values, isOfGuard ? { condition, maxAge, heldFor, waits } : change);
+    settle();
+    set(change);
+  };
+  const rename = (name: string) => {
+    const own = typed.current.values;
+    if (typed.current.owner !== "" && typed.current.owner !== name) {
+      Object.assign(own, { payload: "", group: "", expires });
+    }
+    set({ ...blank, ...own, ...suggestedValues(models?.get(name)), name });
+  };
+  const json = (id?: string) => {
+    settle();
+    const { name, group, payload } = values;
+    const fields = { id, name, expires_s: Number(values.expires), group: group || undefined };
+    return commandJson({ ...fields, guard: guardOf(values) }, payload);
+  };
+  return { values, rename, settle, edit, json };
+}
+
+export function CommandFields({ draft }: { draft: CommandDraft }): VNode {
+  const { values } = draft;
+  const bind = (name: keyof Values) => ({
+    value: values[name],
+    onInput: (event: Event) =>
+      draft.edit({ [name]: (event.currentTarget as HTMLInputElement).value }),
+  });
+  const waits = values.waits !== "";
+  return (
+    <>
+      <div class="inline-fields">
+        <Field label="Command">
+          <input
+            required
+            value={values.name}
+            onInput={(event) => draft.rename(event.currentTarget.value)}
+            onBlur={() => values.name && draft.settle()}
+          />
+        </Field>
+        <Field label="Payload">
+          <input class="mono" placeholder="optional JSON" {...bind("payload")} />
+        </Field>
+        <Field label="Expires after">
+          <select {...bind("expires")}>
+            {[...new Set([...EXPIRIES, values.expires])].map((seconds) => (
+              <option key={seconds} value={seconds}>
+                {exactDuration(Number(seconds))}
+              </option>
+            ))}
+          </select>
+        </Field>
+      </div>
+      <div class="inline-fields guard">
+        <Field label="Guard">
+          <input class="mono" placeholder="optional, such as speed = 0" {...bind("condition")} />
+        </Field>
+        <Field label="Group">
+          <input placeholder="optional" {...bind("group")} />
+        </Field>
+      </div>
+      {values.condition.trim() !== "" && (
+        <div class="inline-fields">
+          <Field label="Maximum age of values (s)">
+            <input
+              type="number"
+              min={1}
+              required={waits}
+              placeholder="any age"
+              {...bind("maxAge")}
+            />
+          </Field>
+          <Field label="If it does not hold">
+            <select {...bind("waits")}>
+              <option value="">Reject</option>
+              <option value="on">Wait</option>
+            </select>
+          </Field>
+          <Field label="Must have held for (s)">
+            <input
+              type="number"
+              min={1}
+              disabled={!waits}
+              placeholder={waits ? "an instant" : "needs Wait"}
+              {...bind("heldFor")}
+              value={waits ? values.heldFor : ""}
+            />
+          </Field>
+        </div>
+      )}
+    </>
+  );
+}
+
+export function GuardText({ guard }: { guard: Guard }): VNode {
+  return (
+    <>
+      <code>{guard.condition}</code>
+      {guard.for_s ? ` for ${exactDuration(guard.for_s)}` : ""}
+      {guard.max_age_s ? `, on values at most ${exactDuration(guard.max_age_s)} old` : ""}
+      {guard.wait ? "; waits until it holds" : ""}
+    </>
+  );
+}
