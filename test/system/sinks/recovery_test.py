@@ -164,6 +164,23 @@ def test_a_table_is_whole_again_although_the_sink_ran_on(destination, start_brok
     assert sorted(target.arrived()) == of_all_cars(0, 1, 2)
 
 
+def test_a_rewind_skips_the_rows_that_a_unique_key_finds(destination, start_broker, join):
+    target, devices = destination("postgres"), Devices(join, CARS)
+    broker = start_broker("", target.sections("batch_records 5"))
+    devices.send(broker, 3)
+    await_drained(broker)
+    target.run("create unique index on reports (key, (payload->>'n'))")
+    for _ in range(2):
+        target.run("delete from reports where payload->>'n' = '1'")
+        rewind(broker, "earliest")
+        wait_until(lambda: sorted(target.arrived()) == of_all_cars(0, 1, 2), 60, "the missing rows")
+        await_drained(broker)
+    assert not broker.records("dead-letter")
+
+    join(broker).publish(f"report/{CARS[0]}", '{"n": 0}', 1)  # A new record is not skipped.
+    assert "23505" in str(dead_letters(broker, 1))
+
+
 def test_a_rewind_counts_warns_and_never_skips(start_broker, join, tmp_path):
     target, devices = Directory(tmp_path / "files"), Devices(join, CARS)
     broker = start_broker("", target.sections("rotate_after 1s\n\nstream audit"))

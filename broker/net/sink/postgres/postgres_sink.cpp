@@ -1,6 +1,8 @@
 // broker/net/sink/postgres/postgres_sink.cpp
 #include "broker/net/sink/postgres/postgres_sink.hpp"
 
+#include <algorithm>
+
 #include "broker/connector/delivery_mark.hpp"
 #include "broker/net/sink/postgres/pg_connection.hpp"
 #include "broker/net/sink/postgres/pg_table.hpp"
@@ -23,6 +25,14 @@ Bytes array_literal(const std::vector<Bytes>& elements) {
     text.append(text.size() == 1 ? "\"" : ",\"").append(element).push_back('"');
   }
   return text += '}';
+}
+
+constexpr const char* before_rewind = " before rewind";
+
+bool is_rewound(const BatchItem& item) { return item.place.rewind != 0; }
+
+bool violates_unique_key(const Error& error) {
+  return error.code == Errc::invalid && error.text.starts_with("PostgreSQL error 23505:");
 }
 
 class Postgres final : public SinkService {
@@ -58,13 +68,17 @@ class Postgres final : public SinkService {
     if (!connection_.is_open()) {
       if (const auto prepared = prepare(io); !prepared) return {prepared.error().text};
     }
-    Result<void> stored = store(items, false);
+    Result<void> stored = store(items, Write::rows);
+    if (!stored && violates_unique_key(stored.error()) && std::ranges::any_of(items, is_rewound) &&
+        connection_.run("ROLLBACK")) {
+      stored = store(items, Write::missing_rows);
+    }
     if (stored) return accept_all(items);
     const Error error = stored.error();
     if (error.code == Errc::invalid && connection_.run("ROLLBACK")) {
       if (items.size() > 1) return {error.text, true};
       // The mark must list the record before it moves on, or a crash could lose the dead letter.
-      stored = store(items, true);
+      stored = store(items, Write::rejection);
       if (stored) return {error.text, true};
     }
     (void)execute("ROLLBACK");  // Otherwise a pooler has to close its server connection.
@@ -77,7 +91,7 @@ class Postgres final : public SinkService {
     if (step) step = inspect_tables();
     if (step) step = transactions_.begin(connection_);
     if (step) step = write_rows({});
-    if (step) step = write_marks({}, {});
+    if (step) step = write_marks(writer_, {}, {});
     if (step) step = execute("ROLLBACK");
     if (!step) return step.error();
     return "rows can be copied into " + table_.name() + ", and " + table_.offsets_name() +
@@ -85,6 +99,13 @@ class Postgres final : public SinkService {
   }
 
  private:
+  enum class Write : std::uint8_t {
+    rows,
+    // Leaves out a row that was sent before a rewind and violates a unique key: the table has it.
+    missing_rows,
+    rejection,  // Only notes the items in their marks.
+  };
+
   Result<void> execute(const Bytes& sql, const PgParameters& parameters = {}) {
     const Result<PgRows> result = connection_.run(sql, parameters);
     return result ? Result<void>{} : result.error();
@@ -126,17 +147,21 @@ class Postgres final : public SinkService {
     return names;
   }
 
-  // Runs one transaction. With `is_rejected` it only notes the items in their marks.
-  Result<void> store(std::span<BatchItem> items, bool is_rejected) {
+  // Runs one transaction.
+  Result<void> store(std::span<BatchItem> items, Write write) {
     if (auto begun = transactions_.begin(connection_); !begun) return begun;
-    const auto before = read_marks(items);
+    const bool is_rejected = write == Write::rejection;
+    const auto before = read_marks(writer_, items);
     if (!before) return before.error();
+    const auto sent = read_sent_marks(items, *before);
+    if (!sent) return sent.error();
     DeliveryMarks after;
-    Bytes rows;
+    Bytes rows, resent_rows;
     for (const BatchItem& item : items) {
       const auto old = before->find(source_of(item));
       if (old != before->end() && old->second.covers(item)) continue;
-      if (!is_rejected) rows += item.data;
+      const bool is_resent = write == Write::missing_rows && sent->has(item);
+      if (!is_rejected) (is_resent ? resent_rows : rows) += item.data;
       const auto [mark, is_new] = after.try_emplace(source_of(item));
       if (is_new && old != before->end()) mark->second = old->second;
       mark->second.add(item, is_rejected);
@@ -148,8 +173,37 @@ class Postgres final : public SinkService {
     }
     // The marks come last: no timeout frees the locks of a node that freezes during a COPY.
     Result<void> step = rows.empty() ? Result<void>{} : write_rows(rows);
-    if (step) step = write_marks(*before, after);
+    if (step && !resent_rows.empty()) step = insert_rows(resent_rows, " ON CONFLICT DO NOTHING");
+    if (step && !sent->changed.empty())
+      step = write_marks(writer_ + before_rewind, sent->stored, sent->changed);
+    if (step) step = write_marks(writer_, *before, after);
     return step ? execute("COMMIT") : step;
+  }
+
+  // A rewind resets the marks. How far each source had come is kept under a second name.
+  struct SentMarks {
+    DeliveryMarks stored, changed;
+    bool has(const BatchItem& item) const {
+      const DeliveryMarks& marks = changed.contains(source_of(item)) ? changed : stored;
+      const auto mark = marks.find(source_of(item));
+      return mark != marks.end() && item.place.offset < mark->second.next &&
+             item.received_at <= mark->second.latest;
+    }
+  };
+  Result<SentMarks> read_sent_marks(std::span<const BatchItem> items, const DeliveryMarks& marks) {
+    SentMarks sent;
+    if (std::ranges::none_of(items, is_rewound)) return sent;
+    auto stored = read_marks(writer_ + before_rewind, items);
+    if (!stored) return stored.error();
+    sent.stored = std::move(*stored);
+    for (const BatchItem& item : items) {
+      const auto mark = marks.find(source_of(item));
+      if (mark == marks.end() || mark->second.rewind == item.place.rewind) continue;
+      const auto old = sent.stored.find(mark->first);
+      if (old == sent.stored.end() || old->second.next < mark->second.next)
+        sent.changed[mark->first] = {mark->second.next, mark->second.latest};
+    }
+    return sent;
   }
 
   // Without any rows, this checks the permission.
@@ -161,16 +215,16 @@ class Postgres final : public SinkService {
     return copied ? Result<void>{} : copied.error();
   }
 
-  Result<void> insert_rows(BytesView rows) {
+  Result<void> insert_rows(BytesView rows, const char* clause = "") {
     do {
       const auto insert = table_.take_insert(rows);
       if (!insert) return insert.error();
-      if (auto done = execute(insert->sql, insert->parameters); !done) return done;
+      if (auto done = execute(insert->sql + clause, insert->parameters); !done) return done;
     } while (!rows.empty());
     return {};
   }
 
-  Result<DeliveryMarks> read_marks(std::span<const BatchItem> items) {
+  Result<DeliveryMarks> read_marks(const Bytes& writer, std::span<const BatchItem> items) {
     DeliveryMarks marks;
     std::vector<Bytes> sources;
     for (const BatchItem& item : items) {
@@ -180,20 +234,21 @@ class Postgres final : public SinkService {
     marks.clear();
     const auto found = connection_.run("SELECT source, mark FROM " + table_.offsets_name() +
                                            " WHERE sink = $1 AND source = ANY($2::text[])",
-                                       {writer_, array_literal(sources)});
+                                       {writer, array_literal(sources)});
     if (!found) return Error{Errc::refused, found.error().text};
     for (const std::vector<Bytes>& row : found->rows) {
       const auto source = parse_source(row.at(0));
       auto mark = DeliveryMark::parse(row.at(1));
       if (!source || !mark) {
-        return Error{Errc::corrupt, table_.offsets_name() + " has a damaged row for " + writer_};
+        return Error{Errc::corrupt, table_.offsets_name() + " has a damaged row for " + writer};
       }
       marks[*source] = std::move(*mark);
     }
     return marks;
   }
 
-  Result<void> write_marks(const DeliveryMarks& before, const DeliveryMarks& after) {
+  Result<void> write_marks(const Bytes& writer, const DeliveryMarks& before,
+                           const DeliveryMarks& after) {
     std::vector<Bytes> sources, new_marks, old_marks;
     for (const auto& [source, mark] : after) {
       const auto old = before.find(source);
@@ -206,7 +261,7 @@ class Postgres final : public SinkService {
             " AS stored (sink, source, mark) SELECT $1, * FROM unnest($2::text[], $3::text[])"
             " ON CONFLICT (sink, source) DO UPDATE SET mark = excluded.mark"
             " WHERE stored.mark = ($4::text[])[array_position($2::text[], stored.source)]",
-        {writer_, array_literal(sources), array_literal(new_marks), array_literal(old_marks)});
+        {writer, array_literal(sources), array_literal(new_marks), array_literal(old_marks)});
     if (!written) return Error{Errc::refused, written.error().text};
     if (written->affected == std::to_string(after.size())) return {};
     return Error{Errc::busy, "another node has written the same lanes"};
