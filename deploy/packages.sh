@@ -8,12 +8,18 @@ is_installed() {
   dpkg-query -W -f='${Status}' "$1" 2> /dev/null | grep -q 'ok installed$'
 }
 
-# missing_packages LIST...: prints each line of which no alternative is installed, as "a|b".
+is_offered() {
+  [ -n "$(apt-cache madison "$1" 2> /dev/null)" ]
+}
+
+# missing_packages LIST...: prints each line that needs an installation, as "a|b". An installed
+# alternative does not count if apt offers an earlier one.
 missing_packages() {
   local line package
   while read -r line; do
     for package in ${line//|/ }; do
       if is_installed "$package"; then continue 2; fi
+      if is_offered "$package"; then break; fi
     done
     echo "$line"
   done < <(sed -e 's/#.*//' -e 's/[[:space:]]//g' -e '/^$/d' "$@")
@@ -24,7 +30,7 @@ choose_packages() {
   local line package
   for line in "$@"; do
     for package in ${line//|/ }; do
-      if [ "$package" = "${line##*|}" ] || [ -n "$(apt-cache madison "$package")" ]; then
+      if [ "$package" = "${line##*|}" ] || is_offered "$package"; then
         break
       fi
     done

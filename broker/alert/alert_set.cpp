@@ -35,10 +35,12 @@ bool CompiledDefinition::applies_to(BytesView device) const {
 }
 
 Result<std::shared_ptr<const AlertSet>> AlertSet::compile(std::span<const AlertDefinition> alerts,
-                                                          std::span<const TripDefinition> trips) {
+                                                          std::span<const TripDefinition> trips,
+                                                          std::vector<Bytes> unloaded) {
   if (alerts.size() > alerts_max) return invalid_definition("at most 256 alerts can be defined");
   if (trips.size() > trips_max) return invalid_definition("at most 16 trips can be defined");
   AlertSet set;
+  set.unloaded_ = std::move(unloaded);
   for (const AlertDefinition& each : alerts) {
     if (const Result<void> added = set.add(each); !added)
       return invalid_definition("alert " + each.name + ": " + added.error().text);

@@ -36,15 +36,18 @@ class AlertSet {
     bool has_index = false;
   };
 
-  // An error names the definition and its key.
+  // An error names the definition and its key. `unloaded` names the alerts and trips that are
+  // defined, but cannot be compiled.
   static Result<std::shared_ptr<const AlertSet>> compile(std::span<const AlertDefinition> alerts,
-                                                         std::span<const TripDefinition> trips);
+                                                         std::span<const TripDefinition> trips,
+                                                         std::vector<Bytes> unloaded = {});
 
   // Both are sorted by name.
   const std::vector<CompiledDefinition>& alerts() const { return alerts_; }
   const std::vector<CompiledDefinition>& trips() const { return trips_; }
   // Returns null if no alert or trip has this id.
   const CompiledDefinition* find(std::uint64_t id) const;
+  const std::vector<Bytes>& unloaded() const { return unloaded_; }
   const std::vector<Input>& inputs() const { return inputs_; }
   // The constant first arguments of in_zone(), each once.
   const std::vector<Bytes>& zone_names() const { return zone_names_; }
@@ -64,7 +67,7 @@ class AlertSet {
 
   std::vector<CompiledDefinition> alerts_, trips_;
   std::vector<Input> inputs_;
-  std::vector<Bytes> zone_names_;
+  std::vector<Bytes> zone_names_, unloaded_;
   bool reads_position_ = false, reads_tags_ = false, has_silence_ = false;
 };
 

@@ -92,12 +92,16 @@ std::string Acl::add_pattern(const Right& right, std::string_view topic) {
   if (mqtt::is_shared(pattern->shape())) return {};
   std::string fault = fault_of_filter(topic, pattern->shape());
   if (!fault.empty()) return fault;
-  for (PolicyVariable& each : pattern->variables()) {
+  add_variables(*pattern);
+  patterns_->push_back({right, std::move(*pattern)});
+  return {};
+}
+
+void Acl::add_variables(const PolicyPattern& pattern) {
+  for (PolicyVariable& each : pattern.variables()) {
     const bool is_new = std::ranges::find(variables_, each) == variables_.end();
     if (is_new && !each.is_name()) variables_.push_back(std::move(each));
   }
-  patterns_.push_back({right, std::move(*pattern)});
-  return {};
 }
 
 // section: of the line, and of those below it.
@@ -111,15 +115,15 @@ std::string Acl::add_line(std::string_view line, unsigned number, std::size_t& s
     std::string fault = take_right(key, rest, right, topic);
     if (!fault.empty()) return fault;
     return key == "pattern" ? add_pattern(right, topic)
-                            : add_topic(right, topic, sections_[section]);
+                            : add_topic(right, topic, file_->sections[section]);
   }
   if (key != "user") {
     return in_quotes(key) + " is not a valid rule: expected user, topic or pattern";
   }
   const std::string_view user = trim(rest);
   if (user.empty()) return "missing name after 'user'";
-  section = users_.try_emplace(Bytes{user}, sections_.size()).first->second;
-  if (section == sections_.size()) sections_.emplace_back();
+  section = file_->users.try_emplace(Bytes{user}, file_->sections.size()).first->second;
+  if (section == file_->sections.size()) file_->sections.emplace_back();
   return {};
 }
 
@@ -132,43 +136,80 @@ Result<Acl> Acl::parse(std::string_view text, const std::string& name) {
       [&](std::string_view line, unsigned number) { return acl.add_line(line, number, section); });
   if (!faults.empty()) return Error{Errc::invalid, faults};
   const auto denies = [](const Right& right) { return right.grants == 0; };
-  for (std::vector<Rule>& rules : acl.sections_) {
+  for (std::vector<Rule>& rules : acl.file_->sections) {
     std::stable_partition(rules.begin(), rules.end(), denies);
   }
-  std::stable_partition(acl.patterns_.begin(), acl.patterns_.end(), denies);
+  std::stable_partition(acl.patterns_->begin(), acl.patterns_->end(), denies);
   return acl;
 }
 
 std::string Acl::add_entry(const AclEntry& entry) {
-  if (std::ranges::count(access_words, entry.access, &AccessWord::word) == 0) {
-    return "access must be read, write, readwrite or deny";
+  const unsigned line = next_entry_line_++;
+  if (entry.denies_everything) {
+    total_denies_.push_back({entry.user, line});
+  } else if (std::string fault = add_entry_rule(entry, line); !fault.empty()) {
+    return fault;
   }
+  entries_.put(entry.name, {entry.user, line});
+  entry_names_.put(line, entry.name);
+  return {};
+}
+
+std::string Acl::add_entry_rule(const AclEntry& entry, unsigned line) {
+  const auto* const word = std::ranges::find(access_words, entry.access, &AccessWord::word);
+  if (word == std::end(access_words)) return "access must be read, write, readwrite or deny";
   if (trim(entry.user) != entry.user || trim(entry.topic) != entry.topic) {
     return "user and topic must not begin or end with a space";
   }
-  const auto line = static_cast<unsigned>(first_entry_line + entry_names_.size());
-  entry_names_.push_back(entry.name);
-  std::size_t section = anonymous;
-  if (!entry.user.empty()) add_line("user " + entry.user, line, section);
-  const char* const key = entry.user.empty() ? "pattern " : "topic ";
-  std::string fault = add_line(key + entry.access + " " + entry.topic, line, section);
+  const Right added{word->grants, line};
   const auto denies = [](const Right& right) { return right.grants == 0; };
-  std::ranges::stable_partition(sections_[section], denies);
-  if (entry.user.empty()) std::ranges::stable_partition(patterns_, denies);
+  if (entry.user.empty()) {
+    patterns_ = std::make_shared<std::vector<Pattern>>(*patterns_);
+    std::string fault = add_pattern(added, entry.topic);
+    std::ranges::stable_partition(*patterns_, denies);
+    return fault;
+  }
+  std::vector<Rule> rules = rules_of(entry.user);
+  std::string fault = add_topic(added, entry.topic, rules);
+  std::ranges::stable_partition(rules, denies);
+  users_with_entries_.put(entry.user, std::move(rules));
   return fault;
 }
 
+void Acl::remove_entry(const std::string& name) {
+  const EntryPlace* const found = entries_.find(name);
+  if (found == nullptr) return;
+  const EntryPlace place = *found;
+  entries_.erase(name);
+  entry_names_.erase(place.line);
+  const auto is_removed = [&place](const auto& each) { return each.line == place.line; };
+  if (std::erase_if(total_denies_, is_removed) != 0) return;
+  if (place.user.empty()) {
+    patterns_ = std::make_shared<std::vector<Pattern>>(*patterns_);
+    std::erase_if(*patterns_, is_removed);
+    variables_.clear();
+    for (const Pattern& each : *patterns_) add_variables(each.filter);
+    return;
+  }
+  std::vector<Rule> rules = rules_of(place.user);
+  std::erase_if(rules, is_removed);
+  const auto is_entry = [](const Rule& each) { return each.line >= first_entry_line; };
+  if (std::ranges::none_of(rules, is_entry)) return users_with_entries_.erase(place.user);
+  users_with_entries_.put(place.user, std::move(rules));
+}
+
 std::string Acl::entry_text(unsigned line) const {
-  return "ACL entry " + in_quotes(entry_names_[line - first_entry_line]);
+  return "ACL entry " + in_quotes(*entry_names_.find(line));
 }
 
 // ---- checks ------------------------------------------------------------------------------------
 
 const std::vector<Acl::Rule>& Acl::rules_of(BytesView user) const {
   static const std::vector<Rule> none;
-  if (user.empty()) return sections_[anonymous];
-  const auto found = users_.find(user);
-  return found == users_.end() ? none : sections_[found->second];
+  if (user.empty()) return file_->sections[anonymous];
+  if (const std::vector<Rule>* const rules = users_with_entries_.find(user)) return *rules;
+  const auto found = file_->users.find(user);
+  return found == file_->users.end() ? none : file_->sections[found->second];
 }
 
 // denies(filter) and grants(filter) say whether a rule with this filter speaks of what is asked.
@@ -179,18 +220,21 @@ AclVerdict Acl::decide(const AclSubject& subject, Access access, const Denies& d
     if (right.grants == 0) return denies(filter);
     return (right.grants & bit(access)) != 0 && grants(filter);
   };
+  for (const EntryPlace& each : total_denies_) {
+    if (each.user.empty() || each.user == subject.user) return {false, each.line};
+  }
   for (const Rule& rule : rules_of(subject.user)) {
     if (decides(rule, rule.filter)) return {rule.grants != 0, rule.line};
   }
   // A wildcard in a name could widen any pattern it stands in.
-  const char* const odd_name = patterns_.empty() ? nullptr : odd_name_of(subject);
+  const char* const odd_name = patterns_->empty() ? nullptr : odd_name_of(subject);
   if (odd_name != nullptr) {
-    AclVerdict verdict{false, patterns_.front().line};
+    AclVerdict verdict{false, patterns_->front().line};
     verdict.odd_name = odd_name;
     return verdict;
   }
   bool is_short = false;
-  for (const Pattern& pattern : patterns_) {
+  for (const Pattern& pattern : *patterns_) {
     const PolicyPattern::Filled filled = pattern.filter.fill(subject);
     const bool grants_nothing = filled.moves != nullptr && pattern.grants != 0;
     is_short |= filled.lacks != nullptr || grants_nothing;
@@ -204,7 +248,7 @@ AclVerdict Acl::decide(const AclSubject& subject, Access access, const Denies& d
 template <class Grants>
 AclVerdict Acl::find_shortage(const AclSubject& subject, Access access,
                               const Grants& grants) const {
-  for (const Pattern& pattern : patterns_) {
+  for (const Pattern& pattern : *patterns_) {
     if ((pattern.grants & bit(access)) == 0) continue;
     const PolicyPattern::Filled filled = pattern.filter.fill(subject);
     const PolicyVariable* const cause = filled.lacks != nullptr ? filled.lacks : filled.moves;
@@ -229,7 +273,7 @@ AclVerdict Acl::check_filter(const AclSubject& subject, BytesView filter) const 
 bool Acl::could_grant(const AclSubject& subject, Access access, BytesView topic) const {
   const AclVerdict verdict = check(subject, access, topic);
   if (verdict.allowed || verdict.line != 0) return verdict.allowed;
-  return std::ranges::any_of(patterns_, [&](const Pattern& pattern) {
+  return std::ranges::any_of(*patterns_, [&](const Pattern& pattern) {
     if ((pattern.grants & bit(access)) == 0) return false;
     const PolicyPattern::Filled filled = pattern.filter.fill(subject);
     return filled.lacks != nullptr && !filled.lacks->is_name() &&
@@ -244,10 +288,10 @@ unsigned Acl::first_line_writing(BytesView filter) const {
     if (!writes || !mqtt::filters_overlap(granted, filter)) return;
     if (first == 0 || right.line < first) first = right.line;
   };
-  for (const std::vector<Rule>& rules : sections_) {
+  for (const std::vector<Rule>& rules : file_->sections) {
     for (const Rule& rule : rules) consider(rule, rule.filter);
   }
-  for (const Pattern& pattern : patterns_) consider(pattern, pattern.filter.shape());
+  for (const Pattern& pattern : *patterns_) consider(pattern, pattern.filter.shape());
   return first;
 }
 

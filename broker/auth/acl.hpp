@@ -17,6 +17,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,6 +26,7 @@
 #include "broker/routing/filter_index.hpp"
 #include "storage/base/bytes.hpp"
 #include "storage/base/result.hpp"
+#include "storage/base/snapshot_map.hpp"
 
 namespace naru::broker {
 
@@ -47,6 +49,8 @@ struct AclEntry {
   std::string name;
   std::string user;  // Empty for a pattern, which applies to every client.
   std::string access, topic;
+  // Set for an entry that cannot be loaded. It precedes all rules; access and topic are ignored.
+  bool denies_everything = false;
 };
 
 class Acl {
@@ -54,8 +58,10 @@ class Acl {
   // On an error its text names all lines that are wrong, one below the other.
   static Result<Acl> parse(std::string_view text, const std::string& name);
 
-  // Adds a rule before the table is shared. Returns an error message, or an empty string.
-  std::string add_entry(const AclEntry& entry);
+  // These two change a copy of the table before it is shared. They visit only the rules of the
+  // entry's user, or the patterns. add_entry() returns an error message, or an empty string.
+  std::string add_entry(const AclEntry& entry);  // REQUIRES: no entry has its name.
+  void remove_entry(const std::string& name);
 
   AclVerdict check(const AclSubject& subject, Access access, BytesView topic) const;
   // Refuses a filter none of whose topics may be read.
@@ -81,6 +87,14 @@ class Acl {
   struct Pattern : Right {
     PolicyPattern filter;
   };
+  struct FileRules {
+    std::vector<std::vector<Rule>> sections{1};
+    TextMap<std::size_t> users;  // -> section
+  };
+  struct EntryPlace {
+    Bytes user;
+    unsigned line = 0;
+  };
   static constexpr std::size_t anonymous = 0;
   static constexpr unsigned first_entry_line = 1u << 30;  // Entries are numbered like lines.
 
@@ -90,6 +104,8 @@ class Acl {
   static std::string add_topic(const Right& right, std::string_view topic,
                                std::vector<Rule>& rules);
   std::string add_pattern(const Right& right, std::string_view topic);
+  std::string add_entry_rule(const AclEntry& entry, unsigned line);
+  void add_variables(const PolicyPattern& pattern);
   std::string entry_text(unsigned line) const;
   const std::vector<Rule>& rules_of(BytesView user) const;
   template <class Denies, class Grants>
@@ -99,12 +115,17 @@ class Acl {
   AclVerdict find_shortage(const AclSubject& subject, Access access, const Grants& grants) const;
 
   std::string name_;
-  std::vector<std::string> entry_names_;
-  // Denies first, each kind in the order of its lines.
-  std::vector<std::vector<Rule>> sections_{1};
-  std::vector<Pattern> patterns_;
+  // Copies of the table share these three. Each list has its denies first, each kind in the order
+  // of its lines.
+  std::shared_ptr<FileRules> file_ = std::make_shared<FileRules>();
+  std::shared_ptr<std::vector<Pattern>> patterns_ = std::make_shared<std::vector<Pattern>>();
+  SnapshotMap<Bytes, std::vector<Rule>> users_with_entries_;  // With their rules of the file.
+
   std::vector<PolicyVariable> variables_;
-  TextMap<std::size_t> users_;  // -> section
+  SnapshotMap<std::string, EntryPlace> entries_;    // By name.
+  SnapshotMap<unsigned, std::string> entry_names_;  // By line.
+  std::vector<EntryPlace> total_denies_;            // See AclEntry::denies_everything.
+  unsigned next_entry_line_ = first_entry_line;
 };
 
 }  // namespace naru::broker

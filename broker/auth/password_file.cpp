@@ -40,8 +40,8 @@ Result<PasswordFile> PasswordFile::parse(std::string_view text, const std::strin
     std::string fault = file.add_line(line, true);
     if (!fault.empty()) fault += "; this line admits nobody";
     if (fault.empty() && replaces) fault = "this line replaces an earlier one of the same user";
-    if (!fault.empty() && file.warnings_.size() < warnings_max) {
-      file.warnings_.push_back({at, std::move(fault)});
+    if (!fault.empty() && file.lines_->warnings.size() < warnings_max) {
+      file.lines_->warnings.push_back({at, std::move(fault)});
     }
     return std::string{};
   });
@@ -56,11 +56,11 @@ std::string PasswordFile::add_line(std::string_view line, bool replaces) {
   if (!can_stand_in_line(user)) return "the user name is empty or contains invalid characters";
   auto hash = parse_password_hash(trim(line.substr(colon + 1)));
   if (!hash) return hash.error().text;
-  const auto [entry, is_new] = users_.emplace(user, hashes_.size());
+  const auto [entry, is_new] = lines_->users.emplace(user, lines_->hashes.size());
   if (!is_new && !replaces) return "the user '" + std::string{user} + "' is already defined";
-  has_scram_ |= hash->kind == PasswordHash::Kind::scram;
-  if (is_new) hashes_.emplace_back();
-  hashes_[entry->second] = std::move(*hash);
+  lines_->has_scram |= hash->kind == PasswordHash::Kind::scram;
+  if (is_new) lines_->hashes.emplace_back();
+  lines_->hashes[entry->second] = std::move(*hash);
   return {};
 }
 
@@ -70,9 +70,18 @@ Result<PasswordFile> PasswordFile::load(const std::string& path) {
   return parse(*text, path);
 }
 
+void PasswordFile::define_user(const std::string& user, const std::optional<PasswordHash>& hash) {
+  if (lines_->users.contains(user)) return;
+  const PasswordHash* const old = defined_.find(user);
+  if (old != nullptr && old->kind == PasswordHash::Kind::scram) --defined_scram_users_;
+  if (!hash) return defined_.erase(user);
+  if (hash->kind == PasswordHash::Kind::scram) ++defined_scram_users_;
+  defined_.put(user, *hash);
+}
+
 const PasswordHash* PasswordFile::find(std::string_view user) const {
-  const auto found = users_.find(std::string{user});
-  return found == users_.end() ? nullptr : &hashes_[found->second];
+  const auto found = lines_->users.find(std::string{user});
+  return found == lines_->users.end() ? defined_.find(user) : &lines_->hashes[found->second];
 }
 
 // What is checked for this user. Unknown names fall to the lines as known ones have them, so that
@@ -81,7 +90,10 @@ const PasswordHash& PasswordFile::work_of(const PasswordHash* known, std::string
   static const PasswordHash nobodys;
   const std::uint64_t number = number_of(user);
   if (known != nullptr) return *known;
-  return hashes_.empty() ? nobodys : hashes_[static_cast<std::size_t>(number % hashes_.size())];
+  if (size() == 0) return nobodys;
+  const auto place = static_cast<std::size_t>(number % size());
+  const std::size_t lines = lines_->hashes.size();
+  return place < lines ? lines_->hashes[place] : defined_.entry_at(place - lines).second;
 }
 
 PasswordVerdict PasswordFile::check(std::string_view user, BytesView password) const {

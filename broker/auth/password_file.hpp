@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,6 +19,7 @@
 #include "broker/auth/password_hash.hpp"
 #include "storage/base/bytes.hpp"
 #include "storage/base/result.hpp"
+#include "storage/base/snapshot_map.hpp"
 
 namespace naru::broker {
 
@@ -51,21 +53,31 @@ class PasswordFile {
   // Stands for the line of this user and changes with it; 0: there is none.
   std::uint64_t proof_of(std::string_view user) const;
   // Whether any line serves SCRAM, and this user's.
-  bool has_scram() const { return has_scram_; }
+  bool has_scram() const { return lines_->has_scram || defined_scram_users_ != 0; }
   std::optional<ScramKeys> scram_keys(std::string_view user) const;
-  std::size_t size() const { return hashes_.size(); }
-  const std::vector<LineWarning>& warnings() const { return warnings_; }
-  // Adds USER:HASH before the table is shared. Returns an error message, or an empty string.
+  std::size_t size() const { return lines_->hashes.size() + defined_.size(); }
+  const std::vector<LineWarning>& warnings() const { return lines_->warnings; }
+  // Adds USER:HASH before the table is copied or shared. Returns an error message, or an empty
+  // string.
   std::string add_line(std::string_view line, bool replaces = false);
+  // Sets or deletes a user who is not in the file, before the table is shared. A line of the file
+  // takes precedence. Neither this nor a copy of the table visits the other users.
+  void define_user(const std::string& user, const std::optional<PasswordHash>& hash);
 
  private:
   const PasswordHash* find(std::string_view user) const;
   const PasswordHash& work_of(const PasswordHash* known, std::string_view user) const;
 
-  boost::unordered_flat_map<std::string, std::size_t> users_;  // -> hashes_
-  std::vector<PasswordHash> hashes_;
-  std::vector<LineWarning> warnings_;
-  bool has_scram_ = false;
+  struct Lines {
+    boost::unordered_flat_map<std::string, std::size_t> users;  // -> hashes
+    std::vector<PasswordHash> hashes;
+    std::vector<LineWarning> warnings;
+    bool has_scram = false;
+  };
+
+  std::shared_ptr<Lines> lines_ = std::make_shared<Lines>();  // Shared by the copies.
+  SnapshotMap<std::string, PasswordHash> defined_;
+  std::size_t defined_scram_users_ = 0;
 };
 
 // The line for a user, $7$ with the usual iterations. The user's name must be able to stand in one.

@@ -67,19 +67,26 @@ const std::vector<OptionRow<ZoneConfig>>& zone_options() {
 Result<std::shared_ptr<const AlertSet>> compile_alerts(const std::vector<AlertConfig>& alerts,
                                                        const std::vector<TripConfig>& trips) {
   const auto ms = [](Millis time) { return static_cast<std::uint64_t>(time.count()); };
+  std::vector<Bytes> unloaded;
+  const auto skips = [&unloaded](const AlertingSection& section) {
+    if (!section.is_loaded) unloaded.push_back(section.name);
+    return !section.is_loaded;
+  };
   std::vector<AlertDefinition> alert_definitions;
   alert_definitions.reserve(alerts.size());
   for (const AlertConfig& each : alerts) {
+    if (skips(each)) continue;
     alert_definitions.push_back({each.name, each.when, each.clear, ms(each.lasts), ms(each.silent),
                                  each.match, each.signal});
   }
   std::vector<TripDefinition> trip_definitions;
   trip_definitions.reserve(trips.size());
   for (const TripConfig& each : trips) {
+    if (skips(each)) continue;
     trip_definitions.push_back(
         {each.name, each.begin, each.end, ms(each.lasts), each.speed, each.match});
   }
-  return AlertSet::compile(alert_definitions, trip_definitions);
+  return AlertSet::compile(alert_definitions, trip_definitions, std::move(unloaded));
 }
 
 std::shared_ptr<const ZoneSet> collect_zones(const std::vector<ZoneConfig>& zones) {

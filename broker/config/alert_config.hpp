@@ -24,7 +24,8 @@ inline constexpr std::size_t zones_max = 10'000;
 struct AlertingSection {
   std::string name;
   bool is_defined = false;  // Set if it comes from the API.
-  std::string problem;      // Set if it comes from the API and names a zone that this node lacks.
+  std::string problem;      // Set if it comes from the API and does not work on this node.
+  bool is_loaded = true;    // Cleared if it is not evaluated at all. It then has a `problem`.
   KeyPlaces places;
 
   bool operator==(const AlertingSection&) const = default;
@@ -47,7 +48,7 @@ struct TripConfig : AlertingSection {
 
 struct ZoneArea {
   std::shared_ptr<const Zone> compiled;  // Null until the GeoJSON is read.
-  std::string digest;                    // Of the file, or of the API's definition.
+  std::string digest;                    // Of the file.
 
   bool operator==(const ZoneArea& other) const { return digest == other.digest; }
 };
@@ -55,7 +56,7 @@ struct ZoneArea {
 struct ZoneConfig : AlertingSection {
   std::string file;
   std::uint32_t margin = 0;  // In metres.
-  ZoneArea area;             // Set by load_config() and with_definitions().
+  ZoneArea area;             // Set by load_config().
 
   bool operator==(const ZoneConfig&) const = default;
 };
@@ -67,14 +68,6 @@ struct AlertingConfig {
   std::string alert_stream, trip_stream;  // Set by with_definitions().
 
   bool operator==(const AlertingConfig&) const = default;
-};
-
-// The sections that are in force on a node. Immutable once it is shared.
-struct AlertCatalog : AlertingConfig {
-  std::shared_ptr<const AlertSet> alert_set;  // Null without alerts and trips.
-  std::shared_ptr<const ZoneSet> zone_set;
-  // Set once the node has read the record set. Until then it may lack definitions of the API.
-  bool is_confirmed = false;
 };
 
 const std::vector<OptionRow<AlertConfig>>& alert_options();

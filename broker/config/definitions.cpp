@@ -5,22 +5,13 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/config/alert_definitions.hpp"
-#include "broker/config/alert_streams.hpp"
-#include "broker/config/builtin_streams.hpp"
 #include "broker/config/rule_schema.hpp"
-#include "broker/config/sink_definition.hpp"
 #include "broker/json/exact_json.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/rules/rule.hpp"
-#include "storage/base/limits.hpp"
 
 namespace naru::broker {
 namespace {
-
-constexpr std::ptrdiff_t defined_sinks_max = 32;  // Each has its own threads and buffers.
-// Each change of a definition compiles all schemas again, and stores them in one row.
-constexpr std::size_t all_schemas_bytes_max = std::size_t{4} << 20;
 
 Error wrong_definition(std::string text) { return {Errc::invalid, std::move(text)}; }
 
@@ -29,30 +20,9 @@ bool fits_one_line(std::string_view text) {
   return mqtt::valid_utf8(text) && std::ranges::none_of(text, is_control);
 }
 
-// A list stands for a repeated option, and null for one that is not set.
-Result<DefinedOptions> options_in(BytesView json) {
-  auto object = parse_exact_json(json, 2);
-  if (!object || !object->is_object()) return wrong_definition("expected a JSON object of options");
-  normalize_whole_numbers(*object);
-  DefinedOptions options;
-  for (const auto& [key, values] : object->items()) {
-    if (values.is_object() || (values.is_array() && values.empty())) {
-      return wrong_definition(key.substr(0, 80) + " must be one line of text, or a number");
-    }
-    for (const auto& value : values) {  // A scalar iterates as itself.
-      std::string text = value.is_string() ? value.get<std::string>() : dump_exact_json(value);
-      if (value.is_null() || !fits_one_line(text) || trim(text).empty()) {
-        return wrong_definition(key.substr(0, 80) + " must be one line of text, or a number");
-      }
-      options.emplace_back(key, std::move(text));
-    }
-  }
-  return options;
-}
-
 Result<std::map<std::string, std::string>> single_options_in(BytesView json,
                                                              std::string_view known) {
-  const auto options = options_in(json);
+  const auto options = parse_defined_options(json);
   if (!options) return options.error();
   std::map<std::string, std::string> fields;
   for (const auto& [key, text] : *options) {
@@ -71,7 +41,7 @@ Result<Section> parse_section(const std::string& name, BytesView json,
   if (!is_config_name(name)) {
     return wrong_definition("a name must be 1 to 64 letters, digits, '_', '-' and '.'");
   }
-  const auto options = options_in(json);
+  const auto options = parse_defined_options(json);
   if (!options) return options.error();
   Section section;
   set_defaults(section, rows);
@@ -110,127 +80,44 @@ StreamConfig default_target_of(const RuleConfig& rule) {
   return target;
 }
 
-ApiStreamUse stream_use_of(const storage::Definitions& definitions) {
-  ApiStreamUse use;
-  storage::each_definition(definitions, storage::stream_kind,
-                           [&](const Bytes& name, BytesView) { use.defined.insert(name); });
-  storage::each_definition(definitions, storage::sink_definition_kind,
-                           [&](const Bytes&, BytesView json) {
-                             const auto options = options_in(json);
-                             if (!options) return;
-                             for (const auto& [key, value] : *options) {
-                               if (key == "from") use.read.emplace(trim(value));
-                             }
-                           });
-  return use;
+// Returns the text of a field, or of its list's only element. Returns "" for anything else.
+std::string text_in(const nlohmann::ordered_json& object, const char* key) {
+  if (!object.contains(key)) return {};
+  const auto& field = object.at(key);
+  const auto& value = field.is_array() && field.size() == 1 ? field.front() : field;
+  if (value.is_null() || value.is_structured()) return {};
+  return std::string{trim(value.is_string() ? value.get<std::string>() : dump_exact_json(value))};
 }
 
-// Adds definitions to one configuration.
-struct DefinitionMerger {
-  Config config;
-  std::vector<std::string> reserved;  // The names of the built-in streams.
-  std::vector<Error>& conflicts;
-  std::size_t schema_bytes = 0;  // Of the added rules that have a schema.
-
-  void reject(Errc code, const std::string& title, const std::string& text) {
-    conflicts.push_back({code, text.starts_with(title) ? text : title + ": " + text});
-  }
-  bool has_stream(const std::string& name) const {
-    return std::ranges::count(config.streams, name, &StreamConfig::name) != 0;
-  }
-
-  void add_stream(const std::string& name, BytesView json) {
-    const std::string title = "stream " + name;
-    auto stream = parse_section(name, json, stream_options());
-    if (!stream) return reject(Errc::invalid, title, stream.error().text);
-    if (std::ranges::count(reserved, name) != 0) {
-      return reject(Errc::busy, title, "it is built in; configure it in the configuration file");
-    }
-    if (has_stream(name)) return reject(Errc::busy, title, "the configuration file defines it");
-    if (config.streams.size() >= limits::streams) {
-      return reject(Errc::no_space, title, "there are too many streams");
-    }
-    config.streams.push_back(std::move(*stream));
-  }
-
-  void add_rule(const std::string& name, BytesView json) {
-    const std::string title = "rule " + name;
-    auto rule = parse_rule_definition(name, json);
-    if (!rule) return reject(Errc::invalid, title, rule.error().text);
-    if (std::ranges::count(config.rules, name, &RuleConfig::name) != 0) {
-      return reject(Errc::busy, title, "the configuration file defines it");
-    }
-    if (config.rules.size() >= limits::rules)
-      return reject(Errc::no_space, title, "there are too many rules");
-    if (std::ranges::count(reserved, rule->to) != 0) {
-      return reject(Errc::invalid, title, "stream '" + rule->to + "' is built in; choose another");
-    }
-    const std::vector<ConfigFault> faults = faults_between(config.sinks, std::vector{*rule});
-    if (!faults.empty()) return reject(Errc::invalid, title, faults.front().text);
-    if (rule->schema.compiled) {
-      if (schema_bytes + json.size() > all_schemas_bytes_max)
-        return reject(Errc::no_space, title, "the rules with a schema would exceed 4 MiB together");
-      schema_bytes += json.size();
-    }
-    if (rule->to != state_stream && !has_stream(rule->to)) {
-      reject(Errc::busy, title,
-             "it needs the stream '" + rule->to +
-                 "'; change or delete the rule, or define the stream");
-      config.streams.push_back(default_target_of(*rule));
-    }
-    config.rules.push_back(std::move(*rule));
-  }
-
-  void add_sink(const std::string& name, BytesView json) {
-    const std::string title = "sink " + name;
-    const auto options = options_in(json);
-    if (!options) return reject(Errc::invalid, title, options.error().text);
-    auto outline = outline_defined_sink(name, *options);
-    if (!outline) return reject(Errc::invalid, title, outline.error().text);
-    if (std::ranges::count(config.sinks, name, &SinkConfig::name) != 0)
-      return reject(Errc::busy, title, "the configuration file defines it");
-    if (std::ranges::count(config.sinks, true, &SinkConfig::is_defined) >= defined_sinks_max)
-      return reject(Errc::no_space, "sinks", "at most 32 can be defined through the API");
-    add_dead_letters(config.streams);
-    const auto refuse = [&](Errc code, const std::string& why) {
-      reject(code, title, why);
-      outline->refusal = why;
-    };
-    auto sink = complete_defined_sink(*outline, *options, config);
-    if (sink) {
-      for (const ConfigFault& fault : faults_between(std::vector{*sink}, config.rules))
-        refuse(Errc::invalid, fault.text);
-    } else {
-      refuse(sink.error().code, sink.error().text);
-    }
-    if (!has_stream(outline->from)) {
-      refuse(Errc::busy, "it needs the stream '" + outline->from +
-                             "'; change or delete the sink, or define the stream");
-    }
-    config.sinks.push_back(std::move(outline->refusal.empty() ? *sink : *outline));
-  }
-};
+nlohmann::ordered_json readable_part_of(BytesView json) {
+  constexpr int depth_max = 64;
+  return parse_exact_json(json, depth_max).value_or(nlohmann::ordered_json{});
+}
 
 }  // namespace
 
-Config with_definitions(Config config, const storage::Definitions& definitions,
-                        std::vector<Error>& conflicts, std::span<const ZoneConfig> known_zones) {
-  std::vector<std::string> reserved{std::string{dead_letter_stream}};
-  for (const std::string_view events : builtin_streams) {
-    reserved.push_back(builtin_stream_name(config, events));
+Result<DefinedOptions> parse_defined_options(BytesView json) {
+  auto object = parse_exact_json(json, 2);
+  if (!object || !object->is_object()) return wrong_definition("expected a JSON object of options");
+  normalize_whole_numbers(*object);
+  DefinedOptions options;
+  for (const auto& [key, values] : object->items()) {
+    if (values.is_object() || (values.is_array() && values.empty())) {
+      return wrong_definition(key.substr(0, 80) + " must be one line of text, or a number");
+    }
+    for (const auto& value : values) {  // A scalar iterates as itself.
+      std::string text = value.is_string() ? value.get<std::string>() : dump_exact_json(value);
+      if (value.is_null() || !fits_one_line(text) || trim(text).empty()) {
+        return wrong_definition(key.substr(0, 80) + " must be one line of text, or a number");
+      }
+      options.emplace_back(key, std::move(text));
+    }
   }
-  DefinitionMerger merger{std::move(config), std::move(reserved), conflicts};
-  storage::each_definition(
-      definitions, storage::stream_kind,
-      [&](const Bytes& name, BytesView json) { merger.add_stream(name, json); });
-  storage::each_definition(definitions, storage::rule_kind,
-                           [&](const Bytes& name, BytesView json) { merger.add_rule(name, json); });
-  add_alert_definitions(merger.config, definitions, known_zones, conflicts);
-  add_alert_streams(merger.config, stream_use_of(definitions));
-  storage::each_definition(definitions, storage::sink_definition_kind,
-                           [&](const Bytes& name, BytesView json) { merger.add_sink(name, json); });
-  if (!merger.config.rules.empty()) add_dead_letters(merger.config.streams);
-  return std::move(merger.config);
+  return options;
+}
+
+Result<StreamConfig> parse_stream_definition(const std::string& name, BytesView json) {
+  return parse_section(name, json, stream_options());
 }
 
 Result<RuleConfig> parse_rule_definition(const std::string& name, BytesView json) {
@@ -283,6 +170,36 @@ Result<AclEntry> parse_acl_definition(const std::string& name, BytesView json) {
   if (!fields) return fields.error();
   if (!fields->contains("topic")) return wrong_definition("an ACL entry needs access and topic");
   return AclEntry{name, (*fields)["user"], (*fields)["access"], (*fields)["topic"]};
+}
+
+RuleConfig outline_rule(const std::string& name, BytesView json, const std::string& fault) {
+  const auto object = readable_part_of(json);
+  RuleConfig rule;
+  set_defaults(rule, rule_options());
+  rule.name = name;
+  rule.problem = "the node could not load this rule: " + fault;
+  rule.to = text_in(object, "to");
+  if (object.contains("from")) {
+    for (const auto& each : object.at("from")) {  // A scalar iterates as itself.
+      const std::string filter{each.is_string() ? trim(each.get_ref<const std::string&>()) : ""};
+      rule.from.push_back(fault_in_text(rule, "from", filter) ? "#" : filter);
+    }
+  }
+  if (rule.from.empty()) rule.from.emplace_back("#");
+  // With these, a state rule finds the device whose values are no longer fit for guards.
+  RuleConfig keyed = rule;
+  for (const char* const key : {"key", "payload", "compression"}) {
+    const OptionRow<RuleConfig>* const row = find_option(rule_options(), key);
+    const std::string text = text_in(object, key);
+    const auto value = parse_option(row->spec, text);
+    if (value && !text.empty() && text != "protobuf") row->set(keyed, *value);
+  }
+  return make_rule(text_of(keyed)) ? keyed : rule;
+}
+
+AclEntry outline_acl_entry(const std::string& name, BytesView json) {
+  const auto object = readable_part_of(json);
+  return {name, text_in(object, "user"), text_in(object, "access"), text_in(object, "topic")};
 }
 
 }  // namespace naru::broker

@@ -1,29 +1,21 @@
 // broker/config/definitions.hpp
 //
-// Reads the definitions that were made through the API, and adds their streams, rules and sinks to
-// a configuration. The JSON of a stream or rule has the options of its section, and the same checks
-// apply.
+// Parses one definition that was made through the API. The JSON of a stream or rule has the options
+// of its section, and the same checks apply.
 //
 // Reads no file but the time zone database. Any thread.
 #pragma once
 
-#include <span>
-
 #include "broker/auth/acl.hpp"
 #include "broker/config/config.hpp"
+#include "broker/config/sink_definition.hpp"
 #include "storage/tables/definitions_row.hpp"
 
 namespace naru::broker {
 
-// Never fails, so that a node starts with whatever is stored. It adds a sentence to `conflicts` for
-// each definition that is wrong or that the file overrides, and leaves it out. A rule whose stream
-// is missing is a conflict too, but gets a stream with the defaults, so nothing is lost.
-// A sink that the file does not permit is a conflict, and is added with its `refusal`.
-// An unchanged zone among `known_zones` is not compiled again.
-Config with_definitions(Config config, const storage::Definitions& definitions,
-                        std::vector<Error>& conflicts,
-                        std::span<const ZoneConfig> known_zones = {});
-
+// A list stands for a repeated option, and null for one that is not set.
+Result<DefinedOptions> parse_defined_options(BytesView json);
+Result<StreamConfig> parse_stream_definition(const std::string& name, BytesView json);
 // Checks the rule by itself, without regard to the streams and rules that exist.
 Result<RuleConfig> parse_rule_definition(const std::string& name, BytesView json);
 // These two do not check that zones exist.
@@ -32,5 +24,13 @@ Result<TripConfig> parse_trip_definition(const std::string& name, BytesView json
 // Returns the line of a password file.
 Result<std::string> parse_user_definition(const std::string& name, BytesView json);
 Result<AclEntry> parse_acl_definition(const std::string& name, BytesView json);
+
+// These two read what they can of a definition that cannot be loaded.
+//
+// Returns a rule that compiles, and has `fault` in its `problem`. It has the filters of the
+// definition, or `#` in place of one that is unreadable.
+RuleConfig outline_rule(const std::string& name, BytesView json, const std::string& fault);
+// A field that is unreadable is empty.
+AclEntry outline_acl_entry(const std::string& name, BytesView json);
 
 }  // namespace naru::broker

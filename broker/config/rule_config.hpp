@@ -40,6 +40,7 @@ struct RuleInputConfig {
   std::string proto_file, proto_message;
   RuleSchema schema;      // Set by load_config() and parse_rule_definition().
   std::string time_zone;  // Empty for UTC.
+  std::string problem;    // Why no message can be read. Set by outline_rule().
 
   bool operator==(const RuleInputConfig&) const = default;
 };

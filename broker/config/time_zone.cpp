@@ -3,6 +3,9 @@
 
 #include <chrono>
 #include <cstdlib>
+#include <filesystem>
+#include <mutex>
+#include <set>
 
 #include <cctz/time_zone.h>
 
@@ -22,6 +25,24 @@ bool is_iana_zone_name(BytesView text) {
     starts_part = each == '/';
   }
   return !starts_part && text.size() <= bytes_max;
+}
+
+// cctz remembers a failed load for the life of the process, so it is asked only for a zone whose
+// file exists. It also keeps a loaded zone, which then needs no file.
+bool load_installed_zone(const Bytes& name, cctz::time_zone& zone) {
+  static std::mutex mutex;
+  static std::set<Bytes> loaded;
+  const std::lock_guard lock{mutex};
+  if (!loaded.contains(name)) {
+    const char* const variable = std::getenv("TZDIR");
+    const std::filesystem::path directory =
+        variable != nullptr && *variable != '\0' ? variable : "/usr/share/zoneinfo";
+    std::error_code ignored;
+    if (!std::filesystem::is_regular_file(directory / name, ignored)) return false;
+  }
+  if (!cctz::load_time_zone(name, &zone)) return false;
+  loaded.insert(name);
+  return true;
 }
 
 std::int64_t utc_millis_in(cctz::time_zone zone, std::int64_t local, std::int64_t near) {
@@ -45,10 +66,12 @@ Result<TimeZone> find_time_zone(BytesView text) {
     zone = cctz::fixed_time_zone(std::chrono::minutes{*minutes});
   } else if (!is_iana_zone_name(text)) {
     return Error{Errc::invalid, "expected a name such as Asia/Seoul, or an offset such as +09:00"};
-  } else if (!cctz::load_time_zone(Bytes{text}, &zone)) {
-    return Error{Errc::invalid, "unknown time zone '" + Bytes{text} +
-                                    "'; use a name such as Asia/Seoul, which needs the tzdata "
-                                    "package, or an offset such as +09:00"};
+  } else if (!load_installed_zone(Bytes{text}, zone)) {
+    return Error{Errc::invalid,
+                 "unknown time zone '" + Bytes{text} +
+                     "'; use a name such as Asia/Seoul, which needs the tzdata "
+                     "package, or an offset such as +09:00. On Debian 13, an old name "
+                     "such as US/Pacific needs tzdata-legacy"};
   }
   return TimeZone{
       [zone](std::int64_t local, std::int64_t near) { return utc_millis_in(zone, local, near); }};

@@ -2,7 +2,7 @@
 //
 // Finds the time zone that a rule names.
 //
-// Reads the system's time zone database, once for each name. Any thread.
+// Reads the system's time zone database, once for each name that exists. Any thread.
 #pragma once
 
 #include "broker/rules/time_text.hpp"

@@ -38,20 +38,20 @@ std::size_t Zone::point_count() const {
 Bytes ZoneSet::check_reference(BytesView reference) const {
   BytesView feature = reference;
   const Bytes name{take_until(feature, '/')};
-  const auto zone = zones_.find(name);
-  if (zone == zones_.end()) return "there is no zone '" + name + "'";
-  if (name == reference || zone->second.index().has_feature(feature)) return {};
+  const Zone* const zone = zones_.find(name);
+  if (zone == nullptr) return "there is no zone '" + name + "'";
+  if (name == reference || zone->index().has_feature(feature)) return {};
   return "the zone '" + name + "' has no feature named '" + Bytes{feature} + "'";
 }
 
 std::optional<ZoneSide> ZoneSet::locate(BytesView reference, GeoPoint point,
                                         std::optional<double> margin_m) const {
   BytesView feature = reference;
-  const auto found = zones_.find(take_until(feature, '/'));
-  if (found == zones_.end()) return std::nullopt;
-  const auto& [name, zone] = *found;
-  if (name.size() != reference.size() && !zone.index().has_feature(feature)) return std::nullopt;
-  return zone.index().locate(point, margin_m.value_or(zone.margin_m()), feature);
+  const BytesView name = take_until(feature, '/');
+  const Zone* const zone = zones_.find(name);
+  if (zone == nullptr) return std::nullopt;
+  if (name.size() != reference.size() && !zone->index().has_feature(feature)) return std::nullopt;
+  return zone->index().locate(point, margin_m.value_or(zone->margin_m()), feature);
 }
 
 Bytes ZoneSet::shapes_json(const GeoBox& box, std::size_t limit) const {

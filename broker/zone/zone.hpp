@@ -6,13 +6,13 @@
 // the limits below.
 #pragma once
 
-#include <map>
 #include <memory>
 #include <optional>
 
 #include "broker/zone/geo_point.hpp"
 #include "storage/base/bytes.hpp"
 #include "storage/base/result.hpp"
+#include "storage/base/snapshot_map.hpp"
 
 namespace naru::broker {
 
@@ -48,10 +48,12 @@ class Zone {
 };
 
 // A `reference` is ZONE for all features of a zone, or ZONE/FEATURE for those of that name.
+// A copy of the set takes constant time.
 class ZoneSet {
  public:
-  void put(Bytes name, Zone zone) { zones_.insert_or_assign(std::move(name), std::move(zone)); }
-  const std::map<Bytes, Zone, std::less<>>& all() const { return zones_; }
+  void put(Bytes name, Zone zone) { zones_.put(std::move(name), std::move(zone)); }
+  void erase(BytesView name) { zones_.erase(name); }
+  const SnapshotMap<Bytes, Zone>& all() const { return zones_; }
 
   // Returns why the reference names nothing, or an empty string.
   Bytes check_reference(BytesView reference) const;
@@ -64,7 +66,7 @@ class ZoneSet {
   Bytes shapes_json(const GeoBox& box, std::size_t limit) const;
 
  private:
-  std::map<Bytes, Zone, std::less<>> zones_;
+  SnapshotMap<Bytes, Zone> zones_;
 };
 
 }  // namespace naru::broker

@@ -57,7 +57,11 @@ assemble() {
     grep -oP '^\s.*?\K/\S+' | sort -u)
   for file in "${libraries[@]}"; do install -D "$file" "$root$file"; done
   record_packages "$root" "${helpers[@]}" "${libraries[@]}" /usr/share/zoneinfo/Etc/UTC
-  # For the time_zone of rules.
+  # For the time_zone of rules, which may be an old name.
+  if [ ! -e /usr/share/zoneinfo/US/Pacific ]; then
+    echo "image.sh: the old names of time zones are missing; install tzdata-legacy" >&2
+    exit 1
+  fi
   mkdir -p "$root/usr/share"
   cp -a /usr/share/zoneinfo "$root/usr/share/"
   rm -rf "$root"/usr/share/zoneinfo/{localtime,posix,right}

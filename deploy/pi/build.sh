@@ -131,7 +131,8 @@ make_package() {
     umask 022
     cpack --config "$build/CPackConfig.cmake" -G DEB -B "$out" \
       -D CPACK_DEBIAN_PACKAGE_ARCHITECTURE="$arch" -D CPACK_DEBIAN_PACKAGE_SHLIBDEPS=OFF \
-      -D CPACK_DEBIAN_PACKAGE_DEPENDS="adduser, tzdata, $(depends)" > "$out/cpack.log" 2>&1
+      -D CPACK_DEBIAN_PACKAGE_DEPENDS="adduser, tzdata, tzdata-legacy | base-files (<< 13), $(depends)" \
+      > "$out/cpack.log" 2>&1
   ) || { cat "$out/cpack.log" >&2; exit 1; }
   rm -rf "$out/_CPack_Packages"
   ls -t "$out"/naru_*"_$arch.deb" | head -n 1

@@ -3,20 +3,23 @@
 // Definitions are the users, ACL entries, streams, rules, sinks, alerts, trips and zones that were
 // made through the API. The record set has them. Each node also stores the last ones that it has
 // applied, in the family meta, so that it starts with them before it reaches the record set's
-// leader.
+// leader. With Feature::definition_rows each has a row of its own, whose value is its JSON.
+// Without the feature they are all in one DefinitionsRow.
 //
 // No IO. Values. A stored format.
 #pragma once
 
-#include <map>
+#include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "storage/base/bytes.hpp"
+#include "storage/base/snapshot_map.hpp"
 
 namespace naru::storage {
 
 // JSON objects by KIND/NAME.
-using Definitions = std::map<Bytes, Bytes, std::less<>>;
+using Definitions = SnapshotMap<Bytes, Bytes>;
 
 inline constexpr BytesView user_kind = "$user", acl_kind = "$acl";
 inline constexpr BytesView stream_kind = "$stream", rule_kind = "$rule";
@@ -27,9 +30,18 @@ inline constexpr BytesView alert_kind = "$alert", trip_kind = "$trip", zone_kind
 // Whether the sink of that name is paused, as {"paused": BOOL, "at": TIME}. From format 3 on.
 inline constexpr BytesView sink_pause_kind = "$sink_pause";
 
-// Calls visit(name, json) for each definition of the kind.
+inline Bytes definition_key(BytesView kind, BytesView name) {
+  return Bytes{kind}.append("/").append(name);
+}
+// Returns the kind and the name.
+inline std::pair<BytesView, Bytes> split_definition_key(BytesView key) {
+  const BytesView kind = key.substr(0, key.find('/'));
+  return {kind, Bytes{key.substr(std::min(kind.size() + 1, key.size()))}};
+}
+
+// Calls visit(name, json) for each definition of the kind, in any ordered map by KIND/NAME.
 template <class Visitor>
-void each_definition(const Definitions& definitions, BytesView kind, Visitor&& visit) {
+void each_definition(const auto& definitions, BytesView kind, Visitor&& visit) {
   const Bytes prefix = Bytes{kind} + "/";
   for (auto at = definitions.lower_bound(prefix);
        at != definitions.end() && at->first.starts_with(prefix); ++at) {
@@ -52,6 +64,19 @@ struct DefinitionsRow {
   void fields(Archive& a) {
     a(is_stored, entries);
   }
+};
+
+inline DefinitionsRow single_row_of(const Definitions& definitions) {
+  DefinitionsRow row{true, {}};
+  for (const auto& [key, json] : definitions) row.entries.push_back({key, json});
+  return row;
+}
+
+// A node's copy, from rows of both forms.
+struct StoredDefinitions {
+  Definitions definitions;
+  bool is_stored = false;     // False if the node has never stored a copy.
+  bool has_own_rows = false;  // Set if the DefinitionsRow is stored, and has no entries.
 };
 
 }  // namespace naru::storage

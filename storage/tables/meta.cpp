@@ -97,8 +97,18 @@ Result<RuleSwitchesRow> read_rule_switches(const KvStore& store) {
   return read_row<RuleSwitchesRow>(store, rule_switches_key);
 }
 
-Result<DefinitionsRow> read_definitions(const KvStore& store) {
-  return read_row<DefinitionsRow>(store, definitions_key);
+Result<StoredDefinitions> read_definitions(const KvStore& store) {
+  const auto single = read_row<DefinitionsRow>(store, definitions_key);
+  if (!single) return single.error();
+  StoredDefinitions stored{{}, single->is_stored, single->is_stored && single->entries.empty()};
+  for (const auto& each : single->entries) stored.definitions.put(each.name, each.json);
+  const auto rows = store.scan(Family::meta, definition_row_prefix, definition_rows_end);
+  for (; rows->valid(); rows->next()) {
+    stored.definitions.put(Bytes{rows->key().substr(definition_row_prefix.size())},
+                           Bytes{rows->value()});
+  }
+  if (const auto status = rows->status(); !status) return status.error();
+  return stored;
 }
 
 bool is_readable_meta(BytesView key, BytesView value) {
@@ -123,6 +133,7 @@ bool is_readable_meta(BytesView key, BytesView value) {
   if (key == secret_key) return decode_row(value, secret);
   if (key == paused_sinks_key) return decode_row(value, paused);
   if (key == rule_switches_key) return decode_row(value, switches);
+  if (key.starts_with(definition_row_prefix)) return !value.empty();
   if (key == definitions_key) return decode_row(value, definitions);
   return key == bridges_key && decode_row(value, bridges);
 }

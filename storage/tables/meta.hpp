@@ -149,6 +149,9 @@ inline constexpr BytesView secret_key = "secret";
 inline constexpr BytesView paused_sinks_key = "paused_sinks";
 inline constexpr BytesView rule_switches_key = "rule_switches";
 inline constexpr BytesView definitions_key = "definitions";
+// KIND/NAME follows the prefix in the key of a single definition. From format 4 on.
+inline constexpr BytesView definition_row_prefix = "definition/",
+                           definition_rows_end = "definition0";
 // An empty row that exists while the files may hold erased bytes. From format 3 on.
 inline constexpr BytesView scrub_key = "scrub";
 
@@ -171,7 +174,7 @@ Result<BridgeFiltersRow> read_bridge_filters(const KvStore& store);
 Result<SecretRow> read_secret(const KvStore& store);
 Result<PausedSinksRow> read_paused_sinks(const KvStore& store);
 Result<RuleSwitchesRow> read_rule_switches(const KvStore& store);
-Result<DefinitionsRow> read_definitions(const KvStore& store);
+Result<StoredDefinitions> read_definitions(const KvStore& store);
 
 // Whether a row of this family is one that this release knows and can read.
 bool is_readable_meta(BytesView key, BytesView value);

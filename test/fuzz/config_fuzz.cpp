@@ -9,8 +9,10 @@
 #include <cstdint>
 
 #include "broker/config/config_file.hpp"
+#include "broker/config/definition_merge.hpp"
 #include "broker/config/definitions.hpp"
 #include "broker/config/rule_format.hpp"
+#include "broker/rules/rule.hpp"
 #include "storage/base/check.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -25,18 +27,29 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     NARU_CHECK(static_cast<std::size_t>(each.line) <= lines);
     NARU_CHECK(!each.text.empty());
   }
-  std::vector<Error> conflicts;
-  const Config defined =
-      with_definitions({}, {{"$rule/r", file.text}, {"$stream/s", file.text}}, conflicts);
-  NARU_CHECK(faults_between(defined.rules, defined.streams).empty());
-  const Config alerting = with_definitions(
-      {}, {{"$alert/a", file.text}, {"$trip/t", file.text}, {"$zone/z", file.text}}, conflicts);
+  const auto merge = [](Config base, const naru::storage::Definitions& records) {
+    DefinitionSet definitions;
+    for (const auto& [key, json] : records) {
+      const auto [kind, name] = naru::storage::split_definition_key(key);
+      definitions.define(kind, name, json);
+    }
+    DefinitionConflicts conflicts;
+    return with_definitions(std::move(base), definitions, conflicts);
+  };
+  const Config defined = merge({}, {{"$rule/r", file.text}, {"$stream/s", file.text}});
+  NARU_CHECK(defined.rules.size() == (file.text.empty() ? 0 : 1));
+  for (const RuleConfig& rule : defined.rules) {
+    NARU_CHECK(!rule.from.empty() && make_rule(text_of(rule)));
+    NARU_CHECK(!rule.problem.empty() || faults_between(defined.rules, defined.streams).empty());
+  }
+  const Config alerting =
+      merge({}, {{"$alert/a", file.text}, {"$trip/t", file.text}, {"$zone/z", file.text}});
   NARU_CHECK(static_cast<bool>(compile_alerts(alerting.alerts, alerting.trips)));
   NARU_CHECK(alerting.streams.size() == alerting.alerts.size() + alerting.trips.size());
   Config granting;
   granting.api_sink_host = {"*.test:443 secret=key"};
   granting.api_sink_secret = {"key s3cret"};
-  granting = with_definitions(granting, {{"$sink/k", file.text}, {"$stream/s", "{}"}}, conflicts);
+  granting = merge(granting, {{"$sink/k", file.text}, {"$stream/s", "{}"}});
   for (const SinkConfig& sink : granting.sinks) {
     NARU_CHECK(!sink.refusal.empty() || faults_of(sink).empty());
     NARU_CHECK((sink.directory + sink.keyfile + sink.service.keyfile).empty());

@@ -88,16 +88,24 @@ Result<void> Authenticator::index_tokens() {
                  "this node has not read the tokens from its cluster yet; try again, or use "
                  "another node"};
   }
-  if (indexed_ != mirror_.records()) {
-    indexed_ = mirror_.records();
-    tokens_.clear();
-    const Bytes prefix = Bytes{token_kind} + "/";
-    for (auto at = indexed_->lower_bound(prefix);
-         at != indexed_->end() && at->first.starts_with(prefix); ++at) {
-      const auto token = decode_token_record(at->first.substr(prefix.size()), at->second);
-      if (token) tokens_.emplace(token->digest, *token);
-      if (token && !token->aws_secret.empty()) tokens_.emplace(token->aws_key_id(), *token);
+  const storage::Definitions& records = *mirror_.records();
+  std::vector<ApiToken> added;
+  records.each_change_since(indexed_, [&](const Bytes& key, const Bytes* json) {
+    const auto [kind, name] = storage::split_definition_key(key);
+    if (kind != token_kind) return;
+    const Bytes* const old_json = indexed_.find(key);
+    if (const auto old =
+            old_json != nullptr ? decode_token_record(name, *old_json) : std::nullopt) {
+      tokens_.erase(old->digest);
+      if (!old->aws_secret.empty()) tokens_.erase(old->aws_key_id());
     }
+    if (auto token = json != nullptr ? decode_token_record(name, *json) : std::nullopt)
+      added.push_back(std::move(*token));
+  });
+  indexed_ = records;
+  for (const ApiToken& token : added) {
+    tokens_.emplace(token.digest, token);
+    if (!token.aws_secret.empty()) tokens_.emplace(token.aws_key_id(), token);
   }
   return {};
 }

@@ -55,9 +55,9 @@ class Authenticator {
 
   const RecordMirror& mirror_;
   JwtSource jwt_;
-  std::shared_ptr<const RecordMirror::Records> indexed_;  // What `tokens_` was made from.
-  std::map<Bytes, ApiToken> tokens_;                      // By digest, and by AWS access key.
-  RecentMap<Bytes, VerifiedJwt> verified_{1'024};         // By digest.
+  storage::Definitions indexed_;                   // What `tokens_` was made from.
+  std::map<Bytes, ApiToken> tokens_;               // By digest, and by AWS access key.
+  RecentMap<Bytes, VerifiedJwt> verified_{1'024};  // By digest.
 };
 
 }  // namespace naru::broker

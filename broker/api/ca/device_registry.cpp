@@ -40,7 +40,7 @@ Bytes list_position(const RegisteredCertificate& certificate) {
 
 Bytes enrollment_token_id(BytesView secret) { return encode_hex(sha256(secret)); }
 
-bool DeviceRegistry::update(const storage::Definitions& changes) {
+bool DeviceRegistry::update(const std::map<Bytes, Bytes, std::less<>>& changes) {
   const std::unique_lock lock{mutex_};
   bool needs_review = !is_loaded_;
   is_loaded_ = true;

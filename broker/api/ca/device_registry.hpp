@@ -43,7 +43,7 @@ class DeviceRegistry final : public DeviceCredentials {
   explicit DeviceRegistry(DeviceAuthority authority) : authority_(std::move(authority)) {}
 
   // Takes the changes of the record set. Returns true if connections must be reviewed.
-  bool update(const storage::Definitions& changes);
+  bool update(const std::map<Bytes, Bytes, std::less<>>& changes);
 
   bool is_loaded() const override;
   const Bytes& authority_name() const override { return authority_.name(); }

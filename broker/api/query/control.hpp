@@ -110,6 +110,8 @@ class Control {
   }
   // Returns the alerts, trips and zones that are in force on this node.
   virtual std::shared_ptr<const AlertCatalog> alerts() const { return nullptr; }
+  // Returns a sentence for each definition that does not work on this node, by KIND/NAME.
+  virtual storage::Definitions definition_problems() const { return {}; }
   // Returns the hosts that this node's file grants to defined sinks.
   virtual awaitable<std::vector<HostGrant>> sink_hosts() { co_return std::vector<HostGrant>{}; }
   // Resumes when the definitions among these records are in force on this node.

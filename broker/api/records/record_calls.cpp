@@ -55,7 +55,7 @@ awaitable<std::optional<RecordSet::Entry>> read_record(Control* control, Bytes k
 }
 
 awaitable<HttpResponse> answer_with_page(Call call, Bytes kind, const char* list,
-                                         Json (*to_json)(const RecordSet::Entry&)) {
+                                         std::function<Json(const RecordSet::Entry&)> to_json) {
   const auto limit = number_parameter(call.request.query, "limit", record_page);
   if (!limit) co_return refuse(limit.error());
   const auto count = static_cast<std::size_t>(*limit);
@@ -74,6 +74,13 @@ awaitable<HttpResponse> answer_with_page(Call call, Bytes kind, const char* list
   for (const RecordSet::Entry& each : *entries) page.push_back(to_json(each));
   if (has_more) body["next"] = entries->back().name;
   co_return reply(body);
+}
+
+Json with_definition_problem(Json json, const Control& control, BytesView kind, BytesView name) {
+  const storage::Definitions problems = control.definition_problems();
+  if (const Bytes* const problem = problems.find(storage::definition_key(kind, name)))
+    json["problem"] = *problem;
+  return json;
 }
 
 HttpResponse refuse_change(RecordSet::Outcome outcome) {

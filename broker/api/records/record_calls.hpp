@@ -21,8 +21,11 @@ awaitable<std::optional<RecordSet::Entry>> read_record(Control* control, Bytes k
 
 // Answers with {list: [...], "next": ...}: one page of a kind, by the query's limit and after.
 awaitable<HttpResponse> answer_with_page(Call call, Bytes kind, const char* list,
-                                         Json (*to_json)(const RecordSet::Entry&));
+                                         std::function<Json(const RecordSet::Entry&)> to_json);
 // Returns the response to the outcomes `full` and `busy`.
 HttpResponse refuse_change(RecordSet::Outcome outcome);
+
+// Returns `json` with the member `problem`, if the definition does not work on this node.
+Json with_definition_problem(Json json, const Control& control, BytesView kind, BytesView name);
 
 }  // namespace naru::broker

@@ -89,7 +89,7 @@ awaitable<bool> RecordMirror::refresh() {
   if (is_stopped_) co_return false;
   auto copying = copy();
   const bool is_current = co_await std::move(copying);
-  const std::shared_ptr<const Records> records = records_;
+  const std::shared_ptr<const storage::Definitions> records = records_;
   if (!is_current || is_stopped_ || applied_ == records) co_return is_current;
   auto applying = control_.use_definitions(records);
   const bool is_stored = co_await std::move(applying);
@@ -112,22 +112,21 @@ void RecordMirror::merge(Records fetched, bool is_whole) {
   if (is_whole) {
     for (const auto& [name, value] : all_) fetched.try_emplace(name);
   }
+  const Bytes bulk = Bytes{bulk_kind_} + '/';
+  // A definition that is written again unchanged is applied again, in case it has failed to load.
+  const bool is_outdated = !records_ || std::ranges::any_of(fetched, [&bulk](const auto& each) {
+    return !each.first.starts_with(bulk);
+  });
   std::erase_if(fetched, [this](const auto& each) {
     const auto known = all_.find(each.first);
     return known == all_.end() ? each.second.empty() : known->second == each.second;
   });
-  const Bytes bulk = Bytes{bulk_kind_} + '/',
-              after_bulk = Bytes{bulk_kind_} + static_cast<char>('/' + 1);
-  bool is_outdated = !records_;
+  storage::Definitions next = records_ ? *records_ : storage::Definitions{};
   for (const auto& [name, value] : fetched) {
     value.empty() ? void(all_.erase(name)) : void(all_.insert_or_assign(name, value));
-    is_outdated = is_outdated || !name.starts_with(bulk);
+    if (!name.starts_with(bulk)) value.empty() ? next.erase(name) : next.put(name, value);
   }
-  if (is_outdated) {
-    auto rest = std::make_shared<Records>(all_.begin(), all_.lower_bound(bulk));
-    rest->insert(all_.lower_bound(after_bulk), all_.end());
-    records_ = std::move(rest);
-  }
+  if (is_outdated) records_ = std::make_shared<const storage::Definitions>(std::move(next));
   observer_(fetched);
 }
 

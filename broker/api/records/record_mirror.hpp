@@ -15,6 +15,7 @@
 #include <memory>
 
 #include "broker/http/reply.hpp"
+#include "storage/tables/definitions_row.hpp"
 
 namespace naru::broker {
 
@@ -25,8 +26,8 @@ class RecordMirror {
   // Gets the records that have changed, before the refresh ends. An empty value is a deletion.
   using Observer = std::function<void(const Records& changes)>;
 
-  // The records of `bulk_kind`, a constant, are too many to copy at each change. They reach only
-  // the observer.
+  // The records of `bulk_kind`, a constant, are too many to keep twice. They reach only the
+  // observer.
   RecordMirror(Control& control, BytesView bulk_kind, Observer observer)
       : control_(control), bulk_kind_(bulk_kind), observer_(std::move(observer)) {}
 
@@ -42,7 +43,7 @@ class RecordMirror {
   awaitable<std::vector<std::uint16_t>> announce_change();
 
   // All but the bulk kind. Null before the first refresh. A change replaces the pointer.
-  const std::shared_ptr<const Records>& records() const { return records_; }
+  const std::shared_ptr<const storage::Definitions>& records() const { return records_; }
   // Returns true if the copy has not been confirmed for 30 seconds.
   bool is_stale() const;
   // Waits while another caller holds the result, and returns null if that takes too long. A change
@@ -60,11 +61,12 @@ class RecordMirror {
   BytesView bulk_kind_;
   Observer observer_;
   Records all_;
-  std::shared_ptr<const Records> records_;
+  std::shared_ptr<const storage::Definitions> records_;
   std::uint64_t version_ = 0;  // Of the record set, when `all_` was complete.
   Instant confirmed_at_;
   Instant behind_since_ = Instant::never();  // Set while the leader has an older version.
-  std::shared_ptr<const Records> applied_;   // The last ones whose definitions are in force.
+  std::shared_ptr<const storage::Definitions>
+      applied_;  // The last ones whose definitions are in force.
   std::weak_ptr<void> lock_;
   std::weak_ptr<void> long_copy_;  // Alive while a copy of several pages runs.
   bool is_stopped_ = false;

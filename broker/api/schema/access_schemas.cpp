@@ -31,6 +31,7 @@ constexpr auto access_bodies = std::to_array<BodySchema>({
     password_hash:str In its place, a hash as in a password file)"},
   {"User", "An MQTT user", R"(
     name!str The user name
+    problem:str Why it does not work on this node
     missing:[int])"},
   {"Users", "A page of users", R"(
     users![User]
@@ -41,6 +42,7 @@ constexpr auto access_bodies = std::to_array<BodySchema>({
     topic!str A topic filter)"},
   {"AclEntry", "An ACL entry", R"(
     name!str Its name
+    problem:str Why it does not work on this node
     user:any Its user
     access!AclAccess
     topic!any Its topic filter
@@ -58,6 +60,7 @@ constexpr auto access_bodies = std::to_array<BodySchema>({
     aws:bool Also create an AWS access key)"},
   {"Token", "An API token, without its secret", R"(
     name!str Its name
+    problem:str Why it does not work on this node
     role:Role
     devices:str? The pattern of the devices that it is limited to
     commands:[str] The only command names that it may send

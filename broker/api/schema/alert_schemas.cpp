@@ -21,7 +21,7 @@ constexpr auto alert_bodies = std::to_array<BodySchema>({
     name!str Its name
     +AlertRequest
     source:DefinitionSource
-    problem:str In a list: why it does not work on this node
+    problem:str Why it does not work on this node
     missing:[int])"},
   {"AlertDefinitions", "All alerts", R"(
     alerts![AlertDefinition]
@@ -73,7 +73,7 @@ constexpr auto alert_bodies = std::to_array<BodySchema>({
     name!str Its name
     +TripRequest
     source:DefinitionSource
-    problem:str In a list: why it does not work on this node
+    problem:str Why it does not work on this node
     missing:[int])"},
   {"TripDefinitions", "All kinds of trips", R"(
     trips![TripDefinition]
@@ -95,10 +95,12 @@ constexpr auto alert_bodies = std::to_array<BodySchema>({
     margin_m:int? The default margin of in_zone(), from 0 to 10,000)"},
   {"ZoneDefinition", "A zone that was defined through the API", R"(
     name!str Its name
+    problem:str Why it does not work on this node
     +ZoneRequest
     missing:[int])"},
   {"ZoneSummary", "A zone without its area", R"(
     name!str Its name
+    problem:str Why it does not work on this node
     source!DefinitionSource
     margin_m!int The default margin of in_zone()
     features!int The number of its features

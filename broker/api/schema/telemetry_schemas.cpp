@@ -92,12 +92,14 @@ constexpr auto telemetry_bodies = std::to_array<BodySchema>({
     position!Position?)"},
   {"RuleDefinition", "A rule, with the options of its RuleRequest", R"(
     name!str Its name
+    problem:str Why it does not work on this node
     from!any Its topic filters
     to!any Its stream
     missing:[int]
     *:any)"},
   {"Rule", "An active rule, and its counts since startup", R"(
     name!str Its name
+    problem:str Why it does not work on this node
     from!any Its topic filters
     to!str Its stream
     enabled!bool Whether it runs
@@ -124,10 +126,12 @@ constexpr auto telemetry_bodies = std::to_array<BodySchema>({
     keys_max:any The most keys)"},
   {"StreamDefinition", "A stream, with the options of its StreamRequest", R"(
     name!str Its name
+    problem:str Why it does not work on this node
     missing:[int]
     *:any)"},
   {"Stream", "A stream's totals", R"(
     name!str Its name
+    problem:str Why it does not work on this node
     records!int The number of its records
     bytes!int Their size
     keys!int The number of its keys
@@ -194,6 +198,7 @@ constexpr auto telemetry_bodies = std::to_array<BodySchema>({
     *:any)"},
   {"SinkDefinition", "A sink that was defined through the API", R"(
     name!str Its name
+    problem:str Why it does not work on this node
     +SinkRequest
     missing:[int])"},
   {"SinkHost", "A host that defined sinks may connect to", R"(

@@ -7,7 +7,7 @@
 
 #include "broker/api/query/ask.hpp"
 #include "broker/api/v1/routes.hpp"
-#include "broker/config/alert_config.hpp"
+#include "broker/config/alert_catalog.hpp"
 #include "broker/text/take_until.hpp"
 #include "broker/zone/zone.hpp"
 
@@ -36,13 +36,23 @@ Json alerting_sections_json(const std::vector<Section>& sections,
   return list;
 }
 
-Json zone_list_json(const std::vector<ZoneConfig>& zones) {
+Json zone_list_json(const ZoneCatalog& zones) {
   Json list = Json::array();
-  for (const ZoneConfig& zone : zones) {
-    Json& json = list.emplace_back(alerting_section_json(zone));
-    json["margin_m"] = zone.margin;
-    json["features"] = zone.area.compiled->feature_count();
-    json["points"] = zone.area.compiled->point_count();
+  // `zone` is null if it cannot be loaded.
+  const auto add = [&list](const Bytes& name, const char* source, const Zone* zone) -> Json& {
+    return list.emplace_back(
+        Json{{"name", name},
+             {"source", source},
+             {"margin_m", zone != nullptr ? static_cast<std::uint32_t>(zone->margin_m()) : 0},
+             {"features", zone != nullptr ? zone->feature_count() : 0},
+             {"points", zone != nullptr ? zone->point_count() : 0}});
+  };
+  for (const ZoneConfig& zone : zones.of_file()) add(zone.name, "file", zone.area.compiled.get());
+  for (const auto& [name, zone] : zones.in_force().all()) {
+    if (!zones.is_in_file(name)) add(name, "api", &zone);
+  }
+  for (const auto& [name, fault] : zones.faults()) {
+    if (!zones.is_in_file(name)) add(name, "api", nullptr)["problem"] = fault;
   }
   return list;
 }

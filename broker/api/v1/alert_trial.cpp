@@ -9,6 +9,7 @@
 #include "broker/api/fleet/alert_replay.hpp"
 #include "broker/api/query/ask.hpp"
 #include "broker/api/v1/routes.hpp"
+#include "broker/config/alert_catalog.hpp"
 #include "broker/config/definitions.hpp"
 #include "broker/history/sample_reader.hpp"
 #include "broker/http/json_fields.hpp"

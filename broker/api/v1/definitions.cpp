@@ -52,6 +52,10 @@ Json definition_json(const RecordSet::Entry& entry) {
   return json;
 }
 
+Json stored_definition_json(const Control& control, BytesView kind, const RecordSet::Entry& entry) {
+  return with_definition_problem(definition_json(entry), control, kind, entry.name);
+}
+
 HttpResponse no_such_definition(const HttpRequest& request) {
   return refuse(404, "no " + Bytes{kind_in(request).noun} + " '" + request.path[2].substr(0, 80) +
                          "' was defined through the API; change one of a file in that file");
@@ -93,6 +97,7 @@ Result<Bytes> definition_record(const HttpRequest& request) {
   auto body = parse_json(request.body);
   if (!body || !body->is_object()) return Error{Errc::invalid, "the body must be a JSON object"};
   if (body->value("name", Json{}) == Json(name)) body->erase("name");  // As GET returns it.
+  body->erase("problem");
   normalize_whole_numbers(*body);
   return dump(*body);
 }
@@ -131,14 +136,18 @@ Answer change_definition(Call call, Bytes json) {
 // GET /v1/users, GET /v1/acl
 Answer list_definitions(Call call) {
   const DefinitionKind& kind = kind_in(call.request);
-  return answer_with_page(std::move(call), Bytes{kind.kind}, kind.collection, definition_json);
+  const auto to_json = [control = call.control, &kind](const RecordSet::Entry& entry) {
+    return stored_definition_json(*control, kind.kind, entry);
+  };
+  return answer_with_page(std::move(call), Bytes{kind.kind}, kind.collection, to_json);
 }
 
 Answer get_definition(Call call) {
   auto reading = read_record(call.control, Bytes{kind_in(call.request).kind}, call.request.path[2]);
   const std::optional<RecordSet::Entry> entry = co_await std::move(reading);
   if (!entry) co_return not_committed();
-  co_return entry->version == 0 ? no_such_definition(call.request) : reply(definition_json(*entry));
+  if (entry->version == 0) co_return no_such_definition(call.request);
+  co_return reply(stored_definition_json(*call.control, kind_in(call.request).kind, *entry));
 }
 
 Answer put_definition(Call call) {

@@ -8,6 +8,7 @@
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/rule_totals.hpp"
 #include "broker/api/query/stream_reading.hpp"
+#include "broker/api/records/record_calls.hpp"
 #include "broker/api/v1/routes.hpp"
 #include "broker/session/publish/publisher.hpp"
 #include "broker/session/shard_core.hpp"
@@ -176,6 +177,7 @@ Answer list_rules(Call call) {
     json["unknown_fields"] = each.counts.unknown_fields;
     json["enabled"] = each.enabled;
     json["changed_at"] = turned != switches.end() ? Json(turned->changed_at) : Json(nullptr);
+    json = with_definition_problem(std::move(json), *call.control, storage::rule_kind, each.name);
   }
   co_return reply(body);
 }

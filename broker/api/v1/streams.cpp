@@ -11,6 +11,7 @@
 #include "broker/api/query/stream_events.hpp"
 #include "broker/api/query/stream_reading.hpp"
 #include "broker/api/query/stream_totals.hpp"
+#include "broker/api/records/record_calls.hpp"
 #include "broker/api/v1/list_pieces.hpp"
 #include "broker/api/v1/memory_check.hpp"
 #include "broker/mqtt/topics.hpp"
@@ -140,7 +141,8 @@ Answer list_streams(Call call) {
     Json json = stream_json(stream.name, totals);
     json["retention_s"] = stream.retention_s;
     json["retention_bytes"] = stream.retention_bytes;
-    list.push_back(std::move(json));
+    list.push_back(
+        with_definition_problem(std::move(json), *call.control, storage::stream_kind, stream.name));
   }
   co_return reply(body);
 }

@@ -41,7 +41,10 @@ Answer change_token(Call call, RecordSet::Change change, Json answer, unsigned s
 
 // GET /v1/tokens
 Answer list_tokens(Call call) {
-  return answer_with_page(std::move(call), Bytes{token_kind}, "tokens", listed_token);
+  const auto to_json = [control = call.control](const RecordSet::Entry& entry) {
+    return with_definition_problem(listed_token(entry), *control, token_kind, entry.name);
+  };
+  return answer_with_page(std::move(call), Bytes{token_kind}, "tokens", to_json);
 }
 
 // POST /v1/tokens

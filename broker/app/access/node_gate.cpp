@@ -145,40 +145,44 @@ Result<void> NodeGate::load(const Config& config) {
   if (authority && !device_registry_)
     device_registry_ = std::make_shared<DeviceRegistry>(*authority);
   of_files_ = std::move(made);
-  install_with_definitions();
+  install_with(of_files_, AccessChanges{{}, definitions_});
   return {};
 }
 
-void NodeGate::use_definitions(std::shared_ptr<const storage::Definitions> definitions) {
-  definitions_ = std::move(definitions);
-  install_with_definitions();
+AccessChanges::Affected NodeGate::use_definitions(const storage::Definitions& definitions) {
+  const AccessChanges changes{std::exchange(definitions_, definitions), definitions};
+  changes.update_problems(problems_);
+  if (changes.has_users() || changes.has_entries()) install_with(*doors(), changes);
+  return changes.affected();
 }
 
-void NodeGate::install_with_definitions() {
-  std::vector<std::string> users;
-  std::vector<AclEntry> entries;
-  storage::each_definition(*definitions_, storage::user_kind,
-                           [&](const Bytes& name, BytesView json) {
-                             if (auto line = parse_user_definition(name, json))
-                               users.push_back(std::move(*line));
-                           });
-  storage::each_definition(*definitions_, storage::acl_kind,
-                           [&](const Bytes& name, BytesView json) {
-                             if (auto entry = parse_acl_definition(name, json))
-                               entries.push_back(std::move(*entry));
-                           });
-  auto made = std::make_shared<Doors>(of_files_);
+storage::Definitions NodeGate::definition_problems() const {
+  storage::Definitions problems = problems_;
+  const auto require_file = [&](BytesView kind, const auto table, const char* text) {
+    const Bytes prefix = storage::definition_key(kind, "");
+    const auto first = definitions_.lower_bound(prefix);
+    const auto has_table = [table](const Door& to) { return to.is_mqtt && to.*table; };
+    if (first != definitions_.end() && first->first.starts_with(prefix) &&
+        std::ranges::none_of(of_files_, has_table))
+      problems.put(prefix, text);
+  };
+  require_file(storage::user_kind, &Door::passwords,
+               "the users of the API have no effect on this node; set password_file, which may be "
+               "empty, and reload, or delete them");
+  require_file(storage::acl_kind, &Door::acl,
+               "the ACL entries of the API have no effect on this node; set acl_file, which may be "
+               "empty, and reload, or delete them");
+  return problems;
+}
+
+void NodeGate::install_with(const Doors& base, const AccessChanges& changes) {
+  auto made = std::make_shared<Doors>(base);
   std::map<const PasswordFile*, std::shared_ptr<const PasswordFile>> passwords;
   std::map<const Acl*, std::shared_ptr<const Acl>> acls;
-  const auto add_users = [&](PasswordFile& file) {
-    for (const std::string& line : users) file.add_line(line);
-  };
-  const auto add_entries = [&](Acl& acl) {
-    for (const AclEntry& entry : entries) acl.add_entry(entry);
-  };
+  const auto apply = [&changes](auto& table) { changes.apply_to(table); };
   for (Door& each : *made) {
-    if (!users.empty()) extend(each.passwords, passwords, add_users);
-    if (!entries.empty()) extend(each.acl, acls, add_entries);
+    if (changes.has_users()) extend(each.passwords, passwords, apply);
+    if (changes.has_entries()) extend(each.acl, acls, apply);
   }
   const std::lock_guard lock{mutex_};
   install(std::move(made));
@@ -191,11 +195,7 @@ bool NodeGate::has_user(BytesView name) const {
 }
 
 Result<void> NodeGate::check_user(const std::string& name, BytesView json) const {
-  const auto line = parse_user_definition(name, json);
-  if (!line) return line.error();
-  if (std::string fault = PasswordFile{}.add_line(*line); !fault.empty()) {
-    return Error{Errc::invalid, std::move(fault)};
-  }
+  if (const auto hash = load_defined_user(name, json); !hash) return hash.error();
   bool has_file = false;
   for (const Door& each : of_files_) {
     if (!each.is_mqtt || !each.passwords) continue;
@@ -210,11 +210,7 @@ Result<void> NodeGate::check_user(const std::string& name, BytesView json) const
 }
 
 Result<void> NodeGate::check_acl_entry(const std::string& name, BytesView json) const {
-  const auto entry = parse_acl_definition(name, json);
-  if (!entry) return entry.error();
-  if (std::string fault = Acl{}.add_entry(*entry); !fault.empty()) {
-    return Error{Errc::invalid, std::move(fault)};
-  }
+  if (const auto entry = load_defined_acl_entry(name, json); !entry) return entry.error();
   if (std::ranges::any_of(of_files_, [](const Door& to) { return to.is_mqtt && to.acl; }))
     return {};
   return Error{Errc::busy, "no listener has an ACL; set acl_file, which may be empty, and reload"};

@@ -13,13 +13,13 @@
 #include <mutex>
 #include <vector>
 
+#include "broker/app/access/defined_access.hpp"
 #include "broker/auth/command_keys.hpp"
 #include "broker/auth/digest.hpp"
 #include "broker/auth/gate.hpp"
 #include "broker/auth/password_file.hpp"
 #include "broker/auth/token_check.hpp"
 #include "broker/config/config_file.hpp"
-#include "broker/config/definitions.hpp"
 
 namespace naru::broker {
 
@@ -42,7 +42,9 @@ class NodeGate final : public Gate {
   const std::vector<Problem>& warnings() const { return warnings_; }
   // Adds their users to every password_file and their ACL entries to every acl_file, also after
   // later loads. A user of the file has precedence. On the thread that loads.
-  void use_definitions(std::shared_ptr<const storage::Definitions> definitions);
+  AccessChanges::Affected use_definitions(const storage::Definitions& definitions);
+  // Returns a sentence, by KIND/NAME, for each of them that is not in force. The same thread.
+  storage::Definitions definition_problems() const;
   bool has_user(BytesView name) const override;
   // Each returns an error if the definition is wrong, or would have no effect.
   Result<void> check_user(const std::string& name, BytesView json) const;
@@ -99,14 +101,13 @@ class NodeGate final : public Gate {
   std::shared_ptr<const Doors> doors() const;
   Door door(ListenerNumber listener) const;
   Admission judge(const Door& to, const Applicant& applicant) const;
-  void install_with_definitions();
+  void install_with(const Doors& base, const AccessChanges& changes);
   void install(std::shared_ptr<Doors> doors);  // REQUIRES: mutex_ is held.
 
   Bytes secret_;  // Makes up accounts of unknown users.
   Doors of_files_;
   std::vector<Problem> warnings_;
-  std::shared_ptr<const storage::Definitions> definitions_ =
-      std::make_shared<storage::Definitions>();
+  storage::Definitions definitions_, problems_;
   std::shared_ptr<const CommandSigner> signer_;
   std::shared_ptr<DeviceRegistry> device_registry_;
   mutable std::mutex mutex_;

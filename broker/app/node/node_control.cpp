@@ -133,22 +133,23 @@ awaitable<std::vector<HostGrant>> NodeControl::sink_hosts() {
 }
 
 awaitable<bool> NodeControl::use_definitions(std::shared_ptr<const storage::Definitions> records) {
-  auto row = std::make_shared<Bytes>();
-  auto applying = run_on(node_.threads.reader.get(), [this, row, records] {
-    if (const auto changed = reloader_.use_definitions(*records))
-      *row = storage::encode_row(*changed);
-  });
+  auto rows = std::make_shared<storage::Batch>();
+  auto applying =
+      run_on(node_.threads.reader.get(), [this, rows, records, version = format().version] {
+        *rows = reloader_.use_definitions(*records, version);
+      });
   co_await std::move(applying);
-  if (row->empty()) co_return true;
-  auto committing = commit(0, [row](ShardCore& core, std::uint64_t request) {
-    core.lanes().put_meta(storage::definitions_key, *row, request);
-    return true;
-  });
-  const bool is_stored = co_await std::move(committing);
-  if (!is_stored) reloader_.note_definitions_not_stored();
+  if (!rows->empty()) {
+    auto committing = commit(0, [rows](ShardCore& core, std::uint64_t request) {
+      core.lanes().write_meta(*rows, request);
+      return true;
+    });
+    const bool is_stored = co_await std::move(committing);
+    if (!is_stored) reloader_.stored_definitions().on_commit_failed();
+  }
   auto waiting = run_on_all([](ShardCore&) {});
   co_await std::move(waiting);
-  co_return is_stored;
+  co_return !reloader_.stored_definitions().must_rewrite();
 }
 
 awaitable<std::optional<storage::RuleSwitch>> NodeControl::switch_rule(storage::RuleSwitch wanted) {

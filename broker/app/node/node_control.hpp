@@ -42,6 +42,9 @@ class NodeControl final : public Control {
   awaitable<std::optional<storage::RuleSwitch>> switch_rule(storage::RuleSwitch wanted) override;
   bool takes_commands() const override { return node_.config.commands; }
   bool has_user(BytesView name) const override { return reloader_.has_user(name); }
+  storage::Definitions definition_problems() const override {
+    return reloader_.definition_problems();
+  }
   std::shared_ptr<const AlertCatalog> alerts() const override { return reloader_.alerts(); }
   NodeFacts facts() const override { return node_.gather(); }
   std::vector<std::string> own_problems() const override { return node_.own_problems(); }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/api/query/replication_facts.hpp"
+#include "broker/app/node/reloader.hpp"
 #include "storage/tables/journal.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -39,6 +40,19 @@ std::string hold_problem(const NodeStatus& node) {
          "; see naru held";
 }
 
+std::vector<std::string> definition_problems(const NodeStatus& node) {
+  constexpr std::size_t shown_max = 10;
+  const storage::Definitions all = node.reloader.definition_problems();
+  std::vector<std::string> problems;
+  for (std::size_t i = 0; i < std::min(all.size(), shown_max); ++i)
+    problems.push_back(all.entry_at(i).second);
+  if (all.size() > shown_max) {
+    problems.push_back(std::to_string(all.size() - shown_max) +
+                       " more definitions have a problem; their lists show it");
+  }
+  return problems;
+}
+
 std::vector<std::string> gather_own_problems(const NodeStatus& node) {
   std::vector<std::string> problems = node.store.problems;
   const auto add = [&](std::vector<std::string> more) {
@@ -47,6 +61,7 @@ std::vector<std::string> gather_own_problems(const NodeStatus& node) {
     }
   };
   add({stall_problem(node), clock_problem(node.clock), hold_problem(node)});
+  add(definition_problems(node));
   add(node.resources.disk().problems());
   add(node.resources.memory().problems());
   add(problems_of(node.store.set_aside, node.membership.replication != nullptr));

@@ -21,6 +21,8 @@
 
 namespace naru::broker {
 
+class Reloader;
+
 // Returns a node's id as 16 hexadecimal digits.
 std::string node_id_text(std::uint64_t node);
 
@@ -42,6 +44,7 @@ struct NodeStatus {
   const Bridges& bridges;
   const Sinks& sinks;
   const Sources& sources;
+  const Reloader& reloader;
 };
 
 }  // namespace naru::broker

@@ -7,49 +7,35 @@
 #include "broker/app/node/config_check.hpp"
 #include "broker/app/pipeline/bridges.hpp"
 #include "broker/config/alert_definitions.hpp"
-#include "broker/config/alert_streams.hpp"
 #include "broker/config/cluster_keys.hpp"
 #include "broker/config/config_reload.hpp"
-#include "broker/config/definitions.hpp"
+#include "broker/session/front/front.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
 
-Config Reloader::merge(const Config& file, const storage::Definitions& definitions,
-                       std::vector<Error>& conflicts) const {
-  return with_definitions(file, definitions, conflicts, alerts()->zones);
-}
-
-Config Reloader::merge_and_log() const {
-  std::vector<Error> conflicts;
-  Config config = merge(in_force_, *definitions_, conflicts);
-  for (const Error& each : conflicts)
-    log(Severity::warning, "definition_conflict", {{"text", each.text}});
-  return config;
-}
-
-Result<void> Reloader::start(const storage::DefinitionsRow& stored, bool is_replicated) {
+Result<void> Reloader::start(const storage::StoredDefinitions& stored, bool is_replicated) {
   const std::lock_guard lock{mutex_};
-  auto definitions = std::make_shared<storage::Definitions>();
-  for (const auto& each : stored.entries) definitions->emplace(each.name, each.json);
-  definitions_ = std::move(definitions);
-  must_store_ = is_replicated && !stored.is_stored;
+  stored_.start(stored, is_replicated);
   if (is_replicated) {
-    targets_.rules.set_wait(must_store_ ? RuleBook::Wait::until_loaded : RuleBook::Wait::briefly);
+    targets_.rules.set_wait(stored.is_stored ? RuleBook::Wait::briefly
+                                             : RuleBook::Wait::until_loaded);
   }
-  const Config config = merge_and_log();
-  alerts_.use(config, false);
-  auto rules = targets_.rules.prepare(config);
+  definitions_.use(definitions_.merge_with(in_force_));
+  definitions_.use_records(stored.definitions, in_force_);
+  use_alerts(false);
+  auto rules = targets_.rules.prepare(merged());
   if (!rules) return rules.error();
   targets_.rules.apply(std::move(*rules), targets_.routes, [](const RuleSnapshot&) {});
-  targets_.gate.use_definitions(definitions_);
-  return targets_.gate.load(in_force_);
+  targets_.gate.use_definitions(definitions_.stored());
+  Result<void> loaded = targets_.gate.load(in_force_);
+  definitions_.publish_problems(targets_.gate.definition_problems());
+  return loaded;
 }
 
 Config Reloader::effective() const {
   const std::lock_guard lock{mutex_};
-  std::vector<Error> logged_before;
-  return merge(in_force_, *definitions_, logged_before);
+  return merged();
 }
 
 Result<void> Reloader::check_definition(BytesView kind, const Bytes& name, BytesView json) const {
@@ -58,61 +44,41 @@ Result<void> Reloader::check_definition(BytesView kind, const Bytes& name, Bytes
     return json.empty() ? Result<void>{} : targets_.gate.check_user(name, json);
   if (kind == storage::acl_kind)
     return json.empty() ? Result<void>{} : targets_.gate.check_acl_entry(name, json);
-  // Only a conflict that the change brings about counts, or one of the changed definition.
-  const Bytes key = Bytes{kind} + "/" + name;
-  storage::Definitions next = *definitions_;
-  if (!json.empty()) next.erase(key);
-  std::vector<Error> before, after;
-  merge(in_force_, next, before);
-  next.erase(key);
-  if (!json.empty()) next.emplace(key, json);
-  const Config changed = merge(in_force_, next, after);
-  std::erase_if(after, [&](const Error& each) {
-    return std::ranges::count(before, each.text, &Error::text) != 0;
-  });
-  std::vector<Error> logged_before;
-  const Config current = merge(in_force_, *definitions_, logged_before);
-  // A zone that was refused is missing too, but has a cause of its own.
-  const bool is_refused = !after.empty() && after.front().text.starts_with("zone ");
-  if (auto kept = check_zones_kept(current, changed); !kept && !is_refused) return kept;
-  if (!after.empty()) return std::move(after.front());
-  return check_alert_sinks_kept(current, changed);
+  return definitions_.check(kind, name, json, in_force_);
 }
 
-std::optional<storage::DefinitionsRow> Reloader::use_definitions(
-    const storage::Definitions& records) {
+storage::Batch Reloader::use_definitions(const storage::Definitions& records,
+                                         FormatVersion version) {
   const std::lock_guard lock{mutex_};
   targets_.sinks.use_pauses(records);
-  auto next = std::make_shared<storage::Definitions>();
-  storage::DefinitionsRow row{true, {}};
-  for (const BytesView kind :
-       {storage::acl_kind, storage::rule_kind, storage::sink_definition_kind, storage::stream_kind,
-        storage::user_kind, storage::alert_kind, storage::trip_kind, storage::zone_kind}) {
-    storage::each_definition(records, kind, [&](const Bytes& name, const Bytes& json) {
-      row.entries.push_back({Bytes{kind} + "/" + name, json});
-      next->emplace(row.entries.back().name, json);
-    });
+  const DefinitionBook::Changes changes = definitions_.use_records(records, in_force_);
+  review_connections(targets_.gate.use_definitions(definitions_.stored()));
+  if (changes.has_config || changes.has_zones || !alerts()->is_confirmed) {
+    use_alerts(true);
+    post_settings(
+        [](Shard& shard, const ShardSettings& settings) { shard.core().reload(settings); });
   }
-  const bool is_changed = *next != *definitions_;
-  if (is_changed) {
-    definitions_ = std::move(next);
-    targets_.gate.use_definitions(definitions_);
-    const Config config = merge_and_log();
-    alerts_.use(config, true);
+  if (changes.has_config) {
     // Only a rule with a table can fail here, and those are in force already.
-    if (auto rules = targets_.rules.prepare(config)) apply_to_shards(config, std::move(*rules));
-    for (const std::string& problem : targets_.sinks.apply(config.sinks))
+    if (auto rules = targets_.rules.prepare(merged())) apply_rules(std::move(*rules));
+    for (const std::string& problem : targets_.sinks.apply(merged().sinks))
       log(Severity::warning, "definition_conflict", {{"text", problem}});
-  } else if (!alerts()->is_confirmed) {
-    std::vector<Error> logged_before;
-    const Config config = merge(in_force_, *definitions_, logged_before);
-    alerts_.use(config, true);
-    post_settings(config);
   }
+  definitions_.publish_problems(targets_.gate.definition_problems());
   targets_.sinks.end_wait();
   if (targets_.rules.end_wait(RuleBook::Wait::until_loaded)) distribute(targets_.rules.snapshot());
-  if (!must_store_.exchange(false) && !is_changed) return std::nullopt;
-  return row;
+  return stored_.update(definitions_.stored(), version);
+}
+
+void Reloader::use_alerts(bool is_confirmed) {
+  alerts_.use(merged(), definitions_.merged().definitions.zones(), is_confirmed);
+}
+
+void Reloader::review_connections(AccessChanges::Affected affected) const {
+  if (affected.users.empty() && !affected.is_everyone) return;
+  post_to_all(targets_.shards, [whom = std::move(affected)](ShardCore& core) {
+    core.front().reload(whom.is_everyone ? nullptr : &whom.users);
+  });
 }
 
 void Reloader::distribute(const RuleSnapshot& rules) const {
@@ -162,12 +128,11 @@ ReloadOutcome Reloader::read_and_apply() {
     }
     cluster_keys = std::move(*keys);
   }
-  std::vector<Error> conflicts;
-  const Config config = merge(next, *definitions_, conflicts);
-  auto rules = targets_.rules.prepare(config);
+  DefinitionBook::Merged with_next = definitions_.merge_with(next);
+  auto rules = targets_.rules.prepare(with_next.config);
   std::vector<std::string> faults = faults_of_sinks(next);
   if (!rules) faults.push_back(rules.error().text);
-  if (const auto kept = check_zones_kept(*alerts(), config); !kept)
+  if (const auto kept = check_zones_kept(merged(), with_next.config); !kept)
     faults.push_back(kept.error().text);
   outcome.problems.insert(outcome.problems.end(), faults.begin(), faults.end());
   TlsContexts contexts;
@@ -180,12 +145,18 @@ ReloadOutcome Reloader::read_and_apply() {
   report(open_secrets(next));
   report(targets_.gate.warnings());
   in_force_ = std::move(next);
-  for (const Error& each : conflicts)
-    outcome.problems.push_back("defined through the API: " + each.text);
+  for (const DefinitionConflict& each : with_next.conflicts)
+    outcome.problems.push_back("defined through the API: " + each.error.text);
+  definitions_.use(std::move(with_next));
   apply(contexts);
-  alerts_.use(config, alerts()->is_confirmed);
-  apply_to_shards(config, std::move(*rules));
-  std::ranges::move(targets_.sinks.apply(config.sinks), std::back_inserter(outcome.problems));
+  use_alerts(alerts()->is_confirmed);
+  post_settings([](Shard& shard, const ShardSettings& settings) {
+    shard.core().reload(settings);
+    shard.end_revoked();
+  });
+  apply_rules(std::move(*rules));
+  std::ranges::move(targets_.sinks.apply(merged().sinks), std::back_inserter(outcome.problems));
+  definitions_.publish_problems(targets_.gate.definition_problems());
   outcome.done = true;
   return outcome;
 }
@@ -224,19 +195,15 @@ void Reloader::apply(TlsContexts& contexts) {
   }
 }
 
-void Reloader::post_settings(const Config& effective) {
+void Reloader::post_settings(void (*use)(Shard&, const ShardSettings&)) {
   std::uint16_t number = 0;
   for (const auto& shard : targets_.shards) {
-    shard->post(
-        [settings = make_settings_(effective, number++), edge = shard.get()](ShardCore& core) {
-          core.reload(settings);
-          edge->end_revoked();
-        });
+    shard->post([use, settings = make_settings_(merged(), number++),
+                 edge = shard.get()](ShardCore&) { use(*edge, settings); });
   }
 }
 
-void Reloader::apply_to_shards(const Config& effective, RuleBook::Change rules) {
-  post_settings(effective);
+void Reloader::apply_rules(RuleBook::Change rules) {
   targets_.rules.apply(std::move(rules), targets_.routes,
                        [this](const RuleSnapshot& each) { distribute(each); });
 }

@@ -7,7 +7,6 @@
 // Any thread but a shard's; changes run one at a time. Owned by Node.
 #pragma once
 
-#include <atomic>
 #include <functional>
 #include <mutex>
 #include <string>
@@ -19,9 +18,11 @@
 #include "broker/app/access/connection_door.hpp"
 #include "broker/app/access/listeners.hpp"
 #include "broker/app/node/cluster_membership.hpp"
+#include "broker/app/node/definition_book.hpp"
 #include "broker/app/pipeline/alert_book.hpp"
 #include "broker/app/pipeline/rule_book.hpp"
 #include "broker/app/pipeline/sinks.hpp"
+#include "broker/app/store/definition_rows.hpp"
 #include "broker/config/config_file.hpp"
 
 namespace naru::broker {
@@ -57,35 +58,35 @@ class Reloader {
   ReloadOutcome reload();
 
   // Loads the rules and access files with the stored definitions, before there are shards.
-  Result<void> start(const storage::DefinitionsRow& stored, bool is_replicated);
+  Result<void> start(const storage::StoredDefinitions& stored, bool is_replicated);
   // The configuration in force, with the definitions.
   Config effective() const;
   // Does not wait for a change in progress, so a shard may call it.
   std::shared_ptr<const AlertCatalog> alerts() const { return alerts_.catalog(); }
+  storage::Definitions definition_problems() const { return definitions_.problems(); }  // The same.
   bool has_user(BytesView name) const { return targets_.gate.has_user(name); }
   // Returns why the definition KIND/NAME cannot be set, or be deleted if `json` is empty.
   Result<void> check_definition(BytesView kind, const Bytes& name, BytesView json) const;
-  // Applies the definitions among these records. Returns the row to store, unless it is unchanged.
-  std::optional<storage::DefinitionsRow> use_definitions(const storage::Definitions& records);
-  void note_definitions_not_stored() { must_store_ = true; }
+  // Applies the definitions among these records. Returns the changes of the node's stored copy.
+  storage::Batch use_definitions(const storage::Definitions& records, FormatVersion version);
+  DefinitionRows& stored_definitions() { return stored_; }
 
  private:
-  Config merge(const Config& file, const storage::Definitions& definitions,
-               std::vector<Error>& conflicts) const;
-  Config merge_and_log() const;
+  // Returns the configuration in force. REQUIRES: mutex_ is held.
+  const Config& merged() const { return definitions_.merged().config; }
+  void use_alerts(bool is_confirmed);
+  void review_connections(AccessChanges::Affected affected) const;
   ReloadOutcome read_and_apply();
   // Loads all files that the configuration names, or none. Returns false on an error.
   bool load_files(const Config& next, TlsContexts& contexts, std::vector<std::string>& problems);
   void apply(TlsContexts& contexts);
-  void post_settings(const Config& effective);
-  void apply_to_shards(const Config& effective, RuleBook::Change rules);
+  void post_settings(void (*use)(Shard&, const ShardSettings&));
+  void apply_rules(RuleBook::Change rules);
   void distribute(const RuleSnapshot& rules) const;
 
   mutable std::mutex mutex_;
-  std::shared_ptr<const storage::Definitions> definitions_ =
-      std::make_shared<storage::Definitions>();
-  // Set while the store lacks the definitions in force, or a replicated node has never stored any.
-  std::atomic<bool> must_store_{false};
+  DefinitionBook definitions_;
+  DefinitionRows stored_;
   Config in_force_;  // As it was read at the start, with the changes of all reloads.
   AlertBook alerts_;
   const Clock& clock_;

@@ -5,9 +5,16 @@
 
 namespace naru::broker {
 
-void AlertBook::use(const AlertingConfig& config, bool is_confirmed) {
+void AlertBook::use(const AlertingConfig& config, const ZoneCatalog& zones, bool is_confirmed) {
   const std::shared_ptr<const AlertCatalog> old = catalog();
-  AlertCatalog next{config, old->alert_set, old->zone_set, is_confirmed};
+  AlertCatalog next{.alerts = config.alerts,
+                    .trips = config.trips,
+                    .alert_stream = config.alert_stream,
+                    .trip_stream = config.trip_stream,
+                    .zones = zones,
+                    .alert_set = old->alert_set,
+                    .zone_set = std::make_shared<const ZoneSet>(zones.in_force()),
+                    .is_confirmed = is_confirmed};
   if (config.alerts.empty() && config.trips.empty()) {
     next.alert_set = nullptr;
   } else if (config.alerts != old->alerts || config.trips != old->trips) {
@@ -15,7 +22,6 @@ void AlertBook::use(const AlertingConfig& config, bool is_confirmed) {
     NARU_CHECK(static_cast<bool>(compiled));
     next.alert_set = std::move(*compiled);
   }
-  if (!next.zone_set || config.zones != old->zones) next.zone_set = collect_zones(config.zones);
   const std::lock_guard lock{mutex_};
   catalog_ = std::make_shared<const AlertCatalog>(std::move(next));
 }

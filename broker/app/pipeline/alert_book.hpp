@@ -8,14 +8,14 @@
 
 #include <mutex>
 
-#include "broker/config/alert_config.hpp"
+#include "broker/config/alert_catalog.hpp"
 
 namespace naru::broker {
 
 class AlertBook {
  public:
   // REQUIRES: `config` comes from with_definitions() of a valid file.
-  void use(const AlertingConfig& config, bool is_confirmed);
+  void use(const AlertingConfig& config, const ZoneCatalog& zones, bool is_confirmed);
   std::shared_ptr<const AlertCatalog> catalog() const;
 
  private:

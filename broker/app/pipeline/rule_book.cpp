@@ -32,13 +32,16 @@ Result<LookupTableRef> read_table(const RuleConfig& rule) {
 Result<RuleBook::Change> RuleBook::prepare(const Config& config) const {
   const std::lock_guard lock{mutex_};
   Change change{{}, {}, config.streams};
+  std::map<std::string_view, std::size_t> removed;  // Places, by name.
   for (std::size_t place = 0; place < entries_.size(); ++place) {
-    const RuleConfig& old = entries_[place].config;
-    if (!old.name.empty() && std::ranges::count(config.rules, old) == 0)
-      change.removed.push_back(place);
+    if (!entries_[place].config.name.empty()) removed.emplace(entries_[place].config.name, place);
   }
   for (const RuleConfig& each : config.rules) {
-    if (std::ranges::count(entries_, each, &Entry::config) != 0) continue;
+    const auto old = removed.find(each.name);
+    if (old != removed.end() && entries_[old->second].config == each) {
+      removed.erase(old);
+      continue;
+    }
     Entry& entry = change.added.emplace_back();
     entry.config = each;
     if (!each.lookup.empty()) {
@@ -51,6 +54,7 @@ Result<RuleBook::Change> RuleBook::prepare(const Config& config) const {
     if (!rule) return rule.error();
     entry.rule = std::move(*rule);
   }
+  for (const auto& [name, place] : removed) change.removed.push_back(place);
   return change;
 }
 

@@ -21,9 +21,9 @@ using ManifestJson = nlohmann::ordered_json;
 
 // A node's own rows that also hold for the new node. The first part provides them, but
 // the history of the clock must fit the store time.
-constexpr std::array restored_meta_keys{storage::definitions_key,    storage::rule_switches_key,
-                                        storage::paused_sinks_key,   storage::bridges_key,
-                                        storage::bridge_filters_key, storage::clock_key};
+constexpr std::array restored_meta_keys{storage::rule_switches_key, storage::paused_sinks_key,
+                                        storage::bridges_key, storage::bridge_filters_key,
+                                        storage::clock_key};
 
 // Each node has its own store time, and they are all converted to the one that is furthest on.
 const BackupPart& leading_part(const ClusterManifest& manifest) {
@@ -53,6 +53,15 @@ Result<void> merge_part(const std::filesystem::path& backup, const std::filesyst
         key == storage::clock_key ? leading_part(manifest) : manifest.parts.front();
     if (const Bytes value = row->value_or(""); !value.empty() && &part == &provider)
       store.put_meta(key, value);
+  }
+  if (&part == &manifest.parts.front()) {
+    const auto copy = storage::read_definitions(**rows);
+    if (!copy) return copy.error();
+    // The single row is valid in every format.
+    if (copy->is_stored) {
+      store.put_meta(storage::definitions_key,
+                     storage::encode_row(storage::single_row_of(copy->definitions)));
+    }
   }
   // The checkpoints are moments apart, and count as simultaneous.
   RestoredStore::Source source{**rows, {}, {part.store_time, common_time(manifest).store}};

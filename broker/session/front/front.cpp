@@ -221,9 +221,10 @@ void Front::on_right(ConnectionId id, const RightAnswer& answer) {
   read_gate_.resume(*c);
 }
 
-void Front::reload() {
+void Front::reload(const std::set<Bytes, std::less<>>* users) {
   for (const auto& c : context_.connections) {
     if (!c->is_accepted() || c->peer.own_bridge) continue;
+    if (users != nullptr && !users->contains(BytesView{c->identity})) continue;
     const BytesView why_rejected = authorizer_.reload(*c);
     read_gate_.update_rate(*c);
     if (c->access.review_due) timers_.schedule(*c);

@@ -8,6 +8,8 @@
 // Used on one shard's thread and owned by ShardCore. The constructor's arguments must outlive it.
 #pragma once
 
+#include <set>
+
 #include "broker/session/front/device_access.hpp"
 #include "broker/session/front/handshake.hpp"
 #include "broker/session/front/inbound.hpp"
@@ -56,7 +58,8 @@ class Front {
   // Takes the answer to a RightQuestion in ShardOutput.
   void on_right(ConnectionId id, const RightAnswer& answer);
   // Applies new access files and limits, and disconnects the clients that they reject.
-  void reload();
+  // If `users` is not null, only the connections of these users are checked.
+  void reload(const std::set<Bytes, std::less<>>* users = nullptr);
   // Disconnects a client that has lost its access, with 0x98 (Administrative action).
   void withdraw(ConnectionId id, BytesView why);
   void leaders_changed(const ClusterView& before);

@@ -51,8 +51,14 @@ bool LaneShard::waits_for_time() const {
 }
 
 void LaneShard::put_meta(BytesView key, BytesView value, std::uint64_t request) {
+  storage::Batch rows;
+  rows.put(Family::meta, key, value);
+  write_meta(rows, request);
+}
+
+void LaneShard::write_meta(const storage::Batch& rows, std::uint64_t request) {
   UnitDraft unit{context_.units};
-  unit.rows().put(Family::meta, key, value);
+  unit.rows().append(rows);
   if (request != 0) unit.request(request);
   unit.submit(request != 0);
 }

@@ -122,6 +122,7 @@ class LaneShard {
   void save_sent();  // So that the next run knows it.
   // request: who is told when it is on disk; 0: nobody.
   void put_meta(BytesView key, BytesView value, std::uint64_t request = 0);
+  void write_meta(const storage::Batch& rows, std::uint64_t request);
   void load(const Arrived& arrived);
   void load_retained(BytesView topic, std::uint64_t version, storage::MessageRef message);
 

@@ -185,6 +185,9 @@ Outcome list_rules(const Invocation& invocation) {
                rule_warnings(rule)});
   }
   print(table.text(shape));
+  for (const Json& rule : rules) {
+    if (rule.contains("problem")) print_error(member_cell(rule, "problem"));
+  }
   return ExitCode::done;
 }
 

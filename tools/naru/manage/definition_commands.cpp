@@ -134,6 +134,12 @@ Outcome show_definition(ControlClient& broker, bool json, const DefinitionOption
   return ExitCode::done;
 }
 
+void print_problems(const Json& definitions) {
+  for (const Json& each : definitions) {
+    if (each.contains("problem")) print_error(member_cell(each, "problem"));
+  }
+}
+
 Outcome list_definitions(ControlClient& broker, bool json, const DefinitionOptions& options) {
   const auto list = collect_pages(
       broker,
@@ -143,6 +149,7 @@ Outcome list_definitions(ControlClient& broker, bool json, const DefinitionOptio
   if (options.collection == "acl")
     columns.insert(columns.end(), {{"USER", "user"}, {"ACCESS", "access"}, {"TOPIC", "topic"}});
   print_list(*list, columns, json);
+  print_problems(*list);
   return ExitCode::done;
 }
 
@@ -169,9 +176,7 @@ Outcome list_in_force(ControlClient& broker, bool json, const DefinitionOptions&
   if (!answer) return answer.error();
   const Json list = find_member(*answer, options.collection);
   print_list(list, columns.at(options.collection), json);
-  for (const Json& each : list) {
-    if (each.contains("problem")) print_error(member_cell(each, "problem"));
-  }
+  print_problems(list);
   return ExitCode::done;
 }
 

@@ -372,6 +372,11 @@ bool read_meta(const RowView& row, Json& out, About& /*about*/) {
     return true;
   }
   if (row.key == storage::clock_trust_key) return read_clock_trust(row, out);
+  if (row.key.starts_with(storage::definition_row_prefix)) {
+    out["definitions"] =
+        Json::array({Bytes{row.key.substr(storage::definition_row_prefix.size())}});
+    return !row.value.empty();
+  }
   if (row.key == storage::definitions_key) return read_definition_names(row, out);
   storage::RuleSwitchesRow switches;
   if (row.key == storage::rule_switches_key) {

@@ -1,0 +1,40 @@
+// broker/app/store/definition_rows.cpp
+#include "broker/app/store/definition_rows.hpp"
+
+#include "storage/tables/meta.hpp"
+#include "storage/tables/schema.hpp"
+
+namespace naru::broker {
+
+void DefinitionRows::start(const storage::StoredDefinitions& stored, bool must_mark) {
+  written_ = stored.definitions;
+  has_own_rows_ = stored.has_own_rows;
+  must_rewrite_ = must_mark && !stored.is_stored;
+}
+
+storage::Batch DefinitionRows::update(const storage::Definitions& definitions,
+                                      FormatVersion version) {
+  using storage::Family;
+  storage::Batch batch;
+  const auto write = [&batch](const Bytes& key, const Bytes* json) {
+    const Bytes row = Bytes{storage::definition_row_prefix} + key;
+    json != nullptr ? batch.put(Family::meta, row, *json) : batch.erase(Family::meta, row);
+  };
+  definitions.each_change_since(std::exchange(written_, definitions), write);
+  const bool must_rewrite = must_rewrite_.exchange(false);
+  const bool wants_own_rows = supports(version, Feature::definition_rows);
+  if (!must_rewrite && (batch.empty() || (wants_own_rows && has_own_rows_))) return batch;
+
+  batch.clear();
+  has_own_rows_ = wants_own_rows;
+  if (wants_own_rows) {
+    batch.erase_range(Family::meta, storage::definition_row_prefix, storage::definition_rows_end);
+    definitions.each_change_since({}, write);
+  }
+  const storage::DefinitionsRow single =
+      storage::single_row_of(wants_own_rows ? storage::Definitions{} : definitions);
+  batch.put(Family::meta, storage::definitions_key, storage::encode_row(single));
+  return batch;
+}
+
+}  // namespace naru::broker
