@@ -3,9 +3,11 @@
 // The rows that hold a device's open alerts and its trips in progress.
 //
 // No IO. Values. Their fields are a stored format. Bounded by alerts_max and trips_max entries.
+// Each member `measured` is stored in the device's MeasurementRow.
 #pragma once
 
 #include "broker/device/geo_position.hpp"
+#include "broker/device/measurement_times.hpp"
 
 namespace naru::broker {
 
@@ -17,6 +19,7 @@ struct OpenAlert {
   Bytes values{};                  // A JSON object.
   WallMillis acknowledged_at = 0;  // 0 until it is acknowledged.
   Bytes acknowledged_by{};
+  MeasurementTimes measured{};  // Of `values`.
 
   template <class Archive>
   void fields(Archive& a) {
@@ -28,8 +31,9 @@ struct OpenAlert {
 struct PendingCondition {
   std::uint64_t definition = 0;
   WallMillis since = 0;
-  bool is_unknown = false;  // Set while the condition is null, which completes nothing.
-  Bytes values{};           // At `since`.
+  bool is_unknown = false;      // Set while the condition is null, which completes nothing.
+  Bytes values{};               // At `since`.
+  MeasurementTimes measured{};  // Of `values`.
 
   template <class Archive>
   void fields(Archive& a) {
@@ -93,8 +97,9 @@ struct OpenTrip {
   std::optional<GeoPosition> start{};  // The trip's first fix.
   std::optional<GeoPosition> last{};   // The distance is measured up to here.
   std::uint64_t distance_mm = 0;
-  Bytes top_speed{};       // A JSON number, or empty.
-  bool has_moved = false;  // Set if a speed at or after `last` has shown movement.
+  Bytes top_speed{};            // A JSON number, or empty.
+  bool has_moved = false;       // Set if a speed at or after `last` has shown movement.
+  MeasurementTimes measured{};  // Of `start`, which can be older than the trip.
 
   template <class Archive>
   void fields(Archive& a) {

@@ -24,6 +24,7 @@ struct AlertEvent {
   Kind kind = Kind::raised;
   WallMillis at = 0;
   Bytes json;
+  MeasurementTimes measured{};  // Of the values and positions in `json`.
 };
 
 // Describes a sample that was just merged into the reported state.

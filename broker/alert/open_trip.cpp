@@ -69,7 +69,10 @@ AlertEvent trip_event(const OpenTrip& trip, BytesView device, WallMillis ended_a
   json.raw("end", trip_place_json(trip.last));
   json.number("distance_m", (trip.distance_mm + 500) / 1000);
   json.raw("top_speed", trip.top_speed);
-  return {trip.name, Bytes{device}, AlertEvent::Kind::trip, ended_at, json.finish()};
+  MeasurementTimes measured = trip.measured;
+  measured.add({trip.started_at, ended_at});
+  return {trip.name, Bytes{device}, AlertEvent::Kind::trip,
+          ended_at,  json.finish(), std::move(measured)};
 }
 
 }  // namespace naru::broker

@@ -42,10 +42,21 @@ void StateReading::read(const AlertSet& set, BytesView row, const Bytes* last_fi
   if (hint.version == head.version && is_new(hint.latitude) && is_new(hint.longitude))
     position_ = parse_coordinates(leaves_[hint.latitude].value, leaves_[hint.longitude].value);
   if (position_) {
-    position_at_ = at;
+    position_since_ = position_at_ = at;
   } else {
     hint = find_fix(last_fix_row, head.version);
   }
+}
+
+void StateReading::add_times(BytesView path, MeasurementTimes& times) const {
+  auto leaf = std::ranges::lower_bound(leaves_, path, {}, &Leaf::path);
+  for (; leaf != leaves_.end() && leaf->path.starts_with(path); ++leaf) times.add(leaf->at);
+}
+
+void StateReading::add_position_times(MeasurementTimes& times) const {
+  if (!position_) return;
+  times.add(position_since_);
+  times.add(position_at_);
 }
 
 void StateReading::read_fields(const AlertSet& set) {
@@ -73,6 +84,7 @@ FixHint StateReading::find_fix(const Bytes* last_fix_row, std::uint64_t version)
   const std::optional<CurrentFix> fix = find_current_fix(leaves, last_fix_row);
   if (!fix) return {};
   position_ = fix->point;
+  position_since_ = std::min(fix->latitude->at, fix->longitude->at);
   position_at_ = std::max(fix->latitude->at, fix->longitude->at);
   if (fix->is_stand_in) return {};
   return {version, static_cast<std::size_t>(fix->latitude - leaves.data()),

@@ -8,6 +8,7 @@
 #pragma once
 
 #include "broker/device/geo_position.hpp"
+#include "broker/device/measurement_times.hpp"
 #include "broker/rules/value.hpp"
 
 namespace naru::broker {
@@ -38,6 +39,9 @@ class StateReading {
   const Field& field(std::size_t input) const { return fields_[input]; }
   const std::optional<GeoPoint>& position() const { return position_; }
   WallMillis position_at() const { return position_at_; }
+  // These add the time of each value at or below a leaf's path, and of each coordinate.
+  void add_times(BytesView path, MeasurementTimes& times) const;
+  void add_position_times(MeasurementTimes& times) const;
 
  private:
   struct Leaf {
@@ -55,7 +59,7 @@ class StateReading {
   Texts texts_;
   std::vector<Field> fields_;
   std::optional<GeoPoint> position_;
-  WallMillis position_at_ = 0;
+  WallMillis position_since_ = 0, position_at_ = 0;  // Of the older and the newer coordinate.
 };
 
 }  // namespace naru::broker

@@ -14,7 +14,8 @@ namespace {
 constexpr std::size_t event_values_bytes_max = 2'048;
 
 AlertEvent alert_event(const OpenAlert& alert, BytesView device, AlertEvent::Kind kind,
-                       WallMillis at, BytesView values, BytesView reason = {}) {
+                       WallMillis at, BytesView values, MeasurementTimes measured,
+                       BytesView reason = {}) {
   at = std::max(at, alert.raised_at);
   JsonObjectWriter json;
   json.text("alert", alert.name);
@@ -23,7 +24,7 @@ AlertEvent alert_event(const OpenAlert& alert, BytesView device, AlertEvent::Kin
   json.number("at", at);
   json.raw("values", values);
   if (!reason.empty()) json.text("reason", reason);
-  return {alert.name, Bytes{device}, kind, at, json.finish()};
+  return {alert.name, Bytes{device}, kind, at, json.finish(), std::move(measured)};
 }
 
 // Ends the trip at its stop, or else at its last movement.
@@ -45,10 +46,14 @@ bool has_other_version(const std::vector<Entry>& entries, const CompiledDefiniti
 
 }  // namespace
 
+AlertEvent forced_clear_event(const OpenAlert& alert, BytesView device, WallMillis now,
+                              BytesView reason) {
+  return alert_event(alert, device, AlertEvent::Kind::cleared, now, "{}", {}, reason);
+}
+
 void close_watch(DeviceWatch& watch, BytesView device, WallMillis now) {
   for (const OpenAlert& alert : watch.alerts.open)
-    watch.add_event(
-        alert_event(alert, device, AlertEvent::Kind::cleared, now, "{}", "state_deleted"));
+    watch.add_event(forced_clear_event(alert, device, now, "state_deleted"));
   for (const OpenTrip& trip : watch.trips.open) cut_trip_short(watch, trip, device);
   watch.has_changed_alerts = true;
   watch.alerts = {};
@@ -112,8 +117,8 @@ void WatchStep::retire_definitions() {
       if (has_signal && (!next->on || test(next->on) == true)) alert.definition = next->id;
     }
     if (is_retired(alert))
-      watch_.add_event(alert_event(alert, context_.device, AlertEvent::Kind::cleared, context_.wall,
-                                   "{}", "definition_changed"));
+      watch_.add_event(
+          forced_clear_event(alert, context_.device, context_.wall, "definition_changed"));
   }
   for (const OpenTrip& trip : watch_.trips.open) {
     if (is_retired(trip)) cut_trip_short(watch_, trip, context_.device);
@@ -172,6 +177,14 @@ Bytes WatchStep::describe_values() const {
   return json.finish();
 }
 
+MeasurementTimes WatchStep::times_of_values() const {
+  MeasurementTimes times;
+  for (const std::size_t input : definition_->inputs)
+    reading_.add_times(context_.set.inputs()[input].leaf_path, times);
+  if (definition_->reads_position) reading_.add_position_times(times);
+  return times;
+}
+
 std::optional<PendingCondition> WatchStep::take_lasted() {
   const auto pending =
       std::ranges::find(watch_.alerts.pending, definition_->id, &PendingCondition::definition);
@@ -193,7 +206,7 @@ std::optional<WallMillis> WatchStep::follow(Truth condition, const SampleNote& s
   auto pending = std::ranges::find(all, id, &PendingCondition::definition);
   const bool is_new = pending == all.end();
   if (is_new && condition != true) return std::nullopt;
-  if (is_new) pending = all.insert(pending, {id, at, false, describe_values()});
+  if (is_new) pending = all.insert(pending, {id, at, false, describe_values(), times_of_values()});
   const WallMillis since = pending->since;
   if (condition == false || (condition == true && at >= since + duration)) {
     watch_.cancel(id);
@@ -210,32 +223,37 @@ std::optional<WallMillis> WatchStep::follow(Truth condition, const SampleNote& s
   return std::nullopt;
 }
 
-void WatchStep::raise(WallMillis at, Bytes values) {
+void WatchStep::raise(WallMillis at, Bytes values, MeasurementTimes measured) {
   std::vector<OpenAlert>& open = watch_.alerts.open;
   const auto added = open.insert(
       std::ranges::lower_bound(open, definition_->name, {}, &OpenAlert::name),
       {definition_->name, definition_->id, definition_->silent_ms != 0, at, std::move(values)});
-  watch_.add_event(
-      alert_event(*added, context_.device, AlertEvent::Kind::raised, at, added->values));
+  added->measured = measured;
+  watch_.add_event(alert_event(*added, context_.device, AlertEvent::Kind::raised, at, added->values,
+                               std::move(measured)));
+}
+
+void WatchStep::clear(std::vector<OpenAlert>::iterator open) {
+  watch_.add_event(alert_event(*open, context_.device, AlertEvent::Kind::cleared, sample_->stamp.at,
+                               describe_values(), times_of_values()));
+  watch_.alerts.open.erase(open);
 }
 
 void WatchStep::step_alert() {
   if (auto lasted = take_lasted())
-    raise(lasted->since + definition_->for_ms, std::move(lasted->values));
+    raise(lasted->since + definition_->for_ms, std::move(lasted->values),
+          std::move(lasted->measured));
   if (sample_ == nullptr) return;
   const Truth when = test(definition_->on);
   const auto open = std::ranges::find(watch_.alerts.open, definition_->id, &OpenAlert::definition);
   if (open == watch_.alerts.open.end()) {
-    if (follow(when, *sample_)) raise(sample_->stamp.at, describe_values());
+    if (follow(when, *sample_)) raise(sample_->stamp.at, describe_values(), times_of_values());
     return;
   }
   // If both conditions hold, the alert stays open. Otherwise every sample would toggle it.
   const bool clears =
       definition_->off ? when != true && test(definition_->off) == true : when == false;
-  if (!clears) return;
-  watch_.add_event(alert_event(*open, context_.device, AlertEvent::Kind::cleared, sample_->stamp.at,
-                               describe_values()));
-  watch_.alerts.open.erase(open);
+  if (clears) clear(open);
 }
 
 void WatchStep::step_silence() {
@@ -250,14 +268,12 @@ void WatchStep::step_silence() {
   const auto open = std::ranges::find(watch_.alerts.open, alert.id, &OpenAlert::definition);
   if (open != watch_.alerts.open.end()) {
     if (!is_heard) return;
-    watch_.add_event(alert_event(*open, context_.device, AlertEvent::Kind::cleared,
-                                 sample_->stamp.at, describe_values()));
-    watch_.alerts.open.erase(open);
+    clear(open);
   }
   if (is_heard || !is_expected) watch_.stop_timer(alert.id);
   if (!is_expected || !watch_.run_timer(alert.id, alert.silent_ms, context_.uptime)) return;
   watch_.stop_timer(alert.id);
-  raise(context_.wall, describe_values());
+  raise(context_.wall, describe_values(), times_of_values());
 }
 
 void WatchStep::step_trip() {
@@ -290,8 +306,10 @@ void WatchStep::step_trip() {
 void WatchStep::measure(OpenTrip& trip, WallMillis at, bool is_stopping) {
   const std::optional<Expression>& speed = definition_->value;
   const Value value = speed ? scope_.evaluate(*speed, {values_.data(), values_.size()}) : Value{};
+  const bool had_start = trip.start.has_value();
   if (extend_trip(trip, {at, reading_.position(), value, is_stopping}))
     watch_.has_changed_trips = true;
+  if (!had_start && trip.start) reading_.add_position_times(trip.measured);
 }
 
 }  // namespace naru::broker

@@ -50,6 +50,7 @@ class WatchStep {
   WallMillis select(const CompiledDefinition& definition);
   Truth test(const std::optional<Expression>& condition);
   Bytes describe_values() const;
+  MeasurementTimes times_of_values() const;
 
   // Returns the pending condition if it had lasted before this step, and removes it.
   std::optional<PendingCondition> take_lasted();
@@ -59,7 +60,8 @@ class WatchStep {
   void step_alert();
   void step_silence();
   void step_trip();
-  void raise(WallMillis at, Bytes values);
+  void raise(WallMillis at, Bytes values, MeasurementTimes measured);
+  void clear(std::vector<OpenAlert>::iterator open);
   void measure(OpenTrip& trip, WallMillis at, bool is_stopping);
 
   WatchContext context_;
@@ -71,6 +73,9 @@ class WatchStep {
   boost::container::small_vector<JsonSpan, 8> values_;  // Of definition_.
 };
 
+// Returns the event of a clear that no report has caused.
+AlertEvent forced_clear_event(const OpenAlert& alert, BytesView device, WallMillis now,
+                              BytesView reason);
 // Clears all alerts and ends all trips of a device whose state is deleted.
 void close_watch(DeviceWatch& watch, BytesView device, WallMillis now);
 

@@ -25,10 +25,6 @@ std::optional<StoredRecord> view_record(BytesView row) {
   return in.done() ? std::optional{record} : std::nullopt;
 }
 
-bool is_audit_record(const storage::MessageView& message) {
-  return message.sender.empty() && message.topic == "$events/audit";
-}
-
 // Returns the device of a call below /v1/devices/ID/, so the record of an erasure itself has none.
 Bytes audited_device(BytesView record) {
   constexpr BytesView member = R"("target":")", collection = "/v1/devices/";
@@ -42,12 +38,6 @@ Bytes audited_device(BytesView record) {
   return percent_decode(record.substr(0, end)).value_or(Bytes{});
 }
 
-// A stream that has too many keys stores dead letters and events without one.
-Bytes owner_of_record(BytesView key, const storage::MessageView& message) {
-  if (is_audit_record(message)) return audited_device(message.payload);
-  return Bytes{key.empty() ? message.sender : key};
-}
-
 BytesView erased_device(const LaneErasures::Entry& entry) { return entry.erasure->scope.device; }
 
 bool covers_position(const storage::StreamsErased& erasure, BytesView stream, std::uint64_t offset,
@@ -59,6 +49,16 @@ bool covers_position(const storage::StreamsErased& erasure, BytesView stream, st
 }
 
 }  // namespace
+
+bool is_audit_record(const storage::MessageView& message) {
+  return message.sender.empty() && message.topic == "$events/audit";
+}
+
+// A stream that has too many keys stores dead letters and events without one.
+Bytes owner_of_record(BytesView key, const storage::MessageView& message) {
+  if (is_audit_record(message)) return audited_device(message.payload);
+  return Bytes{key.empty() ? message.sender : key};
+}
 
 bool is_of_device(const storage::ErasureScope& scope, BytesView key,
                   const storage::MessageView& message) {

@@ -17,6 +17,10 @@
 
 namespace naru::broker {
 
+bool is_audit_record(const storage::MessageView& message);
+// Returns the id under which an erasure must name a stream record. It is empty for an audit record
+// of a call that is not below /v1/devices/ID/.
+Bytes owner_of_record(BytesView key, const storage::MessageView& message);
 // Returns true if a stream record with this key and message belongs to the scope's device.
 bool is_of_device(const storage::ErasureScope& scope, BytesView key,
                   const storage::MessageView& message);

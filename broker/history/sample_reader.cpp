@@ -57,7 +57,7 @@ WallMillis time_in_field(const StateLeaves& values, BytesView name, const LocalT
 }
 
 WallMillis guess_time(const StateLeaves& values, WallMillis received_at) {
-  for (const BytesView name : {"measured_at", "timestamp", "timestamp_iso", "ts"}) {
+  for (const BytesView name : usual_time_names) {
     const WallMillis time =
         time_in_field(values, name, {nullptr, static_cast<std::int64_t>(received_at)});
     if (time != 0) return time;

@@ -8,10 +8,16 @@
 // No IO. It never changes once it is made, so any thread may use it. Bounded as report.hpp says.
 #pragma once
 
+#include <array>
+
 #include "broker/device/state_section.hpp"
 #include "broker/rules/rule_snapshot.hpp"
 
 namespace naru::broker {
+
+// The fields that date a record if no rule does, in the order of preference.
+inline constexpr std::array<BytesView, 4> usual_time_names{"measured_at", "timestamp",
+                                                           "timestamp_iso", "ts"};
 
 struct TimedSample {
   WallMillis at = 0;   // Never after the time of receipt.

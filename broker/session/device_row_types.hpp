@@ -39,6 +39,8 @@ bool decode_device_row(DeviceRowKind kind, BytesView value, const Visitor& visit
     case DeviceRowKind::trips: return as("trips", TripRow{});
     case DeviceRowKind::tags: return as("tags", DeviceTags{});
     case DeviceRowKind::sender: return as("sender", CommandSender{});
+    case DeviceRowKind::measurement_times: return as("measurement_times", MeasurementRow{});
+    case DeviceRowKind::timed_guard: return as("timed_guard", TimedGuard{});
   }
   return false;
 }

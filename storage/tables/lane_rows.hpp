@@ -38,6 +38,8 @@ enum class DeviceRowKind : char {
   tags = 't',
   // These need format version 4.
   sender = 'c',
+  measurement_times = 'm',
+  timed_guard = 'd',
 };
 
 struct DeviceRowName {

@@ -1,9 +1,12 @@
 // test/fuzz/erasure_fuzz.cpp
 //
 // Goal: no stored row or audit record makes an erasure read out of bounds, and blanking is final.
-// Method: the input is tried as a row or pack, and as the payload of an audit record.
+// Method: the input is tried as a row or pack, and as the payload of an audit record and of a late
+// report or event, and as the properties of a message.
 
+#include "broker/device/measurement_times.hpp"
 #include "broker/erasure/lane_erasures.hpp"
+#include "broker/erasure/stated_times.hpp"
 #include "storage/base/check.hpp"
 #include "storage/tables/schema.hpp"
 #include "storage/tables/stream_packs.hpp"
@@ -31,6 +34,20 @@ void erase_in(BytesView value) {
   if (once) NARU_CHECK(!storage::rewrite_records(50, *once, blank));
 }
 
+void read_times(BytesView value) {
+  const storage::ErasureScope scope{"car", 1'767'258'000'000, 1'767'259'000'000};
+  static_cast<void>(match_report_times(scope, value));
+  static_cast<void>(match_event_times(scope, value));
+  if (value.size() > UINT16_MAX) return;
+  Bytes property{"\x26"};
+  ByteWriter writer{property};
+  writer.block16("naru-measured-at");
+  writer.block16(value);
+  const Bytes written = MeasurementTimes::from_properties(property).as_property();
+  NARU_CHECK(MeasurementTimes::from_properties(written).spans().size() <=
+             MeasurementTimes::spans_max);
+}
+
 }  // namespace
 }  // namespace naru::broker
 
@@ -39,6 +56,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   naru::storage::MessageView audit;
   audit.topic = "$events/audit";
   audit.payload = {reinterpret_cast<const char*>(data), size};
+  naru::broker::read_times(audit.payload);
   naru::broker::erase_in(audit.payload);
   naru::broker::erase_in(naru::storage::encode_row(
       naru::storage::StreamRow{"uid:0", 1, 0, {}, Message::encoded_of(Message::make(audit))}));

@@ -150,7 +150,23 @@ constexpr auto alert_bodies = std::to_array<BodySchema>({
     device!str The device
     known!bool Whether the broker knew the device
     from!int? The start of the erased range
-    to!int? Its end)"},
+    to!int? Its end
+    erased!ErasedCounts
+    left![ErasureRemainder] What the erasure has left)"},
+  {"ErasedCounts", "What this request has erased", R"(
+    records!int Stream records. Those that only any_key covers are not all counted.
+    retained_messages!int Retained messages
+    state_values!int Values of the state and of shadows
+    commands!int Commands
+    command_results!int Results of commands that stay
+    open_alerts!int Open alerts; for a range, those that have lost their values
+    open_trips!int Trips in progress that were dropped or have lost their start
+    tags!int Tags)"},
+  {"ErasureRemainder", "Data that an erasure has left", R"(
+    kind!ErasureRemainderKind
+    count!int? How many were found; null for a place that an erasure does not search
+    names![str] Up to 100 of their topics, streams, paths, ids or keys
+    reason!str Why they stay, and how to remove them)"},
 });
 // clang-format on
 

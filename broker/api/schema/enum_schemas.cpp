@@ -61,13 +61,18 @@ std::vector<EnumSchema> enum_schemas() {
     {"CampaignState", "preparing scheduled running held completed cancelled aborted",
      "`preparing`: storing its devices. `scheduled`: waiting for `start_at`. `held`: waiting for "
      "an operator after a restore. `completed`, `cancelled` and `aborted` are final."},
-    {"CampaignResultState", "pending" + command_state_words(),
-     "The state of a device's command, or `pending` if the campaign has not created it"},
+    {"CampaignResultState", "pending erased" + command_state_words(),
+     "The state of a device's command; `pending` if the campaign has not created it; `erased` if "
+     "an erasure or the retention of commands has removed it"},
     {"DeadLetterReason",
      "key_missing not_json key_too_long too_many_keys wrong_type not_split refused no_topic",
      "`refused` and `no_topic` come from a sink, and the others from a rule"},
     {"AlertChange", "raised cleared", "The two alternate for each alert and device"},
-    {"AlertClearReason", "definition_changed state_deleted",
+    {"ErasureRemainderKind",
+     "retained_messages undated_records undated_results unsearched_streams state_values commands "
+     "tags other_keys session queues copies",
+     "The last four are places that an erasure does not search"},
+    {"AlertClearReason", "definition_changed state_deleted device_erased",
      "The cause of a clear that no report has caused"},
     {"DefinitionSource", "file api", "In a list: the configuration file or the API"},
     {"GeoJsonType", "FeatureCollection Feature Point LineString Polygon MultiPolygon",

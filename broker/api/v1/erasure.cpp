@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/erasure/erasure_calls.hpp"
+#include "broker/api/erasure/erasure_json.hpp"
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/query_times.hpp"
 #include "broker/api/v1/routes.hpp"
@@ -67,13 +68,11 @@ bool has_room_for_erasure(const storage::KvStore& store, LaneId lane) {
   return count < pending_max;
 }
 
-HttpResponse report_erasure(const storage::ErasureScope& scope, bool was_known) {
+HttpResponse report_erasure(const storage::ErasureScope& scope, bool was_known,
+                            const ErasureReport& report) {
   log(Severity::notice, "device_erased",
       {{"device", scope.device}, {"scope", scope.is_whole() ? "all" : "range"}});
-  return reply({{"device", scope.device},
-                {"known", was_known},
-                {"from", scope.is_whole() ? Json{} : Json(scope.from)},
-                {"to", scope.is_whole() ? Json{} : Json(scope.to)}});
+  return reply(erasure_json(scope, was_known, report));
 }
 
 }  // namespace
@@ -109,12 +108,14 @@ Answer erase_device(Call call) {
     co_return refuse(
         429, "1,000 erasures are pending; try again when the node has logged store_scrubbed");
 
-  auto finding = find_late_records(control, *scope);
-  Result<LateRecords> late = co_await std::move(finding);
-  if (!late) co_return refuse(late.error());
-  auto erasing = erase_everywhere(control, *scope, std::move(*late));
+  RecordSearch search{*scope};
+  auto searching = search.advance(control);  // A range with too many late records erases nothing.
+  const Result<void> searched = co_await std::move(searching);
+  if (!searched) co_return refuse(searched.error());
+  ErasureReport report;
+  auto erasing = erase_everywhere(control, &search, &report);
   const std::optional<bool> was_known = co_await std::move(erasing);
-  if (was_known) co_return report_erasure(*scope, *was_known);
+  if (was_known) co_return report_erasure(*scope, *was_known, report);
   co_return refuse(503,
                    "the erasure is incomplete, because a lane has no leader or no disk space; see "
                    "naru status, and repeat the request");
@@ -126,11 +127,16 @@ Answer answer_erasure_peer(Call call) {
   storage::ErasureScope scope;
   if (!storage::decode_row(call.request.body, scope) || !is_erasable_id(scope.device))
     co_return refuse(400, "the body is not a valid erasure");
-  auto erasing = erase_in_led_lanes(call.control, std::move(scope), {});
+  RecordSearch search{std::move(scope)};
+  auto erasing = erase_in_led_lanes(call.control, &search);
   const std::vector<LaneId> lanes = co_await std::move(erasing);
   HttpResponse response;
   response.type = "application/octet-stream";
-  encode_fields(lanes, response.body);
+  if (call.request.query.contains("report")) {
+    encode_fields(PeerErasure{lanes, search.report()}, response.body);
+  } else {
+    encode_fields(lanes, response.body);
+  }
   co_return response;
 }
 

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "broker/erasure/erasure_matcher.hpp"
 #include "broker/erasure/lane_erasures.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 
@@ -23,52 +24,67 @@ void drop_paced_parts(LaneState& lane, LanePaces& paces, const storage::ErasureS
   }
 }
 
-// A gateway retains messages for other devices, so the topic must name the sender too.
-bool is_erased_retained(const storage::ErasureScope& scope, const storage::MessageView& message) {
-  if (message.sender != scope.device || !scope.contains(message.stamp.received_at)) return false;
-  const auto as_levels = [](BytesView text) { return Bytes{'/'}.append(text) + '/'; };
-  return scope.any_key || as_levels(message.topic).find(as_levels(scope.device)) != Bytes::npos;
+void add_stream_erasures(LaneState& lane, LaneStreams& lane_streams,
+                         const storage::ErasureScope& scope,
+                         const NamedRecords::mapped_type& owners, UnitDraft& unit) {
+  storage::StreamsErased own{0, scope};
+  for (const auto& [name, stream] : lane.streams()) {
+    if (stream.reserved_end() != 1) own.streams.push_back({name, stream.reserved_end()});
+  }
+  for (const auto& [owner, streams] : owners) {
+    if (owner != scope.device) {  // An empty range of time covers nothing but the offsets.
+      lane_streams.on_erasure(lane);
+      unit.add(lane, storage::StreamsErased{lane.log().next().packed(), {owner, 1, 0}, streams});
+      continue;
+    }
+    for (const storage::ErasedStream& each : streams) {
+      const auto found = std::ranges::find(own.streams, each.name, &storage::ErasedStream::name);
+      if (found != own.streams.end()) found->offsets = each.offsets;
+    }
+  }
+  lane_streams.on_erasure(lane);
+  own.id = lane.log().next().packed();
+  unit.add(lane, std::move(own));
 }
 
 }  // namespace
 
 std::vector<LaneId> erase_stream_records(LaneShard& lanes, const storage::ErasureScope& scope,
-                                         const std::vector<storage::ErasedStream>& late,
-                                         std::uint64_t request) {
+                                         const NamedRecords& named, std::uint64_t request) {
   std::vector<LaneId> led;
   LaneDrafts units{lanes.context().units};
   lanes.each_lane([&](LaneState& lane) {
-    if (!lanes.context().decides(lane.lane())) return;
+    const auto owners = named.find(lane.lane());
+    if (!lanes.context().decides(lane.lane()) || owners == named.end()) return;
     UnitDraft& unit = units.of(lane.lane());
     drop_paced_parts(lane, lanes.streams().paces(), scope, unit);
-    storage::StreamsErased record{lane.log().next().packed(), scope};
-    for (const auto& [name, stream] : lane.streams()) {
-      if (stream.reserved_end() == 1) continue;
-      record.streams.push_back({name, stream.reserved_end()});
-      const auto found = std::ranges::find(late, name, &storage::ErasedStream::name);
-      if (found != late.end() && lane.lane() == cluster::lane_of(scope.device))
-        record.streams.back().offsets = found->offsets;
-    }
-    lanes.streams().on_erasure(lane);
-    unit.add(lane, std::move(record));
+    add_stream_erasures(lane, lanes.streams(), scope, owners->second, unit);
     led.push_back(lane.lane());
   });
   units.submit(request, true);
   return led;
 }
 
-std::vector<Bytes> find_erased_topics(const LaneShard& lanes, const storage::ErasureScope& scope,
-                                      Bytes& after) {
-  constexpr std::size_t scanned_max = 10'000, found_max = 1'000;
+std::vector<Bytes> find_erased_topics(LaneShard& lanes, const storage::ErasureScope& scope,
+                                      Bytes& after, ErasureReport& report) {
+  // A rule may have to parse each payload.
+  constexpr std::size_t scanned_max = 1'000, scanned_bytes_max = std::size_t{1} << 20;
+  ErasureMatcher matcher{scope, lanes.context().settings.rules};
   std::vector<Bytes> topics;
-  std::size_t scanned = 0;
+  std::size_t scanned = 0, bytes = 0;
   lanes.retained().each_behind(
       std::exchange(after, {}), [&](const Bytes& topic, const RetainedMessage& retained) {
-        if (retained.message && is_erased_retained(scope, retained.message->view()))
-          topics.push_back(topic);
-        if (++scanned == scanned_max || topics.size() == found_max) after = topic;
+        if (retained.message) {
+          const ErasureMatch match = matcher.match_retained(retained.message);
+          if (match == ErasureMatch::covered) topics.push_back(topic);
+          if (match == ErasureMatch::doubtful)
+            report.name(ErasureItem::left_retained_messages, topic);
+          bytes += retained.message->encoded().size();
+        }
+        if (++scanned == scanned_max || bytes > scanned_bytes_max) after = topic;
         return after.empty();
       });
+  report.count(ErasureItem::retained_messages, topics.size());
   return topics;
 }
 

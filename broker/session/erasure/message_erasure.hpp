@@ -5,19 +5,24 @@
 // No IO. Used on one shard.
 #pragma once
 
+#include <map>
+
+#include "broker/erasure/erasure_report.hpp"
 #include "broker/session/leader/lane_shard.hpp"
 
 namespace naru::broker {
 
-// Commits an erasure to each lane that the shard leads, and returns those lanes. `request` is
-// completed unless there are none. `late` has the offsets for the device's own lane.
-std::vector<LaneId> erase_stream_records(LaneShard& lanes, const storage::ErasureScope& scope,
-                                         const std::vector<storage::ErasedStream>& late,
-                                         std::uint64_t request);
+// The records that an erasure names by offset: by lane, and by their owner_of_record().
+using NamedRecords = std::map<LaneId, std::map<Bytes, std::vector<storage::ErasedStream>>>;
 
-// Returns the device's retained topics among a bounded number after `after`. Sets `after` for the
-// next call, or clears it at the end.
-std::vector<Bytes> find_erased_topics(const LaneShard& lanes, const storage::ErasureScope& scope,
-                                      Bytes& after);
+// Commits an erasure to each lane that the shard leads and `named` has an entry for, and returns
+// those lanes. `request` is completed unless there are none.
+std::vector<LaneId> erase_stream_records(LaneShard& lanes, const storage::ErasureScope& scope,
+                                         const NamedRecords& named, std::uint64_t request);
+
+// Returns the device's retained topics among a bounded number after `after`, and adds them to the
+// report. Sets `after` for the next call, or clears it at the end.
+std::vector<Bytes> find_erased_topics(LaneShard& lanes, const storage::ErasureScope& scope,
+                                      Bytes& after, ErasureReport& report);
 
 }  // namespace naru::broker

@@ -24,6 +24,14 @@ Row decode_watch_row(const Bytes* stored) {
   return row;
 }
 
+// Visits the times of a watch in the order of its MeasurementRow.
+template <class Visitor>
+void each_measured(DeviceWatch& watch, const Visitor& visit) {
+  for (OpenAlert& each : watch.alerts.open) visit(each.measured);
+  for (PendingCondition& each : watch.alerts.pending) visit(each.measured);
+  for (OpenTrip& each : watch.trips.open) visit(each.measured);
+}
+
 }  // namespace
 
 const AlertSet& LaneAlerts::definitions() const {
@@ -51,6 +59,14 @@ DeviceWatch LaneAlerts::load(const LaneState& lane, BytesView device) const {
   DeviceWatch watch;
   watch.alerts = decode_watch_row<AlertRow>(rows_.latest(lane, {DeviceRowKind::alerts, device}));
   watch.trips = decode_watch_row<TripRow>(rows_.latest(lane, {DeviceRowKind::trips, device}));
+  const std::size_t entries =
+      watch.alerts.open.size() + watch.alerts.pending.size() + watch.trips.open.size();
+  auto times = decode_watch_row<MeasurementRow>(
+      entries == 0 ? nullptr : rows_.latest(lane, {DeviceRowKind::measurement_times, device}));
+  if (times.entries.size() == entries) {
+    auto next = times.entries.begin();
+    each_measured(watch, [&](MeasurementTimes& each) { each = std::move(*next++); });
+  }
   const TextMap<Device>& devices = lanes_[lane.lane()].devices;
   if (const auto known = devices.find(device); known != devices.end())
     watch.timers = known->second.timers;
@@ -85,7 +101,17 @@ void LaneAlerts::store(LaneState& lane, BytesView device, DeviceWatch watch, Uni
   };
   if (watch.has_changed_alerts) put(DeviceRowKind::alerts, watch.alerts);
   if (watch.has_changed_trips) put(DeviceRowKind::trips, watch.trips);
-  for (const AlertEvent& event : watch.events) emit(lane, event, unit);
+  if ((watch.has_changed_alerts || watch.has_changed_trips) &&
+      context_.settings.cluster.supports(Feature::measurement_times)) {
+    MeasurementRow times;
+    each_measured(watch, [&](const MeasurementTimes& each) { times.entries.push_back(each); });
+    const DeviceRowName name{DeviceRowKind::measurement_times, device};
+    const Bytes* const stored = rows_.latest(lane, name);
+    Bytes value = times.entries.empty() ? Bytes{} : storage::encode_row(times);
+    if (stored != nullptr ? *stored != value : !value.empty())
+      rows_.put(lane, name, std::move(value), unit);
+  }
+  for (const AlertEvent& event : watch.events) emit(lane, event, event.device, unit);
   if (!is_enabled()) return;
   // The first definition can be deleted again before a tick has seen it. The lane needs a scan
   // then.
@@ -97,12 +123,14 @@ void LaneAlerts::store(LaneState& lane, BytesView device, DeviceWatch watch, Uni
 }
 
 // The record is appended even if streams take no more messages, because the state has changed.
-void LaneAlerts::emit(LaneState& lane, const AlertEvent& event, UnitDraft& unit) {
+void LaneAlerts::emit(LaneState& lane, const AlertEvent& event, BytesView sender, UnitDraft& unit) {
   const FleetSettings& settings = context_.settings.fleet;
   const bool is_trip = event.kind == AlertEvent::Kind::trip;
   const Bytes topic = event_topic(is_trip ? "trips" : "alerts", event.device + '/' + event.name);
+  const bool has_times = context_.settings.cluster.supports(Feature::measurement_times);
   const storage::MessageRef message =
-      make_device_event(publisher_, event.device, topic, event.json, {0, 0, context_.wall});
+      make_device_event(publisher_, sender, topic, event.json, {0, 0, context_.wall},
+                        has_times ? event.measured.as_property() : Bytes{});
   const Bytes& stream = is_trip ? settings.streams.trips : settings.streams.alerts;
   if (!stream.empty()) streams_.append_event(lane, stream, message, unit);
   unit.make_urgent();
@@ -117,6 +145,13 @@ void LaneAlerts::on_state_deleted(LaneState& lane, BytesView device, UnitDraft& 
   close_watch(watch, device, context_.wall);
   store(lane, device, std::move(watch), unit);
   forget(lane.lane(), device);
+}
+
+// The records have no key and no sender, so the erasure of the device's records spares them.
+void LaneAlerts::on_device_erased(LaneState& lane, BytesView device, UnitDraft& unit) {
+  const DeviceWatch watch = load(lane, device);
+  for (const OpenAlert& alert : watch.alerts.open)
+    emit(lane, forced_clear_event(alert, device, context_.wall, "device_erased"), {}, unit);
 }
 
 void LaneAlerts::on_row_settled(LaneState& lane, DeviceRowName name, bool has_failed) {
@@ -240,29 +275,44 @@ bool LaneAlerts::acknowledge(BytesView device, BytesView alert, BytesView by,
   return true;
 }
 
-void LaneAlerts::erase_between(LaneState& lane, BytesView device, WallMillis from, WallMillis to,
-                               UnitDraft& unit) {
+LaneAlerts::Erased LaneAlerts::erase_between(LaneState& lane, BytesView device, WallMillis from,
+                                             WallMillis to, UnitDraft& unit) {
   DeviceWatch watch = load(lane, device);
-  if (watch.alerts.empty() && watch.trips.empty()) return;
+  if (watch.alerts.empty() && watch.trips.empty()) return {};
   const auto overlaps = [&](const OpenTrip& trip) {
     return trip.started_at <= to && from <= context_.wall;
   };
   for (const OpenTrip& trip : watch.trips.open) {
     if (overlaps(trip)) watch.cancel(trip.definition);
   }
-  std::erase_if(watch.trips.open, overlaps);
+  Erased erased{0, std::erase_if(watch.trips.open, overlaps)};
+  for (OpenTrip& trip : watch.trips.open) {
+    if (!trip.measured.overlaps(from, to)) continue;
+    if (trip.distance_mm == 0) trip.last.reset();
+    trip.start.reset();
+    trip.measured = {};
+    ++erased.trips;
+  }
+  // Below Feature::measurement_times, the values count as measured from `since` to `until`.
+  const auto erase_values = [&](auto& entry, WallMillis since, WallMillis until) {
+    const bool is_covered =
+        entry.measured.empty() ? until >= from && since <= to : entry.measured.overlaps(from, to);
+    if (!is_covered || entry.values == "{}") return false;
+    entry.values = "{}";
+    entry.measured = {};
+    return true;
+  };
   for (OpenAlert& alert : watch.alerts.open) {
     const CompiledDefinition* const definition = definitions().find(alert.definition);
     const std::uint64_t delay =
         definition != nullptr ? definition->for_ms + definition->silent_ms : 0;
-    if (alert.raised_at >= from && alert.raised_at - std::min(delay, alert.raised_at) <= to)
-      alert.values = "{}";
+    if (erase_values(alert, alert.raised_at - std::min(delay, alert.raised_at), alert.raised_at))
+      ++erased.alerts;
   }
-  for (PendingCondition& pending : watch.alerts.pending) {
-    if (pending.since >= from && pending.since <= to) pending.values = "{}";
-  }
+  for (PendingCondition& each : watch.alerts.pending) erase_values(each, each.since, each.since);
   watch.has_changed_alerts = watch.has_changed_trips = true;
   store(lane, device, std::move(watch), unit);
+  return erased;
 }
 
 }  // namespace naru::broker

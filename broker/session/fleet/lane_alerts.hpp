@@ -46,6 +46,8 @@ class LaneAlerts {
   void on_logged_report(LaneState& lane, BytesView device, const SampleNote& sample,
                         UnitDraft& unit);
   void on_state_deleted(LaneState& lane, BytesView device, UnitDraft& unit);
+  // Clears the open alerts. The caller deletes the rows in the same unit.
+  void on_device_erased(LaneState& lane, BytesView device, UnitDraft& unit);
   void on_row_settled(LaneState& lane, DeviceRowName name, bool has_failed);
   void begin(const LaneState& lane) { lanes_[lane.lane()] = {}; }
   // Call every 50 ms. REQUIRES: no loaded watch is waiting to be stored.
@@ -56,9 +58,13 @@ class LaneAlerts {
   // Returns false if the alert is not open. Always completes `request`. The first acknowledgement
   // is kept. REQUIRES: this shard leads the device's lane.
   bool acknowledge(BytesView device, BytesView alert, BytesView by, std::uint64_t request);
-  // Drops the trips in progress that overlap these times, and the alerts' values from between them.
-  void erase_between(LaneState& lane, BytesView device, WallMillis from, WallMillis to,
-                     UnitDraft& unit);
+  struct Erased {
+    std::size_t alerts = 0, trips = 0;
+  };
+  // Drops the trips in progress that overlap these times, and the values and positions that were
+  // measured between them. Counts the open alerts and trips that it has changed.
+  Erased erase_between(LaneState& lane, BytesView device, WallMillis from, WallMillis to,
+                       UnitDraft& unit);
 
  private:
   struct Device {
@@ -81,7 +87,8 @@ class LaneAlerts {
   void wake_by(LaneId lane, BytesView id, Device& device, UptimeMillis time);
   void wake_all(const LaneState& lane);
   void wake(LaneState& lane, BytesView device);
-  void emit(LaneState& lane, const AlertEvent& event, UnitDraft& unit);
+  // `sender` becomes the record's key.
+  void emit(LaneState& lane, const AlertEvent& event, BytesView sender, UnitDraft& unit);
 
   LaneContext& context_;
   DeviceRows& rows_;

@@ -62,6 +62,13 @@ void LaneFleet::on(hop::StreamAppend& append) {
   context_.units.refuse(append.reply);
 }
 
+void LaneFleet::add_guard_times(BytesView device, const CommandGuard& guard,
+                                MeasurementTimes& times) {
+  const LaneDeviceStates::Draft* const unwritten = telemetry_.unwritten(device);
+  const LaneDeviceStates::Draft draft = unwritten != nullptr ? *unwritten : states_.open(device);
+  add_condition_times(guard.condition, draft.state.reported.leaves(), times);
+}
+
 void LaneFleet::on_tick() {
   flush();
   presence_.tick();

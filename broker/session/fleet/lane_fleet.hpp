@@ -56,6 +56,8 @@ class LaneFleet final : public DeviceEvents, public CommandDelivery {
                            const CommandGuard& guard) const override {
     return guards_.check(lane, device, guard);
   }
+  void add_guard_times(BytesView device, const CommandGuard& guard,
+                       MeasurementTimes& times) override;
 
  private:
   LaneContext& context_;

@@ -9,7 +9,8 @@ namespace naru::broker {
 
 inline storage::MessageRef make_device_event(Publisher& publisher, BytesView device,
                                              BytesView topic, BytesView payload,
-                                             const storage::Stamp& stamp) {
+                                             const storage::Stamp& stamp,
+                                             BytesView properties = {}) {
   storage::MessageView view;
   view.origin = publisher.next_origin();
   view.stamp = stamp;
@@ -17,6 +18,7 @@ inline storage::MessageRef make_device_event(Publisher& publisher, BytesView dev
   view.passage = storage::Passage::live;
   view.sender = device;
   view.topic = topic;
+  view.properties = properties;
   view.payload = payload;
   return storage::Message::make(view);
 }

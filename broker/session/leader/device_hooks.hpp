@@ -6,6 +6,7 @@
 // No IO. Called on the leader's shard. ShardFleet registers the implementations in LaneContext.
 #pragma once
 
+#include "broker/device/measurement_times.hpp"
 #include "broker/session/leader/presence.hpp"
 #include "broker/session/state/lane_state.hpp"
 
@@ -55,6 +56,9 @@ class CommandDelivery {
                                    const CommandGuard& /*guard*/) const {
     return {};
   }
+  // Adds the times of the reported values that the guard reads.
+  virtual void add_guard_times(BytesView /*device*/, const CommandGuard& /*guard*/,
+                               MeasurementTimes& /*times*/) {}
   // Returns true if no MQTT subscription may bring this command.
   virtual bool claims(const CommandRow& /*command*/) const { return false; }
   // Offers a command that no session has queued. Returns true to be asked again in a second.

@@ -47,6 +47,7 @@ LaneCommands::LaneCommands(LaneContext& context, LaneParts& parts, Publisher& pu
       publisher_(publisher),
       guards_(context, parts.rows),
       holds_(context, parts.rows),
+      results_(context, parts.rows),
       senders_(context, parts.rows) {}
 
 // A command as its device gets it.
@@ -89,10 +90,13 @@ bool LaneCommands::is_ending(LaneState& lane, const CommandRow& row) {
   return now == nullptr || has_ended(state_of(*now));
 }
 
-void LaneCommands::forget_latest(const CommandRow& row) {
+bool LaneCommands::forget_latest(const CommandRow& row) {
   auto& pending = latest_.of(row.device);
   const auto found = pending.find(name_in(row.device, row.id));
-  if (found != pending.end() && --found->second.in_flight == 0) pending.erase(found);
+  if (found == pending.end()) return true;
+  const bool is_step = !std::exchange(found->second.is_erasing_result, false);
+  if (--found->second.in_flight == 0) pending.erase(found);
+  return is_step;
 }
 
 void LaneCommands::put(LaneState& lane, CommandRow row, UnitDraft& unit, MessageRef message) {
@@ -208,9 +212,9 @@ void LaneCommands::add_step(LaneState& lane, CommandRow& row, CommandState state
   row.steps.push_back({state, context_.wall});
   const Bytes& stream = context_.settings.fleet.command_stream;
   if (stream.empty()) return;
-  const MessageRef event =
-      make_device_event(publisher_, row.device, event_topic("commands", row.device),
-                        command_event(row, sender), {0, 0, context_.wall});
+  const MessageRef event = make_device_event(
+      publisher_, row.device, event_topic("commands", row.device), command_event(row, sender),
+      {0, 0, context_.wall}, results_.event_properties(lane, row));
   parts_.streams.append_event(lane, stream, event, unit);
 }
 
@@ -224,7 +228,7 @@ bool LaneCommands::pass_guard(LaneState& lane, const CommandRow& row) {
   if (!guard) return true;
   if (guard->waits) return !guards_.hold(lane, row);
   const Bytes reason = guards_.check(lane, row.device, *guard);
-  if (!reason.empty()) stop(lane, row, CommandState::rejected, "guard: " + reason);
+  if (!reason.empty()) stop(lane, row, CommandState::rejected, "guard: " + reason, &*guard);
   return reason.empty();
 }
 
@@ -267,13 +271,14 @@ Session* LaneCommands::session_of(LaneState& lane, const CommandRow& row) {
 }
 
 void LaneCommands::stop(LaneState& lane, const CommandRow& row, CommandState state,
-                        BytesView reason) {
+                        BytesView reason, const CommandGuard* failed_guard) {
   CommandRow ended = *latest(lane, row.device, row.id);
   if (has_ended(state_of(ended))) return;
   JsonObjectWriter result;
   result.text("reason", reason);
   ended.result = result.finish();
   UnitDraft unit{context_.units};
+  if (failed_guard != nullptr) results_.note_rejection(lane, ended, *failed_guard, unit);
   add_step(lane, ended, state, unit);
   put(lane, std::move(ended), unit, nullptr);
   unit.submit(true);
@@ -534,8 +539,22 @@ void LaneCommands::due(LaneState& lane, BytesView name) {
 void LaneCommands::erase(LaneState& lane, const CommandRow& row, UnitDraft& unit) {
   unit.add(lane, CommandErased{row.device, row.id});
   guards_.erase(lane, row, unit);
+  results_.forget(lane, row, unit);
   senders_.erase(lane, row, unit);
   holds_.erase_mark(lane, row, unit);
+}
+
+void LaneCommands::erase_result(LaneState& lane, const CommandRow& row, UnitDraft& unit) {
+  LatestCommand& latest = latest_[lane.lane()][name_in(row.device, row.id)];
+  NARU_CHECK(latest.in_flight == 0);
+  latest = {row, 1, true};
+  latest.row.result = CommandResults::erased_result(row);
+  results_.forget(lane, row, unit);
+  if (row.group.empty()) {
+    unit.add(lane, CommandPut{latest.row});
+  } else {
+    unit.add(lane, CommandPutIn{latest.row});
+  }
 }
 
 bool LaneCommands::is_writing(BytesView device) const {
@@ -545,13 +564,13 @@ bool LaneCommands::is_writing(BytesView device) const {
 }
 
 void LaneCommands::committed(LaneState& lane, const CommandRow& row) {
-  forget_latest(row);
+  if (!forget_latest(row)) return;
   follow(lane, row);
   context_.notify(&DeviceEvents::on_command_settled, lane, row, false);
 }
 
 void LaneCommands::failed(LaneState& lane, const CommandRow& row) {
-  forget_latest(row);
+  if (!forget_latest(row)) return;
   if (lane.ledger().find(row.device, row.id) == nullptr) senders_.forget(row);
   context_.notify(&DeviceEvents::on_command_settled, lane, row, true);
   failed_.push_back({lane.lane(), row.device, row.id, state_of(row)});

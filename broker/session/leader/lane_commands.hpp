@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "broker/session/leader/command_holds.hpp"
+#include "broker/session/leader/command_results.hpp"
 #include "broker/session/leader/command_senders.hpp"
 #include "broker/session/leader/lane_context.hpp"
 #include "broker/session/leader/lane_guards.hpp"
@@ -32,6 +33,7 @@ class LaneCommands {
 
   LaneGuards& guards() { return guards_; }
   CommandHolds& holds() { return holds_; }
+  const CommandResults& results() const { return results_; }
   CommandSenders& senders() { return senders_; }
   // The wall clock is right. Expires the commands of earlier runs by it, and releases the others.
   void trust_clock();
@@ -72,7 +74,7 @@ class LaneCommands {
   bool pass_guard(LaneState& lane, const storage::CommandRow& row);
   // Ends an open command without the step `delivered`, in a unit of its own.
   void stop(LaneState& lane, const storage::CommandRow& row, storage::CommandState state,
-            BytesView reason);
+            BytesView reason, const CommandGuard* failed_guard = nullptr);
   // Call when there is a new way to the device.
   void follow_open(LaneState& lane, BytesView device);
   // Call when a change of the state is committed. Delivers the held commands whose guards hold.
@@ -81,6 +83,9 @@ class LaneCommands {
   bool is_writing(BytesView device) const;
   // Erases an ended command with its guard, its hold and its sender.
   void erase(LaneState& lane, const storage::CommandRow& row, UnitDraft& unit);
+  // Removes the values from the result, without a step or a notification.
+  // REQUIRES: no record of the command is uncommitted.
+  void erase_result(LaneState& lane, const storage::CommandRow& row, UnitDraft& unit);
   // Returns the command with the changes that are not committed yet, or null.
   const storage::CommandRow* latest(LaneState& lane, BytesView device, BytesView id);
   // Returns false if the command cannot take this state. With `counts_repeats`, running again is a
@@ -106,7 +111,8 @@ class LaneCommands {
   void put(LaneState& lane, storage::CommandRow row, UnitDraft& unit, storage::MessageRef message);
   void supersede(LaneState& lane, const storage::CommandRow& by, UnitDraft& unit);
   Ledger::Usage usage_of(const LaneState& lane, BytesView device) const;
-  void forget_latest(const storage::CommandRow& row);
+  // Returns false if the settled record came from erase_result().
+  bool forget_latest(const storage::CommandRow& row);
   // Gives the row a place in its device's session and returns its message, if that has subscribed.
   storage::MessageRef reserve_in_session(LaneState& lane, storage::CommandRow& row);
   void queue(LaneState& lane, const storage::CommandRow& row);
@@ -123,6 +129,7 @@ class LaneCommands {
   Publisher& publisher_;
   LaneGuards guards_;
   CommandHolds holds_;
+  CommandResults results_;
   CommandSenders senders_;
   // With a record on its way, as they will be: by device, zero, id.
   LaneLocal<std::map<Bytes, LatestCommand, std::less<>>> latest_{context_.leading};

@@ -129,7 +129,9 @@ def test_a_device_leaves_all_readers_and_files_despite_a_crash(start_broker, joi
     car = join(node, client_id=CAR, will=Will(f"orders/{CAR}", SECRET.encode(), 1), **keep(V5))
     before, last = of_neighbor(node), of_key(node, CAR)[-1]
 
-    assert erase(node) == {"device": CAR, "known": True, "from": None, "to": None}
+    answer = erase(node)
+    assert answer.items() >= {"device": CAR, "known": True, "from": None, "to": None}.items()
+    assert answer["erased"].items() >= {"commands": 1, "open_alerts": 1, "tags": 1}.items()
     assert car.expect_closed()[-1].code == 0x98
     assert_erased(node)
     node.crash_and_restart()

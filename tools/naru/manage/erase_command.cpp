@@ -17,6 +17,27 @@ struct EraseOptions {
   bool all = false, any_key = false, yes = false;
 };
 
+std::string describe_erasure(const Json& answer) {
+  std::string text;
+  const Json counts = answer.value("erased", Json::object());
+  for (const auto& [kind, count] : counts.items()) {
+    if (count != 0) text += "  " + kind + ": " + cell(count) + "\n";
+  }
+  // A broker of an earlier release sends neither list.
+  if (!answer.contains("left")) return text + "Sinks and backups keep their copies.\n";
+  text += "Left:\n";
+  for (const Json& left : answer.at("left")) {
+    text += "  " + member_cell(left, "kind") + ": ";
+    if (!left.at("count").is_null()) {
+      std::string names;
+      for (const Json& name : left.at("names")) names += (names.empty() ? "" : ", ") + cell(name);
+      text += member_cell(left, "count") + " (" + printable(names) + "); ";
+    }
+    text += member_cell(left, "reason") + "\n";
+  }
+  return text;
+}
+
 Outcome run_erase(ControlClient& broker, bool json, const EraseOptions& options) {
   if (!options.all && options.from.empty())
     return Error{Errc::invalid,
@@ -48,7 +69,7 @@ Outcome run_erase(ControlClient& broker, bool json, const EraseOptions& options)
   if (json) {
     print_object(*erased, json);
   } else if (was_known) {
-    print("Erased " + what + ". Sinks and backups keep their copies.\n");
+    print("Erased " + what + ".\n" + describe_erasure(*erased));
   }
   if (was_known) return ExitCode::done;
   print_error("device '" + options.device +

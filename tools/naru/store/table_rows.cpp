@@ -36,6 +36,11 @@ void describe_row(const broker::CommandSender& row, Json& out) {
   out["limited"] = row.is_limited;
 }
 
+void describe_row(const broker::TimedGuard& row, Json& out) {
+  describe_row(row.guard, out);
+  out["for_s"] = row.guard.for_s;
+}
+
 void describe_row(const broker::HoldRow& row, Json& out) {
   out["backup_at"] = time_text(row.backup_at);
 }
@@ -81,6 +86,15 @@ void describe_row(const broker::TripRow& row, Json& out) {
     open.push_back({{"trip", text_or_base64(each.name)},
                     {"started_at", time_text(each.started_at)},
                     {"distance_m", each.distance_mm / 1000}});
+  }
+}
+
+void describe_row(const broker::MeasurementRow& row, Json& out) {
+  Json& entries = out["measured"] = Json::array();
+  for (const broker::MeasurementTimes& times : row.entries) {
+    Json& spans = entries.emplace_back(Json::array());
+    for (const auto& [from, to] : times.spans())
+      spans.push_back({{"from", time_text(from)}, {"to", time_text(to)}});
   }
 }
 

@@ -1,0 +1,23 @@
+// broker/session/erasure/state_erasure.hpp
+//
+// Erases a range of time from a state or a shadow. A pure function. Any thread.
+#pragma once
+
+#include "broker/device/device_state.hpp"
+#include "broker/erasure/erasure_report.hpp"
+#include "storage/tables/erasure_rows.hpp"
+
+namespace naru::broker {
+
+// Removes the values of the range, but leaves the delta as it is: a new delta would make the device
+// act on an old request. Returns false if it has removed nothing.
+//
+//   a value of the range                             is
+//   reported, and equal to no desired value          removed
+//   desired, and reported as well                    removed
+//   desired, and still in the delta                  left
+//   reported, and equal to a desired one that stays  left
+bool erase_state_values(DeviceState& state, const storage::ErasureScope& scope,
+                        ErasureReport& report);
+
+}  // namespace naru::broker
