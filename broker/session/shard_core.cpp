@@ -22,11 +22,19 @@ constexpr Millis look_again{20};  // Whether other nodes have answered.
 // Returns true if it has rejected the hop; see TakeoverFence. Without replication a lane cannot
 // tell a spool's acknowledged messages from other repeats.
 template <class StoredHop>
-bool refuse_if_taken_over(LaneShard& lanes, const StoredHop& hop) {
+bool refuse_if_taken_over(LaneShard& lanes, LaneFleet& fleet, const StoredHop& hop) {
   const ClusterView& cluster = lanes.context().settings.cluster;
-  if (!cluster.is_replicated || !cluster.supports(Feature::publisher_epochs) ||
-      lanes.parts().takeovers.admits(hop.message.message->view(), hop.repeat, hop.reply))
-    return false;
+  if (!cluster.is_replicated || !cluster.supports(Feature::publisher_epochs)) return false;
+  const storage::MessageView& message = hop.message.message->view();
+  TakeoverFence& fence = lanes.parts().takeovers;
+  if (hop.repeat == Repeat::in_doubt) {  // An earlier leader may have seen the newer connection.
+    const LaneId home = cluster::lane_of(message.sender);
+    const auto row = lanes.context().decides(home)
+                         ? fleet.presence().describe(lanes.lane(home), message.sender)
+                         : std::nullopt;
+    if (row) fence.note_connection(message.sender, row->epoch, row->connected_at);
+  }
+  if (fence.admits(message, hop.repeat, hop.reply)) return false;
   lanes.context().units.refuse(hop.reply);
   return true;
 }
@@ -261,14 +269,14 @@ void ShardCore::on(hop::Forward& forward) {
 
 void ShardCore::on(hop::StreamAppend& append) {
   beat().note(append);
-  if (refuse_if_taken_over(lanes_, append)) return;
+  if (refuse_if_taken_over(lanes_, fleet(), append)) return;
   if (append.stream == state_stream) return fleet().on(append);
   lanes_.on(append);
 }
 
 void ShardCore::on(const hop::Enqueue& enqueue) {
   for (hop::PublishTo& part : publisher_->expand(enqueue, live_)) {
-    if (!refuse_if_taken_over(lanes_, part)) on(part);
+    if (!refuse_if_taken_over(lanes_, fleet(), part)) on(part);
   }
 }
 

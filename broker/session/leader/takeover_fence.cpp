@@ -1,7 +1,7 @@
 // broker/session/leader/takeover_fence.cpp
 #include "broker/session/leader/takeover_fence.hpp"
 
-#include <algorithm>
+#include <tuple>
 
 namespace naru::broker {
 namespace {
@@ -26,18 +26,20 @@ TakeoverFence::Newest& TakeoverFence::newest_of(BytesView client_id) {
   return recent_.emplace(client_id, known).first->second;
 }
 
+const TakeoverFence::Newest& TakeoverFence::note(BytesView client_id, Newest seen) {
+  Newest& newest = newest_of(client_id);
+  if (std::tie(seen.epoch, seen.received_at) > std::tie(newest.epoch, newest.received_at))
+    newest = seen;
+  return newest;
+}
+
 bool TakeoverFence::admits(const storage::MessageView& message, Repeat repeat,
                            const ReplyTo& reply) {
   const auto [epoch, publish, received_at] = message.stamp;
   if (epoch == 0 || publish == 0) return true;  // No client's PUBLISH.
-  Newest& newest = newest_of(message.sender);
-  if (epoch > newest.epoch) newest = {epoch, received_at};
-  if (epoch == newest.epoch) {
-    newest.received_at = std::max(newest.received_at, received_at);
-    return true;
-  }
+  const Newest& newest = note(message.sender, {epoch, received_at});
   // A lane that was restarted can give lower epochs, so the times must agree.
-  return received_at >= newest.received_at ||
+  return epoch == newest.epoch || received_at >= newest.received_at ||
          !awaits_first_acknowledgement(message, repeat, reply.publisher);
 }
 

@@ -19,16 +19,21 @@ class TakeoverFence {
  public:
   static constexpr std::size_t clients_min = 32'768;
 
+  // For a connection that is known from elsewhere, such as from a lane that has just come here.
+  void note_connection(BytesView client_id, std::uint64_t epoch, WallMillis connected_at) {
+    note(client_id, {epoch, connected_at});
+  }
   // Call for each message that a lane is asked to store. Returns false if it must be rejected.
   bool admits(const storage::MessageView& message, Repeat repeat, const ReplyTo& reply);
 
  private:
   struct Newest {
     std::uint64_t epoch = 0;
-    WallMillis received_at = 0;  // Of that connection's last message.
+    WallMillis received_at = 0;  // Of that connection's last known packet.
   };
 
   Newest& newest_of(BytesView client_id);
+  const Newest& note(BytesView client_id, Newest seen);
 
   TextMap<Newest> recent_, older_;
 };

@@ -10,7 +10,7 @@ from cluster_actions import await_format, names_on
 from command_devices import await_command, send_command, take_commands
 from guarded_cars import publish, verdict
 from narud_server import STATE_RULE, wait_until
-from raw_mqtt import V5, Kind, publish_packet
+from raw_mqtt import V5, Kind, keep, publish_packet
 from replicated_cluster import await_leaders
 from stepped_clock import SteppedClockServer
 
@@ -131,6 +131,29 @@ def test_a_resent_report_needs_a_time_of_its_own(broker, car, topic, payload, ex
     assert verdict(broker, car, "gear = 'P'") == "sent"
 
 
+@pytest.mark.parametrize("held_format", [3, 4])
+def test_a_delayed_report_needs_a_time_of_its_own(start_broker, join, held_format):
+    server = start_broker(f"max_format_version {held_format}", BROKER_SECTIONS)
+    client = take_commands(join(server))
+    publish(client, f"$delayed/1/{TELEMETRY}", {"speed": 0})
+    publish(client, "$delayed/1/$state/CAR/update", {"reported": {"fuel": 9}})
+    publish(client, "$delayed/1/timed/CAR", {"gear": "P", "ts": time.time()})
+    path = f"/v1/devices/{client.client_id}/state"
+    wait_until(lambda: len(server.api("GET", path)[1].get("reported", ())) == 4, what="the reports")
+    assert "speed is not known" in verdict(server, client)
+    assert "fuel is not known" in verdict(server, client, "fuel = 9")
+    assert verdict(server, client, "gear = 'P'") == "sent"
+
+
+@pytest.mark.parametrize("options", [keep(V5), {}], ids=["persistent", "clean"])
+@pytest.mark.parametrize("qos", [0, 2])
+def test_a_live_report_is_fit_at_any_qos(broker, join, options, qos):
+    client = take_commands(join(broker, **options))
+    client.publish(TELEMETRY.replace("CAR", client.client_id), '{"speed": 0}', qos)
+    wait_until(lambda: broker.api("GET", f"/v1/devices/{client.client_id}/state")[0] == 200)
+    assert verdict(broker, client) == "sent"
+
+
 def test_a_disabled_rule_spoils_nothing_that_its_successor_merges(start_broker, join):
     rule = "from timed/+\nwhere kind != 'log'\nto $state\nkey ${topic[1]}\n"
     server = start_broker("", f"rule old\n{rule}\nrule new\n{rule}time ts\n")
@@ -228,4 +251,5 @@ def test_a_redrive_does_not_make_a_backlog_fresh(start_broker, join, select):
     full.settings = ""
     full.crash_and_restart()
     assert full.api("POST", "/v1/streams/dead-letter/redrive")[0] == 200
-    assert "max_age_s is 600" in verdict(full, take_commands(join(full, V5, name)))
+    reason = "speed is not known" if select else "max_age_s is 600"  # `select` drops the time.
+    assert reason in verdict(full, take_commands(join(full, V5, name)))

@@ -1,5 +1,6 @@
 """A guard with `wait` keeps its command queued until the condition holds."""
 import json
+import time
 
 import pytest
 
@@ -9,7 +10,15 @@ from narud_server import STATE_RULE, let_pass, wait_until
 from raw_mqtt import V5, Kind, keep, let_quiet
 from replicated_cluster import await_leaders
 
-BROKER_SETTINGS, BROKER_SECTIONS = "shards 3", STATE_RULE
+BROKER_SETTINGS = "shards 3"
+BROKER_SECTIONS = f"""{STATE_RULE}
+rule batches
+from batches/+
+split samples
+to $state
+key ${{topic[1]}}
+time ts
+"""
 PARKED = {"condition": "speed = 0", "max_age_s": 600, "wait": True}
 SESSIONS = pytest.mark.parametrize("options", [keep(V5), {}], ids=["persistent", "clean"])
 
@@ -91,12 +100,67 @@ def test_a_held_command_expires_is_cancelled_or_is_superseded(broker, join):
     expect_held(broker, car, "a")
 
 
+@pytest.mark.parametrize(("batches", "is_parked"), [
+    pytest.param([{700: 0, 100: 0}], True, id="parked"),
+    pytest.param([{700: 0, 110: 30, 100: 0}], False, id="a red light"),
+    pytest.param([{1000: 0, 900: 0, 100: 0}], False, id="a gap"),
+    pytest.param([{700: 0, 100: 0}, {200: 30}], False, id="a late sample"),
+    pytest.param([{700: 0, 100: 0}, None], False, id="a lost report"),
+])
+def test_a_guard_can_demand_that_its_condition_has_held(broker, join, batches, is_parked):
+    """Each batch has speeds by their age in seconds."""
+    car, now = take_commands(join(broker)), time.time()
+    name, path = car.client_id, f"/v1/devices/{car.client_id}/commands/stop"
+    naru(broker, "cmd", "send", name, "immobilise", "--id", "stop", "--expires", "1h", "--guard",
+         "speed = 0", "--guard-age", "700s", "--guard-wait", "--guard-for", "10m")
+    assert broker.get(path)["guard"] == {**PARKED, "max_age_s": 700, "for_s": 600}
+    for speeds in batches:
+        samples = speeds and [{"ts": now - age, "speed": speed} for age, speed in speeds.items()]
+        assert car.publish(f"batches/{name}", json.dumps({"samples": samples}), 1).code == 0
+    let_pass(0.002)  # The report is from a later millisecond than the connection.
+    drive(car, speed=0)
+    if is_parked:
+        assert next_id(car) == "stop"
+    else:
+        expect_held(broker, car, "a")
+        assert "s, and for_s is 600" in broker.get(path)["queued_reason"]
+
+
+@pytest.mark.parametrize("restarts", [False, True])
+def test_a_guard_holds_after_reports_for_that_long(own_broker, join, restarts):
+    send_command(own_broker, "car", "stop", guard={**PARKED, "for_s": 1})
+    if restarts:
+        own_broker.crash_and_restart()
+    car = take_commands(join(own_broker, V5, "car"))
+    drive(car, speed=0)
+    let_pass(1.1)
+    expect_held(own_broker, car, "a")  # Silence proves nothing.
+    drive(car, speed=30)
+    drive(car, speed=0)
+    expect_held(own_broker, car, "b")
+    let_pass(1.1)
+    drive(car, speed=0)
+    assert next_id(car) == "stop"
+
+
+def test_a_guard_with_a_duration_needs_format_version_4(start_broker):
+    body = {**UNLOCK, "guard": {**PARKED, "for_s": 60}}
+    held = start_broker("max_format_version 3")
+    for path, request in (("/v1/devices/car/commands", body),
+                          ("/v1/campaigns", {"devices": ["car"], "command": body})):
+        status, answer = held.api("POST", path, request)
+        assert status == 409 and "for_s needs format version 4" in answer["error"]
+
+
 def test_the_limits_of_waiting(broker):
     def post(guard):
         status, answer = broker.api("POST", "/v1/devices/full/commands", {**UNLOCK, "guard": guard})
         return status, answer.get("error")
     assert post({"condition": "speed = 0", "wait": True}) == (400, "guard: wait needs max_age_s")
     assert post({**PARKED, "wait": "yes"})[0] == 400
+    assert post({**PARKED, "wait": False, "for_s": 60}) == (400, "guard: for_s needs wait")
+    assert post({**PARKED, "for_s": 86_401})[0] == 400
+    assert post({**PARKED, "condition": "tag('a') = 'b'", "for_s": 60})[0] == 400
     assert [post(PARKED)[0] for _ in range(33)] == [201] * 32 + [409]
     assert post(None)[0] == 201
 

@@ -9,6 +9,7 @@
 #include "broker/api/fleet/campaign.hpp"
 #include "broker/device/presence_row.hpp"
 #include "broker/device/state_condition.hpp"
+#include "broker/rules/report_head.hpp"
 #include "storage/tables/definitions_row.hpp"
 #include "storage/tables/schema.hpp"
 #include "test/support/golden.hpp"
@@ -28,6 +29,9 @@ TEST_CASE("The stored formats of the fleet's API are frozen", "[api]") {
   test::Golden golden{"test/broker/api/fleet/fleet_golden.txt"};
   freeze(golden, "presence", PresenceRow{false, 1, 2, 3, 4, 0x8d, 5, 60, "10.0.0.1:9", "car"});
   freeze(golden, "guard", CommandGuard{"speed = 0", 10});
+  freeze(golden, "timed guard", TimedGuard{{"speed = 0", 10, true, 120}});
+  freeze(golden, "report head",
+         ReportHead{ReportHead::Kind::batch, {9, TimeSource::device_clock, true}});
   freeze(golden, "unfit values", UnfitValues{{"a"}, 9});
 
   DeviceState state{7, 8, {1, 2, 3}, {4, 5, 6}, {}, {}};
