@@ -6,41 +6,51 @@
 namespace naru::broker {
 namespace {
 
-DeviceRowKind kind_of_guard(bool waits) {
-  return waits ? DeviceRowKind::waiting_guard : DeviceRowKind::guard;
+DeviceRowKind kind_of_guard(const CommandGuard& guard) {
+  if (guard.for_s != 0) return DeviceRowKind::timed_guard;
+  return guard.waits ? DeviceRowKind::waiting_guard : DeviceRowKind::guard;
 }
 
-const Bytes* find_guard_row(const LaneState& lane, const CommandRow& command, bool waits) {
-  return lane.devices().find({kind_of_guard(waits), name_in(command.device, command.id)});
+const Bytes* find_guard_row(const LaneState& lane, const CommandRow& command, DeviceRowKind kind) {
+  if (lane.devices().count(kind) == 0) return nullptr;
+  return lane.devices().find({kind, name_in(command.device, command.id)});
 }
 
 }  // namespace
 
 bool LaneGuards::has_waiting_guard(const LaneState& lane, const CommandRow& command) {
-  return lane.devices().count(DeviceRowKind::waiting_guard) != 0 &&
-         find_guard_row(lane, command, true) != nullptr;
+  return find_guard_row(lane, command, DeviceRowKind::waiting_guard) != nullptr ||
+         find_guard_row(lane, command, DeviceRowKind::timed_guard) != nullptr;
 }
 
+// A row that cannot be decoded gives an empty condition, which fails.
 std::optional<CommandGuard> LaneGuards::find(const LaneState& lane, const CommandRow& command) {
-  const bool waits = has_waiting_guard(lane, command);
-  const Bytes* const stored = find_guard_row(lane, command, waits);
+  if (const Bytes* const row = find_guard_row(lane, command, DeviceRowKind::timed_guard)) {
+    TimedGuard timed;
+    if (!storage::decode_row(*row, timed)) timed.guard = {.condition = {}, .for_s = 1};
+    timed.guard.waits = true;
+    return timed.guard;
+  }
+  const Bytes* const waiting = find_guard_row(lane, command, DeviceRowKind::waiting_guard);
+  const Bytes* const stored =
+      waiting != nullptr ? waiting : find_guard_row(lane, command, DeviceRowKind::guard);
   if (stored == nullptr) return std::nullopt;
   CommandGuard guard;
-  if (!storage::decode_row(*stored, guard)) guard = {};  // An empty condition fails.
-  guard.waits = waits;
+  if (!storage::decode_row(*stored, guard)) guard = {};
+  guard.waits = waiting != nullptr;
   return guard;
 }
 
 void LaneGuards::put(LaneState& lane, const CommandRow& command, const CommandGuard& guard,
                      UnitDraft& unit) {
-  rows_.put(lane, {kind_of_guard(guard.waits), name_in(command.device, command.id)},
-            storage::encode_row(guard), unit);
+  rows_.put(lane, {kind_of_guard(guard), name_in(command.device, command.id)},
+            guard.for_s != 0 ? storage::encode_row(TimedGuard{guard}) : storage::encode_row(guard),
+            unit);
 }
 
 void LaneGuards::erase(LaneState& lane, const CommandRow& command, UnitDraft& unit) {
-  if (const auto guard = find(lane, command)) {
-    rows_.put(lane, {kind_of_guard(guard->waits), name_in(command.device, command.id)}, {}, unit);
-  }
+  if (const auto guard = find(lane, command))
+    rows_.put(lane, {kind_of_guard(*guard), name_in(command.device, command.id)}, {}, unit);
 }
 
 Bytes LaneGuards::check(LaneState& lane, BytesView device, const CommandGuard& guard) const {
