@@ -74,7 +74,8 @@ This package has the broker, narud, as a systemd service, and the command line
 for it, naru. Until it is configured only this machine can connect.")
 set(CPACK_DEBIAN_PACKAGE_SECTION net)
 set(CPACK_DEBIAN_PACKAGE_PRIORITY optional)
-set(CPACK_DEBIAN_PACKAGE_DEPENDS "adduser, tzdata")
+# Debian 13 has the old names of time zones, such as US/Pacific, in tzdata-legacy.
+set(CPACK_DEBIAN_PACKAGE_DEPENDS "adduser, tzdata, tzdata-legacy | base-files (<< 13)")
 set(CPACK_DEBIAN_PACKAGE_SUGGESTS "mosquitto-clients")
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)

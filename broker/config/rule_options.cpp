@@ -82,6 +82,7 @@ std::optional<TextFault> fault_in_text(const RuleConfig&, std::string_view key,
 
 RuleText text_of(const RuleConfig& rule, const LookupTable* table) {
   RuleInput input{rule.compression, rule.schema.compiled};
+  input.problem = rule.problem;
   // fault_in_text() has reported a zone that does not exist.
   if (Result<TimeZone> zone = find_time_zone(rule.time_zone)) input.zone = std::move(*zone);
   return {rule.name,

@@ -72,6 +72,7 @@ Result<void> Rule::read(DecodedPayload& decoded, std::span<JsonSpan> found) cons
 }
 
 Rule::Outcome Rule::judge(const MessageView& message, const LookupTable* table) const {
+  if (!input.problem.empty()) return dead(message, StreamNote::refused, input.problem);
   if (is_out_at_first(message)) return not_taken(Omission::filtered);
   DecodedPayload decoded{message};
   Outcome outcome = judge_payload(decoded, table);

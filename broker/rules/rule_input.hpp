@@ -22,6 +22,8 @@ struct RuleInput {
   std::shared_ptr<const ProtobufSchema> schema{};  // Null also while its file is not read.
   TimeZone zone{};
   bool is_bare = false;  // Set by make_rule() if text that is not JSON counts as a string.
+  // Set if the rule stands in for one that cannot be loaded. Every message becomes a dead letter.
+  Bytes problem{};
 };
 
 class DecodedPayload {

@@ -86,6 +86,8 @@ class ShardCore {
 
   // Takes over those limits that a reload may change, and asks the gate anew about everybody.
   void reload(const ShardSettings& settings);
+  // Takes over only the streams, alerts, trips and zones, and visits no connection.
+  void use_definitions(const ShardSettings& settings);
   // Ignores a snapshot that is older than the one in use.
   void use_rules(const RuleSnapshot& rules);
 

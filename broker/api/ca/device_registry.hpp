@@ -8,6 +8,7 @@
 // identities_max.
 #pragma once
 
+#include <map>
 #include <set>
 #include <shared_mutex>
 
