@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <utility>
 
+#include "broker/api/query/member_names.hpp"
 #include "broker/api/query/replication_facts.hpp"
 #include "broker/app/node/reloader.hpp"
 #include "storage/tables/journal.hpp"
@@ -73,16 +74,10 @@ std::vector<std::string> gather_own_problems(const NodeStatus& node) {
   return problems;
 }
 
-// A member that loses its disk before its name is recorded cannot be replaced by that name. Some
-// members may have no name at all, so this holds only briefly.
 bool awaits_member_names(const NodeStatus& node) {
-  constexpr Seconds naming_time{10};
-  if (node.config.cluster.node_name.empty() || node.store.node.incarnation != 1 ||
-      node.config.max_format_version < version_of(Feature::node_names) ||
-      node.clock.uptime() > naming_time)
-    return false;
-  return std::ranges::any_of(node.membership.members(),
-                             [](const MemberFacts& each) { return each.details.name.empty(); });
+  return !node.config.cluster.node_name.empty() && node.store.node.incarnation == 1 &&
+         node.config.max_format_version != base_format_version &&
+         are_names_pending(node.membership.members(), node.clock.uptime());
 }
 
 std::vector<std::string> gather_problems(const NodeStatus& node) {

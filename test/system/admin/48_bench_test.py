@@ -58,11 +58,14 @@ def test_pairs_are_as_many_as_one_of_both_numbers_says(broker):
 
 
 def test_mixed_filters(broker):
+    before = broker.cpu_seconds()
+    # Enough messages for several of the kernel's clock ticks, in which it counts CPU time.
     told = bench(broker.port, "mixed", "--publishers", 25, "--subscribers", 30, "--filters", 40,
-                 "-n", 500, "--pid", broker.process.pid)
+                 "-n", 20_000, "--pid", broker.process.pid)
     assert_flawless(told)
     assert told["received"] > told["published"]  # One sees all, others a part.
-    assert told["use"]["broker_cpu_us"] >= 0
+    reported = told["use"]["broker_cpu_us"] * told["use"]["messages"] / 1e6
+    assert 0 < reported <= 1.01 * (broker.cpu_seconds() - before)
     wanted = broker.get("/v1/subscriptions?limit=1")["subscriptions"]
     assert wanted == []  # Clean sessions leave nothing.
 

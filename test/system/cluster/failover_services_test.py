@@ -1,11 +1,13 @@
 """Sinks, bridges and the API while the lanes of a replicated cluster change their leaders."""
 import concurrent.futures
 import contextlib
+import json
 import os
 
 import pytest
 
 from cluster_actions import await_format, lane_of, names_on, naru, number_of
+from narud_cluster import Cluster
 from narud_server import DEFAULT_SECTIONS, let_pass, wait_until
 from raw_mqtt import V5
 from replicated_cluster import (
@@ -65,6 +67,52 @@ def test_the_unfinished_file_of_a_replaced_node_is_finished(three_nodes, join, t
     wait_until(lambda: line in [each.read_text() for each in tmp_path.rglob("archive*.ndjson")], 30,
                "the finished file")
     assert not part.exists()
+
+
+def keys_in_finished_files(directory):
+    return {json.loads(line)["key"] for path in directory.rglob("archive*.ndjson")
+            for line in path.read_text().splitlines()}
+
+
+def write_unfinished_files(nodes, join):
+    """Returns a key of each node."""
+    cars = [names_on(node, "car")[0] for node in nodes]
+    for car in cars:
+        assert join(nodes[0], V5).publish(f"vehicles/{car}/telemetry", b"1", 1).code < 0x80
+    wait_until(lambda: all(own_sink(node)["delivered"] for node in nodes), 30, "the lines")
+    return cars
+
+
+@pytest.mark.both_modes
+def test_a_node_that_leaves_finishes_its_files(start_cluster, is_replicated, join, tmp_path):
+    nodes = await_format(start_cluster(sections=f"{DEFAULT_SECTIONS}\n{file_sink(tmp_path)}"))
+    first, drained, retired = nodes
+    cars = write_unfinished_files(nodes, join)
+    retired.expected_to_run = False
+    naru(first, "cluster", "retire", number_of(retired))
+    assert retired.process.wait(60) == 0
+    assert keys_in_finished_files(tmp_path) == {cars[2]}
+    naru(drained, "drain")
+    assert drained.terminate() == 0
+    assert keys_in_finished_files(tmp_path) == set(cars[1:])
+
+
+@pytest.mark.long
+def test_a_restored_unreplicated_cluster_finishes_the_old_files(found, join, tmp_path):
+    files = tmp_path / "files"
+    sections = f"{DEFAULT_SECTIONS}\n{file_sink(files)}"
+    nodes = await_format(found(Cluster(2, sections=sections)).nodes)
+    cars = write_unfinished_files(nodes, join)
+    naru(nodes[0], "cluster", "backup", tmp_path / "backup")
+    for node in nodes:
+        node.kill9()
+    for part in files.rglob(".*.part"):
+        os.utime(part, (0, 0))
+    restored = Cluster(1, sections=sections)
+    [founder] = restored.nodes
+    naru(founder, "cluster", "restore", tmp_path / "backup", "--data", founder.data)
+    found(restored)
+    wait_until(lambda: keys_in_finished_files(files) == set(cars), 30, "the finished files")
 
 
 def test_a_pause_reaches_a_node_without_lanes_or_names_it(three_nodes, tmp_path):

@@ -55,9 +55,9 @@ def force_out(survivors, number):
 def test_only_a_new_node_replaces_a_member_and_by_its_name(found, dial):
     names = [f"cluster_node_name pod-{n}" for n in range(3)]
     nodes = found(ReplicatedCluster(own_lines=names)).nodes
+    wait_until(lambda: {each.get("name") for each in members(nodes[0]).values()}
+               == {"pod-0", "pod-1", "pod-2"}, 60, "the names")
     wait_until(lambda: nodes[0].status()["health"] == "green", 60, "a green status")
-    are_named = all("name" in each for each in members(nodes[0]).values())
-    assert are_named or nodes[0].status()["node"]["uptime_s"] >= 10
     sleepers = with_data(dial, nodes)
     late, other, early = sorted(nodes, key=number_of)
     addresses = [ADDRESS.search(node.sections)[0] for node in (late, early)]

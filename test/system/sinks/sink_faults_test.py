@@ -12,7 +12,7 @@ import pytest
 
 from cluster_actions import lane_of, naru
 from file_destination import FILE_DESTINATIONS
-from kafka_checks import Devices, await_drained, await_state, sink
+from kafka_checks import Devices, await_drained, await_state, send, sink
 from kafka_destination import KAFKA_DESTINATIONS, MESSAGE_BYTES_MAX
 from narud_server import wait_until
 from replicated_cluster import ReplicatedCluster, await_balance, await_leaders, wipe
@@ -34,6 +34,7 @@ SMOKE = {
     ("http", "rejects_one_key"),
     ("opentsdb", "fails_with_200"),
     ("http", "throttles"),
+    ("http", "erased_while_refused"),
     ("s3", "narud_is_killed"),
     ("s3-parquet", "leader_freezes"),
     ("postgres", "narud_is_killed"),
@@ -134,6 +135,18 @@ def stays_slow(target, broker, devices):
         wait_until(lambda: count_connections(target, broker) <= before, 30, "no more connections")
 
 
+def erased_while_refused(target, broker, devices):
+    """The sink has read the records before the erasure. Those of other devices still arrive."""
+    with target.refusing():
+        send(devices.join(broker), "erased", range(ROUND))
+        devices.send(broker, ROUND)
+        await_error(broker)
+        naru(broker, "sinks", "pause", "main")
+        assert broker.api("DELETE", "/v1/devices/erased")[0] == 200
+        wait_until(lambda: "store_scrubbed" in broker.log(), 60, "the scrub")
+    naru(broker, "sinks", "resume", "main")
+
+
 def restarts(target, broker, devices):
     devices.send(broker, ROUND)
     target.restart()
@@ -183,7 +196,8 @@ def leader_freezes(target, nodes, devices):
 def faults_of(kind):
     node_faults = [narud_is_killed, leader_is_lost, leader_freezes]
     if kind in FILE_DESTINATIONS:
-        return [refuses, killed_while_refused, *(node_faults if kind == "file" else [])]
+        return [refuses, killed_while_refused, erased_while_refused,
+                *(node_faults if kind == "file" else [])]
     return [
         refuses,
         hangs,
@@ -191,6 +205,7 @@ def faults_of(kind):
         *([fails_with_200] if kind in FAILURE_BODIES else []),
         rejects_everything,
         rejects_one_key,
+        erased_while_refused,
         stays_slow,
         restarts,
         *node_faults,
@@ -241,6 +256,37 @@ def test_the_acknowledged_records_are_delivered(
     assert first_arrivals == devices.acknowledged
     if target.is_exactly_once:
         assert len(arrived) == len(set(arrived))
+
+
+def test_cars_that_trickle_into_a_broken_target_stall_the_sink(destination, start_broker, join):
+    """Until five keys are rejected, each looks like an odd device."""
+    target = destination("http")
+    broker = start_broker("", target.sections())
+    car = join(broker)
+    with rejecting_all(target):
+        for count, name in enumerate(CARS[:4], 1):
+            send(car, name, [0])
+            wait_until(lambda count=count: sink(broker)["dead_letters"] == count, 60, "a letter")
+        for name in CARS[4:]:
+            send(car, name, [0])
+            await_error(broker)
+    await_drained(broker)
+    assert sink(broker)["dead_letters"] == 4
+    naru(broker, "stream", "redrive")
+    wait_until(lambda: sorted(target.arrived()) == sorted((name, 0) for name in CARS), 60, "all")
+
+
+def test_an_erasure_leaves_no_dead_letter_of_a_flood(destination, start_broker, join):
+    """The erasure comes while the sink turns the device's records into dead letters."""
+    target = destination("http")
+    broker = start_broker("", target.sections("refused_record always_dead_letter\nbatch_records 1"))
+    with rejecting_all(target):
+        with paused(broker):
+            send(join(broker), "erased", range(2000))
+        wait_until(lambda: sink(broker)["dead_letters"], 60, "a dead letter")
+        assert broker.api("DELETE", "/v1/devices/erased")[0] == 200
+        await_drained(broker)
+    assert broker.records("dead-letter") == []
 
 
 @pytest.mark.long
