@@ -104,7 +104,13 @@ void WatchStep::run() {
 // An open alert survives a change of its definition if the new one would raise it too.
 void WatchStep::retire_definitions() {
   const AlertSet& set = context_.set;
-  const auto is_retired = [&](const auto& entry) { return set.find(entry.definition) == nullptr; };
+  const auto is_retired = [&](const auto& entry) {
+    // An open alert or trip outlasts the time in which this node cannot load its definition.
+    if constexpr (requires { entry.name; }) {
+      if (std::ranges::count(set.unloaded(), entry.name) != 0) return false;
+    }
+    return set.find(entry.definition) == nullptr;
+  };
   for (OpenAlert& alert : watch_.alerts.open) {
     if (!is_retired(alert)) continue;
     watch_.has_changed_alerts = true;

@@ -77,8 +77,15 @@ void ShardCore::begin_turn(Instant now, StoreMillis store_now, WallMillis wall) 
   }
 }
 
-void ShardCore::reload(const ShardSettings& settings) {
+void ShardCore::use_definitions(const ShardSettings& settings) {
   fleet().flush();  // Unwritten alerts belong to the old definitions.
+  settings_.stream_keys = settings.stream_keys;
+  settings_.fleet = settings.fleet;
+  devices_->configure(settings_.fleet);
+}
+
+void ShardCore::reload(const ShardSettings& settings) {
+  use_definitions(settings);
   static_cast<DeliverySettings&>(settings_) = settings;
   settings_.max_inflight = settings.max_inflight;
   settings_.max_payload_size = settings.max_payload_size;
@@ -91,9 +98,6 @@ void ShardCore::reload(const ShardSettings& settings) {
   settings_.max_keep_alive_s = settings.max_keep_alive_s;
   settings_.limits = settings.limits;
   settings_.connection_messages = settings.connection_messages;
-  settings_.stream_keys = settings.stream_keys;
-  settings_.fleet = settings.fleet;
-  devices_->configure(settings_.fleet);
   front_->reload();
   if (lasts_otherwise) lanes_.reload();
 }

@@ -55,8 +55,9 @@ storage::Batch Reloader::use_definitions(const storage::Definitions& records,
   review_connections(targets_.gate.use_definitions(definitions_.stored()));
   if (changes.has_config || changes.has_zones || !alerts()->is_confirmed) {
     use_alerts(true);
-    post_settings(
-        [](Shard& shard, const ShardSettings& settings) { shard.core().reload(settings); });
+    post_settings([](Shard& shard, const ShardSettings& settings) {
+      shard.core().use_definitions(settings);
+    });
   }
   if (changes.has_config) {
     // Only a rule with a table can fail here, and those are in force already.
