@@ -5,6 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/api/query/query_times.hpp"
 #include "broker/auth/digest.hpp"
 #include "broker/http/json_fields.hpp"
 #include "broker/text/hex.hpp"
@@ -54,10 +55,32 @@ void read_command_limit(JsonFields& fields, ApiToken& token) {
   fields.require(token.groups.empty() || !token.commands.empty(), "groups needs commands");
 }
 
+std::optional<WallMillis> read_token_time(JsonFields& fields, const char* field) {
+  // The lower bound catches a time in seconds. The upper one is the year 3000.
+  constexpr WallMillis earliest = 1'000'000'000'000, latest = 32'503'680'000'000;
+  const Json* const value = fields.find(field);
+  if (value == nullptr) return std::nullopt;
+  const auto time = parse_query_time(value->is_string() ? value->get<Bytes>() : dump(*value));
+  fields.require(time && *time >= earliest && *time <= latest,
+                 Bytes{field} + " must be Unix milliseconds or a time such as 2026-08-01T12:00Z");
+  return time;
+}
+
+// Other changes, such as those of state and tags, respond with data of all times.
+void read_time_limit(JsonFields& fields, ApiToken& token) {
+  const auto from = read_token_time(fields, "from"), to = read_token_time(fields, "to");
+  if (!from && !to) return;
+  fields.require(from.has_value(), "to needs from");
+  token.times = GrantedTimes{from.value_or(0), to.value_or(GrantedTimes::no_end)};
+  fields.require(token.times->from <= token.times->to, "from must not be after to");
+  fields.require(token.role == Role::viewer || !token.commands.empty(),
+                 "from needs the role viewer, or the role commander with commands");
+}
+
 }  // namespace
 
 Result<ApiToken> parse_token_request(BytesView body, WallMillis now) {
-  JsonFields fields{body, "name role devices expires_s aws commands groups",
+  JsonFields fields{body, "name role devices expires_s aws commands groups from to",
                     R"({"name":"backend","role":"viewer"})"};
   ApiToken token;
   token.name = fields.text("name").value_or("");
@@ -73,6 +96,7 @@ Result<ApiToken> parse_token_request(BytesView body, WallMillis now) {
     token.devices = std::move(*devices);
   }
   read_command_limit(fields, token);
+  read_time_limit(fields, token);
   if (fields.flag("aws").value_or(false))
     token.aws_secret = encode_base64(random_bytes(aws_secret_bytes));
   token.created_at = now;
@@ -83,10 +107,17 @@ Result<ApiToken> parse_token_request(BytesView body, WallMillis now) {
   return token;
 }
 
+Bytes ApiToken::id() const { return encode_hex(sha256(digest).substr(8, 8)); }
+
 Bytes ApiToken::aws_key_id() const { return "NARU" + encode_hex(sha256(digest).substr(0, 8)); }
 
 Bytes new_token_secret() {
   return Bytes{token_prefix} + encode_base64url(random_bytes(token_random_bytes));
+}
+
+void add_granted_times(Json& json, const GrantedTimes& times) {
+  json["from"] = times.from;
+  if (times.to != GrantedTimes::no_end) json["to"] = times.to;
 }
 
 Json token_json(const ApiToken& token) {
@@ -98,12 +129,15 @@ Json token_json(const ApiToken& token) {
   if (!token.aws_secret.empty()) json["aws_access_key_id"] = token.aws_key_id();
   if (!token.commands.empty()) json["commands"] = token.commands;
   if (!token.groups.empty()) json["groups"] = token.groups;
+  if (token.times) add_granted_times(json, *token.times);
+  json["id"] = token.id();
   return json;
 }
 
 Bytes encode_token_record(const ApiToken& token) {
   Json record = token_json(token);
   record.erase("name");
+  record.erase("id");
   record.erase("aws_access_key_id");
   if (!token.aws_secret.empty()) record["aws_secret"] = token.aws_secret;
   record["sha256"] = encode_base64(token.digest);
@@ -114,7 +148,7 @@ Bytes encode_token_record(const ApiToken& token) {
 std::optional<ApiToken> decode_token_record(BytesView name, BytesView value) {
   constexpr WallMillis latest = ~WallMillis{0};
   JsonFields fields{
-      value, "role devices created_at expires_at sha256 aws_secret commands groups", {}};
+      value, "role devices created_at expires_at sha256 aws_secret commands groups from to", {}};
   ApiToken token{Bytes{name},
                  parse_role(fields.text("role").value_or("")).value_or(Role::none),
                  fields.text("devices").value_or(""),
@@ -123,6 +157,7 @@ std::optional<ApiToken> decode_token_record(BytesView name, BytesView value) {
                  decode_base64(fields.text("sha256").value_or("")).value_or(""),
                  fields.text("aws_secret").value_or("")};
   read_command_limit(fields, token);
+  read_time_limit(fields, token);
   const bool is_whole = token.role != Role::none && token.digest.size() == sha256_bytes;
   return is_whole && !fields.error() ? std::optional{std::move(token)} : std::nullopt;
 }

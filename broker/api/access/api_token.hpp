@@ -10,8 +10,9 @@
 // A token can also have an AWS access key. Verifying a signature needs that key's secret, so the
 // record then has it in "aws_secret".
 //
-// Only a token that is limited to command names has "commands". An earlier release rejects a record
-// with an unknown field, so it never takes such a token for an unlimited one.
+// Only a token that is limited to command names has "commands", and only one that is limited to a
+// range of time has "from". An earlier release rejects a record with an unknown field, so it never
+// takes such a token for an unlimited one.
 //
 // No IO. Any thread.
 #pragma once
@@ -20,6 +21,7 @@
 
 #include "broker/auth/role.hpp"
 #include "broker/device/device_pattern.hpp"
+#include "broker/http/http_message.hpp"
 #include "broker/http/json_text.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/base/result.hpp"
@@ -39,7 +41,10 @@ struct ApiToken {
   Bytes aws_secret{};             // Empty unless the token has an AWS access key.
   std::vector<Bytes> commands{};  // The names that it may send; empty if it is not limited to any.
   std::vector<Bytes> groups{};    // The groups that these commands may have.
+  std::optional<GrantedTimes> times{};
 
+  // Returns 16 hexadecimal digits, which differ for tokens of the same name. They are no secret.
+  Bytes id() const;
   Bytes aws_key_id() const;
 };
 
@@ -52,5 +57,6 @@ Bytes encode_token_record(const ApiToken& token);
 std::optional<ApiToken> decode_token_record(BytesView name, BytesView value);
 // Returns the public fields.
 Json token_json(const ApiToken& token);
+void add_granted_times(Json& json, const GrantedTimes& times);
 
 }  // namespace naru::broker

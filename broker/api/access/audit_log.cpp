@@ -6,6 +6,7 @@
 #include <boost/asio/this_coro.hpp>
 #include <nlohmann/json.hpp>
 
+#include "broker/api/query/audit_message.hpp"
 #include "broker/api/query/control.hpp"
 #include "broker/http/no_throw.hpp"
 #include "broker/session/publish/publisher.hpp"
@@ -34,7 +35,7 @@ awaitable<bool> append_audit_record(Control* control, Bytes stream, Bytes caller
         view.origin = core.publisher().next_origin();
         view.stamp.received_at = now;
         view.qos = 1;
-        view.topic = "$events/audit";
+        view.topic = audit_topic;
         view.payload = record;
         std::vector<hop::StreamAppend> appends(1);
         appends[0].lane = cluster::lane_of(caller);

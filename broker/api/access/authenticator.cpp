@@ -150,7 +150,11 @@ Result<Principal> Authenticator::principal_of(const ApiToken& token, WallMillis 
                    .devices = token.devices,
                    .is_stale = mirror_.is_stale(),
                    .commands = token.commands,
-                   .groups = token.groups};
+                   .groups = token.groups,
+                   .token_id = token.id(),
+                   .expires_at = token.expires_at,
+                   .records_version = mirror_.version(),
+                   .times = token.times};
 }
 
 Result<Principal> Authenticator::check_jwt(BytesView token, WallMillis now, bool may_verify) {

@@ -21,6 +21,11 @@ struct Principal {
   bool is_stale = false;        // Set if this node may have missed the token's revocation.
   bool has_no_devices = false;  // Set if a JWT lacks the claim of jwt_devices_claim.
   std::vector<Bytes> commands{}, groups{};  // As in ApiToken.
+  // As in HttpGrant.
+  Bytes token_id{};
+  WallMillis expires_at = 0;
+  std::uint64_t records_version = 0;
+  std::optional<GrantedTimes> times{};
 };
 
 class Authenticator {

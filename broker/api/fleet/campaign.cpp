@@ -118,8 +118,9 @@ Result<CampaignRequest> parse_campaign(BytesView body) {
                     R"({"command":{"name":"lock"},"match":"car-*"})"};
   CampaignRequest request;
   if (auto id = fields.text("id")) {
-    fields.require(id->size() <= campaign_id_bytes && check_command_id(*id),
-                   "id must be 1 to 128 bytes of UTF-8 without '/', '+' and '#'");
+    fields.require(
+        id->size() <= campaign_id_bytes && check_command_id(*id),
+        "id must be 1 to 128 bytes of UTF-8 without '/', '+' and '#', and not '.' or '..'");
     request.id = std::move(*id);
   }
   read_campaign_command(fields, request.plan);
@@ -178,6 +179,7 @@ Json campaign_json(const Campaign& campaign, WallMillis now) {
             {"start_at", std::max(plan.start_at, campaign.created_at)},
             {"ended_at", number(campaign.ended_at)},
             {"devices", campaign.devices}};
+  add_sender(json, campaign.sender);
   if (plan.abort_percent != 0) {
     json["abort"] = {{"failed_percent", plan.abort_percent},
                      {"min_results", plan.abort_min_results}};

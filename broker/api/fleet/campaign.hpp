@@ -26,9 +26,13 @@ Result<CampaignRequest> parse_campaign(BytesView body);
 struct Campaign : CampaignRow {
   Bytes id;
   std::uint64_t version = 0;  // Of its record. Neither this nor the id is in the value.
+  CommandSender sender{};     // Stored in a record of its own.
+  // Set by peek_campaigns() if the sender is a limited token that is revoked or has expired.
+  bool has_sender_ended = false;
 
   Bytes command_id() const { return "campaign-" + id; }
   bool is_stopped() const { return stage == Stage::cancelled || stage == Stage::aborted; }
+  bool can_be_cancelled() const { return stage == Stage::running || stage == Stage::held; }
   // Takes new counts from the ledger. Results that the ledger has erased meanwhile stay counted.
   void use_counts(std::vector<std::uint64_t> counted);
   bool has_open_commands() const;

@@ -66,6 +66,12 @@ awaitable<Duration> CampaignRunner::do_round() {
   std::uint64_t ended_devices = 0;
   for (Campaign& campaign : stored->campaigns) {
     if (is_stopped_) break;
+    if (campaign.has_sender_ended && campaign.can_be_cancelled()) {
+      campaign.stage = Stage::cancelled;
+      auto writing = write_campaign(&control_, &campaign);
+      const bool is_written = co_await std::move(writing);
+      if (!is_written) continue;
+    }
     if (campaign.stage == Stage::held) continue;
     if (campaign.ended_at == 0 && campaign.stage != Stage::preparing) {
       auto advancing = advance(std::move(campaign));
@@ -168,7 +174,8 @@ awaitable<std::size_t> CampaignRunner::apply(CommandBatch::Action action, const 
   auto reading = read_campaign_devices(&control_, campaign->id, first, count);
   std::optional<std::vector<Bytes>> devices = co_await std::move(reading);
   if (!devices || is_stopped_) co_return 0;
-  CommandBatch batch{action, campaign->command_id(), campaign->plan.command, std::move(*devices)};
+  CommandBatch batch{action, campaign->command_id(), campaign->plan.command, std::move(*devices),
+                     campaign->sender};
   auto applying = apply_batch(&control_, std::move(batch));
   const std::optional<CommandOutcomes> outcomes = co_await std::move(applying);
   const auto is_done = [action](const std::optional<CommandOutcome>& each) {

@@ -5,6 +5,7 @@
 
 #include "broker/api/query/ask.hpp"
 #include "broker/api/records/record_calls.hpp"
+#include "broker/session/leader/lane_commands.hpp"
 #include "broker/session/shard_core.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -12,6 +13,7 @@ namespace naru::broker {
 namespace {
 
 constexpr const char* chunk_kind = "@campaign_devices";
+constexpr const char* sender_kind = "@campaign_sender";
 
 struct DeviceChunk {
   std::vector<Bytes> ids;
@@ -32,6 +34,26 @@ std::optional<Campaign> decode_campaign(const RecordSet::Entry& entry) {
   const bool is_valid = entry.version == 0 || storage::decode_row(entry.value, campaign);
   if (!is_valid || campaign.counts.size() != command_state_count) return std::nullopt;
   return campaign;
+}
+
+// An unreadable sender counts as a revoked token.
+CommandSender decode_campaign_sender(const RecordSet::Entry& entry) {
+  CommandSender sender;
+  return entry.version == 0 || storage::decode_row(entry.value, sender)
+             ? sender
+             : CommandSender{.is_limited = true};
+}
+
+void add_campaign_senders(ShardCore& core, std::vector<Campaign>& campaigns) {
+  using Right = CommandSenders::Right;
+  const auto entries = core.lanes().records().peek(sender_kind).value_or(RecordEntries{});
+  for (const RecordSet::Entry& entry : entries) {
+    const auto campaign = std::ranges::find(campaigns, entry.name, &Campaign::id);
+    if (campaign == campaigns.end()) continue;
+    campaign->sender = decode_campaign_sender(entry);
+    const Right right = core.lanes().commands().senders().right_of(campaign->sender);
+    campaign->has_sender_ended = right == Right::revoked || right == Right::expired;
+  }
 }
 
 // Returns the new version, which is 0 if there was nothing to delete.
@@ -57,6 +79,7 @@ awaitable<std::optional<StoredCampaigns>> peek_campaigns(Control* control) {
     for (const RecordSet::Entry& entry : *entries) {
       if (auto campaign = decode_campaign(entry)) stored->campaigns.push_back(std::move(*campaign));
     }
+    add_campaign_senders(core, stored->campaigns);
     std::ranges::stable_sort(stored->campaigns, std::greater{}, &Campaign::created_at);
     return stored;
   };
@@ -66,7 +89,13 @@ awaitable<std::optional<StoredCampaigns>> peek_campaigns(Control* control) {
 awaitable<std::optional<Campaign>> read_campaign(Control* control, Bytes id) {
   auto reading = read_record(control, campaign_kind, std::move(id));
   const std::optional<RecordSet::Entry> entry = co_await std::move(reading);
-  co_return entry ? decode_campaign(*entry) : std::nullopt;
+  std::optional<Campaign> campaign = entry ? decode_campaign(*entry) : std::nullopt;
+  if (!campaign || campaign->version == 0) co_return campaign;
+  auto reading_sender = read_record(control, sender_kind, campaign->id);
+  const std::optional<RecordSet::Entry> sender = co_await std::move(reading_sender);
+  if (!sender) co_return std::nullopt;
+  campaign->sender = decode_campaign_sender(*sender);
+  co_return campaign;
 }
 
 awaitable<bool> write_campaign(Control* control, Campaign* campaign) {
@@ -78,6 +107,15 @@ awaitable<bool> write_campaign(Control* control, Campaign* campaign) {
   co_return version.has_value();
 }
 
+awaitable<bool> write_campaign_sender(Control* control, const Campaign* campaign) {
+  if (campaign->sender.name.empty()) co_return true;
+  RecordSet::Change change{sender_kind, campaign->id, storage::encode_row(campaign->sender),
+                           std::nullopt};
+  auto changing = change_campaign_record(control, std::move(change));
+  const std::optional<std::uint64_t> version = co_await std::move(changing);
+  co_return version.has_value();
+}
+
 awaitable<bool> erase_campaign(Control* control, Campaign campaign) {
   for (std::uint64_t place = 0; place < campaign.devices; place += campaign_chunk_devices) {
     RecordSet::Change chunk{chunk_kind, chunk_name(campaign.id, place), std::nullopt, std::nullopt};
@@ -85,6 +123,10 @@ awaitable<bool> erase_campaign(Control* control, Campaign campaign) {
     const std::optional<std::uint64_t> version = co_await std::move(erasing);
     if (!version) co_return false;
   }
+  RecordSet::Change sender{sender_kind, campaign.id, std::nullopt, std::nullopt};
+  auto erasing_sender = change_campaign_record(control, std::move(sender));
+  const std::optional<std::uint64_t> erased = co_await std::move(erasing_sender);
+  if (!erased) co_return false;
   RecordSet::Change record{campaign_kind, campaign.id, std::nullopt, campaign.version};
   auto erasing = change_campaign_record(control, std::move(record));
   const std::optional<std::uint64_t> version = co_await std::move(erasing);

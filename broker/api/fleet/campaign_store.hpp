@@ -1,7 +1,7 @@
 // broker/api/fleet/campaign_store.hpp
 //
-// Keeps campaigns in the record set: one record for each, and its list of devices in chunks. Their
-// kinds begin with '@', so the public routes reject them and no node mirrors them.
+// Keeps campaigns in the record set: a record for each, one for its sender, and its list of devices
+// in chunks. Their kinds begin with '@', so the public routes reject them and no node mirrors them.
 //
 // Coroutines on shard 0 of the node that leads the record set. Each returns nothing, or false, if
 // it could not commit or does not lead.
@@ -23,6 +23,8 @@ awaitable<std::optional<StoredCampaigns>> peek_campaigns(Control* control);
 awaitable<std::optional<Campaign>> read_campaign(Control* control, Bytes id);
 // Writes the record if it still has the campaign's version, and updates that.
 awaitable<bool> write_campaign(Control* control, Campaign* campaign);
+// Call while the campaign is being prepared.
+awaitable<bool> write_campaign_sender(Control* control, const Campaign* campaign);
 awaitable<bool> erase_campaign(Control* control, Campaign campaign);
 
 awaitable<bool> write_campaign_devices(Control* control, Bytes id, std::vector<Bytes> devices);

@@ -6,6 +6,7 @@
 #include "broker/api/access/api_token.hpp"
 #include "broker/api/fleet/device_filter.hpp"
 #include "broker/api/fleet/fleet_calls.hpp"
+#include "broker/api/fleet/sender_calls.hpp"
 #include "broker/api/fleet/tag_calls.hpp"
 #include "broker/api/fleet/unknown_names.hpp"
 #include "broker/api/query/ask.hpp"
@@ -13,6 +14,8 @@
 #include "broker/session/fleet/lane_fleet.hpp"
 #include "broker/session/front/connection_values.hpp"
 #include "broker/session/front/front.hpp"
+#include "storage/base/base64.hpp"
+#include "storage/tables/schema.hpp"
 
 namespace naru::broker {
 namespace {
@@ -21,28 +24,6 @@ constexpr std::size_t outcome_result_bytes = 1'024;
 
 bool is_led_by(const ShardCore& core, LaneId lane) {
   return core.settings().leader_of(lane) == core.settings().place();
-}
-
-// Calls visit(core, lane, answer) for each lane, on its shard. The shards run one after another.
-using LaneVisitor = std::function<void(ShardCore&, LaneState&, Json&)>;
-awaitable<std::optional<Json>> visit_lanes(Control* control, std::vector<LaneId> lanes, Json start,
-                                           LaneVisitor visit) {
-  const auto answer = std::make_shared<Json>(std::move(start));
-  Question<std::size_t> question = [lanes, answer, visit](ShardCore& core) {
-    std::size_t visited = 0;
-    for (const LaneId lane : lanes) {
-      if (lane >= cluster::lane_count || !is_led_by(core, lane)) continue;
-      visit(core, core.lanes().lane(lane), *answer);
-      ++visited;
-    }
-    return visited;
-  };
-  auto asking = ask_all<std::size_t>(control, std::move(question));
-  const std::vector<std::size_t> counts = co_await std::move(asking);
-  std::size_t visited = 0;
-  for (const std::size_t each : counts) visited += each;
-  if (visited != lanes.size()) co_return std::nullopt;
-  co_return std::optional<Json>{std::in_place, std::move(*answer)};
 }
 
 LaneVisitor selector(Bytes pattern, const Bytes& condition_text) {
@@ -137,7 +118,10 @@ void add_unknown_places(const ShardBatch& batch, ShardCore& core, Json& places) 
 awaitable<std::optional<Json>> answer_batch(Control* control, Json call) {
   ShardBatch common{static_cast<CommandBatch::Action>(call.at("action").get<unsigned>()), {}, {}};
   if (common.action == CommandBatch::Action::send) {
-    common.command = new_command(parse_command(call.at("request").get<Bytes>()).value(),
+    CommandSender sender;
+    const Bytes stored = decode_base64(call.value("sender", "")).value_or("");
+    if (call.contains("sender") && !storage::decode_row(stored, sender)) co_return std::nullopt;
+    common.command = new_command(parse_command(call.at("request").get<Bytes>()).value(), sender,
                                  control->wall(), control->store_now());
   }
   common.command.id = call.at("id").get<Bytes>();
@@ -202,11 +186,32 @@ awaitable<std::optional<Json>> answer_denial(Control* control, Bytes client_id, 
 
 }  // namespace
 
+awaitable<std::optional<Json>> visit_lanes(Control* control, std::vector<LaneId> lanes, Json start,
+                                           LaneVisitor visit) {
+  const auto answer = std::make_shared<Json>(std::move(start));
+  Question<std::size_t> question = [lanes, answer, visit](ShardCore& core) {
+    std::size_t visited = 0;
+    for (const LaneId lane : lanes) {
+      if (lane >= cluster::lane_count || !is_led_by(core, lane)) continue;
+      visit(core, core.lanes().lane(lane), *answer);
+      ++visited;
+    }
+    return visited;
+  };
+  auto asking = ask_all<std::size_t>(control, std::move(question));
+  const std::vector<std::size_t> counts = co_await std::move(asking);
+  std::size_t visited = 0;
+  for (const std::size_t each : counts) visited += each;
+  if (visited != lanes.size()) co_return std::nullopt;
+  co_return std::optional<Json>{std::in_place, std::move(*answer)};
+}
+
 awaitable<std::optional<Json>> answer_fleet_call(Control* control, Json call) {
   const auto text = [&](const char* name) { return call.at(name).get<Bytes>(); };
   const Bytes op = text("op");
   if (op == "batch") return answer_batch(control, std::move(call));
   if (op == "tags") return answer_tags_call(control, std::move(call));
+  if (op == "sender") return answer_sender_call(control, std::move(call));
   if (op == "denial") return answer_denial(control, text("client_id"), text("topic"));
   auto lanes = call.at("lanes").get<std::vector<LaneId>>();
   if (op == "select" && call.contains("find_names")) {

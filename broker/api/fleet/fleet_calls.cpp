@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include <nlohmann/json.hpp>
 
@@ -10,6 +11,8 @@
 #include "broker/api/query/all_nodes.hpp"
 #include "broker/api/query/control.hpp"
 #include "cluster/lanes/lane_id.hpp"
+#include "storage/base/base64.hpp"
+#include "storage/tables/schema.hpp"
 
 namespace naru::broker {
 namespace {
@@ -80,6 +83,21 @@ awaitable<std::optional<Json>> call_leader(Control* control, std::size_t lane, J
   }
 }
 
+awaitable<std::vector<std::optional<Json>>> call_all_leaders(Control* control, Json call) {
+  std::vector<std::optional<Json>> answers;
+  std::set<std::uint16_t> silent;  // Each further call could take its full time.
+  const std::vector<LaneGroup> groups = group_lanes(*control);
+  for (const LaneGroup& group : groups) {
+    if (silent.contains(group.node)) continue;
+    call["lanes"] = group.lanes;
+    auto calling = call_node(control, group.node, call);
+    std::optional<Json> answer = co_await std::move(calling);
+    if (!answer) silent.insert(group.node);
+    answers.push_back(std::move(answer));
+  }
+  co_return answers;
+}
+
 awaitable<std::optional<std::vector<Bytes>>> select_devices(Control* control, Bytes pattern,
                                                             Bytes condition, std::size_t limit) {
   const Json call{{"op", "select"}, {"pattern", pattern}, {"condition", condition}};
@@ -120,6 +138,7 @@ awaitable<std::optional<CommandOutcomes>> apply_batch(Control* control, CommandB
             {"action", static_cast<unsigned>(batch.action)},
             {"id", batch.id},
             {"request", batch.request}};
+  if (!batch.sender.name.empty()) call["sender"] = encode_base64(storage::encode_row(batch.sender));
   CommandOutcomes outcomes(batch.devices.size());
   for (const auto& part : places) {
     Json& devices = call["devices"] = Json::array();

@@ -8,6 +8,7 @@
 #pragma once
 
 #include "broker/command/campaign_row.hpp"
+#include "broker/command/command_sender.hpp"
 #include "broker/command/ledger.hpp"
 #include "broker/http/reply.hpp"
 
@@ -17,6 +18,8 @@ inline constexpr std::size_t selected_id_bytes = 256;
 
 // Sends a request of fleet_answers.hpp to the leader of one lane.
 awaitable<std::optional<Json>> call_leader(Control* control, std::size_t lane, Json call);
+// Sends it for all lanes, a few at a time. An answer is empty if its node did not give it.
+awaitable<std::vector<std::optional<Json>>> call_all_leaders(Control* control, Json call);
 
 // Returns the sorted ids that match the pattern, and whose state satisfies `condition` unless that
 // is empty. Ids that cannot take commands are left out. It stops after more than `limit` ids.
@@ -37,6 +40,7 @@ struct CommandBatch {
   Bytes id;
   Bytes request;  // To send: the JSON of a command, whose id is ignored.
   std::vector<Bytes> devices;
+  CommandSender sender{};  // To send.
 };
 struct CommandOutcome {
   CommandState state = CommandState::queued;

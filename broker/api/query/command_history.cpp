@@ -6,6 +6,7 @@
 #include <tuple>
 
 #include "broker/http/reply.hpp"
+#include "broker/session/leader/command_senders.hpp"
 #include "broker/session/leader/lane_guards.hpp"
 #include "storage/base/base64.hpp"
 
@@ -83,7 +84,7 @@ HistoryPage history_page(LaneState& lane, BytesView device, const HistoryQuery& 
                      row->payload.size() + row->result.size() +
                      (guard ? guard->condition.size() : 0) +
                      row->steps.size() * sizeof(storage::CommandStep));
-    page.commands.push_back({*row, std::move(guard)});
+    page.commands.push_back({*row, std::move(guard), CommandSenders::find(lane, *row)});
   }
   return page;
 }

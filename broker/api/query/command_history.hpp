@@ -7,6 +7,7 @@
 #pragma once
 
 #include "broker/api/query/page_budget.hpp"
+#include "broker/command/command_sender.hpp"
 #include "broker/command/ledger.hpp"
 #include "broker/device/state_condition.hpp"
 #include "broker/http/target.hpp"
@@ -28,6 +29,7 @@ struct HistoryQuery {
 
 struct ListedCommand : CommandRow {
   std::optional<CommandGuard> guard;
+  CommandSender sender;
 };
 
 struct HistoryPage {

@@ -27,14 +27,19 @@ constexpr std::array<std::string_view, 6> command_members = {"name", "payload", 
 Error invalid(Bytes text) { return {Errc::invalid, std::move(text)}; }
 
 Result<CommandGuard> parse_guard(const Json& guard) {
-  JsonFields fields{dump(guard), "condition max_age_s wait",
+  JsonFields fields{dump(guard), "condition max_age_s wait for_s",
                     R"({"condition":"speed = 0","max_age_s":10})"};
   const CommandGuard parsed{fields.text("condition").value_or(""),
                             fields.number("max_age_s", 1, command_expiry_s_max).value_or(0),
-                            fields.flag("wait").value_or(false)};
+                            fields.flag("wait").value_or(false),
+                            fields.number("for_s", 1, 86'400).value_or(0)};
   fields.require(!parsed.waits || parsed.max_age_s != 0, "wait needs max_age_s");
   const auto condition = StateCondition::parse(parsed.condition);
   fields.require(condition.has_value(), condition ? "" : "condition: " + condition.error().text);
+  fields.require(parsed.for_s == 0 || parsed.waits, "for_s needs wait");
+  fields.require(parsed.for_s == 0 || !condition || !condition->fields().paths().empty() ||
+                     condition->fields().reads_position(),
+                 "for_s needs a condition that reads a reported value or the position");
   if (const auto& error = fields.error()) return invalid("guard: " + error->text);
   return parsed;
 }
@@ -52,8 +57,10 @@ Bytes new_command_id() {
   return id;
 }
 
-NewCommand new_command(const CommandRequest& request, WallMillis wall, StoreMillis now) {
-  const std::uint64_t lifetime = request.expires_s * 1000;
+NewCommand new_command(const CommandRequest& request, const CommandSender& sender, WallMillis wall,
+                       StoreMillis now) {
+  std::uint64_t lifetime = request.expires_s * 1000;
+  if (sender.ends_at != 0) lifetime = std::min(lifetime, std::max(sender.ends_at, wall) - wall);
   return {{},
           request.id,
           request.name,
@@ -61,11 +68,15 @@ NewCommand new_command(const CommandRequest& request, WallMillis wall, StoreMill
           request.group,
           wall + lifetime,
           now + lifetime,
-          request.guard};
+          request.guard,
+          sender};
 }
 
 Result<void> check_format(const CommandRequest& request, FormatVersion version) {
   if (!request.guard) return {};
+  if (request.guard->for_s != 0) {
+    if (auto fits = require_feature(version, Feature::guard_duration); !fits) return fits;
+  }
   const auto condition = StateCondition::parse(request.guard->condition);
   if (condition && (condition->fields().reads_position() || condition->fields().reads_tags())) {
     if (auto fits = require_feature(version, Feature::zone_and_tag_guards); !fits) return fits;
@@ -82,6 +93,9 @@ Result<void> check_device(BytesView device) {
 }
 
 Result<void> check_command_id(BytesView id) {
+  // HTTP clients remove these two segments from a path.
+  if (id == "." || id == "..")
+    return invalid("id must not be '.' or '..', which no URL can address");
   if (fits_one_level(id, command_id_max)) return {};
   return invalid("id must be 1 to " + std::to_string(command_id_max) +
                  " bytes of UTF-8 without '/', '+' and '#', or be omitted");
@@ -136,7 +150,12 @@ Result<CommandRequest> parse_command(BytesView body) {
   return command;
 }
 
-Json command_json(const storage::CommandRow& row) {
+void add_sender(Json& json, const CommandSender& sender) {
+  if (!sender.name.empty()) json["sender"] = sender.name;
+  if (!sender.token_id.empty()) json["token_id"] = sender.token_id;
+}
+
+Json command_json(const storage::CommandRow& row, const CommandSender& sender) {
   // Devices choose what their result is; what is no JSON for us is told as text.
   const auto value_of = [](const Bytes& text) {
     if (text.empty()) return Json(nullptr);
@@ -162,6 +181,7 @@ Json command_json(const storage::CommandRow& row) {
     state["at"] = step.at;
   }
   json["result"] = value_of(row.result);
+  add_sender(json, sender);
   return json;
 }
 

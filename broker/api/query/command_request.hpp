@@ -33,8 +33,10 @@ inline constexpr const char* commands_are_off =
     "commands are turned off; remove 'commands false' from the configuration and restart";
 
 Bytes new_command_id();
-// The caller sets the device, and the id if the request has none.
-NewCommand new_command(const CommandRequest& request, WallMillis wall, StoreMillis now);
+// The command expires with its sender at the latest. The caller sets the device, and the id if the
+// request has none.
+NewCommand new_command(const CommandRequest& request, const CommandSender& sender, WallMillis wall,
+                       StoreMillis now);
 
 // Fails if the command cannot be stored at this format version.
 Result<void> check_format(const CommandRequest& request, FormatVersion version);
@@ -43,6 +45,8 @@ Result<void> check_format(const CommandRequest& request, FormatVersion version);
 Result<void> check_device(BytesView device);
 Result<void> check_command_id(BytesView id);
 
-Json command_json(const storage::CommandRow& row);
+Json command_json(const storage::CommandRow& row, const CommandSender& sender = {});
+// Adds `sender` and `token_id`, where they are known.
+void add_sender(Json& json, const CommandSender& sender);
 
 }  // namespace naru::broker

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/query/ask.hpp"
+#include "broker/api/query/audit_message.hpp"
 #include "broker/api/query/stream_start.hpp"
 #include "broker/session/leader/lane_streams.hpp"
 #include "broker/session/shard_core.hpp"
@@ -112,6 +113,13 @@ std::optional<Error> failure_of(const std::vector<std::uint16_t>& silent, const 
   return std::nullopt;
 }
 
+// Also finds the copies of audit records, such as dead letters, which keep the message.
+bool is_audit_text(const Bytes& text) {
+  if (text.find(audit_topic) == Bytes::npos) return false;
+  const auto record = parse_json(text);
+  return !record || is_audit_message(record->value("client_id", ""), record->value("topic", ""));
+}
+
 awaitable<Page> ask_page(Control* control, const StreamWish* wish, const StreamState* state,
                          PageRequest request) {
   OtherNodes others;
@@ -135,7 +143,9 @@ awaitable<Page> ask_page(Control* control, const StreamWish* wish, const StreamS
       [request = std::move(request), state = *state,
        told = std::move(others.told)](const storage::KvStore& store) {
         Page own = read_page(store, request);
-        return told.empty() ? own : put_together(request, state, own, told);
+        Page page = told.empty() ? std::move(own) : put_together(request, state, own, told);
+        if (request.hides_audit) std::erase_if(page.records, is_audit_text);
+        return page;
       };
   auto reading = ask_store<Page>(control, std::move(question));
   Page page = co_await std::move(reading);

@@ -87,8 +87,13 @@ awaitable<std::optional<Json>> RecordMirror::fetch(std::uint64_t since) {
 
 awaitable<bool> RecordMirror::refresh() {
   if (is_stopped_) co_return false;
+  const StoreMillis asked_at = control_.store_now();
   auto copying = copy();
   const bool is_current = co_await std::move(copying);
+  if (is_current && !is_stopped_ && on_confirmed_) {
+    auto confirming = on_confirmed_(asked_at);
+    co_await std::move(confirming);
+  }
   const std::shared_ptr<const storage::Definitions> records = records_;
   if (!is_current || is_stopped_ || applied_ == records) co_return is_current;
   auto applying = control_.use_definitions(records);

@@ -31,6 +31,11 @@ class RecordMirror {
   RecordMirror(Control& control, BytesView bulk_kind, Observer observer)
       : control_(control), bulk_kind_(bulk_kind), observer_(std::move(observer)) {}
 
+  // Each successful refresh waits for `listener`. The copy then has every change that was made
+  // before `asked_at`.
+  using Confirmation = std::function<awaitable<void>(StoreMillis asked_at)>;
+  void on_confirmed(Confirmation listener) { on_confirmed_ = std::move(listener); }
+
   // Keeps the copy current until stop(). While it is empty and no token is needed, that takes only
   // one request in five seconds.
   awaitable<void> follow(bool needs_tokens);
@@ -44,6 +49,7 @@ class RecordMirror {
 
   // All but the bulk kind. Null before the first refresh. A change replaces the pointer.
   const std::shared_ptr<const storage::Definitions>& records() const { return records_; }
+  std::uint64_t version() const { return version_; }  // Of the record set, as it was copied.
   // Returns true if the copy has not been confirmed for 30 seconds.
   bool is_stale() const;
   // Waits while another caller holds the result, and returns null if that takes too long. A change
@@ -60,6 +66,7 @@ class RecordMirror {
   Control& control_;
   BytesView bulk_kind_;
   Observer observer_;
+  Confirmation on_confirmed_;
   Records all_;
   std::shared_ptr<const storage::Definitions> records_;
   std::uint64_t version_ = 0;  // Of the record set, when `all_` was complete.

@@ -15,7 +15,9 @@ constexpr auto access_bodies = std::to_array<BodySchema>({
     role!Role
     devices!str? The pattern of the devices that it is limited to
     commands:[str] The only command names that it may send
-    groups:[str] The command groups that it may then use)"},
+    groups:[str] The command groups that it may then use
+    from:int The start of the range of time that it is limited to
+    to:int The end of that range)"},
   {"AuditEvent", "The payload in the stream `audit`", R"(
     at!int The time of the request
     caller!str The caller
@@ -56,6 +58,8 @@ constexpr auto access_bodies = std::to_array<BodySchema>({
     devices:str Limit it to the devices that match this pattern
     commands:[str] The only command names that it may send
     groups:[str] The command groups that it may then use
+    from:any Limit it to data from this time on, in Unix milliseconds or ISO 8601
+    to:any Limit it to data up to this time
     expires_s:int Seconds until it expires
     aws:bool Also create an AWS access key)"},
   {"Token", "An API token, without its secret", R"(
@@ -65,6 +69,9 @@ constexpr auto access_bodies = std::to_array<BodySchema>({
     devices:str? The pattern of the devices that it is limited to
     commands:[str] The only command names that it may send
     groups:[str] The command groups that it may then use
+    from:int The start of the range of time that it is limited to
+    to:int The end of that range
+    id:str Distinguishes it from other tokens that have had its name
     created_at:int The time of its creation
     expires_at:int? The time at which it expires
     aws_access_key_id:str The id of its AWS access key)"},
@@ -75,6 +82,9 @@ constexpr auto access_bodies = std::to_array<BodySchema>({
     devices!str? The pattern of the devices that it is limited to
     commands:[str] The only command names that it may send
     groups:[str] The command groups that it may then use
+    from:int The start of the range of time that it is limited to
+    to:int The end of that range
+    id!str Distinguishes it from other tokens that have had its name
     created_at!int The time of its creation
     expires_at!int? The time at which it expires
     aws_access_key_id:str The id of its AWS access key
@@ -86,6 +96,9 @@ constexpr auto access_bodies = std::to_array<BodySchema>({
   {"TokenRevoked", "A token was revoked", R"(
     name!str Its name
     revoked!bool Always true
+    id:str The token's id, if it may have left commands or campaigns open
+    open_commands:int? Their number, or null if a node could not be asked
+    open_campaigns:int? The number of its campaigns that are still running or held
     missing:[int])"},
   {"CertificateRequest", "A certificate to issue or import", R"(
     csr:str A signing request in PEM. Without one, the broker creates the key.

@@ -144,7 +144,8 @@ constexpr auto device_bodies = std::to_array<BodySchema>({
   {"Guard", "A condition that must hold when a command is delivered", R"(
     condition!str An expression over the device's reported state
     max_age_s:int The greatest age of each value that the condition reads
-    wait:bool Keep the command queued until the condition holds. Needs `max_age_s`.)"},
+    wait:bool Keep the command queued until the condition holds. Needs `max_age_s`.
+    for_s:int For how long the device's reports must show that the condition has held. Needs `wait`.)"},
   {"CommandRequest", "A new command", R"(
     name!str The action, such as `unlock`
     payload:any Its arguments
@@ -167,11 +168,20 @@ constexpr auto device_bodies = std::to_array<BodySchema>({
     expires_at!int The time at which it expires
     states![CommandStep]
     result!any The device's result, or the broker's reason for a rejection
+    sender:str The caller that sent it, as in the audit stream, or source:NAME
+    token_id:str The id of the sender's token
     guard:Guard
     queued_reason:str What delays it, for people)"},
   {"Commands", "A device's commands, oldest first", R"(
     commands![Command]
     next:str)"},
+  {"SenderCommands", "A page of one sender's commands", R"(
+    commands![Command]
+    next:str)"},
+  {"SenderCancelled", "What was cancelled of one sender", R"(
+    commands!int The number of cancelled commands
+    campaigns!int The number of cancelled campaigns
+    left!int The number of commands in ChirpStack's queue, which cannot be cancelled)"},
   {"CommandEvent", "The payload in the stream `commands`", R"(
     device!str The device
     id!str The command's id
@@ -181,6 +191,7 @@ constexpr auto device_bodies = std::to_array<BodySchema>({
     at!int The time of the change
     version!int The command's version
     result!any The result so far
+    sender:str In the first event: the caller that sent it
     payload:any In the first event: the arguments
     expires_at:int In the first event: the time of expiry)"},
   {"HeldCommand", "A command or campaign that waits for an operator", R"(
@@ -222,6 +233,8 @@ constexpr auto device_bodies = std::to_array<BodySchema>({
     start_at!int The time of its start
     ended_at!int? The time of its end
     devices!int The number of its devices
+    sender:str The caller that created it, as in the audit stream
+    token_id:str The id of the sender's token
     totals!{int} The number of devices in each CampaignResultState
     unknown_devices:[str]? Listed ids that match no known device
     warnings:[str] The fields and tags in `where` or in the guard that no device has

@@ -9,6 +9,9 @@
 #include "broker/api/v1/command_limit.hpp"
 #include "broker/api/v1/format_check.hpp"
 #include "broker/api/v1/json_body.hpp"
+#include "broker/api/v1/own_ids.hpp"
+#include "broker/api/v1/request_caller.hpp"
+#include "broker/api/v1/time_limit.hpp"
 #include "broker/http/query_warning.hpp"
 
 namespace naru::broker {
@@ -44,6 +47,7 @@ Answer pass_on(Call call, std::uint16_t home) {
                               " owns this resource, but the request went to another node; try "
                               "again when the nodes agree on the lane leaders");
   }
+  attach_caller(call.request);
   auto passing = call.control->pass_on(home, std::move(call.request));
   std::optional<HttpResponse> response = co_await std::move(passing);
   if (response && response->status == 421 && call.control->replication())
@@ -94,6 +98,18 @@ HttpResponse refuse_route(const HttpRequest& request, Bytes allow) {
   return response;
 }
 
+// Applies the limits of the caller's token that depend on the request's content.
+awaitable<std::optional<HttpResponse>> apply_token_limits(Call* call, const RouteRow* row) {
+  if (auto refusal = narrow_to_granted_times(*row, call->request, call->control->wall()))
+    co_return refusal;
+  auto resolving = resolve_own_id(call, row);
+  std::optional<HttpResponse> refusal = co_await std::move(resolving);
+  if (refusal) co_return refusal;
+  auto limiting = refuse_unlisted_command(call, row);
+  refusal = co_await std::move(limiting);
+  co_return refusal;
+}
+
 Answer dispatch(Call call, AuditLog* audit) {
   RouteChoice choice = choose_route(call.request.method, call.request.path);
   if (choice.row == nullptr || (choice.row->role == Role::peer && !call.request.passed_on)) {
@@ -102,6 +118,7 @@ Answer dispatch(Call call, AuditLog* audit) {
   const RouteRow& row = *choice.row;
   std::optional<HttpResponse> malformed = check_json_body(row, call.request.body);
   if (auto refusal = refuse_ignored_scope(row, call.request)) co_return std::move(*refusal);
+  if (auto refusal = refuse_attached_caller(call.request)) co_return std::move(*refusal);
   // The node that the client asked makes the warning; a forwarded response carries none.
   Bytes warning = query_warning(call.request.target, row.parameters);
   // Parameters that are appended for other nodes must not become part of a fragment.
@@ -111,7 +128,7 @@ Answer dispatch(Call call, AuditLog* audit) {
     if (auto refusal = steps.before(call.request)) co_return std::move(*refusal);
   }
   if (!malformed) {
-    auto limiting = refuse_unlisted_command(&call, &row);
+    auto limiting = apply_token_limits(&call, &row);
     std::optional<HttpResponse> forbidden = co_await std::move(limiting);
     if (forbidden) co_return std::move(*forbidden);
   }
@@ -123,6 +140,7 @@ Answer dispatch(Call call, AuditLog* audit) {
   if (audit != nullptr)
     audited = audit->begin(call.request, row.operation.id, row.route != put_record);
   Call after = steps.after != nullptr ? call : Call{};
+  const HttpGrant grant = call.request.grant;
   HttpResponse response;
   if (malformed) {
     response = std::move(*malformed);  // Audited like a refusal by the route.
@@ -138,6 +156,7 @@ Answer dispatch(Call call, AuditLog* audit) {
     Answer following = steps.after(std::move(after), std::move(response));
     response = co_await std::move(following);
   }
+  response = filter_by_granted_times(row, grant, std::move(response));
   response.warning = std::move(warning);
   co_return response;
 }

@@ -5,6 +5,7 @@
 
 #include "broker/api/query/control.hpp"
 #include "broker/api/v1/command_limit.hpp"
+#include "broker/api/v1/time_limit.hpp"
 #include "storage/base/log.hpp"
 #include "storage/base/options.hpp"
 
@@ -91,7 +92,9 @@ std::optional<HttpResponse> ApiGuard::admit(HttpRequest& request, const RouteRow
   }
   request.caller = std::move(principal.name);
   request.grant = {Bytes{name_of(principal.role)}, std::move(principal.devices),
-                   std::move(principal.commands), std::move(principal.groups)};
+                   std::move(principal.commands),  std::move(principal.groups),
+                   std::move(principal.token_id),  principal.expires_at,
+                   principal.records_version,      principal.times};
   return std::nullopt;
 }
 
@@ -137,6 +140,12 @@ std::optional<HttpResponse> ApiGuard::authorize(const HttpRequest& request, cons
         request, 403,
         principal.name +
             " is limited to command names; it can only read, and send or cancel those commands");
+  }
+  if (principal.times && !is_open_to_time_tokens(row)) {
+    return deny(request, 403,
+                principal.name +
+                    " is limited to a range of time; it can only use a device's presence, state, "
+                    "history, track, events, trips and commands");
   }
   // The list of open alerts applies the pattern itself.
   const bool suits_any_pattern =

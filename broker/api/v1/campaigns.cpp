@@ -11,12 +11,15 @@
 #include "broker/api/query/command_request.hpp"
 #include "broker/api/query/control.hpp"
 #include "broker/api/v1/memory_check.hpp"
+#include "broker/api/v1/own_ids.hpp"
+#include "broker/api/v1/request_caller.hpp"
 #include "broker/api/v1/routes.hpp"
 
 namespace naru::broker {
 namespace {
 
 constexpr std::ptrdiff_t open_campaigns_max = 32;
+constexpr std::ptrdiff_t token_campaigns_max = 8;  // Open ones, of each limited token.
 constexpr std::size_t results_per_read = 500, reads_per_page = 20, preview_devices = 10;
 constexpr std::uint64_t campaign_wait_seconds = 10;
 
@@ -94,6 +97,21 @@ HttpResponse reply_to_dry_run(const Call& call, Campaign campaign,
   return reply_with_new(campaign, further, 200);
 }
 
+// The campaigns of a limited token count only against that token.
+std::optional<HttpResponse> refuse_further_campaign(const std::vector<Campaign>& stored,
+                                                    const Campaign& campaign) {
+  const CommandSender& sender = campaign.sender;
+  const auto is_counted = [&](const Campaign& each) {
+    return each.ended_at == 0 && each.id != campaign.id &&
+           (sender.is_limited ? each.sender.token_id == sender.token_id : !each.sender.is_limited);
+  };
+  const std::ptrdiff_t limit = sender.is_limited ? token_campaigns_max : open_campaigns_max;
+  if (std::ranges::count_if(stored, is_counted) < limit) return std::nullopt;
+  return refuse(409, std::to_string(limit) + " campaigns" +
+                         (sender.is_limited ? " of this token" : "") +
+                         " are open; wait for one to end, or cancel it");
+}
+
 // `campaign` is new, or was left in preparation by an earlier attempt of the same request.
 Answer store_campaign(Call call, Campaign campaign, std::vector<Bytes> devices, Json slips) {
   if (auto refusal = refuse_without_memory(*call.control, "a campaign"))
@@ -101,12 +119,8 @@ Answer store_campaign(Call call, Campaign campaign, std::vector<Bytes> devices, 
   auto peeking = peek_campaigns(call.control);
   const std::optional<StoredCampaigns> stored = co_await std::move(peeking);
   if (!stored) co_return not_committed();
-  const auto is_other_open = [&](const Campaign& each) {
-    return each.ended_at == 0 && each.id != campaign.id;
-  };
-  if (std::ranges::count_if(stored->campaigns, is_other_open) >= open_campaigns_max) {
-    co_return refuse(409, "32 campaigns are open; wait for one to end, or cancel it");
-  }
+  if (auto refusal = refuse_further_campaign(stored->campaigns, campaign))
+    co_return std::move(*refusal);
   if (campaign.plan.rate != 0 && devices.size() * 1000 / campaign.plan.rate > stored->retention) {
     co_return refuse(409,
                      "at this rate the first results would be older than command_retention before "
@@ -117,6 +131,10 @@ Answer store_campaign(Call call, Campaign campaign, std::vector<Bytes> devices, 
   auto preparing = write_campaign(call.control, &campaign);
   bool is_stored = co_await std::move(preparing);
   campaign.devices = devices.size();
+  if (is_stored) {
+    auto naming = write_campaign_sender(call.control, &campaign);
+    is_stored = co_await std::move(naming);
+  }
   if (is_stored) {
     auto listing = write_campaign_devices(call.control, campaign.id, std::move(devices));
     is_stored = co_await std::move(listing);
@@ -176,7 +194,9 @@ Answer post_campaign(Call call) {
   if (!call.control->takes_commands()) co_return refuse(409, commands_are_off);
   auto request = parse_campaign(call.request.body);
   if (!request) co_return refuse(request.error());
-  const Bytes id = request->id.empty() ? new_command_id() : request->id;
+  const CommandSender sender = sender_of(call.request, call.control->format().version);
+  // The longest id of a campaign leaves room for the suffix.
+  const Bytes id = request->id.empty() ? new_command_id() : own_id(sender, request->id).value();
   std::shared_ptr<void> lock = call.campaigns->try_lock(id);
   for (const Patience patience{call.request, campaign_wait_seconds}; !lock;) {
     if (patience.over()) co_return refuse(503, "the campaign is still being prepared; try again");
@@ -201,6 +221,7 @@ Answer post_campaign(Call call) {
   if (refusal) co_return std::move(*refusal);
   campaign->digest = digest;
   campaign->plan = request->plan;
+  campaign->sender = sender;
   auto checking = find_slips(call.control, &*request);
   Json slips = co_await std::move(checking);
   auto selecting = devices_of_request(&call, &*request);
@@ -260,7 +281,7 @@ Answer cancel_campaign(Call call) {
     if (campaign->version == 0) co_return no_such_campaign(campaign->id);
     const Json json = campaign_json(*campaign, call.control->wall());
     if (campaign->stage == Campaign::Stage::cancelled) co_return reply(json);
-    if (campaign->stage != Campaign::Stage::running && campaign->stage != Campaign::Stage::held) {
+    if (!campaign->can_be_cancelled()) {
       co_return refuse(409,
                        "the campaign cannot be cancelled, it is " + json.at("state").get<Bytes>());
     }

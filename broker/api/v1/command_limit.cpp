@@ -66,17 +66,23 @@ bool is_open_to_command_tokens(const RouteRow& row) {
          row.route == cancel_command || row.route == cancel_campaign;
 }
 
+Call lookup_call(const Call& call, std::vector<Bytes> path) {
+  Call lookup{call.control, {}};
+  lookup.request.method = "GET";
+  lookup.request.target = write_path(path);
+  lookup.request.path = std::move(path);
+  lookup.request.abandoned = call.request.abandoned;
+  lookup.request.grant.token_id = call.request.grant.token_id;
+  lookup.request.grant.times = call.request.grant.times;
+  return lookup;
+}
+
 awaitable<std::optional<HttpResponse>> refuse_unlisted_command(const Call* call,
                                                                const RouteRow* row) {
   const HttpRequest& request = call->request;
   if (request.grant.commands.empty() || row->role <= Role::viewer) co_return std::nullopt;
   if (request.method == "DELETE") {
-    Call lookup{call->control, {}};
-    lookup.request.method = "GET";
-    lookup.request.path = request.path;
-    lookup.request.target = write_path(request.path);
-    lookup.request.abandoned = request.abandoned;
-    Answer finding = call_api(std::move(lookup));
+    Answer finding = call_api(lookup_call(*call, request.path));
     HttpResponse found = co_await std::move(finding);
     co_return check_cancellation(request, std::move(found));
   }

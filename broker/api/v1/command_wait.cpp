@@ -43,7 +43,9 @@ std::optional<HttpResponse> use_idempotency_key(HttpRequest& request) {
   if (key.size() >= 2 && key.front() == '"' && key.back() == '"')
     key = key.substr(1, key.size() - 2);
   if (!check_command_id(key)) {
-    return refuse(400, "Idempotency-Key must be 1 to 256 bytes of UTF-8 without '/', '+' and '#'");
+    return refuse(400,
+                  "Idempotency-Key must be 1 to 256 bytes of UTF-8 without '/', '+' and '#', and "
+                  "not '.' or '..'");
   }
   auto body = parse_json(request.body);
   if (!body || !body->is_object()) return std::nullopt;  // The route rejects it.

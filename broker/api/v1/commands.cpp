@@ -6,8 +6,11 @@
 #include "broker/api/query/command_history.hpp"
 #include "broker/api/query/command_request.hpp"
 #include "broker/api/v1/list_pieces.hpp"
+#include "broker/api/v1/own_ids.hpp"
 #include "broker/api/v1/queued_reason.hpp"
+#include "broker/api/v1/request_caller.hpp"
 #include "broker/json/exact_json.hpp"
+#include "broker/session/leader/command_senders.hpp"
 #include "broker/session/leader/lane_guards.hpp"
 #include "broker/session/shard_core.hpp"
 #include "cluster/lanes/lane_id.hpp"
@@ -22,11 +25,12 @@ struct GuardedCommand : ListedCommand {
 using MaybeCommand = std::optional<GuardedCommand>;
 
 Json listed_command_json(const ListedCommand& command) {
-  Json json = command_json(command);
+  Json json = command_json(command, command.sender);
   if (command.guard) json["guard"]["condition"] = command.guard->condition;
   if (command.guard && command.guard->max_age_s != 0)
     json["guard"]["max_age_s"] = command.guard->max_age_s;
   if (command.guard && command.guard->waits) json["guard"]["wait"] = true;
+  if (command.guard && command.guard->for_s != 0) json["guard"]["for_s"] = command.guard->for_s;
   return json;
 }
 
@@ -44,7 +48,8 @@ Ledger& ledger_of(ShardCore& core, BytesView device) {
 MaybeCommand copy_command(ShardCore& core, BytesView device, BytesView id) {
   const CommandRow* const row = ledger_of(core, device).find(device, id);
   if (row == nullptr) return std::nullopt;
-  return GuardedCommand{{*row, LaneGuards::find(core.lanes().lane(cluster::lane_of(device)), *row)},
+  const LaneState& lane = core.lanes().lane(cluster::lane_of(device));
+  return GuardedCommand{{*row, LaneGuards::find(lane, *row), CommandSenders::find(lane, *row)},
                         find_queued_reason(core, *row)};
 }
 
@@ -134,9 +139,14 @@ Answer post_command(Call call) {
   if (const auto checked = check_device(device); !checked) co_return refuse(checked.error());
   const auto wanted = parse_command(call.request.body);
   if (!wanted) co_return refuse(wanted.error());
-  NewCommand command = new_command(*wanted, call.control->wall(), call.control->store_now());
+  const CommandSender sender = sender_of(call.request, call.control->format().version);
+  const Result<Bytes> id =
+      wanted->id.empty() ? Result<Bytes>{new_command_id()} : own_id(sender, wanted->id);
+  if (!id) co_return refuse(id.error());
+  NewCommand command =
+      new_command(*wanted, sender, call.control->wall(), call.control->store_now());
   command.device = device;
-  if (command.id.empty()) command.id = new_command_id();
+  command.id = *id;
   const auto outcome = std::make_shared<Submission>();
   auto submitting = submit(call.control, command, outcome);
   const bool committed = co_await std::move(submitting);

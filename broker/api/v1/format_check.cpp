@@ -45,6 +45,8 @@ std::optional<Feature> feature_of_request(const HttpRequest& request, const Rout
   if (row.route == erase_device) return Feature::erasure;
   if (row.route == put_definition) return feature_of_definition(request.path[1]);
   if (request.passed_on) return std::nullopt;
+  if (row.route == list_sender_commands || row.route == cancel_sender_commands)
+    return Feature::command_senders;
   if (reads_device_past(row)) return Feature::history;
   if (row.route == list_devices) {
     const auto filter = parse_device_filter(request.target);
@@ -52,6 +54,7 @@ std::optional<Feature> feature_of_request(const HttpRequest& request, const Rout
   }
   if (row.route == create_token) {
     const auto token = parse_token_request(request.body, 0);
+    if (token && token->times) return Feature::token_time_range;
     if (token && !token->commands.empty()) return Feature::command_tokens;
   }
   if (row.route == post_campaign && selects_by_tag_or_zone(request.body))
@@ -76,7 +79,8 @@ Result<void> check_request_format(const HttpRequest& request, const RouteRow& ro
 }  // namespace
 
 awaitable<std::optional<HttpResponse>> refuse_later_format(const Call* call, const RouteRow* row) {
-  if (row->method == "GET" && row->route != list_devices && !reads_device_past(*row))
+  if (row->method == "GET" && row->route != list_devices && row->route != list_sender_commands &&
+      !reads_device_past(*row))
     co_return std::nullopt;
   if (call->control->format().version == format_version_max) co_return std::nullopt;
   const Patience patience{call->request, format_rise_seconds};

@@ -75,6 +75,10 @@ Answer list_commands(Call call);
 Answer get_command(Call call);
 Answer cancel_command(Call call);
 
+// sent_commands.cpp
+Answer list_sender_commands(Call call);
+Answer cancel_sender_commands(Call call);
+
 // held_commands.cpp
 Answer list_held_commands(Call call);
 Answer release_held_commands(Call call);

@@ -6,9 +6,11 @@
 
 #include "broker/api/query/all_nodes.hpp"
 #include "broker/api/query/ask.hpp"
+#include "broker/api/query/audit_message.hpp"
 #include "broker/api/query/rule_totals.hpp"
 #include "broker/api/query/stream_reading.hpp"
 #include "broker/api/records/record_calls.hpp"
+#include "broker/api/v1/request_caller.hpp"
 #include "broker/api/v1/routes.hpp"
 #include "broker/session/publish/publisher.hpp"
 #include "broker/session/shard_core.hpp"
@@ -29,7 +31,8 @@ StreamCursor end_of(const StreamSpans& spans) {
   return cursor;
 }
 
-std::vector<DeadLetter> letters_of(const Page& page, const std::vector<SinkFacts>& sinks) {
+std::vector<DeadLetter> letters_of(const Page& page, const std::vector<SinkFacts>& sinks,
+                                   bool is_admin) {
   std::vector<DeadLetter> letters;
   for (const Bytes& text : page.records) {
     const auto record = parse_json(text);
@@ -41,7 +44,12 @@ std::vector<DeadLetter> letters_of(const Page& page, const std::vector<SinkFacts
     letter.is_sink_removed = sink && std::ranges::none_of(sinks, [&](const SinkFacts& each) {
                                return each.name == sink->sink && each.stream == sink->stream;
                              });
-    if (letter.message) letters.push_back(std::move(letter));
+    if (!letter.message) continue;
+    // Only an admin can append to the audit stream. For other callers the record stays a dead
+    // letter.
+    const storage::MessageView& message = letter.message->view();
+    if (!is_admin && is_audit_message(message.sender, message.topic)) letter.is_sink_removed = true;
+    letters.push_back(std::move(letter));
   }
   return letters;
 }
@@ -208,7 +216,8 @@ Answer redrive_letters(Call call) {
   auto reading = await_page(call.control, wish, std::move(state), request, std::move(patience));
   const Page page = co_await std::move(reading);
   if (page.failure) co_return refuse(*page.failure);
-  auto redriving = redrive(call.control, letters_of(page, call.control->facts().sinks));
+  auto redriving = redrive(call.control, letters_of(page, call.control->facts().sinks,
+                                                    caller_of(call.request).is_admin));
   const std::optional<Redriven> done = co_await std::move(redriving);
   if (!done) co_return not_committed();
   auto committing = commit_position(call.control, wish.name, Bytes{redriver},

@@ -14,6 +14,7 @@
 #include "broker/api/records/record_calls.hpp"
 #include "broker/api/v1/list_pieces.hpp"
 #include "broker/api/v1/memory_check.hpp"
+#include "broker/api/v1/request_caller.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/leader/lane_streams.hpp"
 #include "broker/session/shard_core.hpp"
@@ -173,6 +174,7 @@ Answer read_records(Call call) {
   const bool as_events = wants_events(call.request);
   PageRequest request;
   request.stream = wish.name;
+  request.hides_audit = !caller_of(call.request).is_admin;
   const Query query = std::move(call.request.query);
   const auto limit = number_parameter(query, "limit", {1, page_records_max, 100});
   if (!limit) co_return refuse(limit.error());

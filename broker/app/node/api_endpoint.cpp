@@ -42,8 +42,10 @@ Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenList
                                 const NodeGate& gate, const Shards& shards, Control& control) {
   first_ = shards.front().get();
   DeviceRegistry* const registry = gate.device_registry().get();
+  limited_tokens_ = std::make_unique<LimitedTokenFeed>(control);
   mirror_ = std::make_unique<RecordMirror>(control, identity_kind,
-                                           [registry, &shards](const auto& changes) {
+                                           [this, registry, &shards](const auto& changes) {
+                                             limited_tokens_->update(changes);
                                              if (registry == nullptr || !registry->update(changes))
                                                return;
                                              post_to_all(shards, [](ShardCore& core) {
@@ -51,6 +53,9 @@ Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenList
                                                core.front().handshake().on_registry_read();
                                              });
                                            });
+  mirror_->on_confirmed([this](StoreMillis asked_at) {
+    return limited_tokens_->publish(mirror_->version(), asked_at);
+  });
   audit_ = std::make_unique<AuditLog>(control, defined_builtin_stream(config, audit_events));
   boost::asio::io_context& io = first_->context();
   campaigns_ = std::make_unique<CampaignRunner>(io, control);

@@ -12,6 +12,7 @@
 #include <memory>
 
 #include "broker/api/access/audit_log.hpp"
+#include "broker/api/access/limited_token_feed.hpp"
 #include "broker/api/ca/provisioner.hpp"
 #include "broker/api/fleet/campaign_runner.hpp"
 #include "broker/api/metrics/metric_history.hpp"
@@ -47,6 +48,7 @@ class ApiEndpoint {
  private:
   const LocalConnect connect_;
   Shard* first_ = nullptr;
+  std::unique_ptr<LimitedTokenFeed> limited_tokens_;
   std::unique_ptr<RecordMirror> mirror_;
   std::unique_ptr<AuditLog> audit_;
   std::unique_ptr<CampaignRunner> campaigns_;

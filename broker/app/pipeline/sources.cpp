@@ -159,10 +159,11 @@ void Sources::publish(const SourceRunRef& run, const SourceRecord& record,
   });
 }
 
-void Sources::command(const SourceRecord& record, Told then) {
+void Sources::command(const std::string& source, const SourceRecord& record, Told then) {
   Bytes fault;
   HttpRequest request;
   request.method = "POST";
+  request.source = source;
   request.target = write_path({"v1", "devices", record.key, "commands"});
   request.body = body_of(record, wall(), fault);
   if (record.key.empty()) fault = "its key names no device";

@@ -40,7 +40,7 @@ class Sources final : public SourceHost {
   bool is_cut_off() const override { return is_cut_off_(); }
   void publish(const SourceRunRef& run, const SourceRecord& record, const SourcePublish& publish,
                Told then) override;
-  void command(const SourceRecord& record, Told then) override;
+  void command(const std::string& source, const SourceRecord& record, Told then) override;
   void bury(const std::string& source, const SourceRecord& record, BytesView why,
             Told then) override;
 

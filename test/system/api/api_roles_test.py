@@ -21,6 +21,7 @@ ROUTES_BY_ROLE = {
         GET /v1/campaigns/{id}/results
         GET /v1/clients
         GET /v1/clients/{client_id}
+        GET /v1/commands
         GET /v1/devices
         GET /v1/devices/{device}
         GET /v1/devices/{device}/commands
@@ -67,6 +68,7 @@ ROUTES_BY_ROLE = {
         GET /v1/open-alerts
     """,
     "commander": """
+        DELETE /v1/commands
         POST /v1/campaigns
         DELETE /v1/campaigns/{id}
         POST /v1/devices/{device}/commands

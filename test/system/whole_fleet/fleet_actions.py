@@ -11,7 +11,7 @@ from fleet_clients import PASSWORD, next_millisecond
 from fleet_driver import GUARD_AGE_SECONDS
 from fleet_model import ALERTS, DEPOT, Command, merge
 from fleet_site import PATIENCE_SECONDS, REPORT_SCHEMA
-from http_api import ROLES
+from http_api import ROLES, ApiClient
 from narud_server import wait_until
 
 ACTIONS = []  # One round, before it is shuffled.
@@ -419,6 +419,34 @@ def rotate_token(fleet):
         fleet.site.call("DELETE", f"/v1/tokens/{name}")
         del fleet.model.tokens[name]
     fleet.create_token(fleet.new_name("token"), fleet.choices.choice(ROLES))
+
+
+def send_and_revoke(fleet, **limits):
+    """Sends a command to an offline car with a new token, and revokes the token."""
+    car, name = fleet.pick("car"), fleet.new_name("token")
+    fleet.disconnect(fleet.clients[car.name].link)
+    fleet.create_token(name, "commander", **limits)
+    api = ApiClient(fleet.site.any_node(), fleet.secrets[name]["token"])
+
+    def send():
+        body = {"id": name, "name": "unlock", "expires_s": 86400}
+        response = api.post(f"/v1/devices/{car.name}/commands", body)
+        return response.status < 300 and response.json["id"]
+
+    car.commands[wait_until(send, PATIENCE_SECONDS, "a command")] = Command(None, "cancelled")
+    fleet.site.call("DELETE", f"/v1/tokens/{name}")
+    del fleet.model.tokens[name]
+    return name
+
+
+@action()
+def end_rental(fleet):
+    send_and_revoke(fleet, commands=["unlock"])
+
+
+@action()
+def cancel_commands_of_revoked_token(fleet):
+    fleet.site.call("DELETE", f"/v1/commands?sender=token:{send_and_revoke(fleet)}")
 
 
 @action(2)

@@ -56,12 +56,12 @@ class Fleet:
         del self.model.definitions[collection][name]
         self.change_record_set("DELETE", f"/v1/{collection}/{name}")
 
-    def create_token(self, name, role):
-        body = {"name": name, "role": role, "aws": True}
+    def create_token(self, name, role, **limits):
+        body = {"name": name, "role": role, "aws": True, **limits}
         status, answer, is_repeat = self.site.request("POST", "/v1/tokens", body)
         if is_repeat and status == 409:  # The secret was lost with the first response.
             self.site.call("DELETE", f"/v1/tokens/{name}")
-            self.create_token(name, role)
+            self.create_token(name, role, **limits)
             return
         assert status == 201, answer
         self.model.tokens[name], self.secrets[name] = role, answer

@@ -234,6 +234,17 @@ def commands(read, model):
 
 
 @reader
+def commands_by_sender(read, model):
+    by_sender = collections.defaultdict(set)
+    for name in model.devices:
+        for command in read.pages("commands", "devices/{}/commands", name):
+            by_sender[command["sender"]].add((name, command["id"], command["state"]))
+    for sender, expected in by_sender.items():
+        listed = read.get("commands?limit=1000&sender={}", sender)["commands"]
+        assert {(each["device"], each["id"], each["state"]) for each in listed} == expected
+
+
+@reader
 def queued_reasons(read, model):
     for device in model.devices.values():
         for command_id in device.queued():

@@ -15,6 +15,7 @@
 #include "tools/naru/cli/seconds_option.hpp"
 #include "tools/naru/cli/time_argument.hpp"
 #include "tools/naru/manage/campaign_command.hpp"
+#include "tools/naru/manage/sender_commands.hpp"
 
 namespace naru::tools {
 namespace {
@@ -31,7 +32,7 @@ struct SendOptions {
   std::string group;
   std::string timeout;
   std::string guard;
-  std::uint64_t guard_age_s = 0;
+  std::uint64_t guard_age_s = 0, guard_for_s = 0;
   bool guard_waits = false;
   bool wait = false;
   CampaignOptions campaign;
@@ -40,6 +41,8 @@ struct SendOptions {
 struct CommandOptions {
   std::string device;
   std::string id;
+  SenderOptions by;
+  bool is_open_only = false;
 };
 
 std::string commands_path(const std::string& device) {
@@ -130,6 +133,7 @@ Result<Json> command_body(const SendOptions& options, Millis expires) {
   if (!options.guard.empty()) body["guard"]["condition"] = options.guard;
   if (options.guard_age_s != 0) body["guard"]["max_age_s"] = options.guard_age_s;
   if (options.guard_waits) body["guard"]["wait"] = true;
+  if (options.guard_for_s != 0) body["guard"]["for_s"] = options.guard_for_s;
   for (const std::string* text : {&options.name, &options.id, &options.group, &options.guard}) {
     if (!mqtt::is_utf8(*text)) return Error{Errc::invalid, in_quotes(*text) + " is not UTF-8"};
   }
@@ -173,8 +177,12 @@ Outcome run_send(const Invocation& invocation, const SendOptions& options) {
 }
 
 Outcome run_list(const Invocation& invocation, const CommandOptions& options) {
+  if (options.device.empty() && options.by.sender.empty())
+    return Error{Errc::invalid, "device is required, or else --sender"};
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
+  if (options.device.empty())
+    return list_by_sender(*broker, options.by, options.is_open_only, invocation.json);
   const auto answer = broker->get(commands_path(options.device));
   if (!answer) return answer.error();
   const Json commands = find_member(*answer, "commands");
@@ -214,6 +222,7 @@ Outcome run_one(const Invocation& invocation, const CommandOptions& options, con
   }
   if (command->contains("queued_reason"))
     table.add({"reason", member_cell(*command, "queued_reason")});
+  if (command->contains("sender")) table.add({"sender", member_cell(*command, "sender")});
   table.add({"expires", time_cell(*command, "expires_at")});
   for (const Json& state : find_member(*command, "states")) {
     table.add({time_cell(state, "at"), text_of(state, "state")});
@@ -221,6 +230,20 @@ Outcome run_one(const Invocation& invocation, const CommandOptions& options, con
   table.add({"result", member_cell(*command, "result")});
   print(table.text(shape));
   return ExitCode::done;
+}
+
+Outcome run_cancel(const Invocation& invocation, const CommandOptions& options) {
+  if (!options.id.empty()) return run_one(invocation, options, "DELETE");
+  if (options.by.sender.empty()) {
+    return Error{Errc::invalid, options.device.empty() ? "device is required, or else --sender"
+                                                       : "id is required"};
+  }
+  auto broker = ControlClient::open(invocation.api);
+  if (!broker) return broker.error();
+  const auto answer = cancel_by_sender(*broker, options.by);
+  if (!answer) return answer.error();
+  invocation.json ? print_json(*answer) : print(cancelled_text(*answer));
+  return find_member(*answer, "left") == Json(0) ? ExitCode::done : ExitCode::not_done;
 }
 
 void add_send(CLI::App& parent, Invocation& invocation) {
@@ -260,28 +283,60 @@ void add_send(CLI::App& parent, Invocation& invocation) {
           ->type_name("DURATION")
           ->transform(seconds_between(1, most_seconds))
           ->needs(guard);
-  send->add_flag("--guard-wait", options->guard_waits,
-                 "Keep the command queued until the guard holds, instead of rejecting it")
-      ->needs(age);
+  CLI::Option* const waits =
+      send->add_flag("--guard-wait", options->guard_waits,
+                     "Keep the command queued until the guard holds, instead of rejecting it")
+          ->needs(age);
+  send->add_option("--guard-for", options->guard_for_s,
+                   "Wait until the device's reports show that the guard has held for this long")
+      ->type_name("DURATION")
+      ->transform(seconds_between(1, 86'400))
+      ->needs(waits);
   add_campaign_options(*send, options->campaign);
   send->callback([&invocation, options] {
     invocation.run = [&invocation, options] { return run_send(invocation, *options); };
   });
 }
 
-void add_one(CLI::App& parent, Invocation& invocation, const char* name, const char* help,
-             const char* method) {
-  CLI::App* command = parent.add_subcommand(name, help);
+void add_list(CLI::App& parent, Invocation& invocation) {
+  CLI::App* list =
+      parent.add_subcommand("list", "List a device's commands, newest last, or a sender's");
   const auto options = std::make_shared<CommandOptions>();
-  command->footer(std::string{"Example: naru cmd "} + name + " car-0001 0123456789abcdef");
-  command->add_option("device", options->device, "The device's client id")
+  list->footer("Example: naru cmd list car-0001");
+  CLI::Option* const device =
+      list->add_option("device", options->device, "The device's client id")->check(refuse_empty);
+  CLI::Option* const sender = add_sender_options(*list, options->by)->excludes(device);
+  list->add_flag("--open", options->is_open_only, "List only the commands that have not ended")
+      ->needs(sender);
+  list->callback([&invocation, options] {
+    invocation.run = [&invocation, options] { return run_list(invocation, *options); };
+  });
+}
+
+void add_show(CLI::App& parent, Invocation& invocation) {
+  CLI::App* show = parent.add_subcommand("show", "Show one command with its states");
+  const auto options = std::make_shared<CommandOptions>();
+  show->footer("Example: naru cmd show car-0001 0123456789abcdef");
+  show->add_option("device", options->device, "The device's client id")
       ->required()
       ->check(refuse_empty);
-  command->add_option("id", options->id, "The command's id")->required()->check(refuse_empty);
-  command->callback([&invocation, options, method] {
-    invocation.run = [&invocation, options, method] {
-      return run_one(invocation, *options, method);
-    };
+  show->add_option("id", options->id, "The command's id")->required()->check(refuse_empty);
+  show->callback([&invocation, options] {
+    invocation.run = [&invocation, options] { return run_one(invocation, *options, "GET"); };
+  });
+}
+
+void add_cancel(CLI::App& parent, Invocation& invocation) {
+  CLI::App* cancel = parent.add_subcommand(
+      "cancel", "Cancel a pending command, or a sender's pending commands and campaigns");
+  const auto options = std::make_shared<CommandOptions>();
+  cancel->footer("Example: naru cmd cancel car-0001 0123456789abcdef");
+  CLI::Option* const device =
+      cancel->add_option("device", options->device, "The device's client id")->check(refuse_empty);
+  cancel->add_option("id", options->id, "The command's id")->check(refuse_empty);
+  add_sender_options(*cancel, options->by)->excludes(device);
+  cancel->callback([&invocation, options] {
+    invocation.run = [&invocation, options] { return run_cancel(invocation, *options); };
   });
 }
 
@@ -293,17 +348,9 @@ void add_cmd_command(CLI::App& app, Invocation& invocation) {
   cmd->fallthrough();
   cmd->footer("Example: naru cmd send car-0001 unlock --wait");
   add_send(*cmd, invocation);
-  CLI::App* list = cmd->add_subcommand("list", "List a device's commands, newest last");
-  const auto options = std::make_shared<CommandOptions>();
-  list->footer("Example: naru cmd list car-0001");
-  list->add_option("device", options->device, "The device's client id")
-      ->required()
-      ->check(refuse_empty);
-  list->callback([&invocation, options] {
-    invocation.run = [&invocation, options] { return run_list(invocation, *options); };
-  });
-  add_one(*cmd, invocation, "show", "Show one command with its states", "GET");
-  add_one(*cmd, invocation, "cancel", "Cancel a pending command", "DELETE");
+  add_list(*cmd, invocation);
+  add_show(*cmd, invocation);
+  add_cancel(*cmd, invocation);
 }
 
 }  // namespace naru::tools

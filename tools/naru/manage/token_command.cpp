@@ -8,16 +8,19 @@
 #include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
+#include "tools/naru/cli/confirmation.hpp"
 #include "tools/naru/cli/pages.hpp"
 #include "tools/naru/cli/seconds_option.hpp"
+#include "tools/naru/cli/time_argument.hpp"
+#include "tools/naru/manage/sender_commands.hpp"
 
 namespace naru::tools {
 namespace {
 
 struct TokenOptions {
-  std::string name, role, devices, commands, groups;
+  std::string name, role, devices, commands, groups, from, to;
   std::uint64_t expires_s = 0;
-  bool aws = false;
+  bool aws = false, cancels_commands = false;
 };
 
 Json split_token_names(std::string_view text) {
@@ -33,6 +36,12 @@ Outcome create_token(ControlClient& broker, bool json, const TokenOptions& optio
   if (!options.groups.empty()) body["groups"] = split_token_names(options.groups);
   if (options.expires_s != 0) body["expires_s"] = options.expires_s;
   if (options.aws) body["aws"] = true;
+  for (const auto& [field, text] : {std::pair{"from", options.from}, {"to", options.to}}) {
+    if (text.empty()) continue;
+    const auto time = time_parameter(text, SystemClock{}.wall());
+    if (!time) return time.error();
+    body[field] = *time;
+  }
   const auto token = broker.call({.method = "POST",
                                   .path = "/v1/tokens",
                                   .body = json_text(body),
@@ -67,13 +76,40 @@ Outcome list_tokens(ControlClient& broker, bool json) {
   return ExitCode::done;
 }
 
+// Returns true if the commands and campaigns that a revoked token has left are to be cancelled.
+bool offer_cancellation(const Json& revoked, const SenderOptions& sender, bool may_ask) {
+  const std::string left =
+      find_member(revoked, "open_commands").is_null()
+          ? "the token's open commands could not be counted, and any stay in force"
+          : "still in force from this token: open commands: " +
+                member_cell(revoked, "open_commands") +
+                ", campaigns: " + member_cell(revoked, "open_campaigns");
+  if (may_ask && ask_yes_or_no(left + ". Cancel them?")) return true;
+  print_error(left + "; cancel them with `naru cmd cancel --sender " + sender.sender +
+              " --token-id " + sender.token_id + "`");
+  return false;
+}
+
 Outcome revoke_token(ControlClient& broker, bool json, const TokenOptions& options) {
-  const auto answer = broker.call({.method = "DELETE",
-                                   .path = "/v1/tokens/" + percent_encode(options.name),
-                                   .limit = cluster_change_time});
+  auto answer = broker.call({.method = "DELETE",
+                             .path = "/v1/tokens/" + percent_encode(options.name),
+                             .limit = cluster_change_time});
   if (!answer) return with_remedy(answer.error(), "`naru token list` lists them");
-  json ? print_json(*answer) : print("token " + options.name + " is revoked\n");
+  if (!json) print("token " + options.name + " is revoked\n");
   warn_of_unreached_nodes(*answer);
+  const SenderOptions sender{"token:" + options.name, member_cell(*answer, "id")};
+  if (answer->contains("open_commands") &&
+      (options.cancels_commands ||
+       offer_cancellation(*answer, sender, !json && is_interactive()))) {
+    const auto cancelled = cancel_by_sender(broker, sender);
+    if (!cancelled) {
+      offer_cancellation(*answer, sender, false);
+      return cancelled.error();
+    }
+    (*answer)["cancelled"] = *cancelled;
+    if (!json) print(cancelled_text(*cancelled));
+  }
+  if (json) print_json(*answer);
   return ExitCode::done;
 }
 
@@ -108,6 +144,14 @@ void add_token_command(CLI::App& app, Invocation& invocation) {
       .add_option("--groups", options->groups, "Permit these groups for the commands of --commands")
       ->type_name("NAMES")
       ->check(refuse_empty);
+  CLI::Option* const from =
+      create.add_option("--from", options->from, "Permit only a device's data from this time on")
+          ->type_name("TIME")
+          ->check(refuse_empty);
+  create.add_option("--to", options->to, "Permit only a device's data up to this time")
+      ->type_name("TIME")
+      ->check(refuse_empty)
+      ->needs(from);
   create.add_option("--expires", options->expires_s, "Lifetime, such as 90d (default: unlimited)")
       ->type_name("DURATION")
       ->transform(seconds_between(1, most_seconds));
@@ -115,12 +159,12 @@ void add_token_command(CLI::App& app, Invocation& invocation) {
                   "Print an access key for the iot-data API of the AWS SDKs");
   add_api_command(token, invocation,
                   {"list", "List tokens, without their secrets", "token list --json", list_tokens});
-  add_api_command(token, invocation,
-                  {"revoke", "Revoke a token on all nodes", "token revoke depot",
-                   with_options(revoke_token, options)})
-      .add_option("name", options->name, "Name of the token")
-      ->required()
-      ->check(refuse_empty);
+  CLI::App& revoke = add_api_command(token, invocation,
+                                     {"revoke", "Revoke a token on all nodes", "token revoke depot",
+                                      with_options(revoke_token, options)});
+  revoke.add_option("name", options->name, "Name of the token")->required()->check(refuse_empty);
+  revoke.add_flag("--cancel-commands", options->cancels_commands,
+                  "Also cancel the token's open commands and campaigns");
 }
 
 }  // namespace naru::tools

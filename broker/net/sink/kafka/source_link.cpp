@@ -187,7 +187,7 @@ void SourceLink::start_one(const SourcePlace& place, const SourceRecord& record)
 void SourceLink::submit(const SourcePlace& place, const SourceRecord& record) {
   const auto [turn, is_free] = turns_.try_emplace(record.key);
   if (is_free) {
-    host_.command(record, told(place, record));
+    host_.command(plan_.name, record, told(place, record));
   } else {
     turn->second.emplace_back(place, record);
   }

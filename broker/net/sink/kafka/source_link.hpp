@@ -57,7 +57,7 @@ class SourceHost {
   virtual void publish(const SourceRunRef& run, const SourceRecord& record,
                        const SourcePublish& publish, Told then) = 0;
   // For the device that is the record's key.
-  virtual void command(const SourceRecord& record, Told then) = 0;
+  virtual void command(const std::string& source, const SourceRecord& record, Told then) = 0;
   virtual void bury(const std::string& source, const SourceRecord& record, BytesView why,
                     Told then) = 0;
 };

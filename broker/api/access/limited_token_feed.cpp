@@ -1,0 +1,50 @@
+// broker/api/access/limited_token_feed.cpp
+#include "broker/api/access/limited_token_feed.hpp"
+
+#include <algorithm>
+
+#include "broker/api/access/api_token.hpp"
+#include "broker/api/query/control.hpp"
+#include "broker/session/leader/lane_commands.hpp"
+#include "broker/session/shard_core.hpp"
+
+namespace naru::broker {
+
+void LimitedTokenFeed::update(const RecordMirror::Records& changes) {
+  const Bytes prefix = Bytes{token_kind} + "/";
+  bool has_changed = !newest_.ids;
+  for (auto at = changes.lower_bound(prefix); at != changes.end() && at->first.starts_with(prefix);
+       ++at) {
+    const Bytes name = at->first.substr(prefix.size());
+    const std::optional<ApiToken> token = decode_token_record(name, at->second);
+    const bool is_limited = token && !token->commands.empty();
+    has_changed = ids_.erase(name) != 0 || is_limited || has_changed;
+    if (is_limited) ids_[name] = token->id();
+  }
+  if (!has_changed) return;
+  auto ids = std::make_shared<std::set<Bytes>>();
+  for (const auto& [name, id] : ids_) ids->insert(id);
+  newest_.ids = std::move(ids);
+}
+
+awaitable<void> LimitedTokenFeed::publish(std::uint64_t version, StoreMillis asked_at) {
+  newest_.records_version = version;
+  newest_.trusted_until = std::max(newest_.trusted_until, asked_at + lease_seconds * 1000);
+  const LimitedTokens tokens = newest_;
+  // An empty list needs no lease.
+  if (ids_.empty() && tokens.ids == published_.ids &&
+      tokens.records_version == published_.records_version) {
+    co_return;
+  }
+  for (std::uint16_t shard = 0; shard < control_.shards(); ++shard) {
+    // Not `tokens`: a concurrent call may have given this shard a later list.
+    std::function<void(ShardCore&)> use = [newest = newest_](ShardCore& core) {
+      core.lanes().commands().senders().use_tokens(newest);
+    };
+    auto running = control_.run(shard, std::move(use));
+    co_await std::move(running);
+  }
+  published_ = tokens;
+}
+
+}  // namespace naru::broker

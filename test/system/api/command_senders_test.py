@@ -1,0 +1,191 @@
+"""The senders of commands, and what becomes of their commands when a token ends."""
+import contextlib
+import json
+import os
+
+import pytest
+
+from cluster_actions import await_format, lane_of, names_on, number_of
+from command_devices import UNLOCK, await_command, command_events, report, take_commands
+from http_api import ApiClient, client_of, create_token, run_naru, with_api
+from narud_server import wait_until
+from raw_mqtt import V5, keep, let_quiet, reconnect
+from replicated_cluster import ReplicatedCluster, await_balance, await_leaders
+
+BROKER_SETTINGS = with_api("shards 2\nmax_api_request_rate 0")
+WAITING = {**UNLOCK, "guard": {"condition": "speed = 0", "max_age_s": 600, "wait": True}}
+LATER = 4_000_000_000_000
+
+
+def renter_of(broker, name=None, **fields):
+    return client_of(broker, "commander", name, commands=["unlock"], **fields)
+
+
+def send(api, device, body=UNLOCK):
+    return api.post(f"/v1/devices/{device}/commands", body).expect(201)
+
+
+def state_of(broker, command):
+    return broker.get(f"/v1/devices/{command['device']}/commands/{command['id']}")["state"]
+
+
+def schedule(api, device, **fields):
+    body = {"command": UNLOCK, "devices": [device], **fields}
+    return api.post("/v1/campaigns", body).expect(201)
+
+
+def received(car):
+    return [json.loads(message.payload)["id"] for message in let_quiet(car)]
+
+
+def test_commands_campaigns_and_events_name_their_sender(broker):
+    api = client_of(broker, "commander", "namer")
+    command, campaign = send(api, "named"), schedule(api, "named")
+    assert command["sender"] == campaign["sender"] == "token:namer"
+    assert await_listed(broker, "named", 2) == ["token:namer"] * 2
+    assert [event["sender"] for event in command_events(broker)
+            if event["device"] == "named"] == ["token:namer"] * 2
+    local = broker.api("POST", "/v1/devices/named/commands", UNLOCK)[1]
+    assert local["sender"] == f"uid:{os.getuid()}" and "token_id" not in local
+    api.post("/v1/devices/named/commands?forwarded_caller=x", UNLOCK).expect(400)
+
+
+def await_listed(broker, device, count):
+    def senders():
+        commands = broker.get(f"/v1/devices/{device}/commands")["commands"]
+        return len(commands) == count and [command["sender"] for command in commands]
+
+    return wait_until(senders)
+
+
+def test_a_rotated_token_leaves_its_commands_until_they_are_cancelled(broker):
+    old = client_of(broker, "commander", "backend")
+    commands = [send(old, f"van{number % 3}") for number in range(5)]
+    campaign = schedule(old, "van0", start_at=LATER)
+    revoked = broker.api("DELETE", "/v1/tokens/backend")[1]
+    assert (revoked["open_commands"], revoked["open_campaigns"]) == (5, 1)
+    successor = send(client_of(broker, "commander", "backend"), "van0")
+
+    listed, after = [], ""
+    for _ in range(3):
+        page = broker.get(f"/v1/commands?sender=token:backend&limit=2&after={after}")
+        listed, after = listed + page["commands"], page.get("next")
+    assert after is None
+    assert sorted(each["id"] for each in listed) == sorted(
+        each["id"] for each in [*commands, successor])
+
+    done = run_naru(broker, "cmd", "cancel", "--sender", "token:backend",
+                    "--token-id", revoked["id"], "--json")
+    assert json.loads(done.stdout) == {"commands": 5, "campaigns": 1, "left": 0}
+    assert {state_of(broker, each) for each in commands} == {"cancelled"}
+    assert broker.get(f"/v1/campaigns/{campaign['id']}")["state"] == "cancelled"
+    rows = run_naru(broker, "cmd", "list", "--sender", "token:backend", "--open").stdout
+    assert [row.split("\t")[:2] for row in rows.splitlines()] == [["van0", successor["id"]]]
+
+
+def test_a_revocation_offers_to_cancel(broker):
+    kept = send(client_of(broker, "commander", "offered"), "bus")
+    done = run_naru(broker, "token", "revoke", "offered")
+    assert done.returncode == 0 and "open commands: 1" in done.stderr
+    assert f"--sender token:offered --token-id {kept['token_id']}" in done.stderr
+    gone = send(client_of(broker, "commander", "offered"), "bus")
+    assert run_naru(broker, "token", "revoke", "offered", "--cancel-commands").returncode == 0
+    assert (state_of(broker, kept), state_of(broker, gone)) == ("queued", "cancelled")
+
+
+@pytest.mark.parametrize("query", ["", "sender=backend", "sender=token:a&token_id="])
+def test_a_bad_sender_selects_nothing(broker, query):
+    for method in "GET", "DELETE":
+        assert broker.api(method, f"/v1/commands?{query}")[0] == 400
+
+
+def test_the_commands_of_a_limited_token_end_with_it(start_broker, join, dial):
+    broker = start_broker(BROKER_SETTINGS)
+    take_commands(join(broker, V5, "car", **keep(V5))).disconnect()
+    renter, other = renter_of(broker, "renter"), renter_of(broker)
+    commands = [send(renter, "car"), send(renter, "car", WAITING)]
+    campaign = schedule(renter, "car", start_at=LATER)
+    kept = send(other, "car")
+    broker.crash_and_restart()
+
+    assert broker.api("DELETE", "/v1/tokens/renter")[1] == {"name": "renter", "revoked": True}
+    assert [state_of(broker, each) for each in commands] == ["cancelled"] * 2
+    renter_of(broker, "renter")
+    wait_until(lambda: broker.get(f"/v1/campaigns/{campaign['id']}")["state"] == "cancelled")
+    car = reconnect(broker, dial, V5, "car")
+    report(broker, "car", speed=0)
+    assert json.loads(car.take().payload)["id"] == kept["id"]
+    assert received(car) == []
+
+
+def test_the_commands_of_a_limited_token_expire_with_it(broker):
+    token = broker.api("POST", "/v1/tokens", {"name": "brief", "role": "commander",
+                                              "commands": ["unlock"], "expires_s": 3})[1]
+    api = ApiClient(broker, token["token"])
+    command, campaign = send(api, "late", WAITING), schedule(api, "late", start_at=LATER)
+    assert command["expires_at"] == token["expires_at"]
+    await_command(broker, "late", command["id"], "expired")
+    wait_until(lambda: broker.get(f"/v1/campaigns/{campaign['id']}")["state"] == "cancelled")
+
+
+def test_a_limited_token_uses_up_only_its_own_limits(broker):
+    renter, others = renter_of(broker), [client_of(broker, "commander"), renter_of(broker)]
+    for _ in range(32):
+        send(renter, "full", WAITING)
+    assert "32 open commands" in renter.post("/v1/devices/full/commands", UNLOCK).error(409)
+    for _ in range(8):
+        schedule(renter, "full", start_at=LATER)
+    renter.post("/v1/campaigns", {"command": UNLOCK, "devices": ["full"]}).expect(409)
+    for api in others:
+        send(api, "full", WAITING)
+        schedule(api, "full", start_at=LATER)
+
+
+def test_a_limited_token_cannot_take_the_id_of_another_caller(broker):
+    renter, backend = renter_of(broker), client_of(broker, "commander")
+    path, body = "/v1/devices/shared/commands", {**UNLOCK, "id": "end-of-rental"}
+    own = send(renter, "shared", body)
+    assert renter.post(path, body).expect(200)["id"] == own["id"]
+    other = send(backend, "shared", body)
+    assert renter.delete(f"{path}/end-of-rental").expect()["id"] == own["id"]
+    assert (other["id"], state_of(broker, other)) == ("end-of-rental", "queued")
+    campaigns = [schedule(api, "shared", id="recall")["id"] for api in (renter, backend)]
+    assert campaigns == [f"recall-{own['token_id']}", "recall"]
+    assert renter.get("/v1/campaigns/recall").expect()["id"] == campaigns[0]
+
+
+@pytest.mark.parametrize("dots", [".", ".."])
+def test_an_id_that_no_url_can_address_is_refused(broker, dots):
+    api, path = client_of(broker), "/v1/devices/dots/commands"
+    assert "'..'" in api.post(path, {**UNLOCK, "id": dots}).error(400)
+    assert "'..'" in api.post(path, UNLOCK, {"Idempotency-Key": dots}).error(400)
+    api.post("/v1/campaigns", {"id": dots, "command": UNLOCK, "devices": ["dots"]}).expect(400)
+
+
+@pytest.mark.long
+def test_a_lane_that_missed_the_revocation_delivers_nothing(servers, join, dial):
+    with contextlib.closing(ReplicatedCluster(3, with_api("shards 1"))) as cluster:
+        servers.extend(cluster.nodes)
+        nodes = cluster.start().nodes
+        await_balance(nodes)
+        await_format(nodes)
+        records = nodes[0].get("/v1/lanes")["lanes"][lane_of("$records")]["node"]
+        victim = next(node for node in nodes if number_of(node) != records)
+        survivors = [node for node in nodes if node is not victim]
+        [car_id] = names_on(victim, "car")
+        take_commands(join(victim, V5, car_id, **keep(V5))).disconnect()
+        secrets = [create_token(victim, "commander", name, commands=["unlock"])
+                   for name in ("renter", "other")]
+        ended, kept = (send(ApiClient(survivors[0], secret), car_id) for secret in secrets)
+        assert ended["sender"] == "token:renter"
+        [listed] = survivors[1].get("/v1/commands?sender=token:renter")["commands"]
+        assert listed["id"] == ended["id"]
+
+        victim.kill9()
+        assert survivors[0].api("DELETE", "/v1/tokens/renter")[0] == 200
+        victim.start()
+        await_leaders(nodes)
+        car = reconnect(survivors[0], dial, V5, car_id)
+        assert json.loads(car.take().payload)["id"] == kept["id"]
+        await_command(survivors[0], car_id, ended["id"], "cancelled")
+        assert received(car) == []
