@@ -187,9 +187,9 @@ def test_every_example_names_its_language(page):
 # References. tools/check_markdown.py checks that links resolve.
 
 
-def test_readme_links_to_every_guide_page():
-    listed = set(re.findall(r"\]\(deploy/guide/([\w-]+\.md)", prose(ROOT / "README.md")))
-    assert listed == {page.name for page in GUIDE.glob("*.md")}
+def test_table_of_contents_has_every_guide_page():
+    listed = set(re.findall(r"\]\(([\w-]+\.md)", prose(GUIDE / "README.md")))
+    assert listed == {page.name for page in GUIDE.glob("*.md")} - {"README.md"}
 
 
 def test_api_page_has_exactly_the_endpoints():

@@ -1,4 +1,4 @@
-"""troubleshooting.md lists exactly the events that the source logs, with their levels."""
+"""log-events.md lists exactly the events that the source logs, with their levels."""
 import re
 from collections.abc import Iterator
 
@@ -38,8 +38,8 @@ def logged() -> Iterator[tuple[str, set[str]]]:
 
 
 def documented() -> dict[str, set[str]]:
-    page = (ROOT / "deploy" / "guide" / "troubleshooting.md").read_text()
-    rows = re.findall(r"^\| (`.*?) \| (.*?) \|", page.split("## Log events")[1], re.MULTILINE)
+    page = (ROOT / "deploy" / "guide" / "log-events.md").read_text()
+    rows = re.findall(r"^\| (`.*?) \| (.*?) \|", page, re.MULTILINE)
     return {name: set(levels.split(", "))
             for names, levels in rows for name in re.findall(r"`([^`]+)`", names)}
 

@@ -1,4 +1,4 @@
-"""The commands of deploy/guide/tutorial.md work, on three loopback addresses with real Kafka.
+"""The commands of deploy/guide/tutorial.md and backup.md work, on three loopback addresses.
 
 tutorial_machines.sh replaces SSH, apt and systemd. Step 1 builds, and is not run here.
 """
@@ -20,6 +20,7 @@ from ports import free_port
 
 GUIDE = ROOT / "deploy" / "guide"
 TUTORIAL = (GUIDE / "tutorial.md").read_text()
+BACKUP = (GUIDE / "backup.md").read_text().replace("monday", "tuesday")  # Step 8 has used monday.
 MACHINES = pathlib.Path(__file__).resolve().with_name("tutorial_machines.sh")
 PATIENCE_SECONDS = 150
 # What each step promises to print.
@@ -33,9 +34,13 @@ OUTPUT = {
 }
 
 
-def blocks(page, heading, language="sh"):
+def block_list(page, heading, language="sh"):
     section = page.split(f"\n## {heading}")[1].split("\n## ")[0]
-    return "".join(re.findall(rf"```{language}\n(.*?)```", section, re.DOTALL))
+    return re.findall(rf"```{language}\n(.*?)```", section, re.DOTALL)
+
+
+def blocks(page, heading, language="sh"):
+    return "".join(block_list(page, heading, language))
 
 
 class Site:
@@ -112,16 +117,30 @@ def site(kafka):
 
 
 @pytest.mark.smoke
-def test_a_car_reports_to_kafka_and_is_unlocked(site):
-    site.follow([2, 3, 4, 5, 6, 8])
+def test_a_car_reports_to_kafka_and_is_unlocked_and_the_cluster_is_restored(site):
+    empty, restore, start, release = map(shlex.quote, block_list(BACKUP, "Restoring a cluster"))
+    site.follow(
+        [2, 3, 4, 5, 6, 8],
+        f"""naru cmd send car-0002 lock --id pending --expires 1h
+        ssh root@10.0.0.1 {shlex.quote(block_list(BACKUP, "Taking a backup")[1])}
+        for node in $nodes; do ssh root@$node {empty}; done
+        ssh root@10.0.0.1 {restore}
+        for node in 10.0.0.2 10.0.0.3; do ssh root@$node {start}; done
+        until ssh root@10.0.0.1 naru --json nodes | grep '"settled": *true'; do sleep 1; done
+        ssh root@10.0.0.1 {release}
+        until naru status | grep 'health.*green'; do sleep 1; done
+        naru cmd list car-0001""",
+    )
     assert len(list(site.workstation.glob("monday/node-*"))) == 3
     assert "sink kafka" in (site.workstation / "fleet.conf").read_text()
+    assert "retention" in (site.workstation / "naru.conf").read_text()
+    assert re.search(r"settled.*pending.*green.*rental-1", site.output("last"), re.DOTALL)
 
 
 def test_all_steps_and_a_restore_of_one_node(site):
     steps = [int(number) for number in re.findall(r"^## (\d+)\.", TUTORIAL, re.MULTILINE)]
-    restore = blocks((GUIDE / "backup.md").read_text(), "Restoring a node")
-    restore = restore.replace("monday", "tuesday").replace(" --hold-commands", "")  # A replica.
+    restore = blocks(BACKUP, "Restoring a node")
+    restore = restore.replace(" --hold-commands", "")  # A replica.
     site.follow(
         steps[1:],
         f"""ssh root@10.0.0.1 naru store backup /backup/tuesday

@@ -350,5 +350,6 @@ def test_the_guide_has_every_function():
     text = (ROOT / "broker" / "rules" / "functions.cpp").read_text()
     rows = re.findall(r'^  \{"\w+", "([^"]+)", "([^"]+)"', text, re.M)
     assert len(rows) > 20
+    page = (ROOT / "deploy" / "guide" / "expressions.md").read_text()
     for usage, meaning in rows:
-        assert f"| `{usage}` | {meaning} |" in GUIDE
+        assert f"| `{usage}` | {meaning} |" in page
