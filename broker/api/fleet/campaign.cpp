@@ -140,6 +140,9 @@ void Campaign::use_counts(std::vector<std::uint64_t> counted) {
     const auto place = static_cast<std::size_t>(state);
     counted[place] = std::max(counted[place], counts[place]);
   }
+  // The other commands that were sent are gone with their devices, whose erasure cancels them.
+  const std::uint64_t found = std::accumulate(counted.begin(), counted.end(), std::uint64_t{0});
+  counted[static_cast<std::size_t>(CommandState::cancelled)] += sent - std::min(sent, found);
   counts = std::move(counted);
 }
 

@@ -149,9 +149,12 @@ Answer store_campaign(Call call, Campaign campaign, std::vector<Bytes> devices, 
   co_return reply_with_new(campaign, slips, 201);
 }
 
-Json result_json(const Bytes& device, const std::optional<CommandOutcome>& outcome) {
+Json result_json(const Bytes& device, const std::optional<CommandOutcome>& outcome, bool was_sent) {
   if (!outcome)
-    return {{"device", device}, {"state", "pending"}, {"at", nullptr}, {"result", nullptr}};
+    return {{"device", device},
+            {"state", was_sent ? "erased" : "pending"},
+            {"at", nullptr},
+            {"result", nullptr}};
   return {{"device", device},
           {"state", name(outcome->state)},
           {"at", outcome->at},
@@ -178,7 +181,7 @@ Answer answer_with_results(Control* control, Campaign campaign, ResultQuery quer
     const std::optional<CommandOutcomes> outcomes = co_await std::move(applying);
     if (!outcomes) co_return lane_unreachable();
     for (std::size_t i = 0; i < devices->size() && wants_more(); ++i, ++query.place) {
-      Json result = result_json((*devices)[i], (*outcomes)[i]);
+      Json result = result_json((*devices)[i], (*outcomes)[i], query.place < campaign.sent);
       if (query.state.empty() || result["state"] == Json(query.state))
         list.push_back(std::move(result));
     }
@@ -302,8 +305,10 @@ Answer list_campaign_results(Call call) {
   const auto after = number_parameter(call.request.query, "after", {0, campaign_devices_max, 0});
   if (!after) co_return refuse(after.error());
   ResultQuery query{*after, *limit, text_parameter(call.request.query, "state")};
-  if (!query.state.empty() && query.state != "pending" && !command_state(query.state)) {
-    co_return refuse(400, "state must be pending or the state of a command, such as failed");
+  if (!query.state.empty() && query.state != "pending" && query.state != "erased" &&
+      !command_state(query.state)) {
+    co_return refuse(400,
+                     "state must be pending, erased or the state of a command, such as failed");
   }
   auto reading = read_campaign(call.control, call.request.path[2]);
   std::optional<Campaign> campaign = co_await std::move(reading);
