@@ -259,7 +259,8 @@ void LaneJobs::add_event(LaneState& lane, const CommandRow& row, UnitDraft& unit
   if (!is_job(row) || !publisher_.is_wanted(topic)) return;
   const Bytes payload = job_event_json(row);
   outboxes_.owe(lane, {storage::OutboxKind::will, row.device, 0, 0, true, 0},
-                make_device_event(publisher_, row.device, topic, payload, {0, 0, context_.wall}),
+                make_device_event(publisher_, row.device, topic, payload, {0, 0, context_.wall},
+                                  commands_.results().event_properties(lane, row)),
                 unit);
 }
 
