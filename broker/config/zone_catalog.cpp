@@ -37,7 +37,8 @@ void ZoneCatalog::use_file(const std::vector<ZoneConfig>& zones) {
   file_zones_ = std::make_shared<const std::vector<ZoneConfig>>(zones);
   in_force_ = file_set_ = *collect_zones(zones);
   for (const auto& [name, defined] : defined_) {
-    if (defined.zone && !is_in_file(name)) in_force_.put(name, *defined.zone);
+    const std::optional<Zone>& zone = defined.zone;
+    if (zone && !is_in_file(name)) in_force_.put(name, *zone);
   }
 }
 

@@ -54,6 +54,7 @@ awaitable<std::optional<RecordSet::Entry>> read_record(Control* control, Bytes k
   return call_record_set(control, std::move(read));
 }
 
+// NOLINTBEGIN(performance-unnecessary-value-param): a coroutine keeps its arguments.
 awaitable<HttpResponse> answer_with_page(Call call, Bytes kind, const char* list,
                                          std::function<Json(const RecordSet::Entry&)> to_json) {
   const auto limit = number_parameter(call.request.query, "limit", record_page);
@@ -75,6 +76,7 @@ awaitable<HttpResponse> answer_with_page(Call call, Bytes kind, const char* list
   if (has_more) body["next"] = entries->back().name;
   co_return reply(body);
 }
+// NOLINTEND(performance-unnecessary-value-param)
 
 Json with_definition_problem(Json json, const Control& control, BytesView kind, BytesView name) {
   const storage::Definitions problems = control.definition_problems();

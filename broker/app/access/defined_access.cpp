@@ -78,8 +78,9 @@ void AccessChanges::apply_to(PasswordFile& passwords) const {
 }
 
 void AccessChanges::apply_to(Acl& acl) const {
-  for (const auto& [name, entry] : entries_) {
-    acl.remove_entry(name);
+  for (const auto& change : entries_) {
+    const std::optional<AclEntry>& entry = change.second;
+    acl.remove_entry(change.first);
     if (entry) acl.add_entry(*entry);
   }
 }

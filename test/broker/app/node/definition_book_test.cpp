@@ -47,7 +47,7 @@ TEST_CASE("a change of a definition leaves the others as they were parsed") {
   CHECK(node.zones().all().find("depot") == depot);
   CHECK(node.book.merged().definitions.rules().find("state") == rule);
 
-  CHECK_FALSE(node.book.check(storage::zone_kind, "depot", "", node.file));
+  CHECK_FALSE(node.book.check(storage::zone_kind, "depot", "", node.file).has_value());
   CHECK(node.put("$zone/depot", "").has_config);
   CHECK(node.book.problems().contains("$alert/away"));
 }

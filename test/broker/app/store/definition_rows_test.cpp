@@ -19,7 +19,7 @@ struct StoredCopy {
   // Returns the number of changed rows, and checks that a start would read the definitions.
   std::size_t commit(FormatVersion version) {
     const storage::Batch batch = rows.update(definitions, version);
-    REQUIRE(store.commit(batch, storage::Durability::synced));
+    REQUIRE(store.commit(batch, storage::Durability::synced).has_value());
     std::size_t differences = 0;
     read().definitions.each_change_since(definitions, [&](auto&&...) { ++differences; });
     CHECK(differences == 0);
