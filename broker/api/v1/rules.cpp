@@ -21,6 +21,8 @@ namespace naru::broker {
 namespace {
 
 constexpr std::size_t letters_at_once = 100;  // In one step, which counts whole or not at all.
+// For counting the dead letters that wait for their rule or sink, and again for copying them.
+constexpr std::uint64_t waiting_letters_seconds = 15;
 
 // Where everything ends that is there now.
 StreamCursor end_of(const StreamSpans& spans) {
@@ -54,6 +56,13 @@ std::vector<DeadLetter> letters_of(const Page& page, const std::vector<SinkFacts
   return letters;
 }
 
+bool has_taker(const DeadLetter& letter, const std::vector<RuleTotals>& rules) {
+  const BytesView from = parse_note_text(letter.note_text).rule;
+  if (parse_sink_note(from)) return !letter.is_sink_removed;
+  return std::ranges::any_of(
+      rules, [from](const RuleTotals& rule) { return rule.enabled && rule.name == from; });
+}
+
 // Nothing: the store did not take all of them, and they stay where they are.
 awaitable<std::optional<Redriven>> redrive(Control* control, std::vector<DeadLetter> letters) {
   auto done = std::make_shared<Redriven>();
@@ -65,6 +74,43 @@ awaitable<std::optional<Redriven>> redrive(Control* control, std::vector<DeadLet
   auto committing = control->commit(control->shard_of(redriver), std::move(run));
   const bool committed = co_await std::move(committing);
   co_return committed ? std::optional{*done} : std::nullopt;
+}
+
+// Moves the request past the page that it returns.
+awaitable<Page> next_letters(Call call, PageRequest* request) {
+  const StreamWish wish = wish_of(call.request);
+  auto looking = ask_state(call.control, wish, 0);
+  StreamState state = co_await std::move(looking);
+  Patience patience{call.request, 0};
+  auto reading = await_page(call.control, wish, std::move(state), *request, std::move(patience));
+  Page page = co_await std::move(reading);
+  request->from = page.next;
+  co_return page;
+}
+
+// The first dead letters of a request, as far as no enabled rule and no sink would take them.
+struct WaitingLetters {
+  std::uint64_t count = 0;
+  bool are_all = false;  // Set if the request has no others.
+};
+
+awaitable<WaitingLetters> count_waiting(Call call, PageRequest request) {
+  auto asking = ask<std::vector<RuleTotals>>(call.control, 0, rules_on);
+  const std::vector<RuleTotals> rules = co_await std::move(asking);
+  const std::vector<SinkFacts> sinks = call.control->facts().sinks;
+  const Patience patience{call.request, waiting_letters_seconds};
+  WaitingLetters waiting;
+  while (!waiting.are_all && !patience.over()) {
+    auto reading = next_letters(call, &request);
+    const Page page = co_await std::move(reading);
+    if (page.failure) break;
+    for (const DeadLetter& letter : letters_of(page, sinks, caller_of(call.request).is_admin)) {
+      if (has_taker(letter, rules)) co_return waiting;
+      ++waiting.count;
+    }
+    waiting.are_all = !page.more;
+  }
+  co_return waiting;
 }
 
 // Where to end: what the body says, else nothing.
@@ -202,7 +248,7 @@ Answer redrive_letters(Call call) {
   auto asking = ask_committed(call.control, wish.name, Bytes{redriver});
   const Bytes token = co_await std::move(asking);
   auto looking = ask_state(call.control, wish, 0);
-  StreamState state = co_await std::move(looking);
+  const StreamState state = co_await std::move(looking);
   const StreamCursor until = *wanted ? **wanted : end_of(state.spans);
   const auto begin =
       token.empty() ? Result<StreamCursor>{StreamCursor{}} : decode_cursor(wish.name, token);
@@ -212,24 +258,35 @@ Answer redrive_letters(Call call) {
   request.with_messages = true;
   request.limit = letters_at_once;
   request.from = clamp(begin ? *begin : StreamCursor{}, state.spans);
-  Patience patience{call.request, 0};
-  auto reading = await_page(call.control, wish, std::move(state), request, std::move(patience));
-  const Page page = co_await std::move(reading);
-  if (page.failure) co_return refuse(*page.failure);
-  auto redriving = redrive(call.control, letters_of(page, call.control->facts().sinks,
-                                                    caller_of(call.request).is_admin));
-  const std::optional<Redriven> done = co_await std::move(redriving);
-  if (!done) co_return not_committed();
-  auto committing = commit_position(call.control, wish.name, Bytes{redriver},
-                                    encode_cursor(wish.name, page.next));
-  const bool committed = co_await std::move(committing);
-  if (!committed) co_return not_committed();
+  // The position can pass a dead letter only by appending it again. That is needless unless a later
+  // one can be reprocessed.
+  auto counting = count_waiting(call, request);
+  const WaitingLetters waiting = co_await std::move(counting);
+  const bool leaves_all = waiting.are_all && waiting.count != 0;
+  Redriven total{.dead = leaves_all ? waiting.count : 0};
+  bool has_more = !leaves_all;
+  for (const Patience patience{call.request, waiting_letters_seconds}; has_more;) {
+    auto reading = next_letters(call, &request);
+    const Page page = co_await std::move(reading);
+    if (page.failure) co_return refuse(*page.failure);
+    auto redriving = redrive(call.control, letters_of(page, call.control->facts().sinks,
+                                                      caller_of(call.request).is_admin));
+    const std::optional<Redriven> done = co_await std::move(redriving);
+    if (!done) co_return not_committed();
+    auto committing = commit_position(call.control, wish.name, Bytes{redriver},
+                                      encode_cursor(wish.name, page.next));
+    const bool committed = co_await std::move(committing);
+    if (!committed) co_return not_committed();
+    total = {total.taken + done->taken, total.dead + done->dead, total.left_out + done->left_out};
+    has_more = page.more;
+    if (total.taken + total.dead + total.left_out >= waiting.count || patience.over()) break;
+  }
   Json body;
-  body["taken"] = done->taken;
-  body["dead_letters"] = done->dead;
-  body["left_out"] = done->left_out;
+  body["taken"] = total.taken;
+  body["dead_letters"] = total.dead;
+  body["left_out"] = total.left_out;
   body["until"] = encode_cursor(wish.name, until);
-  body["more"] = page.more;
+  body["more"] = has_more;
   co_return reply(body);
 }
 

@@ -74,11 +74,23 @@ def test_a_disabled_rule_takes_nothing_until_it_is_enabled(rules_broker, join):
     naru(rules_broker, "rule", "stat", "no-such-rule", code=1)
 
 
-def test_letters_of_a_disabled_rule_stay(rules_broker, join):
-    join(rules_broker).publish("batch/a", b"no json", 1)
-    naru(rules_broker, "rule", "disable", "samples")
-    assert naru(rules_broker, "stream", "redrive", code=1) == "0\t1\t0\n"
-    assert [r["note"] for r in rules_broker.records("dead-letter")] == ["not_json"] * 2
+def test_letters_of_a_disabled_rule_stay(start_broker, join):
+    """They are copied only to get past them, to a later letter of a rule that runs."""
+    broker = start_broker("", RULES + "\nrule other\nfrom other\nto reports\nkey ${vin}\n")
+    car = join(broker, client_id="car")
+    for _ in range(250):
+        car.publish("batch/a", b"no json", 1)
+    naru(broker, "rule", "disable", "samples")
+    for _ in range(2):
+        assert naru(broker, "stream", "redrive", code=1) == "0\t250\t0\n"
+    assert [r["note"] for r in broker.records("dead-letter")] == ["not_json"] * 250
+
+    car.publish("other", b"no json", 1)
+    assert naru(broker, "stream", "redrive", code=1) == "0\t251\t0\n"
+    assert "dead_letters\t2\n" in naru(broker, "rule", "stat", "other")
+    naru(broker, "rule", "enable", "samples")
+    assert naru(broker, "stream", "redrive", code=1) == "0\t251\t0\n"
+    assert "dead_letters\t500\n" in naru(broker, "rule", "stat", "samples")
 
 
 @pytest.mark.both_modes
