@@ -255,6 +255,26 @@ def send_waiting_command_to_parked_car(fleet):
 
 
 @action()
+def stop_at_red_light(fleet):
+    """A short stop must not release a command that waits until the car has parked."""
+    car = fleet.pick("car")
+    fleet.send_command(car, fleet.new_guard(wait=True, for_s=GUARD_AGE_SECONDS))
+    for speed in (0, 0, 90):
+        fleet.report(car, {"speed": speed})
+
+
+@action()
+def upload_expanding_burst(fleet):
+    """Each batch grows to many times its size, and fills the budget of an event loop iteration."""
+    car = fleet.pick("car")
+    client = fleet.clients[car.name]
+    for lat in (34, 35):
+        client.link.run(functools.partial(client.upload, [{"lat": lat, "lon": 128}], copies=600))
+    car.report({"lat": 35, "lon": 128})
+    fleet.settle(car)
+
+
+@action()
 def drive_with_silent_sensor(fleet):
     car = park_a_car(fleet)
     fleet.report(car, {"speed": 90, "tyres": [2.5, None, 2.5, 2.25]})

@@ -108,10 +108,10 @@ class Car:
         payload = {**values, "serial": serial, "measured_at": measured_at}
         self.link.publish(f"{self.prefix}/telemetry", json.dumps(payload))
 
-    def upload(self, samples):
+    def upload(self, samples, copies=1):
         """Sends a compressed batch, newest sample first."""
         timed = [{**each, "measured_at": next_millisecond()} for each in samples]
-        payload = json.dumps({"samples": timed[::-1]}).encode()
+        payload = json.dumps({"samples": timed[::-1] * copies}).encode()
         self.link.publish(f"{self.prefix}/batch", gzip.compress(payload))
 
     def send_protobuf(self, values):

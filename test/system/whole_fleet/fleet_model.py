@@ -89,6 +89,8 @@ class Device:
         if guard is None:
             return "delivered"
         holds = self.speed_is_fit and self.reported.get("speed") == 0
+        if guard.get("for_s"):  # Longer than a run.
+            return "queued"
         if guard.get("wait"):
             return "delivered" if holds and self.speed_is_of_this_connection else "queued"
         return "delivered" if holds else "rejected"
