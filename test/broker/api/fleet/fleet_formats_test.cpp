@@ -33,6 +33,7 @@ TEST_CASE("The stored formats of the fleet's API are frozen", "[api]") {
   freeze(golden, "report head",
          ReportHead{ReportHead::Kind::batch, {9, TimeSource::device_clock, true}});
   freeze(golden, "unfit values", UnfitValues{{"a"}, 9});
+  freeze(golden, "sender", CommandSender{"token:t", "ab", true, 7, 9});
 
   DeviceState state{7, 8, {1, 2, 3}, {4, 5, 6}, {}, {}};
   state.merge(
