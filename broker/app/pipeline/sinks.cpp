@@ -194,8 +194,10 @@ void Sinks::use_pauses(const storage::Definitions& records) {
   const std::lock_guard lock{paused_mutex_};
   storage::each_definition(
       records, storage::sink_pause_kind, [this](const Bytes& name, const Bytes& json) {
-        if (std::exchange(cluster_pauses_[name], json) != json)
-          store_pause(name, parse_json(json).value_or(Json::object()).value("paused", false));
+        const Bytes* const known = cluster_pauses_.find(name);
+        if (known != nullptr && *known == json) return;
+        cluster_pauses_.put(name, json);
+        store_pause(name, parse_json(json).value_or(Json::object()).value("paused", false));
       });
 }
 
