@@ -1,6 +1,7 @@
 // broker/api/v1/request_caller.cpp
 #include "broker/api/v1/request_caller.hpp"
 
+#include "broker/api/v1/route_table.hpp"
 #include "broker/auth/role.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/tables/schema.hpp"
@@ -9,6 +10,13 @@ namespace naru::broker {
 namespace {
 
 constexpr BytesView caller_parameter = "forwarded_caller";
+
+// Other routes can refuse a parameter that they do not know, also on a node of an earlier release.
+bool reads_caller(const HttpRequest& request) {
+  const RouteRow* const row = choose_route(request.method, request.path).row;
+  return row != nullptr && (row->route == post_command || row->route == post_campaign ||
+                            row->route == read_records || row->route == redrive_letters);
+}
 
 RequestCaller caller_of_grant(const HttpRequest& request) {
   const HttpGrant& grant = request.grant;
@@ -43,7 +51,7 @@ CommandSender sender_of(const HttpRequest& request, FormatVersion version) {
 }
 
 void attach_caller(HttpRequest& request) {
-  if (request.caller.empty() && request.source.empty()) return;
+  if (!reads_caller(request) || (request.caller.empty() && request.source.empty())) return;
   request.target += request.target.find('?') == Bytes::npos ? '?' : '&';
   request.target.append(caller_parameter).append("=");
   request.target += encode_base64url(storage::encode_row(caller_of_grant(request)));
