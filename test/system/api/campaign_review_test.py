@@ -1,0 +1,92 @@
+"""What a dry run reports before a campaign starts, and that the start keeps its devices."""
+import pytest
+
+from command_devices import UNLOCK, report
+from http_api import run_naru
+
+SLIP = "stauts != 'rented'"
+
+
+def post(node, status=200, **fields):
+    answered, body = node.api("POST", "/v1/campaigns", {"command": UNLOCK, **fields})
+    assert answered == status, body
+    return body
+
+
+def devices_of(node, campaign):
+    results = node.get(f"/v1/campaigns/{campaign['id']}/results")["results"]
+    return [each["device"] for each in results]
+
+
+def add_cars(node):
+    for number in range(12):
+        report(node, f"car-{number:02}", status="parked" if number < 3 else "rented")
+    report(node, "car-11", tyres=[{"bar": 2}], gps={"fix": False})
+    report(node, "van", load=0)
+    assert node.api("PATCH", "/v1/devices/car-07/tags", {"tags": {"Depot": "north"}})[0] == 200
+
+
+@pytest.fixture
+def site(start_broker):
+    broker = start_broker("shards 2")
+    add_cars(broker)
+    return broker
+
+
+def test_each_name_that_no_device_has_gets_a_warning(site):
+    for fields, expected in [
+            ({"where": "status != 'rented' or tag('depot') = 'x' or tyres[0].bar < 1"}, []),
+            ({"where": "gps is null or gps.fix"}, []),
+            ({"where": SLIP}, ["where: no device has the field 'stauts'"]),
+            ({"where": 'status != "rented"'}, ["where: no device has the field 'rented'"]),
+            ({"where": "gps.fxi is null and tag('dpot') is null"},
+             ["where: no device has the field 'gps.fxi'", "where: no device has the tag 'dpot'"]),
+            ({"tags": {"dpot": "north"}}, ["where: no device has the tag 'dpot'"]),
+            ({"match": "car-*", "where": "load != 1"},
+             ["where: no device matching 'car-*' has the field 'load'"]),
+            ({"devices": ["van"], "command": {"name": "a", "guard": {"condition": "sped = 0"}}},
+             ["guard: no device has the field 'sped'"])]:
+        warnings = post(site, dry_run=True, **fields).get("warnings", [])
+        assert [each.partition(";")[0] for each in warnings] == expected, fields
+    assert "'stauts'" in post(site, 201, where=SLIP)["warnings"][0]
+    assert "'stauts'" in post(site, 409, where="stauts = 'parked'")["error"]
+
+    for words in (("cmd", "send", "car-*", "lock", "--dry-run"), ("cmd", "send", "car-*", "lock"),
+                  ("devices", "list")):
+        done = run_naru(site, *words, "--where", SLIP)
+        assert (done.returncode, done.stderr.count("has the field 'stauts'")) == (0, 1), done
+        assert run_naru(site, *words, "--where", "status != 'rented'").stderr == ""
+
+
+def test_a_selection_is_kept_or_refused_and_never_changed(site):
+    plan = {"match": "car-*", "where": "status = 'parked'"}
+    dry_run = post(site, dry_run=True, **plan)
+    assert dry_run["preview"] == ["car-00", "car-01", "car-02"]
+    assert len(post(site, dry_run=True, match="*")["preview"]) == 10
+    pinned = {**plan, "selection": dry_run["selection"]}
+    report(site, "car-00", status="rented")
+    report(site, "car-05", status="parked")
+    assert devices_of(site, post(site, 201, id="once", **pinned)) == dry_run["preview"]
+    assert post(site, 200, id="once", **pinned)["devices"] == 3
+    post(site, 409, **{**pinned, "match": "*"})
+    post(site, 400, **{**pinned, "selection": ""})
+    post(site, 400, devices=["van"], selection=dry_run["selection"])
+
+    current = post(site, dry_run=True, **plan)
+    site.restart()
+    assert "selection has changed" in post(site, 409, **pinned)["error"]
+    started = post(site, 201, **plan, selection=current["selection"])
+    assert devices_of(site, started) == ["car-01", "car-02", "car-05"]
+
+
+def test_every_node_is_searched_and_any_node_starts_the_selection(cluster):
+    add_cars(cluster.nodes[0])
+    where = "tyres is null and load is null and tag('depot') is null and stauts is null"
+    for node in cluster.nodes:
+        dry_run = post(node, dry_run=True, where=where)
+        listed = node.get(f"/v1/devices?check_names=true&where={where.replace(' ', '%20')}")
+        assert len(dry_run["warnings"]) == 1 and "'stauts'" in dry_run["warnings"][0]
+        assert listed["warnings"] == dry_run["warnings"]
+    report(cluster.nodes[0], "car-00", load=1)
+    started = post(cluster.nodes[0], 201, where=where, selection=dry_run["selection"])
+    assert devices_of(cluster.nodes[0], started) == dry_run["preview"]
