@@ -57,14 +57,23 @@ Bytes restore_record(storage::StreamRow& row, const storage::MessageView& messag
 
 }  // namespace
 
+Bytes ErasureMatcher::key_by_rule(std::size_t place, const storage::MessageView& message) const {
+  const Rule& rule = (*rules_.rules)[place];
+  if (!reads_topic(rule, message.topic)) return {};
+  const LookupTable* const table =
+      place < rules_.tables.size() ? rules_.tables[place].get() : nullptr;
+  Bytes key = rule.device_of(message, table);
+  if (key != message.sender) return key;
+  // The sender also stands in for a key that the rule cannot make.
+  const Rule::Outcome outcome = rule.judge(message, table);
+  return outcome.is_taken && !is_dead(outcome.note) ? key : Bytes{};
+}
+
 const Rule* ErasureMatcher::find_mapping_rule(const storage::MessageView& message) const {
   const Rule* found = nullptr;
   for (std::size_t place = 0; rules_.rules && place < rules_.rules->size(); ++place) {
+    if (key_by_rule(place, message) != scope_.device) continue;
     const Rule& rule = (*rules_.rules)[place];
-    const LookupTable* const table =
-        place < rules_.tables.size() ? rules_.tables[place].get() : nullptr;
-    if (!reads_topic(rule, message.topic) || rule.device_of(message, table) != scope_.device)
-      continue;
     if (found == nullptr || rule.stream == state_stream) found = &rule;
   }
   return found;
@@ -81,7 +90,13 @@ bool ErasureMatcher::is_audit_of_device(const storage::MessageView& audit) const
   published.topic = said(found[0], topic);
   published.payload =
       found[1].kind == JsonSpan::Kind::text ? said(found[1], payload) : found[1].raw;
-  return has_topic_level(published.topic, scope_.device) || find_mapping_rule(published) != nullptr;
+  bool is_of_other = false;
+  for (std::size_t place = 0; rules_.rules && place < rules_.rules->size(); ++place) {
+    const Bytes key = key_by_rule(place, published);
+    if (key == scope_.device) return true;
+    is_of_other = is_of_other || !key.empty();
+  }
+  return !is_of_other && has_topic_level(published.topic, scope_.device);
 }
 
 // A rule's dead letter has its sender as the key, which can be a gateway.
@@ -143,8 +158,12 @@ ErasureMatch ErasureMatcher::match_retained(const storage::MessageRef& message) 
   if (view.stamp.received_at < scope_.from) return ErasureMatch::none;
   const bool is_named = has_topic_level(view.topic, scope_.device);
   const bool is_sender = view.sender == scope_.device;
-  if (!(is_sender && (is_named || scope_.any_key)) && find_mapping_rule(view) == nullptr) {
-    const bool is_suspect = (is_named || is_sender) && scope_.contains(view.stamp.received_at);
+  const Rule* const rule = find_mapping_rule(view);
+  const bool is_mapped =
+      rule != nullptr && (is_sender || scope_.is_whole() || rule->stream == state_stream);
+  if (!is_mapped && !(is_sender && (is_named || scope_.any_key))) {
+    const bool is_suspect =
+        (is_named || is_sender || rule != nullptr) && scope_.contains(view.stamp.received_at);
     return is_suspect ? ErasureMatch::doubtful : ErasureMatch::none;
   }
   // Like a dead letter, a retained message is still as its device has sent it.

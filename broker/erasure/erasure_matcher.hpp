@@ -34,10 +34,13 @@ class ErasureMatcher {
   // `message` is the row's.
   ErasureMatch match_record(BytesView stream, const storage::StreamRow& row,
                             const storage::MessageView& message);
-  // Another client's message is doubtful if only its topic names the device.
+  // Another client's message is doubtful if only its topic names the device. For a range, it is
+  // also doubtful unless a state rule maps it: it can be the device's configuration.
   ErasureMatch match_retained(const storage::MessageRef& message);
 
  private:
+  // Returns the key that the rule at this place gives the message, or an empty string.
+  Bytes key_by_rule(std::size_t place, const storage::MessageView& message) const;
   // Returns a rule that gives the message the device's key, or null. It prefers a state rule.
   const Rule* find_mapping_rule(const storage::MessageView& message) const;
   bool is_audit_of_device(const storage::MessageView& audit) const;

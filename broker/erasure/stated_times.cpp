@@ -17,17 +17,17 @@ WallMillis stated_date(const JsonSpan& value) {
   return time >= year_2000 && time < year_3000 ? static_cast<WallMillis>(time) : 0;
 }
 
-bool is_usual_time_name(BytesView quoted) {
-  return quoted.size() > 2 &&
-         std::ranges::count(usual_time_names, quoted.substr(1, quoted.size() - 2)) != 0;
+bool is_sample_time_name(BytesView quoted) {
+  constexpr std::array<BytesView, 4> short_names{"at", "t", "time", "tst"};
+  const BytesView name = quoted.size() > 2 ? quoted.substr(1, quoted.size() - 2) : BytesView{};
+  return std::ranges::count(usual_time_names, name) + std::ranges::count(short_names, name) != 0;
 }
 
-// `dates_sample` is set if a time in this value would be a sample's.
+// `dates_sample` is set if the value has the name of a sample's time.
 // NOLINTNEXTLINE(misc-no-recursion): scan_json() has bounded the depth.
 ErasureMatch match_json_value(const storage::ErasureScope& scope, const JsonSpan& value,
                               bool dates_sample) {
-  const bool is_array = value.kind == JsonSpan::Kind::array;
-  if (!is_array && value.kind != JsonSpan::Kind::object) {
+  if (value.kind != JsonSpan::Kind::array && value.kind != JsonSpan::Kind::object) {
     const WallMillis time = stated_date(value);
     if (time == 0 || !scope.contains(time)) return ErasureMatch::none;
     return dates_sample ? ErasureMatch::covered : ErasureMatch::doubtful;
@@ -35,8 +35,8 @@ ErasureMatch match_json_value(const storage::ErasureScope& scope, const JsonSpan
   ErasureMatch result = ErasureMatch::none;
   JsonWalk walk{value.raw};
   for (JsonWalk::Entry entry; walk.next(entry);) {
-    const ErasureMatch match = match_json_value(
-        scope, entry.value, dates_sample || is_array || is_usual_time_name(entry.name));
+    const ErasureMatch match =
+        match_json_value(scope, entry.value, is_sample_time_name(entry.name));
     if (match == ErasureMatch::covered) return match;
     if (match == ErasureMatch::doubtful) result = match;
   }

@@ -9,8 +9,8 @@
 
 namespace naru::broker {
 
-// A time of the range covers a report if it dates an element of an array, or has one of the usual
-// names. Any other time of the range is doubtful, and so is a payload that is not JSON.
+// A time of the range covers a report if it has a name such as `ts` or `at`, at any depth. Any
+// other time of the range is doubtful, and so is a payload that is not JSON.
 ErasureMatch match_report_times(const storage::ErasureScope& scope, BytesView payload);
 
 // For one of the broker's events that carries no MeasurementTimes. It is doubtful if it quotes

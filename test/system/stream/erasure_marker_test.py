@@ -244,7 +244,7 @@ def test_format_3_names_what_it_cannot_date(start_broker, join):
 def test_late_reports_without_a_state_rule_are_erased_or_named(start_broker, join):
     node = start_broker("", DEFAULT_SECTIONS)
     car, at = join(node), now() - 60_000
-    kept = [{"samples": [{"at": at + 2_000}]}, {"last_service": at}]
+    kept = [{"samples": [{"at": at + 2_000}]}, {"bookings": [{"start": at}], "pos": [at]}]
     for payload in ({"samples": [{"at": at, "note": MARKER}]}, *kept):
         car.publish("vehicles/car/telemetry", json.dumps(payload), 1)
     answer = erase(node, "car", at - 1_000, at + 1_000)
@@ -253,8 +253,18 @@ def test_late_reports_without_a_state_rule_are_erased_or_named(start_broker, joi
     assert left_names(answer) == {"undated_records": ["telemetry"]}
 
 
+def test_the_rules_decide_whose_a_published_message_is(start_broker, join):
+    rules = "rule doors\nfrom fleet/+/#\nto telemetry\nkey ${topic[1]}\n"
+    rules += "rule orders\nfrom orders/+\nto telemetry\nkey ${payload.order}\n"
+    node = start_broker("", DEFAULT_SECTIONS + rules)
+    join(node, client_id="2").publish("orders/car", "{}", 1, retain=True)
+    call(node, "POST", "publish", {"topic": "fleet/car/door/2", "payload": MARKER, "qos": 1})
+    assert left_names(call(node, "DELETE", "devices/2")) == {"retained_messages": ["orders/car"]}
+    assert MARKER in str(node.records("audit"))
+
+
 def test_a_range_changes_no_delta_and_names_what_stays(start_broker, join):
-    node = start_broker("", TIMED_STATE)
+    node = start_broker("", TIMED_STATE + "rule log\nfrom config/+\nto telemetry\nkey ${topic[1]}")
     call(node, "PATCH", "devices/car/state", {"desired": {"locked": False}})
     start = now()
     report(node, "car", locked=False, speed=0)
