@@ -56,11 +56,22 @@ std::vector<DeadLetter> letters_of(const Page& page, const std::vector<SinkFacts
   return letters;
 }
 
-bool has_taker(const DeadLetter& letter, const std::vector<RuleTotals>& rules) {
+// Returns the names of the rules that are loaded and enabled.
+std::vector<Bytes> working_rules(ShardCore& core) {
+  std::vector<Bytes> names;
+  const RuleEngine& engine = core.publisher().rules();
+  for (std::size_t place = 0; place < engine.rules().size(); ++place) {
+    const Rule& rule = engine.rules()[place];
+    if (!rule.name.empty() && rule.input.problem.empty() && !engine.is_disabled(place))
+      names.push_back(rule.name);
+  }
+  return names;
+}
+
+bool has_taker(const DeadLetter& letter, const std::vector<Bytes>& rules) {
   const BytesView from = parse_note_text(letter.note_text).rule;
   if (parse_sink_note(from)) return !letter.is_sink_removed;
-  return std::ranges::any_of(
-      rules, [from](const RuleTotals& rule) { return rule.enabled && rule.name == from; });
+  return std::ranges::find(rules, from) != rules.end();
 }
 
 // Nothing: the store did not take all of them, and they stay where they are.
@@ -95,8 +106,8 @@ struct WaitingLetters {
 };
 
 awaitable<WaitingLetters> count_waiting(Call call, PageRequest request) {
-  auto asking = ask<std::vector<RuleTotals>>(call.control, 0, rules_on);
-  const std::vector<RuleTotals> rules = co_await std::move(asking);
+  auto asking = ask<std::vector<Bytes>>(call.control, 0, working_rules);
+  const std::vector<Bytes> rules = co_await std::move(asking);
   const std::vector<SinkFacts> sinks = call.control->facts().sinks;
   const Patience patience{call.request, waiting_letters_seconds};
   WaitingLetters waiting;

@@ -21,6 +21,7 @@ namespace {
 constexpr Seconds stop_limit{1};
 constexpr Seconds beat_every{1};
 constexpr Seconds hangs_after{5};
+constexpr Millis outdated_burial_wait{100};  // For the erasure to commit.
 }  // namespace
 
 SinkLink::SinkLink(SinkHost& host, Plan plan, Rng rng)
@@ -145,6 +146,7 @@ std::optional<SinkCore::Action> SinkLink::next_action() {
   return core_.next(host_.now());
 }
 
+// A record that retention has deleted counts too: nothing shows whether the erasure covers it.
 bool SinkLink::holds_erased_record() const {
   for (const auto& [lane, feed] : core_.feeds()) {
     const std::vector<std::uint64_t> pending = feed.pending();
@@ -262,11 +264,14 @@ void SinkLink::on_burial(const SinkCore::Bury& bury, BytesView key, SinkHost::Bu
     core_.on_buried(bury.place, outcome == SinkHost::Burial::stored, host_.now());
     return turn();
   }
-  turn();  // This may drop the target, and the rejection with it.
-  const auto feed = core_.feeds().find(bury.place.lane);
-  if (feed == core_.feeds().end() || !feed->second.is_buried(bury.place.offset)) return;
-  perform(bury);
-  turn();
+  const auto retry = std::make_shared<asio::steady_timer>(context_, outdated_burial_wait);
+  retry->async_wait([this, retry, bury](const boost::system::error_code&) {
+    turn();  // This may drop the target, and the rejection with it.
+    const auto feed = core_.feeds().find(bury.place.lane);
+    if (feed == core_.feeds().end() || !feed->second.is_buried(bury.place.offset)) return;
+    perform(bury);
+    turn();
+  });
 }
 
 // ---- what others see ---------------------------------------------------------------------------
