@@ -230,7 +230,7 @@ build_released() {
 
 stage_upgrade() {
   needs $RELEASE/narud && build_released 2e6de90 && build_released 2269cbe4 &&
-    run_pytest 0 $UPGRADE --timeout 600
+    build_released 2790be1f && run_pytest 0 $UPGRADE --timeout 600
 }
 
 # The same faults as on a machine that permits no network namespaces. The proxy runs in the test's

@@ -5,7 +5,6 @@ Run it as replicated_fixture.py is run.
 
 import contextlib
 
-from cluster_actions import await_format
 from feature_fixture import write_archives
 from format_3_fixture import STEM, publish_report
 from store_fixture import connect
@@ -30,7 +29,6 @@ def change(node, method, path, body=None):
 
 def write_alerts(node):
     """The car has left the depot and is in a tunnel, without a fix."""
-    await_format([node])
     for path, body in DEFINITIONS.items():
         change(node, "PUT", path, body)
     for name in ("car", "erased"):
@@ -46,7 +44,8 @@ def use_alerts(node):
     for path, body in DEFINITIONS.items():
         assert body.items() <= node.get(f"/v1/{path}").items()
     assert node.api("GET", "/v1/devices/erased")[0] == 404
-    assert [each["key"] for each in node.records("telemetry")] == ["car"] * 3
+    keys = [each["key"] for each in node.records("telemetry")]
+    assert (keys.count("car"), keys.count("erased")) == (3, 0)
     device = node.get("/v1/devices/car")
     assert (device["tags"], device["position"]["lat"]) == (TAGS, 38.001)
     (alert,) = node.get("/v1/open-alerts")["alerts"]
@@ -63,4 +62,4 @@ def use_alerts(node):
 
 
 if __name__ == "__main__":
-    write_archives(ALERT_STEM, lambda node, _ca: write_alerts(node))
+    write_archives(ALERT_STEM, 3, lambda node, _ca: write_alerts(node))

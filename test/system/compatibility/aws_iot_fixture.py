@@ -16,7 +16,7 @@ SETTINGS = with_api("aws_iot true")
 
 def write():
     assert socket.gethostname() == "fixture", "RocksDB stores the host name"
-    with contextlib.closing(Server(SETTINGS)) as server:
+    with contextlib.closing(Server(f"max_format_version 2\n{SETTINGS}")) as server:
         key = create_access_key(server.start(), "backend", "viewer")
         for query in ("", "?shadow=kept", "?shadow=deleted"):
             call(server, "POST", f"/v1/devices/car/shadow{query}", {"state": {"desired": {"a": 1}}})

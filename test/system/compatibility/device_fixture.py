@@ -49,5 +49,6 @@ if __name__ == "__main__":
     assert socket.gethostname() == "fixture", "RocksDB stores the host name"
     with tempfile.TemporaryDirectory() as directory:
         authority = DeviceCa(directory)
-        with contextlib.closing(Server(authority.settings(SETTINGS), STREAMS)) as broker:
+        settings = authority.settings(f"max_format_version 2\n{SETTINGS}")
+        with contextlib.closing(Server(settings, STREAMS)) as broker:
             write(authority, broker.start())

@@ -8,7 +8,7 @@ import socket
 import tempfile
 
 from certificates import openssl
-from cluster_actions import naru
+from cluster_actions import await_format, naru
 from device_ca import DeviceCa
 from feature_items import feature_settings
 from narud_server import STATE_RULE, Server
@@ -21,14 +21,14 @@ KINDS = ("node", "cluster")
 
 
 @contextlib.contextmanager
-def stopped_nodes(kind, host):
+def stopped_nodes(kind, host, settings=""):
     """Yields the nodes and their CA."""
     with contextlib.ExitStack() as stack:
         ca = DeviceCa(stack.enter_context(tempfile.TemporaryDirectory()))
         nodes = make_nodes(host) if kind == "cluster" else [Server("", SECTIONS)]
         for node in nodes:
             stack.callback(node.close)
-            node.settings = feature_settings(ca)
+            node.settings = settings + feature_settings(ca)
             node.sections += STATE_RULE
         stack.callback(ca.close)
         yield nodes, ca
@@ -40,13 +40,16 @@ def start(nodes):
         await_balance(nodes)
 
 
-def write_archives(stem, write):
-    """Writes STEM_node.tar.xz and STEM_cluster.tar.xz. write(node, ca) fills the stores."""
+def write_archives(stem, version, write, settings=""):
+    """Writes STEM_node.tar.xz and STEM_cluster.tar.xz, in that format version whatever the build
+    could write. write(node, ca) fills the stores."""
+    settings += f"max_format_version {version}\n"
     assert socket.gethostname() == "fixture", "RocksDB stores the host name; see record_release.py"
     for kind in KINDS:
         # The nodes try each other's stored addresses in the test. No test listens on this one.
-        with stopped_nodes(kind, "127.78.82.3") as (nodes, ca):
+        with stopped_nodes(kind, "127.78.82.3", settings) as (nodes, ca):
             start(nodes)
+            await_format(nodes, version)
             write(nodes[0], ca)
             for node in nodes:
                 node.kill9()
@@ -55,9 +58,9 @@ def write_archives(stem, write):
 
 
 @contextlib.contextmanager
-def opened_archive(stem, kind, servers):
+def opened_archive(stem, kind, servers, settings=""):
     """Runs the current build on an archive. Yields a node and the CA."""
-    with stopped_nodes(kind, "127.0.0.1") as (nodes, ca):
+    with stopped_nodes(kind, "127.0.0.1", settings) as (nodes, ca):
         servers.extend(nodes)
         extract(f"{stem}_{kind}.tar.xz", ca.directory)
         # The same CA with current dates. A node with an expired one is not healthy.

@@ -72,7 +72,11 @@ def write_features(node, ca):
     naru(node, "ca", "revoke", "stolen")
     tokens = {name: create_token(node, "viewer", name, devices="park*") for name in ("kept", "old")}
     call(node, "DELETE", "/v1/tokens/old")
-    (ca.home / "notes.json").write_text(json.dumps({"answers": read_answers(node), **tokens}))
+    write_notes(node, ca, tokens)
+
+
+def write_notes(node, ca, notes):
+    (ca.home / "notes.json").write_text(json.dumps({**notes, "answers": read_answers(node)}))
 
 
 def read_notes(ca):

@@ -23,9 +23,13 @@ def publish_report(car, values):
     assert car.publish(f"vehicles/{car.client_id}/telemetry", json.dumps(values), 1).code == 0
 
 
+def await_format_3(node):
+    wait_until(lambda: node.status()["format_version"] >= 3, PATIENCE_SECONDS, "format version 3")
+
+
 def write_guards(node):
     """Both cars are offline, and the speed in their state is 0."""
-    wait_until(lambda: node.status()["format_version"] == 3, PATIENCE_SECONDS, "format version 3")
+    await_format_3(node)
     for name, guard in (("waiting", WAITING_GUARD), ("unfit", GUARD)):
         with contextlib.closing(take_commands(connect(node, name))) as car:
             publish_report(car, {"speed": 0, "tyres": [2.5, None]})
@@ -52,4 +56,4 @@ def use_guards(node, join):
 
 
 if __name__ == "__main__":
-    write_archives(STEM, lambda node, _ca: write_guards(node))
+    write_archives(STEM, 3, lambda node, _ca: write_guards(node))

@@ -3,18 +3,20 @@
 Run it from the repository's root with narud, naru and naru-drill of that release:
 
     NARU_BIN=/path/to/release/bin PYTHONPATH=test/system/harness unshare --uts --map-root-user \\
-        sh -c 'hostname fixture && python3 test/system/compatibility/record_release.py NAME'
+        sh -c 'hostname fixture && python3 test/system/compatibility/record_release.py NAME FORMAT'
 
 RocksDB writes the host name into its table files, hence the neutral one. Build the release on the
 oldest supported Debian, because a newer RocksDB reads the files of an older one.
 """
 import argparse
+import functools
 import pathlib
 import tempfile
 
 from command_help import find_commands
 from feature_fixture import write_archives
 from feature_items import write_features
+from fleet_items import webhook, write_fleet
 from release_files import RELEASES_DIRECTORY
 from store_fixture import write_fixtures
 from surface_commands import collect_environment, collect_options
@@ -28,11 +30,14 @@ def drop_redundant_fields(fields):
     return {line for line in fields if line.removesuffix(" any") not in typed}
 
 
-def record(release):
+def record(release, version):
     target = RELEASES_DIRECTORY / release
     target.mkdir(parents=True)  # A recorded release is never overwritten.
-    write_fixtures(target)
-    write_archives(target / "features", write_features)
+    write_fixtures(target, version)
+    write_archives(target / "features", version, write_features)
+    with webhook() as hook:
+        write_archives(target / "fleet", version, functools.partial(write_fleet, hook=hook),
+                       hook.settings)
     # A name that depends on timing is not part of the contract.
     runs = [run_scenario([release]) for _ in range(3)]
     lists = {name: set.intersection(*(run[name] for run in runs)) for name in runs[0]}
@@ -49,4 +54,6 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("name", help="the release's version or commit")
-    record(parser.parse_args().name)
+    parser.add_argument("format", type=int, help="the release's highest format version")
+    arguments = parser.parse_args()
+    record(arguments.name, arguments.format)

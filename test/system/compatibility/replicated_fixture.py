@@ -55,6 +55,7 @@ def write():
         nodes = make_nodes("127.78.82.2")
         for node in nodes:
             stack.callback(node.close)
+            node.settings += "max_format_version 2\n"
         start_all(nodes)
         await_balance(nodes)
         for car in CARS:

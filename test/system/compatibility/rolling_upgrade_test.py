@@ -5,16 +5,19 @@ The stage `upgrade` builds the narud of these releases from the repository's his
 import contextlib
 
 import pytest
-from cluster_actions import names_on, naru
+from cluster_actions import await_format, names_on, naru
 from command_devices import send_command
 from feature_fixture import start, stopped_nodes
 from feature_items import (
     GUARD,
     check_answers,
+    read_notes,
     use_credentials_and_definitions,
     use_devices,
     write_features,
+    write_notes,
 )
+from fleet_items import use_fleet, webhook, write_fleet
 from format_3_fixture import UNMERGEABLE, WAITING_GUARD, publish_report, use_guards, write_guards
 from narud_cluster import Cluster, free_ports
 from narud_server import DEFAULT_SECTIONS, ROOT, narud_binary, wait_until
@@ -22,7 +25,9 @@ from raw_mqtt import V5, keep
 from replicated_cluster import await_balance, await_leaders, await_upgradable, wipe
 from store_fixture import DAY, connect
 
-HOLD_BACK = "max_format_version 2\n"
+# The highest format version of each replicated release, and a guard that needs the next version.
+FORMATS = {"2269cbe4": 2, "2790be1f": 3}
+NEWER_GUARDS = {2: WAITING_GUARD, 3: {**WAITING_GUARD, "for_s": 60}}
 
 
 def released_narud(release):
@@ -67,16 +72,21 @@ def test_nothing_is_lost_from_the_release_to_a_replicated_cluster(servers, join,
 
 
 class RollingCluster:
-    """Three replicated nodes of release 2269cbe4, which hold the items of feature_items.py."""
+    """Three replicated nodes of a release, which hold the items of feature_items.py."""
 
-    def __init__(self, nodes, ca, start_travellers):
-        self.nodes, self.ca = nodes, ca
+    def __init__(self, nodes, ca, hook, release, start_travellers):
+        self.nodes, self.ca, self.hook = nodes, ca, hook
+        self.released, self.version = released_narud(release), FORMATS[release]
+        self.hold_back = f"max_format_version {self.version}\n"
         for node, port in zip(nodes, free_ports(3), strict=True):
-            node.binary = released_narud("2269cbe4")
+            node.binary = self.released
             # Clients find the first listener again after a restart.
             node.settings = node.settings.replace("listener auto", f"listener {port}", 1)
         start(nodes)
         write_features(nodes[0], ca)
+        if self.version >= 3:
+            write_fleet(await_format(nodes, self.version)[0], ca, hook)
+            write_notes(nodes[0], ca, read_notes(ca))
         self.travellers = start_travellers(nodes)
         self.travellers.go_on()
         self.vans = []
@@ -84,7 +94,7 @@ class RollingCluster:
     def replace(self, node, binary, option=""):
         assert node.terminate() == 0
         self.travellers.go_on()
-        node.binary, node.settings = binary, option + node.settings.removeprefix(HOLD_BACK)
+        node.binary, node.settings = binary, option + node.settings.removeprefix(self.hold_back)
         node.start()
         await_balance(self.nodes)
         self.travellers.go_on()
@@ -106,35 +116,40 @@ class RollingCluster:
     def check_format_is_old(self):
         for node in self.nodes:
             if node.binary == narud_binary():
-                assert node.status()["format_version"] == 2
+                assert node.status()["format_version"] == self.version
                 # Its leader is the last node to be upgraded.
                 path = f"/v1/devices/{names_on(self.nodes[-1], 'bus')[0]}/commands"
-                status, answer = node.api("POST", path, {"name": "stop", "guard": WAITING_GUARD})
+                command = {"name": "stop", "guard": NEWER_GUARDS[self.version]}
+                status, answer = node.api("POST", path, command)
                 assert status == 409 and "format version" in answer["error"], answer
 
 
-@pytest.fixture
-def rolling(servers, start_travellers):
-    with stopped_nodes("cluster", "127.0.0.1") as (nodes, ca):
+@pytest.fixture(params=FORMATS)
+def rolling(request, servers, start_travellers):
+    with webhook() as hook, stopped_nodes("cluster", "127.0.0.1") as (nodes, ca):
         servers.extend(nodes)
-        yield RollingCluster(nodes, ca, start_travellers)
+        if FORMATS[request.param] >= 3:
+            for node in nodes:
+                node.settings = hook.settings + node.settings
+        yield RollingCluster(nodes, ca, hook, request.param, start_travellers)
 
 
 def test_an_upgrade_is_held_back_undone_and_then_completed(rolling, join):
     first, *others = nodes = rolling.nodes
-    for binary, option in ((narud_binary(), HOLD_BACK), (released_narud("2269cbe4"), "")):
+    for binary, option in ((narud_binary(), rolling.hold_back), (rolling.released, "")):
         for node in nodes:
             rolling.replace(node, binary, option)
             rolling.check_format_is_old()
     for node in nodes:
         rolling.check_format_is_old()  # One released member is enough to hold the version.
         rolling.replace(node, narud_binary())
-    wait_until(lambda: all(node.status()["format_version"] == 3 for node in nodes), 60, "version 3")
-    write_guards(first)
+    await_format(nodes)
+    if rolling.version < 3:
+        write_guards(first)
     rolling.travellers.go_on()
 
     assert first.terminate() == 0
-    first.binary = released_narud("2269cbe4")
+    first.binary = rolling.released
     first.log_file.unlink()
     first.launch().expected_to_run = False
     assert first.process.wait(60) == 1 and "later release" in first.log()
@@ -149,4 +164,7 @@ def test_an_upgrade_is_held_back_undone_and_then_completed(rolling, join):
     check_answers(first, rolling.ca)
     use_credentials_and_definitions(first, rolling.ca)
     use_devices(first, join)
-    use_guards(first, join)
+    if rolling.version < 3:
+        use_guards(first, join)
+    else:
+        use_fleet(first, rolling.ca, rolling.hook, join)

@@ -13,6 +13,7 @@ import json
 import socket
 import tarfile
 
+from cluster_actions import await_format
 from narud_cluster import free_ports
 from narud_server import Server, wait_until
 from raw_mqtt import V5, V311, Client, Kind, Will, ack_packet, keep, publish_packet
@@ -227,8 +228,8 @@ class PartWriter:
 
 
 def pack(directories, target):
-    """Archives {prefix: directory} without owner names or timestamps."""
-    with tarfile.open(target, "w:xz") as archive:
+    """Archives {prefix: directory} without owner names or timestamps. Never overwrites."""
+    with tarfile.open(target, "x:xz") as archive:
         for prefix, directory in directories.items():
             for path in sorted(path for path in directory.rglob("*") if path.is_file()):
                 content = path.read_bytes()
@@ -324,13 +325,14 @@ def client_id_on(node):
                 if node.get(f"/v1/lanes?of={name}")["lanes"][0]["node"] == number)
 
 
-def write_cluster(target):
+def write_cluster(target, version):
     """Writes cluster.tar.xz, in which the first node has spooled messages for the second."""
     # The nodes store each other's addresses and try them again in the test. No other test
     # listens on this loopback address.
     first, second = nodes = make_cluster_nodes("127.78.82.1")
     with contextlib.closing(first), contextlib.closing(second):
         start_cluster(nodes)
+        await_format(nodes, version)
         client_id = client_id_on(second)
         subscriber = connect_when_available(second, client_id)
         subscriber.subscribe("spool", 1)
@@ -351,8 +353,8 @@ def write_cluster(target):
     return contents
 
 
-def write_fixtures(target):
+def write_fixtures(target, version):
     """Writes the three archives and contents.json into a directory."""
     assert socket.gethostname() == "fixture", "RocksDB stores the host name; see record_release.py"
-    contents = {**write_single_node(target), "cluster": write_cluster(target)}
+    contents = {**write_single_node(target), "cluster": write_cluster(target, version)}
     (target / "contents.json").write_text(json.dumps(contents, indent=1, sort_keys=True) + "\n")

@@ -19,6 +19,9 @@ SECTIONS = {
     "per-listener": ("listener auto 127.0.0.1", {}),
     "stream": ("stream s{n}", {}),
     "rule": ("rule r{n}", {"from": "a/#", "to": "s"}),
+    "alert": ("alert a{n}", {"when": "speed > 0"}),
+    "trip": ("trip t{n}", {"begin": "speed > 0"}),
+    "zone": ("zone z{n}", {"file": "zone.json"}),
     "sink kafka": ("sink kafka k{n}", {"from": "s", "brokers": "127.0.0.1:1", "topic": "t"}),
     "sink file": ("sink file f{n}", {"from": "s", "directory": "files{n}"}),
     "sink http": ("sink http h{n}", {"from": "s", "url": URL}),
@@ -38,6 +41,8 @@ SECTIONS = {
                                        "remote_clientid": "c{n}"}),
     "cluster": ("cluster c", {"cluster_key_file": "file"}),
 }
+FILES = {"zone.json": '{"type":"Polygon","coordinates":[[[0,0],[1,0],[1,1],[0,0]]]}',
+         "report.proto": 'syntax = "proto3"; message Report { double speed = 1; }'}
 SINGLE_SECTIONS = ("global", "cluster")  # A file has these once.
 # These entries conflict with others of their section, so each gets its own file.
 STANDALONE = ("per_listener_settings true", "clientid ")
@@ -53,10 +58,13 @@ VALUES = ["file", "127.0.0.1", "http://127.0.0.1:1/", "true", "a/# out", "s", "n
 # Tried first for these keys.
 KEY_VALUES = {"column_types": "speed double", "dashboard_tile_url": URL + "/{z}/{x}/{y}.png",
               "bridge_tcp_keepalive": "60 10 3", "bridge_psk": "00ff", "header": "name text",
-              "tag": "name text", "aws_sts_url": URL, "aws_metadata_url": URL}
+              "tag": "name text", "aws_sts_url": URL, "aws_metadata_url": URL,
+              "jwt_role_map": "viewer staff", "api_sink_host": "127.0.0.1:1",
+              "api_sink_secret": "name text", "time_zone": "+09:00", "position": "lat, lon",
+              "encryption": "AES256", "proto_file": "report.proto", "proto_message": "Report"}
 AWS_KEYS = ["region r", "region r; aws_access_key_id a", "region r; aws_secret_access_key s"]
 SINK = ["certfile file", "keyfile file", "username u", "password p", "format csv", "columns speed",
-        "format parquet; columns speed", *AWS_KEYS]
+        "format parquet; columns speed", "encryption aws:kms", *AWS_KEYS]
 MSK = "tls true; sasl_mechanism aws_msk_iam"
 KAFKA = ["tls true", "sasl_username u", "sasl_token_file file", "sasl_mechanism oauthbearer",
          "tls true; certfile file", "tls true; keyfile file", "tls true; region r", MSK,
@@ -66,7 +74,9 @@ REQUIRED_LINES = {
     "listener": [TLS, MUTUAL_TLS, f"{TLS}; cafile file", "certfile file", "keyfile file",
                  "protocol websockets", "listener 0 /run/naru/mqtt.sock", "psk_file file"],
     "per-listener": ["jwt_secret_file file"],
-    "rule": ["split samples", "to $state", "lookup file", "lookup_key k"],
+    "rule": ["split samples", "to $state", "lookup file", "lookup_key k", "proto_file report.proto",
+             "payload protobuf; proto_file report.proto", "payload protobuf"],
+    "alert": ["silent 1m"],
     **{section: SINK for section in SECTIONS if section.startswith("sink")},
     "sink kafka": KAFKA,
     "source kafka": KAFKA,
@@ -102,7 +112,9 @@ def render(section, entries):
 def find_errors(section, entries, directory):
     """Returns narud's errors for these entries, or "" if it accepts all of them.
 
-    narud --dump validates every line. It opens no socket, and the named files need not exist."""
+    narud --dump validates every line. It opens no socket, and reads only FILES."""
+    for name, text in FILES.items():
+        (directory / name).write_text(text)
     (directory / "empty").mkdir(exist_ok=True)
     (directory / "naru.conf").write_text(render(section, entries))
     done = run([narud_binary(), "-c", "naru.conf", "--dump"], cwd=directory)

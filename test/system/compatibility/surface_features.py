@@ -1,4 +1,4 @@
-"""The part of surface_scenario.py for devices, campaigns, credentials, definitions, replication."""
+"""The part of surface_scenario.py for devices, campaigns, credentials, definitions."""
 
 import contextlib
 import json
@@ -8,7 +8,6 @@ from feature_fixture import stopped_nodes
 from feature_items import GUARD, write_features
 from http_api import ApiClient, create_token
 from narud_server import wait_until
-from replicated_cluster import ReplicatedCluster, await_balance
 from store_fixture import PATIENCE_SECONDS, connect
 
 
@@ -119,12 +118,3 @@ def observe_features(observer):
         observe_definitions(observer, node)
         observe_credentials(observer, node, ca)
         observe_monitoring(observer, node)
-
-
-def observe_replication(observer):
-    zones = [f"cluster_zone {zone}" for zone in "abc"]
-    with contextlib.closing(ReplicatedCluster(3, "shards 1", "", zones)) as cluster:
-        await_balance(cluster.start().nodes)
-        observe_all(observer, cluster.nodes[0], "GET /v1/nodes", "GET /v1/lanes", "nodes", "lanes",
-                    "POST /v1/cluster/upgrade", "cluster upgrade")
-        observer.note_metrics(cluster.nodes[0])

@@ -25,7 +25,8 @@ from store_fixture import (
     subscribe_offline,
 )
 from surface_commands import run
-from surface_features import observe_features, observe_replication
+from surface_features import observe_features
+from surface_fleet import observe_fleet, observe_replication
 
 JSON_TYPES = {dict: "object", list: "array", str: "string", bool: "boolean", int: "number",
               float: "number"}
@@ -409,6 +410,7 @@ def run_scenario(releases, expected_sys_topics=()):
         cluster = pool.submit(observe_cluster, observer)
         observe_single_node(observer, releases)
         observe_features(observer)
+        observe_fleet(observer)
         cluster.result()
     observe_replication(observer)
     return observer.lists

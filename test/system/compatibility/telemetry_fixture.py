@@ -6,7 +6,6 @@ Run it as replicated_fixture.py is run.
 import contextlib
 import json
 
-from cluster_actions import await_format
 from feature_fixture import write_archives
 from format_3_fixture import STEM, publish_report
 from store_fixture import connect
@@ -16,7 +15,6 @@ REPORTS = [{"serial": n, "trace": "x" * (5_000 if n % 10 == 9 else 100)} for n i
 
 
 def write_telemetry(node):
-    await_format([node])
     with contextlib.closing(connect(node, "car")) as car:
         for report in REPORTS:
             publish_report(car, report)
@@ -29,4 +27,4 @@ def check_telemetry(node):
 
 
 if __name__ == "__main__":
-    write_archives(TELEMETRY_STEM, lambda node, _ca: write_telemetry(node))
+    write_archives(TELEMETRY_STEM, 3, lambda node, _ca: write_telemetry(node))

@@ -1,0 +1,123 @@
+"""The part of surface_scenario.py for alerts, trips, zones, tags, history, erasure, defined sinks,
+held commands and replication."""
+
+import contextlib
+import json
+import shutil
+
+from alert_fixture import DEFINITIONS, DEPOT
+from feature_fixture import stopped_nodes
+from fleet_items import SINK, webhook, write_fleet
+from format_3_fixture import WAITING_GUARD, await_format_3, publish_report
+from narud_server import wait_until
+from replicated_cluster import ReplicatedCluster, await_balance
+from store_fixture import PATIENCE_SECONDS, connect, own_number
+from surface_features import observe_all
+
+CAR = "/v1/devices/{car}"
+
+
+def observe_alerts(observer, node):
+    (node.directory / "zone.json").write_text(json.dumps(DEPOT))
+    for name, body in DEFINITIONS.items():
+        collection = name.partition("/")[0]
+        path = f"/v1/{collection}/{{new}}"
+        observe_all(observer, node, (f"PUT {path}", body), (f"PUT {path}", body), f"GET {path}",
+                    f"GET /v1/{collection}", f"DELETE {path}", f"GET {path}")
+    observe_all(
+        observer, node,
+        "GET /v1/open-alerts", "alert open", "GET /v1/zone-shapes",
+        f"POST {CAR}/alerts/{{stolen}}/acknowledge", ("alert ack", "car", "stolen"),
+        ("POST /v1/alert-trials", {"alert": {"when": "speed > 60"}, "device": "car"}),
+        ("alert try", "--when", "speed > 60", "--device", "car"),
+        ("alert set", "new", "--when", "speed > 200", "--clear", "speed < 9", "--for", "1m"),
+        ("trip set", "new", "--begin", "speed > 200"), ("zone set", "new", "--file", "zone.json"),
+        *(step for kind in ("alert", "trip", "zone")
+          for step in (f"{kind} list", (f"{kind} show", "new"), (f"{kind} delete", "new"))))
+
+
+def observe_history(observer, node):
+    with contextlib.closing(connect(node, "car")) as car:
+        publish_report(car, {"speed": 0, "lat": 37.999, "lon": 127})  # Ends alert and trip.
+    observe_all(
+        observer, node,
+        f"GET {CAR}/history?signals=speed", f"GET {CAR}/history?signals=speed&points=2",
+        f"GET {CAR}/track", f"GET {CAR}/events", f"GET {CAR}/trips",
+        ("devices history", "car", "--signals", "speed"),
+        *((f"devices {verb}", "car") for verb in ("track", "events", "trips")))
+    for stream in ("alerts", "trips"):
+        for record in node.records(stream):
+            observer.note_json(f"stream {stream}", json.loads(record["payload"]))
+
+
+def observe_tags_and_erasure(observer, node):
+    (node.directory / "tags.csv").write_text("device,depot\ncar,north\n")
+    observer.request(node, "POST /v1/tags", b"device,depot\ncar,south\n")
+    observe_all(
+        observer, node,
+        *((f"{method} {CAR}/tags", {"tags": {"status": "free"}}) for method in ("PUT", "PATCH")),
+        f"GET {CAR}/tags", ("devices tags", "car", "status=free"),
+        ("devices import-tags", "tags.csv"), f"GET {CAR}",
+        "GET /v1/devices?tag=status=free&where=speed%3D0&signals=speed",
+        (f"POST {CAR}/commands", {"name": "stop", "guard": WAITING_GUARD}),
+        "GET /v1/devices/{waiting}/commands/{stop}", "GET /v1/tokens",
+        f"DELETE {CAR}?from=2020-01-01T00:00Z&to=2020-01-02T00:00Z", "DELETE /v1/devices/{rented}",
+        ("devices erase", "unfit", "--all", "--yes"))
+    observer.naru(node, "devices erase", "car", "--all", case="without --yes")
+
+
+def observe_sinks(observer, node):
+    path = "/v1/sinks/{new}"
+    observe_all(
+        observer, node,
+        "GET /v1/sink-options", (f"PUT {path}", SINK), (f"PUT {path}", SINK), f"GET {path}",
+        f"DELETE {path}", f"GET {path}",
+        ("sinks set", "new", "--kind", "http", "--from", "cells", f"url={SINK['url']}"),
+        ("sinks show", "new"), ("sinks delete", "new"),
+        "POST /v1/sinks/{hook}/rewind?to=0", ("sinks rewind", "hook", "--to", "earliest"))
+
+
+def observe_held_commands(observer, node):
+    observer.naru(node, "store backup", "backup")
+    for decision in ("release", "cancel"):
+        assert node.terminate() == 0
+        shutil.rmtree(node.data)
+        observer.naru(node, "store restore --hold-commands", "backup", "--data", node.data)
+        node.start()
+        wait_until(lambda: node.get("/v1/held-commands")["commands"], PATIENCE_SECONDS)
+        observe_all(observer, node, "GET /v1/held-commands", "held",
+                    f"POST /v1/held-commands/{decision}", f"held --{decision}")
+
+
+def observe_fleet(observer):
+    with webhook() as hook, stopped_nodes("node", "127.0.0.1", hook.settings) as ([node], ca):
+        write_fleet(node.start(), ca, hook)
+        observe_alerts(observer, node)
+        observe_history(observer, node)
+        observe_tags_and_erasure(observer, node)
+        observe_sinks(observer, node)
+        observe_held_commands(observer, node)
+
+
+def observe_repair(observer, nodes):
+    first, _, last = nodes
+    await_format_3(first)
+    number = own_number(last)
+    last.expected_to_run = False
+    observe_all(
+        observer, first,
+        "GET /v1/lanes/lost", "POST /v1/lanes/lost/restart", "cluster restart-lanes",
+        ("POST /v1/cluster/backup", {"directory": str(first.directory / "backup")}),
+        ("cluster backup", "backup2"), ("cluster restore", "backup", "--data", "restored"),
+        f"POST /v1/nodes/{{{number}}}/retire")
+    observer.naru(first, "cluster retire", number)
+
+
+def observe_replication(observer):
+    zones = [f"cluster_zone {zone}" for zone in "abc"]
+    with contextlib.closing(ReplicatedCluster(3, "shards 1", "", zones)) as cluster:
+        await_balance(cluster.start().nodes)
+        observe_all(observer, cluster.nodes[0], "GET /v1/nodes", "GET /v1/lanes", "nodes", "lanes",
+                    "POST /v1/cluster/upgrade", "cluster upgrade")
+        observer.note_metrics(cluster.nodes[0])
+        observe_repair(observer, cluster.nodes)
