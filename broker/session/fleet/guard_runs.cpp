@@ -2,6 +2,9 @@
 #include "broker/session/fleet/guard_runs.hpp"
 
 #include <algorithm>
+#include <set>
+
+#include "broker/session/leader/lane_guards.hpp"
 
 namespace naru::broker {
 
@@ -22,10 +25,11 @@ std::uint64_t GuardRuns::held_ms(const LaneState& lane, BytesView device, const 
   std::vector<Entry>& entries = runs_.of(device)[Bytes{device}];
   auto entry = std::ranges::find_if(entries, is_its);
   if (entry == entries.end()) {
+    drop_unused(lane, device, entries);
     entry = entries.insert(
-        entry, {guard.condition, guard.max_age_s, {std::move(*condition), guard.max_age_s}});
+        entries.end(),
+        {guard.condition, guard.max_age_s, {std::move(*condition), guard.max_age_s}});
   }
-  entry->asked_at = context_.store_now;
   Bytes unwritten_fix;
   entry->run.observe(device, state.reported, context_.wall,
                      context_of_state(context_, rows_, lane, device, state, unwritten_fix));
@@ -41,28 +45,42 @@ void GuardRuns::observe(const LaneState& lane, BytesView device, const DeviceSta
   for (Entry& each : found->second) each.run.observe(device, state.reported, context_.wall, known);
 }
 
-void GuardRuns::note_sample(BytesView device, const DeviceState& state, const StateLeaves& sample,
-                            WallMillis at) const {
+bool GuardRuns::merge(const LaneState& lane, BytesView device, DeviceState& state,
+                      const StateUpdate& sample, WallMillis at, StateSection::Order order) const {
+  if (!follows(device)) return state.merge(sample, at, order);
+  const auto is_late = [&](const Bytes& path) { return state.reported.has_newer(path, at); };
+  if (std::ranges::any_of(sample.reported, is_late, &StateLeaf::path) ||
+      std::ranges::any_of(sample.left_out, is_late))
+    note_missed(device, at);
+  const bool is_changed = state.merge(sample, at, order);
+  observe(lane, device, state);
+  return is_changed;
+}
+
+void GuardRuns::note_missed(BytesView device, WallMillis at) const {
   const auto found = runs_.of(device).find(device);
-  const auto is_late = [&](const StateLeaf& leaf) {
-    return state.reported.has_newer(leaf.path, at);
-  };
-  if (found == runs_.of(device).end() || std::ranges::none_of(sample, is_late)) return;
+  if (found == runs_.of(device).end()) return;
   for (Entry& each : found->second) each.run.note_late(at);
 }
 
-// A waiting command asks after each report. A run without a report for max_age_s has ended anyway.
+void GuardRuns::drop_unused(const LaneState& lane, BytesView device, std::vector<Entry>& entries) {
+  if (entries.empty()) return;
+  std::set<std::pair<Bytes, std::uint64_t>> used;
+  for (const CommandRow* const command : lane.ledger().open_of(device)) {
+    std::optional<CommandGuard> guard = LaneGuards::find(lane, *command);
+    if (guard && guard->for_s != 0) used.emplace(std::move(guard->condition), guard->max_age_s);
+  }
+  std::erase_if(
+      entries, [&](const Entry& each) { return !used.contains({each.condition, each.max_age_s}); });
+}
+
+// One lane a tick, so that a campaign's runs stall no client.
 void GuardRuns::sweep() {
-  constexpr StoreMillis interval = 10'000;
-  if (context_.store_now < sweep_at_) return;
-  sweep_at_ = context_.store_now + interval;
-  const auto is_unused = [&](const Entry& each) {
-    return each.asked_at + each.max_age_s * 1000 + interval < context_.store_now;
-  };
-  runs_.each([&](TextMap<std::vector<Entry>>& devices) {
-    for (auto& [device, entries] : devices) std::erase_if(entries, is_unused);
-    erase_if(devices, [](const auto& each) { return each.second.empty(); });
-  });
+  swept_ = static_cast<LaneId>((swept_ + 1) % cluster::lane_count);
+  if (!context_.decides(swept_)) return;
+  TextMap<std::vector<Entry>>& devices = runs_[swept_];
+  for (auto& [device, entries] : devices) drop_unused(context_.led(swept_), device, entries);
+  erase_if(devices, [](const auto& each) { return each.second.empty(); });
 }
 
 }  // namespace naru::broker

@@ -3,8 +3,7 @@
 // GuardRuns follows the states of the devices that have a guard with for_s. A run begins when a
 // command first asks for it. Runs are not stored, so a new leader begins them again.
 //
-// No IO. Used on one shard. Owned by LaneDeviceStates. Bounded by the commands that wait, and by
-// those that have waited within their max_age_s.
+// No IO. Used on one shard. Owned by LaneDeviceStates. Bounded by the open commands.
 #pragma once
 
 #include "broker/device/guard_run.hpp"
@@ -23,10 +22,12 @@ class GuardRuns {
   bool follows(BytesView device) const { return runs_.of(device).contains(device); }
   // Call after each change of the state or its fitness.
   void observe(const LaneState& lane, BytesView device, const DeviceState& state) const;
-  // Call for a sample that is about to be merged with the time `at`.
-  void note_sample(BytesView device, const DeviceState& state, const StateLeaves& sample,
-                   WallMillis at) const;
-  // Call on each tick. Forgets the runs that no command asks for.
+  // Merges a sample that may be late, as DeviceState::merge() does, and observes the result.
+  bool merge(const LaneState& lane, BytesView device, DeviceState& state, const StateUpdate& sample,
+             WallMillis at, StateSection::Order order) const;
+  // Call for a report of this time that has not reached the state.
+  void note_missed(BytesView device, WallMillis at) const;
+  // Call on each tick. Forgets the runs whose commands have ended.
   void sweep();
 
  private:
@@ -34,13 +35,14 @@ class GuardRuns {
     Bytes condition;
     std::uint64_t max_age_s = 0;
     GuardRun run;
-    StoreMillis asked_at = 0;
   };
+
+  static void drop_unused(const LaneState& lane, BytesView device, std::vector<Entry>& entries);
 
   LaneContext& context_;
   const DeviceRows& rows_;
   LaneLocal<TextMap<std::vector<Entry>>> runs_{context_.leading};  // By device. No list is empty.
-  StoreMillis sweep_at_ = 0;
+  LaneId swept_ = 0;                                               // By the last tick.
 };
 
 // Returns what conditions read beside the state. `unwritten_fix` holds a part of the result.

@@ -223,6 +223,7 @@ void LaneDeviceStates::note_unmerged(const hop::StreamAppend& report, WallMillis
   const bool is_own_time = time != 0 && !is_clock_reset(time, reported);
   reported.note_unmerged(is_own_time ? time : report.message.message->view().stamp.received_at,
                          is_own_time);
+  if (is_own_time) runs_.note_missed(draft.device, time);
   write_fitness(draft, unit);
 }
 
@@ -259,9 +260,10 @@ void LaneDeviceStates::on_update(const hop::StreamAppend& append) {
       draft.state.merge(*update, context_.wall, StateSection::Order::always_wins);
       observe_request(draft, *update);
     } else {  // It may have waited while newer values came.
-      const auto at = merge_message(draft.state, *update, append);
-      if (at && !update->reported.empty())
-        observe(draft, describe_sample(append, *at, update->evidence));
+      const auto [at, order] = place_message(draft.state, append, 0);
+      if (runs_.merge(draft.lane, draft.device, draft.state, *update, at, order) &&
+          !update->reported.empty())
+        observe(draft, describe_sample(append, at, update->evidence));
     }
     const StateVerdict verdict = check(draft, update->version);
     if (verdict.status != state_ok) return reject(append, verdict);

@@ -85,12 +85,10 @@ std::optional<LaneDeviceStates::Verdict> LaneTelemetry::merge_samples(
   for (std::size_t i = 0; i < report.samples.size(); ++i) {
     const Report::Sample& each = report.samples[i];
     const auto [at, order] = place_message(state, append, each.measured_at());
-    runs.note_sample(append.key, state, each.update.reported, at);
-    if (state.merge(each.update, at, order)) {
+    if (runs.merge(document.draft.lane, append.key, state, each.update, at, order)) {
       is_changed = true;
       unobserved = at;
     }
-    runs.observe(document.draft.lane, append.key, state);
     if (watch && unobserved && watch->counts_sample(report, i, *unobserved <= newest)) {
       states_.observe(document.draft, describe_sample(append, *unobserved, each.update.evidence));
       unobserved.reset();

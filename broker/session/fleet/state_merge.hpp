@@ -39,13 +39,6 @@ inline MessagePlace place_message(DeviceState& state, const hop::StreamAppend& a
   return {message.at, order};
 }
 
-// Returns the time of the values, or nothing if they have changed nothing.
-inline std::optional<WallMillis> merge_message(DeviceState& state, const StateUpdate& update,
-                                               const hop::StreamAppend& append) {
-  const auto [at, order] = place_message(state, append, update.evidence.measured_at);
-  return state.merge(update, at, order) ? std::optional{at} : std::nullopt;
-}
-
 inline SampleNote describe_sample(const hop::StreamAppend& append, WallMillis at,
                                   const Evidence& evidence) {
   const storage::MessageView& view = append.message.message->view();

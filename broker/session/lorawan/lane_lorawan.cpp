@@ -133,7 +133,9 @@ void LaneLorawan::merge_state(const hop::StreamAppend& append, ChirpstackEvent& 
   for (const bool with_decoded : {true, false}) {
     if (!with_decoded) states_.note_unmerged(append, event.at, unit);
     LaneDeviceStates::Draft draft = states_.open(device);
-    const bool has_new_values = with_decoded && draft.state.merge(event.decoded, event.at, order);
+    const bool has_new_values =
+        with_decoded &&
+        states_.runs().merge(draft.lane, device, draft.state, event.decoded, event.at, order);
     if (!draft.state.merge(event.link, event.at, order) && !has_new_values) return;
     if (states_.check(draft, std::nullopt).status == 200) {
       states_.observe(draft, {{event.at}});

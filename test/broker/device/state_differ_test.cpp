@@ -39,7 +39,8 @@ Bytes random_report(Rng& rng) {
 
 // Returns false if the update is invalid.
 bool merge(DeviceState& state, const Bytes& section, const Bytes& report, WallMillis at) {
-  const auto update = parse_state_update("{\"" + section + "\":" + report + '}');
+  auto update = parse_state_update("{\"" + section + "\":" + report + '}');
+  if (update) update->evidence = Evidence::of_arrival();
   if (update) state.merge(*update, at, StateSection::Order::wins_ties);
   ++state.version;
   state.updated_at = state.newest.at = at;
@@ -53,6 +54,7 @@ TEST_CASE("a change gives the row of the merge, and never alters the delta", "[d
   int changes = 0;
   for (WallMillis now = 10; now < 5'000; ++now) {
     DeviceState state = decode_state(&row).value();
+    state.reported.set_unfit({});
     const Bytes report = random_report(rng), delta = state.delta_json();
     const WallMillis at = now - rng.below(4);
     CAPTURE(now, report);
