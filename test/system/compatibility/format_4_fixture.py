@@ -1,0 +1,67 @@
+"""Writes the fixtures of format version 4: senders, a guard with a duration, a token with a range
+of time, the times of derived values, and definitions in rows of their own.
+
+Run it as replicated_fixture.py is run.
+"""
+
+import contextlib
+import json
+
+from alert_fixture import change
+from cluster_actions import await_format
+from command_devices import UNLOCK, await_command, send_command, take_commands
+from feature_fixture import write_archives
+from format_3_fixture import STEM, WAITING_GUARD, publish_report
+from http_api import ApiClient, create_token
+from narud_server import let_pass, wait_until
+from raw_mqtt import V5, keep, let_quiet
+from store_fixture import DAY, NEVER, PATIENCE_SECONDS, connect
+
+FORMAT_4_STEM = STEM.with_name("format_4")
+TIMED_GUARD = {**WAITING_GUARD, "for_s": 1}
+RANGE = {"from": 1_700_000_000_000, "to": 4_000_000_000_000}
+SPEED = 77.125
+
+
+def write_format_4(node):
+    await_format([node], 4)
+    change(node, "PUT", "alerts/fast", {"when": "speed > 50", "for": "1s"})
+    with contextlib.closing(take_commands(connect(node, "car"))) as car:
+        publish_report(car, {"speed": SPEED})
+        wait_until(lambda: node.get("/v1/open-alerts")["alerts"], PATIENCE_SECONDS)
+        send_command(node, "car", "refused", guard={"condition": "speed = 0"}, expires_s=DAY)
+        await_command(node, "car", "refused", "rejected")
+    wait_until(lambda: node.is_disconnected("car"), PATIENCE_SECONDS)
+    send_command(node, "car", "stop", guard=TIMED_GUARD, expires_s=DAY)
+    token = create_token(node, "commander", "renter", devices="car", commands=["unlock"], **RANGE)
+    body = {**UNLOCK, "id": "open", "expires_s": DAY, "guard": {**TIMED_GUARD, "for_s": 600}}
+    ApiClient(node, token).post("/v1/devices/car/commands", body).expect(201)
+
+
+def use_format_4(node, join):
+    (token,) = node.get("/v1/tokens")["tokens"]
+    assert RANGE.items() <= token.items()
+    (command,) = node.get("/v1/commands?sender=token:renter")["commands"]
+    change(node, "DELETE", "tokens/renter")
+    await_command(node, "car", command["id"], "cancelled")
+
+    def places_with_speed():
+        paths = ("devices/car/events?from=0", "devices/car/commands/refused", "open-alerts")
+        return [path for path in paths if str(SPEED) in json.dumps(node.get(f"/v1/{path}"))]
+
+    assert len(places_with_speed()) == 3
+    measured_at = node.get("/v1/devices/car/state")["metadata"]["reported"]["speed"]
+    change(node, "DELETE", f"devices/car?from={measured_at - 1}&to={measured_at + 1}")
+    assert places_with_speed() == []
+
+    assert await_command(node, "car", "stop", "queued")["guard"] == TIMED_GUARD
+    car = join(node, V5, "car", **keep(V5, NEVER))
+    publish_report(car, {"speed": 0})
+    assert let_quiet(car) == []
+    let_pass(1.1)
+    publish_report(car, {"speed": 0})
+    assert json.loads(car.take(PATIENCE_SECONDS).payload)["id"] == "stop"
+
+
+if __name__ == "__main__":
+    write_archives(FORMAT_4_STEM, lambda node, _ca: write_format_4(node))
