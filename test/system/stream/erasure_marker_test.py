@@ -1,6 +1,8 @@
 """An erasure follows a rental's data into everything that was derived from it."""
 
+import datetime
 import json
+import os
 import re
 import time
 
@@ -17,7 +19,7 @@ from tracker_examples import CARS, EXAMPLES, MEASURED_AT, UNTIMED, messages
 MARKER = "renter-marker"
 DEPOT = {"type": "Polygon", "coordinates": [[[1, 1], [2, 1], [2, 2], [1, 2], [1, 1]]]}
 IN_DEPOT = {"condition": "in_zone('depot')"}
-TIMED_STATE = DEFAULT_SECTIONS + STATE_RULE + "time at\n"
+TIMED_STATE = DEFAULT_SECTIONS + STATE_RULE + "time at\n\nstream commands\n"
 CONFIGS = [
     *sorted(EXAMPLES.glob("*.conf")),
     *sorted((ROOT / "deploy" / "examples" / "socar").glob("*.conf")),
@@ -45,6 +47,11 @@ def now():
     moment = int(time.time() * 1000)
     let_pass(0.003)
     return moment
+
+
+def iso(millis):
+    moment = datetime.datetime.fromtimestamp(millis // 1000, datetime.UTC)
+    return f"{moment:%Y-%m-%dT%H:%M:%S}.{millis % 1000:03}Z"
 
 
 def call(node, method, path, body=None):
@@ -78,7 +85,8 @@ def sections_of(config, topic, lake):
     built_in = ["alerts", "trips", "commands", "audit", "dead-letter"]
     for stream in re.findall(r"(?m)^stream (\S+)", text) + built_in:
         text += f"\nsink file all-{stream}\nfrom {stream}\ndirectory {lake}/{stream}\n"
-    return text
+    text = re.sub(r"(?m)^rotate_after .*\n", "", text)
+    return re.sub(r"(?m)^directory ", "rotate_after 1s\ndirectory ", text)
 
 
 def read_every_route(node, device, command):
@@ -91,6 +99,8 @@ def read_every_route(node, device, command):
             continue
         path = re.sub("{device}|{client_id}", device, route).replace("{id}", command)
         query = queries.get(route.rpartition("/")[2])
+        if route == "/v1/commands":
+            query = f"sender=uid:{os.getuid()}"
         if route.endswith(("{device}/history", "/track", "/events", "{device}/trips")):
             query = f"from={MEASURED_AT - 3_600_000}"
         for each in {path.replace("{stream}", stream) for stream in streams}:
@@ -106,7 +116,7 @@ def read_sinks(node, lake):
     for sink in node.get("/v1/sinks")["sinks"]:
         call(node, "POST", f"sinks/{sink['name']}/resume")
     await_drained(node)
-    node.restart()  # Finishes the files.
+    wait_until(lambda: not list(lake.rglob("*.part")), 30, "finished files")
     readers = {".parquet": "read_parquet", ".csv": "read_csv", ".ndjson": "read_json_objects"}
     texts = {}
     for file in lake.rglob("[!.]*.*"):
@@ -237,7 +247,7 @@ def test_each_leader_searches_its_lanes(start_cluster, join):
 def test_format_3_names_what_it_cannot_date(start_broker, join):
     node = start_broker("max_format_version 3", TIMED_STATE)
     left = left_names(erase(node, "car", *play_two_rentals(node, join)))
-    assert left["undated_records"] == ["alerts", "commands", "dead-letter", "telemetry"]
+    assert left["undated_records"] == ["alerts", "commands", "dead-letter"]
     assert left["undated_results"] == ["return-0", "return-1"]
 
 
@@ -272,7 +282,7 @@ def test_a_range_changes_no_delta_and_names_what_stays(start_broker, join):
     call(node, "PUT", "devices/car/tags", {"tags": {"renter": MARKER}})
     call(node, "POST", "publish", {"topic": "config/car", "payload": "x", "qos": 1, "retain": True})
     send_command(node, "car", "open")
-    words = ("devices", "erase", "car", "--from", start, "--to", now(), "--yes")
+    words = ("devices", "erase", "car", "--from", iso(start), "--to", iso(now()), "--yes")
     printed = naru(node, *words)
     for line in (
         "state_values: 1\n",
