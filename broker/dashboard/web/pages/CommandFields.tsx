@@ -118,7 +118,7 @@ export function CommandFields({ draft }: { draft: CommandDraft }): VNode {
       </div>
       {values.condition.trim() !== "" && (
         <div class="inline-fields">
-          <Field label="Maximum age of values (s)">
+          <Field label="Maximum age (s)">
             <input
               type="number"
               min={1}
