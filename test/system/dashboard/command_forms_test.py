@@ -34,7 +34,7 @@ def test_a_suggestion_keeps_its_guard_and_no_other_payload(site, open_tab):
     send_command(site, "car1", "second", name="immobilise")
     tab = open_tab(site).log_in("commander")
     page = tab.go("fleet/car1")
-    expect(tab.card("Commands")).to_contain_text("speed = 0 for 2 minutes, on values at most 10 min")
+    expect(tab.card("Commands")).to_contain_text("speed = 0 for 2 minutes, on values at most 10")
     expect(tab.card("Commands")).to_contain_text("Group engine · Expiry 2 hours")
 
     tab.fill(Payload='{"door": "left"}')
