@@ -84,17 +84,19 @@ def write_unfinished_files(nodes, join):
 
 
 @pytest.mark.both_modes
-def test_a_node_that_leaves_finishes_its_files(start_cluster, is_replicated, join, tmp_path):
+@pytest.mark.parametrize("way", ["retired", "drained"])
+def test_a_node_that_leaves_finishes_its_files(way, start_cluster, is_replicated, join, tmp_path):
     nodes = await_format(start_cluster(sections=f"{DEFAULT_SECTIONS}\n{file_sink(tmp_path)}"))
-    first, drained, retired = nodes
+    first, _, leaving = nodes
     cars = write_unfinished_files(nodes, join)
-    retired.expected_to_run = False
-    naru(first, "cluster", "retire", number_of(retired))
-    assert retired.process.wait(60) == 0
+    if way == "retired":
+        leaving.expected_to_run = False
+        naru(first, "cluster", "retire", number_of(leaving))
+        assert leaving.process.wait(60) == 0
+    else:
+        naru(leaving, "drain")
+        assert leaving.terminate() == 0
     assert keys_in_finished_files(tmp_path) == {cars[2]}
-    naru(drained, "drain")
-    assert drained.terminate() == 0
-    assert keys_in_finished_files(tmp_path) == set(cars[1:])
 
 
 @pytest.mark.long
