@@ -143,9 +143,13 @@ def test_all_steps_and_a_restore_of_one_node(site):
     restore = restore.replace(" --hold-commands", "")  # A replica.
     site.follow(
         steps[1:],
-        f"""ssh root@10.0.0.1 naru store backup /backup/tuesday
+        f"""ssh root@10.0.0.1 {shlex.quote(block_list(BACKUP, "Taking a backup")[0])}
         naru ca issue car-0002 --template car
         ssh root@10.0.0.1 {shlex.quote(restore)}
+        until naru status | grep 'health.*green'; do sleep 1; done
+        ssh root@10.0.0.2 systemctl stop naru
+        ssh root@10.0.0.2 {shlex.quote(blocks(BACKUP, "Disk snapshots"))}
+        ssh root@10.0.0.2 systemctl start naru
         until naru status | grep 'health.*green'; do sleep 1; done
         naru cmd show car-0001 drill
         naru ca list""",
@@ -153,3 +157,4 @@ def test_all_steps_and_a_restore_of_one_node(site):
     assert site.output("last").split("green")[-1].count("car-0002") == 1, "issued after the backup"
     assert "succeeded" in site.output("last")
     assert "revoked" in site.output("last")
+    assert not (site.directory / "127.0.0.2/var/lib/naru/rolled_back").exists(), "the start took it"
