@@ -25,8 +25,12 @@ class GuardRun {
   void note_late(WallMillis at) {
     if (at >= since_) since_ = 0;
   }
-  // Returns for how long the condition is proved to have held, up to the newest measurement.
-  std::uint64_t held_ms() const { return since_ == 0 ? 0 : std::max(until_, since_) - since_; }
+  // Returns for how long the condition is proved to have held, from `earliest` at the earliest up
+  // to the newest measurement.
+  std::uint64_t held_ms(WallMillis earliest) const {
+    const WallMillis since = std::max(since_, earliest);
+    return since_ == 0 ? 0 : std::max(until_, since) - since;
+  }
 
  private:
   StateCondition condition_;

@@ -2,10 +2,10 @@
 #include "broker/device/state_condition.hpp"
 
 #include <algorithm>
-#include <array>
 
 #include "broker/device/path_text.hpp"
 #include "broker/rules/evidence.hpp"
+#include "broker/rules/functions.hpp"
 
 namespace naru::broker {
 namespace {
@@ -43,6 +43,12 @@ Bytes context_text(const FieldList& fields, const std::optional<CurrentFix>& fix
   return text;
 }
 
+// NOLINTNEXTLINE(misc-no-recursion): bounded by expression_nodes_max.
+bool encodes_payload(const Expression::Node& node) {
+  return (node.function != nullptr && node.function->name.starts_with("payload_")) ||
+         std::ranges::any_of(node.operands, encodes_payload);
+}
+
 // What a guard demands of each value that it reads.
 struct Freshness {
   WallMillis now = 0, connected_at = 0;
@@ -70,20 +76,25 @@ Result<StateCondition> StateCondition::parse(BytesView text) {
   auto expression = parse_state_expression(text, condition.fields_);
   if (!expression) return expression.error();
   condition.expression_ = std::move(*expression);
+  if (encodes_payload(condition.expression_.root())) condition.fields_.place_of({});
   return condition;
 }
 
 Bytes StateCondition::check(BytesView device, const StateSection& reported,
                             const ConditionContext& context, bool is_strict) const {
-  const Bytes json = values_json(reported.leaves());
-  std::array<JsonSpan, scan_paths_max> found;
-  const std::span<JsonSpan> values{found.data(), fields_.paths().size()};
-  if (!scan_json(json, fields_.paths(), values)) return "the state is not valid JSON";
+  Texts texts;
+  std::vector<JsonSpan> values;
+  values.reserve(fields_.paths().size());
+  BytesView whole;
+  for (const JsonPath& path : fields_.paths()) {
+    values.push_back(read_state_field(reported.leaves(), path, texts));
+    if (path.empty()) whole = values.back().raw;
+  }
   const auto fix = fields_.reads_position()
                        ? find_current_fix(reported.leaves(), context.last_fix_row)
                        : std::nullopt;
   DeviceScope scope{device, context, fix ? std::optional{fix->point} : std::nullopt, is_strict};
-  scope.set_payload(json);
+  scope.set_payload(whole);
   if (scope.test(expression_, values).value_or(false)) return {};
   if (const auto& fault = scope.fault()) return *fault;
   return Bytes{expression_.text()} + " does not hold" + values_text(fields_.paths(), values) +

@@ -40,6 +40,11 @@ Result<CommandGuard> parse_guard(const Json& guard) {
   fields.require(parsed.for_s == 0 || !condition || !condition->fields().paths().empty() ||
                      condition->fields().reads_position(),
                  "for_s needs a condition that reads a reported value or the position");
+  // Each sample would cost a copy of the state.
+  fields.require(
+      parsed.for_s == 0 || !condition ||
+          std::ranges::count(condition->fields().paths(), JsonPath{}) == 0,
+      "for_s needs a condition that names its values, and does not read the whole state");
   if (const auto& error = fields.error()) return invalid("guard: " + error->text);
   return parsed;
 }

@@ -12,13 +12,15 @@ Bytes GuardCheck::check(LaneState& lane, BytesView device, const CommandGuard& g
   const LaneDeviceStates::Draft draft = unwritten != nullptr ? *unwritten : states_.open(device);
   if (draft.is_unreadable) return unreadable_state;
   const auto connection = guard.waits ? presence_.describe(lane, device) : std::nullopt;
+  const WallMillis connected_at = connection ? connection->connected_at : 0;
   Bytes unwritten_fix;
   const ConditionContext known =
       context_of_state(context_, rows_, lane, device, draft.state, unwritten_fix);
-  Bytes failure = check_guard(guard, device, draft.state.reported, context_.wall,
-                              connection ? connection->connected_at : 0, known);
+  Bytes failure =
+      check_guard(guard, device, draft.state.reported, context_.wall, connected_at, known);
   if (guard.for_s != 0) {
-    const std::uint64_t held_s = states_.runs().held_ms(lane, device, draft.state, guard) / 1000;
+    const std::uint64_t held_s =
+        states_.runs().held_ms(lane, device, draft.state, guard, connected_at) / 1000;
     if (failure.empty() && held_s < guard.for_s) {
       failure = guard.condition + " has held for " + std::to_string(held_s) + " s, and for_s is " +
                 std::to_string(guard.for_s);

@@ -16,7 +16,7 @@ ConditionContext context_of_state(const LaneContext& context, const DeviceRows& 
 }
 
 std::uint64_t GuardRuns::held_ms(const LaneState& lane, BytesView device, const DeviceState& state,
-                                 const CommandGuard& guard) const {
+                                 const CommandGuard& guard, WallMillis connected_at) const {
   const auto is_its = [&](const Entry& each) {
     return each.condition == guard.condition && each.max_age_s == guard.max_age_s;
   };
@@ -26,14 +26,15 @@ std::uint64_t GuardRuns::held_ms(const LaneState& lane, BytesView device, const 
   auto entry = std::ranges::find_if(entries, is_its);
   if (entry == entries.end()) {
     drop_unused(lane, device, entries);
-    entry = entries.insert(
-        entries.end(),
-        {guard.condition, guard.max_age_s, {std::move(*condition), guard.max_age_s}});
+    entry = entries.insert(entries.end(), {guard.condition,
+                                           guard.max_age_s,
+                                           {std::move(*condition), guard.max_age_s},
+                                           context_.wall});
   }
   Bytes unwritten_fix;
   entry->run.observe(device, state.reported, context_.wall,
                      context_of_state(context_, rows_, lane, device, state, unwritten_fix));
-  return entry->run.held_ms();
+  return entry->run.held_ms(std::max(entry->begun_at, connected_at));
 }
 
 void GuardRuns::observe(const LaneState& lane, BytesView device, const DeviceState& state) const {

@@ -15,9 +15,10 @@ class GuardRuns {
  public:
   GuardRuns(LaneContext& context, const DeviceRows& rows) : context_(context), rows_(rows) {}
 
-  // Returns for how long the guard's condition has held in `state`, the device's newest.
+  // Returns for how long the guard's condition has held in `state`, the device's newest. Time from
+  // before the run or the connection does not count: the device may not have sent all of it yet.
   std::uint64_t held_ms(const LaneState& lane, BytesView device, const DeviceState& state,
-                        const CommandGuard& guard) const;
+                        const CommandGuard& guard, WallMillis connected_at) const;
   // Returns true if observe() must see each sample of the device.
   bool follows(BytesView device) const { return runs_.of(device).contains(device); }
   // Call after each change of the state or its fitness.
@@ -35,6 +36,7 @@ class GuardRuns {
     Bytes condition;
     std::uint64_t max_age_s = 0;
     GuardRun run;
+    WallMillis begun_at = 0;
   };
 
   static void drop_unused(const LaneState& lane, BytesView device, std::vector<Entry>& entries);

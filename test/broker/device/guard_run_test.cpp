@@ -18,7 +18,7 @@ struct Car {
     update.evidence = {second * 1000, is_fit ? TimeSource::device_clock : TimeSource::unknown};
     state.merge(update, second * 1000, StateSection::Order::wins_ties);
     run.observe("car", state.reported, 10'000'000, {});
-    return run.held_ms() / 1000;
+    return run.held_ms(0) / 1000;
   }
 
   DeviceState state;
@@ -32,6 +32,8 @@ TEST_CASE("a run grows with measurements and ends with any doubt", "[device]") {
   CHECK(car.report(100, stands) == 0);
   CHECK(car.report(130, stands) == 30);
   CHECK(car.report(135, R"({"fuel":50})") == 30);
+  CHECK(car.run.held_ms(120'000) == 10'000);
+  CHECK(car.run.held_ms(131'000) == 0);
   SECTION("it drives") { car.report(140, R"({"speed":20})"); }
   SECTION("an unfit value") { car.report(140, stands, false); }
   SECTION("a value of another type") { car.report(140, R"({"speed":"0"})"); }

@@ -78,6 +78,13 @@ def test_a_gateways_report_and_a_disabled_rule_spoil_the_values(broker, car, joi
     assert "speed is not known" in verdict(broker, car)
 
 
+@pytest.mark.parametrize("condition", ["payload_hex() != ''", "payload_base64() != ''"])
+def test_a_guard_on_the_whole_state_needs_each_value_to_be_fit(broker, car, condition):
+    assert verdict(broker, car, condition) == "sent"
+    publish(car, TELEMETRY, {"gear": {}})
+    assert "the state is not known" in verdict(broker, car, condition)
+
+
 def test_a_sample_from_before_the_unmerged_report_does_not_help(broker, join):
     late, now = take_commands(join(broker)), time.time()
     publish(late, "timed/CAR", {"speed": 0, "ts": now - 20})

@@ -100,30 +100,38 @@ def test_a_held_command_expires_is_cancelled_or_is_superseded(broker, join):
     expect_held(broker, car, "a")
 
 
-@pytest.mark.parametrize(("batches", "is_parked"), [
-    pytest.param([{700: 0, 100: 0}], True, id="parked"),
-    pytest.param([{700: 0, 110: 30, 100: 0}], False, id="a red light"),
-    pytest.param([{1000: 0, 900: 0, 100: 0}], False, id="a gap"),
-    pytest.param([{700: 0, 100: 0}, {200: 30}], False, id="a late sample"),
-    pytest.param([{700: 0, 100: 0}, None], False, id="a lost report"),
-])
-def test_a_guard_can_demand_that_its_condition_has_held(broker, join, batches, is_parked):
-    """Each batch has speeds by their age in seconds."""
-    car, now = take_commands(join(broker)), time.time()
-    name, path = car.client_id, f"/v1/devices/{car.client_id}/commands/stop"
-    naru(broker, "cmd", "send", name, "immobilise", "--id", "stop", "--expires", "1h", "--guard",
-         "speed = 0", "--guard-age", "700s", "--guard-wait", "--guard-for", "10m")
-    assert broker.get(path)["guard"] == {**PARKED, "max_age_s": 700, "for_s": 600}
-    for speeds in batches:
-        samples = speeds and [{"ts": now - age, "speed": speed} for age, speed in speeds.items()]
-        assert car.publish(f"batches/{name}", json.dumps({"samples": samples}), 1).code == 0
-    let_pass(0.002)  # The report is from a later millisecond than the connection.
-    drive(car, speed=0)
-    if is_parked:
-        assert next_id(car) == "stop"
-    else:
+def test_a_guard_can_demand_that_its_condition_has_held(broker, join):
+    """Each batch has speeds by their age in seconds. Only the first car has stood for a second."""
+    uploads = {
+        "parked": [{1.3: 0, 0.2: 0}],
+        "red-light": [{1.3: 0, 0.7: 30, 0.6: 0, 0.2: 0}],
+        "late-sample": [{1.3: 0, 0.6: 0}, {0.7: 30}, {0.2: 0}],
+        "lost-report": [{1.3: 0, 0.6: 0}, None, {0.2: 0}],
+        "before-the-command": [{300: 0, 0.6: 0}],
+        "reconnected": [{1.3: 0}, "reconnect", {0: 0}],
+    }
+    cars = {name: take_commands(join(broker, V5, name)) for name in uploads}
+    for name in uploads.keys() - {"before-the-command"}:
+        naru(broker, "cmd", "send", name, "immobilise", "--id", "stop", "--expires", "1h",
+             "--guard", "speed = 0", "--guard-age", "10m", "--guard-wait", "--guard-for", "1s")
+    let_pass(1.4)
+    send_command(broker, "before-the-command", "stop", guard={**PARKED, "for_s": 1})
+    now = time.time()
+    for name, batches in uploads.items():
+        for speeds in batches:
+            if speeds == "reconnect":
+                cars[name] = take_commands(join(broker, V5, name))
+                now = (broker.get(f"/v1/devices/{name}")["connected_at"] + 1) / 1000
+                continue
+            samples = speeds and [{"ts": now - age, "speed": each} for age, each in speeds.items()]
+            ack = cars[name].publish(f"batches/{name}", json.dumps({"samples": samples}), 1)
+            assert ack.code == 0
+    assert next_id(cars.pop("parked")) == "stop"
+    for car in cars.values():
         expect_held(broker, car, "a")
-        assert "s, and for_s is 600" in broker.get(path)["queued_reason"]
+    command = broker.get("/v1/devices/red-light/commands/stop")
+    assert command["guard"] == {**PARKED, "for_s": 1}
+    assert "speed = 0 has held for 0 s, and for_s is 1" in command["queued_reason"]
 
 
 @pytest.mark.parametrize("restarts", [False, True])
@@ -160,7 +168,8 @@ def test_the_limits_of_waiting(broker):
     assert post({**PARKED, "wait": "yes"})[0] == 400
     assert post({**PARKED, "wait": False, "for_s": 60}) == (400, "guard: for_s needs wait")
     assert post({**PARKED, "for_s": 86_401})[0] == 400
-    assert post({**PARKED, "condition": "tag('a') = 'b'", "for_s": 60})[0] == 400
+    for condition in "tag('a') = 'b'", "payload_hex() != ''":
+        assert post({**PARKED, "condition": condition, "for_s": 60})[0] == 400
     assert [post(PARKED)[0] for _ in range(33)] == [201] * 32 + [409]
     assert post(None)[0] == 201
 
