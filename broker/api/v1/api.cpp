@@ -140,6 +140,7 @@ Answer dispatch(Call call, AuditLog* audit) {
   if (audit != nullptr)
     audited = audit->begin(call.request, row.operation.id, row.route != put_record);
   Call after = steps.after != nullptr ? call : Call{};
+  const Control* const control = call.control;
   const HttpGrant grant = call.request.grant;
   HttpResponse response;
   if (malformed) {
@@ -156,7 +157,7 @@ Answer dispatch(Call call, AuditLog* audit) {
     Answer following = steps.after(std::move(after), std::move(response));
     response = co_await std::move(following);
   }
-  response = filter_by_granted_times(row, grant, std::move(response));
+  response = filter_by_granted_times(row, grant, control->wall(), std::move(response));
   response.warning = std::move(warning);
   co_return response;
 }

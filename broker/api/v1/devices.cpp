@@ -68,9 +68,10 @@ Answer add_name_warnings(Call call, HttpResponse page) {
   auto checking = warn_of_unknown_names(call.control, "where", text_parameter(query, "where"), "*");
   const std::vector<Bytes> warnings = co_await std::move(checking);
   if (warnings.empty()) co_return page;
-  Json body = parse_json(page.body).value();
-  body["warnings"] = warnings;
-  co_return reply(body);
+  std::optional<Json> body = parse_json(page.body);
+  if (!body) co_return page;
+  (*body)["warnings"] = warnings;
+  co_return reply(*body);
 }
 
 // GET /v1/positions?after=

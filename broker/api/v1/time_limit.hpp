@@ -17,7 +17,7 @@ bool is_open_to_time_tokens(const RouteRow& row);
 std::optional<HttpResponse> narrow_to_granted_times(const RouteRow& row, HttpRequest& request,
                                                     WallMillis now);
 // Removes from the response what does not belong to the times of the grant, if that has any.
-HttpResponse filter_by_granted_times(const RouteRow& row, const HttpGrant& grant,
+HttpResponse filter_by_granted_times(const RouteRow& row, const HttpGrant& grant, WallMillis now,
                                      HttpResponse response);
 
 }  // namespace naru::broker

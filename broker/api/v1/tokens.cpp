@@ -117,7 +117,7 @@ Answer revoke_token(Call call) {
       !supports(call.control->format().version, Feature::command_senders)) {
     co_return response;
   }
-  answer = parse_json(response.body).value();
+  answer = parse_json(response.body).value_or(Json::object());
   const SenderFilter sender{"token:" + name, token->id()};
   auto following = token->commands.empty()
                        ? add_open_work(call.control, sender, &answer)

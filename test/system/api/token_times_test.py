@@ -5,8 +5,9 @@ import time
 
 import pytest
 
-from command_devices import UNLOCK, send_command
+from command_devices import UNLOCK, reply, send_command, take_commands
 from http_api import ApiClient, client_of, run_naru, with_api
+from narud_server import let_pass
 
 T0 = 1_767_258_000_000  # 2026-01-01T09:00:00Z
 BROKER_SETTINGS = with_api()
@@ -59,7 +60,8 @@ def test_a_renter_reads_only_the_data_of_the_rental(broker, join):
     assert re.findall(r"37\.0(\d)", track) == ["3", "4", "5", "6"]
     assert [(each["at"] - T0, each["values"]) for each in read("events")["events"]] == [
         (5000, {}), (6000, {})]
-    assert [each["started_at"] - T0 for each in read("trips")["trips"]] == [5000]
+    (trip,) = read("trips")["trips"]
+    assert (trip["started_at"] - T0, trip["start"], trip["end"]["lat"]) == (5000, None, 37.06)
     renter.get(f"/v1/devices/car/history?to={T0 + 2000}").expect(403)
     renter.get("/v1/devices/car").expect(403)
 
@@ -86,6 +88,23 @@ def test_a_renter_sees_no_earlier_commands_tags_or_position(broker, join):
     assert (device["tags"], device["position"]) == ({}, None)
     for guard in {"condition": "lat > 36"}, {"condition": "lat > 36", "max_age_s": 86400}:
         assert "earlier values" in renter.post(path, {**UNLOCK, "guard": guard}).error(403)
+
+
+@pytest.mark.parametrize("state", ["running", "succeeded"])
+def test_a_renter_reads_no_result_from_after_the_rental(broker, join, state):
+    car, start = take_commands(join(broker)), now() - 1
+    for name in "during", "late":
+        send_command(broker, car.client_id, name)
+    during, late = car.take(), car.take()
+    reply(car, during, "succeeded", "here")
+    reply(car, late, "running", "here")
+    end = now() + 1
+    let_pass(0.01)
+    car.ping()  # A shard reads the clock once for each event loop iteration.
+    reply(car, late, state, "elsewhere")
+    renter = client_of(broker, "viewer", **{"from": start, "to": end})
+    listed = renter.get(f"/v1/devices/{car.client_id}/commands").expect()["commands"]
+    assert {each["id"]: each["result"] for each in listed} == {"during": "here", "late": None}
 
 
 def test_every_other_route_is_refused(broker):
