@@ -62,8 +62,11 @@ awaitable<Duration> CampaignRunner::do_round() {
     return found == stored->campaigns.end() || found->ended_at != 0;
   });
   Duration pause = idle_round;
-  std::size_t ended = 0;
-  std::uint64_t ended_devices = 0;
+  struct Ended {
+    std::size_t campaigns = 0;
+    std::uint64_t devices = 0;
+  };
+  Ended of_limited_tokens, of_others;  // A limited token displaces no other caller's campaign.
   for (Campaign& campaign : stored->campaigns) {
     if (is_stopped_) break;
     if (campaign.has_sender_ended && campaign.can_be_cancelled()) {
@@ -81,8 +84,9 @@ awaitable<Duration> CampaignRunner::do_round() {
     }
     bool is_over = control_.wall() > campaign.created_at + preparation_time;
     if (campaign.ended_at != 0) {
-      ended_devices += campaign.devices;
-      is_over = ++ended > ended_campaigns_max || ended_devices > ended_devices_max ||
+      Ended& ended = campaign.sender.is_limited ? of_limited_tokens : of_others;
+      ended.devices += campaign.devices;
+      is_over = ++ended.campaigns > ended_campaigns_max || ended.devices > ended_devices_max ||
                 control_.wall() > campaign.ended_at + stored->retention;
     }
     if (!is_over) continue;

@@ -8,12 +8,16 @@
 #include "broker/api/fleet/campaign_runner.hpp"
 #include "broker/api/fleet/device_filter.hpp"
 #include "broker/api/fleet/unknown_names.hpp"
+#include "broker/api/query/ask.hpp"
 #include "broker/api/query/command_request.hpp"
 #include "broker/api/query/control.hpp"
 #include "broker/api/v1/memory_check.hpp"
 #include "broker/api/v1/own_ids.hpp"
 #include "broker/api/v1/request_caller.hpp"
 #include "broker/api/v1/routes.hpp"
+#include "broker/session/leader/command_quota.hpp"
+#include "broker/session/leader/record_set.hpp"
+#include "broker/session/shard_core.hpp"
 
 namespace naru::broker {
 namespace {
@@ -112,6 +116,40 @@ std::optional<HttpResponse> refuse_further_campaign(const std::vector<Campaign>&
                          " are open; wait for one to end, or cancel it");
 }
 
+// Returns about how much memory that many commands of the campaign take.
+std::uint64_t memory_of_commands(const Campaign& campaign, std::uint64_t commands) {
+  CommandRow row;
+  row.id = campaign.command_id();
+  row.payload = campaign.plan.command;
+  return commands * memory_of(row);
+}
+
+// Returns why the ledgers cannot take the campaign's commands, or an empty string.
+awaitable<Bytes> check_ledger_room(Control* control, const std::vector<Campaign>* stored,
+                                   const Campaign* campaign, std::uint64_t devices) {
+  std::uint64_t bytes = memory_of_commands(*campaign, devices);
+  for (const Campaign& each : *stored) {
+    if (each.ended_at == 0 && !each.is_stopped() && each.id != campaign->id)
+      bytes += memory_of_commands(each, each.devices - std::min(each.sent, each.devices));
+  }
+  Question<Bytes> question = [bytes, is_limited = campaign->sender.is_limited](ShardCore& core) {
+    return check_campaign_quota(core.lanes().context(), bytes, is_limited);
+  };
+  auto asking = ask<Bytes>(control, control->shard_of(RecordSet::key), std::move(question));
+  Bytes refusal = co_await std::move(asking);
+  co_return refusal;
+}
+
+// The commands of an earlier campaign can outlast its record, and would pass for the new one's.
+awaitable<std::optional<HttpResponse>> refuse_used_id(Control* control, const Campaign* campaign) {
+  auto counting = count_commands(control, campaign->command_id());
+  const std::optional<CommandCounts> counts = co_await std::move(counting);
+  // A list of devices can start while a lane is unavailable.
+  if (!counts || counts->by_state == CommandCounts{}.by_state) co_return std::nullopt;
+  co_return refuse(409, "devices still have commands with the id '" + campaign->command_id() +
+                            "'; choose another id for the campaign");
+}
+
 // `campaign` is new, or was left in preparation by an earlier attempt of the same request.
 Answer store_campaign(Call call, Campaign campaign, std::vector<Bytes> devices, Json slips) {
   if (auto refusal = refuse_without_memory(*call.control, "a campaign"))
@@ -121,6 +159,9 @@ Answer store_campaign(Call call, Campaign campaign, std::vector<Bytes> devices, 
   if (!stored) co_return not_committed();
   if (auto refusal = refuse_further_campaign(stored->campaigns, campaign))
     co_return std::move(*refusal);
+  auto measuring = check_ledger_room(call.control, &stored->campaigns, &campaign, devices.size());
+  const Bytes no_room = co_await std::move(measuring);
+  if (!no_room.empty()) co_return refuse(409, "with this campaign, " + no_room);
   if (campaign.plan.rate != 0 && devices.size() * 1000 / campaign.plan.rate > stored->retention) {
     co_return refuse(409,
                      "at this rate the first results would be older than command_retention before "
@@ -222,6 +263,11 @@ Answer post_campaign(Call call) {
   auto resolving = refuse_unknown_zones(call.control, request->plan.where);
   std::optional<HttpResponse> refusal = co_await std::move(resolving);
   if (refusal) co_return std::move(*refusal);
+  if (!request->id.empty()) {
+    auto looking = refuse_used_id(call.control, &*campaign);
+    refusal = co_await std::move(looking);
+    if (refusal) co_return std::move(*refusal);
+  }
   campaign->digest = digest;
   campaign->plan = request->plan;
   campaign->sender = sender;

@@ -20,9 +20,12 @@ Bytes beyond_share(const char* subject, std::uint64_t bytes) {
          " KiB; use smaller payloads, lower command_retention or raise memory_limit";
 }
 
-Bytes check_node_share(const LaneContext& context, std::uint64_t memory) {
+// `added_per_lane` is what each lane is about to get.
+Bytes check_node_share(const LaneContext& context, std::uint64_t memory,
+                       std::uint64_t added_per_lane = 0) {
   std::uint64_t of_shard = 0;
-  context.each_lane([&](const LaneState& lane) { of_shard += lane.ledger().bytes(); });
+  context.each_lane(
+      [&](const LaneState& lane) { of_shard += lane.ledger().bytes() + added_per_lane; });
   const std::uint64_t of_node =
       of_shard * context.settings.shards * (context.units.is_replicated() ? replicated_copies : 1);
   return of_node > memory / node_share
@@ -72,6 +75,12 @@ Bytes check_token_quota(const LaneContext& context, CommandSenders::Usage token,
     return beyond_share("the commands of this token for this device", share);
   return is_small && !settings.low_memory ? Bytes{}
                                           : check_node_share(context, memory / token_node_share);
+}
+
+Bytes check_campaign_quota(const LaneContext& context, std::uint64_t bytes, bool is_limited) {
+  const std::uint64_t memory = context.settings.limits.node_memory;
+  return check_node_share(context, is_limited ? memory / token_node_share : 2 * memory,
+                          bytes / cluster::lane_count);
 }
 
 Bytes check_result_quota(const LaneContext& context, Ledger::Usage device, std::size_t result) {

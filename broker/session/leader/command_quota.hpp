@@ -19,6 +19,9 @@ Bytes check_command_quota(const LaneContext& context, Ledger::Usage device, std:
 // The same for a token that is limited to command names. `token` is its usage of the device.
 Bytes check_token_quota(const LaneContext& context, CommandSenders::Usage token,
                         std::size_t payload);
+// The same for the commands that campaigns have yet to make for the whole cluster, with the new
+// one. This shard's lanes stand for all.
+Bytes check_campaign_quota(const LaneContext& context, std::uint64_t bytes, bool is_limited);
 // The same for a device's result, which gets twice the room.
 Bytes check_result_quota(const LaneContext& context, Ledger::Usage device, std::size_t result);
 

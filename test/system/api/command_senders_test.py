@@ -141,6 +141,26 @@ def test_a_limited_token_uses_up_only_its_own_limits(broker):
         schedule(api, "full", start_at=LATER)
 
 
+def test_a_campaign_must_fit_into_its_share_of_memory(start_broker):
+    node = start_broker(with_api("memory_limit 1G"))
+    def post(api, count):
+        command = {**UNLOCK, "payload": "x" * 8_000}
+        body = {"command": command, "devices": [f"c{n}" for n in range(count)], "start_at": LATER}
+        return api.post("/v1/campaigns", body)
+    renter, backend = renter_of(node), client_of(node, "commander")
+    post(renter, 10_000).expect(201)
+    assert "share of memory_limit" in post(renter, 10_000).error(409)
+    post(backend, 10_000).expect(201)
+    assert "share of memory_limit" in post(backend, 50_000).error(409)
+
+
+def test_a_campaign_takes_no_id_whose_commands_are_still_stored(broker):
+    backend = client_of(broker, "commander")
+    send(backend, "used", {**UNLOCK, "id": "campaign-night"})
+    body = {"id": "night", "command": {"name": "lock"}, "devices": ["used"]}
+    assert "choose another id" in backend.post("/v1/campaigns", body).error(409)
+
+
 def test_a_limited_token_cannot_take_the_id_of_another_caller(broker):
     renter, backend = renter_of(broker), client_of(broker, "commander")
     path, body = "/v1/devices/shared/commands", {**UNLOCK, "id": "end-of-rental"}

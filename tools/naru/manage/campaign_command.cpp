@@ -117,7 +117,7 @@ void warn_of_unknown_devices(const Json& campaign) {
 // "4 devices: 'car-1', 'car-2', ..."
 std::string preview_text(const Json& dry_run) {
   const auto ids = dry_run.value("preview", std::vector<std::string>{});
-  const std::string devices = count_text(find_member(dry_run, "devices"), "device");
+  std::string devices = count_text(find_member(dry_run, "devices"), "device");
   if (ids.empty()) return devices;
   const bool is_whole = Json(ids.size()) == dry_run.at("devices");
   return devices + (is_whole ? ": " : ", such as ") + broker::list_cells(ids);
