@@ -19,8 +19,9 @@ constexpr std::uint64_t erasure_step_seconds = 20;
 
 // Returns null on failure.
 awaitable<std::shared_ptr<DeviceErasure>> erase_device_rows(Control* control,
-                                                            storage::ErasureScope scope) {
-  auto erasure = std::make_shared<DeviceErasure>(scope);
+                                                            const RecordSearch* search) {
+  const storage::ErasureScope& scope = search->scope();
+  auto erasure = std::make_shared<DeviceErasure>(scope, search->late_arrivals());
   const Patience patience{HttpRequest{}, erasure_step_seconds};
   while (!erasure->is_done()) {
     auto committing = control->commit(control->shard_of(scope.device),
@@ -118,7 +119,7 @@ awaitable<std::vector<LaneId>> erase_in_led_lanes(Control* control, RecordSearch
 awaitable<std::optional<bool>> erase_everywhere(Control* control, RecordSearch* search,
                                                 ErasureReport* report) {
   constexpr int pauses_after_disconnect = 15;
-  auto erasing = erase_device_rows(control, search->scope());
+  auto erasing = erase_device_rows(control, search);
   const std::shared_ptr<DeviceErasure> first = co_await std::move(erasing);
   if (!first) co_return std::nullopt;
   report->add(first->report());
@@ -127,7 +128,7 @@ awaitable<std::optional<bool>> erase_everywhere(Control* control, RecordSearch* 
       auto pausing = Patience::pause();
       co_await std::move(pausing);
     }
-    auto repeating = erase_device_rows(control, search->scope());
+    auto repeating = erase_device_rows(control, search);
     const std::shared_ptr<DeviceErasure> second = co_await std::move(repeating);
     if (!second) co_return std::nullopt;
     report->add(second->report());

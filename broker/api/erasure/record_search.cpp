@@ -22,6 +22,7 @@ struct StreamSearch {
   std::uint64_t next = 0;                                 // 0 before the first step.
   std::map<Bytes, std::vector<std::uint64_t>> offsets{};  // By owner_of_record().
   ErasureReport report{};
+  std::set<WallMillis> late_arrivals{};
 
   // Returns the number of offsets that it has added.
   Result<std::size_t> step(const storage::KvStore& store) {
@@ -38,6 +39,9 @@ struct StreamSearch {
       if (is_of_device(scope, row.key, message) && scope.contains(message.stamp.received_at))
         return;
       offsets[owner_of_record(row.key, message)].push_back(offset);
+      const bool is_report = row.key == scope.device && !message.topic.starts_with("$events/") &&
+                             !is_dead(static_cast<StreamNote>(row.note));
+      if (is_report) late_arrivals.insert(message.stamp.received_at);
       ++added;
     };
     const auto reached = storage::scan_stream_step(store, {lane, stream, next}, end, visit);
@@ -126,6 +130,15 @@ NamedRecords RecordSearch::named() const {
     }
   }
   return named;
+}
+
+std::set<WallMillis> RecordSearch::late_arrivals() const {
+  std::set<WallMillis> times;
+  for (const auto& [lane, streams] : lanes_) {
+    for (const auto& [name, search] : streams)
+      times.insert(search->late_arrivals.begin(), search->late_arrivals.end());
+  }
+  return times;
 }
 
 ErasureReport RecordSearch::report() const {

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 
 #include "broker/api/query/control.hpp"
 #include "broker/session/erasure/message_erasure.hpp"
@@ -30,6 +31,8 @@ class RecordSearch {
   // Has an entry for each lane that was searched.
   NamedRecords named() const;
   ErasureReport report() const;
+  // Returns when the device's covered reports were received, if that was after the range.
+  std::set<WallMillis> late_arrivals() const;
 
  private:
   storage::ErasureScope scope_;

@@ -121,17 +121,18 @@ void DeviceErasure::erase_all(LaneState& lane, LaneParts& parts, LaneFleet& flee
 
 void DeviceErasure::erase_range(LaneState& lane, LaneParts& parts, LaneFleet& fleet,
                                 UnitDraft& unit) {
+  const ErasedTimes times{scope_, late_arrivals_};
   for (const auto& [kind, id] : parts.rows.names_of(lane, scope_.device)) {
     const Bytes& row = *parts.rows.latest(lane, {kind, id});
     if (GeoPosition fix; kind == DeviceRowKind::last_fix) {
-      if (storage::decode_row(row, fix) && scope_.contains(fix.at))
+      if (storage::decode_row(row, fix) && times.contains(fix.at))
         parts.rows.put(lane, {kind, id}, {}, unit);
     } else if (kind == DeviceRowKind::tags) {
       const DeviceTags tags = decode_tags(&row);
       for (const DeviceTag& tag : tags.tags) report_.name(ErasureItem::left_tags, tag.key);
     } else if (DeviceState state; kind == DeviceRowKind::state || kind == DeviceRowKind::shadow) {
       if (!storage::decode_row(row, state)) continue;
-      if (erase_state_values(state, scope_, report_)) ++state.version;
+      if (erase_state_values(state, times, report_)) ++state.version;
       // Also without a removal: the stored document can have values that logged changes replace.
       parts.rows.put(lane, {kind, id}, storage::encode_row(state), unit);
       fleet.replies().begin_write(scope_.device);

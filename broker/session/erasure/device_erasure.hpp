@@ -7,6 +7,8 @@
 // No IO. Used on the shard that leads the device's lane. Owned by an API request.
 #pragma once
 
+#include <set>
+
 #include "broker/erasure/erasure_report.hpp"
 #include "broker/session/leader/lane_shard.hpp"
 
@@ -16,7 +18,9 @@ class LaneFleet;
 
 class DeviceErasure {
  public:
-  explicit DeviceErasure(storage::ErasureScope scope) : scope_(std::move(scope)) {}
+  // See ErasedTimes for `late_arrivals`.
+  DeviceErasure(storage::ErasureScope scope, std::set<WallMillis> late_arrivals)
+      : scope_(std::move(scope)), late_arrivals_(std::move(late_arrivals)) {}
 
   // Completes `request`. After a failure, the erasure must begin again.
   void step(LaneShard& lanes, LaneFleet& fleet, std::uint64_t request);
@@ -37,6 +41,7 @@ class DeviceErasure {
   void erase_range(LaneState& lane, LaneParts& parts, LaneFleet& fleet, UnitDraft& unit);
 
   storage::ErasureScope scope_;
+  std::set<WallMillis> late_arrivals_;
   Stage stage_ = Stage::rows;
   std::uint64_t last_change_ = 0;  // The lane's log of state changes must be cut through here.
   bool was_known_ = false, was_connected_ = false;

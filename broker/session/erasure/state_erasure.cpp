@@ -16,14 +16,13 @@ Bytes dotted_leaf_name(BytesView section, Bytes path) {
 
 }  // namespace
 
-bool erase_state_values(DeviceState& state, const storage::ErasureScope& scope,
-                        ErasureReport& report) {
+bool erase_state_values(DeviceState& state, const ErasedTimes& times, ErasureReport& report) {
   const StateLeaves delta = state.desired.missing_from(state.reported);
   std::size_t removed = 0;
   const auto erase_from = [&](StateSection& section, BytesView name, const auto& must_stay) {
     const StateLeaves leaves = section.leaves();
     for (const StateLeaf& leaf : leaves) {
-      if (!scope.contains(leaf.at)) continue;
+      if (!times.contains(leaf.at)) continue;
       if (must_stay(leaf.path)) {
         report.name(ErasureItem::left_state_values, dotted_leaf_name(name, leaf.path));
       } else {

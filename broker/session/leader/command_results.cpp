@@ -52,7 +52,10 @@ std::optional<MeasurementTimes> CommandResults::times_of(const LaneState& lane,
 
 Bytes CommandResults::event_properties(const LaneState& lane, const CommandRow& command) const {
   if (!context_.settings.cluster.supports(Feature::measurement_times)) return {};
-  return times_of(lane, command).value_or(MeasurementTimes{}).as_property();
+  MeasurementTimes times = times_of(lane, command).value_or(MeasurementTimes{});
+  // A range that erases the command also covers a result that has come after the range.
+  if (!times.empty()) times.add(command.created_at);
+  return times.as_property();
 }
 
 Bytes CommandResults::erased_result(const CommandRow& command) {

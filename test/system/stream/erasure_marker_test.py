@@ -263,6 +263,21 @@ def test_late_reports_without_a_state_rule_are_erased_or_named(start_broker, joi
     assert left_names(answer) == {"undated_records": ["telemetry"]}
 
 
+def test_what_arrives_after_the_range_goes_with_it_everywhere(start_broker, join):
+    """The state rule has no time, so the state dates the late report at its arrival."""
+    node = start_broker("", DEFAULT_SECTIONS + STATE_RULE + "\nstream commands\n")
+    car, start = take_commands(join(node, client_id="car")), now()
+    send_command(node, "car", "locate")
+    command, end = car.take(), now()
+    car.ping()
+    reply(car, command, "succeeded", MARKER)
+    car.publish("vehicles/car/telemetry", json.dumps({"ts": end - 1, "note": MARKER}), 1)
+    car.publish("vehicles/car/telemetry", json.dumps({"ts": now(), "fuel": 50}), 1)
+    erase(node, "car", start, end)
+    assert node.get("/v1/devices/car/state")["reported"].keys() == {"ts", "fuel"}
+    assert MARKER not in str(node.records("commands") + node.records("telemetry"))
+
+
 def test_the_rules_decide_whose_a_published_message_is(start_broker, join):
     rules = "rule doors\nfrom fleet/+/#\nto telemetry\nkey ${topic[1]}\n"
     rules += "rule orders\nfrom orders/+\nto telemetry\nkey ${payload.order}\n"
