@@ -195,7 +195,8 @@ awaitable<Result<void>> ClusterBackup::write(std::string directory) {
 awaitable<Result<BackupTold>> ClusterBackup::take(std::string directory) {
   if (members_.empty())
     co_return Error{Errc::busy, "this node is not in a cluster; use naru store backup"};
-  if (const auto fits = require_feature(manifest_.format, Feature::cluster_backup); !fits)
+  const auto version = static_cast<FormatVersion>(manifest_.format);
+  if (const auto fits = require_feature(version, Feature::cluster_backup); !fits)
     co_return Error{Errc::busy,
                     fits.error().text + "; until then, use naru store backup on each node"};
   auto beginning = run_([partial = partial_, directory]() -> Result<void> {
