@@ -101,6 +101,7 @@ def test_tokens_publishes_and_commands_work_on_every_node_across_a_failover(serv
         # Each call is recorded once, by the node that was asked.
         def recorded_commands():
             return sorted(each["id"] for each in audit_records(survivors[0])
-                          if each["caller"] == "token:root" and "id" in each)
+                          if each["caller"] == "token:root" and "id" in each
+                          and each["operation"] != "createToken")
         wait_until(lambda: recorded_commands() == ["across", "after0", "after1", "before0",
                                                    "before1", "before2"], 60, "the audit records")

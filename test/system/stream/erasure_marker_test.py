@@ -281,7 +281,7 @@ def test_what_arrives_after_the_range_goes_with_it_everywhere(start_broker, join
 def test_the_rules_decide_whose_a_published_message_is(start_broker, join):
     rules = "rule doors\nfrom fleet/+/#\nto telemetry\nkey ${topic[1]}\n"
     rules += "rule orders\nfrom orders/+\nto telemetry\nkey ${payload.order}\n"
-    node = start_broker("", DEFAULT_SECTIONS + rules)
+    node = start_broker("", DEFAULT_SECTIONS + rules + "\nstream audit\n")
     join(node, client_id="2").publish("orders/car", "{}", 1, retain=True)
     call(node, "POST", "publish", {"topic": "fleet/car/door/2", "payload": MARKER, "qos": 1})
     assert left_names(call(node, "DELETE", "devices/2")) == {"retained_messages": ["orders/car"]}
