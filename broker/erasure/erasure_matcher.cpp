@@ -6,7 +6,7 @@
 #include "broker/device/measurement_times.hpp"
 #include "broker/erasure/lane_erasures.hpp"
 #include "broker/erasure/stated_times.hpp"
-#include "broker/mqtt/topics.hpp"
+#include "broker/rules/takes_topic.hpp"
 
 namespace naru::broker {
 namespace {
@@ -17,9 +17,7 @@ bool has_topic_level(BytesView topic, BytesView level) {
 }
 
 bool reads_topic(const Rule& rule, BytesView topic) {
-  return !rule.name.empty() && std::ranges::any_of(rule.from, [topic](const Bytes& filter) {
-    return mqtt::filter_matches(filter, topic);
-  });
+  return !rule.name.empty() && takes_topic(rule, topic);
 }
 
 // A dead letter of a rule still has the encoding in which its device has sent it.

@@ -5,17 +5,12 @@
 #include <set>
 
 #include "broker/device/report.hpp"
-#include "broker/mqtt/topics.hpp"
+#include "broker/rules/takes_topic.hpp"
 #include "broker/rules/unix_time.hpp"
 #include "broker/text/take_until.hpp"
 
 namespace naru::broker {
 namespace {
-
-bool takes_topic(const Rule& rule, BytesView topic) {
-  return std::ranges::any_of(
-      rule.from, [topic](const Bytes& filter) { return mqtt::filter_matches(filter, topic); });
-}
 
 bool filters_intersect(BytesView a, BytesView b) {
   while (!a.empty() && !b.empty() && a != "#" && b != "#") {
