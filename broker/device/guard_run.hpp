@@ -35,7 +35,7 @@ class GuardRun {
  private:
   StateCondition condition_;
   WallMillis gap_max_;
-  WallMillis since_ = 0;  // When the last of the first values was measured; 0 if there is no run.
+  WallMillis since_ = 0;  // The newest measurement time at the start of the run; 0 without a run.
   WallMillis until_ = 0;  // When the oldest of the present values was measured.
 };
 
