@@ -1,11 +1,24 @@
 // broker/aws_iot/aws_commands.cpp
 #include "broker/aws_iot/aws_commands.hpp"
 
-#include "broker/aws_iot/job_documents.hpp"
+#include "broker/json/json_object_writer.hpp"
+#include "broker/json/json_scan.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "storage/base/byte_writer.hpp"
 
 namespace naru::broker {
+
+Bytes execution_document(BytesView name, BytesView payload) {
+  const JsonSpan value = whole_json(payload);
+  if (value.kind == JsonSpan::Kind::object) return Bytes{payload};
+  for (const BytesView prefix : {job_only_prefix, command_only_prefix}) {
+    if (name.starts_with(prefix)) name.remove_prefix(prefix.size());
+  }
+  JsonObjectWriter document;
+  document.text("operation", name);
+  if (value.kind > JsonSpan::Kind::null) document.raw("payload", payload);
+  return document.finish();
+}
 
 std::array<Bytes, 4> aws_command_topics(BytesView device, BytesView id) {
   const Bytes rest = Bytes{device}.append("/executions/").append(id).append("/request");

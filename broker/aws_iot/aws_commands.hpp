@@ -11,6 +11,14 @@
 
 namespace naru::broker {
 
+// A command reaches a device as a job or as an AWS command, whichever the device asks for. One of
+// these at the start of its name rules out the other way.
+inline constexpr BytesView job_only_prefix = "job:", command_only_prefix = "command:";
+
+// Returns the JSON that the device gets: the payload if it is an object, or else an object with
+// the members operation and payload.
+Bytes execution_document(BytesView name, BytesView payload);
+
 // Returns the topics on which a device can ask for this command, in the order of preference.
 std::array<Bytes, 4> aws_command_topics(BytesView device, BytesView id);
 

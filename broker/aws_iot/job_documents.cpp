@@ -25,12 +25,6 @@ BytesView job_operation(CommandState state) {
   }
 }
 
-JsonSpan whole_json(BytesView text) {
-  const JsonPath whole;
-  JsonSpan found;
-  return scan_json(text, {&whole, 1}, {&found, 1}) ? found : JsonSpan{};
-}
-
 bool is_map_of_strings(const JsonSpan& value) {
   if (value.kind != JsonSpan::Kind::object) return false;
   JsonWalk::Entry member;
@@ -57,18 +51,6 @@ void add_job_summary(JsonObjectWriter& out, const CommandRow& row) {
 }
 
 }  // namespace
-
-Bytes execution_document(BytesView name, BytesView payload) {
-  const JsonSpan value = whole_json(payload);
-  if (value.kind == JsonSpan::Kind::object) return Bytes{payload};
-  for (const BytesView prefix : {job_only_prefix, command_only_prefix}) {
-    if (name.starts_with(prefix)) name.remove_prefix(prefix.size());
-  }
-  JsonObjectWriter document;
-  document.text("operation", name);
-  if (value.kind > JsonSpan::Kind::null) document.raw("payload", payload);
-  return document.finish();
-}
 
 bool is_job_in_progress(CommandState state) {
   return state == CommandState::accepted || state == CommandState::running;

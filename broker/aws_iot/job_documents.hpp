@@ -7,24 +7,17 @@
 
 #include <span>
 
+#include "broker/aws_iot/aws_commands.hpp"
 #include "broker/aws_iot/aws_message.hpp"
 #include "broker/command/ledger.hpp"
 
 namespace naru::broker {
-
-// A command reaches a device as a job or as an AWS command, whichever the device asks for. One of
-// these at the start of its name rules out the other way.
-inline constexpr BytesView job_only_prefix = "job:", command_only_prefix = "command:";
 
 // An error of the jobs or the commands protocol.
 struct ExecutionError {
   BytesView code;
   Bytes message;
 };
-
-// Returns the JSON that the device gets: the payload if it is an object, or else an object with
-// the members operation and payload.
-Bytes execution_document(BytesView name, BytesView payload);
 
 bool is_job_in_progress(CommandState state);
 // Counts the device's updates and the end of the job, from 1.

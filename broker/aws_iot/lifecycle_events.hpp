@@ -7,16 +7,14 @@
 
 #include <span>
 
-#include "broker/device/presence_row.hpp"
+#include "broker/json/json_object_writer.hpp"
+#include "storage/base/clock.hpp"
 
 namespace naru::broker {
 
 struct LifecycleEvent {
   Bytes topic, payload;
 };
-
-// Returns the event that says that the device's row has become this one.
-LifecycleEvent aws_presence_event(BytesView device, const PresenceRow& row, WallMillis now);
 
 struct SubscriptionChange {
   BytesView device, identity;
@@ -25,5 +23,9 @@ struct SubscriptionChange {
   std::span<const Bytes> filters;  // An event lists the first 100.
 };
 LifecycleEvent aws_subscription_event(const SubscriptionChange& change, WallMillis now);
+
+// Starts the event, and returns its topic.
+Bytes begin_lifecycle_event(JsonObjectWriter& event, BytesView group, BytesView type,
+                            const SubscriptionChange& client, WallMillis now);
 
 }  // namespace naru::broker

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "broker/mqtt/topics.hpp"
+#include "broker/text/utf8.hpp"
 
 namespace naru::broker {
 namespace {
@@ -67,7 +67,7 @@ std::optional<ShadowError> read_shadow_section(const JsonWalk::Entry& section,
 
 std::optional<ShadowError> check_shadow_request(BytesView name, BytesView payload,
                                                 const AwsMessage& request) {
-  if (!mqtt::is_utf8(payload)) return ShadowError{415, "The payload is not UTF-8"};
+  if (!is_utf8(payload)) return ShadowError{415, "The payload is not UTF-8"};
   if (!request.is_object()) return ShadowError{400, "Invalid JSON"};
   if (!request.has_valid_token()) return ShadowError{400, "Invalid clientToken"};
   if (!is_shadow_name(name)) return ShadowError{400, "Invalid shadow name"};

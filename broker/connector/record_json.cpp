@@ -7,7 +7,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/mqtt/topics.hpp"
+#include "broker/text/utf8.hpp"
 #include "storage/base/base64.hpp"
 
 namespace naru::broker {
@@ -70,7 +70,7 @@ void append_record_members(Bytes& out, SinkPlace place, const SinkRecord& record
 
 void append_payload_member(Bytes& out, BytesView payload) {
   if (is_json(payload)) return append_json_line(out += R"(,"payload":)", payload);
-  if (mqtt::is_utf8(payload)) return append_json_string(out += R"(,"payload":)", payload);
+  if (is_utf8(payload)) return append_json_string(out += R"(,"payload":)", payload);
   out.append(R"(,"payload_base64":")").append(encode_base64(payload)).push_back('"');
 }
 

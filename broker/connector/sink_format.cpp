@@ -6,8 +6,8 @@
 
 #include "broker/connector/record_json.hpp"
 #include "broker/json/device_json.hpp"
-#include "broker/mqtt/topics.hpp"
 #include "broker/rules/expression_parser.hpp"
+#include "broker/text/utf8.hpp"
 #include "storage/base/base64.hpp"
 
 namespace naru::broker {
@@ -32,7 +32,7 @@ Bytes on_one_line(BytesView json) {
 
 // ---- CSV ---------------------------------------------------------------------------------------
 
-bool is_text(BytesView text) { return mqtt::is_utf8(text) && text.find('\0') == BytesView::npos; }
+bool is_text(BytesView text) { return is_utf8(text) && text.find('\0') == BytesView::npos; }
 
 // Returns true if a spreadsheet may evaluate the text. Some spreadsheets trim blanks first, and
 // some take the full-width signs for the ASCII ones.

@@ -7,10 +7,10 @@
 
 #include "broker/connector/record_json.hpp"
 #include "broker/json/device_json.hpp"
-#include "broker/mqtt/topics.hpp"
 #include "broker/rules/unix_time.hpp"
 #include "broker/text/ascii_case.hpp"
 #include "broker/text/take_until.hpp"
+#include "broker/text/utf8.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/base/options.hpp"
 
@@ -108,7 +108,7 @@ void append_payload_cells(Bytes& out, BytesView payload) {
   } else if (const auto repaired = repair_document(payload)) {
     append_json_cell(out, *repaired);
     out.push_back('\t');
-  } else if (mqtt::is_utf8(payload) && payload.find('\0') == BytesView::npos) {
+  } else if (is_utf8(payload) && payload.find('\0') == BytesView::npos) {
     append_json_string(out, payload);
     out.push_back('\t');
   } else {
@@ -238,7 +238,7 @@ BytesView string_in_cell(BytesView cell, Bytes& scratch) {
   const BytesView inner = cell.substr(1, cell.size() - 2);
   if (inner.find('\\') == BytesView::npos || !is_json(cell)) return inner;
   const BytesView text = said({JsonSpan::Kind::text, cell}, scratch);
-  return mqtt::is_utf8(text) ? text : inner;  // Half of a surrogate pair stays escaped.
+  return is_utf8(text) ? text : inner;  // Half of a surrogate pair stays escaped.
 }
 
 }  // namespace naru::broker

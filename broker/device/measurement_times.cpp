@@ -3,7 +3,6 @@
 
 #include <charconv>
 
-#include "broker/device/state_condition.hpp"
 #include "broker/mqtt/properties.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/byte_writer.hpp"
@@ -76,22 +75,6 @@ MeasurementTimes MeasurementTimes::from_properties(BytesView properties) {
     }
   }
   return times;
-}
-
-void add_condition_times(BytesView condition, const StateLeaves& reported,
-                         MeasurementTimes& times) {
-  const auto parsed = StateCondition::parse(condition);
-  if (!parsed) return;
-  for (const JsonPath& field : parsed->fields().paths()) {
-    const Bytes path = leaf_path_of_field(field);
-    auto leaf = std::ranges::lower_bound(reported, path, {}, &StateLeaf::path);
-    for (; leaf != reported.end() && leaf->path.starts_with(path); ++leaf) times.add(leaf->at);
-  }
-  if (!parsed->fields().reads_position()) return;
-  if (const auto fix = find_current_fix(reported)) {
-    times.add(fix->latitude->at);
-    times.add(fix->longitude->at);
-  }
 }
 
 }  // namespace naru::broker

@@ -10,7 +10,10 @@
 // No IO. Values. Their fields are a stored format. Bounded by spans_max.
 #pragma once
 
-#include "broker/device/state_section.hpp"
+#include <vector>
+
+#include "storage/base/bytes.hpp"
+#include "storage/base/clock.hpp"
 
 namespace naru::broker {
 
@@ -59,8 +62,5 @@ struct MeasurementRow {
     a(entries);
   }
 };
-
-// Adds the times of the reported values that the condition reads.
-void add_condition_times(BytesView condition, const StateLeaves& reported, MeasurementTimes& times);
 
 }  // namespace naru::broker

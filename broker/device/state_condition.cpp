@@ -135,4 +135,20 @@ Bytes check_guard(const CommandGuard& guard, BytesView device, const StateSectio
   return reason.empty() ? condition->check(device, reported, context, true) : reason;
 }
 
+void add_condition_times(BytesView condition, const StateLeaves& reported,
+                         MeasurementTimes& times) {
+  const auto parsed = StateCondition::parse(condition);
+  if (!parsed) return;
+  for (const JsonPath& field : parsed->fields().paths()) {
+    const Bytes path = leaf_path_of_field(field);
+    auto leaf = std::ranges::lower_bound(reported, path, {}, &StateLeaf::path);
+    for (; leaf != reported.end() && leaf->path.starts_with(path); ++leaf) times.add(leaf->at);
+  }
+  if (!parsed->fields().reads_position()) return;
+  if (const auto fix = find_current_fix(reported)) {
+    times.add(fix->latitude->at);
+    times.add(fix->longitude->at);
+  }
+}
+
 }  // namespace naru::broker

@@ -6,36 +6,12 @@
 // No IO. Any thread. Bounded like an Expression.
 #pragma once
 
+#include "broker/command/command_guard.hpp"
 #include "broker/device/device_state.hpp"
+#include "broker/device/measurement_times.hpp"
 #include "broker/device/state_expression.hpp"
 
 namespace naru::broker {
-
-// A command's guard. Its fields are a stored format.
-struct CommandGuard {
-  Bytes condition;
-  std::uint64_t max_age_s = 0;  // Of the values that the condition reads; 0 for no limit.
-  // Set if the command stays queued until the guard holds. Stored as the kind of the row.
-  bool waits = false;
-  // For how long the condition must have held; 0 if a moment is enough. See TimedGuard.
-  std::uint64_t for_s = 0;
-
-  bool operator==(const CommandGuard&) const = default;
-  template <class Archive>
-  void fields(Archive& a) {
-    a(condition, max_age_s);
-  }
-};
-
-// The stored form of a guard with `for_s`, which always waits. Needs Feature::guard_duration.
-struct TimedGuard {
-  CommandGuard guard;
-
-  template <class Archive>
-  void fields(Archive& a) {
-    a(guard, guard.for_s);
-  }
-};
 
 class StateCondition {
  public:
@@ -59,5 +35,8 @@ class StateCondition {
 Bytes check_guard(const CommandGuard& guard, BytesView device, const StateSection& reported,
                   WallMillis now, WallMillis connected_at = 0,
                   const ConditionContext& context = {});
+
+// Adds the times of the reported values that the condition reads.
+void add_condition_times(BytesView condition, const StateLeaves& reported, MeasurementTimes& times);
 
 }  // namespace naru::broker

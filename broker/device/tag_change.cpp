@@ -4,16 +4,16 @@
 #include <algorithm>
 #include <set>
 
-#include "broker/mqtt/topics.hpp"
 #include "broker/text/ascii_case.hpp"
 #include "broker/text/csv_table.hpp"
+#include "broker/text/utf8.hpp"
 
 namespace naru::broker {
 namespace {
 
 bool is_tag_text(BytesView text, std::size_t bytes_max) {
   const auto is_control = [](unsigned char c) { return c < ' ' && c != '\n' && c != '\t'; };
-  return text.size() <= bytes_max && mqtt::is_utf8(text) && std::ranges::none_of(text, is_control);
+  return text.size() <= bytes_max && is_utf8(text) && std::ranges::none_of(text, is_control);
 }
 
 bool is_tag_key(BytesView key) {

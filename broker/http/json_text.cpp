@@ -3,7 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/json/exact_json.hpp"
-#include "broker/mqtt/topics.hpp"
+#include "broker/text/utf8.hpp"
 #include "storage/base/base64.hpp"
 
 namespace naru::broker {
@@ -13,7 +13,7 @@ std::optional<Json> parse_json(BytesView text) { return parse_exact_json(text, j
 Bytes dump(const Json& json) { return dump_exact_json(json); }
 
 void add_payload(Json& object, BytesView payload) {
-  if (payload.size() <= text_payload_max && mqtt::is_utf8(payload)) {
+  if (payload.size() <= text_payload_max && is_utf8(payload)) {
     object["payload"] = payload;
   } else {
     object["payload_base64"] = encode_base64(payload);

@@ -6,6 +6,8 @@
 #include <cstdint>
 #include <cstring>
 
+#include "broker/text/utf8.hpp"
+
 namespace naru::mqtt {
 namespace {
 
@@ -36,37 +38,10 @@ Word load(const char* at) {
   return word;
 }
 
-std::uint8_t byte_at(const char* at) { return static_cast<std::uint8_t>(*at); }
-
-// Moves behind one character of two to four bytes; nullptr if it is not well-formed. The second
-// byte's range is what excludes overlong forms, surrogates and numbers beyond U+10FFFF.
-const char* skip_multibyte(const char* at, const char* end) {
-  const std::uint8_t lead = byte_at(at);
-  std::uint8_t low = 0x80, high = 0xbf;
-  std::ptrdiff_t size = 0;
-  if (lead >= 0xc2 && lead <= 0xdf) {
-    size = 2;
-  } else if (lead >= 0xe0 && lead <= 0xef) {
-    size = 3;
-    if (lead == 0xe0) low = 0xa0;
-    if (lead == 0xed) high = 0x9f;
-  } else if (lead >= 0xf0 && lead <= 0xf4) {
-    size = 4;
-    if (lead == 0xf0) low = 0x90;
-    if (lead == 0xf4) high = 0x8f;
-  }
-  if (size == 0 || end - at < size) return nullptr;
-  if (byte_at(at + 1) < low || byte_at(at + 1) > high) return nullptr;
-  for (std::ptrdiff_t i = 2; i < size; ++i) {
-    if ((byte_at(at + i) & 0xc0) != 0x80) return nullptr;
-  }
-  return at + size;
-}
-
 template <Wildcards wildcards>
 const char* skip_character(const char* at, const char* end) {
   const char c = *at;
-  if (static_cast<std::uint8_t>(c) >= 0x80) return skip_multibyte(at, end);
+  if (static_cast<std::uint8_t>(c) >= 0x80) return broker::skip_multibyte(at, end);
   if (c == '\0') return nullptr;
   if (wildcards == Wildcards::forbidden && (c == '+' || c == '#')) return nullptr;
   return at + 1;
@@ -138,15 +113,6 @@ class Levels {
 
 bool valid_utf8(BytesView text) {
   return text.size() <= string_size_limit && well_formed<Wildcards::allowed>(text);
-}
-
-bool is_utf8(BytesView text) {
-  while (true) {
-    const std::size_t zero = text.find('\0');
-    if (!well_formed<Wildcards::allowed>(text.substr(0, zero))) return false;
-    if (zero == BytesView::npos) return true;
-    text.remove_prefix(zero + 1);
-  }
 }
 
 bool valid_topic(BytesView topic) {

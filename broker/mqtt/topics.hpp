@@ -18,8 +18,6 @@ inline constexpr std::size_t string_size_limit = 65'535;
 
 // Well-formed UTF-8 (no surrogates, nothing overlong) without U+0000. Empty is fine.
 bool valid_utf8(BytesView text);
-// The same for what is no string of MQTT: of any length, and with zeros.
-bool is_utf8(BytesView text);
 
 // What a PUBLISH may name: valid UTF-8, not empty, no wildcard.
 bool valid_topic(BytesView topic);

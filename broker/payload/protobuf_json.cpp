@@ -16,6 +16,7 @@
 
 #include "broker/json/json_scan.hpp"
 #include "broker/text/repair_utf8.hpp"
+#include "broker/text/utf8.hpp"
 #include "storage/base/base64.hpp"
 
 namespace naru::broker {
@@ -129,7 +130,7 @@ void append_scalar(Bytes& out, const ProtoField& field, const WireValue& value) 
     case TYPE_ENUM:
       return append_enum(out, *field.descriptor->enum_type(), static_cast<std::int32_t>(low));
     case TYPE_STRING:
-      if (mqtt::is_utf8(value.bytes)) return append_json_text(out, value.bytes);
+      if (is_utf8(value.bytes)) return append_json_text(out, value.bytes);
       return append_json_text(out, repair_utf8(value.bytes));
     default: return append_json_text(out, encode_base64(value.bytes));
   }

@@ -13,6 +13,7 @@
 namespace naru::broker {
 
 using Place = std::uint16_t;
+using ConnectionId = std::uint64_t;  // Its place in the top 16 bits, then a counter.
 using MemberNumber = std::uint16_t;
 
 inline constexpr unsigned shard_bits = 6;

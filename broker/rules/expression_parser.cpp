@@ -4,8 +4,8 @@
 #include <array>
 #include <charconv>
 
-#include "broker/mqtt/topics.hpp"
 #include "broker/rules/functions.hpp"
+#include "broker/text/utf8.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {
@@ -41,7 +41,7 @@ constexpr ExpressionParser::Operator ExpressionParser::products[] = {
 
 ExpressionParser::ExpressionParser(BytesView text, FieldList& fields)
     : text_(text), fields_(fields) {
-  if (!mqtt::is_utf8(text)) fail_at(0, "it is not valid UTF-8");  // Names in it go into JSON.
+  if (!is_utf8(text)) fail_at(0, "it is not valid UTF-8");  // Names in it go into JSON.
   next();
 }
 

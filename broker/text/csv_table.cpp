@@ -5,8 +5,8 @@
 #include <string>
 #include <utility>
 
-#include "broker/mqtt/topics.hpp"
 #include "broker/text/saved_text.hpp"
+#include "broker/text/utf8.hpp"
 
 namespace naru::broker {
 namespace {
@@ -20,9 +20,9 @@ std::size_t count_lines(BytesView text) {
 }
 
 Result<void> check_utf8(BytesView text) {
-  if (mqtt::is_utf8(text)) return {};
+  if (is_utf8(text)) return {};
   std::size_t line = 1;
-  for (; mqtt::is_utf8(text.substr(0, text.find('\n'))); ++line) {
+  for (; is_utf8(text.substr(0, text.find('\n'))); ++line) {
     text.remove_prefix(text.find('\n') + 1);
   }
   return line_error(line, " is not UTF-8; save the file as \"CSV UTF-8\"");
@@ -163,7 +163,7 @@ Bytes list_cells(const CsvRecord& cells) {
   Bytes text;
   for (std::size_t i = 0; i < std::min(cells.size(), listed_max); ++i) {
     BytesView cell = BytesView{cells[i]}.substr(0, cell_bytes_max);
-    while (!mqtt::is_utf8(cell)) cell.remove_suffix(1);
+    while (!is_utf8(cell)) cell.remove_suffix(1);
     text.append(i == 0 ? "'" : ", '").append(cell).append("'");
   }
   std::ranges::replace_if(text, [](char c) { return static_cast<unsigned char>(c) < ' '; }, ' ');

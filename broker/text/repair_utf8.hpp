@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <bit>
 
-#include "broker/mqtt/topics.hpp"
+#include "broker/text/utf8.hpp"
 
 namespace naru::broker {
 
@@ -16,7 +16,7 @@ inline Bytes repair_utf8(BytesView text) {
   while (!text.empty()) {
     const int size = std::max(1, std::countl_one(static_cast<unsigned char>(text.front())));
     const BytesView character = text.substr(0, static_cast<std::size_t>(size));
-    const bool is_valid = mqtt::is_utf8(character);
+    const bool is_valid = is_utf8(character);
     repaired += is_valid ? character : "\xef\xbf\xbd";
     text.remove_prefix(is_valid ? character.size() : 1);
   }

@@ -5,8 +5,8 @@
 // "@@", the input is a message of a fixed schema.
 
 #include "broker/json/json_scan.hpp"
-#include "broker/mqtt/topics.hpp"
 #include "broker/payload/protobuf_schema.hpp"
+#include "broker/text/utf8.hpp"
 #include "storage/base/check.hpp"
 
 namespace naru::broker {
@@ -40,7 +40,7 @@ void run(BytesView input) {
   const BytesView source = input.substr(0, end);
   const auto schema = load_protobuf_schema(source, "", [&](BytesView) { return Bytes{source}; });
   if (schema) return check_message(**schema, input.substr(end + 2));
-  NARU_CHECK(!schema.error().text.empty() && mqtt::is_utf8(schema.error().text));
+  NARU_CHECK(!schema.error().text.empty() && broker::is_utf8(schema.error().text));
 }
 
 }  // namespace

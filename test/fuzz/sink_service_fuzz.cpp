@@ -12,12 +12,12 @@
 #include "broker/config/config_file.hpp"
 #include "broker/connector/encoding/parquet_writer.hpp"
 #include "broker/json/exact_json.hpp"
-#include "broker/mqtt/topics.hpp"
 #include "broker/net/aws/aws_documents.hpp"
 #include "broker/net/sink/postgres/pg_table.hpp"
 #include "broker/net/sink/s3/upload_journal.hpp"
 #include "broker/net/sink/service/sink_service.hpp"
 #include "broker/text/take_until.hpp"
+#include "broker/text/utf8.hpp"
 #include "storage/base/check.hpp"
 #include "storage/base/log.hpp"
 
@@ -69,7 +69,7 @@ void try_services(const SinkRecord& record, BytesView response) {
       http.reply = {status, {}, Bytes{response}, {{"retry-after", Bytes{response}}}};
       http.lines = kind_of(sink).name == "opensearch" ? 2 : 1;
       const BatchAttempt attempt = service->deliver({http, cancellation}, {&item, 1});
-      NARU_CHECK(mqtt::is_utf8(attempt.error));
+      NARU_CHECK(broker::is_utf8(attempt.error));
     }
   }
 }

@@ -5,7 +5,7 @@
 #include <cstdint>
 
 #include "broker/json/json_scan.hpp"
-#include "broker/mqtt/topics.hpp"
+#include "broker/text/utf8.hpp"
 #include "broker/zone/zone_index.hpp"
 #include "storage/base/check.hpp"
 
@@ -15,7 +15,7 @@ namespace {
 void check_zone(BytesView text) {
   const Result<Zone> zone = Zone::parse(text, 100);
   if (!zone) {
-    NARU_CHECK(mqtt::is_utf8(zone.error().text));
+    NARU_CHECK(broker::is_utf8(zone.error().text));
     return;
   }
   ZoneSet zones;

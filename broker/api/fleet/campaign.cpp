@@ -6,10 +6,10 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/access/api_token.hpp"
 #include "broker/api/fleet/tag_input.hpp"
 #include "broker/api/query/command_request.hpp"
 #include "broker/auth/digest.hpp"
+#include "broker/device/device_pattern.hpp"
 #include "broker/http/json_fields.hpp"
 #include "storage/base/archive.hpp"
 

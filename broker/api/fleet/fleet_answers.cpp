@@ -3,7 +3,6 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/access/api_token.hpp"
 #include "broker/api/fleet/device_filter.hpp"
 #include "broker/api/fleet/fleet_calls.hpp"
 #include "broker/api/fleet/sender_calls.hpp"
@@ -11,6 +10,7 @@
 #include "broker/api/fleet/unknown_names.hpp"
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/command_request.hpp"
+#include "broker/device/device_pattern.hpp"
 #include "broker/session/fleet/lane_fleet.hpp"
 #include "broker/session/front/connection_values.hpp"
 #include "broker/session/front/front.hpp"

@@ -5,6 +5,7 @@
 
 #include "broker/http/json_fields.hpp"
 #include "broker/mqtt/topics.hpp"
+#include "broker/text/utf8.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/base/byte_writer.hpp"
 
@@ -21,7 +22,7 @@ Bytes encode_properties(JsonFields& fields, BytesView payload) {
     writer.block16(value.substr(0, mqtt::string_size_limit));
   };
   if (fields.flag("utf8").value_or(false)) {
-    fields.require(mqtt::is_utf8(payload), "utf8 is set, but the payload is not UTF-8");
+    fields.require(is_utf8(payload), "utf8 is set, but the payload is not UTF-8");
     encoded.append({format_id, 1});
   }
   if (const auto type = fields.text("content_type")) {

@@ -7,7 +7,7 @@
 #include "broker/http/reply.hpp"
 #include "broker/json/device_json.hpp"
 #include "broker/json/json_fault.hpp"
-#include "broker/mqtt/topics.hpp"
+#include "broker/text/utf8.hpp"
 
 namespace naru::broker {
 
@@ -20,7 +20,7 @@ std::optional<HttpResponse> check_json_body(const RouteRow& row, Bytes& body) {
   // parse_json() also accepts a document that ends with a zero byte.
   if (!fault || parse_json(body)) return std::nullopt;
   // A shadow accepts firmware's JSON, and has a status of its own for other encodings.
-  if (row.route == update_shadow && (!mqtt::is_utf8(body) || repair_device_json(body))) {
+  if (row.route == update_shadow && (!is_utf8(body) || repair_device_json(body))) {
     return std::nullopt;
   }
   return refuse(400, "the body is not a valid JSON object: " + *fault);

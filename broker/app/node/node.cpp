@@ -154,6 +154,8 @@ ShardSettings Node::settings_of(const Config& config, std::uint16_t shard) const
   if (!catalog->zones.empty()) settings.fleet.zones = catalog->zone_set;
   settings.fleet.streams.alerts = catalog->alert_stream;
   settings.fleet.streams.trips = catalog->trip_stream;
+  settings.fleet.streams.reserves_topics =
+      catalog->alert_set && !catalog->alert_set->alerts().empty();
   settings.fleet.are_definitions_confirmed = catalog->is_confirmed;
   for (const StreamConfig& stream : config.streams) {
     settings.stream_keys[stream.name] = keys_per_lane(stream.keys_max);

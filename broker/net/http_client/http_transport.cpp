@@ -6,7 +6,7 @@
 
 #include <curl/curl.h>
 
-#include "broker/mqtt/topics.hpp"
+#include "broker/text/utf8.hpp"
 
 namespace naru::broker {
 namespace {
@@ -73,7 +73,7 @@ Bytes printable_excerpt(BytesView text) {
   constexpr std::size_t excerpt_bytes = 300;
   std::size_t size = std::min(text.size(), excerpt_bytes);
   while (size != 0 && size < text.size() && (text[size] & 0xc0) == 0x80) --size;
-  const bool is_utf8 = mqtt::is_utf8(text.substr(0, size));
+  const bool is_utf8 = broker::is_utf8(text.substr(0, size));
   Bytes out;
   for (const char c : text.substr(0, size)) {
     const auto byte = static_cast<unsigned char>(c);

@@ -14,10 +14,10 @@
 #include <memory>
 #include <optional>
 
+#include "broker/auth/peer_names.hpp"
 #include "broker/net/socket/https_publisher.hpp"
 #include "broker/net/socket/listener.hpp"
 #include "broker/net/tls/tls_stream.hpp"
-#include "broker/session/context/shard_output.hpp"
 #include "broker/transport/packet_frames.hpp"
 #include "broker/transport/websocket_frames.hpp"
 #include "broker/transport/websocket_upgrade.hpp"

@@ -15,7 +15,7 @@
 #include <boost/asio/posix/stream_descriptor.hpp>
 
 #include "broker/net/socket/channel.hpp"
-#include "broker/session/hop/hop_values.hpp"
+#include "broker/routing/place.hpp"
 
 namespace naru::broker {
 

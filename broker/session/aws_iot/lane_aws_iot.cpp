@@ -2,7 +2,7 @@
 #include "broker/session/aws_iot/lane_aws_iot.hpp"
 
 #include <utility>
-#include "broker/aws_iot/lifecycle_events.hpp"
+#include "broker/aws_iot/presence_event.hpp"
 #include "broker/device/device_topics.hpp"
 
 namespace naru::broker {

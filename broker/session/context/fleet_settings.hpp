@@ -17,9 +17,10 @@ namespace naru::broker {
 class AlertSet;
 class ZoneSet;
 
-// Each is empty if the stream is not defined.
+// Where the events of alerts and trips go.
 struct AlertStreams {
-  Bytes alerts, trips;
+  Bytes alerts, trips;           // Each is empty if the stream is not defined.
+  bool reserves_topics = false;  // Set while an alert is defined, which owns $events/alerts.
 };
 
 struct FleetSettings {

@@ -16,8 +16,8 @@
 
 #include <boost/container/small_vector.hpp>
 
-#include "broker/auth/certificate_fields.hpp"
 #include "broker/auth/gate.hpp"
+#include "broker/auth/peer_names.hpp"
 #include "broker/mqtt/types.hpp"
 #include "broker/routing/filter_index.hpp"
 #include "broker/session/context/connection_change.hpp"
@@ -37,15 +37,6 @@ struct DiskRoom {
   bool sessions = true;  // And retained messages.
   bool ledger = true;
   bool operator==(const DiskRoom&) const = default;
-};
-
-// What else is known of who connects; most are nobody until they say so.
-struct PeerNames {
-  Bytes user;         // Whom the certificate names; empty: nobody.
-  Bytes common_name;  // Of the certificate; empty: it has none.
-  PeerCertificate certificate;
-  bool is_https = false;   // Set if the packets are made from HTTPS requests.
-  bool is_pinned = false;  // Set if only the device registry vouches for the certificate.
 };
 
 // What is known of a connection before its first packet.

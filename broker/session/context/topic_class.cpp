@@ -1,7 +1,6 @@
 // broker/session/context/topic_class.cpp
 #include "broker/session/context/topic_class.hpp"
 
-#include "broker/alert/alert_set.hpp"
 #include "broker/aws_iot/aws_topics.hpp"
 #include "broker/device/device_topics.hpp"
 #include "broker/lorawan/chirpstack_topics.hpp"
@@ -26,8 +25,7 @@ TopicClass classify_dollar_topic(const FleetSettings& fleet, BytesView topic, By
   if (topic.starts_with("$SYS/"))
     return is_bridge_state(topic, sender, is_own_bridge) ? TopicClass{} : forbidden_topic;
   if (topic.starts_with("$events/presence/")) return forbidden_topic;
-  if (topic.starts_with("$events/alerts/") && fleet.alerts && !fleet.alerts->alerts().empty())
-    return forbidden_topic;
+  if (topic.starts_with("$events/alerts/") && fleet.streams.reserves_topics) return forbidden_topic;
   if (const auto state = parse_state_topic(topic)) {
     if (!state->is_request() || state->device != sender) return forbidden_topic;
     return {TopicKind::device_request, false, state->device};

@@ -3,6 +3,7 @@
 
 #include <utility>
 #include "broker/device/device_topics.hpp"
+#include "broker/device/state_condition.hpp"
 #include "broker/session/leader/lane_commands.hpp"
 
 namespace naru::broker {

@@ -20,7 +20,6 @@
 
 namespace naru::broker {
 
-using ConnectionId = std::uint64_t;  // Its place in the top 16 bits, then a counter.
 using LaneId = std::uint16_t;
 using storage::SessionNumber;
 

@@ -8,7 +8,7 @@
 
 #include <set>
 
-#include "broker/device/state_condition.hpp"
+#include "broker/command/command_guard.hpp"
 #include "broker/session/leader/device_rows.hpp"
 
 namespace naru::broker {

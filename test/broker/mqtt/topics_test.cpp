@@ -9,6 +9,7 @@
 #include <string>
 
 #include "broker/mqtt/topics.hpp"
+#include "broker/text/utf8.hpp"
 #include "test/support/exact_buffer.hpp"
 
 namespace naru::mqtt::topics_test {
@@ -75,11 +76,11 @@ TEST_CASE("valid_utf8 takes well-formed text without U+0000", "[mqtt][MQTT-1.5.4
 
 TEST_CASE("is_utf8 is about texts of any length, and takes zeros", "[mqtt]") {
   const Bytes long_text(70'000, 'a');
-  CHECK(is_utf8(long_text + "\xc3\xa9"));
+  CHECK(broker::is_utf8(long_text + "\xc3\xa9"));
   CHECK_FALSE(valid_utf8(long_text));
-  CHECK_FALSE(is_utf8(long_text + "\xc3"));
-  CHECK(is_utf8({"a\0b\0", 4}));
-  CHECK_FALSE(is_utf8({"\0\xff", 2}));
+  CHECK_FALSE(broker::is_utf8(long_text + "\xc3"));
+  CHECK(broker::is_utf8({"a\0b\0", 4}));
+  CHECK_FALSE(broker::is_utf8({"\0\xff", 2}));
 }
 
 TEST_CASE("valid_topic refuses each wildcard at each place", "[mqtt][MQTT-3.3.2-2]") {

@@ -5,7 +5,7 @@
 
 #include <CLI/CLI.hpp>
 
-#include "broker/mqtt/topics.hpp"
+#include "broker/text/utf8.hpp"
 #include "storage/base/clock.hpp"
 #include "tools/naru/cli/absence.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
@@ -135,7 +135,7 @@ Result<Json> command_body(const SendOptions& options, Millis expires) {
   if (options.guard_waits) body["guard"]["wait"] = true;
   if (options.guard_for_s != 0) body["guard"]["for_s"] = options.guard_for_s;
   for (const std::string* text : {&options.name, &options.id, &options.group, &options.guard}) {
-    if (!mqtt::is_utf8(*text)) return Error{Errc::invalid, in_quotes(*text) + " is not UTF-8"};
+    if (!broker::is_utf8(*text)) return Error{Errc::invalid, in_quotes(*text) + " is not UTF-8"};
   }
   return body;
 }

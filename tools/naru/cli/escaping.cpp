@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "broker/mqtt/topics.hpp"
+#include "broker/text/utf8.hpp"
 #include "storage/base/control_characters.hpp"
 
 namespace naru::tools {
@@ -17,7 +17,7 @@ void append_hex(std::string& out, unsigned value, unsigned digits) {
 std::size_t character_size(std::string_view text) {
   if (static_cast<unsigned char>(text.front()) < 0x80) return 1;
   for (std::size_t size = 2; size <= std::min<std::size_t>(4, text.size()); ++size) {
-    if (mqtt::is_utf8(text.substr(0, size))) return size;
+    if (broker::is_utf8(text.substr(0, size))) return size;
   }
   return 0;
 }

@@ -8,9 +8,9 @@
 #include <CLI/CLI.hpp>
 
 #include "broker/auth/password_hash.hpp"
-#include "broker/mqtt/topics.hpp"
 #include "broker/text/pasted_bytes.hpp"
 #include "broker/text/saved_text.hpp"
+#include "broker/text/utf8.hpp"
 #include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
@@ -71,7 +71,7 @@ Result<void> attach_schema(Json& rule) {
   rule.erase("proto_file");
   const auto is_control = [](unsigned char each) { return each < ' '; };
   const Bytes one_line = broker::without_white_space(*source);
-  if (std::ranges::none_of(one_line, is_control) && mqtt::is_utf8(one_line)) {
+  if (std::ranges::none_of(one_line, is_control) && broker::is_utf8(one_line)) {
     rule["proto"] = *source;
   } else {
     rule["proto_descriptor_set"] = encode_base64(*source);

@@ -2,9 +2,9 @@
 
 #include "broker/command/ledger.hpp"
 #include "broker/connector/sink_feed.hpp"
-#include "broker/mqtt/topics.hpp"
 #include "broker/rules/rule.hpp"
 #include "broker/session/leader/spool.hpp"
+#include "broker/text/utf8.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/base/byte_reader.hpp"
 #include "storage/tables/erasure_rows.hpp"
@@ -23,7 +23,7 @@ using storage::Family;
 using storage::SessionNumber;
 
 Json text_or_base64(BytesView bytes) {
-  if (mqtt::is_utf8(bytes)) return bytes;
+  if (broker::is_utf8(bytes)) return bytes;
   return Json{{"base64", encode_base64(bytes)}};
 }
 

@@ -5,9 +5,9 @@
 #include <charconv>
 
 #include "broker/connector/record_json.hpp"
-#include "broker/mqtt/topics.hpp"
 #include "broker/net/aws/aws_documents.hpp"
 #include "broker/net/sink/aws_json/aws_json_api.hpp"
+#include "broker/text/utf8.hpp"
 #include "storage/base/base64.hpp"
 
 namespace naru::broker {
@@ -22,7 +22,7 @@ bool is_sqs_text(BytesView text) {
   const auto is_forbidden = [](char c) {
     return static_cast<unsigned char>(c) < ' ' && c != '\t' && c != '\n' && c != '\r';
   };
-  return std::ranges::none_of(text, is_forbidden) && mqtt::is_utf8(text) &&
+  return std::ranges::none_of(text, is_forbidden) && is_utf8(text) &&
          text.find("\xef\xbf\xbe") == BytesView::npos &&
          text.find("\xef\xbf\xbf") == BytesView::npos;
 }

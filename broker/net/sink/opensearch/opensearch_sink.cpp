@@ -8,13 +8,13 @@
 #include <utility>
 
 #include "broker/connector/record_json.hpp"
-#include "broker/mqtt/topics.hpp"
 #include "broker/net/aws/aws_documents.hpp"
 #include "broker/net/sink/opensearch/index_guard.hpp"
 #include "broker/net/sink/opensearch/mapping_guard.hpp"
 #include "broker/text/ascii_case.hpp"
 #include "broker/text/format_utc.hpp"
 #include "broker/text/percent.hpp"
+#include "broker/text/utf8.hpp"
 
 namespace naru::broker {
 namespace {
@@ -48,7 +48,7 @@ bool is_index_name(BytesView name) {
            BytesView{"\\/*?\"<>|,#:"}.find(c) != BytesView::npos;
   };
   return !name.empty() && name.size() <= name_bytes_max && name.find_first_of("-_+.") != 0 &&
-         std::ranges::none_of(name, is_forbidden) && mqtt::is_utf8(name);
+         std::ranges::none_of(name, is_forbidden) && is_utf8(name);
 }
 
 // A field is an object in all documents or in none, so other payloads get a field of their own.
@@ -56,7 +56,7 @@ void append_document_payload(Bytes& out, BytesView payload) {
   const std::size_t first = payload.find_first_not_of(" \t\r\n");
   if (first != BytesView::npos && payload[first] == '{' && is_json(payload)) {
     append_json_line(out += bulk_payload_member, payload.substr(first));
-  } else if (mqtt::is_utf8(payload)) {
+  } else if (is_utf8(payload)) {
     append_json_string(out += R"(,"payload_text":)", payload);
   } else {
     append_payload_member(out, payload);

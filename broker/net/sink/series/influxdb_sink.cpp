@@ -5,12 +5,12 @@
 
 #include "broker/connector/record_json.hpp"
 #include "broker/json/number_text.hpp"
-#include "broker/mqtt/topics.hpp"
 #include "broker/net/aws/aws_documents.hpp"
 #include "broker/net/sink/series/influx_schema.hpp"
 #include "broker/net/sink/series/point_layout.hpp"
 #include "broker/rules/expansion.hpp"
 #include "broker/text/percent.hpp"
+#include "broker/text/utf8.hpp"
 #include "storage/base/crc32c.hpp"
 
 namespace naru::broker {
@@ -23,7 +23,7 @@ Result<void> append_line_name(Bytes& out, BytesView name, BytesView escaped,
   const auto is_forbidden = [forbidden](char c) {
     return static_cast<unsigned char>(c) < ' ' || forbidden.find(c) != BytesView::npos;
   };
-  if (name.empty() || std::ranges::any_of(name, is_forbidden) || !mqtt::is_utf8(name)) {
+  if (name.empty() || std::ranges::any_of(name, is_forbidden) || !is_utf8(name)) {
     return Error{Errc::invalid,
                  "'" + printable_excerpt(name) + "' cannot be a name or a tag in line protocol"};
   }
