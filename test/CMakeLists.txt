@@ -26,7 +26,7 @@ add_executable(naru_unit support/golden.cpp ${UNIT_SOURCES})
 compile_together(naru_unit)
 set_target_properties(naru_unit PROPERTIES UNITY_BUILD_MODE GROUP)
 foreach(source IN LISTS UNIT_SOURCES)
-  string(REGEX MATCH "^(broker/(session/leader|session|api|app|net)|[a-z]+)" group ${source})
+  string(REGEX MATCH "^(broker/(session/leader|session|api|app|net|sink|fleet|config)|[a-z]+)" group ${source})
   string(REPLACE / _ group ${group})
   set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
 endforeach()
@@ -51,9 +51,9 @@ add_test(NAME tidy COMMAND ${PROJECT_SOURCE_DIR}/tools/tidy --root ${PROJECT_SOU
 add_test(NAME tidy_test COMMAND python3 ${PROJECT_SOURCE_DIR}/test/tidy_test.py)
 
 # What has threads, small enough to be built with ThreadSanitizer in a minute.
-add_executable(naru_unit_tsan EXCLUDE_FROM_ALL broker/net/shard/mailbox_test.cpp
-               broker/net/shard/shared_routes_test.cpp storage/kv/committer_test.cpp)
-target_link_libraries(naru_unit_tsan PRIVATE broker_net_shard storage_kv_models naru_catch)
+add_executable(naru_unit_tsan EXCLUDE_FROM_ALL broker/shard/loop/mailbox_test.cpp
+               broker/shard/loop/shared_routes_test.cpp storage/kv/committer_test.cpp)
+target_link_libraries(naru_unit_tsan PRIVATE broker_shard_loop storage_kv_models naru_catch)
 
 add_library(naru_c11_threads OBJECT support/tsan/c11_threads.cpp)
 if(NARU_SANITIZE MATCHES thread)
@@ -76,14 +76,14 @@ target_link_libraries(paho_c_client PRIVATE ${PAHO_C_LIBRARY})
 
 # What one step costs inside the cores.
 add_executable(naru_core_bench EXCLUDE_FROM_ALL bench/core_bench.cpp)
-target_link_libraries(naru_core_bench PRIVATE broker_session storage_kv_models benchmark::benchmark)
+target_link_libraries(naru_core_bench PRIVATE broker_shard storage_kv_models benchmark::benchmark)
 
 add_executable(naru_rule_bench EXCLUDE_FROM_ALL bench/rule_bench.cpp)
 target_link_libraries(naru_rule_bench PRIVATE broker_rules benchmark::benchmark)
 
 # How fast the store alone takes what a stream takes.
 add_executable(naru_stream_store EXCLUDE_FROM_ALL bench/stream_store.cpp)
-target_link_libraries(naru_stream_store PRIVATE broker_session)
+target_link_libraries(naru_stream_store PRIVATE broker_shard)
 
 # The cheapest possible MQTT relay, which the benchmarks compare narud with.
 add_executable(naru_relay bench/relay.cpp)
@@ -99,7 +99,7 @@ if(NARU_FUZZ)
   foreach(source IN LISTS FUZZ_SOURCES)
     get_filename_component(name ${source} NAME_WE)
     add_executable(${name} EXCLUDE_FROM_ALL ${source})
-    target_link_libraries(${name} PRIVATE broker_auth broker_connector broker_transport
+    target_link_libraries(${name} PRIVATE broker_auth broker_sink broker_mqtt_transport
                                           cluster_links -fsanitize=fuzzer)
     add_dependencies(naru_fuzz ${name})
   endforeach()
@@ -110,24 +110,24 @@ if(NARU_FUZZ)
   target_link_libraries(config_fuzz PRIVATE broker_config)
   target_link_libraries(sink_service_fuzz PRIVATE broker_config)
   # Single files, since their libraries would bring the whole broker into this build.
-  target_sources(http_fuzz PRIVATE ../broker/http/json_text.cpp ../broker/http/target.cpp
-                 ../broker/http/query_warning.cpp ../broker/http/json_fields.cpp
+  target_sources(http_fuzz PRIVATE ../broker/net/http/json_text.cpp ../broker/net/http/target.cpp
+                 ../broker/net/http/query_warning.cpp ../broker/net/http/json_fields.cpp
                  ../broker/api/access/api_token.cpp ../broker/api/fleet/campaign.cpp
                  ../broker/api/fleet/tag_input.cpp ../broker/api/query/publish_request.cpp
                  ../broker/api/query/command_request.cpp ../broker/api/query/stream_cursor.cpp)
-  target_link_libraries(http_fuzz PRIVATE boost_url broker_command broker_device cluster_net)
-  target_link_libraries(device_state_fuzz PRIVATE broker_device)
+  target_link_libraries(http_fuzz PRIVATE boost_url broker_session_command broker_fleet_device cluster_net)
+  target_link_libraries(device_state_fuzz PRIVATE broker_fleet_device)
   target_sources(aws_iot_fuzz PRIVATE ../broker/net/socket/https_publisher.cpp)
-  target_link_libraries(aws_iot_fuzz PRIVATE broker_aws_iot broker_net_aws)
-  target_sources(provisioning_fuzz PRIVATE ../broker/http/json_text.cpp
-                 ../broker/http/json_fields.cpp ../broker/http/query_warning.cpp
-                 ../broker/http/target.cpp ../broker/api/ca/device_identity.cpp
+  target_link_libraries(aws_iot_fuzz PRIVATE broker_fleet_aws_iot broker_net_aws)
+  target_sources(provisioning_fuzz PRIVATE ../broker/net/http/json_text.cpp
+                 ../broker/net/http/json_fields.cpp ../broker/net/http/query_warning.cpp
+                 ../broker/net/http/target.cpp ../broker/api/ca/device_identity.cpp
                  ../broker/api/ca/device_template.cpp ../broker/api/ca/provisioning_messages.cpp)
   target_link_libraries(provisioning_fuzz PRIVATE boost_url cluster_net)
-  target_link_libraries(chirpstack_fuzz PRIVATE broker_lorawan)
-  target_link_libraries(zone_fuzz PRIVATE broker_zone)
-  target_link_libraries(history_fuzz PRIVATE broker_history)
-  target_link_libraries(erasure_fuzz PRIVATE broker_erasure)
-  target_link_libraries(saved_file_fuzz PRIVATE broker_device)
+  target_link_libraries(chirpstack_fuzz PRIVATE broker_fleet_lorawan)
+  target_link_libraries(zone_fuzz PRIVATE broker_rules_zone)
+  target_link_libraries(history_fuzz PRIVATE broker_fleet_history)
+  target_link_libraries(erasure_fuzz PRIVATE broker_fleet_erasure)
+  target_link_libraries(saved_file_fuzz PRIVATE broker_fleet_device)
   target_sources(mosquitto_db_fuzz PRIVATE ../tools/naru/import/mosquitto_db.cpp)
 endif()

@@ -23,7 +23,7 @@
 #include <vector>
 
 #include "broker/auth/policy_pattern.hpp"
-#include "broker/routing/filter_index.hpp"
+#include "broker/mqtt/routing/filter_index.hpp"
 #include "storage/base/bytes.hpp"
 #include "storage/base/result.hpp"
 #include "storage/base/snapshot_map.hpp"

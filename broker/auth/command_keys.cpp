@@ -7,9 +7,9 @@
 #include <openssl/evp.h>
 #include <openssl/pem.h>
 
-#include "broker/auth/digest.hpp"
 #include "broker/auth/pem_text.hpp"
 #include "broker/auth/text_file.hpp"
+#include "broker/text/digest.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/base/check.hpp"
 #include "storage/base/limits.hpp"

@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/command/command_signer.hpp"
+#include "broker/auth/command_signer.hpp"
 #include "storage/base/result.hpp"
 
 struct evp_pkey_st;

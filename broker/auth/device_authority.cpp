@@ -11,9 +11,9 @@
 #include <openssl/x509v3.h>
 
 #include "broker/auth/certificate_fields.hpp"
-#include "broker/auth/digest.hpp"
 #include "broker/auth/pem_text.hpp"
 #include "broker/auth/text_file.hpp"
+#include "broker/text/digest.hpp"
 #include "broker/text/hex.hpp"
 #include "storage/base/check.hpp"
 #include "storage/base/limits.hpp"

@@ -10,7 +10,7 @@
 #include <openssl/x509.h>
 #include <nlohmann/json.hpp>
 
-#include "broker/json/exact_json.hpp"
+#include "broker/text/json/exact_json.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/base/limits.hpp"
 

@@ -7,8 +7,8 @@
 #include <functional>
 #include <utility>
 
-#include "broker/auth/digest.hpp"
 #include "broker/auth/text_file.hpp"
+#include "broker/text/digest.hpp"
 #include "storage/base/limits.hpp"
 #include "storage/base/options.hpp"
 

@@ -11,7 +11,7 @@
 #include <openssl/evp.h>
 #include <openssl/rand.h>
 
-#include "broker/auth/digest.hpp"
+#include "broker/text/digest.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/base/check.hpp"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "broker/auth/digest.hpp"
+#include "broker/text/digest.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/base/check.hpp"
 #include "storage/base/limits.hpp"

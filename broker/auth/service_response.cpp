@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <array>
 
-#include "broker/json/json_scan.hpp"
 #include "broker/text/ascii_case.hpp"
+#include "broker/text/json/json_scan.hpp"
 
 namespace naru::broker {
 

@@ -7,8 +7,8 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/auth/claim_path.hpp"
-#include "broker/json/json_scan.hpp"
-#include "broker/json/number_text.hpp"
+#include "broker/text/json/json_scan.hpp"
+#include "broker/text/json/number_text.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/base/limits.hpp"
 #include "storage/base/options.hpp"

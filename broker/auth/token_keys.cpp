@@ -12,9 +12,9 @@
 #include <openssl/rsa.h>
 #include <openssl/x509.h>
 
-#include "broker/auth/digest.hpp"
 #include "broker/auth/json_web_keys.hpp"
 #include "broker/auth/text_file.hpp"
+#include "broker/text/digest.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {

@@ -6,7 +6,7 @@
 //
 // Sans-IO:    bytes and time go in; bytes, wishes for connections and events come out.
 // Lives on:   one thread. Not thread-safe.
-// Owned by:   its edge (broker/net/bridge/bridge_link.hpp) or a test.
+// Owned by:   its edge (broker/bridge/link/bridge_link.hpp) or a test.
 // Bounded by: relay.hpp; one connection each side, and one attempt at a time.
 //
 //   preparing --our session and its filters are there--> dialing --transport--> greeting

@@ -1,9 +1,9 @@
 // broker/config/alert_config.cpp
 #include "broker/config/alert_config.hpp"
 
-#include "broker/alert/alert_set.hpp"
-#include "broker/device/state_expression.hpp"
-#include "broker/zone/zone.hpp"
+#include "broker/fleet/alert/alert_set.hpp"
+#include "broker/fleet/device/state_expression.hpp"
+#include "broker/rules/zone/zone.hpp"
 
 namespace naru::broker {
 namespace {

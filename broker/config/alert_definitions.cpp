@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "broker/alert/alert_definition.hpp"
-#include "broker/device/state_expression.hpp"
+#include "broker/fleet/alert/alert_definition.hpp"
+#include "broker/fleet/device/state_expression.hpp"
 
 namespace naru::broker {
 namespace {

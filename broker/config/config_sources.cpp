@@ -5,11 +5,11 @@
 #include <fstream>
 #include <utility>
 
-#include "broker/auth/digest.hpp"
 #include "broker/auth/text_file.hpp"
 #include "broker/config/config_file.hpp"
 #include "broker/config/rule_schema.hpp"
-#include "broker/zone/zone.hpp"
+#include "broker/rules/zone/zone.hpp"
+#include "broker/text/digest.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {

@@ -6,9 +6,9 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/config/rule_schema.hpp"
-#include "broker/json/exact_json.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/rules/rule.hpp"
+#include "broker/text/json/exact_json.hpp"
 
 namespace naru::broker {
 namespace {

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "broker/config/access_config.hpp"
-#include "broker/payload/decompress.hpp"
+#include "broker/rules/payload/decompress.hpp"
 #include "broker/rules/payload_json.hpp"
 #include "broker/rules/text_fault.hpp"
 #include "storage/base/clock.hpp"

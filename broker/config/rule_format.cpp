@@ -7,8 +7,8 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/config/definitions.hpp"
-#include "broker/json/exact_json.hpp"
 #include "broker/rules/rule.hpp"
+#include "broker/text/json/exact_json.hpp"
 
 namespace naru::broker {
 

@@ -6,10 +6,10 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/auth/digest.hpp"
 #include "broker/auth/text_file.hpp"
-#include "broker/json/exact_json.hpp"
-#include "broker/payload/protobuf_schema.hpp"
+#include "broker/rules/payload/protobuf_schema.hpp"
+#include "broker/text/digest.hpp"
+#include "broker/text/json/exact_json.hpp"
 #include "broker/text/pasted_bytes.hpp"
 
 namespace naru::broker {

@@ -5,11 +5,11 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/device/report.hpp"
-#include "broker/json/exact_json.hpp"
+#include "broker/fleet/device/report.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/rules/expansion.hpp"
 #include "broker/rules/rule.hpp"
+#include "broker/text/json/exact_json.hpp"
 
 namespace naru::broker {
 

@@ -11,7 +11,7 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include "broker/config/rule_config.hpp"
-#include "broker/device/geo_position.hpp"
+#include "broker/fleet/device/geo_position.hpp"
 #include "broker/rules/rule_findings.hpp"
 #include "storage/base/result.hpp"
 #include "storage/tables/message.hpp"

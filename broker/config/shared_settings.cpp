@@ -4,9 +4,9 @@
 #include <limits>
 #include <set>
 
-#include "broker/auth/digest.hpp"
 #include "broker/auth/text_file.hpp"
 #include "broker/config/kafka_options.hpp"
+#include "broker/text/digest.hpp"
 #include "storage/base/base64.hpp"
 
 namespace naru::broker {

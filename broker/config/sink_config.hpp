@@ -16,8 +16,8 @@
 
 #include "broker/config/kafka_options.hpp"
 #include "broker/config/rule_config.hpp"
-#include "broker/connector/file_layout.hpp"
-#include "broker/net/sink/service/service_config.hpp"
+#include "broker/sink/file_layout.hpp"
+#include "broker/sink/service/service_config.hpp"
 
 namespace naru::broker {
 

@@ -7,8 +7,8 @@
 
 #include "broker/config/config.hpp"
 #include "broker/config/host_port.hpp"
-#include "broker/net/sink/postgres/pg_confined.hpp"
-#include "broker/net/sink/service/sink_service.hpp"
+#include "broker/sink/postgres/pg_confined.hpp"
+#include "broker/sink/service/sink_service.hpp"
 #include "broker/text/host_pattern.hpp"
 
 namespace naru::broker {

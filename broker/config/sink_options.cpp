@@ -6,15 +6,15 @@
 #include <array>
 
 #include "broker/config/config.hpp"
-#include "broker/connector/sink_record.hpp"
-#include "broker/net/sink/aws_json/kinesis_sink.hpp"
-#include "broker/net/sink/aws_json/sqs_sink.hpp"
-#include "broker/net/sink/opensearch/opensearch_sink.hpp"
-#include "broker/net/sink/postgres/postgres_sink.hpp"
-#include "broker/net/sink/s3/s3_sink.hpp"
-#include "broker/net/sink/series/influxdb_sink.hpp"
-#include "broker/net/sink/series/opentsdb_sink.hpp"
-#include "broker/net/sink/webhook/webhook_sink.hpp"
+#include "broker/sink/aws_json/kinesis_sink.hpp"
+#include "broker/sink/aws_json/sqs_sink.hpp"
+#include "broker/sink/opensearch/opensearch_sink.hpp"
+#include "broker/sink/postgres/postgres_sink.hpp"
+#include "broker/sink/s3/s3_sink.hpp"
+#include "broker/sink/series/influxdb_sink.hpp"
+#include "broker/sink/series/opentsdb_sink.hpp"
+#include "broker/sink/sink_record.hpp"
+#include "broker/sink/webhook/webhook_sink.hpp"
 
 namespace naru::broker {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "broker/config/source_config.hpp"
-#include "broker/connector/sink_record.hpp"
-#include "broker/connector/source_record.hpp"
+#include "broker/sink/sink_record.hpp"
+#include "broker/sink/source_record.hpp"
 
 namespace naru::broker {
 

@@ -5,7 +5,7 @@
 // Reads the system's time zone database, once for each name that exists. Any thread.
 #pragma once
 
-#include "broker/rules/time_text.hpp"
+#include "broker/text/time_text.hpp"
 #include "storage/base/result.hpp"
 
 namespace naru::broker {

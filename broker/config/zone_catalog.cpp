@@ -4,7 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/config/config.hpp"
-#include "broker/json/exact_json.hpp"
+#include "broker/text/json/exact_json.hpp"
 
 namespace naru::broker {
 namespace {

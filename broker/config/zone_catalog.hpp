@@ -7,7 +7,7 @@
 #pragma once
 
 #include "broker/config/alert_config.hpp"
-#include "broker/zone/zone.hpp"
+#include "broker/rules/zone/zone.hpp"
 
 namespace naru::broker {
 

@@ -5,7 +5,7 @@
 #include <array>
 
 #include "broker/dashboard/bundle.hpp"
-#include "broker/http/reply.hpp"
+#include "broker/net/http/reply.hpp"
 
 namespace naru::broker {
 namespace {

@@ -6,7 +6,7 @@
 // No IO. Any thread. It copies a file for each response.
 #pragma once
 
-#include "broker/http/http_message.hpp"
+#include "broker/net/http/http_message.hpp"
 
 namespace naru::broker {
 

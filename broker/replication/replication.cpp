@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/replication/timed_blocks.hpp"
+#include "broker/replication/host/timed_blocks.hpp"
 #include "cluster/lanes/replica_plan.hpp"
 #include "storage/base/tagged.hpp"
 

@@ -14,13 +14,13 @@
 
 #include <memory>
 
-#include "broker/replication/controller.hpp"
-#include "broker/replication/lane_restarts.hpp"
-#include "broker/replication/replica_recovery.hpp"
-#include "broker/replication/replica_steering.hpp"
-#include "broker/replication/replication_status.hpp"
-#include "broker/replication/snapshot_receiver.hpp"
-#include "broker/replication/snapshot_sender.hpp"
+#include "broker/replication/apply/replica_recovery.hpp"
+#include "broker/replication/placement/controller.hpp"
+#include "broker/replication/placement/lane_restarts.hpp"
+#include "broker/replication/placement/replica_steering.hpp"
+#include "broker/replication/placement/replication_status.hpp"
+#include "broker/replication/snapshot/snapshot_receiver.hpp"
+#include "broker/replication/snapshot/snapshot_sender.hpp"
 #include "broker/session/peer/peer_clock.hpp"
 
 namespace naru::broker {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/json/json_scan.hpp"
 #include "broker/rules/stream_note.hpp"
+#include "broker/text/json/json_scan.hpp"
 #include "storage/tables/message.hpp"
 
 namespace naru::broker {

@@ -7,10 +7,10 @@
 
 #include "broker/mqtt/properties.hpp"
 #include "broker/rules/decoding_functions.hpp"
-#include "broker/rules/time_text.hpp"
+#include "broker/rules/zone/geo_point.hpp"
 #include "broker/text/ascii_case.hpp"
 #include "broker/text/hex.hpp"
-#include "broker/zone/geo_point.hpp"
+#include "broker/text/time_text.hpp"
 #include "storage/base/base64.hpp"
 
 namespace naru::broker {

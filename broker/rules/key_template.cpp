@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "broker/json/device_json.hpp"
 #include "broker/rules/expression_parser.hpp"
+#include "broker/text/json/device_json.hpp"
 
 namespace naru::broker {
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "broker/json/number_text.hpp"
 #include "broker/text/csv_table.hpp"
+#include "broker/text/json/number_text.hpp"
 #include "broker/text/saved_text.hpp"
 
 namespace naru::broker {

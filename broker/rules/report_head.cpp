@@ -5,8 +5,8 @@
 #include <array>
 #include <charconv>
 
-#include "broker/json/json_scan.hpp"
 #include "broker/rules/stream_note.hpp"
+#include "broker/text/json/json_scan.hpp"
 #include "storage/base/archive.hpp"
 
 namespace naru::broker {

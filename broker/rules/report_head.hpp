@@ -1,8 +1,8 @@
 // broker/rules/report_head.hpp
 //
 // ReportHead is what a rule with `to $state` has found out about a message. With the rule's output
-// it makes a Report (broker/device/report.hpp). It travels to the device's lane after the rule's
-// name, in the note of the append.
+// it makes a Report (broker/fleet/device/report.hpp). It travels to the device's lane after the
+// rule's name, in the note of the append.
 //
 // No IO. Values and pure functions.
 #pragma once

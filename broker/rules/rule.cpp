@@ -4,8 +4,8 @@
 #include <array>
 #include <boost/container/small_vector.hpp>
 
-#include "broker/json/device_json.hpp"
 #include "broker/rules/expansion.hpp"
+#include "broker/text/json/device_json.hpp"
 
 namespace naru::broker {
 

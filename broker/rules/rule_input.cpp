@@ -1,7 +1,7 @@
 // broker/rules/rule_input.cpp
 #include "broker/rules/rule_input.hpp"
 
-#include "broker/json/device_json.hpp"
+#include "broker/text/json/device_json.hpp"
 
 namespace naru::broker {
 

@@ -7,10 +7,10 @@
 
 #include <memory>
 
-#include "broker/payload/decompress.hpp"
-#include "broker/payload/protobuf_schema.hpp"
+#include "broker/rules/payload/decompress.hpp"
+#include "broker/rules/payload/protobuf_schema.hpp"
 #include "broker/rules/payload_json.hpp"
-#include "broker/rules/time_text.hpp"
+#include "broker/text/time_text.hpp"
 #include "storage/tables/message.hpp"
 
 namespace naru::broker {

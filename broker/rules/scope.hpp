@@ -10,8 +10,8 @@
 #include <span>
 
 #include "broker/rules/lookup_table.hpp"
-#include "broker/rules/time_text.hpp"
 #include "broker/rules/value.hpp"
+#include "broker/text/time_text.hpp"
 #include "storage/tables/message.hpp"
 
 namespace naru::broker {

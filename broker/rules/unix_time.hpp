@@ -5,8 +5,8 @@
 
 #include <optional>
 
-#include "broker/rules/time_text.hpp"
 #include "broker/rules/value.hpp"
+#include "broker/text/time_text.hpp"
 
 namespace naru::broker {
 

@@ -5,7 +5,7 @@
 #include <cmath>
 #include <limits>
 
-#include "broker/json/number_text.hpp"
+#include "broker/text/json/number_text.hpp"
 
 namespace naru::broker {
 

@@ -21,7 +21,7 @@
 #include <list>
 #include <optional>
 
-#include "broker/json/json_scan.hpp"
+#include "broker/text/json/json_scan.hpp"
 #include "storage/base/bytes.hpp"
 
 namespace naru::broker {

@@ -12,7 +12,7 @@
 #include <functional>
 #include <optional>
 
-#include "broker/routing/filter_index.hpp"
+#include "broker/mqtt/routing/filter_index.hpp"
 #include "broker/stream/offset_gaps.hpp"
 #include "broker/stream/record_spans.hpp"
 #include "broker/stream/time_runs.hpp"

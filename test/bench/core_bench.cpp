@@ -12,9 +12,9 @@
 
 #include "broker/mqtt/decoder.hpp"
 #include "broker/mqtt/encoder.hpp"
-#include "broker/routing/filter_index.hpp"
+#include "broker/mqtt/routing/filter_index.hpp"
 #include "broker/session/front/front.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "storage/kv/mem_kv.hpp"
 #include "storage/kv/rocks_kv.hpp"
 #include "storage/tables/journal.hpp"

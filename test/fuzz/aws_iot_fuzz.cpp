@@ -7,11 +7,11 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "broker/aws_iot/aws_topics.hpp"
-#include "broker/aws_iot/job_documents.hpp"
-#include "broker/aws_iot/shadow_documents.hpp"
+#include "broker/fleet/aws_iot/job_documents.hpp"
+#include "broker/fleet/aws_iot/shadow_documents.hpp"
 #include "broker/net/aws/sigv4.hpp"
 #include "broker/net/socket/https_publisher.hpp"
+#include "broker/session/topics/aws_topics.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/check.hpp"
 

@@ -6,8 +6,8 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "broker/lorawan/chirpstack_event.hpp"
-#include "broker/lorawan/downlink.hpp"
+#include "broker/fleet/lorawan/chirpstack_event.hpp"
+#include "broker/fleet/lorawan/downlink.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/check.hpp"

@@ -3,7 +3,7 @@
 // Goal: no payload expands beyond the limit, or changes how the next payload is read.
 // Method: the input is decompressed in each format, before and after its own first half.
 
-#include "broker/payload/decompress.hpp"
+#include "broker/rules/payload/decompress.hpp"
 #include "storage/base/check.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

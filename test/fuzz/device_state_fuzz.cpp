@@ -7,10 +7,10 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "broker/device/geo_position.hpp"
-#include "broker/device/report.hpp"
-#include "broker/device/state_condition.hpp"
-#include "broker/device/state_differ.hpp"
+#include "broker/fleet/device/geo_position.hpp"
+#include "broker/fleet/device/report.hpp"
+#include "broker/fleet/device/state_condition.hpp"
+#include "broker/fleet/device/state_differ.hpp"
 #include "broker/rules/report_head.hpp"
 #include "storage/base/check.hpp"
 #include "storage/tables/schema.hpp"

@@ -4,9 +4,9 @@
 // Method: the input is tried as a row or pack, and as the payload of an audit record and of a late
 // report or event, and as the properties of a message.
 
-#include "broker/device/measurement_times.hpp"
-#include "broker/erasure/lane_erasures.hpp"
-#include "broker/erasure/stated_times.hpp"
+#include "broker/fleet/erasure/lane_erasures.hpp"
+#include "broker/fleet/erasure/stated_times.hpp"
+#include "broker/rules/measurement_times.hpp"
 #include "storage/base/check.hpp"
 #include "storage/tables/schema.hpp"
 #include "storage/tables/stream_packs.hpp"

@@ -6,10 +6,10 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/json/exact_json.hpp"
-#include "broker/json/json_fault.hpp"
-#include "broker/json/json_scan.hpp"
-#include "broker/json/number_text.hpp"
+#include "broker/text/json/exact_json.hpp"
+#include "broker/text/json/json_fault.hpp"
+#include "broker/text/json/json_scan.hpp"
+#include "broker/text/json/number_text.hpp"
 #include "storage/base/check.hpp"
 
 namespace naru::broker {

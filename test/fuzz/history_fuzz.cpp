@@ -6,8 +6,8 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "broker/history/signal_history.hpp"
-#include "broker/history/track_formats.hpp"
+#include "broker/fleet/history/signal_history.hpp"
+#include "broker/fleet/history/track_formats.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/check.hpp"
 

@@ -7,7 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "broker/http/passed_call.hpp"
+#include "broker/net/http/passed_call.hpp"
 #include "broker/session/hop/node_mail.hpp"
 #include "cluster/lanes/founding_messages.hpp"
 #include "cluster/lanes/move_messages.hpp"

@@ -4,8 +4,8 @@
 // Method: the input is a schema, "@@" and a message. Every import is that schema again. Without
 // "@@", the input is a message of a fixed schema.
 
-#include "broker/json/json_scan.hpp"
-#include "broker/payload/protobuf_schema.hpp"
+#include "broker/rules/payload/protobuf_schema.hpp"
+#include "broker/text/json/json_scan.hpp"
 #include "broker/text/utf8.hpp"
 #include "storage/base/check.hpp"
 

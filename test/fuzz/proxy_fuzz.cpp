@@ -7,7 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "broker/transport/proxy_header.hpp"
+#include "broker/mqtt/transport/proxy_header.hpp"
 #include "storage/base/check.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

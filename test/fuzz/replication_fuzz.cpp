@@ -8,10 +8,10 @@
 #include <cstdint>
 
 #include "broker/app/store/cluster_restore.hpp"
-#include "broker/replication/log_rows.hpp"
-#include "broker/replication/peer_messages.hpp"
-#include "broker/replication/telemetry_run.hpp"
-#include "broker/replication/timed_blocks.hpp"
+#include "broker/replication/apply/telemetry_run.hpp"
+#include "broker/replication/host/peer_messages.hpp"
+#include "broker/replication/host/timed_blocks.hpp"
+#include "broker/replication/log/log_rows.hpp"
 #include "broker/session/peer/cluster_clock.hpp"
 #include "storage/base/check.hpp"
 #include "storage/kv/mem_kv.hpp"

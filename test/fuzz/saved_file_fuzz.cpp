@@ -8,14 +8,14 @@
 
 #include "broker/auth/password_file.hpp"
 #include "broker/auth/psk_file.hpp"
-#include "broker/device/tag_sheet.hpp"
-#include "broker/json/device_json.hpp"
+#include "broker/fleet/device/tag_sheet.hpp"
+#include "broker/mqtt/transport/file_request.hpp"
 #include "broker/rules/lookup_table.hpp"
-#include "broker/rules/time_text.hpp"
 #include "broker/text/csv_table.hpp"
 #include "broker/text/device_ids.hpp"
+#include "broker/text/json/device_json.hpp"
 #include "broker/text/saved_text.hpp"
-#include "broker/transport/file_request.hpp"
+#include "broker/text/time_text.hpp"
 #include "storage/base/check.hpp"
 
 namespace naru::broker {

@@ -6,8 +6,8 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "broker/connector/odd_fields.hpp"
-#include "broker/connector/sink_format.hpp"
+#include "broker/sink/odd_fields.hpp"
+#include "broker/sink/sink_format.hpp"
 #include "storage/base/check.hpp"
 
 namespace naru::broker {

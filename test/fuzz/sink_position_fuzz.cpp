@@ -5,9 +5,9 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "broker/connector/delivery_mark.hpp"
-#include "broker/connector/sink_marks.hpp"
-#include "broker/connector/sink_position.hpp"
+#include "broker/sink/delivery_mark.hpp"
+#include "broker/sink/sink_marks.hpp"
+#include "broker/sink/sink_position.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/check.hpp"
 

@@ -10,12 +10,12 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/config/config_file.hpp"
-#include "broker/connector/encoding/parquet_writer.hpp"
-#include "broker/json/exact_json.hpp"
 #include "broker/net/aws/aws_documents.hpp"
-#include "broker/net/sink/postgres/pg_table.hpp"
-#include "broker/net/sink/s3/upload_journal.hpp"
-#include "broker/net/sink/service/sink_service.hpp"
+#include "broker/sink/encoding/parquet_writer.hpp"
+#include "broker/sink/postgres/pg_table.hpp"
+#include "broker/sink/s3/upload_journal.hpp"
+#include "broker/sink/service/sink_service.hpp"
+#include "broker/text/json/exact_json.hpp"
 #include "broker/text/take_until.hpp"
 #include "broker/text/utf8.hpp"
 #include "storage/base/check.hpp"

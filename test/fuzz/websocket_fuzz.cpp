@@ -10,8 +10,8 @@
 #include <cstdint>
 #include <vector>
 
-#include "broker/transport/websocket_frames.hpp"
-#include "broker/transport/websocket_upgrade.hpp"
+#include "broker/mqtt/transport/websocket_frames.hpp"
+#include "broker/mqtt/transport/websocket_upgrade.hpp"
 #include "storage/base/check.hpp"
 
 namespace naru::transport {

@@ -4,9 +4,9 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "broker/json/json_scan.hpp"
+#include "broker/rules/zone/zone_index.hpp"
+#include "broker/text/json/json_scan.hpp"
 #include "broker/text/utf8.hpp"
-#include "broker/zone/zone_index.hpp"
 #include "storage/base/check.hpp"
 
 namespace naru::broker {

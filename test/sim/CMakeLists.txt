@@ -18,7 +18,7 @@ add_library(naru_test_support STATIC
   ../support/retained_checker.cpp
   ../support/summary.cpp
   ../support/will_checker.cpp)
-target_link_libraries(naru_test_support PUBLIC broker_session storage_kv_models)
+target_link_libraries(naru_test_support PUBLIC broker_shard storage_kv_models)
 target_precompile_headers(naru_test_support REUSE_FROM pch_standard)
 compile_together(naru_test_support ../support/fault_switch.cpp)
 

@@ -6,7 +6,7 @@
 #include <set>
 #include <tuple>
 
-#include "broker/routing/retained_index.hpp"
+#include "broker/mqtt/routing/retained_index.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "test/sim/cluster_simulation.hpp"
 #include "test/sim/device_check.hpp"

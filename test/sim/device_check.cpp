@@ -4,8 +4,8 @@
 #include <map>
 #include <set>
 
-#include "broker/alert/alert_set.hpp"
-#include "broker/device/device_state.hpp"
+#include "broker/fleet/alert/alert_set.hpp"
+#include "broker/fleet/device/device_state.hpp"
 #include "broker/session/leader/device_rows.hpp"
 #include "storage/tables/schema.hpp"
 #include "storage/tables/stream_packs.hpp"

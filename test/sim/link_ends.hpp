@@ -4,7 +4,7 @@
 // provides it to a real node. This base class has links whose leases never end.
 #pragma once
 
-#include "broker/routing/place.hpp"
+#include "broker/mqtt/routing/place.hpp"
 #include "storage/base/clock.hpp"
 
 namespace naru::test {

@@ -9,7 +9,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "broker/routing/retained_index.hpp"
+#include "broker/mqtt/routing/retained_index.hpp"
 #include "test/sim/scripted_replicas.hpp"
 
 namespace naru::test::lost_node_test {

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <array>
 
-#include "broker/replication/quorum_checks.hpp"
+#include "broker/replication/placement/quorum_checks.hpp"
 #include "cluster/lanes/replica_plan.hpp"
 
 namespace naru::test {

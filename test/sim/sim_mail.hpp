@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 
 namespace naru::test {
 

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "broker/session/peer/peer_clock.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "cluster/lanes/lane_moves.hpp"
 #include "storage/base/rng.hpp"
 #include "storage/tables/lane_reader.hpp"

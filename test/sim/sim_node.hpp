@@ -5,7 +5,7 @@
 //
 // Sans-IO: bytes, time and randomness go in. Lives on one thread. Owned by Simulation or a test;
 // the disk must outlive it. Bounded by its clients. A turn of a shard is what
-// broker/net/shard/shard.cpp makes of it: mail, input, end of turn, and what the core asks for, in
+// broker/shard/loop/shard.cpp makes of it: mail, input, end of turn, and what the core asks for, in
 // ShardOutput's order.
 #pragma once
 
@@ -17,13 +17,13 @@
 #include <utility>
 #include <vector>
 
-#include "broker/routing/node_routes.hpp"
+#include "broker/mqtt/routing/node_routes.hpp"
 #include "broker/session/hop/node_mail.hpp"
 #include "broker/session/peer/peer_clock.hpp"
 #include "broker/session/peer/peer_liveness.hpp"
 #include "broker/session/peer/route_sync.hpp"
-#include "broker/session/shard_core.hpp"
 #include "broker/session/state/recovery.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "storage/tables/horizon.hpp"
 #include "test/sim/link_ends.hpp"
 #include "test/sim/model_committer.hpp"

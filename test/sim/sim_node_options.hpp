@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "broker/replication/replication_host.hpp"
+#include "broker/replication/host/replication_host.hpp"
 #include "broker/rules/rule.hpp"
 #include "broker/session/context/shard_settings.hpp"
 #include "broker/session/peer/cluster_clock.hpp"

@@ -12,7 +12,7 @@
 #include <memory>
 
 #include "broker/replication/replication.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "test/sim/model_committer.hpp"
 
 namespace naru::test {

@@ -17,7 +17,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/command/ledger.hpp"
+#include "broker/session/command/ledger.hpp"
 #include "test/support/checkers.hpp"
 
 namespace naru::test {

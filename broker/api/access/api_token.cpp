@@ -6,8 +6,8 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/query/query_times.hpp"
-#include "broker/auth/digest.hpp"
-#include "broker/http/json_fields.hpp"
+#include "broker/net/http/json_fields.hpp"
+#include "broker/text/digest.hpp"
 #include "broker/text/hex.hpp"
 #include "storage/base/base64.hpp"
 

@@ -20,9 +20,9 @@
 #include <vector>
 
 #include "broker/auth/role.hpp"
-#include "broker/device/device_pattern.hpp"
-#include "broker/http/http_message.hpp"
-#include "broker/http/json_text.hpp"
+#include "broker/fleet/device/device_pattern.hpp"
+#include "broker/net/http/http_message.hpp"
+#include "broker/net/http/json_text.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/base/result.hpp"
 

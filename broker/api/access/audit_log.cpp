@@ -8,9 +8,9 @@
 
 #include "broker/api/query/audit_message.hpp"
 #include "broker/api/query/control.hpp"
-#include "broker/http/no_throw.hpp"
+#include "broker/net/http/no_throw.hpp"
 #include "broker/session/publish/publisher.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/log.hpp"
 

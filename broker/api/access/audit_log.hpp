@@ -9,7 +9,7 @@
 // those that still wait for their commit.
 #pragma once
 
-#include "broker/http/reply.hpp"
+#include "broker/net/http/reply.hpp"
 
 namespace naru::broker {
 

@@ -4,8 +4,8 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/auth/claim_path.hpp"
-#include "broker/auth/digest.hpp"
 #include "broker/net/aws/sigv4.hpp"
+#include "broker/text/digest.hpp"
 #include "broker/text/percent.hpp"
 #include "broker/text/take_until.hpp"
 

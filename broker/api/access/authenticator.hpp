@@ -9,7 +9,7 @@
 #include "broker/api/access/api_token.hpp"
 #include "broker/api/records/record_mirror.hpp"
 #include "broker/auth/token_check.hpp"
-#include "broker/http/http_message.hpp"
+#include "broker/net/http/http_message.hpp"
 #include "storage/base/recent_map.hpp"
 
 namespace naru::broker {

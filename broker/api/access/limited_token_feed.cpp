@@ -6,7 +6,7 @@
 #include "broker/api/access/api_token.hpp"
 #include "broker/api/query/control.hpp"
 #include "broker/session/leader/lane_commands.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 

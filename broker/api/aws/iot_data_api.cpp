@@ -5,7 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/http/query_warning.hpp"
+#include "broker/net/http/query_warning.hpp"
 #include "broker/net/http_client/http_transport.hpp"
 #include "broker/text/ascii_case.hpp"
 #include "broker/text/percent.hpp"

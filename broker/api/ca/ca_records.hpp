@@ -7,7 +7,7 @@
 #pragma once
 
 #include "broker/api/ca/device_registry.hpp"
-#include "broker/http/reply.hpp"
+#include "broker/net/http/reply.hpp"
 
 namespace naru::broker {
 

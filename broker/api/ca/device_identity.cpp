@@ -5,7 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/http/json_fields.hpp"
+#include "broker/net/http/json_fields.hpp"
 
 namespace naru::broker {
 namespace {

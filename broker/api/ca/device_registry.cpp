@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <mutex>
 
-#include "broker/auth/digest.hpp"
+#include "broker/text/digest.hpp"
 #include "broker/text/hex.hpp"
 
 namespace naru::broker {

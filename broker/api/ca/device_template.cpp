@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/ca/device_identity.hpp"
-#include "broker/http/json_fields.hpp"
+#include "broker/net/http/json_fields.hpp"
 
 namespace naru::broker {
 namespace {

@@ -3,10 +3,10 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/auth/digest.hpp"
-#include "broker/aws_iot/aws_topics.hpp"
-#include "broker/json/device_json.hpp"
 #include "broker/rules/payload_json.hpp"
+#include "broker/session/topics/aws_topics.hpp"
+#include "broker/text/digest.hpp"
+#include "broker/text/json/device_json.hpp"
 #include "broker/text/take_prefix.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/base64.hpp"

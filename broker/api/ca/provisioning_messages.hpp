@@ -13,7 +13,7 @@
 
 #include "broker/api/ca/device_identity.hpp"
 #include "broker/api/ca/device_template.hpp"
-#include "broker/http/json_text.hpp"
+#include "broker/net/http/json_text.hpp"
 #include "broker/session/context/provisioning_request.hpp"
 
 namespace naru::broker {

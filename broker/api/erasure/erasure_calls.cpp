@@ -5,10 +5,10 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/query/all_nodes.hpp"
-#include "broker/http/reply.hpp"
-#include "broker/session/erasure/device_erasure.hpp"
-#include "broker/session/erasure/message_erasure.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/fleet/erasure/device_erasure.hpp"
+#include "broker/fleet/erasure/message_erasure.hpp"
+#include "broker/net/http/reply.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {

@@ -3,8 +3,8 @@
 // Writes the answer to an erasure. A pure function. Any thread.
 #pragma once
 
-#include "broker/erasure/erasure_report.hpp"
-#include "broker/http/reply.hpp"
+#include "broker/fleet/erasure/erasure_report.hpp"
+#include "broker/net/http/reply.hpp"
 #include "storage/tables/erasure_rows.hpp"
 
 namespace naru::broker {

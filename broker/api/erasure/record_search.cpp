@@ -4,10 +4,10 @@
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/stream_start.hpp"
 #include "broker/config/builtin_streams.hpp"
-#include "broker/erasure/erasure_matcher.hpp"
-#include "broker/erasure/lane_erasures.hpp"
-#include "broker/http/reply.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/fleet/erasure/erasure_matcher.hpp"
+#include "broker/fleet/erasure/lane_erasures.hpp"
+#include "broker/net/http/reply.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "storage/tables/stream_scan.hpp"
 
 namespace naru::broker {

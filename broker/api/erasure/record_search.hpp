@@ -13,7 +13,7 @@
 #include <set>
 
 #include "broker/api/query/control.hpp"
-#include "broker/session/erasure/message_erasure.hpp"
+#include "broker/fleet/erasure/message_erasure.hpp"
 
 namespace naru::broker {
 

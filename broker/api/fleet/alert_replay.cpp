@@ -6,12 +6,12 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/alert/alert_trial.hpp"
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/page_budget.hpp"
 #include "broker/api/query/stream_reading.hpp"
-#include "broker/history/sample_reader.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/fleet/alert/alert_trial.hpp"
+#include "broker/fleet/history/sample_reader.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {

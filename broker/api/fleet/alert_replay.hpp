@@ -7,7 +7,7 @@
 #pragma once
 
 #include "broker/api/query/query_times.hpp"
-#include "broker/http/reply.hpp"
+#include "broker/net/http/reply.hpp"
 #include "broker/rules/rule_snapshot.hpp"
 
 namespace naru::broker {

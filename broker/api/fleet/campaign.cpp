@@ -8,9 +8,9 @@
 
 #include "broker/api/fleet/tag_input.hpp"
 #include "broker/api/query/command_request.hpp"
-#include "broker/auth/digest.hpp"
-#include "broker/device/device_pattern.hpp"
-#include "broker/http/json_fields.hpp"
+#include "broker/fleet/device/device_pattern.hpp"
+#include "broker/net/http/json_fields.hpp"
+#include "broker/text/digest.hpp"
 #include "storage/base/archive.hpp"
 
 namespace naru::broker {

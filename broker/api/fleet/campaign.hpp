@@ -8,7 +8,7 @@
 #pragma once
 
 #include "broker/api/fleet/fleet_calls.hpp"
-#include "broker/command/campaign_row.hpp"
+#include "broker/session/command/campaign_row.hpp"
 
 namespace naru::broker {
 

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "broker/api/query/control.hpp"
-#include "broker/http/no_throw.hpp"
+#include "broker/net/http/no_throw.hpp"
 #include "broker/session/leader/record_set.hpp"
 #include "storage/base/log.hpp"
 

@@ -6,7 +6,7 @@
 #include "broker/api/query/ask.hpp"
 #include "broker/api/records/record_calls.hpp"
 #include "broker/session/leader/lane_commands.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {

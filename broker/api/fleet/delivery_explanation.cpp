@@ -8,7 +8,7 @@
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/context/command_obstacle.hpp"
 #include "broker/session/hop/subscription_options.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 namespace {

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "broker/api/query/client_facts.hpp"
-#include "broker/http/reply.hpp"
+#include "broker/net/http/reply.hpp"
 
 namespace naru::broker {
 

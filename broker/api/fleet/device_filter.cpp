@@ -2,7 +2,7 @@
 #include "broker/api/fleet/device_filter.hpp"
 
 #include "broker/api/query/ask.hpp"
-#include "broker/device/tag_change.hpp"
+#include "broker/fleet/device/tag_change.hpp"
 
 namespace naru::broker {
 namespace {

@@ -5,10 +5,10 @@
 // A value. matches() runs on the shard of the device's lane.
 #pragma once
 
-#include "broker/device/device_tags.hpp"
-#include "broker/device/state_condition.hpp"
-#include "broker/http/reply.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/fleet/device/device_tags.hpp"
+#include "broker/fleet/device/state_condition.hpp"
+#include "broker/net/http/reply.hpp"
+#include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 

@@ -10,7 +10,7 @@
 #include "broker/api/fleet/tag_calls.hpp"
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/page_budget.hpp"
-#include "broker/session/fleet/lane_fleet.hpp"
+#include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/text/ascii_case.hpp"
 #include "broker/text/take_until.hpp"

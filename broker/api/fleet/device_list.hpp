@@ -11,8 +11,8 @@
 #pragma once
 
 #include "broker/api/fleet/device_filter.hpp"
-#include "broker/http/reply.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/net/http/reply.hpp"
+#include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 

@@ -20,7 +20,7 @@
 // A coroutine on shard 0.
 #pragma once
 
-#include "broker/http/reply.hpp"
+#include "broker/net/http/reply.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
 namespace naru::broker {

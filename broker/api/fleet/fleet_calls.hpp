@@ -7,10 +7,10 @@
 // Coroutines on shard 0. Another node answers through POST /v1/internal/fleet.
 #pragma once
 
-#include "broker/command/campaign_row.hpp"
-#include "broker/command/command_sender.hpp"
-#include "broker/command/ledger.hpp"
-#include "broker/http/reply.hpp"
+#include "broker/net/http/reply.hpp"
+#include "broker/session/command/campaign_row.hpp"
+#include "broker/session/command/command_sender.hpp"
+#include "broker/session/command/ledger.hpp"
 
 namespace naru::broker {
 

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "broker/auth/digest.hpp"
+#include "broker/text/digest.hpp"
 #include "broker/text/hex.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/archive.hpp"

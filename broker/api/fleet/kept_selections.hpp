@@ -14,7 +14,7 @@
 #include <optional>
 #include <vector>
 
-#include "broker/command/campaign_row.hpp"
+#include "broker/session/command/campaign_row.hpp"
 #include "storage/base/clock.hpp"
 
 namespace naru::broker {

@@ -3,7 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/device/geo_position.hpp"
+#include "broker/fleet/device/geo_position.hpp"
 
 namespace naru::broker {
 namespace {

@@ -8,8 +8,8 @@
 // position_page() runs on a shard. The rest is pure.
 #pragma once
 
-#include "broker/http/reply.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/net/http/reply.hpp"
+#include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 

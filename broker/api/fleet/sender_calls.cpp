@@ -9,7 +9,7 @@
 #include "broker/api/query/command_request.hpp"
 #include "broker/api/query/page_budget.hpp"
 #include "broker/session/leader/lane_commands.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 namespace {

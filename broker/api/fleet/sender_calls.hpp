@@ -7,7 +7,7 @@
 #pragma once
 
 #include "broker/api/fleet/fleet_answers.hpp"
-#include "broker/command/command_sender.hpp"
+#include "broker/session/command/command_sender.hpp"
 
 namespace naru::broker {
 

@@ -5,8 +5,8 @@
 
 #include "broker/api/fleet/fleet_calls.hpp"
 #include "broker/api/query/control.hpp"
-#include "broker/session/fleet/lane_fleet.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/fleet/lane/lane_fleet.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "broker/text/csv_table.hpp"
 
 namespace naru::broker {

@@ -6,9 +6,9 @@
 // Repeating a call is harmless.
 #pragma once
 
-#include "broker/device/tag_sheet.hpp"
-#include "broker/http/reply.hpp"
-#include "broker/session/fleet/lane_tags.hpp"
+#include "broker/fleet/device/tag_sheet.hpp"
+#include "broker/fleet/lane/lane_tags.hpp"
+#include "broker/net/http/reply.hpp"
 
 namespace naru::broker {
 

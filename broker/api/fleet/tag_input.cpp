@@ -3,7 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/device/tag_change.hpp"
+#include "broker/fleet/device/tag_change.hpp"
 #include "broker/text/csv_table.hpp"
 
 namespace naru::broker {

@@ -5,8 +5,8 @@
 // No IO. Any thread.
 #pragma once
 
-#include "broker/device/device_tags.hpp"
-#include "broker/http/reply.hpp"
+#include "broker/fleet/device/device_tags.hpp"
+#include "broker/net/http/reply.hpp"
 
 namespace naru::broker {
 

@@ -4,8 +4,8 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/fleet/fleet_calls.hpp"
-#include "broker/device/path_text.hpp"
-#include "broker/device/state_condition.hpp"
+#include "broker/fleet/device/path_text.hpp"
+#include "broker/fleet/device/state_condition.hpp"
 #include "broker/text/csv_table.hpp"
 #include "cluster/lanes/lane_id.hpp"
 

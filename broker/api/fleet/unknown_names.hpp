@@ -9,7 +9,7 @@
 
 #include <set>
 
-#include "broker/http/reply.hpp"
+#include "broker/net/http/reply.hpp"
 #include "broker/rules/expression.hpp"
 
 namespace naru::broker {

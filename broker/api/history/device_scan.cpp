@@ -3,7 +3,7 @@
 
 #include "broker/api/query/ask.hpp"
 #include "broker/rules/stream_note.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "storage/base/byte_reader.hpp"
 #include "storage/tables/schema.hpp"
 

@@ -8,7 +8,7 @@
 
 #include "broker/api/query/control.hpp"
 #include "broker/api/query/stream_start.hpp"
-#include "broker/http/reply.hpp"
+#include "broker/net/http/reply.hpp"
 
 namespace naru::broker {
 

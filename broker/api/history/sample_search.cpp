@@ -4,8 +4,8 @@
 #include <set>
 
 #include "broker/api/query/ask.hpp"
-#include "broker/history/backlog_watch.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/fleet/history/backlog_watch.hpp"
+#include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "broker/api/history/device_scan.hpp"
 #include "broker/api/query/query_times.hpp"
-#include "broker/history/sample_reader.hpp"
+#include "broker/fleet/history/sample_reader.hpp"
 
 namespace naru::broker {
 

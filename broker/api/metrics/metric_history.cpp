@@ -10,9 +10,9 @@
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/counters.hpp"
 #include "broker/api/query/sink_json.hpp"
-#include "broker/http/no_throw.hpp"
+#include "broker/net/http/no_throw.hpp"
 #include "broker/session/front/front.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 namespace {

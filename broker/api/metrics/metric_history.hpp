@@ -9,7 +9,7 @@
 #include <deque>
 
 #include "broker/api/query/control.hpp"
-#include "broker/http/json_text.hpp"
+#include "broker/net/http/json_text.hpp"
 
 namespace naru::broker {
 

@@ -8,10 +8,10 @@
 #include "broker/api/query/counters.hpp"
 #include "broker/api/query/rule_totals.hpp"
 #include "broker/api/query/sink_json.hpp"
-#include "broker/routing/retained_index.hpp"
+#include "broker/mqtt/routing/retained_index.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/session/leader/spool.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 

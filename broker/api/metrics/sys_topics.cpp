@@ -12,7 +12,7 @@
 
 #include "broker/api/metrics/scrape.hpp"
 #include "broker/api/query/counters.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 

@@ -8,7 +8,7 @@
 
 #include <vector>
 
-#include "broker/http/reply.hpp"
+#include "broker/net/http/reply.hpp"
 
 namespace naru::broker {
 

@@ -4,12 +4,12 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/device/presence_row.hpp"
+#include "broker/fleet/device/presence_row.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/context/command_obstacle.hpp"
 #include "broker/session/front/connection_values.hpp"
 #include "broker/session/front/front.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
 namespace naru::broker {

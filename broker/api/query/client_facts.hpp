@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "broker/http/json_text.hpp"
-#include "broker/routing/place.hpp"
+#include "broker/mqtt/routing/place.hpp"
+#include "broker/net/http/json_text.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/tables/records.hpp"
 

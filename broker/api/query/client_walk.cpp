@@ -8,7 +8,7 @@
 
 #include "broker/api/query/lane_tally.hpp"
 #include "broker/session/front/front.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
 namespace naru::broker {

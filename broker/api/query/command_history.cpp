@@ -5,7 +5,7 @@
 #include <array>
 #include <tuple>
 
-#include "broker/http/reply.hpp"
+#include "broker/net/http/reply.hpp"
 #include "broker/session/leader/command_senders.hpp"
 #include "broker/session/leader/lane_guards.hpp"
 #include "storage/base/base64.hpp"

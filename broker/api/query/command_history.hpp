@@ -7,10 +7,10 @@
 #pragma once
 
 #include "broker/api/query/page_budget.hpp"
-#include "broker/command/command_sender.hpp"
-#include "broker/command/ledger.hpp"
-#include "broker/device/state_condition.hpp"
-#include "broker/http/target.hpp"
+#include "broker/fleet/device/state_condition.hpp"
+#include "broker/net/http/target.hpp"
+#include "broker/session/command/command_sender.hpp"
+#include "broker/session/command/ledger.hpp"
 
 namespace naru::broker {
 

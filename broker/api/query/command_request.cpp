@@ -6,10 +6,10 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/command/ledger.hpp"
-#include "broker/http/json_fields.hpp"
-#include "broker/json/exact_json.hpp"
 #include "broker/mqtt/topics.hpp"
+#include "broker/net/http/json_fields.hpp"
+#include "broker/session/command/ledger.hpp"
+#include "broker/text/json/exact_json.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {

@@ -5,7 +5,7 @@
 // Sans-IO; pure. Lives on any thread. Bounded by the sizes below and the server's limit on bodies.
 #pragma once
 
-#include "broker/http/json_text.hpp"
+#include "broker/net/http/json_text.hpp"
 #include "broker/session/leader/presence.hpp"
 #include "storage/base/format_version.hpp"
 #include "storage/base/result.hpp"

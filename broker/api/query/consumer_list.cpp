@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "broker/connector/sink_feed.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
+#include "broker/sink/sink_feed.hpp"
 
 namespace naru::broker {
 

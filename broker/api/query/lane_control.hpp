@@ -9,7 +9,7 @@
 #include <optional>
 #include <string>
 #include <vector>
-#include "broker/replication/replication_status.hpp"
+#include "broker/replication/placement/replication_status.hpp"
 
 namespace naru::broker {
 

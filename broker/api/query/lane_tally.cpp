@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
 namespace naru::broker {

@@ -12,7 +12,7 @@
 
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/stream_totals.hpp"
-#include "broker/command/ledger.hpp"
+#include "broker/session/command/ledger.hpp"
 #include "broker/session/hop/hop.hpp"
 #include "storage/base/metrics.hpp"
 

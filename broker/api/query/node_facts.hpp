@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
-#include "broker/connector/sink_facts.hpp"
-#include "broker/connector/source_facts.hpp"
 #include "broker/session/context/shard_output.hpp"
+#include "broker/sink/sink_facts.hpp"
+#include "broker/sink/source_facts.hpp"
 #include "storage/base/bytes.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/base/metrics.hpp"

@@ -3,8 +3,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/http/json_fields.hpp"
 #include "broker/mqtt/topics.hpp"
+#include "broker/net/http/json_fields.hpp"
 #include "broker/text/utf8.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/base/byte_writer.hpp"

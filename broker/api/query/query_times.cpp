@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "broker/http/reply.hpp"
-#include "broker/rules/time_text.hpp"
+#include "broker/net/http/reply.hpp"
+#include "broker/text/time_text.hpp"
 
 namespace naru::broker {
 

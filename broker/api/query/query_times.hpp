@@ -5,7 +5,7 @@
 
 #include <optional>
 
-#include "broker/http/target.hpp"
+#include "broker/net/http/target.hpp"
 #include "storage/base/clock.hpp"
 
 namespace naru::broker {

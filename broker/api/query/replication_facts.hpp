@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "broker/api/query/member_facts.hpp"
-#include "broker/replication/quorum_checks.hpp"
-#include "broker/replication/replication_status.hpp"
+#include "broker/replication/placement/quorum_checks.hpp"
+#include "broker/replication/placement/replication_status.hpp"
 #include "storage/base/metrics.hpp"
 
 namespace naru::broker {

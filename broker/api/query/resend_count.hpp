@@ -5,7 +5,7 @@
 // Shard 0 and the reader thread use it in turns.
 #pragma once
 
-#include "broker/connector/resend_filter.hpp"
+#include "broker/sink/resend_filter.hpp"
 
 namespace naru::broker {
 

@@ -6,7 +6,7 @@
 // unsorted one.
 #pragma once
 
-#include "broker/connector/sink_feed.hpp"
+#include "broker/sink/sink_feed.hpp"
 #include "broker/stream/time_runs.hpp"
 #include "storage/kv/kv_store.hpp"
 

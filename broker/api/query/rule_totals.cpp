@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "broker/session/publish/publisher.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "broker/api/query/control.hpp"
-#include "broker/connector/sink_facts.hpp"
-#include "broker/http/json_text.hpp"
+#include "broker/net/http/json_text.hpp"
+#include "broker/sink/sink_facts.hpp"
 #include "storage/base/clock.hpp"
 
 namespace naru::broker {

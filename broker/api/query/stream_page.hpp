@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "broker/api/query/stream_cursor.hpp"
-#include "broker/http/json_text.hpp"
+#include "broker/net/http/json_text.hpp"
 #include "broker/stream/offset_gaps.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/kv/kv_store.hpp"

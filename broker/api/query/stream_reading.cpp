@@ -9,7 +9,7 @@
 #include "broker/api/query/audit_message.hpp"
 #include "broker/api/query/stream_start.hpp"
 #include "broker/session/leader/lane_streams.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 

@@ -5,7 +5,7 @@
 // searched in the store.
 #pragma once
 
-#include "broker/connector/sink_feed.hpp"
+#include "broker/sink/sink_feed.hpp"
 #include "broker/stream/stream_lane.hpp"
 #include "storage/kv/kv_store.hpp"
 

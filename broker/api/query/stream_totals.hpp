@@ -8,7 +8,7 @@
 #include <map>
 
 #include "broker/api/query/control.hpp"
-#include "broker/http/json_text.hpp"
+#include "broker/net/http/json_text.hpp"
 
 namespace naru::broker {
 

@@ -4,7 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/query/control.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 namespace {

@@ -9,8 +9,8 @@
 
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/page_budget.hpp"
-#include "broker/http/no_throw.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/net/http/no_throw.hpp"
+#include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 namespace {

@@ -14,7 +14,7 @@
 #include <map>
 #include <memory>
 
-#include "broker/http/reply.hpp"
+#include "broker/net/http/reply.hpp"
 #include "storage/tables/definitions_row.hpp"
 
 namespace naru::broker {

@@ -1,9 +1,9 @@
 // broker/api/schema/enum_schemas.cpp
 #include "broker/api/schema/schema_tables.hpp"
-#include "broker/command/campaign_row.hpp"
-#include "broker/command/ledger.hpp"
 #include "broker/config/sink_config.hpp"
-#include "broker/device/presence_row.hpp"
+#include "broker/fleet/device/presence_row.hpp"
+#include "broker/session/command/campaign_row.hpp"
+#include "broker/session/command/ledger.hpp"
 
 namespace naru::broker {
 namespace {

@@ -7,9 +7,9 @@
 #include <atomic>
 #include <cerrno>
 
-#include "broker/http/reply.hpp"
 #include "broker/mqtt/decoder.hpp"
 #include "broker/mqtt/encoder.hpp"
+#include "broker/net/http/reply.hpp"
 
 namespace naru::broker {
 namespace {

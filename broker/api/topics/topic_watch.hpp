@@ -10,7 +10,7 @@
 #include <optional>
 
 #include "broker/api/topics/topic_window.hpp"
-#include "broker/http/awaitable.hpp"
+#include "broker/net/http/awaitable.hpp"
 
 namespace naru::broker {
 

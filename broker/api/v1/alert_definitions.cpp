@@ -8,8 +8,8 @@
 #include "broker/api/query/ask.hpp"
 #include "broker/api/v1/routes.hpp"
 #include "broker/config/alert_catalog.hpp"
+#include "broker/rules/zone/zone.hpp"
 #include "broker/text/take_until.hpp"
-#include "broker/zone/zone.hpp"
 
 namespace naru::broker {
 namespace {

@@ -11,9 +11,9 @@
 #include "broker/api/v1/routes.hpp"
 #include "broker/config/alert_catalog.hpp"
 #include "broker/config/definitions.hpp"
-#include "broker/history/sample_reader.hpp"
-#include "broker/http/json_fields.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/fleet/history/sample_reader.hpp"
+#include "broker/net/http/json_fields.hpp"
+#include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 namespace {

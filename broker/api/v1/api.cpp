@@ -12,7 +12,7 @@
 #include "broker/api/v1/own_ids.hpp"
 #include "broker/api/v1/request_caller.hpp"
 #include "broker/api/v1/time_limit.hpp"
-#include "broker/http/query_warning.hpp"
+#include "broker/net/http/query_warning.hpp"
 
 namespace naru::broker {
 

@@ -7,7 +7,7 @@
 
 #include "broker/api/query/control.hpp"
 #include "broker/api/v1/route_table.hpp"
-#include "broker/http/http_message.hpp"
+#include "broker/net/http/http_message.hpp"
 
 namespace naru::broker {
 

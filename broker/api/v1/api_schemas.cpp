@@ -4,7 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/schema/schema_tables.hpp"
-#include "broker/http/query_warning.hpp"
+#include "broker/net/http/query_warning.hpp"
 #include "broker/text/take_until.hpp"
 
 namespace naru::broker {

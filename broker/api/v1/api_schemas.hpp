@@ -5,7 +5,7 @@
 // No IO. Any thread.
 #pragma once
 
-#include "broker/http/json_text.hpp"
+#include "broker/net/http/json_text.hpp"
 
 namespace naru::broker {
 

@@ -17,7 +17,7 @@
 #include "broker/api/v1/routes.hpp"
 #include "broker/session/leader/command_quota.hpp"
 #include "broker/session/leader/record_set.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 namespace {

@@ -4,9 +4,9 @@
 #include <cctype>
 
 #include "broker/api/v1/api_schemas.hpp"
-#include "broker/http/query_warning.hpp"
-#include "broker/json/json_scan.hpp"
+#include "broker/net/http/query_warning.hpp"
 #include "broker/text/ascii_case.hpp"
+#include "broker/text/json/json_scan.hpp"
 #include "broker/text/take_until.hpp"
 
 namespace naru::broker {

@@ -8,7 +8,7 @@
 #include "broker/api/query/client_walk.hpp"
 #include "broker/api/v1/routes.hpp"
 #include "broker/mqtt/topics.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {

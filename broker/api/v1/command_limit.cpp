@@ -7,7 +7,7 @@
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/command_request.hpp"
 #include "broker/api/v1/api.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "broker/text/csv_table.hpp"
 
 namespace naru::broker {

@@ -6,7 +6,7 @@
 
 #include "broker/api/query/command_request.hpp"
 #include "broker/api/v1/api.hpp"
-#include "broker/command/ledger.hpp"
+#include "broker/session/command/ledger.hpp"
 
 namespace naru::broker {
 namespace {

@@ -9,10 +9,10 @@
 #include "broker/api/v1/own_ids.hpp"
 #include "broker/api/v1/queued_reason.hpp"
 #include "broker/api/v1/request_caller.hpp"
-#include "broker/json/exact_json.hpp"
 #include "broker/session/leader/command_senders.hpp"
 #include "broker/session/leader/lane_guards.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
+#include "broker/text/json/exact_json.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
 namespace naru::broker {

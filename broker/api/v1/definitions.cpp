@@ -13,9 +13,9 @@
 #include "broker/api/v1/api.hpp"
 #include "broker/auth/password_hash.hpp"
 #include "broker/config/rule_schema.hpp"
-#include "broker/http/json_fields.hpp"
-#include "broker/json/exact_json.hpp"
 #include "broker/mqtt/topics.hpp"
+#include "broker/net/http/json_fields.hpp"
+#include "broker/text/json/exact_json.hpp"
 
 namespace naru::broker {
 namespace {

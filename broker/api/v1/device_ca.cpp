@@ -9,12 +9,12 @@
 #include "broker/api/query/control.hpp"
 #include "broker/api/records/record_calls.hpp"
 #include "broker/api/v1/api.hpp"
-#include "broker/auth/digest.hpp"
-#include "broker/http/json_fields.hpp"
-#include "broker/json/exact_json.hpp"
+#include "broker/net/http/json_fields.hpp"
 #include "broker/session/context/device_names.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
+#include "broker/text/digest.hpp"
 #include "broker/text/hex.hpp"
+#include "broker/text/json/exact_json.hpp"
 #include "storage/base/base64.hpp"
 
 namespace naru::broker {

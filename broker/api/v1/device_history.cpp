@@ -4,10 +4,10 @@
 #include "broker/api/history/sample_search.hpp"
 #include "broker/api/query/ask.hpp"
 #include "broker/api/v1/routes.hpp"
-#include "broker/history/signal_history.hpp"
-#include "broker/history/track_formats.hpp"
+#include "broker/fleet/history/signal_history.hpp"
+#include "broker/fleet/history/track_formats.hpp"
 #include "broker/mqtt/topics.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/options.hpp"
 

@@ -10,7 +10,7 @@
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/command_request.hpp"
 #include "broker/api/v1/list_pieces.hpp"
-#include "broker/session/fleet/lane_fleet.hpp"
+#include "broker/fleet/lane/lane_fleet.hpp"
 
 namespace naru::broker {
 namespace {

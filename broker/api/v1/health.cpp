@@ -13,7 +13,7 @@
 #include "broker/api/query/replication_facts.hpp"
 #include "broker/api/records/record_mirror.hpp"
 #include "broker/api/v1/routes.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 

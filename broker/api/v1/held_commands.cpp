@@ -10,9 +10,9 @@
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/replication_facts.hpp"
 #include "broker/api/v1/routes.hpp"
-#include "broker/http/json_text.hpp"
+#include "broker/net/http/json_text.hpp"
 #include "broker/session/leader/lane_commands.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {

@@ -3,10 +3,10 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/http/json_text.hpp"
-#include "broker/http/reply.hpp"
-#include "broker/json/device_json.hpp"
-#include "broker/json/json_fault.hpp"
+#include "broker/net/http/json_text.hpp"
+#include "broker/net/http/reply.hpp"
+#include "broker/text/json/device_json.hpp"
+#include "broker/text/json/json_fault.hpp"
 #include "broker/text/utf8.hpp"
 
 namespace naru::broker {

@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/v1/api.hpp"
-#include "broker/http/passed_call.hpp"
+#include "broker/net/http/passed_call.hpp"
 #include "broker/text/take_prefix.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/base64.hpp"

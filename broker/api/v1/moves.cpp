@@ -11,9 +11,9 @@
 #include "broker/api/query/control.hpp"
 #include "broker/api/query/replication_facts.hpp"
 #include "broker/api/v1/routes.hpp"
-#include "broker/json/exact_json.hpp"
 #include "broker/session/leader/spool.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
+#include "broker/text/json/exact_json.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
 namespace naru::broker {

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "broker/api/query/member_facts.hpp"
-#include "broker/http/json_text.hpp"
+#include "broker/net/http/json_text.hpp"
 
 namespace naru::broker {
 

@@ -10,9 +10,9 @@
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/page_budget.hpp"
 #include "broker/api/v1/routes.hpp"
-#include "broker/device/device_pattern.hpp"
-#include "broker/session/fleet/lane_fleet.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/fleet/device/device_pattern.hpp"
+#include "broker/fleet/lane/lane_fleet.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "broker/text/percent.hpp"
 #include "broker/text/take_until.hpp"
 

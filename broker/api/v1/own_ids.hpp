@@ -8,7 +8,7 @@
 #pragma once
 
 #include "broker/api/v1/route_table.hpp"
-#include "broker/command/command_sender.hpp"
+#include "broker/session/command/command_sender.hpp"
 
 namespace naru::broker {
 

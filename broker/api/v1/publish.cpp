@@ -6,11 +6,11 @@
 #include "broker/api/query/control.hpp"
 #include "broker/api/query/publish_request.hpp"
 #include "broker/api/v1/routes.hpp"
-#include "broker/aws_iot/aws_topics.hpp"
 #include "broker/session/context/topic_class.hpp"
 #include "broker/session/front/delayed_topic.hpp"
 #include "broker/session/publish/publisher.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/session/topics/aws_topics.hpp"
+#include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 namespace {

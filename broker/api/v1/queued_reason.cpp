@@ -4,15 +4,15 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/v1/routes.hpp"
-#include "broker/aws_iot/job_documents.hpp"
+#include "broker/fleet/aws_iot/job_documents.hpp"
+#include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/session/context/command_obstacle.hpp"
 #include "broker/session/context/command_route.hpp"
-#include "broker/session/fleet/lane_fleet.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/session/leader/lane_commands.hpp"
 #include "broker/session/leader/lane_guards.hpp"
 #include "broker/session/publish/publisher.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 namespace {

@@ -9,7 +9,7 @@
 #include "broker/api/query/control.hpp"
 #include "broker/api/query/replication_facts.hpp"
 #include "broker/api/v1/routes.hpp"
-#include "broker/http/json_text.hpp"
+#include "broker/net/http/json_text.hpp"
 #include "broker/session/leader/record_set.hpp"
 #include "storage/base/log.hpp"
 

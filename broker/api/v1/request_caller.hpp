@@ -6,8 +6,8 @@
 // No IO. Any thread.
 #pragma once
 
-#include "broker/command/command_sender.hpp"
-#include "broker/http/reply.hpp"
+#include "broker/net/http/reply.hpp"
+#include "broker/session/command/command_sender.hpp"
 #include "storage/base/format_version.hpp"
 
 namespace naru::broker {

@@ -10,9 +10,9 @@
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/page_budget.hpp"
 #include "broker/api/v1/routes.hpp"
+#include "broker/mqtt/routing/retained_index.hpp"
 #include "broker/mqtt/topics.hpp"
-#include "broker/routing/retained_index.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 

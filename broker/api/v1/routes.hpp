@@ -5,7 +5,7 @@
 // Edge: coroutines on shard 0. What they answer is finished when they return; a Call is theirs.
 #pragma once
 
-#include "broker/http/reply.hpp"
+#include "broker/net/http/reply.hpp"
 
 namespace naru::broker {
 

@@ -8,8 +8,8 @@
 #include "broker/config/definitions.hpp"
 #include "broker/config/rule_schema.hpp"
 #include "broker/config/rule_trial.hpp"
-#include "broker/http/json_fields.hpp"
 #include "broker/mqtt/topics.hpp"
+#include "broker/net/http/json_fields.hpp"
 #include "broker/text/pasted_bytes.hpp"
 
 namespace naru::broker {

@@ -13,7 +13,7 @@
 #include "broker/api/v1/request_caller.hpp"
 #include "broker/api/v1/routes.hpp"
 #include "broker/session/publish/publisher.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "storage/base/base64.hpp"
 
 namespace naru::broker {

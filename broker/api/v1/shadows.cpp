@@ -6,8 +6,8 @@
 #include "broker/api/query/ask.hpp"
 #include "broker/api/query/command_request.hpp"
 #include "broker/api/v1/routes.hpp"
-#include "broker/session/aws_iot/lane_shadows.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/fleet/aws_iot/lane_shadows.hpp"
+#include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 namespace {

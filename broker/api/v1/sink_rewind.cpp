@@ -13,7 +13,7 @@
 #include "broker/api/query/rewind_point.hpp"
 #include "broker/api/v1/routes.hpp"
 #include "broker/session/leader/lane_streams.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 namespace {

@@ -14,7 +14,7 @@
 #include "broker/api/v1/api.hpp"
 #include "broker/api/v1/routes.hpp"
 #include "broker/session/leader/lane_streams.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 

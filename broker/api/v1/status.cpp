@@ -12,10 +12,10 @@
 #include "broker/api/query/sink_json.hpp"
 #include "broker/api/v1/nodes.hpp"
 #include "broker/api/v1/routes.hpp"
-#include "broker/routing/retained_index.hpp"
+#include "broker/mqtt/routing/retained_index.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/session/leader/spool.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 

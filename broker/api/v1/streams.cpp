@@ -17,7 +17,7 @@
 #include "broker/api/v1/request_caller.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/leader/lane_streams.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 

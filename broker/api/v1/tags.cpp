@@ -9,8 +9,8 @@
 #include "broker/api/query/command_request.hpp"
 #include "broker/api/v1/memory_check.hpp"
 #include "broker/api/v1/routes.hpp"
-#include "broker/http/json_fields.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/net/http/json_fields.hpp"
+#include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 namespace {

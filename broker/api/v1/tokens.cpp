@@ -11,7 +11,7 @@
 #include "broker/api/records/record_calls.hpp"
 #include "broker/api/records/record_mirror.hpp"
 #include "broker/api/v1/routes.hpp"
-#include "broker/auth/digest.hpp"
+#include "broker/text/digest.hpp"
 
 namespace naru::broker {
 namespace {

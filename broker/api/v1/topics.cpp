@@ -5,7 +5,7 @@
 #include "broker/api/query/stream_events.hpp"
 #include "broker/api/topics/topic_watch.hpp"
 #include "broker/api/v1/routes.hpp"
-#include "broker/auth/digest.hpp"
+#include "broker/text/digest.hpp"
 #include "broker/text/hex.hpp"
 
 namespace naru::broker {

@@ -8,7 +8,7 @@
 #include "broker/api/query/lane_control.hpp"
 #include "broker/api/query/member_facts.hpp"
 #include "broker/api/v1/routes.hpp"
-#include "broker/http/json_text.hpp"
+#include "broker/net/http/json_text.hpp"
 #include "cluster/lanes/directory.hpp"
 #include "cluster/lanes/replica_plan.hpp"
 

@@ -6,8 +6,8 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/v1/nodes.hpp"
-#include "broker/http/query_warning.hpp"
-#include "broker/http/reply.hpp"
+#include "broker/net/http/query_warning.hpp"
+#include "broker/net/http/reply.hpp"
 
 namespace naru::broker {
 

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "broker/api/query/member_facts.hpp"
-#include "broker/http/http_message.hpp"
+#include "broker/net/http/http_message.hpp"
 #include "storage/base/result.hpp"
 
 namespace naru::broker {

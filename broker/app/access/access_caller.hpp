@@ -18,8 +18,8 @@
 #include <boost/unordered/unordered_flat_map.hpp>
 
 #include "broker/auth/acl.hpp"
-#include "broker/auth/digest.hpp"
 #include "broker/net/http_client/http_caller.hpp"
+#include "broker/text/digest.hpp"
 #include "storage/base/clock.hpp"
 
 namespace naru::broker {

@@ -12,7 +12,7 @@
 #include "broker/app/access/admission_queue.hpp"
 #include "broker/app/access/key_set_fetcher.hpp"
 #include "broker/app/access/node_gate.hpp"
-#include "broker/net/shard/shards.hpp"
+#include "broker/shard/loop/shards.hpp"
 
 namespace naru::broker {
 

@@ -7,7 +7,7 @@
 #include <iterator>
 
 #include "broker/auth/certificate_fields.hpp"
-#include "broker/net/shard/shard_host.hpp"
+#include "broker/shard/loop/shard_host.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {

@@ -1,8 +1,8 @@
 // broker/app/access/defined_access.cpp
 #include "broker/app/access/defined_access.hpp"
 
-#include "broker/auth/digest.hpp"
 #include "broker/config/definitions.hpp"
+#include "broker/text/digest.hpp"
 
 namespace naru::broker {
 

@@ -14,7 +14,7 @@
 
 #include "broker/app/access/node_gate.hpp"
 #include "broker/net/http_client/http_caller.hpp"
-#include "broker/net/shard/shards.hpp"
+#include "broker/shard/loop/shards.hpp"
 
 namespace naru::broker {
 

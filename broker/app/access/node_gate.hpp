@@ -15,11 +15,11 @@
 
 #include "broker/app/access/defined_access.hpp"
 #include "broker/auth/command_keys.hpp"
-#include "broker/auth/digest.hpp"
 #include "broker/auth/gate.hpp"
 #include "broker/auth/password_file.hpp"
 #include "broker/auth/token_check.hpp"
 #include "broker/config/config_file.hpp"
+#include "broker/text/digest.hpp"
 
 namespace naru::broker {
 

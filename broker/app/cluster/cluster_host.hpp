@@ -9,7 +9,7 @@
 #include <functional>
 #include <memory>
 
-#include "broker/http/passed_call.hpp"
+#include "broker/net/http/passed_call.hpp"
 #include "broker/session/context/cluster_view.hpp"
 #include "broker/session/context/shard_output.hpp"
 #include "broker/session/hop/node_mail.hpp"

@@ -12,7 +12,7 @@
 #include <map>
 #include <optional>
 
-#include "broker/routing/place.hpp"
+#include "broker/mqtt/routing/place.hpp"
 #include "storage/base/bytes.hpp"
 
 namespace naru::broker {

@@ -19,7 +19,7 @@
 #include <boost/asio/thread_pool.hpp>
 
 #include "broker/app/store/node_store.hpp"
-#include "broker/net/shard/shards.hpp"
+#include "broker/shard/loop/shards.hpp"
 #include "cluster/lanes/move_messages.hpp"
 #include "storage/kv/committer.hpp"
 #include "storage/tables/lane_reader.hpp"

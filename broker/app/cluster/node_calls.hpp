@@ -13,7 +13,7 @@
 #include <map>
 #include <optional>
 
-#include "broker/http/passed_call.hpp"
+#include "broker/net/http/passed_call.hpp"
 #include "cluster/wire/node_id.hpp"
 #include "storage/base/clock.hpp"
 

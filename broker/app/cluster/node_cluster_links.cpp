@@ -8,7 +8,7 @@
 #include <boost/asio/post.hpp>
 
 #include "broker/app/cluster/node_replication.hpp"
-#include "broker/http/reply.hpp"
+#include "broker/net/http/reply.hpp"
 #include "cluster/lanes/lane_places.hpp"
 #include "cluster/net/addresses.hpp"
 #include "storage/base/log.hpp"

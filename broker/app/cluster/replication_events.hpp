@@ -6,7 +6,7 @@
 // Used on the cluster's thread. Owned by NodeReplication.
 #pragma once
 
-#include "broker/replication/replication_status.hpp"
+#include "broker/replication/placement/replication_status.hpp"
 
 namespace naru::broker {
 

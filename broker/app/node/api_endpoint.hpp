@@ -19,8 +19,8 @@
 #include "broker/api/records/record_mirror.hpp"
 #include "broker/app/access/listeners.hpp"
 #include "broker/app/access/node_gate.hpp"
-#include "broker/http/http_server.hpp"
-#include "broker/net/shard/shards.hpp"
+#include "broker/net/http/http_server.hpp"
+#include "broker/shard/loop/shards.hpp"
 
 namespace naru::broker {
 

@@ -23,7 +23,7 @@
 
 #include "broker/api/query/control.hpp"
 #include "broker/app/node/node_status.hpp"
-#include "broker/http/json_text.hpp"
+#include "broker/net/http/json_text.hpp"
 
 namespace naru::broker {
 

@@ -7,8 +7,8 @@
 #pragma once
 
 #include "broker/app/access/connection_door.hpp"
-#include "broker/net/bridge/bridge_link.hpp"
-#include "broker/net/shard/shards.hpp"
+#include "broker/bridge/link/bridge_link.hpp"
+#include "broker/shard/loop/shards.hpp"
 
 namespace naru::broker {
 

@@ -7,7 +7,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/http/reply.hpp"
+#include "broker/net/http/reply.hpp"
 #include "storage/base/crc32c.hpp"
 #include "storage/kv/synced_file.hpp"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <atomic>
 
-#include "broker/http/reply.hpp"
+#include "broker/net/http/reply.hpp"
 #include "broker/session/peer/far_hops.hpp"
 
 namespace naru::broker {

@@ -6,9 +6,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/http/json_text.hpp"
-#include "broker/http/reply.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/net/http/json_text.hpp"
+#include "broker/net/http/reply.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "storage/base/log.hpp"
 #include "storage/tables/schema.hpp"
 

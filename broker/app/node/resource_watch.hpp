@@ -11,7 +11,7 @@
 #include "broker/app/access/connection_door.hpp"
 #include "broker/app/store/disk_watch.hpp"
 #include "broker/app/store/memory_watch.hpp"
-#include "broker/net/shard/shards.hpp"
+#include "broker/shard/loop/shards.hpp"
 
 namespace naru::broker {
 

@@ -5,7 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/http/json_text.hpp"
+#include "broker/net/http/json_text.hpp"
 #include "storage/base/build_name.hpp"
 #include "storage/base/log.hpp"
 

@@ -11,9 +11,9 @@
 #include <thread>
 #include <vector>
 
+#include "broker/bridge/link/bridge_link.hpp"
+#include "broker/bridge/link/bridge_lock.hpp"
 #include "broker/config/config_file.hpp"
-#include "broker/net/bridge/bridge_link.hpp"
-#include "broker/net/bridge/bridge_lock.hpp"
 
 namespace naru::broker {
 

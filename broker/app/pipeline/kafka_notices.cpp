@@ -1,6 +1,6 @@
 #include "broker/app/pipeline/kafka_notices.hpp"
 
-#include "broker/net/sink/kafka/kafka_scram.hpp"
+#include "broker/sink/kafka/kafka_scram.hpp"
 
 namespace naru::broker {
 

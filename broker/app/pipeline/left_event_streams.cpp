@@ -5,7 +5,7 @@
 #include <map>
 
 #include "broker/config/alert_streams.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "storage/tables/schema.hpp"
 #include "storage/tables/stream_packs.hpp"
 

@@ -9,7 +9,7 @@
 #pragma once
 
 #include "broker/app/pipeline/rule_book.hpp"
-#include "broker/net/shard/shard.hpp"
+#include "broker/shard/loop/shard.hpp"
 #include "storage/kv/kv_store.hpp"
 
 namespace naru::broker {

@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "broker/config/config.hpp"
-#include "broker/routing/route_table.hpp"
+#include "broker/mqtt/routing/route_table.hpp"
 #include "broker/rules/rule_snapshot.hpp"
 #include "storage/tables/switch_rows.hpp"
 

@@ -6,8 +6,8 @@
 #include <atomic>
 #include <filesystem>
 
-#include "broker/net/sink/kafka/kafka_check.hpp"
-#include "broker/net/sink/service/service_target.hpp"
+#include "broker/sink/kafka/kafka_check.hpp"
+#include "broker/sink/service/service_target.hpp"
 
 namespace naru::broker {
 namespace {

@@ -10,7 +10,7 @@
 
 #include "broker/config/config.hpp"
 #include "broker/config/config_file.hpp"
-#include "broker/connector/sink_facts.hpp"
+#include "broker/sink/sink_facts.hpp"
 
 namespace naru::broker {
 

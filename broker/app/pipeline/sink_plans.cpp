@@ -5,9 +5,9 @@
 
 #include "broker/config/config.hpp"
 #include "broker/mqtt/bridge_path.hpp"
-#include "broker/net/sink/kafka/kafka_target.hpp"
-#include "broker/net/sink/kafka/kafka_transactions.hpp"
-#include "broker/net/sink/service/service_target.hpp"
+#include "broker/sink/kafka/kafka_target.hpp"
+#include "broker/sink/kafka/kafka_transactions.hpp"
+#include "broker/sink/service/service_target.hpp"
 
 namespace naru::broker {
 namespace {

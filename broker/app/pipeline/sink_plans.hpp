@@ -4,8 +4,8 @@
 #pragma once
 
 #include "broker/config/sink_config.hpp"
-#include "broker/net/sink/file/file_target.hpp"
-#include "broker/net/sink/sink_link.hpp"
+#include "broker/sink/file/file_target.hpp"
+#include "broker/sink/link/sink_link.hpp"
 
 namespace naru::broker {
 

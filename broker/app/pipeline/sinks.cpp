@@ -7,9 +7,9 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "broker/http/json_text.hpp"
+#include "broker/net/http/json_text.hpp"
 #include "broker/session/leader/lane_streams.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "storage/base/log.hpp"
 #include "storage/tables/meta.hpp"
 #include "storage/tables/schema.hpp"

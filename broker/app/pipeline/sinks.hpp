@@ -14,8 +14,8 @@
 #include "broker/app/pipeline/sink_checks.hpp"
 #include "broker/app/pipeline/sink_plans.hpp"
 #include "broker/config/config.hpp"
-#include "broker/net/shard/shards.hpp"
-#include "broker/net/sink/sink_link.hpp"
+#include "broker/shard/loop/shards.hpp"
+#include "broker/sink/link/sink_link.hpp"
 #include "storage/tables/definitions_row.hpp"
 
 namespace naru::broker {

@@ -7,10 +7,10 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/query/command_request.hpp"
-#include "broker/json/exact_json.hpp"
 #include "broker/mqtt/bridge_path.hpp"
 #include "broker/session/publish/publisher.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
+#include "broker/text/json/exact_json.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
 namespace naru::broker {

@@ -13,9 +13,9 @@
 #include <vector>
 
 #include "broker/config/config.hpp"
-#include "broker/http/http_message.hpp"
-#include "broker/net/shard/shards.hpp"
-#include "broker/net/sink/kafka/source_link.hpp"
+#include "broker/net/http/http_message.hpp"
+#include "broker/shard/loop/shards.hpp"
+#include "broker/sink/kafka/source_link.hpp"
 
 namespace naru::broker {
 

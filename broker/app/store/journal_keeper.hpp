@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "broker/app/store/node_store.hpp"
-#include "broker/net/shard/shard.hpp"
+#include "broker/shard/loop/shard.hpp"
 
 namespace naru::broker {
 

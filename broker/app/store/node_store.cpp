@@ -8,9 +8,9 @@
 #include <filesystem>
 #include <random>
 
-#include "broker/auth/digest.hpp"
 #include "broker/bridge/topic_rule.hpp"
 #include "broker/config/cluster_keys.hpp"
+#include "broker/text/digest.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/log.hpp"
 #include "storage/kv/mem_kv.hpp"

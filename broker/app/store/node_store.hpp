@@ -17,7 +17,7 @@
 
 #include "broker/app/store/rollback.hpp"
 #include "broker/config/config.hpp"
-#include "broker/erasure/erasing_store.hpp"
+#include "broker/fleet/erasure/erasing_store.hpp"
 #include "storage/kv/rocks_kv.hpp"
 #include "storage/kv/torn_tail.hpp"
 #include "storage/tables/horizon.hpp"

@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "broker/command/campaign_row.hpp"
+#include "broker/session/command/campaign_row.hpp"
 #include "broker/session/leader/command_holds.hpp"
 #include "broker/session/leader/record_set.hpp"
 #include "storage/kv/commit_batch.hpp"

@@ -6,7 +6,7 @@
 #include <set>
 
 #include "broker/session/leader/lane_streams.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "broker/stream/size_limit.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/log.hpp"

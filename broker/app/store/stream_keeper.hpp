@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "broker/config/rule_config.hpp"
-#include "broker/net/shard/shard.hpp"
+#include "broker/shard/loop/shard.hpp"
 #include "storage/kv/kv_store.hpp"
 #include "storage/tables/clock_row.hpp"
 

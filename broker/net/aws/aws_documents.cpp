@@ -5,10 +5,10 @@
 
 #include <pugixml.hpp>
 
-#include "broker/json/json_scan.hpp"
-#include "broker/rules/time_text.hpp"
 #include "broker/text/ascii_case.hpp"
+#include "broker/text/json/json_scan.hpp"
 #include "broker/text/take_until.hpp"
+#include "broker/text/time_text.hpp"
 #include "storage/base/options.hpp"
 
 namespace naru::broker {

@@ -4,13 +4,13 @@
 #include <algorithm>
 #include <map>
 
-#include "broker/auth/digest.hpp"
-#include "broker/rules/time_text.hpp"
 #include "broker/text/ascii_case.hpp"
+#include "broker/text/digest.hpp"
 #include "broker/text/format_utc.hpp"
 #include "broker/text/hex.hpp"
 #include "broker/text/percent.hpp"
 #include "broker/text/take_until.hpp"
+#include "broker/text/time_text.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/base/options.hpp"
 

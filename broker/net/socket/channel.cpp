@@ -4,8 +4,8 @@
 
 #include <openssl/evp.h>
 
+#include "broker/mqtt/transport/proxy_header.hpp"
 #include "broker/net/socket/http_directory.hpp"
-#include "broker/transport/proxy_header.hpp"
 #include "storage/base/base64.hpp"
 
 namespace naru::broker {

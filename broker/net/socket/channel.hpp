@@ -15,12 +15,12 @@
 #include <optional>
 
 #include "broker/auth/peer_names.hpp"
+#include "broker/mqtt/transport/packet_frames.hpp"
+#include "broker/mqtt/transport/websocket_frames.hpp"
+#include "broker/mqtt/transport/websocket_upgrade.hpp"
 #include "broker/net/socket/https_publisher.hpp"
 #include "broker/net/socket/listener.hpp"
 #include "broker/net/tls/tls_stream.hpp"
-#include "broker/transport/packet_frames.hpp"
-#include "broker/transport/websocket_frames.hpp"
-#include "broker/transport/websocket_upgrade.hpp"
 #include "storage/base/bytes.hpp"
 
 namespace naru::broker {

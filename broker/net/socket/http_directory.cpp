@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "broker/auth/text_file.hpp"
-#include "broker/transport/file_request.hpp"
+#include "broker/mqtt/transport/file_request.hpp"
 
 namespace naru::broker {
 namespace {

@@ -14,8 +14,8 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/posix/stream_descriptor.hpp>
 
+#include "broker/mqtt/routing/place.hpp"
 #include "broker/net/socket/channel.hpp"
-#include "broker/routing/place.hpp"
 
 namespace naru::broker {
 

@@ -8,9 +8,9 @@
 #include <openssl/err.h>
 #include <openssl/x509_vfy.h>
 
-#include "broker/auth/digest.hpp"
 #include "broker/net/tls/ticket_deadline.hpp"
 #include "broker/net/tls/tls_stream.hpp"
+#include "broker/text/digest.hpp"
 
 namespace naru::broker {
 

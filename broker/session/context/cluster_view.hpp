@@ -13,7 +13,7 @@
 #include <map>
 #include <vector>
 
-#include "broker/routing/place.hpp"
+#include "broker/mqtt/routing/place.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/format_version.hpp"
 

@@ -1,8 +1,8 @@
 // broker/session/context/command_obstacle.cpp
 #include "broker/session/context/command_obstacle.hpp"
 
-#include "broker/aws_iot/aws_topics.hpp"
 #include "broker/session/context/command_route.hpp"
+#include "broker/session/topics/aws_topics.hpp"
 
 namespace naru::broker {
 namespace {

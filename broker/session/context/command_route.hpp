@@ -6,9 +6,9 @@
 // No IO. Any thread.
 #pragma once
 
-#include "broker/aws_iot/aws_commands.hpp"
 #include "broker/session/context/command_topic.hpp"
 #include "broker/session/context/shard_settings.hpp"
+#include "broker/session/topics/aws_commands.hpp"
 
 namespace naru::broker {
 

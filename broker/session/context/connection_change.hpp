@@ -4,7 +4,7 @@
 // asks for that.
 //
 // Sans-IO values. Made by Front on its shard, gathered in ShardOutput, written by
-// broker/net/shard/connection_log.hpp. Bounded by what one turn of input can cause.
+// broker/shard/loop/connection_log.hpp. Bounded by what one turn of input can cause.
 #pragma once
 
 #include <cstdint>

@@ -8,8 +8,8 @@
 #include <memory>
 #include <vector>
 
+#include "broker/auth/command_signer.hpp"
 #include "broker/auth/device_credentials.hpp"
-#include "broker/command/command_signer.hpp"
 #include "storage/base/clock.hpp"
 
 namespace naru::broker {

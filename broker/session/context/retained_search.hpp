@@ -9,7 +9,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "broker/routing/retained_index.hpp"
+#include "broker/mqtt/routing/retained_index.hpp"
 #include "broker/session/hop/hop.hpp"
 
 namespace naru::broker {

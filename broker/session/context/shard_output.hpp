@@ -3,7 +3,7 @@
 // What the cores of one shard ask of the world outside, gathered over one turn of its loop, and
 // what they are told once about it.
 //
-// Sans-IO values. Filled by the shard's cores, emptied by its edge (broker/net/shard/shard.hpp, or
+// Sans-IO values. Filled by the shard's cores, emptied by its edge (broker/shard/loop/shard.hpp, or
 // the simulator). Lives on the shard. Bounded by what one turn of input can cause.
 //
 // ORDER, once for all: the edge takes `horizon` first, then `resume_commits`, then hands `units` to
@@ -18,8 +18,8 @@
 
 #include "broker/auth/gate.hpp"
 #include "broker/auth/peer_names.hpp"
+#include "broker/mqtt/routing/filter_index.hpp"
 #include "broker/mqtt/types.hpp"
-#include "broker/routing/filter_index.hpp"
 #include "broker/session/context/connection_change.hpp"
 #include "broker/session/context/horizon_change.hpp"
 #include "broker/session/context/shard_counters.hpp"

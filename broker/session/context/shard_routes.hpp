@@ -10,7 +10,7 @@
 
 #include <deque>
 
-#include "broker/routing/route_table.hpp"
+#include "broker/mqtt/routing/route_table.hpp"
 #include "broker/session/context/pressure.hpp"
 #include "broker/session/context/shard_settings.hpp"
 #include "broker/session/context/turn_budget.hpp"

@@ -10,7 +10,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "broker/routing/filter_index.hpp"
+#include "broker/mqtt/routing/filter_index.hpp"
 #include "broker/rules/rule_snapshot.hpp"
 #include "broker/session/context/client_limits.hpp"
 #include "broker/session/context/cluster_view.hpp"

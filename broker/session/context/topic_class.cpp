@@ -1,9 +1,9 @@
 // broker/session/context/topic_class.cpp
 #include "broker/session/context/topic_class.hpp"
 
-#include "broker/aws_iot/aws_topics.hpp"
-#include "broker/device/device_topics.hpp"
-#include "broker/lorawan/chirpstack_topics.hpp"
+#include "broker/session/topics/aws_topics.hpp"
+#include "broker/session/topics/chirpstack_topics.hpp"
+#include "broker/session/topics/device_topics.hpp"
 #include "broker/text/take_prefix.hpp"
 #include "broker/text/take_until.hpp"
 

@@ -2,13 +2,13 @@
 #include "broker/session/front/aws_clients.hpp"
 
 #include <algorithm>
-#include "broker/aws_iot/aws_topics.hpp"
-#include "broker/aws_iot/lifecycle_events.hpp"
-#include "broker/device/device_topics.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/front/connection_values.hpp"
 #include "broker/session/front/name_ownership.hpp"
 #include "broker/session/hop/state_request.hpp"
+#include "broker/session/topics/aws_topics.hpp"
+#include "broker/session/topics/device_topics.hpp"
+#include "broker/session/topics/lifecycle_events.hpp"
 #include "broker/text/take_until.hpp"
 
 namespace naru::broker {

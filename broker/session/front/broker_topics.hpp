@@ -8,7 +8,7 @@
 // Bounded by: the topics that broker/api/metrics/sys_topics.cpp knows.
 #pragma once
 
-#include "broker/routing/retained_index.hpp"
+#include "broker/mqtt/routing/retained_index.hpp"
 #include "broker/session/front/retained_asker.hpp"
 
 namespace naru::broker {

@@ -2,8 +2,8 @@
 
 #include <array>
 
-#include "broker/command/ledger.hpp"
-#include "broker/json/device_json.hpp"
+#include "broker/session/command/ledger.hpp"
+#include "broker/text/json/device_json.hpp"
 
 namespace naru::broker {
 

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/device/device_topics.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/context/command_route.hpp"
 #include "broker/session/context/filter_quota.hpp"
@@ -14,6 +13,7 @@
 #include "broker/session/front/mount_point.hpp"
 #include "broker/session/hop/state_request.hpp"
 #include "broker/session/hop/subscription_options.hpp"
+#include "broker/session/topics/device_topics.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {

@@ -12,8 +12,8 @@
 #include <memory>
 #include <vector>
 
+#include "broker/mqtt/routing/filter_index.hpp"
 #include "broker/mqtt/types.hpp"
-#include "broker/routing/filter_index.hpp"
 #include "storage/base/bytes.hpp"
 
 namespace naru::broker {

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/routing/place.hpp"
+#include "broker/mqtt/routing/place.hpp"
 #include "broker/session/hop/hop.hpp"
 
 namespace naru::broker {

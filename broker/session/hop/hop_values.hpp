@@ -12,8 +12,8 @@
 
 #include <boost/container_hash/hash.hpp>
 
-#include "broker/routing/place.hpp"
-#include "broker/routing/route_table.hpp"
+#include "broker/mqtt/routing/place.hpp"
+#include "broker/mqtt/routing/route_table.hpp"
 #include "storage/base/archive.hpp"
 #include "storage/tables/message.hpp"
 #include "storage/tables/records.hpp"

@@ -1,9 +1,9 @@
 // broker/session/hop/node_mail.hpp
 //
 // NodeMail is what one node of a cluster says to another, in this order: how many shards it has,
-// what is wanted on it (broker/routing/node_routes.hpp), then news of that and hops as they come.
-// Hops follow the news that were there before them; so a fence stands behind the filters that it is
-// about.
+// what is wanted on it (broker/mqtt/routing/node_routes.hpp), then news of that and hops as they
+// come. Hops follow the news that were there before them; so a fence stands behind the filters that
+// it is about.
 //
 // Sans-IO values, as bytes on a link that keeps their order and loses none. Any thread. Bounded:
 // what a mail has is cut at mail_bytes, so that it is that and one hop at most. What is no such
@@ -14,7 +14,7 @@
 #include <variant>
 #include <vector>
 
-#include "broker/routing/node_routes.hpp"
+#include "broker/mqtt/routing/node_routes.hpp"
 #include "broker/session/hop/hop.hpp"
 #include "storage/base/clock.hpp"
 

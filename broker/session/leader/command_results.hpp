@@ -7,7 +7,7 @@
 // No IO. Used on one shard. Owned by LaneCommands. Bounded by a row for each rejected command.
 #pragma once
 
-#include "broker/command/command_guard.hpp"
+#include "broker/session/command/command_guard.hpp"
 #include "broker/session/leader/device_rows.hpp"
 
 namespace naru::broker {

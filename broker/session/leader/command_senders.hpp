@@ -17,7 +17,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/command/command_sender.hpp"
+#include "broker/session/command/command_sender.hpp"
 #include "broker/session/leader/device_rows.hpp"
 
 namespace naru::broker {

@@ -20,7 +20,7 @@
 #include <tuple>
 #include <utility>
 
-#include "broker/routing/filter_index.hpp"
+#include "broker/mqtt/routing/filter_index.hpp"
 #include "broker/session/hop/hop_values.hpp"
 
 namespace naru::broker {

@@ -6,7 +6,7 @@
 // No IO. Called on the leader's shard. ShardFleet registers the implementations in LaneContext.
 #pragma once
 
-#include "broker/device/measurement_times.hpp"
+#include "broker/rules/measurement_times.hpp"
 #include "broker/session/leader/presence.hpp"
 #include "broker/session/state/lane_state.hpp"
 

@@ -5,14 +5,14 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/command/command_event.hpp"
-#include "broker/device/device_topics.hpp"
-#include "broker/json/exact_json.hpp"
-#include "broker/json/json_object_writer.hpp"
+#include "broker/session/command/command_event.hpp"
 #include "broker/session/context/command_route.hpp"
 #include "broker/session/leader/command_quota.hpp"
 #include "broker/session/leader/device_event.hpp"
 #include "broker/session/leader/lane_parts.hpp"
+#include "broker/session/topics/device_topics.hpp"
+#include "broker/text/json/exact_json.hpp"
+#include "broker/text/json/json_object_writer.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/byte_writer.hpp"
 

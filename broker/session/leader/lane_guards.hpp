@@ -8,7 +8,7 @@
 
 #include <set>
 
-#include "broker/command/command_guard.hpp"
+#include "broker/session/command/command_guard.hpp"
 #include "broker/session/leader/device_rows.hpp"
 
 namespace naru::broker {

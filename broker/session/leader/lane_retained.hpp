@@ -17,7 +17,7 @@
 #include <set>
 #include <vector>
 
-#include "broker/routing/retained_index.hpp"
+#include "broker/mqtt/routing/retained_index.hpp"
 #include "broker/session/leader/lane_context.hpp"
 #include "broker/session/leader/retained_catch_up.hpp"
 #include "broker/session/leader/retained_quorum.hpp"

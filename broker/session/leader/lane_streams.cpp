@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/connector/sink_position.hpp"
+#include "broker/mqtt/routing/origin_node.hpp"
 #include "broker/rules/rule.hpp"
-#include "broker/session/context/origin_node.hpp"
 #include "broker/session/leader/lane_origins.hpp"
 #include "broker/session/leader/stream_position.hpp"
+#include "broker/sink/sink_position.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/limits.hpp"
 

@@ -9,10 +9,10 @@
 
 #include <tuple>
 
-#include "broker/connector/sink_feed.hpp"
 #include "broker/session/leader/lane_context.hpp"
 #include "broker/session/leader/lane_paces.hpp"
 #include "broker/session/state/arrived.hpp"
+#include "broker/sink/sink_feed.hpp"
 #include "storage/base/recent_map.hpp"
 
 namespace naru::broker {

@@ -9,8 +9,8 @@
 
 #include <memory>
 
-#include "broker/command/command_guard.hpp"
-#include "broker/command/command_sender.hpp"
+#include "broker/session/command/command_guard.hpp"
+#include "broker/session/command/command_sender.hpp"
 #include "broker/session/hop/hop_values.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/base/keyed_set.hpp"

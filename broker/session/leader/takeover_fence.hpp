@@ -10,7 +10,7 @@
 // leader, from at least the last `clients_min` clients and at most twice as many.
 #pragma once
 
-#include "broker/routing/filter_index.hpp"
+#include "broker/mqtt/routing/filter_index.hpp"
 #include "broker/session/hop/hop_values.hpp"
 
 namespace naru::broker {

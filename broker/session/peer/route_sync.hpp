@@ -18,7 +18,7 @@
 #include <optional>
 #include <set>
 #include <utility>
-#include "broker/routing/node_routes.hpp"
+#include "broker/mqtt/routing/node_routes.hpp"
 #include "broker/session/context/planted_fault.hpp"
 #include "broker/session/hop/node_mail.hpp"
 #include "storage/base/fault_switch.hpp"

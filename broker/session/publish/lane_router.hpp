@@ -10,7 +10,7 @@
 #include <map>
 #include <variant>
 #include <vector>
-#include "broker/routing/route_table.hpp"
+#include "broker/mqtt/routing/route_table.hpp"
 #include "broker/session/context/shard_counters.hpp"
 #include "broker/session/publish/open_publishes.hpp"
 

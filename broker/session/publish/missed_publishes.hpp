@@ -11,7 +11,7 @@
 #include <cstdint>
 #include <map>
 
-#include "broker/routing/filter_index.hpp"
+#include "broker/mqtt/routing/filter_index.hpp"
 #include "broker/session/context/cluster_view.hpp"
 #include "broker/session/hop/missed_report.hpp"
 

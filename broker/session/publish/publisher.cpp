@@ -4,9 +4,9 @@
 #include <tuple>
 #include <utility>
 
+#include "broker/mqtt/routing/origin_node.hpp"
 #include "broker/mqtt/types.hpp"
 #include "broker/session/context/device_names.hpp"
-#include "broker/session/context/origin_node.hpp"
 #include "broker/session/hop/live_batch.hpp"
 #include "broker/session/hop/subscription_options.hpp"
 #include "broker/session/publish/direct_router.hpp"

@@ -14,7 +14,7 @@
 #include <optional>
 
 #include "broker/auth/gate.hpp"
-#include "broker/routing/route_table.hpp"
+#include "broker/mqtt/routing/route_table.hpp"
 #include "broker/session/context/retained_watch.hpp"
 #include "broker/session/context/shard_output.hpp"
 #include "broker/session/context/turn_budget.hpp"

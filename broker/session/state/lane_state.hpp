@@ -13,7 +13,7 @@
 #include <optional>
 #include <set>
 
-#include "broker/command/ledger.hpp"
+#include "broker/session/command/ledger.hpp"
 #include "broker/session/state/device_table.hpp"
 #include "broker/session/state/record_table.hpp"
 #include "broker/session/state/session.hpp"

@@ -17,8 +17,8 @@
 #include <functional>
 #include <optional>
 
-#include "broker/routing/route_table.hpp"
-#include "broker/session/context/origin_node.hpp"
+#include "broker/mqtt/routing/origin_node.hpp"
+#include "broker/mqtt/routing/route_table.hpp"
 #include "broker/session/state/arrived.hpp"
 #include "broker/session/state/lane_state.hpp"
 #include "storage/kv/kv_store.hpp"

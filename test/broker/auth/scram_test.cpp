@@ -7,7 +7,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "broker/auth/digest.hpp"
+#include "broker/text/digest.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/base/limits.hpp"
 #include "test/support/exact_buffer.hpp"

@@ -7,8 +7,8 @@
 
 #include <catch2/catch.hpp>
 
-#include "broker/auth/digest.hpp"
 #include "broker/auth/token_check.hpp"
+#include "broker/text/digest.hpp"
 #include "storage/base/base64.hpp"
 #include "test/broker/auth/token_samples.hpp"
 

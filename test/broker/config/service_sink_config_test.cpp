@@ -5,7 +5,7 @@
 #include <catch2/catch.hpp>
 
 #include "broker/config/config_file.hpp"
-#include "broker/net/sink/service/sink_service.hpp"
+#include "broker/sink/service/sink_service.hpp"
 
 namespace naru::broker::service_sink_config_test {
 namespace {

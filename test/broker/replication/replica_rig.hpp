@@ -5,7 +5,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "broker/replication/snapshot_receiver.hpp"
+#include "broker/replication/snapshot/snapshot_receiver.hpp"
 
 namespace naru::broker::replica_rig {
 

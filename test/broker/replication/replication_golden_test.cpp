@@ -1,8 +1,8 @@
 // The bytes of feature level 2 and store format 2, which every later release has to read.
 #include <catch2/catch.hpp>
 
-#include "broker/replication/log_rows.hpp"
-#include "broker/replication/peer_messages.hpp"
+#include "broker/replication/host/peer_messages.hpp"
+#include "broker/replication/log/log_rows.hpp"
 #include "storage/kv/mem_kv.hpp"
 #include "storage/tables/schema.hpp"
 #include "test/support/golden.hpp"

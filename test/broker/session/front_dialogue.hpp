@@ -12,7 +12,7 @@
 
 #include "broker/mqtt/encoder.hpp"
 #include "broker/session/front/front.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "storage/base/base64.hpp"
 
 namespace naru::broker::dialogue {

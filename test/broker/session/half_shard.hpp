@@ -11,9 +11,9 @@
 #include <utility>
 #include <vector>
 
-#include "broker/routing/filter_index.hpp"
+#include "broker/mqtt/routing/filter_index.hpp"
 #include "broker/session/hop/live_batch.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
 namespace naru::test {

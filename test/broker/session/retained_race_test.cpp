@@ -8,9 +8,9 @@
 #include <catch2/catch.hpp>
 
 #include "broker/mqtt/encoder.hpp"
-#include "broker/routing/filter_index.hpp"
+#include "broker/mqtt/routing/filter_index.hpp"
 #include "broker/session/front/front.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
 namespace naru::broker::retained_race_test {
@@ -65,7 +65,7 @@ class Shards {
     cores_[shard]->begin_turn(Instant{Duration{1}}, 1, 1);
     REQUIRE(cores_[shard]->front().receive(connection_of(shard), bytes) == bytes.size());
   }
-  // The rest of the turn, as broker/net/shard/shard.cpp has it.
+  // The rest of the turn, as broker/shard/loop/shard.cpp has it.
   void turn(std::uint16_t shard) {
     ShardCore& core = *cores_[shard];
     core.begin_turn(Instant{Duration{1}}, 1, 1);

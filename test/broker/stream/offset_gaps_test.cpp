@@ -7,7 +7,7 @@
 #include <catch2/catch.hpp>
 
 #include "broker/stream/stream_lane.hpp"
-#include "test/broker/connector/sink_stage.hpp"
+#include "test/broker/sink/sink_stage.hpp"
 
 namespace naru::broker::offset_gaps_test {
 namespace {

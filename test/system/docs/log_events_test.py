@@ -12,8 +12,8 @@ STATES = r"Core::State state\) \{[^;]* names = \{([^}]+)\}"
 COMPUTED = {
     "connection_door.cpp": ("", "app/access/connection_door.cpp", r" event = ([^;]+);"),
     "letter_log.hpp": ("", "net/sink/**/*.cpp", r'letters_\(("\w+")'),
-    "sink_link.cpp": ("sink_", "connector/sink_facts.cpp", STATES),
-    "source_link.cpp": ("source_", "connector/source_facts.cpp", STATES),
+    "sink_link.cpp": ("sink_", "sink/sink_facts.cpp", STATES),
+    "source_link.cpp": ("source_", "sink/source_facts.cpp", STATES),
 }
 
 

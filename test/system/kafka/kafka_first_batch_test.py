@@ -11,7 +11,7 @@ from narud_server import let_pass, wait_until
 KEY = "d"  # Belongs to partition 1 of 2.
 ONE_RECORD_PER_BATCH = "max_record_size 3000\ncompression none"
 METADATA_REFRESH_SECONDS = 10
-PROOF_LIFETIME_SECONDS = 1  # See broker/net/sink/kafka/partition_probes.hpp.
+PROOF_LIFETIME_SECONDS = 1  # See broker/sink/kafka/partition_probes.hpp.
 MODES = pytest.mark.parametrize("mode", ["", "exactly_once true"],
                                 ids=["at_least_once", "exactly_once"])
 

@@ -8,7 +8,7 @@
 
 #include <unistd.h>
 
-#include "broker/json/exact_json.hpp"
+#include "broker/text/json/exact_json.hpp"
 
 namespace naru::tools {
 namespace {

@@ -53,8 +53,9 @@ Result<void> written_out();
 
 void print_error(std::string_view text);  // "naru: ..." on stderr.
 
-// Parse and write JSON so that numbers keep their digits (broker/json/exact_json.hpp). read_json()
-// returns nothing for invalid JSON. json_text() returns one line that is safe for a terminal.
+// Parse and write JSON so that numbers keep their digits (broker/text/json/exact_json.hpp).
+// read_json() returns nothing for invalid JSON. json_text() returns one line that is safe for a
+// terminal.
 std::optional<Json> read_json(std::string_view text);
 std::string json_text(const Json& value);
 

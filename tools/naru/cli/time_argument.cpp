@@ -6,7 +6,7 @@
 #include <chrono>
 #include <cstdint>
 
-#include "broker/rules/time_text.hpp"
+#include "broker/text/time_text.hpp"
 
 namespace naru::tools {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "broker/rules/time_text.hpp"
+#include "broker/text/time_text.hpp"
 
 namespace naru::tools {
 namespace {

@@ -12,7 +12,7 @@
 #include <memory>
 #include <optional>
 
-#include "broker/connector/encoding/compressor.hpp"
+#include "broker/sink/encoding/compressor.hpp"
 #include "tools/naru/client/client_loop.hpp"
 #include "tools/naru/client/latency_histogram.hpp"
 #include "tools/naru/fleet/car_reports.hpp"

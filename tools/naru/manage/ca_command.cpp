@@ -7,7 +7,7 @@
 #include <CLI/CLI.hpp>
 
 #include "broker/auth/device_authority.hpp"
-#include "broker/auth/digest.hpp"
+#include "broker/text/digest.hpp"
 #include "broker/text/hex.hpp"
 #include "storage/kv/synced_file.hpp"
 #include "tools/naru/cli/commands.hpp"

@@ -4,7 +4,7 @@
 #include <CLI/CLI.hpp>
 #include <memory>
 
-#include "broker/rules/date_alone.hpp"
+#include "broker/text/date_alone.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/output.hpp"
 #include "tools/naru/cli/time_argument.hpp"

@@ -3,7 +3,7 @@
 
 #include <CLI/CLI.hpp>
 
-#include "broker/device/tag_change.hpp"
+#include "broker/fleet/device/tag_change.hpp"
 #include "broker/text/csv_table.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/file_argument.hpp"

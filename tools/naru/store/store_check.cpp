@@ -4,9 +4,9 @@
 #include <filesystem>
 #include <map>
 
-#include "broker/replication/log_rows.hpp"
-#include "broker/session/device_row_check.hpp"
+#include "broker/replication/log/log_rows.hpp"
 #include "broker/session/state/recovery.hpp"
+#include "broker/shard/device_row_check.hpp"
 #include "storage/kv/rocks_look.hpp"
 #include "storage/tables/meta.hpp"
 #include "storage/tables/schema.hpp"

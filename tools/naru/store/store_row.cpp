@@ -1,9 +1,9 @@
 #include "tools/naru/store/store_row.hpp"
 
-#include "broker/command/ledger.hpp"
-#include "broker/connector/sink_feed.hpp"
 #include "broker/rules/rule.hpp"
+#include "broker/session/command/ledger.hpp"
 #include "broker/session/leader/spool.hpp"
+#include "broker/sink/sink_feed.hpp"
 #include "broker/text/utf8.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/base/byte_reader.hpp"

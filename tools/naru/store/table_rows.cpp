@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "broker/session/device_row_types.hpp"
+#include "broker/shard/device_row_types.hpp"
 
 namespace naru::tools {
 

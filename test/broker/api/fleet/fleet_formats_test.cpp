@@ -7,8 +7,8 @@
 
 #include "broker/api/access/api_token.hpp"
 #include "broker/api/fleet/campaign.hpp"
-#include "broker/device/presence_row.hpp"
-#include "broker/device/state_condition.hpp"
+#include "broker/fleet/device/presence_row.hpp"
+#include "broker/fleet/device/state_condition.hpp"
 #include "broker/rules/report_head.hpp"
 #include "storage/tables/definitions_row.hpp"
 #include "storage/tables/schema.hpp"

@@ -13,7 +13,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/rules/rule.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/kv/mem_kv.hpp"
 

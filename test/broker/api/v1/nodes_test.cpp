@@ -12,7 +12,7 @@
 
 #include "broker/api/query/control.hpp"
 #include "broker/api/v1/api.hpp"
-#include "broker/http/target.hpp"
+#include "broker/net/http/target.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
 namespace naru::broker::nodes_test {

@@ -3,7 +3,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "broker/alert/alert_set.hpp"
+#include "broker/fleet/alert/alert_set.hpp"
 #include "broker/rules/rule.hpp"
 
 namespace naru::broker::definition_book_test {

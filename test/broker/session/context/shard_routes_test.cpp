@@ -7,7 +7,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "broker/routing/filter_index.hpp"
+#include "broker/mqtt/routing/filter_index.hpp"
 
 namespace naru::broker::shard_routes_test {
 namespace {

@@ -9,9 +9,9 @@
 #include <catch2/catch.hpp>
 
 #include "broker/mqtt/encoder.hpp"
-#include "broker/routing/filter_index.hpp"
+#include "broker/mqtt/routing/filter_index.hpp"
 #include "broker/session/front/front.hpp"
-#include "broker/session/shard_core.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "test/broker/session/half_shard.hpp"
 

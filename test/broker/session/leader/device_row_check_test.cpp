@@ -3,10 +3,10 @@
 // Goal: a device's row that cannot be decoded is an error, and is not overwritten.
 // Method: such a row is loaded into a lane, as recovery would load it.
 
-#include "broker/session/device_row_check.hpp"
+#include "broker/shard/device_row_check.hpp"
 
-#include "broker/session/aws_iot/lane_shadows.hpp"
-#include "broker/session/fleet/lane_fleet.hpp"
+#include "broker/fleet/aws_iot/lane_shadows.hpp"
+#include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/session/leader/lane_guards.hpp"
 #include "test/broker/session/leader/command_dialogue.hpp"
 

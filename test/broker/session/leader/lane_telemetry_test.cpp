@@ -3,7 +3,7 @@
 // Goal: a device's reports of one turn cost one write, and nothing else can tell. Method: appends
 // go straight to the fleet, and the test counts the records that are applied.
 
-#include "broker/session/fleet/lane_fleet.hpp"
+#include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/session/hop/state_request.hpp"
 #include "broker/session/leader/lane_guards.hpp"
 #include "test/broker/session/leader/command_dialogue.hpp"

@@ -7,7 +7,7 @@
 #include <catch2/catch.hpp>
 
 #include "broker/mqtt/encoder.hpp"
-#include "broker/routing/retained_index.hpp"
+#include "broker/mqtt/routing/retained_index.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/session/state/recovery.hpp"
 #include "cluster/lanes/lane_id.hpp"

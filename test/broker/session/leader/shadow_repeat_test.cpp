@@ -3,8 +3,8 @@
 // Goal: a device's shadow request that a failover repeats does not undo what a backend has written
 // since. Method: the lane gets the same append twice, the second time as one that is in doubt.
 
-#include "broker/session/aws_iot/lane_shadows.hpp"
-#include "broker/session/fleet/lane_fleet.hpp"
+#include "broker/fleet/aws_iot/lane_shadows.hpp"
+#include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/session/hop/state_request.hpp"
 #include "test/broker/session/leader/command_dialogue.hpp"
 

@@ -1,0 +1,120 @@
+// broker/fleet/alert/alert_rows.hpp
+//
+// The rows that hold a device's open alerts and its trips in progress.
+//
+// No IO. Values. Their fields are a stored format. Bounded by alerts_max and trips_max entries.
+// Each member `measured` is stored in the device's MeasurementRow.
+#pragma once
+
+#include "broker/fleet/device/geo_position.hpp"
+#include "broker/rules/measurement_times.hpp"
+
+namespace naru::broker {
+
+struct OpenAlert {
+  Bytes name;
+  std::uint64_t definition = 0;  // CompiledDefinition::id.
+  bool is_silence = false;
+  WallMillis raised_at = 0;
+  Bytes values{};                  // A JSON object.
+  WallMillis acknowledged_at = 0;  // 0 until it is acknowledged.
+  Bytes acknowledged_by{};
+  MeasurementTimes measured{};  // Of `values`.
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(name, definition, is_silence, raised_at, values, acknowledged_at, acknowledged_by);
+  }
+};
+
+// A condition that has become true, and must last before it raises an alert or ends a trip.
+struct PendingCondition {
+  std::uint64_t definition = 0;
+  WallMillis since = 0;
+  bool is_unknown = false;      // Set while the condition is null, which completes nothing.
+  Bytes values{};               // At `since`.
+  MeasurementTimes measured{};  // Of `values`.
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(definition, since, is_unknown, values);
+  }
+};
+
+// The progress of a long timer, so that a new leader need not start it again.
+struct SavedTimer {
+  std::uint64_t definition = 0;
+  std::uint64_t left_ms = 0;
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(definition, left_ms);
+  }
+};
+
+// A sample's time of measurement, and its message's place among those of the publisher.
+struct SampleStamp {
+  WallMillis at = 0;
+  std::uint64_t epoch = 0, publish = 0;
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(at, epoch, publish);
+  }
+};
+
+// The sample that has last changed an alert or a trip.
+struct LastChange {
+  std::uint64_t definition = 0;
+  SampleStamp sample{};
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(definition, sample);
+  }
+};
+
+struct AlertRow {
+  std::vector<OpenAlert> open;  // Sorted by name.
+  std::vector<PendingCondition> pending;
+  std::vector<SavedTimer> timers;
+  // Times cannot order the samples of one millisecond, so their repeats are detected by these.
+  std::vector<LastChange> changes;
+
+  bool empty() const {
+    return open.empty() && pending.empty() && timers.empty() && changes.empty();
+  }
+  template <class Archive>
+  void fields(Archive& a) {
+    a(open, pending, timers, changes);
+  }
+};
+
+struct OpenTrip {
+  Bytes name;
+  std::uint64_t definition = 0;
+  WallMillis started_at = 0;
+  std::optional<GeoPosition> start{};  // The trip's first fix.
+  std::optional<GeoPosition> last{};   // The distance is measured up to here.
+  std::uint64_t distance_mm = 0;
+  Bytes top_speed{};            // A JSON number, or empty.
+  bool has_moved = false;       // Set if a speed at or after `last` has shown movement.
+  MeasurementTimes measured{};  // Of `start`, which can be older than the trip.
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(name, definition, started_at, start, last, distance_mm, top_speed, has_moved);
+  }
+};
+
+struct TripRow {
+  std::vector<OpenTrip> open;
+
+  bool empty() const { return open.empty(); }
+  template <class Archive>
+  void fields(Archive& a) {
+    a(open);
+  }
+};
+
+}  // namespace naru::broker

@@ -1,0 +1,144 @@
+// broker/fleet/alert/alert_set.cpp
+#include "broker/fleet/alert/alert_set.hpp"
+
+#include <algorithm>
+#include <boost/crc.hpp>
+
+#include "broker/fleet/device/device_pattern.hpp"
+#include "broker/fleet/device/state_expression.hpp"
+#include "storage/base/archive.hpp"
+
+namespace naru::broker {
+namespace {
+
+constexpr std::uint64_t alert_duration_ms_max = 366ULL * 24 * 3'600'000;
+
+Error invalid_definition(Bytes text) { return {Errc::invalid, std::move(text)}; }
+
+std::uint64_t definition_id(BytesView encoded) {
+  boost::crc_optimal<64, 0x42f0e1eba9ea3693> crc;  // ECMA-182.
+  crc.process_bytes(encoded.data(), encoded.size());
+  return crc.checksum();
+}
+
+bool can_be_boolean(const Expression::Node& node) {
+  using enum Expression::Op;
+  if (node.op == constant) return node.value.kind == Value::Kind::boolean;
+  constexpr std::array others{client_id, minus, plus, less, times, over, rest};
+  return std::ranges::count(others, node.op) == 0;
+}
+
+}  // namespace
+
+bool CompiledDefinition::applies_to(BytesView device) const {
+  return match.empty() || matches_device(match, device);
+}
+
+Result<std::shared_ptr<const AlertSet>> AlertSet::compile(std::span<const AlertDefinition> alerts,
+                                                          std::span<const TripDefinition> trips,
+                                                          std::vector<Bytes> unloaded) {
+  if (alerts.size() > alerts_max) return invalid_definition("at most 256 alerts can be defined");
+  if (trips.size() > trips_max) return invalid_definition("at most 16 trips can be defined");
+  AlertSet set;
+  set.unloaded_ = std::move(unloaded);
+  for (const AlertDefinition& each : alerts) {
+    if (const Result<void> added = set.add(each); !added)
+      return invalid_definition("alert " + each.name + ": " + added.error().text);
+  }
+  for (const TripDefinition& each : trips) {
+    if (const Result<void> added = set.add(each); !added)
+      return invalid_definition("trip " + each.name + ": " + added.error().text);
+  }
+  for (auto* const list : {&set.alerts_, &set.trips_}) {
+    std::ranges::sort(*list, {}, &CompiledDefinition::name);
+    const auto twice = std::ranges::adjacent_find(*list, {}, &CompiledDefinition::name);
+    if (twice != list->end()) return invalid_definition(twice->name + " is defined twice");
+  }
+  return std::make_shared<const AlertSet>(std::move(set));
+}
+
+Result<void> AlertSet::add(const AlertDefinition& alert) {
+  if (alert.silent_ms == 0) {
+    if (alert.when.empty()) return invalid_definition("it needs when or silent");
+    if (!alert.signal.empty()) return invalid_definition("signal needs silent");
+  } else if (!alert.clear.empty() || alert.for_ms != 0) {
+    return invalid_definition(
+        "silent cannot be combined with clear or for; the next report clears the alert");
+  }
+  CompiledDefinition& added = alerts_.emplace_back();
+  added = {.name = alert.name,
+           .match = alert.match,
+           .for_ms = alert.for_ms,
+           .silent_ms = alert.silent_ms};
+  has_silence_ = has_silence_ || alert.silent_ms != 0;
+  Result<void> parsed =
+      parse(added, {"when", alert.when}, {"clear", alert.clear}, {"signal", alert.signal});
+  if (added.value && added.value->root().op != Expression::Op::field)
+    return invalid_definition("signal must be the name of one field, such as gps.lat");
+  return parsed;
+}
+
+Result<void> AlertSet::add(const TripDefinition& trip) {
+  if (trip.begin.empty()) return invalid_definition("it needs begin, such as speed > 5");
+  CompiledDefinition& added = trips_.emplace_back();
+  added = {.name = trip.name, .match = trip.match, .for_ms = trip.for_ms};
+  reads_position_ = true;
+  const BytesView speed = trip.speed.empty() ? BytesView{"speed"} : trip.speed;
+  return parse(added, {"begin", trip.begin}, {"end", trip.end}, {"speed", speed});
+}
+
+Result<void> AlertSet::parse(CompiledDefinition& definition, Source on, Source off, Source value) {
+  if (!definition.match.empty() && !is_device_pattern(definition.match))
+    return invalid_definition(
+        "match must be a device pattern such as van-*, of at most 256 bytes and without /, + or #");
+  if (std::max(definition.for_ms, definition.silent_ms) > alert_duration_ms_max)
+    return invalid_definition("for and silent can be at most 366 days");
+  Bytes encoded;
+  Encoder{encoded}(definition.name, definition.match, definition.for_ms, definition.silent_ms);
+  FieldList fields;
+  for (const auto& [source, target] :
+       {std::pair{on, &definition.on}, {off, &definition.off}, {value, &definition.value}}) {
+    if (source.text.empty()) continue;
+    Encoder{encoded}(source.key, source.text);
+    Result<Expression> parsed = parse_state_expression(source.text, fields);
+    if (!parsed) return invalid_definition(Bytes{source.key} + ": " + parsed.error().text);
+    if (target != &definition.value && !can_be_boolean(parsed->root()))
+      return invalid_definition(Bytes{source.key} + " must be a condition, such as speed > 5");
+    *target = std::move(*parsed);
+  }
+  definition.id = definition_id(encoded);
+  definition.reads_position = fields.reads_position();
+  for (const JsonPath& path : fields.paths()) definition.inputs.push_back(add_input(path));
+  for (const Bytes& zone : fields.zones()) {
+    if (std::ranges::count(zone_names_, zone) == 0) zone_names_.push_back(zone);
+  }
+  reads_position_ = reads_position_ || fields.reads_position();
+  reads_tags_ = reads_tags_ || fields.reads_tags();
+  return {};
+}
+
+std::size_t AlertSet::add_input(const JsonPath& path) {
+  const auto known = std::ranges::find(inputs_, path, &Input::path);
+  if (known != inputs_.end()) return static_cast<std::size_t>(known - inputs_.begin());
+  Input& input = inputs_.emplace_back(Input{path});
+  for (const JsonStep& step : path) {
+    if (const Bytes* const name = std::get_if<Bytes>(&step)) {
+      input.label.append(input.label.empty() ? "" : ".").append(*name);
+      if (!input.has_index) input.leaf_path.append(*name).push_back('\0');
+    } else {
+      input.label.append("[").append(std::to_string(std::get<std::size_t>(step))).append("]");
+      input.has_index = true;
+    }
+  }
+  return inputs_.size() - 1;
+}
+
+const CompiledDefinition* AlertSet::find(std::uint64_t id) const {
+  for (const auto* const list : {&alerts_, &trips_}) {
+    const auto found = std::ranges::find(*list, id, &CompiledDefinition::id);
+    if (found != list->end()) return &*found;
+  }
+  return nullptr;
+}
+
+}  // namespace naru::broker

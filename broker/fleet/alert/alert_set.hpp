@@ -1,0 +1,74 @@
+// broker/fleet/alert/alert_set.hpp
+//
+// AlertSet is the compiled form of all alert and trip definitions. It lists each field that they
+// read once, so that a sample is searched once for all of them.
+//
+// No IO. Immutable, so all shards share one. Bounded by alerts_max and trips_max.
+#pragma once
+
+#include <memory>
+
+#include "broker/fleet/alert/alert_definition.hpp"
+#include "broker/rules/expression.hpp"
+#include "storage/base/result.hpp"
+
+namespace naru::broker {
+
+struct CompiledDefinition {
+  Bytes name, match;
+  std::uint64_t id = 0;               // A hash of the whole definition. It is stored in rows.
+  std::optional<Expression> on{};     // `when` or `begin`.
+  std::optional<Expression> off{};    // `clear` or `end`.
+  std::optional<Expression> value{};  // `signal` or `speed`.
+  std::uint64_t for_ms = 0, silent_ms = 0;
+  std::vector<std::size_t> inputs{};  // For each field of the expressions, its AlertSet::Input.
+  bool reads_position = false;
+
+  bool applies_to(BytesView device) const;
+};
+
+class AlertSet {
+ public:
+  struct Input {
+    JsonPath path;
+    Bytes leaf_path{};  // As in StateLeaf, up to the first array index.
+    Bytes label{};      // Such as tyres[0].bar.
+    bool has_index = false;
+  };
+
+  // An error names the definition and its key. `unloaded` names the alerts and trips that are
+  // defined, but cannot be compiled.
+  static Result<std::shared_ptr<const AlertSet>> compile(std::span<const AlertDefinition> alerts,
+                                                         std::span<const TripDefinition> trips,
+                                                         std::vector<Bytes> unloaded = {});
+
+  // Both are sorted by name.
+  const std::vector<CompiledDefinition>& alerts() const { return alerts_; }
+  const std::vector<CompiledDefinition>& trips() const { return trips_; }
+  // Returns null if no alert or trip has this id.
+  const CompiledDefinition* find(std::uint64_t id) const;
+  const std::vector<Bytes>& unloaded() const { return unloaded_; }
+  const std::vector<Input>& inputs() const { return inputs_; }
+  // The constant first arguments of in_zone(), each once.
+  const std::vector<Bytes>& zone_names() const { return zone_names_; }
+  bool reads_position() const { return reads_position_; }
+  bool reads_tags() const { return reads_tags_; }
+  bool has_silence() const { return has_silence_; }
+
+ private:
+  struct Source {
+    BytesView key, text;
+  };
+
+  Result<void> add(const AlertDefinition& alert);
+  Result<void> add(const TripDefinition& trip);
+  Result<void> parse(CompiledDefinition& definition, Source on, Source off, Source value);
+  std::size_t add_input(const JsonPath& path);
+
+  std::vector<CompiledDefinition> alerts_, trips_;
+  std::vector<Input> inputs_;
+  std::vector<Bytes> zone_names_, unloaded_;
+  bool reads_position_ = false, reads_tags_ = false, has_silence_ = false;
+};
+
+}  // namespace naru::broker

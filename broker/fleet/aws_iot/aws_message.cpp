@@ -1,0 +1,69 @@
+// broker/fleet/aws_iot/aws_message.cpp
+#include "broker/fleet/aws_iot/aws_message.hpp"
+
+#include <charconv>
+
+#include "broker/text/json/device_json.hpp"
+#include "broker/text/json/number_text.hpp"
+
+namespace naru::broker {
+
+AwsMessage::AwsMessage(BytesView payload) {
+  const bool is_empty = payload.find_first_not_of('\0') == BytesView::npos;
+  Result<Bytes> json = is_empty ? Bytes{"{}"} : repair_device_json(payload);
+  const JsonPath whole;
+  JsonSpan found;
+  if (json && scan_json(*json, {&whole, 1}, {&found, 1}) && found.kind == JsonSpan::Kind::object) {
+    json_ = std::move(*json);
+  }
+}
+
+JsonSpan AwsMessage::find(const Bytes& name) const {
+  const JsonPath path{name};
+  JsonSpan found;
+  return scan_json(json_, {&path, 1}, {&found, 1}) ? found : JsonSpan{};
+}
+
+JsonSpan AwsMessage::member(const Bytes& name) const {
+  const JsonSpan found = find(name);
+  return found.kind == JsonSpan::Kind::null ? JsonSpan{} : found;
+}
+
+bool AwsMessage::has(const Bytes& name) const { return find(name).kind != JsonSpan::Kind::missing; }
+
+Bytes AwsMessage::text(const Bytes& name) const {
+  const JsonSpan found = find(name);
+  Bytes scratch;
+  return found.kind == JsonSpan::Kind::text ? Bytes{said(found, scratch)} : Bytes{};
+}
+
+bool AwsMessage::read_number(const Bytes& name, std::optional<std::uint64_t>& number) const {
+  const JsonSpan found = member(name);
+  if (found.kind == JsonSpan::Kind::missing) return true;
+  if (found.kind == JsonSpan::Kind::number) {
+    number = parse_whole_number(found.raw);
+    return number.has_value();
+  }
+  const Bytes digits = text(name);
+  const char* const end = digits.data() + digits.size();
+  const auto read = std::from_chars(digits.data(), end, number.emplace());
+  return read.ec == std::errc{} && read.ptr == end;
+}
+
+bool AwsMessage::has_valid_token() const {
+  const JsonSpan::Kind kind = member("clientToken").kind;
+  return kind == JsonSpan::Kind::missing ||
+         (kind == JsonSpan::Kind::text && text("clientToken").size() <= client_token_bytes_max);
+}
+
+Bytes AwsMessage::finish_response(JsonObjectWriter& response, WallMillis now) const {
+  constexpr std::size_t echoed_bytes_max = 1'024;  // So that a token that is too long is refused.
+  response.number("timestamp", aws_seconds(now));
+  const JsonSpan token = member("clientToken");
+  if (token.kind == JsonSpan::Kind::text && token.raw.size() <= echoed_bytes_max) {
+    response.raw("clientToken", token.raw);
+  }
+  return response.finish();
+}
+
+}  // namespace naru::broker

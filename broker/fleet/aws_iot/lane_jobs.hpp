@@ -1,0 +1,91 @@
+// broker/fleet/aws_iot/lane_jobs.hpp
+//
+// LaneJobs serves AWS IoT jobs, and takes the responses to AWS IoT commands. Both are views of the
+// ledger, so it keeps no state of its own. A command is a job unless it reaches its device through
+// a subscription to commands.
+//
+// No IO. Used on one shard. Owned by ShardFleet.
+#pragma once
+
+#include "broker/fleet/aws_iot/job_documents.hpp"
+#include "broker/session/leader/lane_context.hpp"
+#include "broker/session/topics/aws_topics.hpp"
+
+namespace naru::broker {
+
+class DeviceReplies;
+class LaneClients;
+class LaneCommands;
+class LaneOutboxes;
+class Publisher;
+
+class LaneJobs {
+ public:
+  LaneJobs(LaneContext& context, const LaneClients& clients, LaneCommands& commands,
+           LaneOutboxes& outboxes, Publisher& publisher, DeviceReplies& replies)
+      : context_(context),
+        clients_(clients),
+        commands_(commands),
+        outboxes_(outboxes),
+        publisher_(publisher),
+        replies_(replies) {}
+
+  void on(const hop::StreamAppend& append, const AwsRequest& request);
+  // Call after a command's record was applied. Publishes notify and notify-next.
+  void on_committed(LaneState& lane, const CommandRow& row);
+  // Adds the event of a job that has just ended. REQUIRES: no record of the unit has a message
+  // for the journal.
+  void add_event(LaneState& lane, const CommandRow& row, UnitDraft& unit);
+  // Publishes both again if the device has a pending job.
+  void repeat_notices(LaneState& lane, BytesView device);
+
+ private:
+  using Rows = std::vector<const CommandRow*>;
+  // One request, and the members of its response so far.
+  struct Exchange {
+    LaneState& lane;
+    const AwsRequest& request;
+    AwsMessage message;
+    bool is_repeat = false;  // Set if an earlier leader may have served it.
+    UnitDraft& unit;
+    JsonObjectWriter response{};
+    bool is_guarded = false;  // Set if the response has the document of a guarded job.
+  };
+  using Outcome = std::optional<ExecutionError>;
+
+  Outcome serve(Exchange& exchange);
+  void list(Exchange& exchange);
+  void start_next(Exchange& exchange);
+  Outcome describe(Exchange& exchange);
+  Outcome update(Exchange& exchange);
+  Outcome take_command_response(Exchange& exchange);
+  Outcome report(Exchange& exchange, CommandState state, BytesView result);
+
+  // Returns false if no program of the device is connected. Only its own client is known here.
+  bool may_be_online(BytesView device) const;
+  // Returns false unless a message on this topic is likely to reach the device now.
+  bool is_listening(LaneState& lane, BytesView device, BytesView topic);
+  void notify_list(BytesView device, Rows rows);
+  void notify_next(LaneState& lane, BytesView device);
+
+  bool is_job(const CommandRow& row) const;
+  // Returns true while a waiting guard hides the job from its device.
+  bool is_held(LaneState& lane, const CommandRow& row);
+  // Returns the jobs in progress and then the queued ones, each oldest first.
+  Rows pending(LaneState& lane, BytesView device);
+  // These return null if there is no such job. They reject a job whose guard fails.
+  const CommandRow* find_job(const Exchange& exchange);
+  // Call before the device gets the document. Returns false if the guard fails. A guarded job
+  // becomes `delivered`, so that the reports on it are not checked again.
+  bool hand_out(LaneState& lane, const CommandRow& row);
+  const CommandRow* next_job(LaneState& lane, BytesView device);
+
+  LaneContext& context_;
+  const LaneClients& clients_;
+  LaneCommands& commands_;
+  LaneOutboxes& outboxes_;
+  Publisher& publisher_;
+  DeviceReplies& replies_;
+};
+
+}  // namespace naru::broker

@@ -1,0 +1,147 @@
+// broker/fleet/device/device_state.cpp
+#include "broker/fleet/device/device_state.hpp"
+
+#include <algorithm>
+#include <array>
+
+#include <tuple>
+
+#include "broker/text/json/device_json.hpp"
+#include "broker/text/json/json_object_writer.hpp"
+#include "broker/text/json/number_text.hpp"
+#include "storage/tables/schema.hpp"
+
+namespace naru::broker {
+namespace {
+
+constexpr std::size_t client_token_bytes = 64;
+
+bool is_client_token(const JsonSpan& value) {
+  Bytes scratch;
+  return value.kind == JsonSpan::Kind::text && said(value, scratch).size() <= client_token_bytes;
+}
+
+Error invalid_update(Bytes text) { return {Errc::invalid, std::move(text)}; }
+
+Result<void> read_update_member(BytesView name, const JsonSpan& value, StateUpdate& update) {
+  if (name == "reported" || name == "desired") {
+    if (value.kind != JsonSpan::Kind::object && value.kind != JsonSpan::Kind::null) {
+      return invalid_update(Bytes{name} + " must be an object, or null to remove all of it");
+    }
+    auto leaves = flatten_patch(value, name == "desired", &update.empty_objects);
+    if (!leaves) return leaves.error();
+    (name == "reported" ? update.reported : update.desired) = std::move(*leaves);
+  } else if (name == "version") {
+    update.version =
+        value.kind == JsonSpan::Kind::number ? parse_whole_number(value.raw) : std::nullopt;
+    if (!update.version) {
+      return invalid_update("version must be a whole number, or 0 for a document that is new");
+    }
+  } else if (name != "client_token") {
+    return invalid_update(
+        "the fields of an update are reported, desired, version and client_token");
+  } else if (!is_client_token(value)) {
+    return invalid_update("client_token must be a string of at most 64 bytes");
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<StateUpdate> parse_state_update(BytesView text) {
+  const std::array<JsonPath, 1> whole;
+  std::array<JsonSpan, 1> found;
+  if (!scan_json(text, whole, found) || found[0].kind != JsonSpan::Kind::object) {
+    return invalid_update(
+        R"(an update must be a JSON object, such as {"desired":{"locked":true}})");
+  }
+  StateUpdate update;
+  bool has_section = false;
+  JsonWalk walk{found[0].raw};
+  Bytes scratch;
+  for (JsonWalk::Entry each; walk.next(each);) {
+    const BytesView name = said({JsonSpan::Kind::text, each.name}, scratch);
+    if (const auto read = read_update_member(name, each.value, update); !read) return read.error();
+    has_section = has_section || name == "reported" || name == "desired";
+  }
+  if (!has_section) return invalid_update("an update needs reported or desired");
+  return update;
+}
+
+Bytes client_token_of(BytesView request) {
+  static const std::array paths = {JsonPath{Bytes{"client_token"}}};
+  std::array<JsonSpan, 1> found;
+  Result<Bytes> repaired;
+  const bool has_token =
+      scan_device_json(request, paths, found, repaired) && is_client_token(found[0]);
+  return has_token ? Bytes{found[0].raw} : Bytes{};
+}
+
+bool DeviceState::merge(const StateUpdate& update, WallMillis at, StateSection::Order order) {
+  const auto removes = [](const StateLeaf& each) { return each.value.empty(); };
+  if (can_end_fix(update.reported) || std::ranges::any_of(update.reported, removes)) {
+    std::optional<GeoPosition> fix = find_position(reported.leaves());
+    if (fix && !(earlier_fix && earlier_fix->is_better_than(*fix))) earlier_fix = std::move(fix);
+  }
+  for (const Bytes& path : update.left_out) reported.distrust(path, at);
+  bool is_reported = reported.merge(update.reported, at, order, update.evidence);
+  for (const StateLeaf& leaf : update.reported) {
+    if (is_missing_coordinate(leaf)) reported.distrust(leaf.path, at);
+  }
+  for (const Bytes& path : update.empty_objects)
+    is_reported = reported.note_object(path, at) || is_reported;
+  return desired.merge(update.desired, at, order) || is_reported;
+}
+
+const GeoPosition* DeviceState::unstored_fix(const Bytes* stored_row) const {
+  if (!earlier_fix) return nullptr;
+  const std::optional<GeoPosition> known = find_position(reported.leaves(), stored_row);
+  return !known || earlier_fix->is_better_than(*known) ? &*earlier_fix : nullptr;
+}
+
+const Bytes* DeviceState::last_fix_row(const Bytes* stored_row, Bytes& scratch) const {
+  const GeoPosition* const fix = unstored_fix(stored_row);
+  if (fix == nullptr) return stored_row;
+  scratch = storage::encode_row(*fix);
+  return &scratch;
+}
+
+StateSection::Order DeviceState::place_own(Position& message, bool has_own_time) {
+  // A lane that was restored from a backup can give lower epochs, so only the clock can make a
+  // message of another connection late.
+  if (message.epoch == newest.epoch && message.publish < newest.publish) {
+    if (!has_own_time) message.at = std::min(message.at, newest.at);
+    return StateSection::Order::loses_ties;
+  }
+  const bool follows =
+      std::tie(message.epoch, message.publish) >= std::tie(newest.epoch, newest.publish);
+  if (follows && !has_own_time && !reported.is_in_future(newest.at))
+    message.at = std::max(message.at, newest.at);
+  if (follows || message.at > newest.at) newest = message;
+  return StateSection::Order::wins_ties;
+}
+
+Bytes DeviceState::json(BytesView device, BytesView client_token) const {
+  JsonObjectWriter times;
+  times.raw("reported", times_json(reported.leaves()));
+  times.raw("desired", times_json(desired.leaves()));
+  JsonObjectWriter document;
+  document.text("device", device);
+  document.number("version", version);
+  document.number("updated_at", updated_at);
+  document.raw("reported", values_json(reported.leaves()));
+  document.raw("desired", values_json(desired.leaves()));
+  document.raw("delta", delta_json());
+  document.raw("metadata", times.finish());
+  if (!client_token.empty()) document.raw("client_token", client_token);
+  return document.finish();
+}
+
+Result<DeviceState> decode_state(const Bytes* row) {
+  DeviceState state;
+  if (row != nullptr && !storage::decode_row(*row, state))
+    return Error{Errc::corrupt, unreadable_state};
+  return state;
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,211 @@
+// broker/fleet/device/geo_position.cpp
+#include "broker/fleet/device/geo_position.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <cmath>
+#include <tuple>
+
+#include "broker/rules/report_head.hpp"
+#include "broker/text/ascii_case.hpp"
+#include "broker/text/take_until.hpp"
+#include "storage/tables/schema.hpp"
+
+namespace naru::broker {
+
+namespace {
+
+constexpr BytesView word_ends{"\0._", 3};
+constexpr std::uint8_t named_rank = 0, landmark_rank = 5;
+
+// A path without its last word, and that word: "gps." and "lat".
+struct LastWord {
+  explicit LastWord(BytesView path) {
+    if (path.empty()) return;
+    path.remove_suffix(1);
+    before = path.substr(0, path.find_last_of(word_ends) + 1);
+    word = path.substr(before.size());
+  }
+  bool is_among(std::initializer_list<BytesView> names) const {
+    return std::ranges::any_of(names, [this](BytesView lower) {
+      return std::ranges::equal(word, lower, {}, lower_letter);
+    });
+  }
+  bool is_latitude() const { return is_among({"lat", "latitude"}); }
+  bool is_longitude() const { return is_among({"lon", "lng", "long", "longitude"}); }
+  bool is_pair() const { return is_among({"latlng", "latlon", "latlong"}); }
+  bool is_receiver() const { return is_among({"gps", "gnss"}); }
+  bool is_place() const {
+    return is_receiver() ||
+           is_among({"position", "pos", "location", "loc", "geo", "coords", "coordinates"});
+  }
+
+  BytesView before, word;
+};
+
+// Returns nothing if the names say that the device is not there.
+std::optional<std::uint8_t> rank_under(BytesView parent) {
+  if (parent.starts_with(own_position_name)) return named_rank;
+  const Bytes lower = ascii_lower(parent);
+  for (const BytesView other :
+       {"destination", "active_route", "target", "waypoint", "originlocation", "accel"}) {
+    if (lower.find(other) != Bytes::npos) return std::nullopt;
+  }
+  const LastWord name{parent};
+  if (parent.empty() || (name.before.empty() && name.is_receiver())) return 1;
+  for (const BytesView landmark : {"home", "cell", "lbs", "wifi", "gateway", "station", "charg",
+                                   "depot", "fence", "pickup", "dropoff"}) {
+    if (lower.find(landmark) != Bytes::npos) return landmark_rank;
+  }
+  if (!name.is_place()) return 4;
+  return name.before.empty() || name.is_receiver() ? 2 : 3;
+}
+
+BytesView bare_degrees(BytesView text) {
+  text.remove_prefix(std::min(text.find_first_not_of("\" +"), text.size()));
+  return text.substr(0, text.find_last_not_of("\" ") + 1);
+}
+
+std::optional<double> degrees_of(BytesView text, double limit) {
+  text = bare_degrees(text);
+  double value = 0;
+  const auto read = std::from_chars(text.data(), text.data() + text.size(), value);
+  const bool is_valid =
+      read.ec == std::errc{} && read.ptr == text.data() + text.size() && std::abs(value) <= limit;
+  return is_valid ? std::optional{value} : std::nullopt;
+}
+
+// If the coordinates come one by one, a single 0 is half of "no fix".
+std::optional<GeoPoint> fix_of(BytesView latitude, BytesView longitude, bool are_together) {
+  const auto north = degrees_of(latitude, 90), east = degrees_of(longitude, 180);
+  if (!north || !east) return std::nullopt;
+  if (are_together ? *north == 0 && *east == 0 : *north == 0 || *east == 0) return std::nullopt;
+  return GeoPoint{*north, *east};
+}
+
+std::optional<GeoPoint> fix_in_text(BytesView value) {
+  const BytesView latitude = take_until(value, ',');
+  return fix_of(latitude, take_until(value, ','), true);
+}
+
+std::optional<CurrentFix> fix_in_leaf(const StateLeaf& leaf) {
+  const auto point = fix_in_text(leaf.value);
+  return point ? std::optional{CurrentFix{*point, &leaf, &leaf}} : std::nullopt;
+}
+
+std::optional<CurrentFix> fix_beside(const StateLeaf& latitude, BytesView parent,
+                                     const StateLeaves& reported) {
+  auto each = std::ranges::lower_bound(reported, parent, {},
+                                       [](const StateLeaf& leaf) { return BytesView{leaf.path}; });
+  for (; each != reported.end() && each->path.starts_with(parent); ++each) {
+    const LastWord name{each->path};
+    if (name.before != parent || !name.is_longitude()) continue;
+    if (const auto point = fix_of(latitude.value, each->value, latitude.at == each->at))
+      return CurrentFix{*point, &latitude, &*each};
+  }
+  return std::nullopt;
+}
+
+struct FixSearch {
+  std::optional<CurrentFix> fix;
+  GeoPosition best;                 // The rank and time of `fix`.
+  std::optional<GeoPosition> lost;  // Those of the best coordinates that are 0 or invalid.
+};
+
+FixSearch search_fix(const StateLeaves& reported) {
+  FixSearch search;
+  std::uint8_t first_rank = landmark_rank;
+  std::array<int, 6> searches_left{16, 16, 16, 16, 16, 16};  // By rank. Keeps the search linear.
+  for (const StateLeaf& leaf : reported) {
+    const LastWord name{leaf.path};
+    const bool is_text = leaf.value.starts_with('"') && (name.is_pair() || name.is_place());
+    if (!is_text && !name.is_latitude()) continue;
+    const auto rank = rank_under(name.is_place() ? BytesView{leaf.path} : name.before);
+    if (!rank || --searches_left[*rank] < 0) continue;
+    const auto found = is_text ? fix_in_leaf(leaf) : fix_beside(leaf, name.before, reported);
+    const GeoPosition place{{}, {}, leaf.at, *rank};
+    if (found || is_missing_coordinate(leaf)) first_rank = std::min(first_rank, *rank);
+    if (found && (!search.fix || place.is_better_than(search.best))) {
+      search.fix = found;
+      search.best = place;
+    } else if (!found && is_missing_coordinate(leaf) &&
+               (!search.lost || place.is_better_than(*search.lost))) {
+      search.lost = place;
+    }
+  }
+  if (search.fix) search.fix->is_stand_in = first_rank < search.best.rank;
+  return search;
+}
+
+}  // namespace
+
+double GeoPosition::lat() const { return degrees_of(latitude, 90).value_or(0); }
+double GeoPosition::lon() const { return degrees_of(longitude, 180).value_or(0); }
+
+bool GeoPosition::is_better_than(const GeoPosition& other) const {
+  const auto merit = [](const GeoPosition& each) {
+    constexpr WallMillis lead_per_rank = 300'000;
+    const WallMillis lead = lead_per_rank * (landmark_rank - WallMillis{each.rank});
+    return std::tuple{each.rank == named_rank, each.rank != landmark_rank, each.at + lead, lead};
+  };
+  return merit(*this) > merit(other);
+}
+
+std::optional<GeoPosition> find_position(const StateLeaves& reported) {
+  FixSearch search = search_fix(reported);
+  if (!search.fix) return std::nullopt;
+  BytesView text = search.fix->latitude->value;
+  search.best.latitude = bare_degrees(take_until(text, ','));
+  if (search.fix->longitude != search.fix->latitude) text = search.fix->longitude->value;
+  search.best.longitude = bare_degrees(take_until(text, ','));
+  return std::move(search.best);
+}
+
+std::optional<GeoPosition> find_position(const StateLeaves& reported, const Bytes* last_fix_row) {
+  std::optional<GeoPosition> current = find_position(reported);
+  GeoPosition last;
+  if (last_fix_row != nullptr && storage::decode_row(*last_fix_row, last) &&
+      (!current || last.is_better_than(*current)))
+    return last;
+  return current;
+}
+
+std::optional<CurrentFix> find_current_fix(const StateLeaves& reported, const Bytes* last_fix_row) {
+  const FixSearch search = search_fix(reported);
+  if (search.lost && search.lost->is_better_than(search.best)) return std::nullopt;
+  GeoPosition last;
+  if (last_fix_row != nullptr && storage::decode_row(*last_fix_row, last) &&
+      last.is_better_than(search.best))
+    return std::nullopt;
+  return search.fix;
+}
+
+std::optional<GeoPoint> parse_coordinates(BytesView latitude, BytesView longitude) {
+  const bool is_one_text = latitude.find(',') != BytesView::npos;
+  return is_one_text ? fix_in_text(latitude) : fix_of(latitude, longitude, false);
+}
+
+bool can_end_fix(BytesView path, BytesView value) {
+  // Most values end here: a number from 1 to below 90 is a valid coordinate.
+  if (value.size() > 2 && value[0] > '0' && value[0] < '9' && (value[1] == '.' || value[2] == '.'))
+    return false;
+  const LastWord name{path};
+  if (name.is_latitude() || name.is_longitude())
+    return degrees_of(value, name.is_latitude() ? 90 : 180).value_or(0) == 0;
+  if (!value.empty() && kind_of_json(value[0]) == JsonSpan::Kind::number)
+    return false;  // As throttle_position.
+  return path.empty() || ((name.is_pair() || name.is_place()) && !fix_in_text(value));
+}
+
+bool is_missing_coordinate(const StateLeaf& leaf) {
+  if (leaf.value.empty() || !can_end_fix(leaf.path, leaf.value)) return false;
+  const LastWord name{leaf.path};
+  return !name.is_place() && rank_under(name.before);
+}
+
+bool can_end_fix(const StateLeaves& patch) {
+  return std::ranges::any_of(
+      patch, [](const StateLeaf& each) { return can_end_fix(each.path, each.value); });
+}
+
+}  // namespace naru::broker

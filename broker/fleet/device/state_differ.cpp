@@ -1,0 +1,141 @@
+// broker/fleet/device/state_differ.cpp
+#include "broker/fleet/device/state_differ.hpp"
+
+#include <algorithm>
+#include <array>
+#include "storage/base/archive.hpp"
+
+namespace naru::broker {
+
+namespace {
+
+std::uint64_t prefix_of_path(BytesView path) {
+  std::uint64_t prefix = 0;
+  for (std::size_t i = 0; i < sizeof prefix; ++i)
+    prefix = prefix << 8 | (i < path.size() ? static_cast<std::uint8_t>(path[i]) : 0U);
+  return prefix;
+}
+
+// Returns the time of a section's newest removal, or 0.
+WallMillis skip_removals(ByteReader& row) {
+  WallMillis newest = 0;
+  for (std::uint64_t left = row.leb(); left != 0 && row.ok(); --left) {
+    row.block();
+    row.block();
+    newest = std::max(newest, row.leb());
+  }
+  row.leb();  // Forgotten removals concern only new paths.
+  return newest;
+}
+
+}  // namespace
+
+bool StateDiffer::read_head(ByteReader& row, DeviceState& head) {
+  if (row.u8() != 1) return false;
+  head.version = row.leb();
+  head.updated_at = row.leb();
+  head.newest = {row.leb(), row.leb(), row.leb()};
+  return row.ok() && head.version != 0;
+}
+
+std::optional<BytesView> StateDiffer::diff(BytesView row, const DeviceState& head, BytesView report,
+                                           WallMillis at) {
+  static const std::array<JsonPath, 1> whole;
+  std::array<JsonSpan, 1> found;
+  if (report.size() > state_bytes_max || !scan_json(report, whole, found) ||
+      found[0].kind != JsonSpan::Kind::object)
+    return std::nullopt;
+  paths_.clear();
+  paths_.reserve(state_bytes_max);
+  values_.clear();
+  if (!flatten(found[0].raw, {}, 1) || paths_.size() + report.size() > state_bytes_max)
+    return std::nullopt;
+  std::ranges::sort(values_, [](const Value& a, const Value& b) {
+    return a.prefix != b.prefix ? a.prefix < b.prefix : a.path < b.path;
+  });
+
+  ByteReader in{row};
+  if (DeviceState old; !read_head(in, old)) return std::nullopt;
+  const std::size_t left_at_head = in.left();
+  head_.assign(1, row.front());
+  Encoder{head_}(head.version, head.updated_at, head.newest);
+  edits_.clear();
+  Encoder{edits_}(row.size() - left_at_head, head_, ByteWriter::leb_size(at), at);
+  for (int field = 0; field < 3; ++field) in.leb();  // DeviceState::last_request.
+  bytes_ = 0;
+  if (!edit_reported(in, left_at_head, at) || skip_removals(in) > at || !keeps_delta(in))
+    return std::nullopt;
+  skip_removals(in);
+  if (!in.done() || bytes_ > state_bytes_max) return std::nullopt;
+  return edits_;
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): bounded by state_depth_max.
+bool StateDiffer::flatten(BytesView object, BytesView parent, std::size_t depth) {
+  const std::size_t before = values_.size();
+  JsonWalk walk{object};
+  for (JsonWalk::Entry each; walk.next(each);) {
+    const BytesView name{&each.name[1], each.name.size() - 2};
+    const std::size_t start = paths_.size(), size = parent.size() + name.size() + 1;
+    if (start + size > state_bytes_max || name.find('\\') != BytesView::npos ||
+        each.value.kind == JsonSpan::Kind::null)
+      return false;
+    paths_.resize(start + size);
+    std::ranges::copy(name, std::ranges::copy(parent, &paths_[start]).out);
+    const BytesView path{&paths_[start], size};
+    if (each.value.kind == JsonSpan::Kind::object) {
+      if (depth == state_depth_max || !flatten(each.value.raw, path, depth + 1)) return false;
+      continue;
+    }
+    // The number of brackets is an upper bound for the nesting.
+    const auto opens = [](char c) { return c == '[' || c == '{'; };
+    if (each.value.kind == JsonSpan::Kind::array &&
+        depth + static_cast<std::size_t>(std::ranges::count_if(each.value.raw, opens)) >
+            state_depth_max)
+      return false;
+    values_.push_back({prefix_of_path(path), path, each.value.raw});
+  }
+  return values_.size() != before;
+}
+
+// Both lists are sorted. A value whose path is new or repeated is never reached.
+bool StateDiffer::edit_reported(ByteReader& row, std::size_t left_at_head, WallMillis at) {
+  std::size_t left_at_edit = left_at_head;
+  auto next = values_.begin();
+  BytesView time_bytes;  // Of stored_at. Most values share their time, so it is decoded once.
+  WallMillis stored_at = 0;
+  for (std::uint64_t left = row.leb(); left != 0 && row.ok(); --left) {
+    const BytesView path = row.block();
+    const std::size_t distance = left_at_edit - row.left();
+    BytesView json = row.block();
+    if (const BytesView rest = row.rest(); !time_bytes.empty() && rest.starts_with(time_bytes)) {
+      row.bytes(time_bytes.size());
+    } else {
+      stored_at = row.leb();
+      time_bytes = {rest.data(), rest.size() - row.left()};
+    }
+    if (next != values_.end() && next->path == path) {
+      if (stored_at > at) return false;
+      next->is_different = next->json != json;
+      if (can_end_fix(path, next->json)) return false;
+      json = (next++)->json;
+      Encoder{edits_}(distance, json);
+      left_at_edit = row.left();
+    }
+    bytes_ += path.size() + json.size();
+  }
+  return next == values_.end();
+}
+
+bool StateDiffer::keeps_delta(ByteReader& row) {
+  for (std::uint64_t left = row.leb(); left != 0 && row.ok(); --left) {
+    const BytesView path = row.block();
+    bytes_ += path.size() + row.block().size();
+    row.leb();
+    const auto found = std::ranges::lower_bound(values_, path, {}, &Value::path);
+    if (found != values_.end() && found->path == path && found->is_different) return false;
+  }
+  return true;
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,150 @@
+// broker/fleet/history/track.cpp
+#include "broker/fleet/history/track.hpp"
+
+#include <algorithm>
+#include <cmath>
+#include <numbers>
+#include <set>
+#include <utility>
+
+#include "broker/fleet/device/geo_position.hpp"
+#include "broker/fleet/history/signal_history.hpp"
+#include "broker/text/ascii_case.hpp"
+
+namespace naru::broker {
+namespace {
+
+// Returns the distance from the segment in degrees of latitude. Unlike a triangle's area, it is
+// large at the turning point of a drive there and back.
+double detour_of(const TrackPoint& before, const TrackPoint& point, const TrackPoint& after) {
+  const double scale = std::cos(point.lat * std::numbers::pi / 180);
+  const double x = std::remainder(point.lon - before.lon, 360) * scale, y = point.lat - before.lat;
+  const double dx = std::remainder(after.lon - before.lon, 360) * scale;
+  const double dy = after.lat - before.lat;
+  const double square = dx * dx + dy * dy;
+  const double along = square == 0 ? 0 : std::clamp((x * dx + y * dy) / square, 0.0, 1.0);
+  return std::hypot(x - along * dx, y - along * dy);
+}
+
+bool can_name_coordinate(BytesView path) {
+  path.remove_suffix(1);
+  const Bytes name = ascii_lower(path);
+  return name.ends_with("lat") || name.ends_with("lon") || name.ends_with("lng") ||
+         name.ends_with("long") || name.ends_with("latitude") || name.ends_with("longitude");
+}
+
+}  // namespace
+
+bool thin_track(std::vector<TrackPoint>& points, std::size_t most) {
+  std::ranges::stable_sort(points, {}, &TrackPoint::at);
+  points.erase(std::ranges::unique(points).begin(), points.end());
+  if (points.size() <= most) return false;
+  struct Neighbours {
+    std::size_t before = 0, after = 0;
+    double cost = 0;
+  };
+  std::vector<Neighbours> links(points.size());
+  std::set<std::pair<double, std::size_t>> by_cost;
+  const auto rate = [&](std::size_t index) {
+    // A minute counts as 7 mm, which spreads the points of a straight road evenly.
+    constexpr double degrees_per_milli = 1e-12;
+    if (index == 0 || index + 1 == points.size()) return;
+    Neighbours& link = links[index];
+    const TrackPoint &before = points[link.before], &after = points[link.after];
+    by_cost.erase({link.cost, index});
+    link.cost = detour_of(before, points[index], after) +
+                static_cast<double>(after.at - before.at) * degrees_per_milli;
+    by_cost.emplace(link.cost, index);
+  };
+  for (std::size_t index = 0; index < points.size(); ++index) {
+    links[index] = {index == 0 ? 0 : index - 1, index + 1};
+    rate(index);
+  }
+  while (by_cost.size() + 2 > most) {
+    const Neighbours dropped = links[by_cost.begin()->second];
+    by_cost.erase(by_cost.begin());
+    links[dropped.before].after = dropped.after;
+    links[dropped.after].before = dropped.before;
+    rate(dropped.before);
+    rate(dropped.after);
+  }
+  std::size_t kept = 0;
+  for (std::size_t index = 0; index < points.size(); index = links[index].after)
+    points[kept++] = points[index];
+  points.resize(kept);
+  return true;
+}
+
+// Returns false if the sample has no coordinate.
+bool TrackBuilder::note_coordinates(const TimedSample& sample) {
+  constexpr std::size_t coordinates_max = 16;
+  bool has_any = false;
+  for (const StateLeaf& leaf : sample.values) {
+    if (!can_name_coordinate(leaf.path)) continue;
+    auto known = std::ranges::lower_bound(coordinates_, leaf.path, {}, &StateLeaf::path);
+    if (known == coordinates_.end() || known->path != leaf.path) {
+      if (coordinates_.size() == coordinates_max) continue;
+      known = coordinates_.insert(known, leaf);
+    }
+    known->value = leaf.value;
+    known->at = ++updates_;  // Differs for the two coordinates, so a single 0 is not a fix.
+    has_any = true;
+  }
+  return has_any;
+}
+
+void TrackBuilder::add(const TimedSample& sample) {
+  constexpr WallMillis halves_apart_max = 900;
+  const bool has_coordinate = note_coordinates(sample);
+  std::optional<GeoPosition> position = find_position(sample.values);
+  const bool is_half = !position && has_coordinate;
+  if (is_half) position = find_position(coordinates_);
+  if (!position) return;
+
+  Source& source = sources_[position->rank];
+  std::vector<TrackPoint>& points = source.points;
+  const TrackPoint point{sample.at, position->lat(), position->lon()};
+  Half half = Half::none;
+  if (is_half && !points.empty()) {
+    const TrackPoint last = points.back();
+    if (point.lat == last.lat && point.lon == last.lon) return;
+    half = point.lon == last.lon ? Half::lat : Half::lon;
+    // The device never was at its new latitude and its old longitude.
+    if (source.half != Half::none && half != source.half &&
+        point.at <= last.at + halves_apart_max) {
+      points.pop_back();
+      half = Half::none;
+    }
+  }
+  source.half = half;
+  if (points.size() == 3 * history_points_max && thin_track(points, history_points_max))
+    source.is_thinned = true;
+  points.push_back(point);
+  source.minutes.insert(point.at - point.at % 60'000);
+}
+
+bool TrackBuilder::is_outranked(const TrackPoint& point, std::uint8_t rank) const {
+  for (const auto& [other_rank, other] : sources_) {
+    if (other_rank >= rank) break;
+    const auto next = other.minutes.lower_bound(point.at);
+    WallMillis apart = next != other.minutes.end() ? *next - point.at : point.at;
+    if (next != other.minutes.begin()) apart = std::min(apart, point.at - *std::prev(next));
+    if (GeoPosition{{}, {}, 0, other_rank}.is_better_than({{}, {}, apart, rank})) return true;
+  }
+  return false;
+}
+
+DeviceTrack TrackBuilder::finish(std::size_t points) {
+  DeviceTrack track;
+  for (const auto& [rank, source] : sources_) {
+    for (const TrackPoint& point : source.points) {
+      if (is_outranked(point, rank)) continue;
+      track.points.push_back(point);
+      track.is_thinned = track.is_thinned || source.is_thinned;
+    }
+  }
+  if (thin_track(track.points, points)) track.is_thinned = true;
+  return track;
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,59 @@
+// broker/fleet/history/track.hpp
+//
+// TrackBuilder collects a device's positions from samples, and thins them to a number of points.
+//
+// No IO. One thread at a time. It thins as it goes, and holds at most 30,000 points for each
+// GeoPosition::rank.
+#pragma once
+
+#include <map>
+#include <set>
+
+#include "broker/fleet/history/sample_reader.hpp"
+
+namespace naru::broker {
+
+struct TrackPoint {
+  WallMillis at = 0;
+  double lat = 0, lon = 0;
+  bool operator==(const TrackPoint&) const = default;
+};
+
+struct DeviceTrack {
+  std::vector<TrackPoint> points;  // Oldest first.
+  bool is_thinned = false;
+  bool is_truncated = false;  // Set if not all records were read.
+};
+
+// Sorts the points by time and drops repeats. While more than `most` remain, drops the point that
+// is closest to the line between its neighbours, and then returns true. REQUIRES: most >= 2.
+bool thin_track(std::vector<TrackPoint>& points, std::size_t most);
+
+class TrackBuilder {
+ public:
+  // Samples may come in any order, unless they have only one coordinate each.
+  void add(const TimedSample& sample);
+  // REQUIRES: 2 <= points <= history_points_max.
+  DeviceTrack finish(std::size_t points);
+
+ private:
+  enum class Half : std::uint8_t { none, lat, lon };
+  // The positions of one rank.
+  struct Source {
+    std::vector<TrackPoint> points;
+    std::set<WallMillis> minutes;  // The start of each minute with a point, also a thinned one.
+    // The coordinate in which alone the last point has moved, if it came without the other one.
+    Half half = Half::none;
+    bool is_thinned = false;
+  };
+
+  bool note_coordinates(const TimedSample& sample);
+  // Returns true if a source with a more likely name has a point near enough in time.
+  bool is_outranked(const TrackPoint& point, std::uint8_t rank) const;
+
+  std::map<std::uint8_t, Source> sources_;  // By GeoPosition::rank.
+  StateLeaves coordinates_;    // The last values whose names can be those of coordinates.
+  std::uint64_t updates_ = 0;  // Of coordinates_.
+};
+
+}  // namespace naru::broker

@@ -1,0 +1,125 @@
+// broker/fleet/lane/device_index.cpp
+#include "broker/fleet/lane/device_index.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/session/leader/lane_clients.hpp"
+
+namespace naru::broker {
+namespace {
+
+constexpr std::size_t index_changes_min = 64;  // An index of any size outlasts this many changes.
+
+bool is_listed_before(DeviceIndex::Key a, DeviceIndex::Key b) {
+  return a.last_seen != b.last_seen ? a.last_seen > b.last_seen : a.id < b.id;
+}
+
+}  // namespace
+
+DeviceIndex::Entry DeviceIndex::Sorted::store(Key key) {
+  const auto offset = static_cast<std::uint32_t>(ids.size());
+  ids.append(key.id);
+  return {key.last_seen, offset, static_cast<std::uint32_t>(key.id.size())};
+}
+
+std::optional<DeviceIndex::Key> DeviceIndex::find_key(LaneState& lane, Group group,
+                                                      BytesView device) const {
+  if ((clients_.find(device) != nullptr) != (group == Group::connected)) return std::nullopt;
+  if (group == Group::offline) {
+    const std::optional<PresenceRow> row = presence_.describe(lane, device);
+    if (!row || row->last_seen == 0) return std::nullopt;
+    return Key{row->last_seen, device};
+  }
+  if (group == Group::queued) {
+    const Client* const client = lane.find_client(device);
+    if (client == nullptr || !client->session || client->session->queue.waiting() == 0) {
+      return std::nullopt;
+    }
+  }
+  return Key{0, device};
+}
+
+// A device whose disconnect could not be stored counts as seen just now, whenever it is listed.
+void DeviceIndex::note_if_moving(Key key, Sorted& sorted) const {
+  if (key.last_seen >= context_.wall) sorted.changed.emplace(key.id);
+}
+
+std::unique_ptr<DeviceIndex::Sorted> DeviceIndex::build(LaneState& lane, Group group) const {
+  auto sorted = std::make_unique<Sorted>();
+  const auto add = [&](BytesView device) {
+    const std::optional<Key> key = find_key(lane, group, device);
+    if (!key) return;
+    sorted->entries.push_back(sorted->store(*key));
+    note_if_moving(*key, *sorted);
+  };
+  if (group == Group::connected) {
+    for (const auto& client : clients_.present_in(lane.lane())) add(client->client_id);
+  } else {
+    for (const auto& [id, rows] : lane.devices().devices()) add(id);
+  }
+  std::ranges::sort(sorted->entries, is_listed_before,
+                    [&](const Entry& entry) { return sorted->key_of(entry); });
+  sorted->entries.shrink_to_fit();
+  sorted->ids.shrink_to_fit();
+  sorted->insertions_left = sorted->entries.size() / 2 + index_changes_min;
+  return sorted;
+}
+
+void DeviceIndex::insert_changed(LaneState& lane, Group group, Sorted& sorted) const {
+  const auto key_of = [&](const Entry& entry) { return sorted.key_of(entry); };
+  for (const Bytes& device : std::exchange(sorted.changed, {})) {
+    const std::optional<Key> key = find_key(lane, group, device);
+    if (!key) continue;
+    note_if_moving(*key, sorted);
+    const auto next = std::ranges::lower_bound(sorted.entries, *key, is_listed_before, key_of);
+    if (next != sorted.entries.end() && !is_listed_before(*key, key_of(*next))) continue;
+    sorted.entries.insert(next, sorted.store(*key));
+    --sorted.insertions_left;
+  }
+}
+
+void DeviceIndex::scan(LaneState& lane, Group group, const std::function<bool(Key)>& is_before,
+                       const std::function<Step(Key)>& visit) {
+  std::unique_ptr<Sorted>& sorted = groups_[lane.lane()][static_cast<std::size_t>(group)];
+  if (sorted && sorted->changed.size() <= sorted->insertions_left) {
+    insert_changed(lane, group, *sorted);
+  } else {
+    sorted = build(lane, group);
+  }
+  std::vector<Entry>& entries = sorted->entries;
+  auto at = std::ranges::partition_point(
+      entries, [&](const Entry& entry) { return is_before(sorted->key_of(entry)); });
+  auto kept = at;
+  for (; at != entries.end(); ++at) {
+    const Key key = sorted->key_of(*at);
+    const Step step = visit(key);
+    if (step == Step::stop) break;
+    const std::optional<Key> current = step == Step::used ? find_key(lane, group, key.id) : key;
+    if (current && current->last_seen == key.last_seen) {
+      *kept++ = *at;
+    } else if (current) {
+      sorted->changed.emplace(key.id);  // Its new row may not be committed yet.
+    }
+  }
+  entries.erase(kept, at);
+}
+
+void DeviceIndex::note_change(LaneId lane, BytesView device, Group group) {
+  std::unique_ptr<Sorted>& sorted = groups_[lane][static_cast<std::size_t>(group)];
+  if (!sorted || sorted->changed.contains(device)) return;
+  sorted->changed.emplace(device);
+  if (sorted->changed.size() > sorted->insertions_left) sorted.reset();
+}
+
+void DeviceIndex::note_change(LaneId lane, BytesView device) {
+  for (const Group group : {Group::connected, Group::offline, Group::queued}) {
+    note_change(lane, device, group);
+  }
+}
+
+void DeviceIndex::clear(LaneId lane) {
+  for (std::unique_ptr<Sorted>& sorted : groups_[lane]) sorted.reset();
+}
+
+}  // namespace naru::broker

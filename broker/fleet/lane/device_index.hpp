@@ -1,0 +1,75 @@
+// broker/fleet/lane/device_index.hpp
+//
+// DeviceIndex sorts groups of a lane's devices, so that a page of the device list needs no scan of
+// the lane. The first scan() of a group builds its index. A change only notes the device's id, and
+// the next scan() sorts it in. Telemetry does not touch the index.
+//
+// No IO. Used on one shard. Owned by LaneFleet. An entry takes 16 bytes and the id. An index that
+// has many changes for its size is dropped, and so is that of a lane with a new leader.
+#pragma once
+
+#include <array>
+#include <functional>
+#include <set>
+
+#include "broker/fleet/lane/lane_presence.hpp"
+
+namespace naru::broker {
+
+class DeviceIndex {
+ public:
+  enum class Group : std::uint8_t {
+    connected,  // By id.
+    offline,    // Last seen first, then by id. Lacks the devices that were never seen.
+    queued,     // Offline with queued messages, by id.
+  };
+  struct Key {
+    WallMillis last_seen = 0;  // 0 unless the group is `offline`.
+    BytesView id;
+  };
+  enum class Step : std::uint8_t { used, skipped, stop };
+
+  DeviceIndex(LaneContext& context, const LaneClients& clients, const LanePresence& presence)
+      : context_(context), clients_(clients), presence_(presence) {}
+
+  // Visits the group in order, from the first key for which `is_before` is false. It can also visit
+  // outdated keys, and erases those that the visitor has used. A key is valid during its visit.
+  void scan(LaneState& lane, Group group, const std::function<bool(Key)>& is_before,
+            const std::function<Step(Key)>& visit);
+
+  // Call when a device may have joined the group or moved in it. Without a group: any group.
+  void note_change(LaneId lane, BytesView device, Group group);
+  void note_change(LaneId lane, BytesView device);
+  void clear(LaneId lane);
+
+ private:
+  struct Entry {
+    WallMillis last_seen = 0;
+    std::uint32_t id_offset = 0;
+    std::uint32_t id_size = 0;
+  };
+  struct Sorted {
+    Key key_of(const Entry& entry) const {
+      return {entry.last_seen, BytesView{ids}.substr(entry.id_offset, entry.id_size)};
+    }
+    Entry store(Key key);
+
+    std::vector<Entry> entries;
+    Bytes ids;  // Those of erased entries stay until the next build.
+    std::set<Bytes, std::less<>> changed;
+    std::size_t insertions_left = 0;  // Until the next build.
+  };
+
+  // Returns nothing if the device is not in the group.
+  std::optional<Key> find_key(LaneState& lane, Group group, BytesView device) const;
+  std::unique_ptr<Sorted> build(LaneState& lane, Group group) const;
+  void insert_changed(LaneState& lane, Group group, Sorted& sorted) const;
+  void note_if_moving(Key key, Sorted& sorted) const;
+
+  LaneContext& context_;
+  const LaneClients& clients_;
+  const LanePresence& presence_;
+  LaneLocal<std::array<std::unique_ptr<Sorted>, 3>> groups_{context_.leading};  // Null: not built.
+};
+
+}  // namespace naru::broker

@@ -1,0 +1,50 @@
+// broker/fleet/lane/guard_check.hpp
+//
+// GuardCheck decides whether a command's guard holds, from the device's state and presence. After
+// the clock has gone back, it distrusts the ages of the values that were reported before.
+//
+// No IO. Used on one shard. Owned by LaneFleet. Bounded by an entry for each of a million devices.
+#pragma once
+
+#include "broker/fleet/device/state_condition.hpp"
+#include "broker/fleet/lane/lane_device_states.hpp"
+#include "broker/fleet/lane/lane_presence.hpp"
+#include "broker/fleet/lane/lane_telemetry.hpp"
+
+namespace naru::broker {
+
+class GuardCheck {
+ public:
+  GuardCheck(const LaneContext& context, const DeviceRows& rows, const LaneDeviceStates& states,
+             const LaneTelemetry& telemetry, const LanePresence& presence)
+      : context_(context),
+        rows_(rows),
+        states_(states),
+        telemetry_(telemetry),
+        presence_(presence) {}
+
+  // Returns why the guard does not hold now, or an empty string.
+  Bytes check(LaneState& lane, BytesView device, const CommandGuard& guard) const;
+  // The wall clock may have gone back, so stored times up to `until` say nothing about an age.
+  void doubt_times(WallMillis until);
+  // The clock is right. That ends the doubt if it has passed the doubted times.
+  void trust_clock();
+  // Call when the device's state has changed.
+  void on_state(BytesView device);
+
+ private:
+  struct DoubtedTimes {
+    WallMillis since = 0, until = 0;  // The clock shows these times again. 0 if it never went back.
+    // By device whose state has changed since then: the doubted times of its other values.
+    TextMap<std::vector<WallMillis>> reported{};
+  };
+
+  const LaneContext& context_;
+  const DeviceRows& rows_;
+  const LaneDeviceStates& states_;
+  const LaneTelemetry& telemetry_;
+  const LanePresence& presence_;
+  DoubtedTimes doubted_;
+};
+
+}  // namespace naru::broker

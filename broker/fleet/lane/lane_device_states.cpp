@@ -1,0 +1,302 @@
+// broker/fleet/lane/lane_device_states.cpp
+#include "broker/fleet/lane/lane_device_states.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/fleet/lane/state_merge.hpp"
+#include "broker/rules/evidence.hpp"
+#include "broker/session/hop/state_request.hpp"
+#include "broker/session/leader/lane_clients.hpp"
+#include "broker/session/topics/device_topics.hpp"
+#include "broker/text/json/device_json.hpp"
+#include "broker/text/json/json_object_writer.hpp"
+#include "storage/tables/schema.hpp"
+
+namespace naru::broker {
+namespace {
+
+using StateVerdict = LaneDeviceStates::Verdict;
+
+constexpr unsigned state_ok = 200, state_is_full = StateVerdict::no_room;
+
+StateVerdict no_state(BytesView device) {
+  return {404, "device '" + Bytes{device} + "' has no state"};
+}
+
+}  // namespace
+
+LaneDeviceStates::Draft LaneDeviceStates::open(BytesView device) const {
+  LaneState& lane = context_.led(cluster::lane_of(device));
+  Draft draft = decode(lane, device, rows_.latest(lane, {DeviceRowKind::state, device}));
+  fitness_.load(lane, device, draft.state.reported);
+  draft.state.reported.note_clock(context_.wall);
+  return draft;
+}
+
+LaneDeviceStates::Draft LaneDeviceStates::decode(LaneState& lane, BytesView device,
+                                                 const Bytes* row) {
+  auto state = decode_state(row);
+  if (!state) return {lane, device, {}, "{}", true};
+  Bytes delta = state->delta_json();
+  return {lane, device, std::move(*state), std::move(delta)};
+}
+
+StateVerdict LaneDeviceStates::check(const Draft& draft, std::optional<std::uint64_t> version) {
+  if (draft.is_unreadable) return {500, unreadable_state};
+  const std::uint64_t stored = draft.state.version;
+  if (version.value_or(stored) != stored) {
+    return {409, "the state has version " + std::to_string(stored) + "; read it and try again"};
+  }
+  if (draft.state.is_too_large()) return {413, "the state would exceed 32 KiB; remove some values"};
+  const std::size_t limit = context_.settings.fleet.devices_per_lane;
+  if (limit == 0) return {state_is_full, "device state is off; set max_devices above 0"};
+  if (stored == 0 && rows_.count(draft.lane, DeviceRowKind::state) >= limit) {
+    return {state_is_full,
+            "max_devices is reached; raise it, or delete the state of other devices"};
+  }
+  return {};
+}
+
+void LaneDeviceStates::observe(Draft& draft, const SampleNote& sample) {
+  if (!alerts_.is_enabled()) return;
+  if (!draft.watch) draft.watch = alerts_.load(draft.lane, draft.device);
+  alerts_.observe(draft.lane, draft.device, draft.state, sample, *draft.watch);
+}
+
+// A request is never late, even if another node's clock has dated a value slightly ahead.
+void LaneDeviceStates::observe_request(Draft& draft, const StateUpdate& update) {
+  if (update.reported.empty() || !alerts_.is_enabled()) return;
+  const WallMillis newest =
+      newest_time(draft.state.reported.leaves(), context_.wall + clock_tolerance);
+  observe(draft, {{std::max(context_.wall, newest)}});
+}
+
+void LaneDeviceStates::write(Draft& draft, UnitDraft& unit) {
+  ++draft.state.version;
+  draft.state.updated_at = context_.wall;
+  write_fitness(draft, unit);
+  keep_last_fix(draft, unit);
+  rows_.put(draft.lane, {DeviceRowKind::state, draft.device}, storage::encode_row(draft.state),
+            unit);
+  replies_.begin_write(draft.device);
+  if (auto watch = std::exchange(draft.watch, std::nullopt))
+    alerts_.store(draft.lane, draft.device, std::move(*watch), unit);
+  const Bytes delta = draft.state.delta_json();
+  if (delta != draft.old_delta && clients_.find(draft.device) != nullptr) {
+    publish_delta(draft.device, draft.state, delta);
+  }
+}
+
+void LaneDeviceStates::write_fitness(const Draft& draft, UnitDraft& unit) {
+  runs_.observe(draft.lane, draft.device, draft.state);
+  fitness_.store(draft.lane, draft.device, draft.state.reported, unit);
+}
+
+void LaneDeviceStates::keep_last_fix(const Draft& draft, UnitDraft& unit) {
+  if (!draft.state.earlier_fix || !context_.settings.cluster.supports(Feature::last_fix)) return;
+  const DeviceRowName name{DeviceRowKind::last_fix, draft.device};
+  if (const GeoPosition* const fix = draft.state.unstored_fix(rows_.latest(draft.lane, name)))
+    rows_.put(draft.lane, name, storage::encode_row(*fix), unit);
+}
+
+void LaneDeviceStates::forget_last_fix(const Draft& draft, UnitDraft& unit) {
+  const DeviceRowName name{DeviceRowKind::last_fix, draft.device};
+  if (rows_.latest(draft.lane, name) != nullptr) rows_.put(draft.lane, name, {}, unit);
+}
+
+void LaneDeviceStates::erase_companions(const Draft& draft, UnitDraft& unit) {
+  fitness_.store(draft.lane, draft.device, {}, unit);
+  forget_last_fix(draft, unit);
+  alerts_.on_state_deleted(draft.lane, draft.device, unit);
+}
+
+void LaneDeviceStates::write_and_announce(Draft& draft, UnitDraft& unit) {
+  std::optional<DeviceState> previous;
+  if (is_watched(draft.device)) previous = open(draft.device).state;
+  write(draft, unit);
+  for (DeviceProtocol* const protocol : protocols_) {
+    protocol->on_state_written(draft.device, previous ? &*previous : nullptr, draft.state,
+                               draft.state.delta_json() != draft.old_delta);
+  }
+}
+
+bool LaneDeviceStates::log_report(const hop::StreamAppend& report, const Evidence& evidence) {
+  if (!context_.settings.cluster.supports(Feature::logged_reports)) return false;
+  const WallMillis time = evidence.measured_at;
+  if (!is_fit(evidence) || (time != 0 && time < year_2010)) return false;
+  LaneState& lane = context_.led(cluster::lane_of(report.key));
+  const Bytes* const row = rows_.latest(lane, {DeviceRowKind::state, report.key});
+  if (row == nullptr || is_watched(report.key) || runs_.follows(report.key)) return false;
+  DeviceState head;
+  if (ByteReader in{*row}; !StateDiffer::read_head(in, head)) return false;
+  head.reported.note_clock(context_.wall);
+  const auto [at, order] = place_message(head, report, time);
+  if (order != StateSection::Order::wins_ties || !fitness_.is_all_fit(lane, report.key, at))
+    return false;
+  const std::uint64_t version = head.version++;
+  head.updated_at = context_.wall;
+  const auto edits = differ_.diff(*row, head, report.message.message->view().payload, at);
+  if (!edits) return false;
+  UnitDraft unit{context_.units};
+  rows_.change_state(lane, *row, {report.key, version, *edits}, unit);
+  replies_.begin_write(report.key);
+  if (alerts_.is_enabled())
+    alerts_.on_logged_report(lane, report.key, describe_sample(report, at, evidence), unit);
+  acknowledge(report, unit);
+  return true;
+}
+
+bool LaneDeviceStates::is_watched(BytesView device) const {
+  return std::ranges::any_of(protocols_,
+                             [&](DeviceProtocol* each) { return each->watches_state(device); });
+}
+
+void LaneDeviceStates::publish_delta(BytesView device, const DeviceState& state, BytesView delta) {
+  if (delta == "{}" || !has_state_topics(device)) return;
+  JsonObjectWriter payload;
+  payload.number("version", state.version);
+  payload.raw("delta", delta);
+  replies_.add(device, {state_topic(device, "delta"), payload.finish()});
+}
+
+void LaneDeviceStates::send_delta(LaneState& lane, BytesView device) {
+  if (context_.settings.fleet.devices_per_lane == 0) return;
+  const Bytes* const row = rows_.latest(lane, {DeviceRowKind::state, device});
+  if (row == nullptr) return;
+  if (const auto state = decode_state(row)) publish_delta(device, *state, state->delta_json());
+}
+
+// ---- the API -----------------------------------------------------------------------------------
+
+StateVerdict LaneDeviceStates::update(BytesView device, StateUpdate update, std::uint64_t request) {
+  context_.notify(&DeviceEvents::flush);
+  Draft draft = open(device);
+  update.evidence = Evidence::of_arrival();
+  draft.state.merge(update, context_.wall, StateSection::Order::always_wins);
+  StateVerdict verdict = check(draft, update.version);
+  if (verdict.status != state_ok || !context_.room.sessions) {
+    context_.output.answered.push_back({request, verdict.status == state_ok});
+    return verdict;
+  }
+  UnitDraft unit{context_.units};
+  draft.state.earlier_fix.reset();  // An operator who removes a position wants it gone.
+  if (can_end_fix(update.reported)) forget_last_fix(draft, unit);
+  observe_request(draft, update);
+  write_and_announce(draft, unit);
+  unit.request(request);
+  unit.submit(true);
+  return {state_ok, draft.state.json(device)};
+}
+
+StateVerdict LaneDeviceStates::erase(BytesView device, std::uint64_t request) {
+  context_.notify(&DeviceEvents::flush);
+  const Draft draft = open(device);
+  if (draft.state.version == 0 && !draft.is_unreadable) {
+    context_.output.answered.push_back({request, false});
+    return no_state(device);
+  }
+  UnitDraft unit{context_.units};
+  erase_companions(draft, unit);
+  rows_.put(draft.lane, {DeviceRowKind::state, device}, {}, unit);
+  replies_.begin_write(device);
+  unit.request(request);
+  unit.submit(true);
+  return {state_ok, draft.state.json(device)};
+}
+
+// ---- messages ----------------------------------------------------------------------------------
+
+bool LaneDeviceStates::refuse_if_disk_full(const hop::StreamAppend& append) {
+  if (context_.room.sessions) return false;
+  ++context_.counters.refused_disk_full;
+  context_.units.refuse(append.reply);
+  return true;
+}
+
+void LaneDeviceStates::note_unmerged(const hop::StreamAppend& report, WallMillis time,
+                                     UnitDraft& unit) {
+  Draft draft = open(report.key);
+  if (draft.state.version == 0) return;
+  ++context_.counters.unmerged_reports;
+  StateSection& reported = draft.state.reported;
+  const bool is_own_time = time != 0 && !is_clock_reset(time, reported);
+  reported.note_unmerged(is_own_time ? time : report.message.message->view().stamp.received_at,
+                         is_own_time);
+  if (is_own_time) runs_.note_missed(draft.device, time);
+  write_fitness(draft, unit);
+}
+
+// The payload is searched and not parsed, since it may have been rejected as malformed.
+void LaneDeviceStates::note_rejected(const hop::StreamAppend& request, UnitDraft& unit) {
+  if (request.message.message->view().payload.find("reported") != BytesView::npos)
+    note_unmerged(request, 0, unit);
+}
+
+void LaneDeviceStates::acknowledge(const hop::StreamAppend& append, UnitDraft& unit) {
+  if (unit.empty()) return context_.units.accept(append.reply);
+  unit.reply(append.reply);
+  unit.submit(append.reply.number != 0);
+}
+
+void LaneDeviceStates::on_update(const hop::StreamAppend& append) {
+  if (refuse_if_disk_full(append)) return;
+  const Result<Bytes> json = repair_device_json(append.message.message->view().payload);
+  if (!json) return reject(append, Verdict::of(json.error()));
+  const BytesView request = *json;
+  auto update = parse_state_update(request);
+  if (!update) return reject(append, Verdict::of(update.error()));
+  update->evidence = evidence_of_request(append);
+  Draft draft = open(append.key);
+  const storage::Stamp& stamp = append.message.message->view().stamp;
+  const DeviceState::Position last =
+      std::exchange(draft.state.last_request, {stamp.epoch, stamp.publish, stamp.received_at});
+  UnitDraft unit{context_.units};
+  if (append.repeat != Repeat::none && stamp.publish != 0 && stamp.epoch == last.epoch &&
+      stamp.publish <= last.publish) {
+    unit.follow_earlier(draft.lane);  // The first attempt was merged, and may not be committed yet.
+  } else {
+    if (append.repeat == Repeat::none) {
+      draft.state.merge(*update, context_.wall, StateSection::Order::always_wins);
+      observe_request(draft, *update);
+    } else {  // It may have waited while newer values came.
+      const auto [at, order] = place_message(draft.state, append, 0);
+      if (runs_.merge(draft.lane, draft.device, draft.state, *update, at, order) &&
+          !update->reported.empty())
+        observe(draft, describe_sample(append, at, update->evidence));
+    }
+    const StateVerdict verdict = check(draft, update->version);
+    if (verdict.status != state_ok) return reject(append, verdict);
+    write_and_announce(draft, unit);
+  }
+  replies_.add(append.key, {state_topic(append.key, "update/accepted"),
+                            draft.state.json(append.key, client_token_of(request))});
+  unit.reply(append.reply);
+  unit.submit(true);
+}
+
+void LaneDeviceStates::on_get(const hop::StreamAppend& append) {
+  const Draft draft = open(append.key);
+  if (draft.is_unreadable) return reject(append, {500, unreadable_state});
+  if (draft.state.version == 0) return reject(append, no_state(append.key));
+  const Bytes token = client_token_of(append.message.message->view().payload);
+  replies_.add(append.key,
+               {state_topic(append.key, "get/accepted"), draft.state.json(append.key, token)});
+  context_.units.accept(append.reply);
+}
+
+void LaneDeviceStates::reject(const hop::StreamAppend& append, const StateVerdict& verdict) {
+  const storage::MessageView& request = append.message.message->view();
+  JsonObjectWriter error;
+  error.number("code", verdict.status);
+  error.text("error", verdict.text);
+  if (const Bytes token = client_token_of(request.payload); !token.empty()) {
+    error.raw("client_token", token);
+  }
+  replies_.add(append.key, {Bytes{request.topic} + "/rejected", error.finish()});
+  UnitDraft unit{context_.units};
+  note_rejected(append, unit);
+  acknowledge(append, unit);
+}
+
+}  // namespace naru::broker

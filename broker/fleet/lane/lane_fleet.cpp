@@ -1,0 +1,101 @@
+// broker/fleet/lane/lane_fleet.cpp
+#include "broker/fleet/lane/lane_fleet.hpp"
+
+#include <utility>
+#include "broker/fleet/device/state_condition.hpp"
+#include "broker/session/leader/lane_commands.hpp"
+#include "broker/session/topics/device_topics.hpp"
+
+namespace naru::broker {
+
+namespace {
+
+enum class DeviceRequest : std::uint8_t { telemetry, get, update, delta, of_protocol };
+
+DeviceRequest request_in(const hop::StreamAppend& append) {
+  if (!append.note_text.empty()) return DeviceRequest::telemetry;  // The note names its rule.
+  const auto topic = parse_state_topic(append.message.message->view().topic);
+  if (!topic) return DeviceRequest::of_protocol;
+  if (topic->operation == "get") return DeviceRequest::get;
+  return topic->operation == "delta" ? DeviceRequest::delta : DeviceRequest::update;
+}
+
+}  // namespace
+
+LaneFleet::LaneFleet(LaneContext& context, DeviceRows& rows, const LaneClients& clients,
+                     LaneStreams& streams, LaneOutboxes& outboxes, LaneCommands& commands,
+                     Publisher& publisher)
+    : context_(context),
+      commands_(commands),
+      replies_(context, publisher),
+      presence_(context, rows, clients, streams, outboxes, publisher, enabled_),
+      index_(context, clients, presence_),
+      alerts_(context, rows, streams, outboxes, publisher),
+      states_(context, rows, clients, replies_, enabled_, alerts_),
+      telemetry_(context, streams, states_),
+      guards_(context, rows, states_, telemetry_, presence_) {}
+
+void LaneFleet::connect(DeviceProtocols all, DeviceProtocols enabled) {
+  all_ = std::move(all);
+  enabled_ = std::move(enabled);
+  context_.device_events = {this};
+  context_.deliveries = {this};
+  for (DeviceProtocol* const protocol : enabled_) {
+    context_.device_events.push_back(protocol);
+    context_.deliveries.push_back(protocol);
+  }
+}
+
+void LaneFleet::on(hop::StreamAppend& append) {
+  if (context_.units.is_behind_failed(append.reply)) return context_.units.refuse(append.reply);
+  const DeviceRequest request = request_in(append);
+  if (request != DeviceRequest::telemetry) flush();
+  switch (request) {
+    case DeviceRequest::telemetry: presence_.on_report(append); return telemetry_.on(append);
+    case DeviceRequest::get: return states_.on_get(append);
+    case DeviceRequest::update: return states_.on_update(append);
+    case DeviceRequest::delta: return states_.send_delta(context_.led(append.lane), append.key);
+    case DeviceRequest::of_protocol: break;
+  }
+  for (DeviceProtocol* const protocol : all_) {
+    if (protocol->serve(append)) return;
+  }
+  context_.units.refuse(append.reply);
+}
+
+void LaneFleet::add_guard_times(BytesView device, const CommandGuard& guard,
+                                MeasurementTimes& times) {
+  const LaneDeviceStates::Draft* const unwritten = telemetry_.unwritten(device);
+  const LaneDeviceStates::Draft draft = unwritten != nullptr ? *unwritten : states_.open(device);
+  add_condition_times(guard.condition, draft.state.reported.leaves(), times);
+}
+
+void LaneFleet::on_tick() {
+  flush();
+  presence_.tick();
+  alerts_.tick();
+  states_.fitness().store_deferred();
+  states_.runs().sweep();
+}
+
+void LaneFleet::on_connected(const Presence& presence) {
+  presence_.on_connected(presence);
+  const LaneId lane = cluster::lane_of(presence.client_id);
+  index_.note_change(lane, presence.client_id, DeviceIndex::Group::connected);
+  states_.send_delta(context_.led(lane), presence.client_id);
+}
+
+void LaneFleet::on_row_settled(LaneState& lane, DeviceRowName name, bool has_failed) {
+  alerts_.on_row_settled(lane, name, has_failed);
+  if (name.kind == DeviceRowKind::presence)
+    index_.note_change(lane.lane(), name.id, DeviceIndex::Group::offline);
+  if (name.kind == DeviceRowKind::tags && !has_failed && context_.decides(lane.lane()))
+    commands_.on_state(lane, name.id);
+  if (name.kind != DeviceRowKind::state && name.kind != DeviceRowKind::shadow) return;
+  replies_.settle(name.device(), has_failed);
+  if (has_failed || !context_.decides(lane.lane())) return;
+  guards_.on_state(name.device());
+  commands_.on_state(lane, name.device());
+}
+
+}  // namespace naru::broker

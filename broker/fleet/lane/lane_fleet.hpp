@@ -1,0 +1,75 @@
+// broker/fleet/lane/lane_fleet.hpp
+//
+// LaneFleet is what a lane's leader does for every device, whatever its protocol: presence, state,
+// alerts and the check of guards. It is also the entrance for appends to `$state`.
+//
+// No IO. Used on one shard. Owned by ShardFleet.
+#pragma once
+
+#include "broker/fleet/lane/device_index.hpp"
+#include "broker/fleet/lane/guard_check.hpp"
+
+namespace naru::broker {
+
+class LaneCommands;
+
+class LaneFleet final : public DeviceEvents, public CommandDelivery {
+ public:
+  LaneFleet(LaneContext& context, DeviceRows& rows, const LaneClients& clients,
+            LaneStreams& streams, LaneOutboxes& outboxes, LaneCommands& commands,
+            Publisher& publisher);
+
+  // Registers the fleet and the enabled protocols with the leader. All protocols serve requests,
+  // which can come from a node that has enabled one earlier than this node.
+  void connect(DeviceProtocols all, DeviceProtocols enabled);
+  void on(hop::StreamAppend& append);
+
+  LanePresence& presence() { return presence_; }
+  LaneAlerts& alerts() { return alerts_; }
+  DeviceIndex& index() { return index_; }
+  LaneDeviceStates& states() { return states_; }
+  DeviceReplies& replies() { return replies_; }
+
+  void on_lane_begun(LaneState& lane) override {
+    index_.clear(lane.lane());
+    presence_.begin(lane);
+    alerts_.begin(lane);
+  }
+  void on_tick() override;
+  void flush() override { telemetry_.flush(); }
+  void on_connected(const Presence& presence) override;
+  void on_disconnected(const hop::Detach& detach) override {
+    flush();
+    presence_.on_disconnected(detach);
+    index_.note_change(cluster::lane_of(detach.client_id), detach.client_id);
+  }
+  void on_session_settled(LaneState& lane, BytesView client_id) override {
+    index_.note_change(lane.lane(), client_id);
+  }
+  void on_queued_offline(LaneState& lane, BytesView client_id) override {
+    index_.note_change(lane.lane(), client_id, DeviceIndex::Group::queued);
+  }
+  void on_row_settled(LaneState& lane, DeviceRowName name, bool has_failed) override;
+  void on_clock_doubted(WallMillis until) override { guards_.doubt_times(until); }
+  void on_clock_trusted() override { guards_.trust_clock(); }
+  Bytes find_guard_failure(LaneState& lane, BytesView device,
+                           const CommandGuard& guard) const override {
+    return guards_.check(lane, device, guard);
+  }
+  void add_guard_times(BytesView device, const CommandGuard& guard,
+                       MeasurementTimes& times) override;
+
+ private:
+  LaneContext& context_;
+  LaneCommands& commands_;
+  DeviceProtocols all_, enabled_;
+  DeviceReplies replies_;
+  LanePresence presence_;
+  DeviceIndex index_;
+  LaneAlerts alerts_;
+  LaneDeviceStates states_;
+  LaneTelemetry telemetry_;
+  GuardCheck guards_;
+};
+
+}  // namespace naru::broker

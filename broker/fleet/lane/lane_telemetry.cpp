@@ -1,0 +1,186 @@
+// broker/fleet/lane/lane_telemetry.cpp
+#include "broker/fleet/lane/lane_telemetry.hpp"
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <utility>
+#include "broker/fleet/device/report.hpp"
+#include "broker/fleet/lane/state_merge.hpp"
+#include "broker/session/leader/lane_streams.hpp"
+
+namespace naru::broker {
+
+namespace {
+
+// A will states the time of its CONNECT, but follows all that its connection has reported. Its own
+// arrival would be too late: the next connection's first values can be older.
+void date_will(Report& will, const StateSection& reported) {
+  const WallMillis newest = newest_time(reported.leaves(), UINT64_MAX);
+  for (Report::Sample& each : will.samples) {
+    each.update.evidence = {each.measured_at() == 0 ? 0 : newest, TimeSource::unknown};
+  }
+}
+
+bool has_reported_since(const DeviceState& state, const hop::StreamAppend& will) {
+  constexpr WallMillis recently = 60'000;  // Epochs can start again after a restore.
+  const storage::MessageView& view = will.message.message->view();
+  return view.sender == will.key && state.newest.epoch > view.stamp.epoch &&
+         state.updated_at + recently > view.stamp.received_at;
+}
+
+// Returns the time up to which a report that was not merged may have replaced values, or 0 for all.
+WallMillis end_of_loss(const ReportHead& head) {
+  const bool has_one_time =
+      head.kind != ReportHead::Kind::batch && head.evidence.source == TimeSource::device_clock;
+  return has_one_time ? head.evidence.measured_at : 0;
+}
+
+}  // namespace
+
+void LaneTelemetry::on(hop::StreamAppend& append) {
+  if (states_.refuse_if_disk_full(append)) return;
+  if (context_.settings.fleet.devices_per_lane == 0) return context_.units.accept(append.reply);
+  const ReportHead head = head_of_report(append);
+  const bool is_lost = head.kind == ReportHead::Kind::lost;
+  const bool may_log = head.kind == ReportHead::Kind::sample && !open_.contains(append.key) &&
+                       !append.message.message->view().is_will();
+  if (may_log && states_.log_report(append, head.evidence)) return;
+  const auto [merged, reason] = is_lost ? MergeResult{Merged::refused} : merge(append, head);
+  if (merged == Merged::whole) return;
+
+  flush();
+  UnitDraft unit{context_.units};
+  if (merged != Merged::in_part) states_.note_unmerged(append, end_of_loss(head), unit);
+  if (is_lost) return states_.acknowledge(append, unit);
+  unit.submit(true);  // Before the dead letter, whose commit acknowledges the report.
+  if (merged == Merged::no_room) return streams_.reject_key(std::move(append));
+  streams_.to_dead_letters(std::move(append), StreamNote::wrong_type, reason);
+}
+
+LaneTelemetry::OpenDocuments::iterator LaneTelemetry::open(BytesView device) {
+  if (const auto found = open_.find(device); found != open_.end()) return found;
+  if (open_.size() == open_max) flush();
+  const auto added = open_.emplace(device, OpenDocument{states_.open(device)}).first;
+  LaneDeviceStates::Draft& draft = added->second.draft;
+  draft.device = added->first;
+  added->second.bytes = draft.state.bytes();
+  return added;
+}
+
+std::optional<LaneDeviceStates::Verdict> LaneTelemetry::merge_samples(
+    OpenDocument& document, const hop::StreamAppend& append, const Report& report) {
+  DeviceState& state = document.draft.state;
+  std::optional<DeviceWatch>& watch = document.draft.watch;
+  if (!watch && states_.alerts().is_enabled())
+    watch = states_.alerts().load(document.draft.lane, append.key);
+  const WallMillis newest =
+      watch ? newest_time(state.reported.leaves(), context_.wall + clock_tolerance) : 0;
+  std::optional<LaneDeviceStates::Draft> before;  // Kept only if the result can be refused.
+  if (state.version == 0 || document.bytes + report.bytes > state_bytes_max)
+    before.emplace(document.draft);
+  const GuardRuns& runs = states_.runs();
+  bool is_changed = false;
+  std::optional<WallMillis> unobserved;
+  for (std::size_t i = 0; i < report.samples.size(); ++i) {
+    const Report::Sample& each = report.samples[i];
+    const auto [at, order] = place_message(state, append, each.measured_at());
+    if (runs.merge(document.draft.lane, append.key, state, each.update, at, order)) {
+      is_changed = true;
+      unobserved = at;
+    }
+    if (watch && unobserved && watch->counts_sample(report, i, *unobserved <= newest)) {
+      states_.observe(document.draft, describe_sample(append, *unobserved, each.update.evidence));
+      unobserved.reset();
+    }
+    document.bytes += each.bytes;
+    if (document.bytes > state_bytes_max) document.bytes = state.bytes();
+    if (document.bytes > state_bytes_max) break;
+  }
+  if (is_changed && before) {
+    LaneDeviceStates::Verdict verdict = states_.check(document.draft, std::nullopt);
+    if (!verdict.is_ok()) {
+      state = std::move(before->state);
+      watch = std::move(before->watch);
+      return verdict;
+    }
+  }
+  if (is_changed) ++document.changes;
+  if (!is_changed)
+    ++(report.has_values() ? context_.counters.late_reports : context_.counters.empty_reports);
+  if (is_clock_reset(report.samples.front().measured_at(), state.reported)) {
+    ++context_.counters.unmerged_reports;
+    state.reported.note_unmerged(append.message.message->view().stamp.received_at, false);
+    runs.observe(document.draft.lane, append.key, state);
+  }
+  return std::nullopt;
+}
+
+LaneTelemetry::MergeResult LaneTelemetry::merge(const hop::StreamAppend& append,
+                                                const ReportHead& head) {
+  using Verdict = LaneDeviceStates::Verdict;
+  const storage::MessageView& message = append.message.message->view();
+  Result<Report> report = Report::parse(message.payload, head);
+  if (!report) return {Merged::refused, report.error().text};
+  const auto document = open(append.key);
+  LaneDeviceStates::Draft& draft = document->second.draft;
+  if (message.is_will()) date_will(*report, draft.state.reported);
+  for (const Report::Sample& each : report->samples)
+    states_.fitness().note_clock(append.key, each.update.evidence);
+  const bool is_cut = report->keep_affordable(draft.state.reported);
+  if (is_cut) {
+    ++context_.counters.unmerged_reports;
+    const WallMillis first = report->samples.front().measured_at();
+    draft.state.reported.note_unmerged(first != 0 ? first : message.stamp.received_at, first != 0);
+    states_.runs().observe(draft.lane, append.key, draft.state);
+  }
+
+  std::optional<Verdict> refusal;
+  if (message.is_will() && has_reported_since(draft.state, append)) {
+    ++context_.counters.late_reports;
+  } else {
+    refusal = merge_samples(document->second, append, *report);
+  }
+  if (refusal && refusal->status == Verdict::too_large) {
+    report->fault = refusal->text;
+    report->keep_known(draft.state.reported);
+    if (report->has_values()) refusal = merge_samples(document->second, append, *report);
+  }
+  if (refusal)
+    return {refusal->status == Verdict::no_room ? Merged::no_room : Merged::refused, refusal->text};
+  if (!report->fault.empty())
+    return {Merged::in_part, report->fault + (is_cut ? "" : "; the other fields were merged")};
+
+  if (append.reply.number != 0) document->second.replies.push_back(append.reply);
+  // A new document must count towards max_devices before the next one is checked.
+  if (draft.state.version == 0 || draft.state.delta_json() != draft.old_delta ||
+      states_.is_watched(append.key) || (draft.watch && !draft.watch->events.empty()))
+    write(document);
+  return {};
+}
+
+void LaneTelemetry::write(OpenDocuments::iterator document) {
+  const auto taken = open_.extract(document);
+  auto& [draft, bytes, changes, replies] = taken.mapped();
+  UnitDraft unit{context_.units};
+  if (changes != 0) {
+    draft.state.version += changes - 1;  // The write counts the last one.
+    states_.write_and_announce(draft, unit);
+  } else if (!draft.is_unreadable) {
+    states_.write_fitness(draft, unit);
+  }
+  for (const ReplyTo& reply : replies) unit.reply(reply);
+  if (unit.empty()) return unit.join(nullptr);
+  unit.submit(!replies.empty());
+}
+
+void LaneTelemetry::flush() {
+  while (!open_.empty()) write(open_.begin());
+}
+
+const LaneDeviceStates::Draft* LaneTelemetry::unwritten(BytesView device) const {
+  const auto found = open_.find(device);
+  return found == open_.end() ? nullptr : &found->second.draft;
+}
+
+}  // namespace naru::broker

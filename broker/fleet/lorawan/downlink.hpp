@@ -1,0 +1,23 @@
+// broker/fleet/lorawan/downlink.hpp
+//
+// Turns a command of the ledger into ChirpStack's DownlinkCommand.
+//
+// Pure functions. Any thread.
+#pragma once
+
+#include "storage/base/result.hpp"
+#include "storage/tables/records.hpp"
+
+namespace naru::broker {
+
+// Returns the UUID of the command's item in ChirpStack's queue. It must not change between
+// releases, because acknowledgements name it.
+Bytes downlink_id(const storage::CommandRow& command);
+
+// The command's payload must have `fPort` and either `data` or `object`, and may have `confirmed`.
+// ChirpStack would only log a wrong one.
+Result<Bytes> downlink_json(const storage::CommandRow& command);
+// Returns false if the device is not asked to acknowledge the downlink.
+bool is_confirmed(const storage::CommandRow& command);
+
+}  // namespace naru::broker

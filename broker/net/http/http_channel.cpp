@@ -1,0 +1,121 @@
+// broker/net/http/http_channel.cpp
+#include "broker/net/http/http_channel.hpp"
+
+#include <poll.h>
+#include <sys/socket.h>
+
+#include <array>
+#include <cerrno>
+#include <utility>
+
+#include <boost/asio/write.hpp>
+
+#include "broker/net/http/no_throw.hpp"
+
+namespace naru::broker {
+namespace {
+
+constexpr std::size_t read_bytes = 8'192;
+
+}  // namespace
+
+HttpChannel::HttpChannel(Socket socket, std::shared_ptr<const TlsContext> tls)
+    : socket_(std::move(socket)),
+      deadline_(socket_.get_executor()),
+      tls_(tls ? std::make_unique<TlsStream>(std::move(tls)) : nullptr) {}
+
+void HttpChannel::set_deadline(Duration from_now) {
+  deadline_.expires_after(from_now);
+  deadline_.async_wait([weak = weak_from_this()](const boost::system::error_code& cancelled) {
+    const auto self = weak.lock();
+    // The deadline may have been moved after this handler was queued.
+    if (!cancelled && self && self->deadline_.expiry() <= std::chrono::steady_clock::now()) {
+      self->close();
+    }
+  });
+}
+
+void HttpChannel::clear_deadline() {
+  deadline_.expires_at(boost::asio::steady_timer::time_point::max());
+}
+
+awaitable<bool> HttpChannel::read() {
+  std::array<char, read_bytes> wire{};
+  const std::size_t before = input_.size();
+  while (input_.size() == before) {
+    const bool has_ended = tls_ && (tls_->state() == TlsStream::State::ended ||
+                                    tls_->state() == TlsStream::State::failed);
+    if (has_ended) co_return false;
+    auto got = co_await socket_.async_read_some(boost::asio::buffer(wire), no_throw);
+    if (std::get<0>(got)) co_return false;
+    const BytesView received{wire.data(), std::get<1>(got)};
+    Bytes scratch, answer;
+    input_ += tls_ ? tls_->receive(received, scratch, answer) : received;
+    if (answer.empty()) continue;
+    auto writing = write_wire(std::move(answer));
+    const bool is_written = co_await std::move(writing);
+    if (!is_written) co_return false;
+  }
+  co_return true;
+}
+
+awaitable<bool> HttpChannel::write(Bytes bytes) {
+  if (tls_) {
+    if (tls_->state() != TlsStream::State::ready) co_return false;
+    Bytes wire;
+    tls_->send(bytes, wire);
+    bytes = std::move(wire);
+  }
+  auto writing = write_wire(std::move(bytes));
+  const bool is_written = co_await std::move(writing);
+  co_return is_written;
+}
+
+awaitable<bool> HttpChannel::write_wire(Bytes wire) {
+  auto sent = co_await boost::asio::async_write(socket_, boost::asio::buffer(wire), no_throw);
+  co_return !std::get<0>(sent);
+}
+
+awaitable<void> HttpChannel::finish() {
+  if (tls_) {
+    Bytes wire;
+    tls_->say_goodbye(wire);
+    auto writing = write_wire(std::move(wire));
+    co_await std::move(writing);
+  }
+  boost::system::error_code ignored;
+  socket_.shutdown(Socket::shutdown_send, ignored);
+  std::array<char, read_bytes> rest{};
+  while (true) {
+    auto got = co_await socket_.async_read_some(boost::asio::buffer(rest), no_throw);
+    if (std::get<0>(got)) break;
+  }
+  close();
+}
+
+void HttpChannel::close() {
+  boost::system::error_code ignored;
+  socket_.close(ignored);
+  clear_deadline();
+}
+
+bool HttpChannel::has_hung_up() {
+  if (!socket_.is_open()) return true;
+  if (tls_) {  // The peer's close_notify is unread input.
+    pollfd probe{socket_.native_handle(), POLLRDHUP, 0};
+    return ::poll(&probe, 1, 0) > 0;
+  }
+  char byte = 0;  // A peer that has sent another request still waits.
+  const auto got = ::recv(socket_.native_handle(), &byte, 1, MSG_PEEK | MSG_DONTWAIT);
+  return got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR);
+}
+
+bool HttpChannel::is_revoked_by(const TlsContext& reloaded) const {
+  return tls_ && tls_->is_revoked_by(reloaded);
+}
+
+std::string HttpChannel::handshake_failure() const {
+  return tls_ && !tls_->is_established() ? tls_->failure() : std::string{};
+}
+
+}  // namespace naru::broker

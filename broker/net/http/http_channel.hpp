@@ -1,0 +1,55 @@
+// broker/net/http/http_channel.hpp
+//
+// HttpChannel moves the bytes of one HTTP connection, over a Unix or TCP socket and with or without
+// TLS. Its deadline closes the socket, which fails the pending read or write.
+//
+// Does IO. Used on the thread of the socket's executor, by one coroutine, which keeps it alive.
+// Create it with std::make_shared. The reader bounds input().
+#pragma once
+
+#include <memory>
+
+#include <boost/asio/generic/stream_protocol.hpp>
+#include <boost/asio/steady_timer.hpp>
+
+#include "broker/net/http/awaitable.hpp"
+#include "broker/net/tls/tls_stream.hpp"
+
+namespace naru::broker {
+
+class HttpChannel : public std::enable_shared_from_this<HttpChannel> {
+ public:
+  using Socket = boost::asio::generic::stream_protocol::socket;
+
+  // `tls` is null for plain HTTP.
+  HttpChannel(Socket socket, std::shared_ptr<const TlsContext> tls);
+
+  void set_deadline(Duration from_now);
+  void clear_deadline();
+
+  // Appends at least one byte to input(). Returns false if the connection has ended.
+  awaitable<bool> read();
+  // Returns false if the connection has ended.
+  awaitable<bool> write(Bytes bytes);
+  // Closes after the peer has, or at the deadline. Closing with unread input would make the kernel
+  // reset the connection, and the peer could lose the response.
+  awaitable<void> finish();
+  void close();
+
+  Bytes& input() { return input_; }
+  // Returns true if the peer has closed its side and waits for no response.
+  bool has_hung_up();
+  bool is_revoked_by(const TlsContext& reloaded) const;
+  // Returns OpenSSL's reason, or an empty string.
+  std::string handshake_failure() const;
+
+ private:
+  awaitable<bool> write_wire(Bytes wire);
+
+  Socket socket_;
+  boost::asio::steady_timer deadline_;
+  std::unique_ptr<TlsStream> tls_;
+  Bytes input_;
+};
+
+}  // namespace naru::broker

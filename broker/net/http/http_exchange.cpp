@@ -1,0 +1,180 @@
+// broker/net/http/http_exchange.cpp
+#include "broker/net/http/http_exchange.hpp"
+
+#include <sstream>
+#include <utility>
+
+#include "broker/net/http/reply.hpp"
+#include "broker/net/socket/request_parser.hpp"
+
+namespace naru::broker {
+namespace {
+
+namespace http = boost::beast::http;
+
+constexpr std::uint32_t header_bytes_max = 16 * 1024;
+constexpr std::size_t unparsed_bytes_max = std::size_t{2} * header_bytes_max;
+constexpr std::uint64_t body_bytes_max = std::uint64_t{1024} * 1024;
+constexpr std::uint64_t file_bytes_max = 8 * body_bytes_max;
+constexpr Seconds write_timeout{60};
+
+bool carries_file(BytesView method, BytesView target) {
+  return method == "POST" && target.substr(0, target.find('?')) == "/v1/tags";
+}
+
+HttpResponse response_to_error(const boost::system::error_code& error) {
+  if (error == http::error::body_limit) {
+    return refuse(
+        413,
+        "the body is larger than 1 MiB, or 8 MiB for a file of tags; send less in one request");
+  }
+  if (error == http::error::header_limit || error == http::error::need_more) {
+    return refuse(431, "the header is larger than 16 KiB; send shorter paths and headers");
+  }
+  return refuse(400, "the request is not valid HTTP/1.1; see the API guide");
+}
+
+// Returns the status line and the fields, without the empty line that ends them.
+Bytes header_of(const HttpResponse& response) {
+  Bytes text = "HTTP/1.1 " + std::to_string(response.status) + " ";
+  text.append(http::obsolete_reason(http::int_to_status(response.status))).append("\r\n");
+  const auto add = [&](BytesView name, BytesView value) {
+    if (!value.empty()) text.append(name).append(": ").append(value).append("\r\n");
+  };
+  add("Content-Type", response.type);
+  add("X-Content-Type-Options", "nosniff");
+  add("Cache-Control", response.more || !response.etag.empty() ? "no-cache" : "no-store");
+  add("ETag", response.etag);
+  add("Allow", response.allow);
+  add("Warning", response.warning);
+  if (response.status == 401) add("WWW-Authenticate", "Bearer realm=\"naru\"");
+  if (response.status == 429) add("Retry-After", "1");
+  return text + response.fields;
+}
+
+Bytes whole_response(HttpResponse response, bool keeps_alive, bool has_body) {
+  if (!response.body.ends_with('\n')) response.body.push_back('\n');
+  Bytes text = header_of(response);
+  if (!keeps_alive) text += "Connection: close\r\n";
+  if (response.status == 304) return text + "\r\n";
+  text += "Content-Length: " + std::to_string(response.body.size()) + "\r\n\r\n";
+  if (has_body) text += response.body;
+  return text;
+}
+
+Bytes chunk_of(BytesView piece) {
+  std::ostringstream size;
+  size << std::hex << piece.size();
+  return size.str().append("\r\n").append(piece).append("\r\n");
+}
+
+}  // namespace
+
+HttpExchange::HttpExchange(HttpChannel& channel)
+    : channel_(channel),
+      parser_(std::make_unique<RequestParser>(header_bytes_max, file_bytes_max)) {}
+
+HttpExchange::~HttpExchange() = default;
+
+awaitable<HttpExchange::Failure> HttpExchange::read_until(bool is_whole) {
+  Bytes& input = channel_.input();
+  while (!(is_whole ? parser_->is_done() : parser_->is_header_done())) {
+    if (!input.empty()) {
+      boost::system::error_code error;
+      input.erase(0, parser_->put(input, error));
+      if (!error) continue;
+      if (error != http::error::need_more || input.size() > unparsed_bytes_max) {
+        co_return response_to_error(error);
+      }
+    }
+    auto reading = channel_.read();
+    const bool has_more = co_await std::move(reading);
+    if (!has_more) co_return HttpResponse{0, {}, {}};
+  }
+  co_return std::nullopt;
+}
+
+awaitable<HttpExchange::Failure> HttpExchange::read_header(HttpRequest* request) {
+  auto reading = read_until(false);
+  Failure failure = co_await std::move(reading);
+  if (failure) co_return failure;
+  const auto& header = parser_->get();
+  request->method = Bytes{header.method_string()};
+  request->target = Bytes{header.target()};
+  // An AWS signature is verified only after the body has been read.
+  if (!carries_file(request->method, request->target) ||
+      header[http::field::authorization].starts_with("AWS4-")) {
+    if (parser_->content_length().value_or(0) > body_bytes_max)
+      co_return response_to_error(http::error::body_limit);
+    parser_->body_limit(body_bytes_max);
+  }
+  request->headers.accept = Bytes{header[http::field::accept]};
+  request->headers.last_event_id = Bytes{header["Last-Event-ID"]};
+  request->authorization = Bytes{header[http::field::authorization]};
+  request->headers.if_none_match = Bytes{header[http::field::if_none_match]};
+  if (request->authorization.starts_with("AWS4-")) {
+    for (const auto& field : header) {
+      request->headers.of_signature.emplace_back(Bytes{field.name_string()}, Bytes{field.value()});
+    }
+  }
+  if (header.count("Idempotency-Key") != 0) {
+    request->idempotency_key = Bytes{header["Idempotency-Key"]};
+  }
+  co_return std::nullopt;
+}
+
+awaitable<HttpExchange::Failure> HttpExchange::read_body(HttpRequest* request) {
+  if (boost::beast::iequals(parser_->get()[http::field::expect], "100-continue")) {
+    auto writing = channel_.write("HTTP/1.1 100 Continue\r\n\r\n");
+    const bool is_written = co_await std::move(writing);
+    if (!is_written) co_return HttpResponse{0, {}, {}};
+  }
+  parser_->eager(true);
+  auto reading = read_until(true);
+  Failure failure = co_await std::move(reading);
+  if (!failure) request->body = std::move(parser_->get().body());
+  co_return failure;
+}
+
+awaitable<bool> HttpExchange::respond(HttpResponse response, bool is_last) {
+  const bool is_head = parser_->is_header_done() && parser_->get().method() == http::verb::head;
+  if (response.more && !is_head) {
+    auto streaming = stream(std::move(response));
+    co_await std::move(streaming);
+    co_return false;
+  }
+  const bool keeps_alive = !is_last && parser_->is_done() && parser_->keep_alive();
+  channel_.set_deadline(write_timeout);
+  auto writing = channel_.write(whole_response(std::move(response), keeps_alive, !is_head));
+  const bool is_written = co_await std::move(writing);
+  co_return is_written&& keeps_alive;
+}
+
+// An interrupted response has no final chunk, so that the client notices and can resume.
+awaitable<void> HttpExchange::stream(HttpResponse response) {
+  const bool has_chunks = parser_->get().version() >= 11;  // Some proxies speak HTTP/1.0.
+  Bytes text = header_of(response);
+  if (!is_event_stream(response)) text += "Connection: close\r\n";
+  text += has_chunks ? "Transfer-Encoding: chunked\r\n\r\n" : "\r\n";
+  std::optional<Bytes> piece = std::move(response.body);
+  while (piece) {
+    channel_.set_deadline(write_timeout);
+    text += has_chunks ? chunk_of(*piece) : *piece;
+    auto writing = channel_.write(std::exchange(text, {}));
+    const bool is_written = co_await std::move(writing);
+    if (!is_written || piece->empty()) co_return;
+    channel_.clear_deadline();
+    auto coming = response.more();
+    piece = co_await std::move(coming);
+  }
+}
+
+bool is_event_stream(const HttpResponse& response) {
+  return response.type.starts_with("text/event-stream");
+}
+
+Bytes final_response(HttpResponse response) {
+  return whole_response(std::move(response), false, true);
+}
+
+}  // namespace naru::broker

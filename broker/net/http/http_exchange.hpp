@@ -1,0 +1,49 @@
+// broker/net/http/http_exchange.hpp
+//
+// HttpExchange reads one HTTP/1.1 request from a channel and writes its response. The header and
+// the body are read separately, so that a request can be refused before its body takes memory.
+//
+// Does IO; Beast stays in http_exchange.cpp. Used by the coroutine that serves the channel, which
+// sets the deadlines for reading. Bounded by 16 KiB of header and 1 MiB of body.
+#pragma once
+
+#include <memory>
+
+#include "broker/net/http/http_channel.hpp"
+#include "broker/net/http/http_message.hpp"
+
+namespace naru::broker {
+
+class RequestParser;
+
+class HttpExchange {
+ public:
+  // Empty if the part was read. Otherwise the response to send, or status 0 if the peer is gone.
+  using Failure = std::optional<HttpResponse>;
+
+  explicit HttpExchange(HttpChannel& channel);
+  ~HttpExchange();
+  HttpExchange(const HttpExchange&) = delete;
+  HttpExchange& operator=(const HttpExchange&) = delete;
+
+  // Fills in the method, the target and the headers.
+  awaitable<Failure> read_header(HttpRequest* request);
+  awaitable<Failure> read_body(HttpRequest* request);
+  // Returns true if the connection can take another request. `is_last` prevents that.
+  awaitable<bool> respond(HttpResponse response, bool is_last);
+
+ private:
+  awaitable<Failure> read_until(bool is_whole);
+  awaitable<void> stream(HttpResponse response);
+
+  HttpChannel& channel_;
+  std::unique_ptr<RequestParser> parser_;
+};
+
+// Returns true for server-sent events, which continue until the client disconnects.
+bool is_event_stream(const HttpResponse& response);
+
+// Returns the bytes of a complete response that ends the connection.
+Bytes final_response(HttpResponse response);
+
+}  // namespace naru::broker

@@ -1,0 +1,319 @@
+#include "broker/net/http/http_server.hpp"
+
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstring>
+#include <list>
+
+#include <boost/asio/basic_socket_acceptor.hpp>
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
+#include <boost/asio/ip/tcp.hpp>
+
+#include "broker/net/http/api_socket.hpp"
+#include "broker/net/http/http_exchange.hpp"
+#include "broker/net/http/no_throw.hpp"
+#include "broker/net/http/reply.hpp"
+#include "storage/base/log.hpp"
+#include "storage/base/rate_limit.hpp"
+#include "storage/base/token_bucket.hpp"
+
+namespace naru::broker {
+
+namespace asio = boost::asio;
+
+namespace {
+
+using Protocol = asio::generic::stream_protocol;
+
+constexpr std::size_t private_connections_max = 256;  // Further ones wait to be accepted.
+constexpr std::size_t followers_max = 64;             // Responses that do not end.
+// Handshakes run on a shard's thread, where each can take a millisecond from MQTT.
+constexpr TokenBucket::Rate handshakes_per_second = 200;
+constexpr Seconds idle_timeout{60};
+constexpr Seconds public_header_timeout{10};  // Of the first request, it includes the handshake.
+constexpr Seconds close_timeout{2};
+constexpr Millis accept_pause{100};
+
+struct HttpConnection {
+  std::shared_ptr<HttpChannel> channel;
+  HttpPeer peer;
+  Bytes user;                     // Of the API's Unix socket.
+  bool is_busy = false;           // Set while a request is being answered.
+  bool is_authenticated = false;  // Set once a request has shown a valid credential.
+};
+
+HttpPeer peer_of(const HttpChannel::Socket& socket) {
+  boost::system::error_code error;
+  const Protocol::endpoint remote = socket.remote_endpoint(error);
+  if (error || remote.protocol().family() == AF_UNIX) return {"unix", "unix"};
+  asio::ip::tcp::endpoint tcp;
+  std::memcpy(tcp.data(), remote.data(), std::min(remote.size(), tcp.capacity()));
+  const Bytes host = tcp.address().to_string(), port = std::to_string(tcp.port());
+  if (tcp.address().is_v4()) return {host + ":" + port, host};
+  auto bytes = tcp.address().to_v6().to_bytes();
+  std::fill(bytes.begin() + 8, bytes.end(), 0);
+  return {"[" + host + "]:" + port, asio::ip::address_v6{bytes}.to_string()};
+}
+
+std::optional<HttpResponse> parse_target_of(HttpRequest& request) {
+  auto target = parse_target(request.target);
+  if (!target) return refuse(400, "the path is malformed; use URL percent-encoding");
+  request.path = std::move(target->path);
+  request.query = std::move(target->query);
+  return std::nullopt;
+}
+
+}  // namespace
+
+// Each coroutine takes `self`, which keeps the acceptor alive until it ends.
+class HttpServer::Acceptor {
+ public:
+  using Ref = std::shared_ptr<Acceptor>;
+
+  Acceptor(asio::io_context& io, std::string path, PublicSocket socket, Handler handler)
+      : path_(std::move(path)),
+        public_(std::move(socket)),
+        handler_(std::move(handler)),
+        socket_(io),
+        pause_(io) {}
+
+  Result<void> start(const Ref& self);
+  void answer(const Ref& self, HttpRequest request, std::function<void(HttpResponse)> done);
+  void stop();
+
+ private:
+  using ConnectionRef = std::shared_ptr<HttpConnection>;
+
+  bool is_public() const { return public_.screen != nullptr; }
+  std::shared_ptr<const TlsContext> tls() const { return public_.tls ? public_.tls() : nullptr; }
+  bool is_revoked(const HttpConnection& connection) const;
+  // Returns zero if a connection can be accepted now.
+  Duration accept_delay();
+  bool make_room();
+  void admit(const Ref& self, HttpChannel::Socket socket);
+  awaitable<void> accept(Ref self);
+  awaitable<void> serve(Ref self, ConnectionRef connection);
+  // Returns true if the connection can take another request.
+  awaitable<bool> exchange(Ref self, ConnectionRef connection);
+  awaitable<HttpResponse> handle(Ref self, HttpRequest request);
+
+  const std::string path_;
+  const PublicSocket public_;
+  const Handler handler_;
+  asio::basic_socket_acceptor<Protocol> socket_;
+  asio::steady_timer pause_;
+  std::list<ConnectionRef> connections_;  // Oldest first.
+  std::size_t followers_ = 0;
+  TokenBucket handshakes_{handshakes_per_second, SystemClock{}.now()};
+  RateLimit failure_log_{Seconds{60}};
+  bool is_stopped_ = false;
+};
+
+Result<void> HttpServer::Acceptor::start(const Ref& self) {
+  const Result<int> fd = is_public() ? Result<int>{public_.fd} : open_api_socket(path_);
+  if (!fd) return fd.error();
+  int family = AF_UNIX;
+  socklen_t size = sizeof family;
+  ::getsockopt(*fd, SOL_SOCKET, SO_DOMAIN, &family, &size);
+  boost::system::error_code error;
+  socket_.assign(Protocol{family, 0}, *fd, error);
+  if (error) return Error{Errc::io, "cannot serve the API: " + error.message()};
+  asio::co_spawn(socket_.get_executor(), accept(self), asio::detached);
+  return {};
+}
+
+void HttpServer::Acceptor::stop() {
+  if (std::exchange(is_stopped_, true)) return;
+  if (socket_.is_open() && !is_public()) ::unlink(path_.c_str());
+  boost::system::error_code ignored;
+  socket_.close(ignored);
+  pause_.cancel();
+  for (const ConnectionRef& each : connections_) {
+    if (!each->is_busy) each->channel->close();
+  }
+}
+
+// ---- accepting ---------------------------------------------------------------------------------
+
+Duration HttpServer::Acceptor::accept_delay() {
+  if (!is_public() && connections_.size() >= private_connections_max) return idle_timeout;
+  if (!tls()) return Duration{0};
+  handshakes_.refill(handshakes_per_second, SystemClock{}.now());
+  return handshakes_.try_take() ? Duration{0} : Duration{Seconds{1}} / handshakes_per_second;
+}
+
+awaitable<void> HttpServer::Acceptor::accept(Ref self) {
+  while (!is_stopped_) {
+    Duration delay = accept_delay();
+    if (delay == Duration{0}) {
+      HttpChannel::Socket socket{socket_.get_executor()};
+      auto accepted = co_await socket_.async_accept(socket, no_throw);
+      if (is_stopped_) break;
+      if (!std::get<0>(accepted)) {
+        admit(self, std::move(socket));
+        continue;
+      }
+      delay = accept_pause;  // The process may be out of descriptors.
+    }
+    pause_.expires_after(delay);
+    auto woken = co_await pause_.async_wait(no_throw);
+    static_cast<void>(woken);
+  }
+}
+
+// Clients without a credential cannot lock the others out by keeping connections open.
+bool HttpServer::Acceptor::make_room() {
+  if (connections_.size() < public_.connections_max) return true;
+  const auto oldest = std::ranges::find(connections_, false, &HttpConnection::is_authenticated);
+  if (oldest == connections_.end()) return false;
+  (*oldest)->channel->close();
+  connections_.erase(oldest);
+  return true;
+}
+
+void HttpServer::Acceptor::admit(const Ref& self, HttpChannel::Socket socket) {
+  const auto connection = std::make_shared<HttpConnection>();
+  connection->peer = peer_of(socket);
+  if (!is_public()) {
+    const auto user = permitted_user(socket.native_handle());
+    if (!user) {
+      return log(Severity::warning, "http_refused", {{"reason", "not the broker's user or root"}});
+    }
+    connection->user = "uid:" + std::to_string(*user);
+  } else if (!make_room()) {
+    if (tls()) return;  // A response would cost a handshake.
+    const Bytes response = final_response(
+        refuse(503, "the API has too many connections; try again, or raise max_connections"));
+    ::send(socket.native_handle(), response.data(), response.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+    ::shutdown(socket.native_handle(), SHUT_WR);
+    return;
+  }
+  boost::system::error_code ignored;  // A Unix socket has no such option.
+  socket.set_option(asio::ip::tcp::no_delay{true}, ignored);
+  connection->channel = std::make_shared<HttpChannel>(std::move(socket), tls());
+  connections_.push_back(connection);
+  asio::co_spawn(socket_.get_executor(), serve(self, connection), asio::detached);
+}
+
+// ---- serving -----------------------------------------------------------------------------------
+
+bool HttpServer::Acceptor::is_revoked(const HttpConnection& connection) const {
+  const auto context = tls();
+  return context && connection.channel->is_revoked_by(*context);
+}
+
+awaitable<void> HttpServer::Acceptor::serve(Ref self, ConnectionRef connection) {
+  HttpChannel& channel = *connection->channel;
+  bool continues = true;
+  while (continues && !is_stopped_) {
+    auto exchanging = exchange(self, connection);
+    continues = co_await std::move(exchanging);
+    connection->is_busy = false;
+    if (!continues || is_stopped_ || !channel.input().empty()) continue;
+    channel.set_deadline(idle_timeout);
+    auto reading = channel.read();
+    continues = co_await std::move(reading);
+  }
+  const std::string failure = channel.handshake_failure();
+  if (!failure.empty() && failure_log_.ask(connection->peer.network, SystemClock{}.now()).pass) {
+    log(Severity::notice, "api_handshake_failed",
+        {{"address", connection->peer.address}, {"reason", failure}});
+  }
+  channel.set_deadline(close_timeout);
+  auto finishing = channel.finish();
+  co_await std::move(finishing);
+  connections_.remove(connection);
+  if (!is_public()) pause_.cancel();
+}
+
+awaitable<bool> HttpServer::Acceptor::exchange(Ref self, ConnectionRef connection) {
+  HttpChannel& channel = *connection->channel;
+  HttpExchange http{channel};
+  HttpRequest request;
+  request.peer = connection->peer;
+  request.caller = connection->user;
+  request.abandoned = [self, connection] {
+    return self->is_stopped_ || connection->channel->has_hung_up() || self->is_revoked(*connection);
+  };
+  channel.set_deadline(is_public() ? public_header_timeout : idle_timeout);
+  auto reading_header = http.read_header(&request);
+  std::optional<HttpResponse> response = co_await std::move(reading_header);
+  bool is_last = response.has_value();
+  if (is_revoked(*connection)) co_return false;
+  if (!response) response = parse_target_of(request);
+  if (!response && is_public()) response = public_.screen(request);
+  if (!response) {
+    connection->is_authenticated = connection->is_authenticated || !request.caller.empty();
+    channel.set_deadline(idle_timeout);
+    auto reading_body = http.read_body(&request);
+    response = co_await std::move(reading_body);
+    is_last = response.has_value();
+  }
+  if (response && response->status == 0) co_return false;
+  connection->is_busy = true;
+  if (!response) {
+    channel.clear_deadline();
+    auto handling = handle(self, std::move(request));
+    response = co_await std::move(handling);
+  }
+  if (is_event_stream(*response) && followers_ == followers_max) {
+    response = refuse(503, "64 readers are already following streams; close one, or use wait=60");
+  }
+  const std::size_t follows = is_event_stream(*response) ? 1 : 0;
+  followers_ += follows;
+  auto responding = http.respond(std::move(*response), is_last || is_stopped_);
+  const bool continues = co_await std::move(responding);
+  followers_ -= follows;
+  co_return continues;
+}
+
+awaitable<HttpResponse> HttpServer::Acceptor::handle([[maybe_unused]] Ref self,
+                                                     HttpRequest request) {
+  // Only a request that came through no socket is not parsed yet.
+  if (request.path.empty()) {
+    if (auto refusal = parse_target_of(request)) co_return std::move(*refusal);
+  }
+  std::string failure;
+  try {
+    awaitable<HttpResponse> answering = handler_(std::move(request));
+    HttpResponse response = co_await std::move(answering);
+    co_return response;
+  } catch (const std::exception& error) {
+    failure = error.what();
+  }
+  log(Severity::error, "http_request_failed", {{"reason", failure}});
+  co_return refuse(500, "internal error; see the broker's log");
+}
+
+void HttpServer::Acceptor::answer(const Ref& self, HttpRequest request,
+                                  std::function<void(HttpResponse)> done) {
+  request.abandoned = [self] { return self->is_stopped_; };
+  asio::co_spawn(socket_.get_executor(), handle(self, std::move(request)),
+                 [done = std::move(done)](const std::exception_ptr&, HttpResponse response) {
+                   done(std::move(response));
+                 });
+}
+
+// ---- the server --------------------------------------------------------------------------------
+
+HttpServer::HttpServer(asio::io_context& io, std::string path, Handler handler)
+    : acceptor_(
+          std::make_shared<Acceptor>(io, std::move(path), PublicSocket{}, std::move(handler))) {}
+
+HttpServer::HttpServer(asio::io_context& io, PublicSocket socket, Handler handler)
+    : acceptor_(std::make_shared<Acceptor>(io, "", std::move(socket), std::move(handler))) {}
+
+HttpServer::~HttpServer() { stop(); }
+
+Result<void> HttpServer::start() { return acceptor_->start(acceptor_); }
+
+void HttpServer::answer(HttpRequest request, std::function<void(HttpResponse)> done) {
+  acceptor_->answer(acceptor_, std::move(request), std::move(done));
+}
+
+void HttpServer::stop() { acceptor_->stop(); }
+
+}  // namespace naru::broker

@@ -1,0 +1,56 @@
+// broker/replication/host/peer_messages.cpp
+#include "broker/replication/host/peer_messages.hpp"
+
+#include <algorithm>
+
+#include "broker/session/hop/node_mail.hpp"
+#include "storage/base/tagged.hpp"
+
+namespace naru::broker {
+
+namespace peer {
+
+void Frame::add(cluster::GroupId group, const Message& message, Bytes& scratch) {
+  scratch.clear();
+  ByteWriter{scratch}.u16(group);
+  encode_variant(message, scratch);
+  messages.add(scratch);
+}
+
+bool decode_message(BytesView bytes, cluster::GroupId& group, Message& message) {
+  ByteReader in{bytes};
+  group = in.u16();
+  if (!in.ok() || group >= cluster::group_count || !decode_variant(in.rest(), message)) {
+    return false;
+  }
+  if (const auto* const describe = std::get_if<Describe>(&message)) {
+    return describe->role.zone.size() <= cluster::zone_name_bytes;
+  }
+  if (const auto* const report = std::get_if<Report>(&message)) {
+    return std::ranges::all_of(report->contacts, [](const Report::Contact& each) {
+      return each.group < cluster::group_count;
+    });
+  }
+  const auto* const prefer = std::get_if<PreferLeader>(&message);
+  const auto is_lane = [](cluster::LaneId lane) { return lane < cluster::lane_count; };
+  if (const auto* const restart = std::get_if<RestartLanes>(&message))
+    return std::ranges::all_of(restart->lanes, is_lane, &RestartLanes::Lane::lane);
+  return prefer == nullptr || std::ranges::all_of(prefer->lanes, is_lane);
+}
+
+Bytes encode_leader_mail(const LeaderMessage& message) {
+  mail::Leading leading;
+  encode_variant(message, leading.message);
+  return encode_mail(leading);
+}
+
+bool decode_leader_message(BytesView bytes, LeaderMessage& message) {
+  if (!decode_variant(bytes, message)) return false;
+  const auto* const claims = std::get_if<Claims>(&message);
+  const auto is_valid = [](const Claim& each) { return each.group < cluster::group_count; };
+  return claims == nullptr || std::ranges::all_of(claims->claims, is_valid);
+}
+
+}  // namespace peer
+
+}  // namespace naru::broker

@@ -1,0 +1,57 @@
+// broker/replication/log/replica.hpp
+//
+// Replica is one Raft group on this node, with its state machine. Every node has one for each
+// group; where it holds no copy, the group is incomplete and idle.
+#pragma once
+
+#include <optional>
+
+#include "broker/replication/host/replication_host.hpp"
+#include "broker/replication/log/state_machine.hpp"
+#include "cluster/raft/group.hpp"
+
+namespace naru::broker {
+
+struct Replica {
+  // Work for the state machine besides entries. ReplicaWriter does it in its next write.
+  struct Work {
+    bool erases = false;
+    std::optional<Bytes> chunk;  // Of a snapshot.
+    storage::TimeShift shift;
+    bool stores_payloads = false;    // Set if the chunk names a payload that was not stored yet.
+    std::function<void()> on_chunk;  // Called when it is synced.
+    // Called between two writes, when the store holds exactly the state at `applied`.
+    std::vector<std::function<void()>> when_idle;
+
+    bool empty() const { return !erases && !chunk && when_idle.empty(); }
+  };
+
+  // Committed entries after `applied` whose rows wait, so that they are written together.
+  struct Deferred {
+    raft::Index through = 0;  // At most the commit index.
+    std::size_t bytes = 0;
+    bool is_due = false;  // Set when they are too many or too old; cleared when they are prepared.
+  };
+
+  // Followers alone can commit an entry, but a leader's backup must have all that it acknowledged.
+  raft::Index deferrable() const { return std::min(group.commit(), group.log().synced()); }
+  bool must_apply() const {
+    return deferrable() > applied && (deferred.is_due || deferred.through < deferrable());
+  }
+
+  raft::Group group;
+  StateMachine& machine;
+  raft::Index applied = 0;
+  Deferred deferred{};
+  Work work{};
+  // On the leader: the entry that it is waiting to commit, and since when.
+  raft::Index awaited = 0;
+  Instant awaited_since{};
+  bool is_loading = false;        // The state machine reads a snapshot back, and takes no work.
+  bool is_newly_loaded = false;   // `applied` is a snapshot's index, which has to be saved.
+  bool has_partial_copy = false;  // From a snapshot's first chunk until it is loaded or erased.
+  bool is_damaged = false;  // Its rows could not be read for a snapshot. Cleared by an erasure.
+  bool is_touched = false;  // It is in ReplicaSet's list of groups that may have output.
+};
+
+}  // namespace naru::broker

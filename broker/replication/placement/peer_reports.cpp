@@ -1,0 +1,85 @@
+// broker/replication/placement/peer_reports.cpp
+#include "broker/replication/placement/peer_reports.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/session/context/planted_fault.hpp"
+
+namespace naru::broker {
+
+namespace {
+constexpr Millis report_interval{250};
+constexpr Seconds report_lifetime{3};
+}  // namespace
+
+void PeerReports::set_shortage(std::uint8_t shortage) {
+  if (shortage < own_.shortage && host_.now() < short_until_) return;
+  if (settings_.planted == PlantedFault::lead_without_space) return;
+  own_.shortage = shortage;
+  short_until_ = host_.now() + settings_.settle_time;
+}
+
+void PeerReports::tick(const cluster::Directory& directory) {
+  const Instant now = host_.now();
+  if (!directory.supports(Feature::peer_reports) || now < send_at_) return;
+  outbox_.enable_urgent_frames();
+  send_at_ = now + report_interval;
+  std::erase_if(reports_, [&](const auto& each) {
+    return !peers_.reaches(each.first) || now - received_at_[each.first] > report_lifetime;
+  });
+  if (settings_.planted != PlantedFault::ignore_cut_link) cuts_.update(directory, reports_, now);
+  update_own(directory);
+  for (const MemberNumber peer : own_.reached) send(peer);
+}
+
+void PeerReports::update_own(const cluster::Directory& directory) {
+  own_.reached.clear();
+  for (const cluster::DirectoryMember& each : directory.members) {
+    if (!each.removed && each.number != settings_.self() && peers_.reaches(each.number))
+      own_.reached.push_back(each.number);
+  }
+  std::ranges::stable_sort(
+      own_.reached, std::greater{},
+      [this, now = host_.now()](MemberNumber each) { return peers_.unchanged_for(each, now); });
+  own_.is_stalled = replicas_.is_stalled();
+  own_.steps_aside = cuts_.yields_to() != 0;
+  own_.leaderless.clear();
+  for (LaneId lane = 0; lane < cluster::lane_count; ++lane) {
+    // A leader that has the data serves the lane once it has refilled a follower.
+    const bool is_elected =
+        !settings_.is_witness && replicas_[lane].group.role() == raft::Group::Role::leader;
+    if (leadership_.known(lane).leader == 0 && !is_elected)
+      own_.leaderless.push_back({lane, replicas_.applied_to_copy(lane) == 0
+                                           ? raft::Position{}
+                                           : replicas_[lane].group.log().last()});
+  }
+}
+
+void PeerReports::send(MemberNumber to) {
+  peer::Report report = own_;
+  for (GroupId id = 0; id < cluster::group_count && !own_.is_stalled; ++id) {
+    const raft::Group& group = replicas_[id].group;
+    const bool leads_it =
+        std::ranges::count(group.followers(), to, &raft::FollowerProgress::node) != 0;
+    if (leads_it || group.leader() == to) report.contacts.push_back({id, group.term(), leads_it});
+  }
+  outbox_.add(to, cluster::cluster_log, std::move(report));
+}
+
+void PeerReports::on(MemberNumber from, peer::Report report) {
+  const Instant now = host_.now();
+  for (const peer::Report::Contact& each : std::exchange(report.contacts, {})) {
+    replicas_.touch(each.group).group.on_contact(from, each.term, each.is_leader, now);
+  }
+  reports_[from] = std::move(report);
+  received_at_[from] = now;
+}
+
+const peer::Report* PeerReports::find(MemberNumber member) const {
+  if (member == settings_.self()) return &own_;
+  const auto found = reports_.find(member);
+  return found == reports_.end() || !peers_.reaches(member) ? nullptr : &found->second;
+}
+
+}  // namespace naru::broker

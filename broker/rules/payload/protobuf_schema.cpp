@@ -1,0 +1,152 @@
+// broker/rules/payload/protobuf_schema.cpp
+#include "broker/rules/payload/protobuf_schema.hpp"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "broker/rules/payload/proto_files.hpp"
+#include "broker/rules/payload/protobuf_json.hpp"
+#include "broker/text/repair_utf8.hpp"
+
+namespace naru::broker {
+
+namespace {
+
+using google::protobuf::Descriptor;
+using Descriptors = std::vector<const Descriptor*>;
+
+Descriptors list_types(const ProtoFiles& files) {
+  Descriptors types;
+  // Imports come before the files that use them, and matter less in an error message.
+  for (auto file = files.rbegin(); file != files.rend(); ++file) {
+    for (int i = 0; i < (*file)->message_type_count(); ++i)
+      types.push_back((*file)->message_type(i));
+  }
+  for (std::size_t next = 0; next < types.size(); ++next) {
+    const Descriptor& type = *types[next];
+    for (int i = 0; i < type.nested_type_count(); ++i) types.push_back(type.nested_type(i));
+  }
+  return types;
+}
+
+// Returns the top-level types that no other type uses, of the files that no other file imports.
+Descriptors find_outermost(const ProtoFiles& files, Descriptors types) {
+  std::set<const google::protobuf::FileDescriptor*> imported;
+  for (const auto* file : files) {
+    for (int i = 0; i < file->dependency_count(); ++i) imported.insert(file->dependency(i));
+  }
+  std::set<const Descriptor*> used;
+  for (const Descriptor* type : types) {
+    for (int i = 0; i < type->field_count(); ++i) {
+      if (const Descriptor* inner = type->field(i)->message_type(); inner != type)
+        used.insert(inner);
+    }
+  }
+  std::erase_if(types, [&](const Descriptor* type) {
+    return used.contains(type) || imported.contains(type->file()) ||
+           type->containing_type() != nullptr;
+  });
+  return types;
+}
+
+Bytes join_type_names(const Descriptors& types) {
+  constexpr std::size_t shown_max = 8;
+  Bytes names;
+  for (std::size_t i = 0; i < std::min(types.size(), shown_max); ++i)
+    names.append(i == 0 ? "" : ", ").append(types[i]->full_name());
+  return types.size() > shown_max ? names + ", ..." : names;
+}
+
+// The name may lack its package.
+Result<const Descriptor*> choose_type(const ProtoFiles& files, BytesView name) {
+  const Descriptors types = list_types(files);
+  if (types.empty()) return Error{Errc::invalid, "the schema defines no message"};
+  if (name.starts_with('.')) name.remove_prefix(1);
+  Descriptors found = name.empty() ? find_outermost(files, types) : Descriptors{};
+  const Bytes suffix = Bytes{"."}.append(name);
+  for (const Descriptor* type : types) {
+    if (type->full_name() == name) return type;
+    if (type->full_name().ends_with(suffix)) found.push_back(type);
+  }
+  if (found.size() == 1) return found.front();
+  const Bytes fault = found.empty() && !name.empty()
+                          ? "the schema has no message '" + Bytes{name} + "'"
+                          : "the schema has several messages";
+  return Error{Errc::invalid, fault + "; set proto_message to one of " +
+                                  join_type_names(found.empty() ? types : found)};
+}
+
+// Files with these names always come from the library, so their fields are known.
+ProtoType::Form form_of(const Descriptor& type) {
+  const Bytes& file = type.file()->name();
+  if (file == "google/protobuf/timestamp.proto") return ProtoType::Form::timestamp;
+  if (file == "google/protobuf/wrappers.proto" || file == "google/protobuf/struct.proto")
+    return ProtoType::Form::value;
+  return ProtoType::Form::object;
+}
+
+class LoadedSchema final : public ProtobufSchema {
+ public:
+  Result<void> load(BytesView content, BytesView message, const ProtoImports& imports) {
+    const Result<ProtoFiles> files = load_proto_files(content, imports, pool_);
+    if (!files) return files.error();
+    const Result<const Descriptor*> root = choose_type(*files, message);
+    if (!root) return root.error();
+    root_ = *root;
+    for (Descriptors pending{root_}; !pending.empty();) {
+      const Descriptor* const next = pending.back();
+      pending.pop_back();
+      if (auto added = add_type(*next, pending); !added) return added;
+    }
+    return {};
+  }
+
+  Result<Decoded> decode(BytesView payload, std::size_t json_bytes_max) const override {
+    Result<Decoded> decoded = protobuf_to_json(types_.at(root_), payload, json_bytes_max);
+    if (decoded) return decoded;
+    return Error{Errc::invalid, "cannot decode the payload as Protobuf message " +
+                                    root_->full_name() + ": " + decoded.error().text};
+  }
+
+ private:
+  // Adds the types of its fields to `pending`, unless they have been seen.
+  Result<void> add_type(const Descriptor& descriptor, Descriptors& pending) {
+    ProtoType& type = types_[&descriptor];
+    type.form = form_of(descriptor);
+    type.has_oneof = descriptor.real_oneof_decl_count() != 0;
+    for (int i = 0; i < descriptor.field_count(); ++i) {
+      const google::protobuf::FieldDescriptor& field = *descriptor.field(i);
+      if (field.type() == google::protobuf::FieldDescriptor::TYPE_GROUP)
+        return Error{Errc::invalid, field.full_name() + ": groups are not supported"};
+      type.fields.push_back({&field, field.type(), field.number(), '"' + field.name() + "\":"});
+      if (field.message_type() == nullptr) continue;
+      const auto [inner, is_new] = types_.try_emplace(field.message_type());
+      if (is_new) pending.push_back(inner->first);
+      type.fields.back().message = &inner->second;
+    }
+    std::ranges::sort(type.fields, {}, &ProtoField::number);
+    for (const ProtoField& field : type.fields) {
+      if (!field.descriptor->has_presence() || field.descriptor->is_required())
+        type.expected.push_back(&field);
+    }
+    return {};
+  }
+
+  google::protobuf::DescriptorPool pool_;
+  const Descriptor* root_ = nullptr;
+  std::map<const Descriptor*, ProtoType> types_;  // All that a message of root_ can contain.
+};
+
+}  // namespace
+
+Result<std::shared_ptr<const ProtobufSchema>> load_protobuf_schema(BytesView content,
+                                                                   BytesView message,
+                                                                   const ProtoImports& imports) {
+  auto schema = std::make_shared<LoadedSchema>();
+  if (const Result<void> loaded = schema->load(content, message, imports); !loaded)
+    return Error{Errc::invalid, repair_utf8(loaded.error().text)};
+  return std::shared_ptr<const ProtobufSchema>{std::move(schema)};
+}
+
+}  // namespace naru::broker

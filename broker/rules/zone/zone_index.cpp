@@ -1,0 +1,250 @@
+// broker/rules/zone/zone_index.cpp
+#include "broker/rules/zone/zone_index.hpp"
+
+#include <set>
+
+#define BOOST_ALLOW_DEPRECATED_HEADERS  // Boost.Geometry includes some itself.
+#include <boost/geometry.hpp>
+#include <boost/geometry/geometries/register/point.hpp>
+#include <boost/geometry/index/rtree.hpp>
+#include <boost/iterator/function_output_iterator.hpp>
+
+BOOST_GEOMETRY_REGISTER_POINT_2D(naru::broker::GeoPoint, double, cs::cartesian, lon, lat);
+
+namespace naru::broker {
+namespace {
+
+namespace bg = boost::geometry;
+
+using Box = bg::model::box<GeoPoint>;
+using Segment = bg::model::segment<GeoPoint>;
+using BoxEntry = std::pair<Box, std::size_t>;
+using BoxTree = bg::index::rtree<BoxEntry, bg::index::linear<8>>;
+
+constexpr double metres_per_degree = earth_radius_m * radians_per_degree;
+// For one zone. bg::is_valid() has no such limit, and needs quadratic time for a dense zigzag.
+constexpr std::size_t edge_comparisons_max = 20'000'000;
+
+template <class Visitor>
+void each_overlap(const BoxTree& tree, const Box& box, const Visitor& visit) {
+  const auto take = [&visit](const BoxEntry& entry) { visit(entry.second); };
+  tree.query(bg::index::intersects(box), boost::make_function_output_iterator(std::cref(take)));
+}
+
+// Returns a box that holds every point within this distance.
+Box box_around(GeoPoint centre, double metres) {
+  if (metres == 0) return {centre, centre};
+  const double tall = metres / metres_per_degree;
+  const double poleward = std::min(90.0, std::abs(centre.lat) + tall);
+  const double wide = std::min(180.0, tall / std::cos(poleward * radians_per_degree));
+  return {{centre.lat - tall, centre.lon - wide}, {centre.lat + tall, centre.lon + wide}};
+}
+
+Box bounds_of(const Segment& line) {
+  Box box{line.first, line.first};
+  bg::expand(box, line.second);
+  return box;
+}
+
+Box bounds_of(const ZoneShape& shape) {
+  if (shape.rings.empty()) return box_around(shape.centre, shape.radius_m);
+  Box box{shape.rings[0][0], shape.rings[0][0]};
+  for (const GeoPoint point : shape.rings[0]) bg::expand(box, point);
+  return box;
+}
+
+// Returns true if the ends of `other` are on opposite sides of the line.
+bool separates(const Segment& line, const Segment& other) {
+  using Side = bg::strategy::side::side_by_triangle<>;
+  return Side::apply(line.first, line.second, other.first) *
+             Side::apply(line.first, line.second, other.second) <
+         0;
+}
+
+// Makes the outline counter-clockwise and the holes clockwise. Returns false if one has no area.
+bool orient(std::vector<GeoRing>& rings) {
+  bool has_area = true;
+  for (std::size_t i = 0; i < rings.size(); ++i) {
+    const double area =
+        bg::area(bg::model::ring<GeoPoint, false>(rings[i].begin(), rings[i].end()));
+    has_area = has_area && area != 0;
+    if ((area > 0) != (i == 0)) std::ranges::reverse(rings[i]);
+  }
+  return has_area;
+}
+
+// The edges of one polygon. A large polygon has an R-tree of them, so that a report costs about as
+// much for a country's border as for a car park.
+class PolygonEdges {
+ public:
+  explicit PolygonEdges(const std::vector<GeoRing>& rings) {
+    constexpr std::size_t scanned_edges_max = 32;
+    for (std::size_t ring = 0; ring < rings.size(); ++ring) {
+      for (std::size_t i = 1; i < rings[ring].size(); ++i)
+        edges_.push_back({{rings[ring][i - 1], rings[ring][i]}, ring});
+    }
+    if (edges_.size() <= scanned_edges_max) return;
+    std::vector<BoxEntry> entries;
+    entries.reserve(edges_.size());
+    for (const Edge& edge : edges_) entries.emplace_back(bounds_of(edge.line), entries.size());
+    tree_ = BoxTree{entries.begin(), entries.end()};
+  }
+
+  ZoneSide locate(GeoPoint point, double margin_m) const {
+    if (covers(point, [](const Edge&) { return true; })) return ZoneSide::inside;
+    return margin_m > 0 && is_near(point, margin_m) ? ZoneSide::in_margin : ZoneSide::outside;
+  }
+
+  // Returns why the polygon is invalid, or an empty string. Rings may touch.
+  Bytes check(std::size_t& comparisons) const {
+    std::size_t ring = 0;
+    for (const Edge& edge : edges_) {
+      bool is_crossed = false;
+      each_edge(bounds_of(edge.line), [&](const Edge& other) {
+        ++comparisons;
+        is_crossed =
+            is_crossed || (separates(edge.line, other.line) && separates(other.line, edge.line));
+      });
+      if (is_crossed) {
+        return "the polygon crosses itself between " + position_json(edge.line.first) + " and " +
+               position_json(edge.line.second) + "; move a corner";
+      }
+      const auto is_of_other_ring = [&](const Edge& other) {
+        ++comparisons;
+        return other.ring != edge.ring;
+      };
+      if (std::exchange(ring, edge.ring) != edge.ring &&
+          !(covers(edge.line.first, is_of_other_ring) &&
+            covers(edge.line.second, is_of_other_ring))) {
+        return "hole " + std::to_string(ring) +
+               " is outside the polygon; use a MultiPolygon for separate areas";
+      }
+      if (comparisons > edge_comparisons_max)
+        return "too many long edges lie side by side; simplify the polygon";
+    }
+    return {};
+  }
+
+ private:
+  struct Edge {
+    Segment line;
+    std::size_t ring = 0;
+  };
+
+  template <class Visitor>
+  void each_edge(const Box& box, const Visitor& visit) const {
+    if (!tree_.empty()) return each_overlap(tree_, box, [&](std::size_t i) { visit(edges_[i]); });
+    for (const Edge& edge : edges_) {
+      if (bg::intersects(bounds_of(edge.line), box)) visit(edge);
+    }
+  }
+
+  // The winding number depends only on the edges that meet the point's meridian. A hole runs
+  // against the outline, and so cancels it.
+  template <class Filter>
+  bool covers(GeoPoint point, const Filter& counts) const {
+    using Winding = bg::strategy::within::cartesian_winding<>;
+    Winding::state_type state;
+    each_edge({{-90, point.lon}, {90, point.lon}}, [&](const Edge& edge) {
+      if (counts(edge)) Winding::apply(point, edge.line.first, edge.line.second, state);
+    });
+    return Winding::result(state) >= 0;
+  }
+
+  // Measures on a flat map that is true to scale at the point.
+  bool is_near(GeoPoint point, double metres) const {
+    const double narrowing = std::cos(point.lat * radians_per_degree);
+    const auto project = [&](GeoPoint each) {
+      return GeoPoint{each.lat - point.lat, (each.lon - point.lon) * narrowing};
+    };
+    bool is_found = false;
+    each_edge(box_around(point, metres), [&](const Edge& edge) {
+      const Segment line{project(edge.line.first), project(edge.line.second)};
+      is_found = is_found || bg::distance(GeoPoint{}, line) * metres_per_degree <= metres;
+    });
+    return is_found;
+  }
+
+  std::vector<Edge> edges_;
+  BoxTree tree_;  // Empty if the edges are few.
+};
+
+class ShapeTree final : public ZoneIndex {
+ public:
+  ShapeTree(std::vector<ZoneShape> shapes, std::vector<PolygonEdges> edges)
+      : shapes_(std::move(shapes)), edges_(std::move(edges)) {
+    std::vector<BoxEntry> entries;
+    for (const ZoneShape& shape : shapes_) {
+      entries.emplace_back(bounds_of(shape), entries.size());
+      if (!shape.name.empty()) names_.insert(shape.name);
+    }
+    tree_ = BoxTree{entries.begin(), entries.end()};
+    bg::convert(tree_.bounds(), bounds_);
+  }
+
+  const std::vector<ZoneShape>& shapes() const override { return shapes_; }
+  bool has_feature(BytesView name) const override { return names_.contains(name); }
+
+  ZoneSide locate(GeoPoint point, double margin_m, BytesView feature) const override {
+    ZoneSide side = ZoneSide::outside;
+    each_shape(box_around(point, margin_m), [&](std::size_t i, double shift) {
+      if (side == ZoneSide::inside || (!feature.empty() && shapes_[i].name != feature)) return;
+      side = std::min(side, locate_in(i, {point.lat, point.lon + shift}, margin_m));
+    });
+    return side;
+  }
+
+  std::vector<std::size_t> overlapping(const GeoBox& box) const override {
+    std::set<std::size_t> found;
+    const double east = box.east < box.west ? box.east + 360 : box.east;
+    each_shape({{box.south, box.west}, {box.north, east}},
+               [&](std::size_t i, double) { found.insert(i); });
+    return {found.begin(), found.end()};
+  }
+
+ private:
+  // Calls visit(place, shift). The box or a shape may reach across the antimeridian, so the box is
+  // also tried with its longitudes shifted by a full turn.
+  template <class Visitor>
+  void each_shape(const Box& box, const Visitor& visit) const {
+    for (const double shift : {0.0, 360.0, -360.0}) {
+      Box shifted = box;
+      shifted.min_corner().lon += shift;
+      shifted.max_corner().lon += shift;
+      if (bg::intersects(shifted, bounds_))
+        each_overlap(tree_, shifted, [&](std::size_t i) { visit(i, shift); });
+    }
+  }
+
+  ZoneSide locate_in(std::size_t place, GeoPoint point, double margin_m) const {
+    const ZoneShape& shape = shapes_[place];
+    if (!shape.rings.empty()) return edges_[place].locate(point, margin_m);
+    const double beyond = metres_between(shape.centre, point) - shape.radius_m;
+    if (beyond <= 0) return ZoneSide::inside;
+    return beyond <= margin_m ? ZoneSide::in_margin : ZoneSide::outside;
+  }
+
+  std::vector<ZoneShape> shapes_;
+  std::vector<PolygonEdges> edges_;  // One for each shape.
+  std::set<BytesView> names_;        // Point into shapes_.
+  BoxTree tree_;
+  Box bounds_{{}, {}};
+};
+
+}  // namespace
+
+Result<std::shared_ptr<const ZoneIndex>> ZoneIndex::build(std::vector<ZoneShape> shapes) {
+  std::vector<PolygonEdges> edges;
+  edges.reserve(shapes.size());
+  std::size_t comparisons = 0;
+  for (ZoneShape& shape : shapes) {
+    const bool has_area = orient(shape.rings);
+    const Bytes fault = edges.emplace_back(shape.rings).check(comparisons);
+    if (!fault.empty()) return shape.error(fault);
+    if (!has_area) return shape.error("a ring encloses no area");
+  }
+  return std::shared_ptr<const ZoneIndex>{
+      std::make_shared<ShapeTree>(std::move(shapes), std::move(edges))};
+}
+
+}  // namespace naru::broker

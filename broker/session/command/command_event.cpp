@@ -1,0 +1,27 @@
+// broker/session/command/command_event.cpp
+#include "broker/session/command/command_event.hpp"
+
+#include "broker/session/command/ledger.hpp"
+#include "broker/text/json/json_object_writer.hpp"
+
+namespace naru::broker {
+
+Bytes command_event(const CommandRow& row, BytesView sender) {
+  JsonObjectWriter event;
+  event.text("device", row.device);
+  event.text("id", row.id);
+  event.text("name", row.name);
+  event.text("group", row.group);
+  event.text("state", name(state_of(row)));
+  event.number("at", row.steps.back().at);
+  event.number("version", row.steps.size());
+  event.raw("result", row.result);
+  if (row.steps.size() == 1) {
+    event.raw("payload", row.payload);
+    event.number("expires_at", row.expires_wall);
+  }
+  if (!sender.empty()) event.text("sender", sender);
+  return event.finish();
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,39 @@
+// broker/session/command/command_sender.hpp
+//
+// CommandSender names the caller that created a command or a campaign. LimitedTokens is a node's
+// knowledge of the API tokens that are limited to command names.
+//
+// No IO. Values.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <set>
+
+#include "storage/base/bytes.hpp"
+#include "storage/base/clock.hpp"
+
+namespace naru::broker {
+
+// Its fields are a stored format, which needs Feature::command_senders.
+struct CommandSender {
+  Bytes name{};      // As in the audit stream, such as "token:backend". Empty if it is not known.
+  Bytes token_id{};  // Distinguishes API tokens of the same name. Empty for other callers.
+  bool is_limited = false;  // Set for a token that is limited to command names.
+  // The next two are 0 unless `is_limited` is set.
+  std::uint64_t records_version = 0;  // A version of the record set that has the token.
+  WallMillis ends_at = 0;             // No command outlives this time. 0 if there is no such time.
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(name, token_id, is_limited, records_version, ends_at);
+  }
+};
+
+struct LimitedTokens {
+  std::shared_ptr<const std::set<Bytes>> ids{};  // Null until the node has read the record set.
+  std::uint64_t records_version = 0;             // The version at which `ids` is complete.
+  StoreMillis trusted_until = 0;  // From this time on, one of `ids` may have been revoked.
+};
+
+}  // namespace naru::broker

@@ -1,0 +1,27 @@
+// broker/shard/shard_fleet.cpp
+#include "broker/shard/shard_fleet.hpp"
+
+#include <utility>
+#include "broker/session/leader/lane_parts.hpp"
+
+namespace naru::broker {
+
+ShardFleet::ShardFleet(LaneContext& context, LaneParts& parts, Publisher& publisher)
+    : fleet(context, parts.rows, parts.clients, parts.streams, parts.outboxes, parts.commands,
+            publisher),
+      shadows(context, parts.rows, fleet.states(), fleet.replies()),
+      jobs(context, parts.clients, parts.commands, parts.outboxes, publisher, fleet.replies()),
+      aws_iot(context, fleet.replies(), shadows, jobs),
+      lorawan(context, parts.rows, parts.commands, parts.outboxes, publisher, fleet.presence(),
+              fleet.states()) {
+  configure(context.settings.fleet);
+}
+
+void ShardFleet::configure(const FleetSettings& settings) {
+  DeviceProtocols enabled;
+  if (settings.aws_iot) enabled.push_back(&aws_iot);
+  if (settings.chirpstack) enabled.push_back(&lorawan);
+  fleet.connect({&aws_iot, &lorawan}, std::move(enabled));
+}
+
+}  // namespace naru::broker

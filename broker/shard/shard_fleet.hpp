@@ -1,0 +1,29 @@
+// broker/shard/shard_fleet.hpp
+//
+// ShardFleet builds the fleet and the device protocols of a shard on top of its lane leader. It is
+// the one place that lists the protocols.
+//
+// No IO. Used on one shard. Owned by ShardCore.
+#pragma once
+
+#include "broker/fleet/aws_iot/lane_aws_iot.hpp"
+#include "broker/fleet/lane/lane_fleet.hpp"
+#include "broker/fleet/lorawan/lane_lorawan.hpp"
+
+namespace naru::broker {
+
+struct LaneParts;
+
+struct ShardFleet {
+  ShardFleet(LaneContext& context, LaneParts& parts, Publisher& publisher);
+  // Connects the protocols that these settings enable.
+  void configure(const FleetSettings& settings);
+
+  LaneFleet fleet;
+  LaneShadows shadows;
+  LaneJobs jobs;
+  LaneAwsIot aws_iot;
+  LaneLorawan lorawan;
+};
+
+}  // namespace naru::broker

@@ -1,0 +1,76 @@
+// broker/sink/link/writer_fence.hpp
+//
+// WriterFence keeps a Kafka sink exactly-once when a replicated lane changes its leader.
+//
+// Each lane records the producer that writes it. A node sends a lane's records only after it has
+// committed its own producer there, which a deposed leader cannot do. Before it replaces another
+// node's producer, it initializes that node's transactional id. This ends the open transaction,
+// makes Kafka reject whatever that producer still sends, and yields the offsets that Kafka has.
+//
+// Used on the sink's thread. Owned by SinkLink. Fences one node at a time.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <vector>
+
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/steady_timer.hpp>
+
+#include "broker/sink/link/sink_target.hpp"
+
+namespace naru::broker {
+
+class WriterFence final : private SinkTargetOwner {
+ public:
+  // Makes a target with the transactional id of that node.
+  using MakeFormer = std::function<std::unique_ptr<SinkTarget>(
+      boost::asio::io_context& context, SinkTargetOwner& owner, std::uint64_t node)>;
+  struct Calls {
+    MakeFormer make_former;
+    // Calls `then` on the sink's thread, whether or not the claims were committed.
+    std::function<void(std::vector<SinkClaim> claims, std::function<void()> then)> commit;
+    std::function<void()> look_again;
+    std::function<void(BytesView why)> warn;
+  };
+
+  WriterFence(boost::asio::io_context& context, std::uint64_t node, Calls calls, Rng rng)
+      : context_(context), calls_(std::move(calls)), rng_(rng), writer_{node, 0}, timer_(context) {}
+
+  // This node's target has been replaced, and has not initialized its transactions yet.
+  void on_target_opened() { is_initialized_ = false; }
+  // Returns true the first time after on_target_opened(): then all lanes must be claimed again.
+  bool on_own_marks(const std::vector<SinkPlace>& marks);
+
+  // Sets is_unclaimed, and starts to claim those lanes.
+  void screen(std::vector<SinkLane>& lanes);
+  // Returns ordinary offset commits as claims, which a lane with another writer ignores.
+  std::vector<SinkClaim> claims_for(const std::vector<SinkPlace>& offsets) const;
+
+ private:
+  void claim(const std::vector<SinkPlace>& marks);
+  void finish_after(Duration pause);
+
+  void on_target_ready(const std::vector<SinkPlace>& held) override { former_marks_ = held; }
+  void on_target_failed(BytesView why) override { failure_ = why; }
+  void on_target_trouble(BytesView) override {}  // This node's own target reports the same.
+  void on_target_away() override {}
+  void on_delivered(SinkPlace) override {}  // Nothing is sent to the former writer's target.
+  void on_refused(SinkPlace, Refusal, BytesView) override {}
+  void on_told() override;
+
+  boost::asio::io_context& context_;
+  const Calls calls_;
+  Rng rng_;
+  SinkWriter writer_;
+  bool is_initialized_ = false;
+  std::vector<SinkPlace> own_marks_;
+  std::vector<SinkLane> claiming_;  // As they were before the fence. Empty when idle.
+  std::optional<std::vector<SinkPlace>> former_marks_;
+  Bytes failure_;
+  boost::asio::steady_timer timer_;
+  std::unique_ptr<SinkTarget> former_;
+};
+
+}  // namespace naru::broker

@@ -1,0 +1,33 @@
+// broker/sink/service/service_transport.hpp
+//
+// ServiceTransport is a sink's HTTP connection. It adds the configured headers and credentials to
+// each request, and removes secrets from error responses, which reach the status and the log.
+//
+// One thread at a time. The credential cache and the Cancellation must outlive it.
+#pragma once
+
+#include "broker/net/aws/credential_chain.hpp"
+#include "broker/sink/service/service_config.hpp"
+
+namespace naru::broker {
+
+class ServiceTransport final : public HttpTransport {
+ public:
+  // `signs_as` is as in ServiceTraits.
+  ServiceTransport(const ServiceConfig& config, Bytes signs_as, AwsCredentialCache& credentials,
+                   const Cancellation& cancellation);
+
+  HttpReply perform(HttpCall call) override;
+
+ private:
+  HttpSession session_;
+  const Bytes region_, signs_as_;
+  AwsCredentialCache& credentials_;
+  HttpHeaders headers_;
+  std::vector<Bytes> secrets_;
+};
+
+// Returns the options with which the sink's requests are signed.
+AwsAccess aws_access_of(const ServiceConfig& config);
+
+}  // namespace naru::broker

@@ -1,0 +1,85 @@
+// test/broker/session/command/ledger_test.cpp
+//
+// Goal: a command goes forward through its states and never leaves an end; what has ended is kept
+// up to a bound. Method: the whole table of transitions, then counts.
+
+#include "broker/session/command/ledger.hpp"
+
+#include <catch2/catch.hpp>
+
+namespace naru::broker::ledger_test {
+namespace {
+
+CommandRow row(BytesView id, CommandState state, WallMillis created = 1) {
+  CommandRow made;
+  made.device = "car";
+  made.id = Bytes{id};
+  made.created_at = created;
+  made.steps = {{state, created}};
+  return made;
+}
+
+constexpr int state_count = 11;
+
+}  // namespace
+
+TEST_CASE("A command goes forward, and out of an end only by what its device has done",
+          "[ledger]") {
+  for (int from = 0; from < state_count; ++from) {
+    for (int to = 0; to < state_count; ++to) {
+      const auto before = static_cast<CommandState>(from);
+      const auto after = static_cast<CommandState>(to);
+      const bool is_late = before == CommandState::expired && to >= 5 && to <= 7;
+      CHECK(may_follow(before, after) == (is_late || (from < 5 && to > from)));
+    }
+    const auto state = static_cast<CommandState>(from);
+    CHECK(command_state(name(state)) == state);
+    CHECK(has_ended(state) == (from >= 5));
+    CHECK(device_may_report(state) == (from >= 3 && from <= 7));
+  }
+  CHECK_FALSE(command_state("nonsense"));
+}
+
+TEST_CASE("The ledger keeps the newest row of each command and counts them", "[ledger]") {
+  Ledger ledger;
+  ledger.put(row("b", CommandState::queued, 1));
+  ledger.put(row("a", CommandState::queued, 2));
+  CHECK(ledger.open() == 2);
+  REQUIRE(ledger.open_of("car").size() == 2);
+  CHECK(ledger.open_of("car")[0]->id == "b");
+  ledger.put(row("b", CommandState::succeeded, 1));
+  ledger.put(row("b", CommandState::succeeded, 1));
+  CHECK(ledger.open() == 1);
+  CHECK(ledger.ended() == 1);
+  CHECK(state_of(*ledger.find("car", "b")) == CommandState::succeeded);
+  CHECK(ledger.find("car", "c") == nullptr);
+  ledger.erase("car", "b");
+  ledger.erase("car", "b");
+  ledger.erase("bus", "b");
+  CHECK(ledger.ended() == 0);
+  CHECK(ledger.of("bus", 10).empty());
+}
+
+TEST_CASE("A list has all open commands and the newest ended ones", "[ledger]") {
+  Ledger ledger;
+  ledger.put(row("open", CommandState::sent, 0));
+  for (WallMillis i = 1; i <= 60; ++i) {
+    ledger.put(row("c" + std::to_string(i), CommandState::failed, i));
+  }
+  std::vector<Bytes> ids;
+  for (const CommandRow* each : ledger.of("car", 2)) ids.push_back(each->id);
+  CHECK(ids == std::vector<Bytes>{"open", "c59", "c60"});
+  CHECK(ledger.find("car", "c1") != nullptr);
+}
+
+TEST_CASE("An ended command is erased after its retention, and not before its expiry", "[ledger]") {
+  CommandRow ended = row("c", CommandState::succeeded, 1'000'000);
+  ended.expires_wall = 1'060'000;
+  ended.expires_at = 65'000;  // So it ended at store time 5,000.
+  CHECK(erase_at(ended, 100'000) == 105'000);
+  CHECK(erase_at(ended, 1'000) == 65'000);
+  ended.steps.back().at += 1'000 * report_time;  // The clock was set forward.
+  CHECK(erase_at(ended, 1'000) == 66'000 + report_time);
+}
+
+}  // namespace naru::broker::ledger_test

@@ -1,0 +1,124 @@
+// test/broker/sink/rejection_screen_test.cpp
+//
+// A SinkCore whose target rejects records. Each lane has one key, and an offset is also a time.
+
+#include <algorithm>
+#include <utility>
+
+#include <catch2/catch.hpp>
+
+#include "test/broker/sink/sink_stage.hpp"
+
+namespace naru::broker::rejection_screen_test {
+namespace {
+
+using State = SinkCore::State;
+constexpr LaneId keys = 40;
+
+void append_to_all(SinkStage& stage, std::uint64_t records) {
+  for (LaneId lane = 0; lane < keys; ++lane) stage.append(lane, records);
+}
+
+// Returns true if each lane's records have arrived once and in order.
+bool is_in_order(const SinkStage& stage) {
+  std::map<LaneId, std::uint64_t> last;
+  return std::ranges::all_of(stage.received, [&](SinkPlace place) {
+    return std::exchange(last[place.lane], place.offset) < place.offset;
+  });
+}
+
+}  // namespace
+
+TEST_CASE("A sink whose target rejects every key stalls, and resumes after the repair", "[sink]") {
+  // With 20, the records of one key use the whole capacity.
+  SinkStage stage{{.records_max = GENERATE(20u, 10'000u), .is_atomic = GENERATE(false, true)}};
+  stage.refusal = GENERATE(Refusal::unfit, Refusal::together);
+  const std::uint64_t first_rejected = GENERATE(1u, 4u);
+  std::size_t attempts = 0;
+  stage.refused.alone = [&](SinkPlace place) {
+    ++attempts;
+    return place.offset >= first_rejected;
+  };
+  append_to_all(stage, 30);
+  stage.run(Seconds{30});
+  attempts = 0;
+  for (int second = 0; second < 60; ++second) {
+    REQUIRE(stage.core->state() == State::stalled);
+    stage.run(Seconds{1});
+  }
+  CHECK(attempts <= std::size_t{20} * keys);
+  CHECK_THAT(stage.core->last_error(), Catch::Contains("nearly all") && Catch::Contains("bad row"));
+  stage.refused.alone = [](SinkPlace) { return false; };
+  stage.run();
+  CHECK(stage.buried.empty());
+  CHECK((stage.received.size() == std::size_t{30} * keys && is_in_order(stage)));
+  CHECK((stage.core->state() == State::delivering && !stage.batches.single));
+}
+
+TEST_CASE("A repair in the middle of an attempt makes no dead letter", "[sink]") {
+  SinkStage stage;
+  stage.refusal = Refusal::unfit;
+  stage.refused.alone = [](SinkPlace) { return true; };
+  append_to_all(stage, 3);
+  stage.run(Seconds{10});
+  stage.refused.alone = [left = GENERATE(1, 20, 39)](SinkPlace) mutable { return left-- > 0; };
+  stage.run();
+  CHECK(stage.buried.empty());
+  CHECK((stage.received.size() == std::size_t{3} * keys && is_in_order(stage)));
+}
+
+TEST_CASE("One accepted key does not excuse the target", "[sink]") {
+  SinkStage stage;
+  stage.refusal = Refusal::unfit;
+  stage.refused.alone = [](SinkPlace place) { return place.lane != 20; };
+  for (int round = 0; round < 5; ++round) {
+    append_to_all(stage, 3);
+    stage.run(Seconds{20});
+  }
+  CHECK((stage.core->state() == State::stalled && stage.buried.empty()));
+  CHECK(stage.received.size() == 15);
+}
+
+TEST_CASE("Bad records become dead letters", "[sink]") {
+  SinkStage stage{{.records_max = GENERATE(20u, 10'000u)}};
+  stage.refusal = GENERATE(Refusal::unfit, Refusal::together);
+  stage.refused.alone = [](SinkPlace place) { return place.lane < 8; };
+  std::size_t expected = 0;
+  SECTION("of a lone key") {
+    stage.append(0, expected = GENERATE(1u, 100u));
+    stage.run(RejectionScreen::hold_min + Seconds{1});
+  }
+  SECTION("of many keys, once others are accepted") {
+    for (LaneId lane = 0; lane < 8; ++lane) stage.append(lane, 1);
+    stage.run();
+    CHECK(stage.core->state() == State::stalled);
+    append_to_all(stage, 30);
+    stage.run();
+    expected = std::size_t{8} * 31;
+  }
+  SECTION("of all keys, if the operator says so") {
+    stage.settings.screens_rejections = false;
+    stage.start();
+    for (LaneId lane = 0; lane < 8; ++lane) stage.append(lane, 1);
+    stage.run(Seconds{1});
+    expected = 8;
+  }
+  CHECK(stage.buried.size() == expected);
+  CHECK((stage.core->state() == State::delivering && stage.core->lag().records == 0));
+  CHECK(is_in_order(stage));
+}
+
+TEST_CASE("A request with an idempotency key is kept until its records expire", "[sink]") {
+  SinkStage stage{{.keeps_requests = true}};
+  stage.append(3, 5);
+  while (stage.under_way.empty()) REQUIRE(stage.step());
+  stage.under_way.clear();
+  stage.run(Seconds{700});
+  CHECK(stage.core->counters().targets == 1);
+  stage.lanes.at(3).first = 3;
+  stage.core->on_news();
+  stage.run();
+  CHECK((stage.core->counters().lost == 2 && stage.received.size() == 3));
+}
+
+}  // namespace naru::broker::rejection_screen_test
