@@ -26,7 +26,8 @@ add_executable(naru_unit support/golden.cpp ${UNIT_SOURCES})
 compile_together(naru_unit)
 set_target_properties(naru_unit PROPERTIES UNITY_BUILD_MODE GROUP)
 foreach(source IN LISTS UNIT_SOURCES)
-  string(REGEX MATCH "^(broker/(session/leader|session|api|app|net|sink|fleet|config)|[a-z]+)" group ${source})
+  string(REGEX MATCH "^(broker/(session/leader|session|api|app|net|sink|fleet|config)|[a-z]+)"
+         group ${source})
   string(REPLACE / _ group ${group})
   set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
 endforeach()
@@ -109,21 +110,10 @@ if(NARU_FUZZ)
                                                  storage_kv_models)
   target_link_libraries(config_fuzz PRIVATE broker_config)
   target_link_libraries(sink_service_fuzz PRIVATE broker_config)
-  # Single files, since their libraries would bring the whole broker into this build.
-  target_sources(http_fuzz PRIVATE ../broker/net/http/json_text.cpp ../broker/net/http/target.cpp
-                 ../broker/net/http/query_warning.cpp ../broker/net/http/json_fields.cpp
-                 ../broker/api/access/api_token.cpp ../broker/api/fleet/campaign.cpp
-                 ../broker/api/fleet/tag_input.cpp ../broker/api/query/publish_request.cpp
-                 ../broker/api/query/command_request.cpp ../broker/api/query/stream_cursor.cpp)
-  target_link_libraries(http_fuzz PRIVATE boost_url broker_session_command broker_fleet_device cluster_net)
+  target_link_libraries(http_fuzz PRIVATE broker_api)
   target_link_libraries(device_state_fuzz PRIVATE broker_fleet_device)
-  target_sources(aws_iot_fuzz PRIVATE ../broker/net/socket/https_publisher.cpp)
-  target_link_libraries(aws_iot_fuzz PRIVATE broker_fleet_aws_iot broker_net_aws)
-  target_sources(provisioning_fuzz PRIVATE ../broker/net/http/json_text.cpp
-                 ../broker/net/http/json_fields.cpp ../broker/net/http/query_warning.cpp
-                 ../broker/net/http/target.cpp ../broker/api/ca/device_identity.cpp
-                 ../broker/api/ca/device_template.cpp ../broker/api/ca/provisioning_messages.cpp)
-  target_link_libraries(provisioning_fuzz PRIVATE boost_url cluster_net)
+  target_link_libraries(aws_iot_fuzz PRIVATE broker_fleet_aws_iot broker_net_aws broker_net_socket)
+  target_link_libraries(provisioning_fuzz PRIVATE broker_api_ca)
   target_link_libraries(chirpstack_fuzz PRIVATE broker_fleet_lorawan)
   target_link_libraries(zone_fuzz PRIVATE broker_rules_zone)
   target_link_libraries(history_fuzz PRIVATE broker_fleet_history)

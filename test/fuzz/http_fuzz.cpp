@@ -8,10 +8,10 @@
 #include <cstdint>
 
 #include "broker/api/access/api_token.hpp"
-#include "broker/api/fleet/campaign.hpp"
-#include "broker/api/query/command_request.hpp"
-#include "broker/api/query/publish_request.hpp"
-#include "broker/api/query/stream_cursor.hpp"
+#include "broker/api/call/command_request.hpp"
+#include "broker/api/commands/campaign.hpp"
+#include "broker/api/streams/stream_cursor.hpp"
+#include "broker/api/topics/publish_request.hpp"
 #include "broker/net/http/query_warning.hpp"
 #include "broker/net/http/target.hpp"
 #include "storage/base/base64.hpp"

@@ -5,7 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/query/query_times.hpp"
+#include "broker/api/call/query_times.hpp"
 #include "broker/net/http/json_fields.hpp"
 #include "broker/text/digest.hpp"
 #include "broker/text/hex.hpp"

@@ -6,8 +6,8 @@
 #include <boost/asio/this_coro.hpp>
 #include <nlohmann/json.hpp>
 
-#include "broker/api/query/audit_message.hpp"
-#include "broker/api/query/control.hpp"
+#include "broker/api/call/audit_message.hpp"
+#include "broker/api/call/control.hpp"
 #include "broker/net/http/no_throw.hpp"
 #include "broker/session/publish/publisher.hpp"
 #include "broker/shard/shard_core.hpp"

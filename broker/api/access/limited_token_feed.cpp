@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "broker/api/access/api_token.hpp"
-#include "broker/api/query/control.hpp"
+#include "broker/api/call/control.hpp"
 #include "broker/session/leader/lane_commands.hpp"
 #include "broker/shard/shard_core.hpp"
 

@@ -6,7 +6,7 @@
 // Used on shard 0.
 #pragma once
 
-#include "broker/api/v1/api_guard.hpp"
+#include "broker/api/api_guard.hpp"
 
 namespace naru::broker {
 

@@ -3,7 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/query/control.hpp"
+#include "broker/api/call/control.hpp"
 #include "broker/session/leader/record_set.hpp"
 #include "storage/base/log.hpp"
 

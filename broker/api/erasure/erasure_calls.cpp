@@ -4,7 +4,7 @@
 #include <bitset>
 #include <nlohmann/json.hpp>
 
-#include "broker/api/query/all_nodes.hpp"
+#include "broker/api/call/all_nodes.hpp"
 #include "broker/fleet/erasure/device_erasure.hpp"
 #include "broker/fleet/erasure/message_erasure.hpp"
 #include "broker/net/http/reply.hpp"

@@ -1,8 +1,8 @@
 // broker/api/erasure/record_search.cpp
 #include "broker/api/erasure/record_search.hpp"
 
-#include "broker/api/query/ask.hpp"
-#include "broker/api/query/stream_start.hpp"
+#include "broker/api/call/ask.hpp"
+#include "broker/api/streams/stream_start.hpp"
 #include "broker/config/builtin_streams.hpp"
 #include "broker/fleet/erasure/erasure_matcher.hpp"
 #include "broker/fleet/erasure/lane_erasures.hpp"

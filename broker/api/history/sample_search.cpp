@@ -3,7 +3,7 @@
 
 #include <set>
 
-#include "broker/api/query/ask.hpp"
+#include "broker/api/call/ask.hpp"
 #include "broker/fleet/history/backlog_watch.hpp"
 #include "broker/shard/shard_core.hpp"
 

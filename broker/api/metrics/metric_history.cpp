@@ -7,9 +7,9 @@
 #include <boost/asio/this_coro.hpp>
 #include <nlohmann/json.hpp>
 
-#include "broker/api/query/ask.hpp"
-#include "broker/api/query/counters.hpp"
-#include "broker/api/query/sink_json.hpp"
+#include "broker/api/call/ask.hpp"
+#include "broker/api/metrics/counters.hpp"
+#include "broker/api/sinks/sink_json.hpp"
 #include "broker/net/http/no_throw.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/shard/shard_core.hpp"

@@ -8,7 +8,7 @@
 
 #include <deque>
 
-#include "broker/api/query/control.hpp"
+#include "broker/api/call/control.hpp"
 #include "broker/net/http/json_text.hpp"
 
 namespace naru::broker {

@@ -2,7 +2,7 @@
 
 #include <array>
 
-#include "broker/api/query/counters.hpp"
+#include "broker/api/metrics/counters.hpp"
 
 namespace naru::broker {
 

@@ -8,9 +8,9 @@
 // never by clients or topics. Spec: Prometheus' text format, version 0.0.4.
 #pragma once
 
-#include "broker/api/query/lane_tally.hpp"
-#include "broker/api/query/member_facts.hpp"
-#include "broker/api/query/replication_facts.hpp"
+#include "broker/api/call/member_facts.hpp"
+#include "broker/api/call/replication_facts.hpp"
+#include "broker/api/streams/lane_tally.hpp"
 
 namespace naru::broker {
 

@@ -2,12 +2,12 @@
 
 #include <utility>
 
+#include "broker/api/call/ask.hpp"
+#include "broker/api/metrics/counters.hpp"
 #include "broker/api/metrics/metrics.hpp"
 #include "broker/api/metrics/scrape.hpp"
-#include "broker/api/query/ask.hpp"
-#include "broker/api/query/counters.hpp"
-#include "broker/api/query/rule_totals.hpp"
-#include "broker/api/query/sink_json.hpp"
+#include "broker/api/sinks/sink_json.hpp"
+#include "broker/api/streams/rule_totals.hpp"
 #include "broker/mqtt/routing/retained_index.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/session/leader/spool.hpp"

@@ -5,8 +5,8 @@
 // Edge: a coroutine on shard 0. Bounded as LaneTally is.
 #pragma once
 
+#include "broker/api/call/control.hpp"
 #include "broker/api/metrics/metrics.hpp"
-#include "broker/api/query/control.hpp"
 
 namespace naru::broker {
 

@@ -10,8 +10,8 @@
 #include <boost/asio/this_coro.hpp>
 #include <boost/asio/use_awaitable.hpp>
 
+#include "broker/api/metrics/counters.hpp"
 #include "broker/api/metrics/scrape.hpp"
-#include "broker/api/query/counters.hpp"
 #include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {

@@ -3,7 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/query/control.hpp"
+#include "broker/api/call/control.hpp"
 #include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {

@@ -7,8 +7,8 @@
 #include <boost/asio/this_coro.hpp>
 #include <nlohmann/json.hpp>
 
-#include "broker/api/query/ask.hpp"
-#include "broker/api/query/page_budget.hpp"
+#include "broker/api/call/ask.hpp"
+#include "broker/api/call/page_budget.hpp"
 #include "broker/net/http/no_throw.hpp"
 #include "broker/shard/shard_core.hpp"
 

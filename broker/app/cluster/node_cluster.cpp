@@ -6,7 +6,7 @@
 
 #include <boost/asio/post.hpp>
 
-#include "broker/api/v1/waiting_api.hpp"
+#include "broker/api/cluster/waiting_api.hpp"
 #include "broker/app/cluster/incarnation.hpp"
 #include "broker/config/cluster_keys.hpp"
 #include "cluster/net/addresses.hpp"

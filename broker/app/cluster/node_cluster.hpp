@@ -2,7 +2,8 @@
 //
 // NodeCluster is a node's part in its cluster: it finds the others, founds a cluster with them or
 // joins theirs, and carries hops, news of routes and requests to the HTTP interface between them.
-// Before it belongs to one it answers at the API's socket itself (broker/api/v1/waiting_api.hpp).
+// Before it belongs to one it answers at the API's socket itself
+// (broker/api/cluster/waiting_api.hpp).
 //
 // Edge. A thread of its own; send(), ask() and members() on any thread. Made and destroyed by Node.
 // Bounded by PeerTraffic.
@@ -26,7 +27,7 @@
 #include <boost/asio/steady_timer.hpp>
 #include <csignal>
 
-#include "broker/api/query/member_facts.hpp"
+#include "broker/api/call/member_facts.hpp"
 #include "broker/app/cluster/cluster_file.hpp"
 #include "broker/app/cluster/cluster_finder.hpp"
 #include "broker/app/cluster/cluster_host.hpp"

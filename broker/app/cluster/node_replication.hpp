@@ -16,7 +16,7 @@
 #include <mutex>
 #include <optional>
 
-#include "broker/api/query/lane_control.hpp"
+#include "broker/api/call/lane_control.hpp"
 #include "broker/app/cluster/frame_links.hpp"
 #include "broker/app/cluster/lane_carrier.hpp"
 #include "broker/app/cluster/replication_events.hpp"

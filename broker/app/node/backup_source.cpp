@@ -8,8 +8,8 @@
 #include <boost/asio/detached.hpp>
 #include <nlohmann/json.hpp>
 
-#include "broker/api/query/all_nodes.hpp"
-#include "broker/api/query/ask.hpp"
+#include "broker/api/call/all_nodes.hpp"
+#include "broker/api/call/ask.hpp"
 #include "broker/app/store/backup_files.hpp"
 #include "broker/app/store/restored_store.hpp"
 #include "broker/session/leader/lane_outboxes.hpp"

@@ -21,7 +21,7 @@
 #include <filesystem>
 #include <functional>
 
-#include "broker/api/query/control.hpp"
+#include "broker/api/call/control.hpp"
 #include "broker/app/node/node_status.hpp"
 #include "broker/net/http/json_text.hpp"
 

@@ -9,7 +9,7 @@
 // Owned by ClusterMembership. start() runs before the shards, and everything else on shard 0.
 #pragma once
 
-#include "broker/api/query/control.hpp"
+#include "broker/api/call/control.hpp"
 #include "broker/app/cluster/node_cluster.hpp"
 #include "broker/app/store/node_store.hpp"
 

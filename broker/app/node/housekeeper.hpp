@@ -11,7 +11,7 @@
 #include <mutex>
 #include <thread>
 
-#include "broker/api/query/control.hpp"
+#include "broker/api/call/control.hpp"
 #include "broker/app/access/key_set_fetcher.hpp"
 #include "broker/app/node/cluster_membership.hpp"
 #include "broker/app/node/resource_watch.hpp"

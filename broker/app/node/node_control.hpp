@@ -6,7 +6,7 @@
 // Called on shard 0. Owned by Node.
 #pragma once
 
-#include "broker/api/query/control.hpp"
+#include "broker/api/call/control.hpp"
 #include "broker/app/node/backup_source.hpp"
 #include "broker/app/node/node_status.hpp"
 #include "broker/app/node/reloader.hpp"

@@ -4,8 +4,8 @@
 #include <cstdio>
 #include <utility>
 
-#include "broker/api/query/member_names.hpp"
-#include "broker/api/query/replication_facts.hpp"
+#include "broker/api/call/member_names.hpp"
+#include "broker/api/call/replication_facts.hpp"
 #include "broker/app/node/reloader.hpp"
 #include "storage/tables/journal.hpp"
 #include "storage/tables/schema.hpp"

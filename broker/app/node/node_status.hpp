@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/api/query/node_facts.hpp"
+#include "broker/api/call/node_facts.hpp"
 #include "broker/app/access/listeners.hpp"
 #include "broker/app/node/cluster_membership.hpp"
 #include "broker/app/node/resource_watch.hpp"

@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/api/query/node_facts.hpp"
+#include "broker/api/call/node_facts.hpp"
 #include "broker/app/access/access_checks.hpp"
 #include "broker/app/access/connection_door.hpp"
 #include "broker/app/access/listeners.hpp"

@@ -13,8 +13,8 @@
 #include <string>
 #include <vector>
 
-#include "broker/api/query/control.hpp"
-#include "broker/api/query/member_facts.hpp"
+#include "broker/api/call/control.hpp"
+#include "broker/api/call/member_facts.hpp"
 
 namespace naru::broker {
 

@@ -49,7 +49,7 @@ def test_every_schema_and_field_is_described(document):
 
 
 def test_every_parameter_of_the_route_table_is_described(document):
-    table = (ROOT / "broker/api/v1/route_table.cpp").read_text()
+    table = (ROOT / "broker/api/route_table.cpp").read_text()
     for operation in (each for path in document["paths"].values() for each in path.values()):
         row = re.search(rf'\{{"{operation["operationId"]}",[^}}]*\}}(?:,\s*"([^"]*)")?', table)
         described = {each["name"] for each in operation["parameters"] if each["description"]}

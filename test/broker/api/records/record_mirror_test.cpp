@@ -7,7 +7,7 @@
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 
-#include "broker/api/query/control.hpp"
+#include "broker/api/call/control.hpp"
 
 namespace naru::broker::record_mirror_test {
 namespace {

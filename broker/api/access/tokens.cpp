@@ -1,0 +1,141 @@
+// broker/api/access/tokens.cpp
+//
+// The routes of API tokens. They run on the node that leads the record set.
+#include <nlohmann/json.hpp>
+
+#include "broker/api/access/api_token.hpp"
+#include "broker/api/access/limited_token_feed.hpp"
+#include "broker/api/call/control.hpp"
+#include "broker/api/call/routes.hpp"
+#include "broker/api/commands/campaign_runner.hpp"
+#include "broker/api/commands/sender_calls.hpp"
+#include "broker/api/records/record_calls.hpp"
+#include "broker/api/records/record_mirror.hpp"
+#include "broker/text/digest.hpp"
+
+namespace naru::broker {
+namespace {
+
+Json listed_token(const RecordSet::Entry& entry) {
+  const auto token = decode_token_record(entry.name, entry.value);
+  return token ? token_json(*token) : Json{{"name", entry.name}};
+}
+
+// Responds when every reachable node knows the change.
+Answer change_token(Call call, RecordSet::Change change, Json answer, unsigned status) {
+  const Bytes name = change.name;
+  auto changing = commit_record(call.control, std::move(change), call.request.abandoned);
+  const std::optional<RecordSet::Verdict> verdict = co_await std::move(changing);
+  if (!verdict) co_return not_committed();
+  if (verdict->outcome == RecordSet::Outcome::conflict) {
+    co_return refuse(409, "there is already a token '" + name + "'; revoke it, or use a new name");
+  }
+  if (verdict->outcome == RecordSet::Outcome::missing) {
+    co_return refuse(404, "there is no token '" + name + "'");
+  }
+  if (verdict->outcome != RecordSet::Outcome::changed) co_return refuse_change(verdict->outcome);
+  auto announcing = call.mirror->announce_change();
+  const std::vector<std::uint16_t> missing = co_await std::move(announcing);
+  if (!missing.empty()) answer["missing"] = missing;
+  co_return reply(answer, status);
+}
+
+// Waits until no node can deliver a command of a revoked limited token. A node that has missed the
+// revocation stops when its lease ends. The others have begun to cancel the commands.
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
+awaitable<void> await_limited_end(Call call, SenderFilter sender, bool has_missed_nodes) {
+  call.campaigns->wake();
+  for (const Patience patience{call.request, LimitedTokenFeed::lease_seconds}; !patience.over();) {
+    if (!has_missed_nodes) {
+      auto counting = count_sent_commands(call.control, sender, false);
+      const SentCounts counts = co_await std::move(counting);
+      if (counts.open == 0) co_return;
+    }
+    auto pausing = Patience::pause();
+    co_await std::move(pausing);
+  }
+}
+
+// Adds what the revoked token has left open, unless that is known to be nothing.
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
+awaitable<void> add_open_work(Control* control, SenderFilter sender, Json* answer) {
+  SentCounts counts{.is_complete = false};
+  if (!answer->contains("missing")) {
+    auto counting = count_sent_commands(control, sender, false);
+    counts = co_await std::move(counting);
+  }
+  auto peeking = peek_campaigns(control);
+  const std::optional<StoredCampaigns> stored = co_await std::move(peeking);
+  const auto is_open = [&sender](const Campaign& each) {
+    return each.can_be_cancelled() && sender.matches(each.sender);
+  };
+  const std::ptrdiff_t campaigns = stored ? std::ranges::count_if(stored->campaigns, is_open) : 0;
+  const bool is_known = counts.is_complete && stored;
+  if (is_known && counts.open == 0 && campaigns == 0) co_return;
+  (*answer)["id"] = sender.token_id;
+  (*answer)["open_commands"] = is_known ? Json(counts.open) : Json{};
+  (*answer)["open_campaigns"] = stored ? Json(campaigns) : Json{};
+}
+
+}  // namespace
+
+// GET /v1/tokens
+Answer list_tokens(Call call) {
+  const auto to_json = [control = call.control](const RecordSet::Entry& entry) {
+    return with_definition_problem(listed_token(entry), *control, token_kind, entry.name);
+  };
+  return answer_with_page(std::move(call), Bytes{token_kind}, "tokens", to_json);
+}
+
+// POST /v1/tokens
+Answer create_token(Call call) {
+  auto token = parse_token_request(call.request.body, call.control->wall());
+  if (!token) co_return refuse(token.error());
+  const Bytes secret = new_token_secret();
+  token->digest = sha256(secret);
+  Json answer = token_json(*token);
+  answer["token"] = secret;
+  if (!token->aws_secret.empty()) answer["aws_secret_access_key"] = token->aws_secret;
+  RecordSet::Change change{Bytes{token_kind}, token->name, encode_token_record(*token), 0};
+  Answer changing = change_token(std::move(call), std::move(change), std::move(answer), 201);
+  HttpResponse response = co_await std::move(changing);
+  co_return response;
+}
+
+// DELETE /v1/tokens/NAME
+Answer revoke_token(Call call) {
+  const Bytes name = call.request.path[2];
+  auto reading = read_record(call.control, Bytes{token_kind}, name);
+  const std::optional<RecordSet::Entry> entry = co_await std::move(reading);
+  if (!entry) co_return not_committed();
+  const std::optional<ApiToken> token = decode_token_record(name, entry->value);
+  RecordSet::Change change{Bytes{token_kind}, name, std::nullopt, std::nullopt};
+  Json answer{{"name", name}, {"revoked", true}};
+  Answer changing = change_token(call, std::move(change), std::move(answer), 200);
+  HttpResponse response = co_await std::move(changing);
+  if (response.status != 200 || !token || token->role < Role::commander ||
+      !supports(call.control->format().version, Feature::command_senders)) {
+    co_return response;
+  }
+  answer = parse_json(response.body).value_or(Json::object());
+  const SenderFilter sender{"token:" + name, token->id()};
+  auto following = token->commands.empty()
+                       ? add_open_work(call.control, sender, &answer)
+                       : await_limited_end(call, sender, answer.contains("missing"));
+  co_await std::move(following);
+  co_return reply(answer);
+}
+
+// GET /v1/identity
+Answer get_identity(Call call) {
+  const HttpGrant& grant = call.request.grant;
+  Json identity{{"caller", call.request.caller},
+                {"role", grant.role.empty() ? "admin" : grant.role},
+                {"devices", grant.devices.empty() ? Json{} : Json(grant.devices)}};
+  if (!grant.commands.empty()) identity["commands"] = grant.commands;
+  if (!grant.groups.empty()) identity["groups"] = grant.groups;
+  if (grant.times) add_granted_times(identity, *grant.times);
+  co_return reply(identity);
+}
+
+}  // namespace naru::broker

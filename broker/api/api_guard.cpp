@@ -1,0 +1,182 @@
+// broker/api/api_guard.cpp
+#include "broker/api/api_guard.hpp"
+
+#include <strings.h>
+
+#include "broker/api/call/control.hpp"
+#include "broker/api/command_limit.hpp"
+#include "broker/api/time_limit.hpp"
+#include "storage/base/log.hpp"
+#include "storage/base/options.hpp"
+
+namespace naru::broker {
+namespace {
+
+constexpr TokenBucket::Rate failed_logins_per_second = 10;
+
+// Returns an empty string unless the header has the scheme Bearer, in any case.
+BytesView bearer_credential(BytesView header) {
+  constexpr BytesView scheme = "Bearer ";
+  const bool is_bearer =
+      header.size() > scheme.size() &&
+      ::strcasecmp(Bytes{header.substr(0, scheme.size())}.c_str(), "Bearer ") == 0;
+  return is_bearer ? trim(header.substr(scheme.size())) : BytesView{};
+}
+
+TokenBucket& refilled(std::optional<TokenBucket>& bucket, TokenBucket::Rate rate) {
+  const Instant now = SystemClock{}.now();
+  if (!bucket) bucket.emplace(rate, now);
+  bucket->refill(rate, now);
+  return *bucket;
+}
+
+}  // namespace
+
+std::optional<HttpResponse> ApiGuard::screen(HttpRequest& request) {
+  const RouteRow* const row = choose_route(request.method, request.path).row;
+  const BytesView credential = bearer_credential(request.authorization);
+  const bool is_open = row != nullptr && row->role == Role::none;
+  if (is_open || credential.empty()) {
+    auto refusal = count_anonymous(request);
+    if (is_open || refusal) return refusal;
+    return refuse(401,
+                  "this call needs the header 'Authorization: Bearer TOKEN'; create a token with "
+                  "`naru token create`");
+  }
+  Principal principal;
+  const auto check = [&](bool may_fail) {
+    return authenticator_.authenticate(credential, control_.wall(), may_fail);
+  };
+  if (auto refusal = authenticate(request, check, principal)) return refusal;
+  if (auto refusal = admit(request, row, std::move(principal))) return refusal;
+  request.abandoned = [self = shared_from_this(), is_gone = std::move(request.abandoned),
+                       credential = Bytes{credential}] {
+    return is_gone() || !self->authenticator_.authenticate(credential, self->control_.wall(), true);
+  };
+  return std::nullopt;
+}
+
+std::optional<HttpResponse> ApiGuard::screen_signed(const HttpRequest& request) {
+  Principal principal;
+  const auto check = [&](bool) {
+    return authenticator_.authenticate_signed(request, control_.wall(), false);
+  };
+  return authenticate(request, check, principal);
+}
+
+std::optional<HttpResponse> ApiGuard::admit_signed(const HttpRequest& request, HttpRequest& call) {
+  Principal principal;
+  const auto check = [&](bool) {
+    return authenticator_.authenticate_signed(request, control_.wall(), true);
+  };
+  if (auto refusal = authenticate(request, check, principal)) return refusal;
+  return admit(call, choose_route(call.method, call.path).row, std::move(principal));
+}
+
+std::optional<HttpResponse> ApiGuard::admit(HttpRequest& request, const RouteRow* row,
+                                            Principal principal) {
+  if (auto refusal = limit_rate(principal.name)) return refusal;
+  if (principal.role == Role::none) {
+    return deny(request, 403,
+                "JWT names no role; the claim set by jwt_role_claim must have viewer, commander, "
+                "operator or admin, or a value of jwt_role_map if that is set");
+  }
+  if (principal.has_no_devices) {
+    return deny(request, 403,
+                "JWT names no devices; the claim set by jwt_devices_claim must have a pattern, "
+                "such as 'car-*', or '*' for the whole fleet");
+  }
+  // The handler answers the others with 404 or 405.
+  if (row != nullptr && row->role != Role::peer) {
+    if (auto refusal = authorize(request, *row, principal)) return refusal;
+  }
+  request.caller = std::move(principal.name);
+  request.grant = {Bytes{name_of(principal.role)}, std::move(principal.devices),
+                   std::move(principal.commands),  std::move(principal.groups),
+                   std::move(principal.token_id),  principal.expires_at,
+                   principal.records_version,      principal.times};
+  return std::nullopt;
+}
+
+std::optional<HttpResponse> ApiGuard::limit_rate(const Bytes& key) {
+  if (request_rate_ == 0 || refilled(requests_.put(key), request_rate_).try_take()) {
+    return std::nullopt;
+  }
+  return refuse(429, "more than " + std::to_string(request_rate_) +
+                         " requests a second; slow down, or raise max_api_request_rate");
+}
+
+// An address with too many failures can still use a credential that is known to be valid, so one
+// broken client does not lock out the others behind the same proxy.
+std::optional<HttpResponse> ApiGuard::authenticate(
+    const HttpRequest& request, const std::function<Result<Principal>(bool)>& check,
+    Principal& principal) {
+  TokenBucket& failures = refilled(failures_.put(request.peer.network), failed_logins_per_second);
+  const bool may_fail = TokenBucket{failures}.try_take();
+  auto found = check(may_fail);
+  if (found) {
+    principal = std::move(*found);
+    return std::nullopt;
+  }
+  if (!may_fail) {
+    return refuse(429, "too many failed logins from this address; check the token, then wait");
+  }
+  failures.take(1);
+  return deny(request, found.error().code == Errc::unavailable ? 503 : 401, found.error().text);
+}
+
+std::optional<HttpResponse> ApiGuard::authorize(const HttpRequest& request, const RouteRow& row,
+                                                const Principal& principal) {
+  const bool is_about_audit =
+      row.pattern.starts_with("v1/streams/") && request.path[2] == audit_stream_;
+  const Role needed = is_about_audit ? Role::admin : row.role;
+  if (principal.role < needed) {
+    return deny(request, 403,
+                "this call needs the role " + Bytes{name_of(needed)} + ", and " + principal.name +
+                    " has the role " + Bytes{name_of(principal.role)});
+  }
+  if (!principal.commands.empty() && !is_open_to_command_tokens(row)) {
+    return deny(
+        request, 403,
+        principal.name +
+            " is limited to command names; it can only read, and send or cancel those commands");
+  }
+  if (principal.times && !is_open_to_time_tokens(row)) {
+    return deny(request, 403,
+                principal.name +
+                    " is limited to a range of time; it can only use a device's presence, state, "
+                    "history, track, events, trips and commands");
+  }
+  // The list of open alerts applies the pattern itself.
+  const bool suits_any_pattern =
+      row.route == get_openapi || row.route == get_identity || row.route == list_open_alerts;
+  if (!principal.devices.empty() && !suits_any_pattern) {
+    const Bytes limit = principal.name + " is limited to the devices '" + principal.devices + "'";
+    if (!row.names_device()) {
+      return deny(request, 403, limit + ", and this call is not about one device");
+    }
+    if (!matches_device(principal.devices, request.path[2])) {
+      return deny(request, 403, limit + ", and '" + request.path[2].substr(0, 80) + "' is not one");
+    }
+  }
+  if (principal.is_stale && needed != Role::viewer) {
+    return deny(request, 503,
+                "this node cannot check whether the token has been revoked, so it permits only "
+                "the calls of a viewer; use another node, or this node's API socket");
+  }
+  return std::nullopt;
+}
+
+HttpResponse ApiGuard::deny(const HttpRequest& request, unsigned status, const Bytes& reason) {
+  const RateLimit::Verdict logs = denial_log_.ask(request.peer.network, SystemClock{}.now());
+  if (logs.pass) {
+    log(Severity::notice, "api_denied",
+        {{"address", request.peer.address},
+         {"status", status},
+         {"reason", reason},
+         {"suppressed", logs.swallowed}});
+  }
+  return refuse(status, reason);
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,172 @@
+// broker/api/call/replication_facts.cpp
+#include "broker/api/call/replication_facts.hpp"
+#include "cluster/lanes/replica_plan.hpp"
+
+#include <algorithm>
+#include <array>
+
+namespace naru::broker {
+namespace {
+
+constexpr std::string_view replicated_lanes_help =
+    "Lanes of a replicated cluster as this node sees them: complete, degraded (served, but a "
+    "replica is missing or behind) or leaderless. All 0 without replication.";
+constexpr auto replica_table = std::to_array<MetricRow<ReplicaTally>>({
+    {&ReplicaTally::complete,
+     "naru_replicated_lanes",
+     MetricKind::gauge,
+     replicated_lanes_help,
+     {"state", "complete"}},
+    {&ReplicaTally::degraded,
+     "naru_replicated_lanes",
+     MetricKind::gauge,
+     replicated_lanes_help,
+     {"state", "degraded"}},
+    {&ReplicaTally::leaderless,
+     "naru_replicated_lanes",
+     MetricKind::gauge,
+     replicated_lanes_help,
+     {"state", "leaderless"}},
+    {&ReplicaTally::elections,
+     "naru_elections_total",
+     MetricKind::counter,
+     "Raft elections in which this node was a candidate, including planned handovers.",
+     {}},
+    {&ReplicaTally::leader_changes,
+     "naru_leader_changes_total",
+     MetricKind::counter,
+     "Times this node has seen a lane get a new leader.",
+     {}},
+    {&ReplicaTally::lag_max,
+     "naru_replica_lag_entries",
+     MetricKind::gauge,
+     "The most committed log entries that a reachable replica lacks, among the lanes that this "
+     "node leads.",
+     {}},
+    {&ReplicaTally::refilling,
+     "naru_replicas_refilling",
+     MetricKind::gauge,
+     "Reachable replicas that need a full copy from this node.",
+     {}},
+    {&ReplicaTally::refills,
+     "naru_replica_refills_total",
+     MetricKind::counter,
+     "Full copies of a replica that this node has received.",
+     {}},
+});
+
+std::span<const LaneStatus> lanes_in(const ReplicationStatus& status) {
+  return std::span{status.groups}.first(cluster::lane_count);
+}
+
+std::string lanes_text(std::uint64_t count) {
+  return std::to_string(count) + " of " + std::to_string(cluster::lane_count) + " lanes";
+}
+
+}  // namespace
+
+ReplicaTally tally_replicas(const std::optional<ReplicationStatus>& status) {
+  if (!status) return {};
+  const ReplicationCounts& counts = status->counts;
+  ReplicaTally tally{0,
+                     0,
+                     0,
+                     counts.elections,
+                     counts.leader_changes,
+                     counts.refills,
+                     counts.lag_max,
+                     counts.refilling};
+  for (const LaneStatus& lane : lanes_in(*status)) {
+    ++(lane.leader == 0 ? tally.leaderless : lane.is_complete ? tally.complete : tally.degraded);
+  }
+  return tally;
+}
+
+std::span<const MetricRow<ReplicaTally>> replica_rows() { return replica_table; }
+
+std::string minority_problem(const ReplicationStatus& status) {
+  if (status.has_majority) return {};
+  return "this node does not reach a majority of the cluster, so it accepts no clients and "
+         "acknowledges no publishes; see naru nodes";
+}
+
+std::string link_problem(const ReplicationStatus& status) {
+  if (status.yields_to == 0) return {};
+  return "the link to node " + std::to_string(status.yields_to) +
+         " is broken although both nodes run, so this node leaves its lanes and clients to the "
+         "others; repair the network between them";
+}
+
+std::string_view cluster_state(const std::vector<MemberFacts>& members,
+                               const std::optional<ReplicationStatus>& status) {
+  const auto is_absent = [](const MemberFacts& each) {
+    return each.state != "self" && !each.linked;
+  };
+  const auto withholds_lanes = [&](const MemberFacts& each) {
+    return is_absent(each) && !each.lanes.empty();
+  };
+  const bool lacks_member = std::ranges::any_of(members, is_absent);
+  if (!status)
+    return std::ranges::any_of(members, withholds_lanes) ? "outage"
+           : lacks_member                                ? "degraded"
+                                                         : "healthy";
+  if (!status->has_majority || status->has_outage) return "outage";
+  if (lacks_member) return "degraded";
+  if (tally_replicas(status).complete != cluster::lane_count) {
+    // Raft misses a member before its link is closed.
+    const bool has_suspect = std::ranges::any_of(members, [](const MemberFacts& each) {
+      return each.state == "suspect" || each.state == "dead";
+    });
+    return has_suspect ? "degraded" : "rebalancing";
+  }
+  return members.size() < cluster::lane_replicas ? "degraded" : "healthy";
+}
+
+std::vector<std::string> replication_problems(const ReplicationStatus& status) {
+  if (!status.has_majority) return {minority_problem(status)};
+  std::vector<std::string> problems;
+  const ReplicaTally tally = tally_replicas(status);
+  if (tally.leaderless != 0) {
+    problems.push_back(lanes_text(tally.leaderless) +
+                       " have no leader, so their sessions, streams and commands are unavailable; "
+                       "a lane needs a majority of its replicas");
+  }
+  for (const cluster::MemberNumber each : awaited_voters(status)) {
+    if (std::ranges::count(status.removed, each) == 0) continue;
+    problems.push_back("node " + std::to_string(each) +
+                       " was removed, but lanes still wait for its vote; run naru nodes --forget " +
+                       std::to_string(each) + " --force");
+  }
+  if (!status.stuck.empty() && awaited_voters(status).empty()) {
+    problems.push_back(
+        lanes_text(status.stuck.size()) +
+        " have lost their replicas for good; naru cluster restart-lanes shows what is gone");
+  }
+  if (tally.degraded != 0) {
+    problems.push_back(lanes_text(tally.degraded) + " lack a replica or are being copied; " +
+                       std::to_string(tally.complete) + " are complete");
+  }
+  const auto has_too_few = [](const LaneStatus& lane) {
+    return lane.voters.size() < cluster::lane_replicas;
+  };
+  if (problems.empty() && std::ranges::any_of(lanes_in(status), has_too_few)) {
+    problems.emplace_back(
+        "lanes have fewer than three replicas, so the loss of a node can lose data; a replicated "
+        "cluster needs three nodes, or two and a witness");
+  }
+  if (problems.empty() && !status.groups[cluster::cluster_log].is_complete) {
+    problems.emplace_back("the cluster's own log lacks a leader or a replica");
+  }
+  if (problems.empty() && !status.are_roles_known) {
+    problems.emplace_back("a member has not reported its zone yet, so replicas may still move");
+  }
+  return problems;
+}
+
+std::size_t replicas_on(const ReplicationStatus& status, cluster::MemberNumber member) {
+  return static_cast<std::size_t>(std::ranges::count_if(
+      lanes_in(status),
+      [&](const LaneStatus& lane) { return std::ranges::count(lane.voters, member) != 0; }));
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,36 @@
+// broker/api/call/request_caller.hpp
+//
+// What a route knows of its caller on any node. A forwarded request has no credential, so the node
+// that the client asked adds these facts to its query.
+//
+// No IO. Any thread.
+#pragma once
+
+#include "broker/net/http/reply.hpp"
+#include "broker/session/command/command_sender.hpp"
+#include "storage/base/format_version.hpp"
+
+namespace naru::broker {
+
+// Its fields are sent between nodes.
+struct RequestCaller {
+  CommandSender sender;
+  bool is_admin = true;
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(sender, is_admin);
+  }
+};
+
+RequestCaller caller_of(const HttpRequest& request);
+// Returns the sender to store with a new command or campaign. Below Feature::command_senders it has
+// only the time at which the token ends.
+CommandSender sender_of(const HttpRequest& request, FormatVersion version);
+
+// Call before a client's request is forwarded.
+void attach_caller(HttpRequest& request);
+// Returns a refusal if a client has set the parameter of attach_caller() itself.
+std::optional<HttpResponse> refuse_attached_caller(const HttpRequest& request);
+
+}  // namespace naru::broker

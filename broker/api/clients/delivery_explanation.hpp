@@ -1,0 +1,17 @@
+// broker/api/clients/delivery_explanation.hpp
+//
+// Explains whether a client would receive a publish to a topic.
+//
+// A coroutine on shard 0.
+#pragma once
+
+#include "broker/api/clients/client_facts.hpp"
+#include "broker/net/http/reply.hpp"
+
+namespace naru::broker {
+
+// Returns {"topic", "receives", "reasons"}. `receives` is true if a QoS 1 publish would be sent to
+// the client or queued for it.
+awaitable<Json> explain_delivery(Control* control, ClientFacts client, Bytes topic);
+
+}  // namespace naru::broker

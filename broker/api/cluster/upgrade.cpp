@@ -1,0 +1,83 @@
+// broker/api/cluster/upgrade.cpp
+//
+// POST /v1/cluster/upgrade: turns replication on in a cluster that has one copy of each lane.
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "broker/api/call/control.hpp"
+#include "broker/api/call/lane_control.hpp"
+#include "broker/api/call/member_facts.hpp"
+#include "broker/api/call/routes.hpp"
+#include "broker/net/http/json_text.hpp"
+#include "cluster/lanes/directory.hpp"
+#include "cluster/lanes/replica_plan.hpp"
+
+namespace naru::broker {
+namespace {
+
+// Returns an empty string if the member is ready.
+std::string obstacle_of(const MemberFacts& member) {
+  const std::string name = "node " + std::to_string(member.number) + " (" + member.address + ")";
+  if (member.state != "self" && !member.linked) {
+    return name + " is unreachable; start it, or remove it with naru nodes --forget";
+  }
+  if (member.feature_level_max < cluster::replicated_level) {
+    return name + " runs a release without replication, or has only just started; upgrade it first";
+  }
+  return member.disk_ok ? ""
+                        : name + " is short of disk space; each node needs space for its replicas";
+}
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
+awaitable<bool> is_resting(Control* control, MemberFacts member) {
+  if (member.state == "self") co_return control->lanes()->moving().waiting == 0;
+  HttpRequest request;
+  request.method = "GET";
+  request.target = "/v1/lanes/moves";
+  auto passing = control->pass_on(member.number, std::move(request));
+  const std::optional<HttpResponse> response = co_await std::move(passing);
+  const auto json = response && response->status == 200 ? parse_json(response->body) : std::nullopt;
+  co_return json && json->is_object() && json->value("waiting", 1) == 0;
+}
+
+}  // namespace
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
+Answer upgrade_cluster(Call call) {
+  if (call.control->lanes() == nullptr) co_return refuse(409, "this node is not in a cluster");
+  const Json upgraded{{"feature_level", cluster::replicated_level}};
+  if (call.control->replication()) co_return reply(upgraded);
+  const std::vector<MemberFacts> members = call.control->members();
+  if (members.size() < cluster::lane_replicas) {
+    co_return refuse(409, "replication needs three members; add a node or a witness first");
+  }
+  for (const MemberFacts& member : members) {
+    if (const std::string obstacle = obstacle_of(member); !obstacle.empty())
+      co_return refuse(409, obstacle);
+    auto asking = is_resting(call.control, member);
+    const bool rests = co_await std::move(asking);
+    if (!rests) {
+      co_return refuse(409,
+                       "node " + std::to_string(member.number) +
+                           " is moving lanes or does not answer; try again when it has finished");
+    }
+  }
+  // The leader of lane 0 writes the directory.
+  const auto writer = std::ranges::find_if(members, [](const MemberFacts& each) {
+    return !each.lanes.empty() && each.lanes.front() == 0;
+  });
+  if (writer != members.end() && writer->state == "self") {
+    call.control->begin_replication();
+    co_return reply(upgraded, 202);
+  }
+  if (writer == members.end() || call.request.passed_on) {
+    co_return refuse(421, "the nodes do not yet agree on the lane leaders; try again in a moment");
+  }
+  auto passing = call.control->pass_on(writer->number, call.request);
+  std::optional<HttpResponse> response = co_await std::move(passing);
+  if (response) co_return std::move(*response);
+  co_return refuse(503, "node " + std::to_string(writer->number) +
+                            " did not answer, perhaps because it is restarting; see naru nodes");
+}
+
+}  // namespace naru::broker

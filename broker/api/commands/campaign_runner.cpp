@@ -1,0 +1,192 @@
+// broker/api/commands/campaign_runner.cpp
+#include "broker/api/commands/campaign_runner.hpp"
+
+#include <algorithm>
+
+#include "broker/api/call/control.hpp"
+#include "broker/net/http/no_throw.hpp"
+#include "broker/session/leader/record_set.hpp"
+#include "storage/base/log.hpp"
+
+namespace naru::broker {
+namespace {
+
+using Stage = Campaign::Stage;
+
+constexpr std::size_t batch_devices = 500;
+constexpr Duration idle_round = Seconds{1}, busy_round = Millis{100}, count_interval = Millis{250};
+constexpr Duration count_time_per_device{10};  // Keeps counting below a percent of a processor.
+constexpr int quiet_count_factor = 4;
+constexpr WallMillis preparation_time = 600'000;
+constexpr std::size_t ended_campaigns_max = 200, ended_devices_max = 2'000'000;
+
+// A batch may have been sent that the record does not show.
+std::uint64_t devices_to_withdraw(const Campaign& campaign) {
+  return std::min(campaign.devices, campaign.sent + batch_devices);
+}
+
+}  // namespace
+
+std::shared_ptr<void> CampaignRunner::try_lock(const Bytes& id) {
+  std::erase_if(locks_, [](const auto& each) { return each.second.expired(); });
+  const std::shared_ptr<void> lock = std::make_shared<bool>();
+  return locks_.emplace(id, lock).second ? lock : nullptr;
+}
+
+void CampaignRunner::wake() {
+  is_woken_ = true;
+  timer_.cancel();
+}
+
+awaitable<void> CampaignRunner::run() {
+  while (!is_stopped_) {
+    is_woken_ = false;
+    selections_.expire(SystemClock{}.now());
+    auto round = do_round();
+    const Duration pause = co_await std::move(round);
+    timer_.expires_after(is_woken_ ? Duration{0} : pause);
+    auto woken = co_await timer_.async_wait(no_throw);
+    static_cast<void>(woken);
+  }
+}
+
+awaitable<Duration> CampaignRunner::do_round() {
+  std::optional<StoredCampaigns> stored;
+  if (control_.home_elsewhere(RecordSet::key) == 0) {
+    auto peeking = peek_campaigns(&control_);
+    stored = co_await std::move(peeking);
+  }
+  if (!stored) stored.emplace();
+  std::erase_if(paces_, [&](const auto& pace) {
+    const auto found = std::ranges::find(stored->campaigns, pace.first, &Campaign::id);
+    return found == stored->campaigns.end() || found->ended_at != 0;
+  });
+  Duration pause = idle_round;
+  struct Ended {
+    std::size_t campaigns = 0;
+    std::uint64_t devices = 0;
+  };
+  Ended of_limited_tokens, of_others;  // A limited token displaces no other caller's campaign.
+  for (Campaign& campaign : stored->campaigns) {
+    if (is_stopped_) break;
+    if (campaign.has_sender_ended && campaign.can_be_cancelled()) {
+      campaign.stage = Stage::cancelled;
+      auto writing = write_campaign(&control_, &campaign);
+      const bool is_written = co_await std::move(writing);
+      if (!is_written) continue;
+    }
+    if (campaign.stage == Stage::held) continue;
+    if (campaign.ended_at == 0 && campaign.stage != Stage::preparing) {
+      auto advancing = advance(std::move(campaign));
+      const Duration wanted = co_await std::move(advancing);
+      pause = std::min(pause, wanted);
+      continue;
+    }
+    bool is_over = control_.wall() > campaign.created_at + preparation_time;
+    if (campaign.ended_at != 0) {
+      Ended& ended = campaign.sender.is_limited ? of_limited_tokens : of_others;
+      ended.devices += campaign.devices;
+      is_over = ++ended.campaigns > ended_campaigns_max || ended.devices > ended_devices_max ||
+                control_.wall() > campaign.ended_at + stored->retention;
+    }
+    if (!is_over) continue;
+    auto erasing = erase_campaign(&control_, std::move(campaign));
+    co_await std::move(erasing);
+  }
+  co_return pause;
+}
+
+awaitable<Duration> CampaignRunner::advance(Campaign campaign) {
+  const WallMillis now = control_.wall();
+  if (campaign.stage == Stage::running && now < campaign.plan.start_at) {
+    co_return Millis{std::min<WallMillis>(campaign.plan.start_at - now, 1'000)};
+  }
+  const Instant instant = SystemClock{}.now();
+  Pace* const pace = &paces_.try_emplace(campaign.id, Pace{1, instant, instant}).first->second;
+  auto counting = count(&campaign, pace);
+  const bool is_counted = co_await std::move(counting);
+  bool has_moved = false;
+  if (campaign.ended_at == 0 && !is_stopped_) {
+    auto moving = campaign.is_stopped() ? withdraw(&campaign) : send(&campaign, pace);
+    has_moved = co_await std::move(moving);
+  }
+  if ((!is_counted && !has_moved) || is_stopped_) co_return busy_round;
+  auto writing = write_campaign(&control_, &campaign);
+  const bool is_written = co_await std::move(writing);
+  if (is_written && campaign.ended_at != 0) {
+    log(Severity::notice, "campaign_ended",
+        {{"campaign", campaign.id}, {"aborted", campaign.stage == Stage::aborted}});
+  }
+  const bool is_paced = campaign.plan.rate != 0 && pace->credit < 1 && !campaign.is_stopped();
+  co_return is_written&& has_moved && !is_paced ? Duration{0} : busy_round;
+}
+
+awaitable<bool> CampaignRunner::count(Campaign* campaign, Pace* pace) {
+  if (SystemClock{}.now() < pace->count_at) co_return false;
+  auto counting = count_commands(&control_, campaign->command_id());
+  std::optional<CommandCounts> counts = co_await std::move(counting);
+  const std::vector<std::uint64_t> before = campaign->counts;
+  if (counts) campaign->use_counts(std::move(counts->by_state));
+  const bool is_changed = before != campaign->counts;
+  const bool has_work = campaign->is_stopped()
+                            ? campaign->withdrawn < devices_to_withdraw(*campaign)
+                            : campaign->sent < campaign->devices;
+  const Duration interval =
+      std::max(count_interval,
+               count_time_per_device * static_cast<std::int64_t>(counts ? counts->scanned : 0));
+  pace->count_at =
+      SystemClock{}.now() + (is_changed || has_work ? interval : interval * quiet_count_factor);
+  if (!counts) co_return false;
+  if (!has_work && !campaign->has_open_commands()) {
+    campaign->ended_at = control_.wall();
+    if (campaign->stage == Stage::running) campaign->stage = Stage::completed;
+    co_return true;
+  }
+  if (campaign->stage != Stage::running || !campaign->exceeds_abort_threshold())
+    co_return is_changed;
+  campaign->stage = Stage::aborted;
+  co_return true;
+}
+
+awaitable<bool> CampaignRunner::send(Campaign* campaign, Pace* pace) {
+  std::size_t allowed = batch_devices;
+  if (const auto rate = static_cast<double>(campaign->plan.rate); rate != 0) {
+    const Instant now = SystemClock{}.now();
+    const std::chrono::duration<double> elapsed = now - std::exchange(pace->credited_at, now);
+    pace->credit = std::min(pace->credit + rate * elapsed.count(), 1 + rate / 2);
+    allowed = std::min(allowed, static_cast<std::size_t>(pace->credit));
+  }
+  if (allowed == 0 || campaign->sent == campaign->devices) co_return false;
+  auto applying = apply(CommandBatch::Action::send, campaign, campaign->sent, allowed);
+  const std::size_t sent = co_await std::move(applying);
+  campaign->sent += sent;
+  if (campaign->plan.rate != 0) pace->credit -= static_cast<double>(sent);
+  co_return sent != 0;
+}
+
+awaitable<bool> CampaignRunner::withdraw(Campaign* campaign) {
+  if (campaign->withdrawn >= devices_to_withdraw(*campaign)) co_return false;
+  auto applying =
+      apply(CommandBatch::Action::withdraw, campaign, campaign->withdrawn, batch_devices);
+  const std::size_t withdrawn = co_await std::move(applying);
+  campaign->withdrawn += withdrawn;
+  co_return withdrawn != 0;
+}
+
+awaitable<std::size_t> CampaignRunner::apply(CommandBatch::Action action, const Campaign* campaign,
+                                             std::uint64_t first, std::size_t count) {
+  auto reading = read_campaign_devices(&control_, campaign->id, first, count);
+  std::optional<std::vector<Bytes>> devices = co_await std::move(reading);
+  if (!devices || is_stopped_) co_return 0;
+  CommandBatch batch{action, campaign->command_id(), campaign->plan.command, std::move(*devices),
+                     campaign->sender};
+  auto applying = apply_batch(&control_, std::move(batch));
+  const std::optional<CommandOutcomes> outcomes = co_await std::move(applying);
+  const auto is_done = [action](const std::optional<CommandOutcome>& each) {
+    return action == CommandBatch::Action::send ? each.has_value()
+                                                : !each || each->state > CommandState::sent;
+  };
+  co_return outcomes&& std::ranges::all_of(*outcomes, is_done) ? outcomes->size() : 0;
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,36 @@
+// broker/api/commands/campaign_store.hpp
+//
+// Keeps campaigns in the record set: a record for each, one for its sender, and its list of devices
+// in chunks. Their kinds begin with '@', so the public routes reject them and no node mirrors them.
+//
+// Coroutines on shard 0 of the node that leads the record set. Each returns nothing, or false, if
+// it could not commit or does not lead.
+#pragma once
+
+#include "broker/api/commands/campaign.hpp"
+
+namespace naru::broker {
+
+inline constexpr std::size_t campaign_chunk_devices = 2'000;
+
+struct StoredCampaigns {
+  std::vector<Campaign> campaigns;  // Newest first.
+  StoreMillis retention = 0;        // Of ended commands, and so of a campaign's results.
+};
+// Commits nothing, so a leader that has just been deposed returns an earlier state.
+awaitable<std::optional<StoredCampaigns>> peek_campaigns(Control* control);
+// The version is 0 if there is no such campaign.
+awaitable<std::optional<Campaign>> read_campaign(Control* control, Bytes id);
+// Writes the record if it still has the campaign's version, and updates that.
+awaitable<bool> write_campaign(Control* control, Campaign* campaign);
+// Call while the campaign is being prepared.
+awaitable<bool> write_campaign_sender(Control* control, const Campaign* campaign);
+awaitable<bool> erase_campaign(Control* control, Campaign campaign);
+
+awaitable<bool> write_campaign_devices(Control* control, Bytes id, std::vector<Bytes> devices);
+// Returns up to `count` devices from this place in the list on, but none of the next chunk.
+awaitable<std::optional<std::vector<Bytes>>> read_campaign_devices(Control* control, Bytes id,
+                                                                   std::uint64_t first,
+                                                                   std::size_t count);
+
+}  // namespace naru::broker

@@ -1,0 +1,368 @@
+// broker/api/commands/campaigns.cpp
+//
+// /v1/campaigns. These routes run on the node that leads the record set, as CampaignRunner does.
+#include <algorithm>
+
+#include <nlohmann/json.hpp>
+
+#include "broker/api/call/ask.hpp"
+#include "broker/api/call/command_request.hpp"
+#include "broker/api/call/control.hpp"
+#include "broker/api/call/memory_check.hpp"
+#include "broker/api/call/own_ids.hpp"
+#include "broker/api/call/request_caller.hpp"
+#include "broker/api/call/routes.hpp"
+#include "broker/api/commands/campaign_runner.hpp"
+#include "broker/api/devices/device_filter.hpp"
+#include "broker/api/devices/unknown_names.hpp"
+#include "broker/session/leader/command_quota.hpp"
+#include "broker/session/leader/record_set.hpp"
+#include "broker/shard/shard_core.hpp"
+
+namespace naru::broker {
+namespace {
+
+constexpr std::ptrdiff_t open_campaigns_max = 32;
+constexpr std::ptrdiff_t token_campaigns_max = 8;  // Open ones, of each limited token.
+constexpr std::size_t results_per_read = 500, reads_per_page = 20, preview_devices = 10;
+constexpr std::uint64_t campaign_wait_seconds = 10;
+
+HttpResponse lane_unreachable() {
+  return refuse(503,
+                "a node with some of the devices did not answer; see naru status, then try again");
+}
+
+HttpResponse no_such_campaign(const Bytes& id) {
+  return refuse(404, "there is no campaign '" + id.substr(0, 80) + "'");
+}
+
+// The stored totals lag behind by up to a few seconds.
+Answer answer_with_totals(Control* control, Campaign campaign, unsigned status) {
+  if (campaign.ended_at == 0) {
+    auto counting = count_commands(control, campaign.command_id());
+    std::optional<CommandCounts> counts = co_await std::move(counting);
+    if (counts) campaign.use_counts(std::move(counts->by_state));
+  }
+  co_return reply(campaign_json(campaign, control->wall()), status);
+}
+
+// Returns the members of the answer that name what the request names and no device has.
+awaitable<Json> find_slips(Control* control, const CampaignRequest* request) {
+  Json slips = Json::object();
+  auto checking = find_unknown_devices(control, request->devices);
+  const std::optional<std::vector<Bytes>> unknown = co_await std::move(checking);
+  if (!unknown || !unknown->empty()) slips["unknown_devices"] = unknown ? Json(*unknown) : Json{};
+  const CampaignPlan& plan = request->plan;
+  const Bytes pattern = plan.pattern.empty() ? Bytes{"*"} : plan.pattern;
+  auto checking_where = warn_of_unknown_names(control, "where", plan.where, pattern);
+  const std::vector<Bytes> of_where = co_await std::move(checking_where);
+  for (const Bytes& warning : of_where) slips["warnings"].push_back(warning);
+  const std::optional<CommandGuard> guard = parse_command(plan.command).value().guard;
+  if (!guard) co_return slips;
+  auto checking_guard = warn_of_unknown_names(control, "guard", guard->condition, pattern);
+  const std::vector<Bytes> of_guard = co_await std::move(checking_guard);
+  for (const Bytes& warning : of_guard) slips["warnings"].push_back(warning);
+  co_return slips;
+}
+
+// Returns nothing if a node did not answer.
+awaitable<std::optional<std::vector<Bytes>>> devices_of_request(const Call* call,
+                                                                const CampaignRequest* request) {
+  const CampaignPlan& plan = request->plan;
+  if (plan.pattern.empty()) co_return request->devices;
+  std::optional<std::vector<Bytes>> devices =
+      call->campaigns->selections().find(request->selection);
+  if (devices) co_return devices;
+  auto selecting = select_devices(call->control, plan.pattern, plan.where, campaign_devices_max);
+  devices = co_await std::move(selecting);
+  co_return devices;
+}
+
+HttpResponse reply_with_new(const Campaign& campaign, const Json& further, unsigned status) {
+  Json json = campaign_json(campaign, campaign.created_at);
+  json.update(further);
+  return reply(json, status);
+}
+
+HttpResponse reply_to_dry_run(const Call& call, Campaign campaign,
+                              const std::vector<Bytes>& devices, Json further) {
+  campaign.devices = devices.size();
+  campaign.created_at = call.control->wall();
+  // The ids are spread over the list, whose first ones often have much in common.
+  const std::size_t shown = std::min(devices.size(), preview_devices);
+  further["preview"] = Json::array();
+  for (std::size_t i = 0; i < shown; ++i)
+    further["preview"].push_back(devices[i * devices.size() / shown]);
+  if (!campaign.plan.pattern.empty()) {
+    const Bytes digest = selection_digest(campaign.plan, devices);
+    call.campaigns->selections().keep(digest, devices, SystemClock{}.now());
+    further["selection"] = digest;
+  }
+  return reply_with_new(campaign, further, 200);
+}
+
+// The campaigns of a limited token count only against that token.
+std::optional<HttpResponse> refuse_further_campaign(const std::vector<Campaign>& stored,
+                                                    const Campaign& campaign) {
+  const CommandSender& sender = campaign.sender;
+  const auto is_counted = [&](const Campaign& each) {
+    return each.ended_at == 0 && each.id != campaign.id &&
+           (sender.is_limited ? each.sender.token_id == sender.token_id : !each.sender.is_limited);
+  };
+  const std::ptrdiff_t limit = sender.is_limited ? token_campaigns_max : open_campaigns_max;
+  if (std::ranges::count_if(stored, is_counted) < limit) return std::nullopt;
+  return refuse(409, std::to_string(limit) + " campaigns" +
+                         (sender.is_limited ? " of this token" : "") +
+                         " are open; wait for one to end, or cancel it");
+}
+
+// Returns about how much memory that many commands of the campaign take.
+std::uint64_t memory_of_commands(const Campaign& campaign, std::uint64_t commands) {
+  CommandRow row;
+  row.id = campaign.command_id();
+  row.payload = campaign.plan.command;
+  return commands * memory_of(row);
+}
+
+// Returns why the ledgers cannot take the campaign's commands, or an empty string.
+awaitable<Bytes> check_ledger_room(Control* control, const std::vector<Campaign>* stored,
+                                   const Campaign* campaign, std::uint64_t devices) {
+  std::uint64_t bytes = memory_of_commands(*campaign, devices);
+  for (const Campaign& each : *stored) {
+    if (each.ended_at == 0 && !each.is_stopped() && each.id != campaign->id)
+      bytes += memory_of_commands(each, each.devices - std::min(each.sent, each.devices));
+  }
+  Question<Bytes> question = [bytes, is_limited = campaign->sender.is_limited](ShardCore& core) {
+    return check_campaign_quota(core.lanes().context(), bytes, is_limited);
+  };
+  auto asking = ask<Bytes>(control, control->shard_of(RecordSet::key), std::move(question));
+  Bytes refusal = co_await std::move(asking);
+  co_return refusal;
+}
+
+// The commands of an earlier campaign can outlast its record, and would pass for the new one's.
+awaitable<std::optional<HttpResponse>> refuse_used_id(Control* control, const Campaign* campaign) {
+  auto counting = count_commands(control, campaign->command_id());
+  const std::optional<CommandCounts> counts = co_await std::move(counting);
+  // A list of devices can start while a lane is unavailable.
+  if (!counts || counts->by_state == CommandCounts{}.by_state) co_return std::nullopt;
+  co_return refuse(409, "devices still have commands with the id '" + campaign->command_id() +
+                            "'; choose another id for the campaign");
+}
+
+// `campaign` is new, or was left in preparation by an earlier attempt of the same request.
+Answer store_campaign(Call call, Campaign campaign, std::vector<Bytes> devices, Json slips) {
+  if (auto refusal = refuse_without_memory(*call.control, "a campaign"))
+    co_return std::move(*refusal);
+  auto peeking = peek_campaigns(call.control);
+  const std::optional<StoredCampaigns> stored = co_await std::move(peeking);
+  if (!stored) co_return not_committed();
+  if (auto refusal = refuse_further_campaign(stored->campaigns, campaign))
+    co_return std::move(*refusal);
+  auto measuring = check_ledger_room(call.control, &stored->campaigns, &campaign, devices.size());
+  const Bytes no_room = co_await std::move(measuring);
+  if (!no_room.empty()) co_return refuse(409, "with this campaign, " + no_room);
+  if (campaign.plan.rate != 0 && devices.size() * 1000 / campaign.plan.rate > stored->retention) {
+    co_return refuse(409,
+                     "at this rate the first results would be older than command_retention before "
+                     "the last command is sent; raise one of the two");
+  }
+  campaign.created_at = call.control->wall();
+  campaign.devices = std::max<std::uint64_t>(campaign.devices, devices.size());
+  auto preparing = write_campaign(call.control, &campaign);
+  bool is_stored = co_await std::move(preparing);
+  campaign.devices = devices.size();
+  if (is_stored) {
+    auto naming = write_campaign_sender(call.control, &campaign);
+    is_stored = co_await std::move(naming);
+  }
+  if (is_stored) {
+    auto listing = write_campaign_devices(call.control, campaign.id, std::move(devices));
+    is_stored = co_await std::move(listing);
+  }
+  if (is_stored) {
+    campaign.stage = Campaign::Stage::running;
+    auto starting = write_campaign(call.control, &campaign);
+    is_stored = co_await std::move(starting);
+  }
+  if (!is_stored) co_return not_committed();
+  call.campaigns->wake();
+  co_return reply_with_new(campaign, slips, 201);
+}
+
+Json result_json(const Bytes& device, const std::optional<CommandOutcome>& outcome, bool was_sent) {
+  if (!outcome)
+    return {{"device", device},
+            {"state", was_sent ? "erased" : "pending"},
+            {"at", nullptr},
+            {"result", nullptr}};
+  return {{"device", device},
+          {"state", name(outcome->state)},
+          {"at", outcome->at},
+          {"result", parse_json(outcome->result).value_or(Json{})}};
+}
+
+struct ResultQuery {
+  std::uint64_t place = 0, limit = 0;
+  Bytes state;  // Empty for all.
+};
+
+Answer answer_with_results(Control* control, Campaign campaign, ResultQuery query) {
+  Json body;
+  Json& list = body["results"] = Json::array();
+  const auto wants_more = [&] {
+    return query.place < campaign.devices && list.size() < query.limit;
+  };
+  for (std::size_t reads = 0; reads < reads_per_page && wants_more(); ++reads) {
+    auto reading = read_campaign_devices(control, campaign.id, query.place, results_per_read);
+    const std::optional<std::vector<Bytes>> devices = co_await std::move(reading);
+    if (!devices) co_return not_committed();
+    CommandBatch batch{CommandBatch::Action::read, campaign.command_id(), {}, *devices};
+    auto applying = apply_batch(control, std::move(batch));
+    const std::optional<CommandOutcomes> outcomes = co_await std::move(applying);
+    if (!outcomes) co_return lane_unreachable();
+    for (std::size_t i = 0; i < devices->size() && wants_more(); ++i, ++query.place) {
+      Json result = result_json((*devices)[i], (*outcomes)[i], query.place < campaign.sent);
+      if (query.state.empty() || result["state"] == Json(query.state))
+        list.push_back(std::move(result));
+    }
+  }
+  body["next"] = query.place < campaign.devices ? Json(std::to_string(query.place)) : Json{};
+  co_return reply(body);
+}
+
+}  // namespace
+
+// POST /v1/campaigns
+Answer post_campaign(Call call) {
+  if (!call.control->takes_commands()) co_return refuse(409, commands_are_off);
+  auto request = parse_campaign(call.request.body);
+  if (!request) co_return refuse(request.error());
+  const CommandSender sender = sender_of(call.request, call.control->format().version);
+  // The longest id of a campaign leaves room for the suffix.
+  const Bytes id = request->id.empty() ? new_command_id() : own_id(sender, request->id).value();
+  std::shared_ptr<void> lock = call.campaigns->try_lock(id);
+  for (const Patience patience{call.request, campaign_wait_seconds}; !lock;) {
+    if (patience.over()) co_return refuse(503, "the campaign is still being prepared; try again");
+    auto pausing = Patience::pause();
+    co_await std::move(pausing);
+    lock = call.campaigns->try_lock(id);
+  }
+  auto reading = read_campaign(call.control, id);
+  std::optional<Campaign> campaign = co_await std::move(reading);
+  if (!campaign) co_return not_committed();
+  const Bytes digest = campaign_digest(*request);
+  if (campaign->version != 0 && campaign->digest != digest) {
+    co_return refuse(409, "the id '" + campaign->id + "' is already used by another campaign");
+  }
+  if (campaign->stage != Campaign::Stage::preparing) {
+    Answer repeating = answer_with_totals(call.control, std::move(*campaign), 200);
+    HttpResponse response = co_await std::move(repeating);
+    co_return response;
+  }
+  auto resolving = refuse_unknown_zones(call.control, request->plan.where);
+  std::optional<HttpResponse> refusal = co_await std::move(resolving);
+  if (refusal) co_return std::move(*refusal);
+  if (!request->id.empty()) {
+    auto looking = refuse_used_id(call.control, &*campaign);
+    refusal = co_await std::move(looking);
+    if (refusal) co_return std::move(*refusal);
+  }
+  campaign->digest = digest;
+  campaign->plan = request->plan;
+  campaign->sender = sender;
+  auto checking = find_slips(call.control, &*request);
+  Json slips = co_await std::move(checking);
+  auto selecting = devices_of_request(&call, &*request);
+  std::optional<std::vector<Bytes>> devices = co_await std::move(selecting);
+  if (!devices) co_return lane_unreachable();
+  if (devices->size() > campaign_devices_max)
+    co_return refuse(413, "a campaign can reach at most 1,500,000 devices; narrow it");
+  if (!request->selection.empty() &&
+      selection_digest(request->plan, *devices) != request->selection) {
+    co_return refuse(409,
+                     "the selection has changed since the dry run, and nothing was sent; review it "
+                     "again");
+  }
+  if (request->is_dry_run)
+    co_return reply_to_dry_run(call, std::move(*campaign), *devices, std::move(slips));
+  if (devices->empty()) {
+    co_return refuse(409, "the campaign selects no device; " +
+                              (slips.contains("warnings") ? slips["warnings"][0].get<Bytes>()
+                                                          : Bytes{"see GET /v1/devices"}));
+  }
+  Answer storing =
+      store_campaign(std::move(call), std::move(*campaign), std::move(*devices), std::move(slips));
+  HttpResponse response = co_await std::move(storing);
+  co_return response;
+}
+
+// GET /v1/campaigns
+Answer list_campaigns(Call call) {
+  auto peeking = peek_campaigns(call.control);
+  const std::optional<StoredCampaigns> stored = co_await std::move(peeking);
+  if (!stored) co_return not_committed();
+  Json body;
+  Json& list = body["campaigns"] = Json::array();
+  for (const Campaign& each : stored->campaigns)
+    list.push_back(campaign_json(each, call.control->wall()));
+  co_return reply(body);
+}
+
+// GET /v1/campaigns/ID
+Answer get_campaign(Call call) {
+  auto reading = read_campaign(call.control, call.request.path[2]);
+  std::optional<Campaign> campaign = co_await std::move(reading);
+  if (!campaign) co_return not_committed();
+  if (campaign->version == 0) co_return no_such_campaign(campaign->id);
+  Answer answering = answer_with_totals(call.control, std::move(*campaign), 200);
+  HttpResponse response = co_await std::move(answering);
+  co_return response;
+}
+
+// DELETE /v1/campaigns/ID
+Answer cancel_campaign(Call call) {
+  // The runner's own writes can come between the read and the write.
+  for (const Patience patience{call.request, campaign_wait_seconds}; !patience.over();) {
+    auto reading = read_campaign(call.control, call.request.path[2]);
+    std::optional<Campaign> campaign = co_await std::move(reading);
+    if (!campaign) co_return not_committed();
+    if (campaign->version == 0) co_return no_such_campaign(campaign->id);
+    const Json json = campaign_json(*campaign, call.control->wall());
+    if (campaign->stage == Campaign::Stage::cancelled) co_return reply(json);
+    if (!campaign->can_be_cancelled()) {
+      co_return refuse(409,
+                       "the campaign cannot be cancelled, it is " + json.at("state").get<Bytes>());
+    }
+    campaign->stage = Campaign::Stage::cancelled;
+    auto writing = write_campaign(call.control, &*campaign);
+    const bool is_written = co_await std::move(writing);
+    if (!is_written) continue;
+    call.campaigns->wake();
+    co_return reply(campaign_json(*campaign, call.control->wall()));
+  }
+  co_return not_committed();
+}
+
+// GET /v1/campaigns/ID/results?state=&limit=&after=
+Answer list_campaign_results(Call call) {
+  const auto limit = number_parameter(call.request.query, "limit", {1, 1000, 100});
+  if (!limit) co_return refuse(limit.error());
+  const auto after = number_parameter(call.request.query, "after", {0, campaign_devices_max, 0});
+  if (!after) co_return refuse(after.error());
+  ResultQuery query{*after, *limit, text_parameter(call.request.query, "state")};
+  if (!query.state.empty() && query.state != "pending" && query.state != "erased" &&
+      !command_state(query.state)) {
+    co_return refuse(400,
+                     "state must be pending, erased or the state of a command, such as failed");
+  }
+  auto reading = read_campaign(call.control, call.request.path[2]);
+  std::optional<Campaign> campaign = co_await std::move(reading);
+  if (!campaign) co_return not_committed();
+  if (campaign->version == 0) co_return no_such_campaign(campaign->id);
+  Answer answering = answer_with_results(call.control, std::move(*campaign), std::move(query));
+  HttpResponse response = co_await std::move(answering);
+  co_return response;
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,82 @@
+// broker/api/commands/command_wait.cpp
+//
+// The part of POST /v1/devices/DEVICE/commands that runs on the node that the client asked. That
+// node does the waiting, so a wait outlasts a change of the lane's leader.
+#include <nlohmann/json.hpp>
+
+#include "broker/api/call/api.hpp"
+#include "broker/api/call/command_request.hpp"
+#include "broker/session/command/ledger.hpp"
+
+namespace naru::broker {
+namespace {
+
+constexpr NumberRange command_wait{0, wait_seconds_max, 0};
+
+bool is_final(const Json& command) {
+  const auto state = command_state(command.at("state").get_ref<const Bytes&>());
+  return state && has_ended(*state);
+}
+
+// Long-polls for a second, after which the caller checks its own deadline.
+HttpRequest next_state_request(const HttpRequest& original, const Json& command) {
+  HttpRequest request;
+  request.method = "GET";
+  request.path = original.path;
+  request.path.push_back(command.at("id").get<Bytes>());
+  request.query = {{"wait", "1"}, {"version", command.at("version").dump()}};
+  request.target = write_path(request.path) + "?wait=1&version=" + request.query["version"];
+  return request;
+}
+
+}  // namespace
+
+std::optional<HttpResponse> prepare_command(HttpRequest& request) {
+  const auto wait = number_parameter(request.query, "wait", command_wait);
+  return wait ? use_idempotency_key(request) : refuse(wait.error());
+}
+
+std::optional<HttpResponse> use_idempotency_key(HttpRequest& request) {
+  if (!request.idempotency_key) return std::nullopt;
+  BytesView key = *request.idempotency_key;
+  // The header is defined as a quoted string, but most clients send it bare.
+  if (key.size() >= 2 && key.front() == '"' && key.back() == '"')
+    key = key.substr(1, key.size() - 2);
+  if (!check_command_id(key)) {
+    return refuse(400,
+                  "Idempotency-Key must be 1 to 256 bytes of UTF-8 without '/', '+' and '#', and "
+                  "not '.' or '..'");
+  }
+  auto body = parse_json(request.body);
+  if (!body || !body->is_object()) return std::nullopt;  // The route rejects it.
+  Json& id = (*body)["id"];
+  if (!id.is_null() && id != Json(key)) {
+    return refuse(400, "id and Idempotency-Key differ; send only one of them");
+  }
+  id = key;
+  request.body = dump(*body);
+  return std::nullopt;
+}
+
+Answer await_final_state(Call call, HttpResponse accepted) {
+  const std::uint64_t wait = *number_parameter(call.request.query, "wait", command_wait);
+  if (wait == 0 || accepted.status >= 300) co_return accepted;
+  const Patience patience{call.request, wait};
+  std::optional<Json> command = parse_json(accepted.body);
+  while (command && !is_final(*command) && !patience.over()) {
+    Call poll{call.control, next_state_request(call.request, *command)};
+    poll.request.abandoned = [patience] { return patience.over(); };
+    Answer polling = call_api(std::move(poll));
+    HttpResponse response = co_await std::move(polling);
+    if (response.status == 200) {
+      accepted.body = std::move(response.body);
+      command = parse_json(accepted.body);
+    } else {  // The lane may be changing its leader.
+      auto pausing = Patience::pause();
+      co_await std::move(pausing);
+    }
+  }
+  co_return accepted;
+}
+
+}  // namespace naru::broker

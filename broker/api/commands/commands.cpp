@@ -1,0 +1,241 @@
+// /v1/devices/DEVICE/commands: what is asked of devices, and what became of it.
+
+#include <nlohmann/json.hpp>
+
+#include "broker/api/call/ask.hpp"
+#include "broker/api/call/command_request.hpp"
+#include "broker/api/call/list_pieces.hpp"
+#include "broker/api/call/own_ids.hpp"
+#include "broker/api/call/request_caller.hpp"
+#include "broker/api/commands/command_history.hpp"
+#include "broker/api/commands/queued_reason.hpp"
+#include "broker/session/leader/command_senders.hpp"
+#include "broker/session/leader/lane_guards.hpp"
+#include "broker/shard/shard_core.hpp"
+#include "broker/text/json/exact_json.hpp"
+#include "cluster/lanes/lane_id.hpp"
+
+namespace naru::broker {
+
+namespace {
+
+struct GuardedCommand : ListedCommand {
+  QueuedReason reason;
+};
+using MaybeCommand = std::optional<GuardedCommand>;
+
+Json listed_command_json(const ListedCommand& command) {
+  Json json = command_json(command, command.sender);
+  if (command.guard) json["guard"]["condition"] = command.guard->condition;
+  if (command.guard && command.guard->max_age_s != 0)
+    json["guard"]["max_age_s"] = command.guard->max_age_s;
+  if (command.guard && command.guard->waits) json["guard"]["wait"] = true;
+  if (command.guard && command.guard->for_s != 0) json["guard"]["for_s"] = command.guard->for_s;
+  return json;
+}
+
+HttpResponse reply_with(const GuardedCommand& command, unsigned status = 200) {
+  Json json = listed_command_json(command);
+  if (!command.reason.text.empty()) json["queued_reason"] = command.reason.text;
+  return reply(json, status);
+}
+
+// Of this device, on its lane's shard.
+Ledger& ledger_of(ShardCore& core, BytesView device) {
+  return core.lanes().lane(cluster::lane_of(device)).ledger();
+}
+
+MaybeCommand copy_command(ShardCore& core, BytesView device, BytesView id) {
+  const CommandRow* const row = ledger_of(core, device).find(device, id);
+  if (row == nullptr) return std::nullopt;
+  const LaneState& lane = core.lanes().lane(cluster::lane_of(device));
+  return GuardedCommand{{*row, LaneGuards::find(lane, *row), CommandSenders::find(lane, *row)},
+                        find_queued_reason(core, *row)};
+}
+
+awaitable<MaybeCommand> ask_command(Control* control, Bytes device, Bytes id) {
+  const std::uint16_t shard = control->shard_of(device);
+  Question<MaybeCommand> question = [device, id](ShardCore& core) {
+    return copy_command(core, device, id);
+  };
+  auto asking = ask<MaybeCommand>(control, shard, std::move(question));
+  MaybeCommand command = co_await std::move(asking);
+  co_return command;
+}
+
+HttpResponse no_such_command(BytesView device, BytesView id) {
+  return refuse(404, "device '" + Bytes{device} + "' has no command '" + Bytes{id} + "'");
+}
+
+bool is_same_payload(BytesView stored, BytesView wanted) {
+  const auto a = parse_json(stored), b = parse_json(wanted);
+  return a && b ? is_same_json(*a, *b) : stored == wanted;
+}
+
+// For an id that was there before: the command as it stands, unless this is not a repetition of it.
+HttpResponse answer_again(const GuardedCommand& row, const CommandRequest& wanted) {
+  if (row.name == wanted.name && is_same_payload(row.payload, wanted.payload) &&
+      row.group == wanted.group && row.guard == wanted.guard) {
+    return reply_with(row);
+  }
+  return refuse(409, "the id '" + row.id + "' is already used by another command, '" + row.name +
+                         "' with " + row.payload.substr(0, 200) +
+                         (row.group.empty() ? "" : " in group '" + row.group + "'") +
+                         "; use a different id for a new command");
+}
+
+struct Submission {
+  bool is_created = false;
+  Bytes refusal;  // Why the ledger has no room for it.
+};
+
+// Resumes when the command is on disk, or at once if its id is taken. Returns false if the store
+// did not take it.
+awaitable<bool> submit(Control* control, NewCommand command, std::shared_ptr<Submission> outcome) {
+  const std::uint16_t shard = control->shard_of(command.device);
+  std::function<bool(ShardCore&, std::uint64_t)> run = [command, outcome](ShardCore& core,
+                                                                          std::uint64_t request) {
+    outcome->refusal = core.lanes().check_room(command);
+    if (!outcome->refusal.empty()) return false;
+    outcome->is_created = core.lanes().submit(command, request);
+    return true;
+  };
+  return control->commit(shard, std::move(run));
+}
+
+// For a request whose id another one has on its way to the disk at this moment.
+awaitable<MaybeCommand> await_command(Control* control, Bytes device, Bytes id, Patience patience) {
+  MaybeCommand command;
+  while (!command && !patience.over() && control->home_elsewhere(device) == 0) {
+    auto pausing = Patience::pause();
+    co_await std::move(pausing);
+    auto asking = ask_command(control, device, id);
+    command = co_await std::move(asking);
+  }
+  co_return command;
+}
+
+// Resumes when the command has another number of steps, or is gone. Polling copies no payload.
+awaitable<void> await_step(Control* control, Bytes device, Bytes id, std::size_t steps,
+                           Patience patience) {
+  const Question<bool> question = [device, id, steps](ShardCore& core) {
+    const CommandRow* const row = ledger_of(core, device).find(device, id);
+    return row == nullptr || row->steps.size() != steps;
+  };
+  for (bool has_changed = false; !has_changed && !patience.over();) {
+    auto pausing = Patience::pause();
+    co_await std::move(pausing);
+    auto asking = ask<bool>(control, control->shard_of(device), question);
+    has_changed = co_await std::move(asking);
+  }
+}
+
+}  // namespace
+
+// POST /v1/devices/DEVICE/commands
+Answer post_command(Call call) {
+  if (!call.control->takes_commands()) co_return refuse(409, commands_are_off);
+  const Bytes device = call.request.path[2];
+  if (const auto checked = check_device(device); !checked) co_return refuse(checked.error());
+  const auto wanted = parse_command(call.request.body);
+  if (!wanted) co_return refuse(wanted.error());
+  const CommandSender sender = sender_of(call.request, call.control->format().version);
+  const Result<Bytes> id =
+      wanted->id.empty() ? Result<Bytes>{new_command_id()} : own_id(sender, wanted->id);
+  if (!id) co_return refuse(id.error());
+  NewCommand command =
+      new_command(*wanted, sender, call.control->wall(), call.control->store_now());
+  command.device = device;
+  command.id = *id;
+  const auto outcome = std::make_shared<Submission>();
+  auto submitting = submit(call.control, command, outcome);
+  const bool committed = co_await std::move(submitting);
+  if (!outcome->refusal.empty()) co_return refuse(409, outcome->refusal);
+  if (!committed) co_return not_committed();
+  auto asking = ask_command(call.control, device, command.id);
+  MaybeCommand row = co_await std::move(asking);
+  if (row) co_return outcome->is_created ? reply_with(*row, 201) : answer_again(*row, *wanted);
+  Patience patience{call.request, wait_seconds_max};
+  auto waiting = await_command(call.control, device, command.id, patience);
+  row = co_await std::move(waiting);
+  co_return row ? answer_again(*row, *wanted) : not_committed();
+}
+
+// GET /v1/devices/DEVICE/commands/ID?wait=S&version=V
+Answer get_command(Call call) {
+  const Bytes device = call.request.path[2];
+  const Bytes id = call.request.path[4];
+  const auto wait = number_parameter(call.request.query, "wait", {0, wait_seconds_max, 0});
+  if (!wait) co_return refuse(wait.error());
+  const auto version = number_parameter(call.request.query, "version", {0, 1'000'000, 0});
+  if (!version) co_return refuse(version.error());
+  const bool any_change = !call.request.query.contains("version");
+  Patience patience{call.request, *wait};
+  std::size_t seen = static_cast<std::size_t>(*version);
+  for (bool first = true;; first = false) {
+    auto asking = ask_command(call.control, device, id);
+    MaybeCommand row = co_await std::move(asking);
+    if (!row) co_return no_such_command(device, id);
+    // Without a version the wait is for whatever comes next.
+    if (first && any_change) seen = row->steps.size();
+    // Behind an end nothing follows.
+    const bool news = row->steps.size() > seen || has_ended(state_of(*row));
+    if (news || patience.over()) {
+      auto explaining = complete_queued_reason(call.control, device, row->reason);
+      Bytes reason = co_await std::move(explaining);
+      row->reason.text = std::move(reason);
+      co_return reply_with(*row);
+    }
+    auto waiting = await_step(call.control, device, id, row->steps.size(), patience);
+    row.reset();
+    co_await std::move(waiting);
+  }
+}
+
+// GET /v1/devices/DEVICE/commands
+Answer list_commands(Call call) {
+  const Bytes device = call.request.path[2];
+  const PieceRequest piece = piece_request(call.request);
+  auto query = parse_history_query(call.request.query, piece.after);
+  if (!query) co_return refuse(query.error());
+  const bool is_paged = query->limit.has_value();
+  if (!is_paged) query->budget = piece.budget;
+  Question<HistoryPage> question = [device, query = std::move(*query)](ShardCore& core) {
+    return history_page(core.lanes().lane(cluster::lane_of(device)), device, query);
+  };
+  auto asking = ask<HistoryPage>(call.control, call.control->shard_of(device), std::move(question));
+  const HistoryPage page = co_await std::move(asking);
+  Json body;
+  Json& list = body["commands"] = Json::array();
+  for (const ListedCommand& each : page.commands) list.push_back(listed_command_json(each));
+  if (!is_paged) co_return reply_with_piece(piece, "commands", std::move(list), page.next);
+  if (!page.next.empty()) body["next"] = page.next;
+  co_return reply(body);
+}
+
+// DELETE /v1/devices/DEVICE/commands/ID
+Answer cancel_command(Call call) {
+  const Bytes device = call.request.path[2];
+  const Bytes id = call.request.path[4];
+  auto cancelled = std::make_shared<bool>(false);
+  std::function<bool(ShardCore&, std::uint64_t)> cancel =
+      [device, id, cancelled](ShardCore& core, std::uint64_t request) {
+        *cancelled = core.lanes().cancel(device, id, request);
+        return *cancelled;
+      };
+  auto committing = call.control->commit(call.control->shard_of(device), std::move(cancel));
+  const bool committed = co_await std::move(committing);
+  if (!committed) co_return not_committed();
+  auto asking = ask_command(call.control, device, id);
+  const MaybeCommand row = co_await std::move(asking);
+  if (!row) co_return no_such_command(device, id);
+  if (!*cancelled) {
+    co_return refuse(
+        409, "command '" + id + "' cannot be cancelled, it is " +
+                 Bytes{has_ended(state_of(*row)) ? name(state_of(*row)) : "in ChirpStack's queue"} +
+                 "; send another command instead");
+  }
+  co_return reply_with(*row);
+}
+
+}  // namespace naru::broker

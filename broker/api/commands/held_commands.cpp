@@ -1,0 +1,159 @@
+// broker/api/commands/held_commands.cpp
+//
+// /v1/held-commands: the commands that wait for an operator's decision. See CommandHolds.
+#include <algorithm>
+
+#include <nlohmann/json.hpp>
+
+#include "broker/api/call/all_nodes.hpp"
+#include "broker/api/call/ask.hpp"
+#include "broker/api/call/replication_facts.hpp"
+#include "broker/api/call/routes.hpp"
+#include "broker/api/commands/campaign_store.hpp"
+#include "broker/net/http/json_text.hpp"
+#include "broker/session/leader/lane_commands.hpp"
+#include "broker/shard/shard_core.hpp"
+#include "storage/base/log.hpp"
+
+namespace naru::broker {
+
+namespace {
+
+constexpr std::size_t held_listed_max = 1'000;
+
+Json held_on_shard(ShardCore& core) {
+  const CommandHolds& holds = core.lanes().commands().holds();
+  const CommandHolds::Names held = holds.names();
+  Json part{{"count", held.size()}, {"commands", Json::array()}};
+  for (const auto& [device, id] : held) {
+    if (part["commands"].size() == held_listed_max) break;
+    LaneState& lane = core.lanes().lane(cluster::lane_of(device));
+    const CommandRow& row = *lane.ledger().find(device, id);
+    const bool is_restored = holds.reason(lane, row) == CommandHolds::Reason::restore;
+    part["commands"].push_back({{"device", device},
+                                {"id", id},
+                                {"name", row.name},
+                                {"created_at", row.created_at},
+                                {"expires_at", row.expires_wall},
+                                {"reason", is_restored ? "restore" : "clock"}});
+  }
+  return part;
+}
+
+// Returns none unless this node leads the record set.
+awaitable<std::vector<Campaign>> find_held_campaigns(Control* control) {
+  std::vector<Campaign> held;
+  if (control->home_elsewhere(RecordSet::key) != 0) co_return held;
+  auto peeking = peek_campaigns(control);
+  std::optional<StoredCampaigns> stored = co_await std::move(peeking);
+  if (stored) held = std::move(stored->campaigns);
+  std::erase_if(held, [](const Campaign& each) { return each.stage != Campaign::Stage::held; });
+  co_return held;
+}
+
+// Its unsent commands are listed as one, without a device.
+Json held_campaign_part(const Campaign& campaign) {
+  const Json command = parse_json(campaign.plan.command).value_or(Json::object());
+  const Json listed{{"device", ""},
+                    {"id", campaign.command_id()},
+                    {"name", command.value("name", "")},
+                    {"created_at", campaign.created_at},
+                    {"reason", "restore"}};
+  return {{"count", 1}, {"commands", Json::array({listed})}};
+}
+
+// Returns nothing if a change was not committed.
+awaitable<std::optional<std::size_t>> decide_here(Control* control, bool releases) {
+  const auto count = std::make_shared<std::size_t>(0);
+  const std::function<bool(ShardCore&, std::uint64_t)> decide =
+      [count, releases](ShardCore& core, std::uint64_t request) {
+        const Bytes device = core.lanes().commands().holds().find_any_device();
+        *count += core.lanes().commands().decide_held(releases);
+        if (!device.empty()) core.lanes().await_commits(device, request);
+        return !device.empty();
+      };
+  for (std::uint16_t shard = 0; shard < control->shards(); ++shard) {
+    auto committing = control->commit(shard, decide);
+    const bool is_committed = co_await std::move(committing);
+    if (!is_committed) co_return std::nullopt;
+  }
+  auto finding = find_held_campaigns(control);
+  std::vector<Campaign> campaigns = co_await std::move(finding);
+  for (Campaign& each : campaigns) {
+    each.stage = releases ? Campaign::Stage::running : Campaign::Stage::cancelled;
+    auto writing = write_campaign(control, &each);
+    const bool is_written = co_await std::move(writing);
+    if (!is_written) co_return std::nullopt;
+    ++*count;
+  }
+  if (releases) control->accept_clock();
+  if (*count != 0)
+    log(Severity::notice, "held_commands_decided", {{releases ? "released" : "cancelled", *count}});
+  co_return *count;
+}
+
+// A lane that changes its leader meanwhile may be missed by both nodes.
+std::optional<std::uint64_t> stable_leaders(Control& control) {
+  const std::optional<ReplicationStatus> status = control.replication();
+  if (tally_replicas(status).leaderless != 0) return std::nullopt;
+  return status ? status->counts.leader_changes : 0;
+}
+
+Answer decide_everywhere(Call call, bool releases) {
+  constexpr std::uint64_t decision_seconds = 20;
+  const Patience patience{call.request, decision_seconds};
+  std::size_t count = 0;
+  while (true) {
+    const std::optional<std::uint64_t> leaders = stable_leaders(*call.control);
+    auto deciding = decide_here(call.control, releases);
+    const std::optional<std::size_t> own = co_await std::move(deciding);
+    if (is_local(call.request)) co_return own ? reply(Json{{"count", *own}}) : not_committed();
+    auto asking = ask_others(call.control, call.request.target, "POST");
+    const OtherNodes others = co_await std::move(asking);
+    count += own.value_or(0);
+    for (const OtherNodes::Told& each : others.told)
+      count += parse_json(each.body).value_or(Json::object()).value("count", std::size_t{0});
+    auto settling = await_fresh_status(call.control);
+    co_await std::move(settling);
+    const auto withholds_lanes = [&](const MemberFacts& each) {
+      return !each.lanes.empty() && std::ranges::count(others.silent, each.number) != 0;
+    };
+    if (own && leaders && leaders == stable_leaders(*call.control) &&
+        std::ranges::none_of(call.control->members(), withholds_lanes))
+      co_return reply(Json{{"count", count}});
+    if (!call.control->replication() || patience.over())
+      co_return refuse(503,
+                       "not all lanes could store the decision; see naru status, and try again");
+  }
+}
+
+}  // namespace
+
+Json merge_held_commands(const std::vector<Json>& parts, const Query& /*query*/) {
+  std::size_t count = 0;
+  std::vector<Json> commands;
+  for (const Json& part : parts) {
+    count += part.at("count").get<std::size_t>();
+    commands.insert(commands.end(), part.at("commands").begin(), part.at("commands").end());
+  }
+  std::ranges::sort(commands, {}, [](const Json& each) {
+    return std::pair{each.at("device").get<Bytes>(), each.at("id").get<Bytes>()};
+  });
+  commands.resize(std::min(commands.size(), held_listed_max));
+  return {{"count", count}, {"commands", commands}};
+}
+
+Answer list_held_commands(Call call) {
+  auto asking = ask_all<Json>(call.control, held_on_shard);
+  std::vector<Json> parts = co_await std::move(asking);
+  auto finding = find_held_campaigns(call.control);
+  const std::vector<Campaign> campaigns = co_await std::move(finding);
+  for (const Campaign& each : campaigns) parts.push_back(held_campaign_part(each));
+  co_return reply(merge_held_commands(parts, call.request.query));
+}
+
+Answer release_held_commands(Call call) { return decide_everywhere(std::move(call), true); }
+
+Answer cancel_held_commands(Call call) { return decide_everywhere(std::move(call), false); }
+
+}  // namespace naru::broker

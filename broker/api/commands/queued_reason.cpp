@@ -1,0 +1,105 @@
+// broker/api/commands/queued_reason.cpp
+#include "broker/api/commands/queued_reason.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include "broker/api/call/routes.hpp"
+#include "broker/fleet/aws_iot/job_documents.hpp"
+#include "broker/fleet/lane/lane_fleet.hpp"
+#include "broker/session/context/command_obstacle.hpp"
+#include "broker/session/context/command_route.hpp"
+#include "broker/session/front/front.hpp"
+#include "broker/session/leader/lane_commands.hpp"
+#include "broker/session/leader/lane_guards.hpp"
+#include "broker/session/publish/publisher.hpp"
+#include "broker/shard/shard_core.hpp"
+
+namespace naru::broker {
+namespace {
+
+// Returns nothing if the device has no session, and no connection on this shard.
+std::optional<std::vector<storage::FilterRow>> filters_of_device(ShardCore& core, LaneState& lane,
+                                                                 BytesView device) {
+  const Client* const client = lane.find_client(device);
+  if (client != nullptr && client->session) return client->session->filters.rows();
+  const Presence* const presence = core.lanes().present(device);
+  const Connection* const connection =
+      presence != nullptr ? core.front().find(presence->connection) : nullptr;
+  if (connection == nullptr) return std::nullopt;
+  return connection->subscriptions.filters.rows();
+}
+
+Bytes why_unreachable(ShardCore& core, LaneState& lane, const Bytes& device, BytesView topic) {
+  const auto known = core.fleet().presence().describe(lane, device);
+  if (known && known->protocol == PresenceRow::lorawan)
+    return "ChirpStack has not transmitted it yet.";
+  return "No client with the id '" + device + "' is connected." +
+         (core.publisher().has_subscriber(topic)
+              ? " Another client subscribes to the topic, but commands go only to the client id of "
+                "their device."
+              : "");
+}
+
+}  // namespace
+
+QueuedReason find_queued_reason(ShardCore& core, const CommandRow& command) {
+  const auto hold = core.lanes().commands().holds().reason(
+      core.lanes().lane(cluster::lane_of(command.device)), command);
+  if (hold == CommandHolds::Reason::restore)
+    return {"It is held, because it comes from a backup and may have run already. See naru held."};
+  if (hold == CommandHolds::Reason::clock)
+    return {
+        "It is held, because the broker started with a wrong clock and it may have expired. See "
+        "naru held."};
+  if (state_of(command) != CommandState::queued) return {};
+  const ShardSettings& settings = core.settings();
+  const Bytes& device = command.device;
+  LaneState& lane = core.lanes().lane(cluster::lane_of(device));
+  const Presence* const presence = core.lanes().present(device);
+  const Bytes topic = command_topic(settings.command_prefix, device, command.id);
+  const auto filters = filters_of_device(core, lane, device);
+  const bool may_be_job = settings.fleet.aws_iot && !command.name.starts_with(command_only_prefix);
+  QueuedReason reason;
+  const auto add = [&reason](const Bytes& sentence) {
+    if (!sentence.empty()) reason.text.append(reason.text.empty() ? "" : " ").append(sentence);
+  };
+  if (presence == nullptr)
+    add(filters ? "The device is offline." : why_unreachable(core, lane, device, topic));
+  if (filters) {
+    add(may_be_job ? find_mistaken_filter(settings, *filters, device)
+                   : find_command_obstacle(settings, *filters, device, {device, command.id}));
+  }
+  if (const auto guard = LaneGuards::find(lane, command); guard && guard->waits) {
+    const Bytes failure = core.lanes().guards().check(lane, device, *guard);
+    if (!failure.empty()) add("The guard is waiting: " + failure + ".");
+  }
+  if (presence == nullptr || !reason.text.empty()) return reason;
+  const bool is_subscribed = presence->takes_commands || command.session != 0;
+  if (may_be_job && (!is_subscribed || command.name.starts_with(job_only_prefix))) {
+    return {
+        "The device has not started it as a job. As a command it needs a subscription with QoS 1 "
+        "to " +
+        command_topic(settings.command_prefix, device, "+") + " or to its AWS IoT topic."};
+  }
+  if (!settings.fleet.aws_iot || !is_subscribed) reason.topic_to_explain = topic;
+  return reason;
+}
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
+awaitable<Bytes> complete_queued_reason(Control* control, Bytes device, QueuedReason reason) {
+  if (reason.topic_to_explain.empty()) co_return reason.text;
+  Call call{control, {}};
+  call.request.path = {"v1", "clients", device};
+  call.request.query["topic"] = reason.topic_to_explain;
+  call.request.target =
+      write_path(call.request.path) + "?topic=" + write_path({reason.topic_to_explain}).substr(1);
+  Answer explaining = get_client(std::move(call));
+  const HttpResponse response = co_await std::move(explaining);
+  const std::optional<Json> client = parse_json(response.body);
+  if (!client || !client->contains("delivery")) co_return Bytes{};
+  const Json& delivery = client->at("delivery");
+  co_return delivery.at("receives").get<bool>() ? Bytes{}
+                                                : delivery.at("reasons").back().get<Bytes>();
+}
+
+}  // namespace naru::broker

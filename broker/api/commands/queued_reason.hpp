@@ -1,0 +1,22 @@
+// broker/api/commands/queued_reason.hpp
+//
+// Explains why a command is still queued, for the field `queued_reason`.
+#pragma once
+
+#include "broker/api/call/control.hpp"
+#include "storage/tables/command_records.hpp"
+
+namespace naru::broker {
+
+struct QueuedReason {
+  Bytes text;  // Empty if the command is not queued, or nothing is known to delay it.
+  // Set if the device is connected, and its connection may know more than its lane.
+  Bytes topic_to_explain{};
+};
+
+// Runs on the shard that leads the command's lane.
+QueuedReason find_queued_reason(ShardCore& core, const storage::CommandRow& command);
+// Returns the text, after asking the node of the device's connection if that may help.
+awaitable<Bytes> complete_queued_reason(Control* control, Bytes device, QueuedReason reason);
+
+}  // namespace naru::broker

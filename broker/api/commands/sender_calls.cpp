@@ -1,0 +1,127 @@
+// broker/api/commands/sender_calls.cpp
+#include "broker/api/commands/sender_calls.hpp"
+
+#include <map>
+
+#include <nlohmann/json.hpp>
+
+#include "broker/api/call/command_request.hpp"
+#include "broker/api/call/fleet_calls.hpp"
+#include "broker/api/call/page_budget.hpp"
+#include "broker/session/leader/lane_commands.hpp"
+#include "broker/shard/shard_core.hpp"
+
+namespace naru::broker {
+namespace {
+
+constexpr std::uint64_t cancellations_per_call = 2'000;
+
+Json sender_call(const char* action, const SenderFilter& sender) {
+  return {
+      {"op", "sender"}, {"action", action}, {"name", sender.name}, {"token_id", sender.token_id}};
+}
+
+// Returns the commands by device and id.
+std::map<Bytes, const CommandRow*> find_sent(const LaneState& lane, const SenderFilter& sender,
+                                             bool is_open_only) {
+  std::map<Bytes, const CommandRow*> found;
+  lane.ledger().each([&](const CommandRow& row) {
+    if (is_open_only && has_ended(state_of(row))) return;
+    if (sender.matches(CommandSenders::find(lane, row)))
+      found.emplace(name_in(row.device, row.id), &row);
+  });
+  return found;
+}
+
+LaneVisitor sent_lister(SentQuery query) {
+  return [query = std::move(query)](ShardCore& /*core*/, LaneState& lane, Json& answer) {
+    const auto found = find_sent(lane, query.sender, query.is_open_only);
+    PageBudget budget;
+    for (auto at = found.upper_bound(query.after); at != found.end(); ++at) {
+      if (answer["commands"].size() == query.limit || budget.is_spent()) {
+        answer["more"] = true;
+        return;
+      }
+      // As text, because a payload can already have the greatest depth of JSON.
+      Bytes text = dump(command_json(*at->second, CommandSenders::find(lane, *at->second)));
+      budget.add_entry(text.size());
+      answer["commands"].push_back({at->first, std::move(text)});
+    }
+  };
+}
+
+LaneVisitor sent_counter(SenderFilter sender, bool cancels) {
+  return [sender = std::move(sender), cancels](ShardCore& core, LaneState& lane, Json& answer) {
+    const auto count = [&answer](const char* field) {
+      answer[field] = answer[field].get<std::uint64_t>() + 1;
+    };
+    LaneCommands& commands = core.lanes().commands();
+    const bool may_cancel = cancels && core.lanes().context().decides(lane.lane());
+    for (const auto& [key, row] : find_sent(lane, sender, true)) {
+      const bool tries = may_cancel && !commands.is_ending(lane, *row) &&
+                         answer["cancelled"].get<std::uint64_t>() < cancellations_per_call;
+      const bool is_cancelled = tries && commands.cancel(row->device, row->id, 0);
+      if (is_cancelled) count("cancelled");
+      count(tries && !is_cancelled ? "kept" : "open");
+    }
+  };
+}
+
+}  // namespace
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
+awaitable<std::optional<SentPage>> list_sent_commands(Control* control, SentQuery query) {
+  Json call = sender_call("list", query.sender);
+  call["open"] = query.is_open_only;
+  call["after"] = query.after;
+  const BytesView last_device = BytesView{query.after}.substr(0, query.after.find('\0'));
+  SentPage page;
+  PageBudget budget;
+  for (std::size_t lane = query.after.empty() ? 0 : cluster::lane_of(last_device);
+       lane < cluster::lane_count; ++lane) {
+    call["limit"] = query.limit - page.commands.size();
+    auto calling = call_leader(control, lane, call);
+    const std::optional<Json> answer = co_await std::move(calling);
+    if (!answer) co_return std::nullopt;
+    for (const Json& each : answer->at("commands")) {
+      page.next = each.at(0).get<Bytes>();
+      page.commands.push_back(each.at(1).get<Bytes>());
+      budget.add_entry(page.commands.back().size());
+    }
+    if (answer->contains("more") || budget.is_spent()) co_return page;
+    call["after"] = "";
+  }
+  page.next.clear();
+  co_return page;
+}
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
+awaitable<SentCounts> count_sent_commands(Control* control, SenderFilter sender, bool cancels) {
+  auto calling = call_all_leaders(control, sender_call(cancels ? "cancel" : "count", sender));
+  const std::vector<std::optional<Json>> answers = co_await std::move(calling);
+  SentCounts counts;
+  for (const std::optional<Json>& answer : answers) {
+    counts.is_complete = counts.is_complete && answer.has_value();
+    if (!answer) continue;
+    counts.open += answer->at("open").get<std::uint64_t>();
+    counts.cancelled += answer->at("cancelled").get<std::uint64_t>();
+    counts.kept += answer->at("kept").get<std::uint64_t>();
+  }
+  co_return counts;
+}
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): like a coroutine.
+awaitable<std::optional<Json>> answer_sender_call(Control* control, Json call) {
+  auto lanes = call.at("lanes").get<std::vector<LaneId>>();
+  SenderFilter sender{call.at("name").get<Bytes>(), call.at("token_id").get<Bytes>()};
+  if (call.at("action") == "list") {
+    SentQuery query{std::move(sender), call.at("open").get<bool>(), call.at("after").get<Bytes>(),
+                    call.at("limit").get<std::size_t>()};
+    return visit_lanes(control, std::move(lanes), {{"commands", Json::array()}},
+                       sent_lister(std::move(query)));
+  }
+  return visit_lanes(control, std::move(lanes), {{"open", 0u}, {"cancelled", 0u}, {"kept", 0u}},
+                     sent_counter(std::move(sender), call.at("action") == "cancel"));
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,29 @@
+// broker/api/devices/device_filter.hpp
+//
+// DeviceFilter selects devices by their committed tags and state, for the list and for campaigns.
+//
+// A value. matches() runs on the shard of the device's lane.
+#pragma once
+
+#include "broker/fleet/device/device_tags.hpp"
+#include "broker/fleet/device/state_condition.hpp"
+#include "broker/net/http/reply.hpp"
+#include "broker/shard/shard_core.hpp"
+
+namespace naru::broker {
+
+struct DeviceFilter {
+  std::vector<DeviceTag>
+      tags;  // All must be equal. An empty value selects devices without the tag.
+  std::optional<StateCondition> condition;
+
+  bool selects_all() const { return tags.empty() && !condition; }
+  bool matches(const ShardCore& core, const DeviceTable& devices, BytesView device) const;
+};
+
+// Reads `where` and each `tag` from the target of a request.
+Result<DeviceFilter> parse_device_filter(BytesView target);
+// Returns a refusal if the condition names a zone that is not defined. A coroutine on shard 0.
+awaitable<std::optional<HttpResponse>> refuse_unknown_zones(Control* control, Bytes where);
+
+}  // namespace naru::broker

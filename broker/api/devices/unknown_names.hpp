@@ -1,0 +1,27 @@
+// broker/api/devices/unknown_names.hpp
+//
+// Finds the fields and tags that a condition names and no device has. Such a name is null on every
+// device, so a misspelt `stauts != 'rented'` selects the whole fleet.
+//
+// A name is identified by its place: the condition's paths come first, then its tags. The search
+// asks one lane after another, and ends as soon as each name was seen on some device.
+#pragma once
+
+#include <set>
+
+#include "broker/net/http/reply.hpp"
+#include "broker/rules/expression.hpp"
+
+namespace naru::broker {
+
+// Adds the places of the names that one device has. Either row may be null.
+void add_known_names(const FieldList& fields, const Bytes* state_row, const Bytes* tags_row,
+                     std::set<std::size_t>& places);
+
+// Returns one sentence for each name that no device matching `pattern` has, or that could not be
+// checked. Each begins with `subject`, such as "where". A coroutine on shard 0.
+// REQUIRES: `condition` is empty or valid.
+awaitable<std::vector<Bytes>> warn_of_unknown_names(Control* control, Bytes subject,
+                                                    Bytes condition, Bytes pattern);
+
+}  // namespace naru::broker

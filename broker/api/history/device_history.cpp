@@ -1,0 +1,179 @@
+// broker/api/history/device_history.cpp
+//
+// /v1/devices/DEVICE/history, track, events and trips: what the streams hold about one device.
+#include "broker/api/call/ask.hpp"
+#include "broker/api/call/routes.hpp"
+#include "broker/api/history/sample_search.hpp"
+#include "broker/fleet/history/signal_history.hpp"
+#include "broker/fleet/history/track_formats.hpp"
+#include "broker/mqtt/topics.hpp"
+#include "broker/shard/shard_core.hpp"
+#include "broker/text/take_until.hpp"
+#include "storage/base/options.hpp"
+
+namespace naru::broker {
+namespace {
+
+constexpr NumberRange history_points{2, history_points_max, 1'000};
+
+Result<SampleSearch> parse_sample_search(const HttpRequest& request) {
+  if (!mqtt::valid_utf8(request.path[2])) return Error{Errc::invalid, "a device id must be UTF-8"};
+  const auto times = query_times(request.query);
+  if (!times) return times.error();
+  const auto is_exhaustive = flag_parameter(request.query, "exhaustive");
+  if (!is_exhaustive) return is_exhaustive.error();
+  return SampleSearch{request.path[2], text_parameter(request.query, "stream"), *times,
+                      *is_exhaustive};
+}
+
+Result<std::vector<Bytes>> parse_history_signals(BytesView list) {
+  std::vector<Bytes> names;
+  while (!list.empty()) {
+    const BytesView name = trim(take_until(list, ','));
+    if (name.empty() || !mqtt::valid_utf8(name) || names.size() == history_signals_max) {
+      return Error{Errc::invalid, "signals must be at most " + std::to_string(history_signals_max) +
+                                      " names with commas between them, such as speed,gps.lat"};
+    }
+    names.emplace_back(name);
+  }
+  return names;
+}
+
+// A built-in stream whose records are listed as they are.
+struct DeviceLog {
+  BytesView list;
+  Bytes AlertStreams::* stream;
+  BytesView begin_field, end_field;
+};
+constexpr DeviceLog device_events{"events", &AlertStreams::alerts, "at", "at"};
+constexpr DeviceLog device_trips{"trips", &AlertStreams::trips, "started_at", "ended_at"};
+
+struct DeviceLogPage {
+  // Returns false if the entry belongs to the next page.
+  bool add(BytesView entry) {
+    std::array<JsonSpan, 2> found;
+    if (!scan_json(entry, time_fields, found)) return true;
+    const auto begin = parse_number(found[0].raw), end = parse_number(found[1].raw);
+    if (!begin || !end || *begin > times.to || *end < times.from) return true;
+    if (room == 0 || entries.size() > history_bytes_max) return false;
+    --room;
+    entries.append(entries.empty() ? "" : ",").append(entry);
+    return true;
+  }
+
+  DeviceLogPage(const DeviceLog& log, QueryTimes range, std::uint64_t limit)
+      : time_fields{JsonPath{Bytes{log.begin_field}}, JsonPath{Bytes{log.end_field}}},
+        times(range),
+        room(limit) {}
+
+  std::array<JsonPath, 2> time_fields;
+  QueryTimes times;
+  std::uint64_t room;
+  Bytes entries;
+};
+
+// NOLINTBEGIN(performance-unnecessary-value-param): coroutines.
+Answer list_device_log(Call call, const DeviceLog* log) {
+  const Bytes device = call.request.path[2];
+  const auto times = query_times(call.request.query);
+  if (!times) co_return refuse(times.error());
+  const auto limit = number_parameter(call.request.query, "limit", {1, 1'000, 1'000});
+  if (!limit) co_return refuse(limit.error());
+  const Bytes cursor = text_parameter(call.request.query, "after");
+  const auto after = parse_number(cursor);
+  if (!after && !cursor.empty())
+    co_return refuse(400, "after must be the `next` of the previous page");
+
+  Question<std::optional<DeviceScan>> question = [device, log,
+                                                  since = times->from](ShardCore& core) {
+    return plan_device_scan(core, device, core.settings().fleet.streams.*log->stream, since);
+  };
+  auto asking = ask<std::optional<DeviceScan>>(call.control, call.control->shard_of(device),
+                                               std::move(question));
+  std::optional<DeviceScan> scan = co_await std::move(asking);
+  const auto page = std::make_shared<DeviceLogPage>(*log, *times, *limit);
+  Bytes next = "null";
+  if (scan) {
+    scan->next = after.value_or(0);
+    DeviceRecordVisitor visit = [page](const auto&, const storage::MessageView& message) {
+      return page->add(message.payload);
+    };
+    auto scanning = scan_device(call.control, std::move(*scan), std::move(visit),
+                                Patience{call.request, device_scan_seconds});
+    const Result<ScanProgress> progress = co_await std::move(scanning);
+    if (!progress) co_return refuse(progress.error());
+    if (progress->end != ScanProgress::End::complete)
+      next = '"' + std::to_string(progress->next) + '"';
+  }
+  Bytes body = "{\"";
+  body.append(log->list).append("\":[").append(page->entries).append("],\"next\":").append(next);
+  co_return HttpResponse{200, body + '}', {}};
+}
+
+}  // namespace
+
+// GET /v1/devices/DEVICE/history?signals=&from=&to=&order=&points=&stream=&exhaustive=
+Answer get_device_history(Call call) {
+  auto search = parse_sample_search(call.request);
+  if (!search) co_return refuse(search.error());
+  const auto points = number_parameter(call.request.query, "points", history_points);
+  if (!points) co_return refuse(points.error());
+  const auto names = parse_history_signals(text_parameter(call.request.query, "signals"));
+  if (!names) co_return refuse(names.error());
+  const Bytes order = text_parameter(call.request.query, "order");
+  if (!order.empty() && order != "asc" && order != "desc")
+    co_return refuse(400, "order must be asc or desc");
+
+  const auto history = std::make_shared<SignalHistory>(*names, static_cast<std::size_t>(*points));
+  search->take = [history](const TimedSample& sample) { history->add(sample); };
+  auto searching =
+      search_samples(call.control, std::move(*search), Patience{call.request, device_scan_seconds});
+  const Result<bool> is_complete = co_await std::move(searching);
+  if (!is_complete) co_return refuse(is_complete.error());
+  // On the reader thread, because thinning would stall shard 0.
+  std::function<Bytes(const storage::KvStore&)> finish = [=](const storage::KvStore&) {
+    return history->finish(order == "desc", !*is_complete);
+  };
+  auto writing = ask_store<Bytes>(call.control, std::move(finish));
+  Bytes body = co_await std::move(writing);
+  co_return HttpResponse{200, std::move(body), {}};
+}
+
+// GET /v1/devices/DEVICE/track?from=&to=&points=&format=&stream=&exhaustive=
+Answer get_device_track(Call call) {
+  auto search = parse_sample_search(call.request);
+  if (!search) co_return refuse(search.error());
+  const auto points = number_parameter(call.request.query, "points", history_points);
+  if (!points) co_return refuse(points.error());
+  const Bytes name = text_parameter(call.request.query, "format");
+  const TrackFormat* const format = find_track_format(name.empty() ? "geojson" : BytesView{name});
+  if (format == nullptr) co_return refuse(400, "format must be geojson, gpx or csv");
+
+  const Bytes device = search->device;
+  const auto builder = std::make_shared<TrackBuilder>();
+  search->take = [builder](const TimedSample& sample) { builder->add(sample); };
+  auto searching =
+      search_samples(call.control, std::move(*search), Patience{call.request, device_scan_seconds});
+  const Result<bool> is_complete = co_await std::move(searching);
+  if (!is_complete) co_return refuse(is_complete.error());
+  // The other formats could not say that a part is missing.
+  if (!*is_complete && format->name != "geojson")
+    co_return refuse(503, "the track takes too long to read; choose a shorter range of time");
+  std::function<Bytes(const storage::KvStore&)> finish = [=](const storage::KvStore&) {
+    DeviceTrack track = builder->finish(static_cast<std::size_t>(*points));
+    track.is_truncated = !*is_complete;
+    return format->write(device, track);
+  };
+  auto writing = ask_store<Bytes>(call.control, std::move(finish));
+  Bytes body = co_await std::move(writing);
+  co_return HttpResponse{200, std::move(body), {}, Bytes{format->media_type}};
+}
+// NOLINTEND(performance-unnecessary-value-param)
+
+// GET /v1/devices/DEVICE/events?from=&to=&limit=&after=
+Answer list_device_events(Call call) { return list_device_log(std::move(call), &device_events); }
+
+// GET /v1/devices/DEVICE/trips?from=&to=&limit=&after=
+Answer list_device_trips(Call call) { return list_device_log(std::move(call), &device_trips); }
+
+}  // namespace naru::broker

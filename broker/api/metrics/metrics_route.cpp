@@ -1,0 +1,27 @@
+// GET /v1/metrics and GET /v1/history.
+
+#include <utility>
+
+#include <nlohmann/json.hpp>
+
+#include "broker/api/call/routes.hpp"
+#include "broker/api/metrics/metric_history.hpp"
+#include "broker/api/metrics/scrape.hpp"
+
+namespace naru::broker {
+
+Answer get_metrics(Call call) {
+  auto gathering = gather_scrape(call.control);
+  const Scrape scrape = co_await std::move(gathering);
+  HttpResponse response;
+  response.body = metrics_text(scrape);
+  response.type = "text/plain; version=0.0.4";
+  co_return response;
+}
+
+Answer get_history(Call call) {
+  const auto since = number_parameter(call.request.query, "since", {0, ~std::uint64_t{0}, 0});
+  co_return since ? reply(call.history->json(*since)) : refuse(since.error());
+}
+
+}  // namespace naru::broker

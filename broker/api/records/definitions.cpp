@@ -1,0 +1,179 @@
+// broker/api/records/definitions.cpp
+//
+// The routes that define users, ACL entries, streams, rules, sinks, alerts, trips and zones for the
+// whole cluster. They run on the node that leads the record set, and a change responds when every
+// reachable node has applied it.
+#include <algorithm>
+
+#include <nlohmann/json.hpp>
+
+#include "broker/api/call/api.hpp"
+#include "broker/api/call/control.hpp"
+#include "broker/api/records/record_calls.hpp"
+#include "broker/api/records/record_mirror.hpp"
+#include "broker/auth/password_hash.hpp"
+#include "broker/config/rule_schema.hpp"
+#include "broker/mqtt/topics.hpp"
+#include "broker/net/http/json_fields.hpp"
+#include "broker/text/json/exact_json.hpp"
+
+namespace naru::broker {
+namespace {
+
+constexpr std::size_t definition_name_bytes = 256, definition_bytes = std::size_t{16} * 1024;
+constexpr std::size_t rule_body_bytes = std::size_t{384} * 1024;  // With an encoded schema.
+// With every byte escaped, a zone and a full page of records fit into one message between nodes.
+constexpr std::size_t zone_body_bytes = std::size_t{900} * 1024;
+constexpr std::uint64_t definition_wait_s = 30;
+
+struct DefinitionKind {
+  const char* collection;  // In the path.
+  BytesView kind, noun;
+};
+constexpr auto definition_kinds = std::to_array<DefinitionKind>({
+    {"users", storage::user_kind, "user"},
+    {"acl", storage::acl_kind, "ACL entry"},
+    {"streams", storage::stream_kind, "stream"},
+    {"rules", storage::rule_kind, "rule"},
+    {"sinks", storage::sink_definition_kind, "sink"},
+    {"alerts", storage::alert_kind, "alert"},
+    {"trips", storage::trip_kind, "trip"},
+    {"zones", storage::zone_kind, "zone"},
+});
+
+const DefinitionKind& kind_in(const HttpRequest& request) {
+  return *std::ranges::find(definition_kinds, request.path[1], &DefinitionKind::collection);
+}
+
+Json definition_json(const RecordSet::Entry& entry) {
+  Json json{{"name", entry.name}};
+  json.update(parse_json(entry.value).value_or(Json::object()));
+  json.erase("password_hash");
+  return json;
+}
+
+Json stored_definition_json(const Control& control, BytesView kind, const RecordSet::Entry& entry) {
+  return with_definition_problem(definition_json(entry), control, kind, entry.name);
+}
+
+HttpResponse no_such_definition(const HttpRequest& request) {
+  return refuse(404, "no " + Bytes{kind_in(request).noun} + " '" + request.path[2].substr(0, 80) +
+                         "' was defined through the API; change one of a file in that file");
+}
+
+Result<Bytes> user_record(BytesView body) {
+  JsonFields fields{body, "password password_hash", R"({"password":"secret"})"};
+  const auto password = fields.text("password");
+  const auto hash = fields.text("password_hash");
+  fields.require(password.has_value() != hash.has_value() && password != "",
+                 "give either a password that is not empty, or a password_hash");
+  if (const auto& error = fields.error()) return *error;
+  const Bytes stored =
+      password ? format_password_hash(hash_password(*password, make_salt())) : hash.value_or("");
+  return dump(Json{{"password_hash", stored}});
+}
+
+Result<void> check_definition_size(const HttpRequest& request) {
+  if (request.body.size() <= definition_bytes) return {};
+  if (kind_in(request).kind == storage::zone_kind) {
+    if (request.body.size() <= zone_body_bytes) return {};
+    return Error{Errc::no_space,
+                 "a zone of the API can have at most 900 KiB; define a larger one in the "
+                 "configuration file"};
+  }
+  if (kind_in(request).kind != storage::rule_kind)
+    return Error{Errc::no_space, "a definition can have at most 16 KiB"};
+  if (request.body.size() > rule_body_bytes)
+    return Error{Errc::no_space, "a rule can have at most 16 KiB, and a schema of 128 KiB"};
+  return check_rule_size(parse_json(request.body).value_or(Json{}), definition_bytes);
+}
+
+Result<Bytes> definition_record(const HttpRequest& request) {
+  const Bytes& name = request.path[2];
+  if (name.size() > definition_name_bytes || !mqtt::valid_utf8(name)) {
+    return Error{Errc::invalid, "a name must be 1 to 256 bytes of UTF-8"};
+  }
+  if (kind_in(request).kind == storage::user_kind) return user_record(request.body);
+  auto body = parse_json(request.body);
+  if (!body || !body->is_object()) return Error{Errc::invalid, "the body must be a JSON object"};
+  if (body->value("name", Json{}) == Json(name)) body->erase("name");  // As GET returns it.
+  body->erase("problem");
+  normalize_whole_numbers(*body);
+  return dump(*body);
+}
+
+// Deletes the definition if `json` is empty.
+Answer change_definition(Call call, Bytes json) {
+  const BytesView kind = kind_in(call.request).kind;
+  const Bytes name = call.request.path[2];
+  auto locking = call.mirror->lock(Patience{call.request, definition_wait_s});
+  const std::shared_ptr<void> lock = co_await std::move(locking);
+  if (!lock) co_return refuse_change(RecordSet::Outcome::busy);
+  auto refreshing = call.mirror->refresh();
+  const bool is_current = co_await std::move(refreshing);
+  if (!is_current) co_return not_committed();
+  const bool is_new = !call.mirror->records()->contains(Bytes{kind} + "/" + name);
+  if (is_new && json.empty()) co_return no_such_definition(call.request);
+  auto checking = call.control->check_definition(kind, name, json);
+  const Result<void> checked = co_await std::move(checking);
+  if (!checked) co_return refuse(checked.error());
+  RecordSet::Change change{Bytes{kind}, name, std::nullopt, std::nullopt};
+  if (!json.empty()) change.value = json;
+  auto changing = commit_record(call.control, std::move(change), call.request.abandoned);
+  const std::optional<RecordSet::Verdict> verdict = co_await std::move(changing);
+  if (!verdict) co_return not_committed();
+  if (verdict->outcome != RecordSet::Outcome::changed) co_return refuse_change(verdict->outcome);
+  auto announcing = call.mirror->announce_change();
+  const std::vector<std::uint16_t> missing = co_await std::move(announcing);
+  Json answer = definition_json({name, 0, json});
+  if (json.empty()) answer["deleted"] = true;
+  if (!missing.empty()) answer["missing"] = missing;
+  co_return reply(answer, is_new ? 201 : 200);
+}
+
+}  // namespace
+
+// GET /v1/users, GET /v1/acl
+Answer list_definitions(Call call) {
+  const DefinitionKind& kind = kind_in(call.request);
+  const auto to_json = [control = call.control, &kind](const RecordSet::Entry& entry) {
+    return stored_definition_json(*control, kind.kind, entry);
+  };
+  return answer_with_page(std::move(call), Bytes{kind.kind}, kind.collection, to_json);
+}
+
+Answer get_definition(Call call) {
+  auto reading = read_record(call.control, Bytes{kind_in(call.request).kind}, call.request.path[2]);
+  const std::optional<RecordSet::Entry> entry = co_await std::move(reading);
+  if (!entry) co_return not_committed();
+  if (entry->version == 0) co_return no_such_definition(call.request);
+  co_return reply(stored_definition_json(*call.control, kind_in(call.request).kind, *entry));
+}
+
+Answer put_definition(Call call) {
+  const Result<void> fits = check_definition_size(call.request);
+  if (!fits) co_return refuse(413, fits.error().text);
+  auto json = definition_record(call.request);
+  if (!json) co_return refuse(json.error());
+  Answer changing = change_definition(std::move(call), std::move(*json));
+  HttpResponse response = co_await std::move(changing);
+  co_return response;
+}
+
+Answer delete_definition(Call call) { return change_definition(std::move(call), {}); }
+
+// Records of a stream that is not defined would never expire.
+Answer clear_deleted_stream(Call call, HttpResponse deleted) {
+  if (deleted.status != 200) co_return deleted;
+  call.request.path.emplace_back("records");
+  call.request.target = write_path(call.request.path);
+  Answer clearing = call_api(std::move(call));
+  const HttpResponse cleared = co_await std::move(clearing);
+  const bool is_whole =
+      cleared.status == 200 && !parse_json(cleared.body).value_or(Json{}).contains("missing");
+  if (is_whole || cleared.status == 404) co_return deleted;
+  co_return refuse(
+      503, "the stream is deleted, but not all its records; delete them with `naru stream clear`");
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,222 @@
+// broker/api/time_limit.cpp
+#include "broker/api/time_limit.hpp"
+
+#include <algorithm>
+#include <array>
+
+#include <nlohmann/json.hpp>
+
+#include "broker/api/call/command_request.hpp"
+#include "broker/api/call/query_times.hpp"
+
+namespace naru::broker {
+namespace {
+
+using TimeRefusal = std::optional<HttpResponse>;
+
+HttpResponse refuse_by_times(const HttpRequest& request, const Bytes& reason) {
+  return refuse(403, request.caller + " is limited to a range of time, and " + reason);
+}
+
+// Of a repeated parameter the last value counts.
+void replace_parameter(HttpRequest& request, const Bytes& name, std::uint64_t value) {
+  request.query[name] = std::to_string(value);
+  request.target += request.target.find('?') == Bytes::npos ? '?' : '&';
+  request.target += name + "=" + std::to_string(value);
+}
+
+// ---- requests ----------------------------------------------------------------------------------
+
+TimeRefusal narrow_query_times(HttpRequest& request, const GrantedTimes& times,
+                               WallMillis /*now*/) {
+  const auto wanted = query_times(request.query);
+  if (!wanted) return refuse(wanted.error());
+  const WallMillis from = std::max(wanted->from, times.from);
+  const WallMillis to = std::min(wanted->to, times.to);
+  if (from > to) return refuse_by_times(request, "from and to lie outside it; see /v1/identity");
+  replace_parameter(request, "from", from);
+  if (to != GrantedTimes::no_end) replace_parameter(request, "to", to);
+  return std::nullopt;
+}
+
+TimeRefusal narrow_command_list(HttpRequest& request, const GrantedTimes& times,
+                                WallMillis /*now*/) {
+  const auto since = number_parameter(request.query, "since", {0, GrantedTimes::no_end, 0});
+  if (!since) return refuse(since.error());
+  replace_parameter(request, "since", std::max(*since, times.from));
+  if (!request.query.contains("limit")) replace_parameter(request, "limit", 1'000);
+  return std::nullopt;
+}
+
+TimeRefusal require_present(HttpRequest& request, const GrantedTimes& times, WallMillis now) {
+  if (times.contains(now)) return std::nullopt;
+  return refuse_by_times(request, "the present lies outside it; see /v1/identity");
+}
+
+// The outcome of a guard discloses the values that it reads.
+TimeRefusal narrow_new_command(HttpRequest& request, const GrantedTimes& times, WallMillis now) {
+  if (auto refusal = require_present(request, times, now)) return refusal;
+  const auto command = parse_command(request.body);
+  if (!command || !command->guard) return std::nullopt;  // The route refuses a malformed one.
+  const CommandGuard& guard = *command->guard;
+  if (guard.max_age_s != 0 && guard.max_age_s <= (now - times.from) / 1000 &&
+      !StateCondition::parse(guard.condition)->fields().reads_tags()) {
+    return std::nullopt;
+  }
+  return refuse_by_times(request,
+                         "this guard could read earlier values; use no tag(), and a max_age_s that "
+                         "does not reach back before the range");
+}
+
+// ---- responses: each returns false if nothing may be shown -------------------------------------
+
+struct TimeGrant {
+  GrantedTimes times;
+  Bytes token_id;
+  bool is_over = false;  // Set once the range has ended.
+};
+
+bool has_granted_time(const Json& object, const char* field, const TimeGrant& grant) {
+  const auto time = object.find(field);
+  return time != object.end() && time->is_number_unsigned() &&
+         grant.times.contains(time->get<WallMillis>());
+}
+
+// Returns true if it has removed an element.
+bool filter_elements(Json& list, const TimeGrant& grant, bool (*filter)(Json&, const TimeGrant&)) {
+  Json kept = Json::array();
+  for (Json& each : list) {
+    if (filter(each, grant)) kept.push_back(std::move(each));
+  }
+  return std::exchange(list, kept).size() != kept.size();
+}
+
+// The reasons of another sender's guard can quote earlier values. After the range, a result and the
+// reason of a waiting guard can have later ones; the reports of a running command show no time.
+bool filter_command(Json& command, const TimeGrant& grant) {
+  if (grant.is_over) {
+    command.erase("queued_reason");
+    if (command.at("state") == "running" ||
+        !has_granted_time(command.at("states").back(), "at", grant))
+      command["result"] = nullptr;
+  }
+  if (command.value("token_id", "") == grant.token_id) return true;
+  command.erase("queued_reason");
+  if (command.at("state") == "rejected") command["result"] = nullptr;
+  return has_granted_time(command, "created_at", grant);
+}
+
+bool filter_command_list(Json& body, const TimeGrant& grant) {
+  // The list is sorted by time, so only later commands follow one that was removed.
+  if (filter_elements(body.at("commands"), grant, filter_command)) body.erase("next");
+  return true;
+}
+
+// The values of an event have no times of their own, and can be older than the event.
+bool filter_event_list(Json& body, const TimeGrant& /*grant*/) {
+  for (Json& event : body.at("events")) event["values"] = Json::object();
+  return true;
+}
+
+// A trip starts at the last known position, which can be from before the range.
+bool filter_trip_list(Json& body, const TimeGrant& grant) {
+  filter_elements(body.at("trips"), grant, [](Json& trip, const TimeGrant& granted) {
+    if (trip["end"] == trip["start"]) trip["end"] = nullptr;
+    trip["start"] = nullptr;
+    return has_granted_time(trip, "started_at", granted) &&
+           has_granted_time(trip, "ended_at", granted);
+  });
+  return true;
+}
+
+// Tags have no time.
+bool filter_device(Json& device, const TimeGrant& grant) {
+  device["tags"] = Json::object();
+  if (!has_granted_time(device.at("position"), "at", grant)) device["position"] = nullptr;
+  for (const char* const field : {"last_seen", "connected_at"}) {
+    if (!has_granted_time(device, field, grant)) device[field] = nullptr;
+  }
+  return true;
+}
+
+// `times` has the shape of the section, with a time in the place of each value.
+// NOLINTNEXTLINE(misc-no-recursion): bounded by state_depth_max.
+Json granted_values(const Json& values, const Json& times, const TimeGrant& grant) {
+  Json kept = Json::object();
+  for (const auto& [name, value] : values.items()) {
+    const auto time = times.find(name);
+    if (time == times.end()) continue;
+    if (time->is_object()) {
+      Json inner = granted_values(value, *time, grant);
+      if (!inner.empty()) kept[name] = std::move(inner);
+    } else if (time->is_number_unsigned() && grant.times.contains(time->get<WallMillis>())) {
+      kept[name] = value;
+    }
+  }
+  return kept;
+}
+
+bool filter_state(Json& state, const TimeGrant& grant) {
+  const Json times = state.at("metadata");
+  state["delta"] = granted_values(state.at("delta"), times.at("desired"), grant);
+  for (const char* const section : {"reported", "desired"}) {
+    state[section] = granted_values(state.at(section), times.at(section), grant);
+    state["metadata"][section] = granted_values(times.at(section), times.at(section), grant);
+  }
+  if (!has_granted_time(state, "updated_at", grant)) state["updated_at"] = 0;
+  return true;
+}
+
+struct TimeRule {
+  Answer (*route)(Call) = nullptr;
+  TimeRefusal (*narrow)(HttpRequest&, const GrantedTimes&, WallMillis now) = nullptr;
+  bool (*filter)(Json& body, const TimeGrant&) = nullptr;
+};
+
+constexpr auto time_rules = std::to_array<TimeRule>({
+    {get_identity},
+    {get_openapi},
+    {get_device, require_present, filter_device},
+    {get_state, nullptr, filter_state},
+    {get_device_history, narrow_query_times},
+    {get_device_track, narrow_query_times},
+    {list_device_events, narrow_query_times, filter_event_list},
+    {list_device_trips, narrow_query_times, filter_trip_list},
+    {list_commands, narrow_command_list, filter_command_list},
+    {get_command, nullptr, filter_command},
+    {post_command, narrow_new_command},
+    // refuse_unlisted_command() first reads the command with the same times.
+    {cancel_command, require_present},
+});
+
+const TimeRule* find_time_rule(const RouteRow& row) {
+  const auto rule = std::ranges::find(time_rules, row.route, &TimeRule::route);
+  return rule != time_rules.end() ? &*rule : nullptr;
+}
+
+}  // namespace
+
+bool is_open_to_time_tokens(const RouteRow& row) { return find_time_rule(row) != nullptr; }
+
+std::optional<HttpResponse> narrow_to_granted_times(const RouteRow& row, HttpRequest& request,
+                                                    WallMillis now) {
+  const std::optional<GrantedTimes> times = request.grant.times;
+  const TimeRule* const rule = find_time_rule(row);
+  if (!times || rule == nullptr || rule->narrow == nullptr) return std::nullopt;
+  return rule->narrow(request, *times, now);
+}
+
+HttpResponse filter_by_granted_times(const RouteRow& row, const HttpGrant& grant, WallMillis now,
+                                     HttpResponse response) {
+  if (!grant.times) return response;
+  const TimeGrant granted{*grant.times, grant.token_id, now > grant.times->to};
+  const TimeRule* const rule = find_time_rule(row);
+  if (rule == nullptr || rule->filter == nullptr || response.status != 200) return response;
+  std::optional<Json> body = parse_json(response.body);
+  if (!body) return refuse(500, "the response cannot be limited to the token's range of time");
+  if (!rule->filter(*body, granted))
+    return refuse(404, "there is no such command in the token's range of time");
+  return reply(*body);
+}
+
+}  // namespace naru::broker
