@@ -319,6 +319,11 @@ void ShardCore::set_cluster(ClusterView view) {
   beat().hurry();  // Leadership relies on the hops of a view being sent with its turn.
   fleet().flush();
   view.is_late = is_late_ || settings_.rules.is_incomplete;
+  view.leader_changes = settings_.cluster.leader_changes;
+  view.leader_changes.resize(view.leaders.size());
+  for (LaneId lane = 0; lane < view.leaders.size(); ++lane) {
+    if (view.leaders[lane] != settings_.leader_of(lane)) ++view.leader_changes[lane];
+  }
   const ClusterView before = std::exchange(settings_.cluster, std::move(view));
   before.each_node([&](MemberNumber node) {
     if (settings_.cluster.reaches(node)) return;
@@ -337,6 +342,13 @@ void ShardCore::set_cluster(ClusterView view) {
   lanes_.leaders_changed(before, live_);
   front_->leaders_changed(before);
   let_in();
+}
+
+std::uint32_t ShardCore::tenure(LaneId lane) const {
+  const ClusterView& view = settings_.cluster;
+  const bool may_be_deposed = view.is_replicated && (is_late_ || !view.holds_leases);
+  if (may_be_deposed || settings_.leader_of(lane) != settings_.place()) return 0;
+  return 1 + (lane < view.leader_changes.size() ? view.leader_changes[lane] : 0);
 }
 
 void ShardCore::reopen(const std::vector<LaneId>& lanes) {

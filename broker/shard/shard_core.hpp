@@ -81,6 +81,9 @@ class ShardCore {
   // Who can be reached and who leads which lane, from now on. Between two turns. Whatever was under
   // way to a node that cannot be reached is lost, also where it can be again.
   void set_cluster(ClusterView view);
+  // Returns 0 unless this shard can answer a read of the lane. If two calls return the same other
+  // number, the lane was here all the time between them.
+  std::uint32_t tenure(LaneId lane) const;
   // Lanes that were closed stay here.
   void reopen(const std::vector<LaneId>& lanes);
 

@@ -45,6 +45,10 @@ struct ClusterView {
   // may still take this node for dead, and would not wait for a new subscription.
   bool is_starting = false;
   bool needs_second_copy = false;  // It is replicated, and has at least three members.
+  // Cleared while this node lacks the leases of a majority, which may have elected other leaders.
+  bool holds_leases = true;
+  // By lane: how often its leader has changed in the views of this shard, which counts them.
+  std::vector<std::uint32_t> leader_changes{};
   FormatVersion format_version = format_version_max;  // Of the cluster, or of a single node.
   bool supports(Feature feature) const { return naru::supports(format_version, feature); }
 

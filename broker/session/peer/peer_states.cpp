@@ -101,6 +101,9 @@ ClusterView PeerStates::view() const {
     const Peer& peer = each.second;
     return (peer.known && !peer.quiet) || is_settled(each.first, peer);
   });
+  const auto leases = static_cast<std::size_t>(std::ranges::count_if(
+      peers_, [](const auto& each) { return each.second.known && !each.second.quiet; }));
+  view.holds_leases = view.knows_all || 2 * leases >= peers_.size();
   view.is_whole = !view.has_leaderless_lane() && std::ranges::all_of(peers_, [](const auto& each) {
     return each.second.shards != 0;
   });
