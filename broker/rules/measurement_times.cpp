@@ -20,17 +20,6 @@ std::optional<WallMillis> parse_span_end(BytesView text) {
   return time;
 }
 
-// An array is one leaf, so the path ends before its first index.
-Bytes leaf_path_of_field(const JsonPath& path) {
-  Bytes text;
-  for (const JsonStep& step : path) {
-    const Bytes* const name = std::get_if<Bytes>(&step);
-    if (name == nullptr) break;
-    text.append(*name).push_back('\0');
-  }
-  return text;
-}
-
 }  // namespace
 
 void MeasurementTimes::add(Span span) {

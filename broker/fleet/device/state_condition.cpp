@@ -69,6 +69,17 @@ struct Freshness {
   }
 };
 
+// An array is one leaf, so the path ends before its first index.
+Bytes leaf_path_of_field(const JsonPath& path) {
+  Bytes text;
+  for (const JsonStep& step : path) {
+    const Bytes* const name = std::get_if<Bytes>(&step);
+    if (name == nullptr) break;
+    text.append(*name).push_back('\0');
+  }
+  return text;
+}
+
 }  // namespace
 
 Result<StateCondition> StateCondition::parse(BytesView text) {
