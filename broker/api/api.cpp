@@ -1,16 +1,17 @@
-#include "broker/api/call/api.hpp"
+#include "broker/api/api.hpp"
 
 #include <algorithm>
 
 #include <nlohmann/json.hpp>
 
 #include "broker/api/access/audit_log.hpp"
-#include "broker/api/call/own_ids.hpp"
 #include "broker/api/call/request_caller.hpp"
 #include "broker/api/change_scope.hpp"
+#include "broker/api/clients/client_routes.hpp"
 #include "broker/api/command_limit.hpp"
 #include "broker/api/format_check.hpp"
 #include "broker/api/json_body.hpp"
+#include "broker/api/own_ids.hpp"
 #include "broker/api/time_limit.hpp"
 #include "broker/net/http/query_warning.hpp"
 
@@ -22,68 +23,6 @@ Bytes written(const std::vector<Bytes>& path) {
   Bytes text;
   for (const Bytes& segment : path) text.append("/").append(segment);
   return text.empty() ? "/" : text;
-}
-
-HttpResponse no_answer(const Control& control, std::uint16_t home) {
-  if (home == Control::no_leader) {
-    return refuse(503, "the lane of this resource has no leader; try again, or see naru status");
-  }
-  const std::vector<MemberFacts> members = control.members();
-  const auto member = std::ranges::find(members, home, &MemberFacts::number);
-  const Bytes address = member != members.end() ? " (" + member->address + ")" : "";
-  return refuse(503, "node " + std::to_string(home) + address +
-                         " owns this resource and is unreachable; check that it is running and "
-                         "reachable, then try again");
-}
-
-HttpResponse leader_changed() {
-  return refuse(503, "the lane of this resource has changed its leader; try again");
-}
-
-Answer pass_on(Call call, std::uint16_t home) {
-  if (home == Control::no_leader) co_return no_answer(*call.control, home);
-  if (call.request.passed_on) {
-    co_return refuse(421, "node " + std::to_string(home) +
-                              " owns this resource, but the request went to another node; try "
-                              "again when the nodes agree on the lane leaders");
-  }
-  attach_caller(call.request);
-  auto passing = call.control->pass_on(home, std::move(call.request));
-  std::optional<HttpResponse> response = co_await std::move(passing);
-  if (response && response->status == 421 && call.control->replication())
-    co_return leader_changed();
-  co_return response ? std::move(*response) : no_answer(*call.control, home);
-}
-
-// A list of this node alone, or of the cluster.
-Answer answer_here(Call call, Answer (*route)(Call), Merge merge) {
-  const bool is_list = merge != nullptr && !is_local(call.request);
-  Control* const control = call.control;
-  Bytes target = call.request.target;
-  Query query = call.request.query;
-  Answer answering = route(std::move(call));
-  HttpResponse own = co_await std::move(answering);
-  if (!is_list || own.status != 200) co_return own;
-  Answer completing = complete(control, std::move(target), std::move(query), merge, std::move(own));
-  HttpResponse whole = co_await std::move(completing);
-  co_return whole;
-}
-
-// A lane that leaves this node during a request looks empty from then on. A read is repeated at the
-// next leader, unless it has waited for a change and has a result.
-Answer answer_for_lane(Call call, Answer (*route)(Call), Bytes key) {
-  const bool is_read = call.request.method == "GET";
-  const bool waits = call.request.query.contains("wait");
-  Call again{call.control, is_read ? call.request : HttpRequest{}};
-  Answer answering = answer_here(std::move(call), route, nullptr);
-  HttpResponse response = co_await std::move(answering);
-  const bool is_doubtful = response.status == 404 || (is_read && !waits);
-  const std::uint16_t home = is_doubtful ? again.control->home_elsewhere(key) : 0;
-  if (home == 0) co_return response;
-  if (!is_read) co_return leader_changed();
-  Answer passing = pass_on(std::move(again), home);
-  response = co_await std::move(passing);
-  co_return response;
 }
 
 HttpResponse refuse_route(const HttpRequest& request, Bytes allow) {
@@ -123,7 +62,7 @@ Answer dispatch(Call call, AuditLog* audit) {
   Bytes warning = query_warning(call.request.target, row.parameters);
   // Parameters that are appended for other nodes must not become part of a fragment.
   call.request.target = call.request.target.substr(0, call.request.target.find('#'));
-  const LocalSteps steps = call.request.passed_on ? LocalSteps{} : row.steps;
+  const RoutePolicy steps = call.request.passed_on ? RoutePolicy{} : row.policy;
   if (steps.before != nullptr) {
     if (auto refusal = steps.before(call.request)) co_return std::move(*refusal);
   }
@@ -136,9 +75,8 @@ Answer dispatch(Call call, AuditLog* audit) {
   std::optional<HttpResponse> unsupported = co_await std::move(checking);
   if (unsupported) co_return std::move(*unsupported);
   std::optional<Json> audited;
-  // The values in the record set may be secrets.
   if (audit != nullptr)
-    audited = audit->begin(call.request, row.operation.id, row.route != put_record);
+    audited = audit->begin(call.request, row.operation.id, row.policy.audit != AuditedBody::never);
   Call after = steps.after != nullptr ? call : Call{};
   const Control* const control = call.control;
   const HttpGrant grant = call.request.grant;
@@ -150,6 +88,8 @@ Answer dispatch(Call call, AuditLog* audit) {
     response = co_await std::move(running);
   }
   if (audited) {
+    if (row.policy.audit == AuditedBody::if_accepted && response.status >= 500)
+      audited->erase("body");
     auto auditing = audit->finish(std::move(*audited), &response);
     co_await std::move(auditing);
   }
@@ -165,14 +105,18 @@ Answer dispatch(Call call, AuditLog* audit) {
 }  // namespace
 
 Answer run_route(Call call, const RouteRow* route) {
-  const RouteRow& row = *route;
-  const bool is_guest = is_known_parameter(row.parameters, of_guest) &&
-                        call.request.query.contains(of_guest);  // It is known here.
-  Bytes key{is_guest || row.key == nullptr ? BytesView{} : row.key(call.request)};
-  if (key.empty()) return answer_here(std::move(call), row.route, is_guest ? nullptr : row.merge);
-  const std::uint16_t home = call.control->home_elsewhere(key);
-  if (home != 0) return pass_on(std::move(call), home);
-  return answer_for_lane(std::move(call), row.route, std::move(key));
+  const RoutePolicy& policy = route->policy;
+  const bool is_guest =
+      is_known_parameter(route->parameters, of_guest) && call.request.query.contains(of_guest);
+  if (is_guest) return route->route(std::move(call));  // Its connection is on this node.
+  Bytes key{policy.key == nullptr ? BytesView{} : policy.key(call.request)};
+  if (!key.empty()) {
+    if (policy.reads_caller && call.control->lanes() != nullptr) attach_caller(call.request);
+    return call_lane(std::move(call), std::move(key), route->route);
+  }
+  if (policy.merge == nullptr || is_local(call.request) || call.control->lanes() == nullptr)
+    return serve_own_lanes(std::move(call), route->route);
+  return answer_from_all_lanes(std::move(call), route->route, policy.merge);
 }
 
 Answer call_api(Call call) { return dispatch(std::move(call), nullptr); }

@@ -4,8 +4,6 @@
 #include <strings.h>
 
 #include "broker/api/call/control.hpp"
-#include "broker/api/command_limit.hpp"
-#include "broker/api/time_limit.hpp"
 #include "storage/base/log.hpp"
 #include "storage/base/options.hpp"
 
@@ -127,30 +125,27 @@ std::optional<HttpResponse> ApiGuard::authenticate(
 
 std::optional<HttpResponse> ApiGuard::authorize(const HttpRequest& request, const RouteRow& row,
                                                 const Principal& principal) {
-  const bool is_about_audit =
-      row.pattern.starts_with("v1/streams/") && request.path[2] == audit_stream_;
+  const bool is_about_audit = row.names_stream() && request.path[2] == audit_stream_;
   const Role needed = is_about_audit ? Role::admin : row.role;
   if (principal.role < needed) {
     return deny(request, 403,
                 "this call needs the role " + Bytes{name_of(needed)} + ", and " + principal.name +
                     " has the role " + Bytes{name_of(principal.role)});
   }
-  if (!principal.commands.empty() && !is_open_to_command_tokens(row)) {
+  if (!principal.commands.empty() && row.role > Role::viewer &&
+      row.policy.commands == CommandUse::none) {
     return deny(
         request, 403,
         principal.name +
             " is limited to command names; it can only read, and send or cancel those commands");
   }
-  if (principal.times && !is_open_to_time_tokens(row)) {
+  if (principal.times && row.policy.times == nullptr) {
     return deny(request, 403,
                 principal.name +
                     " is limited to a range of time; it can only use a device's presence, state, "
                     "history, track, events, trips and commands");
   }
-  // The list of open alerts applies the pattern itself.
-  const bool suits_any_pattern =
-      row.route == get_openapi || row.route == get_identity || row.route == list_open_alerts;
-  if (!principal.devices.empty() && !suits_any_pattern) {
+  if (!principal.devices.empty() && !row.policy.suits_any_devices) {
     const Bytes limit = principal.name + " is limited to the devices '" + principal.devices + "'";
     if (!row.names_device()) {
       return deny(request, 403, limit + ", and this call is not about one device");

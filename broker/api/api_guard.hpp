@@ -8,7 +8,7 @@
 #pragma once
 
 #include "broker/api/access/authenticator.hpp"
-#include "broker/api/call/route_table.hpp"
+#include "broker/api/route_table.hpp"
 #include "storage/base/rate_limit.hpp"
 #include "storage/base/token_bucket.hpp"
 

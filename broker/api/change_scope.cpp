@@ -27,9 +27,6 @@ constexpr BytesView harmless_parameters = "wait sort signals payloads messages r
 // An empty value, as an unset variable gives it, would select all nodes or the classic shadow.
 constexpr BytesView nonempty_parameters = "local shadow";
 
-constexpr BytesView unchanging_operations = "testRule testSink tryAlert";
-constexpr BytesView one_node_operations =
-    "reloadConfiguration createBackup createCluster startDrain cancelDrain";
 // The readers of all other bodies refuse every unknown field.
 constexpr BytesView lenient_bodies =
     "MoveRequest BackupRequest RedriveRequest ConsumerRequest EntryRequest ShadowRequest";
@@ -58,7 +55,7 @@ class ScopeNames {
   explicit ScopeNames(const RouteRow& row) {
     add(general_scope_names);
     add(aws_scope_names);
-    const bool decides_held = collection_of(row.pattern) == "held-commands";
+    const bool decides_held = row.policy.effect == Effect::held_commands;
     if (row.method == "DELETE" || decides_held) add(deletion_scope_names);
     if (decides_held) add(body_field_names("HeldCommand"));
     for (const RouteRow& other : route_table()) {
@@ -69,7 +66,7 @@ class ScopeNames {
         if (const BytesView segment = take_until(path, '/'); segment.starts_with('{')) add(segment);
       }
     }
-    if (is_known_parameter(one_node_operations, row.operation.id)) spellings_.erase("local");
+    if (row.policy.effect == Effect::one_node) spellings_.erase("local");
   }
 
   bool narrows(BytesView name, BytesView value) const {
@@ -168,8 +165,7 @@ std::optional<HttpResponse> check_body_scope(const RouteRow& row, BytesView body
 
 std::optional<HttpResponse> refuse_ignored_scope(const RouteRow& row, const HttpRequest& request) {
   // The node that the client asked has checked a forwarded request, and may have added parameters.
-  if (row.method == "GET" || request.passed_on ||
-      is_known_parameter(unchanging_operations, row.operation.id)) {
+  if (row.method == "GET" || request.passed_on || row.policy.effect == Effect::nothing) {
     return std::nullopt;
   }
   if (auto refusal = check_query_scope(row, request)) return refusal;

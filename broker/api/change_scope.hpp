@@ -7,7 +7,7 @@
 // No IO. Any thread. Linear in the size of the request.
 #pragma once
 
-#include "broker/api/call/route_table.hpp"
+#include "broker/api/route_table.hpp"
 
 namespace naru::broker {
 

@@ -3,7 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/api.hpp"
+#include "broker/api/api.hpp"
 #include "broker/api/call/ask.hpp"
 #include "broker/api/call/command_request.hpp"
 #include "broker/api/commands/campaign.hpp"
@@ -24,7 +24,7 @@ std::optional<HttpResponse> check_command_name(const HttpRequest& request, const
 }
 
 Result<CommandRequest> requested_command(const HttpRequest& request, const RouteRow& row) {
-  if (row.route == post_command) return parse_command(request.body);
+  if (row.policy.commands == CommandUse::sends) return parse_command(request.body);
   const auto campaign = parse_campaign(request.body);
   if (!campaign) return campaign.error();
   return parse_command(campaign->plan.command);
@@ -61,17 +61,8 @@ std::optional<HttpResponse> check_cancellation(const HttpRequest& request, HttpR
 
 }  // namespace
 
-bool is_open_to_command_tokens(const RouteRow& row) {
-  return row.role <= Role::viewer || row.route == post_command || row.route == post_campaign ||
-         row.route == cancel_command || row.route == cancel_campaign;
-}
-
-Call lookup_call(const Call& call, std::vector<Bytes> path) {
-  Call lookup{call.control, {}};
-  lookup.request.method = "GET";
-  lookup.request.target = write_path(path);
-  lookup.request.path = std::move(path);
-  lookup.request.abandoned = call.request.abandoned;
+Call lookup_call(const Call& call, const std::vector<Bytes>& path) {
+  Call lookup = call.derive("GET", write_path(path));
   lookup.request.grant.token_id = call.request.grant.token_id;
   lookup.request.grant.times = call.request.grant.times;
   return lookup;
@@ -81,7 +72,7 @@ awaitable<std::optional<HttpResponse>> refuse_unlisted_command(const Call* call,
                                                                const RouteRow* row) {
   const HttpRequest& request = call->request;
   if (request.grant.commands.empty() || row->role <= Role::viewer) co_return std::nullopt;
-  if (request.method == "DELETE") {
+  if (row->policy.commands == CommandUse::cancels) {
     Answer finding = call_api(lookup_call(*call, request.path));
     HttpResponse found = co_await std::move(finding);
     co_return check_cancellation(request, std::move(found));

@@ -6,13 +6,12 @@
 // Used on shard 0 of the node that the client asked; a forwarded request has no grant.
 #pragma once
 
-#include "broker/api/call/route_table.hpp"
+#include "broker/api/route_table.hpp"
 
 namespace naru::broker {
 
-bool is_open_to_command_tokens(const RouteRow& row);
 // Returns a GET of the path on behalf of the call, within the same range of time.
-Call lookup_call(const Call& call, std::vector<Bytes> path);
+Call lookup_call(const Call& call, const std::vector<Bytes>& path);
 // Returns a refusal if the request would send or end a command that its grant does not name.
 // REQUIRES: the call outlives the coroutine.
 awaitable<std::optional<HttpResponse>> refuse_unlisted_command(const Call* call,

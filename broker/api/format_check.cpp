@@ -11,82 +11,48 @@
 #include "broker/config/rule_format.hpp"
 
 namespace naru::broker {
-namespace {
 
-constexpr std::uint64_t format_rise_seconds = 4;
-
-Bytes command_of_campaign(BytesView body) {
-  const std::optional<Json> campaign = parse_json(body);
-  return campaign && campaign->contains("command") ? dump(campaign->at("command")) : Bytes{};
+Result<void> needs_of_filter(const HttpRequest& request, FormatVersion version) {
+  const auto filter = parse_device_filter(request.target);
+  if (!filter || filter->selects_all()) return {};
+  return require_feature(version, Feature::device_filters);
 }
 
-bool reads_device_past(const RouteRow& row) {
-  return row.route == get_device_history || row.route == get_device_track ||
-         row.route == list_device_events || row.route == list_device_trips;
+Result<void> needs_of_token(const HttpRequest& request, FormatVersion version) {
+  const auto token = parse_token_request(request.body, 0);
+  if (!token || (!token->times && token->commands.empty())) return {};
+  return require_feature(version,
+                         token->times ? Feature::token_time_range : Feature::command_tokens);
 }
 
-std::optional<Feature> feature_of_definition(BytesView collection) {
-  if (collection == "sinks") return Feature::defined_sinks;
-  if (collection == "alerts" || collection == "trips" || collection == "zones")
-    return Feature::alerts;
-  return std::nullopt;
+Result<void> needs_of_rule(const HttpRequest& request, FormatVersion version) {
+  return check_rule_format(request.body, version);
 }
 
-bool selects_by_tag_or_zone(BytesView campaign_body) {
-  const auto campaign = parse_campaign(campaign_body);
-  if (!campaign || campaign->plan.where.empty()) return false;
-  const FieldList fields = StateCondition::parse(campaign->plan.where)->fields();
-  return fields.reads_tags() || fields.reads_position();
+Result<void> needs_of_command(const HttpRequest& request, FormatVersion version) {
+  const auto command = parse_command(request.body);
+  return command ? check_format(*command, version) : Result<void>{};
 }
 
-// Returns the feature that the request uses outside a rule or a command, if any.
-std::optional<Feature> feature_of_request(const HttpRequest& request, const RouteRow& row) {
-  if (row.route == change_tags || row.route == import_tags) return Feature::tags;
-  if (row.route == erase_device) return Feature::erasure;
-  if (row.route == put_definition) return feature_of_definition(request.path[1]);
-  if (request.passed_on) return std::nullopt;
-  if (row.route == list_sender_commands || row.route == cancel_sender_commands)
-    return Feature::command_senders;
-  if (reads_device_past(row)) return Feature::history;
-  if (row.route == list_devices) {
-    const auto filter = parse_device_filter(request.target);
-    if (filter && !filter->selects_all()) return Feature::device_filters;
+Result<void> needs_of_campaign(const HttpRequest& request, FormatVersion version) {
+  const auto campaign = parse_campaign(request.body);
+  if (!campaign) return {};
+  const auto where = StateCondition::parse(campaign->plan.where);
+  if (where && (where->fields().reads_tags() || where->fields().reads_position())) {
+    if (auto fits = require_feature(version, Feature::device_filters); !fits) return fits;
   }
-  if (row.route == create_token) {
-    const auto token = parse_token_request(request.body, 0);
-    if (token && token->times) return Feature::token_time_range;
-    if (token && !token->commands.empty()) return Feature::command_tokens;
-  }
-  if (row.route == post_campaign && selects_by_tag_or_zone(request.body))
-    return Feature::device_filters;
-  return std::nullopt;
+  return check_format(parse_command(campaign->plan.command).value(), version);
 }
-
-Result<void> check_request_format(const HttpRequest& request, const RouteRow& row,
-                                  FormatVersion version) {
-  if (const std::optional<Feature> feature = feature_of_request(request, row)) {
-    if (auto fits = require_feature(version, *feature); !fits) return fits;
-  }
-  const Bytes& body = request.body;
-  if (row.route == put_definition && request.path[1] == "rules")
-    return check_rule_format(body, version);
-  if (row.route != post_campaign && row.route != post_command) return {};
-  const auto command = parse_command(row.route == post_campaign ? command_of_campaign(body) : body);
-  if (!command) return {};  // The route refuses it.
-  return check_format(*command, version);
-}
-
-}  // namespace
 
 awaitable<std::optional<HttpResponse>> refuse_later_format(const Call* call, const RouteRow* row) {
-  if (row->method == "GET" && row->route != list_devices && row->route != list_sender_commands &&
-      !reads_device_past(*row))
+  constexpr std::uint64_t format_rise_seconds = 4;
+  if (row->policy.feature == nullptr || (row->method == "GET" && call->request.passed_on))
     co_return std::nullopt;
   if (call->control->format().version == format_version_max) co_return std::nullopt;
   const Patience patience{call->request, format_rise_seconds};
   while (true) {
     const FormatFacts format = call->control->format();
-    const Result<void> fits = check_request_format(call->request, *row, format.version);
+    const Result<void> fits = row->policy.feature(call->request, format.version);
     if (fits) co_return std::nullopt;
     if (format.highest <= format.version || patience.over())
       co_return refuse(409, fits.error().text);

@@ -6,9 +6,20 @@
 // A coroutine on shard 0.
 #pragma once
 
-#include "broker/api/call/route_table.hpp"
+#include "broker/api/route_table.hpp"
 
 namespace naru::broker {
+
+// The values of RoutePolicy::feature. Each leaves a malformed request to its route.
+template <Feature feature>
+Result<void> needs(const HttpRequest& /*request*/, FormatVersion version) {
+  return require_feature(version, feature);
+}
+Result<void> needs_of_filter(const HttpRequest& request, FormatVersion version);
+Result<void> needs_of_token(const HttpRequest& request, FormatVersion version);
+Result<void> needs_of_rule(const HttpRequest& request, FormatVersion version);
+Result<void> needs_of_command(const HttpRequest& request, FormatVersion version);
+Result<void> needs_of_campaign(const HttpRequest& request, FormatVersion version);
 
 // Returns a refusal if the request needs a later format version. It first waits a few seconds if
 // the version can rise, as it does just after a cluster has formed.

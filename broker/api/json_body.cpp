@@ -20,7 +20,7 @@ std::optional<HttpResponse> check_json_body(const RouteRow& row, Bytes& body) {
   // parse_json() also accepts a document that ends with a zero byte.
   if (!fault || parse_json(body)) return std::nullopt;
   // A shadow accepts firmware's JSON, and has a status of its own for other encodings.
-  if (row.route == update_shadow && (!is_utf8(body) || repair_device_json(body))) {
+  if (row.policy.takes_device_json && (!is_utf8(body) || repair_device_json(body))) {
     return std::nullopt;
   }
   return refuse(400, "the body is not a valid JSON object: " + *fault);

@@ -7,7 +7,7 @@
 
 #include <optional>
 
-#include "broker/api/call/route_table.hpp"
+#include "broker/api/route_table.hpp"
 
 namespace naru::broker {
 

@@ -7,7 +7,7 @@
 
 #include "broker/api/api_schemas.hpp"
 #include "broker/api/call/control.hpp"
-#include "broker/api/call/route_table.hpp"
+#include "broker/api/route_table.hpp"
 #include "broker/text/ascii_case.hpp"
 
 namespace naru::broker {
@@ -50,7 +50,8 @@ Json parameters_of(const RouteRow& row) {
       list.push_back(std::move(parameter));
     }
   }
-  if (row.route == post_command || row.route == post_campaign) {
+  if (row.policy.commands == CommandUse::sends ||
+      row.policy.commands == CommandUse::starts_campaign) {
     list.push_back({{"name", "Idempotency-Key"},
                     {"in", "header"},
                     {"description", "The same as `id` in the body"},
@@ -62,13 +63,11 @@ Json parameters_of(const RouteRow& row) {
 Json responses_of(const RouteRow& row) {
   Json responses;
   Json success{{"description", "Success"}, {"content", content_of(row.operation.response)}};
-  if (row.route == read_records)
-    success["content"]["text/event-stream"] = event_stream_of("Record");
+  if (!row.operation.event.empty())
+    success["content"]["text/event-stream"] = event_stream_of(row.operation.event);
   std::istringstream statuses{Bytes{row.operation.statuses}};
   for (Bytes status; statuses >> status;) responses[status] = success;
-  if (row.route == get_ready) {
-    responses["503"] = {{"description", "Not ready"}, {"content", success["content"]}};
-  }
+  if (responses.contains("503")) responses["503"]["description"] = "Not ready";
   responses["4XX"] = {{"description", "The request was rejected"},
                       {"content", content_of("Error")}};
   responses["5XX"] = {{"description", "The request failed, and may have taken effect"},

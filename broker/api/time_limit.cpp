@@ -8,6 +8,7 @@
 
 #include "broker/api/call/command_request.hpp"
 #include "broker/api/call/query_times.hpp"
+#include "broker/fleet/device/state_condition.hpp"
 
 namespace naru::broker {
 namespace {
@@ -16,13 +17,6 @@ using TimeRefusal = std::optional<HttpResponse>;
 
 HttpResponse refuse_by_times(const HttpRequest& request, const Bytes& reason) {
   return refuse(403, request.caller + " is limited to a range of time, and " + reason);
-}
-
-// Of a repeated parameter the last value counts.
-void replace_parameter(HttpRequest& request, const Bytes& name, std::uint64_t value) {
-  request.query[name] = std::to_string(value);
-  request.target += request.target.find('?') == Bytes::npos ? '?' : '&';
-  request.target += name + "=" + std::to_string(value);
 }
 
 // ---- requests ----------------------------------------------------------------------------------
@@ -34,8 +28,8 @@ TimeRefusal narrow_query_times(HttpRequest& request, const GrantedTimes& times,
   const WallMillis from = std::max(wanted->from, times.from);
   const WallMillis to = std::min(wanted->to, times.to);
   if (from > to) return refuse_by_times(request, "from and to lie outside it; see /v1/identity");
-  replace_parameter(request, "from", from);
-  if (to != GrantedTimes::no_end) replace_parameter(request, "to", to);
+  set_parameter(request, "from", std::to_string(from));
+  if (to != GrantedTimes::no_end) set_parameter(request, "to", std::to_string(to));
   return std::nullopt;
 }
 
@@ -43,8 +37,8 @@ TimeRefusal narrow_command_list(HttpRequest& request, const GrantedTimes& times,
                                 WallMillis /*now*/) {
   const auto since = number_parameter(request.query, "since", {0, GrantedTimes::no_end, 0});
   if (!since) return refuse(since.error());
-  replace_parameter(request, "since", std::max(*since, times.from));
-  if (!request.query.contains("limit")) replace_parameter(request, "limit", 1'000);
+  set_parameter(request, "since", std::to_string(std::max(*since, times.from)));
+  if (!request.query.contains("limit")) set_parameter(request, "limit", "1000");
   return std::nullopt;
 }
 
@@ -167,41 +161,29 @@ bool filter_state(Json& state, const TimeGrant& grant) {
   return true;
 }
 
+}  // namespace
+
 struct TimeRule {
-  Answer (*route)(Call) = nullptr;
   TimeRefusal (*narrow)(HttpRequest&, const GrantedTimes&, WallMillis now) = nullptr;
   bool (*filter)(Json& body, const TimeGrant&) = nullptr;
 };
 
-constexpr auto time_rules = std::to_array<TimeRule>({
-    {get_identity},
-    {get_openapi},
-    {get_device, require_present, filter_device},
-    {get_state, nullptr, filter_state},
-    {get_device_history, narrow_query_times},
-    {get_device_track, narrow_query_times},
-    {list_device_events, narrow_query_times, filter_event_list},
-    {list_device_trips, narrow_query_times, filter_trip_list},
-    {list_commands, narrow_command_list, filter_command_list},
-    {get_command, nullptr, filter_command},
-    {post_command, narrow_new_command},
-    // refuse_unlisted_command() first reads the command with the same times.
-    {cancel_command, require_present},
-});
-
-const TimeRule* find_time_rule(const RouteRow& row) {
-  const auto rule = std::ranges::find(time_rules, row.route, &TimeRule::route);
-  return rule != time_rules.end() ? &*rule : nullptr;
-}
-
-}  // namespace
-
-bool is_open_to_time_tokens(const RouteRow& row) { return find_time_rule(row) != nullptr; }
+const TimeRule timeless{};
+const TimeRule device_times{require_present, filter_device};
+const TimeRule state_times{nullptr, filter_state};
+const TimeRule sample_times{narrow_query_times};
+const TimeRule event_times{narrow_query_times, filter_event_list};
+const TimeRule trip_times{narrow_query_times, filter_trip_list};
+const TimeRule command_list_times{narrow_command_list, filter_command_list};
+const TimeRule command_times{nullptr, filter_command};
+const TimeRule sending_times{narrow_new_command};
+// refuse_unlisted_command() first reads the command with the same times.
+const TimeRule cancelling_times{require_present};
 
 std::optional<HttpResponse> narrow_to_granted_times(const RouteRow& row, HttpRequest& request,
                                                     WallMillis now) {
   const std::optional<GrantedTimes> times = request.grant.times;
-  const TimeRule* const rule = find_time_rule(row);
+  const TimeRule* const rule = row.policy.times;
   if (!times || rule == nullptr || rule->narrow == nullptr) return std::nullopt;
   return rule->narrow(request, *times, now);
 }
@@ -210,7 +192,7 @@ HttpResponse filter_by_granted_times(const RouteRow& row, const HttpGrant& grant
                                      HttpResponse response) {
   if (!grant.times) return response;
   const TimeGrant granted{*grant.times, grant.token_id, now > grant.times->to};
-  const TimeRule* const rule = find_time_rule(row);
+  const TimeRule* const rule = row.policy.times;
   if (rule == nullptr || rule->filter == nullptr || response.status != 200) return response;
   std::optional<Json> body = parse_json(response.body);
   if (!body) return refuse(500, "the response cannot be limited to the token's range of time");

@@ -7,11 +7,13 @@
 // No IO. Used on the node that the client asked; a forwarded request has no grant.
 #pragma once
 
-#include "broker/api/call/route_table.hpp"
+#include "broker/api/route_table.hpp"
 
 namespace naru::broker {
 
-bool is_open_to_time_tokens(const RouteRow& row);
+// The values of RoutePolicy::times.
+extern const TimeRule timeless, device_times, state_times, sample_times, event_times, trip_times,
+    command_list_times, command_times, sending_times, cancelling_times;
 
 // Narrows the request to the times of its grant, if that has any, or returns a refusal.
 std::optional<HttpResponse> narrow_to_granted_times(const RouteRow& row, HttpRequest& request,

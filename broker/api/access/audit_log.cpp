@@ -80,8 +80,6 @@ std::optional<Json> AuditLog::begin(const HttpRequest& request, BytesView operat
 awaitable<void> AuditLog::finish(Json record, const HttpResponse* response) {
   if (response->status >= 400 && response->status < 500) co_return;
   record["status"] = response->status;
-  // Only a sink that was accepted is known to have names in place of its secrets.
-  if (response->status >= 500 && record.at("operation") == "putSink") record.erase("body");
   // The broker chooses the id of a command that was sent without one.
   if (response->status == 201) {
     const auto created = parse_json(response->body);

@@ -5,8 +5,8 @@
 
 #include "broker/api/access/api_token.hpp"
 #include "broker/api/access/limited_token_feed.hpp"
+#include "broker/api/access/token_routes.hpp"
 #include "broker/api/call/control.hpp"
-#include "broker/api/call/routes.hpp"
 #include "broker/api/commands/campaign_runner.hpp"
 #include "broker/api/commands/sender_calls.hpp"
 #include "broker/api/records/record_calls.hpp"

@@ -5,8 +5,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/api/alerts/alert_routes.hpp"
 #include "broker/api/call/ask.hpp"
-#include "broker/api/call/routes.hpp"
 #include "broker/config/alert_catalog.hpp"
 #include "broker/rules/zone/zone.hpp"
 #include "broker/text/take_until.hpp"

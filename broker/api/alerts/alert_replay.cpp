@@ -144,7 +144,7 @@ class LaneReplayer {
 awaitable<Result<Json>> replay_alert(Control* control, AlertReplay plan,
                                      std::function<bool()> abandoned) {
   const Patience patience{std::move(abandoned), replay_seconds};
-  auto asking = ask_state(control, StreamWish{plan.stream, {}, true}, plan.times.from);
+  auto asking = ask_own_state(control, plan.stream, plan.times.from);
   const StreamState state = co_await std::move(asking);
   const auto replayer = std::make_shared<LaneReplayer>(plan);
   for (LaneId lane = 0; lane < cluster::lane_count; ++lane) {

@@ -7,8 +7,9 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/alerts/alert_replay.hpp"
+#include "broker/api/alerts/alert_routes.hpp"
 #include "broker/api/call/ask.hpp"
-#include "broker/api/call/routes.hpp"
+#include "broker/api/call/lane_calls.hpp"
 #include "broker/config/alert_catalog.hpp"
 #include "broker/config/definitions.hpp"
 #include "broker/fleet/history/sample_reader.hpp"
@@ -66,27 +67,10 @@ Result<AlertReplay> plan_alert_trial(BytesView body, const Control& control,
   return AlertReplay{*compile_alerts({*alert}, {}), zones, rules, *stream, device, *times};
 }
 
-// Adds the results of the other nodes to `result`.
-awaitable<Json> complete_alert_trial(Call call, Json result) {
-  Json body = parse_json(call.request.body).value_or(Json::object());
-  body["stream"] = result.at("stream");  // Each node could choose another.
-  call.request.body = dump(body);
-  const std::vector<MemberFacts> members = call.control->members();
-  for (const MemberFacts& member : members) {
-    if (member.number == 0 || member.state == "self" || member.lanes.empty()) continue;
-    std::optional<Json> part;
-    if (member.linked) {
-      auto passing = call.control->pass_on(member.number, call.request);
-      const std::optional<HttpResponse> response = co_await std::move(passing);
-      if (response && response->status == 200) part = parse_json(response->body);
-    }
-    if (part) {
-      add_replay_result(result, *part);
-    } else {
-      result["missing"].push_back(member.number);
-    }
-  }
-  co_return result;
+Json merge_replays(const std::vector<Json>& parts, const Query& /*query*/) {
+  Json result = parts.front();
+  for (const Json& part : std::span{parts}.subspan(1)) add_replay_result(result, part);
+  return result;
 }
 
 }  // namespace
@@ -100,13 +84,17 @@ Answer try_alert(Call call) {
   const RuleSnapshot rules = co_await std::move(asking);
   Result<AlertReplay> plan = plan_alert_trial(call.request.body, *call.control, rules);
   if (!plan) co_return refuse(plan.error());
+  if (!call.request.passed_on) {
+    Json body = parse_json(call.request.body).value_or(Json::object());
+    body["stream"] = plan->stream;  // Each node could choose another.
+    call.request.body = dump(body);
+    call.request.passed_on = true;
+    Answer asking_all = answer_from_all_lanes(std::move(call), try_alert, merge_replays);
+    co_return co_await std::move(asking_all);
+  }
   auto replaying = replay_alert(call.control, std::move(*plan), call.request.abandoned);
-  Result<Json> own = co_await std::move(replaying);
-  if (!own) co_return refuse(own.error());
-  if (call.request.passed_on) co_return reply(*own);
-  auto completing = complete_alert_trial(std::move(call), std::move(*own));
-  const Json whole = co_await std::move(completing);
-  co_return reply(whole);
+  const Result<Json> own = co_await std::move(replaying);
+  co_return own ? reply(*own) : refuse(own.error());
 }
 
 }  // namespace naru::broker

@@ -7,13 +7,12 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/api/alerts/alert_routes.hpp"
 #include "broker/api/call/ask.hpp"
-#include "broker/api/call/page_budget.hpp"
-#include "broker/api/call/routes.hpp"
+#include "broker/api/call/list_page.hpp"
 #include "broker/fleet/device/device_pattern.hpp"
 #include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/shard/shard_core.hpp"
-#include "broker/text/percent.hpp"
 #include "broker/text/take_until.hpp"
 
 namespace naru::broker {
@@ -25,7 +24,6 @@ struct OpenAlertKey {
   Bytes device, alert;
 
   auto operator<=>(const OpenAlertKey&) const = default;
-  Bytes cursor() const { return alert + "/" + device; }
   static OpenAlertKey parse(BytesView cursor) {
     const BytesView name = take_until(cursor, '/');
     return {Bytes{cursor}, Bytes{name}};
@@ -48,25 +46,6 @@ Json open_alert_entry(BytesView device, const OpenAlert& alert) {
           {"acknowledged_by", is_acknowledged ? Json(alert.acknowledged_by) : Json{}}};
 }
 
-// `has_more` is set if there are entries after all of these.
-template <class Entries, class ToJson>
-Json open_alert_page_json(const Entries& entries, std::size_t limit, bool has_more,
-                          const ToJson& to_json) {
-  Json list = Json::array();
-  PageBudget budget;
-  Json last;
-  for (const auto& [key, entry] : entries) {
-    if (list.size() == limit || budget.is_spent()) {
-      has_more = true;
-      break;
-    }
-    list.push_back(to_json(key.device, entry));
-    budget.add_entry(dump(list.back()).size());
-    last = key.cursor();
-  }
-  return {{"alerts", std::move(list)}, {"next", has_more ? last : Json{}}};
-}
-
 Json open_alerts_on_shard(ShardCore& core, const OpenAlertQuery& query) {
   std::map<OpenAlertKey, OpenAlert> found;  // The page, and one more.
   core.lanes().each_lane([&](const LaneState& lane) {
@@ -87,7 +66,9 @@ Json open_alerts_on_shard(ShardCore& core, const OpenAlertQuery& query) {
       }
     }
   });
-  return open_alert_page_json(found, query.limit, false, open_alert_entry);
+  Json alerts = Json::array();
+  for (const auto& [key, alert] : found) alerts.push_back(open_alert_entry(key.device, alert));
+  return {{"alerts", std::move(alerts)}, {"next", nullptr}};
 }
 
 }  // namespace
@@ -99,9 +80,7 @@ std::optional<HttpResponse> scope_open_alerts(HttpRequest& request) {
   if (!wanted.empty() && wanted != request.grant.devices) {
     return refuse(403, "a token with a device pattern cannot choose another; omit pattern");
   }
-  request.query["pattern"] = request.grant.devices;
-  request.target += request.target.find('?') == Bytes::npos ? "?pattern=" : "&pattern=";
-  request.target += percent_encode(request.grant.devices);
+  set_parameter(request, "pattern", request.grant.devices);
   return std::nullopt;
 }
 
@@ -129,22 +108,15 @@ Answer list_open_alerts(Call call) {
 }
 
 Json merge_open_alerts(const std::vector<Json>& parts, const Query& query) {
-  std::map<OpenAlertKey, const Json*> found;
-  for (const Json& part : parts) {
-    for (const Json& each : part.at("alerts")) {
-      found.emplace(OpenAlertKey{each.at("device").get<Bytes>(), each.at("alert").get<Bytes>()},
-                    &each);
-    }
-  }
-  bool has_more = false;
-  for (const Json& part : parts) {
-    if (!part.at("next").is_string()) continue;
-    has_more = true;  // This part may have entries before the later ones of the other parts.
-    found.erase(found.upper_bound(OpenAlertKey::parse(part.at("next").get<Bytes>())), found.end());
-  }
-  const auto limit = static_cast<std::size_t>(*number_parameter(query, "limit", open_alert_page));
-  return open_alert_page_json(found, limit, has_more,
-                              [](BytesView, const Json* each) { return *each; });
+  const ListPage page{
+      "alerts",
+      [](const Json& each) {
+        return each.at("alert").get<Bytes>() + "/" + each.at("device").get<Bytes>();
+      },
+      static_cast<std::size_t>(*number_parameter(query, "limit", open_alert_page)),
+      [](BytesView a, BytesView b) { return OpenAlertKey::parse(a) < OpenAlertKey::parse(b); },
+      [](const Json& each) { return dump(each).size(); }};
+  return page.merge(parts);
 }
 
 // A forwarded request has no caller, so the name replaces the body.

@@ -7,7 +7,7 @@
 #pragma once
 
 #include "broker/api/ca/device_registry.hpp"
-#include "broker/net/http/reply.hpp"
+#include "broker/api/call/call.hpp"
 
 namespace naru::broker {
 

@@ -5,9 +5,11 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/ca/ca_records.hpp"
-#include "broker/api/call/api.hpp"
+#include "broker/api/ca/ca_routes.hpp"
 #include "broker/api/call/ask.hpp"
 #include "broker/api/call/control.hpp"
+#include "broker/api/call/lane_calls.hpp"
+#include "broker/api/devices/device_routes.hpp"
 #include "broker/api/records/record_calls.hpp"
 #include "broker/net/http/json_fields.hpp"
 #include "broker/session/context/device_names.hpp"
@@ -275,12 +277,8 @@ Answer enroll_device(Call call) {
   const Bytes name = fields.text("name").value_or("");
   const auto certificate = decode_certificate(fields.text("certificate").value_or(""));
   if (fields.error() || !certificate || name.empty()) co_return refuse(400, "invalid registration");
-  Call lookup{call.control, {}};
-  lookup.request.method = "GET";
-  lookup.request.path = {"v1", "devices", name};
-  lookup.request.target = write_path(lookup.request.path);
-  lookup.request.abandoned = call.request.abandoned;
-  Answer asking = call_api(std::move(lookup));
+  Answer asking =
+      call_lane(call.derive("GET", write_path({"v1", "devices", name})), name, get_device);
   const HttpResponse device = co_await std::move(asking);
   if (device.status != 200 && device.status != 404) co_return device;
   Question<std::size_t> question = [name](ShardCore& core) {

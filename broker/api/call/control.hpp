@@ -22,6 +22,7 @@
 #include "broker/config/sink_grants.hpp"
 #include "broker/mqtt/routing/far_routes.hpp"
 #include "broker/net/http/http_message.hpp"
+#include "cluster/lanes/lane_id.hpp"
 #include "storage/base/bytes.hpp"
 #include "storage/base/result.hpp"
 #include "storage/tables/definitions_row.hpp"
@@ -53,10 +54,10 @@ class Control {
   virtual FarRoutes far_routes(const FarQuery&) const { return {}; }  // Of other nodes.
   virtual std::uint16_t shards() const = 0;
   virtual std::uint16_t shard_of(BytesView device_or_key) const = 0;  // Of its lane.
-  // The number of another node that is home to the lane of this key; 0: this one is.
-  // Returns no_leader while a replicated lane has none.
+  // Returns the number of the node that leads the lane, 0 for this node, or no_leader.
   static constexpr std::uint16_t no_leader = 0xffff;
-  virtual std::uint16_t home_elsewhere(BytesView) const { return 0; }
+  virtual std::uint16_t leader_of(cluster::LaneId) const { return 0; }
+  std::uint16_t home_elsewhere(BytesView key) const { return leader_of(cluster::lane_of(key)); }
   // What that node answers. Empty: it cannot be reached, or was lost before it had answered.
   virtual awaitable<std::optional<HttpResponse>> pass_on(std::uint16_t, HttpRequest) {
     co_return std::nullopt;

@@ -1,16 +1,16 @@
 // broker/api/call/list_pieces.hpp
 //
 // Streams a list that has no cursor for clients. The node that the client asked runs the route once
-// for each piece, and joins the pieces to one JSON document. Such a route has the LocalSteps
-// {ask_for_pieces, stream_pieces} and responds with reply_with_piece().
+// for each piece, and joins the pieces to one JSON document. Such a route responds with
+// reply_with_piece().
 //
 // Nodes of release 2269cbe4 neither send nor read the parameter `piece`, and exchange whole lists.
 //
 // Coroutines on shard 0. Bounded by one piece for each response.
 #pragma once
 
+#include "broker/api/call/call.hpp"
 #include "broker/api/call/page_budget.hpp"
-#include "broker/api/call/routes.hpp"
 
 namespace naru::broker {
 
@@ -21,8 +21,6 @@ struct PieceRequest {
 };
 PieceRequest piece_request(const HttpRequest& request);
 
-// Returns the query parameter that asks for the piece after this position.
-Bytes piece_parameter(BytesView after);
 // Returns the `next` of a response, or nothing if the response is not a piece.
 std::optional<Bytes> next_piece(BytesView body);
 
@@ -33,6 +31,6 @@ HttpResponse reply_with_piece(const PieceRequest& request, const char* list, Jso
 std::optional<HttpResponse> ask_for_pieces(HttpRequest& request);
 // A list of one piece stays an ordinary response. If a later piece fails, the response is
 // interrupted.
-Answer stream_pieces(Call call, HttpResponse first);
+Answer stream_pieces(Call call, HttpResponse first, Serve run);
 
 }  // namespace naru::broker

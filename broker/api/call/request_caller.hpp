@@ -6,7 +6,7 @@
 // No IO. Any thread.
 #pragma once
 
-#include "broker/net/http/reply.hpp"
+#include "broker/api/call/call.hpp"
 #include "broker/session/command/command_sender.hpp"
 #include "storage/base/format_version.hpp"
 
@@ -32,5 +32,8 @@ CommandSender sender_of(const HttpRequest& request, FormatVersion version);
 void attach_caller(HttpRequest& request);
 // Returns a refusal if a client has set the parameter of attach_caller() itself.
 std::optional<HttpResponse> refuse_attached_caller(const HttpRequest& request);
+
+// Returns the id to store for an id that the sender has chosen. See own_ids.hpp.
+Result<Bytes> own_id(const CommandSender& sender, Bytes chosen);
 
 }  // namespace naru::broker

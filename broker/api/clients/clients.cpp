@@ -4,7 +4,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/routes.hpp"
+#include "broker/api/call/list_page.hpp"
+#include "broker/api/clients/client_routes.hpp"
 #include "broker/api/clients/client_walk.hpp"
 #include "broker/api/clients/delivery_explanation.hpp"
 #include "broker/mqtt/topics.hpp"
@@ -15,6 +16,7 @@ namespace naru::broker {
 
 namespace {
 
+constexpr NumberRange client_page{1, 1000, 100};
 constexpr std::size_t kick_text_max = 200;
 constexpr std::uint64_t settling_seconds = 5;  // For a client that is just coming or going.
 
@@ -56,8 +58,7 @@ awaitable<std::optional<HttpResponse>> ask_its_node(Control* control, Bytes targ
   HttpRequest request;
   request.method = "GET";
   request.target = std::move(target);
-  request.target += request.target.find('?') == Bytes::npos ? '?' : '&';
-  request.target.append(of_guest).append("=true");
+  set_parameter(request, of_guest, "true");
   auto passing = control->pass_on(client.node, std::move(request));
   std::optional<HttpResponse> response = co_await std::move(passing);
   if (response && response->status != 200) response.reset();
@@ -124,11 +125,26 @@ void add_subscriptions(Json& list, const ClientFacts& client,
   }
 }
 
+Json merge_by_client(const char* list, const std::vector<Json>& parts, const Query& query) {
+  const auto id_of = [](const Json& each) { return each.at("client_id").get<Bytes>(); };
+  return ListPage{list, id_of,
+                  static_cast<std::size_t>(*number_parameter(query, "limit", client_page))}
+      .merge(parts);
+}
+
 }  // namespace
+
+Json merge_clients(const std::vector<Json>& parts, const Query& query) {
+  return merge_by_client("clients", parts, query);
+}
+
+Json merge_subscriptions(const std::vector<Json>& parts, const Query& query) {
+  return merge_by_client("subscriptions", parts, query);
+}
 
 // GET /v1/clients?limit=N&after=CLIENT_ID&connected=true|false
 Answer list_clients(Call call) {
-  const auto limit = number_parameter(call.request.query, "limit", {1, 1000, 100});
+  const auto limit = number_parameter(call.request.query, "limit", client_page);
   if (!limit) co_return refuse(limit.error());
   const auto connected = flag_parameter(call.request.query, "connected");
   if (!connected) co_return refuse(connected.error());
@@ -227,7 +243,7 @@ Answer end_session(Call call) {
 
 // GET /v1/subscriptions?filter=F|topic=T&client=ID&limit=CLIENTS&after=CLIENT_ID
 Answer list_subscriptions(Call call) {
-  const auto limit = number_parameter(call.request.query, "limit", {1, 1000, 100});
+  const auto limit = number_parameter(call.request.query, "limit", client_page);
   if (!limit) co_return refuse(limit.error());
   const auto wants = wanted_filter(call.request.query);
   if (!wants) co_return refuse(wants.error());

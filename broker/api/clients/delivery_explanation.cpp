@@ -4,9 +4,10 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/call/ask.hpp"
-#include "broker/api/call/fleet_calls.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/context/command_obstacle.hpp"
+#include "broker/session/front/connection_values.hpp"
+#include "broker/session/front/front.hpp"
 #include "broker/session/hop/subscription_options.hpp"
 #include "broker/shard/shard_core.hpp"
 
@@ -68,7 +69,46 @@ bool explain_queue(const ClientFacts& client, int qos, const QueueLimits& limits
   return !is_full || limits.drops_oldest;
 }
 
+// Returns null unless the client is connected to this shard.
+Json denial_on(ShardCore& core, BytesView client_id, BytesView topic) {
+  for (const auto& c : core.front().connections()) {
+    if (c->client_id != client_id || !c->is_live()) continue;
+    for (const Acl* const acl : {c->access.acl.get(), c->access.token_acl()}) {
+      const AclVerdict verdict =
+          acl != nullptr ? acl->check(subject_of(*c), Access::read, topic) : AclVerdict{true};
+      if (!verdict.allowed) return {{"denial", acl->explain(verdict)}};
+    }
+    return {{"denial", ""}};
+  }
+  return {};
+}
+
+// Returns why the ACLs keep the topic from the connected client, or an empty string.
+awaitable<std::optional<Bytes>> find_read_denial(Control* control, const ClientFacts* client,
+                                                 Bytes topic) {
+  const Json call{{"op", "denial"}, {"client_id", client->client_id}, {"topic", topic}};
+  Answer asking = answer_denial_call(control, call);
+  std::optional<HttpResponse> response = co_await std::move(asking);
+  if (response->status != 200 && client->node != 0) {
+    auto passing =
+        control->pass_on(client->node, {"POST", "/v1/internal/fleet", {}, {}, dump(call)});
+    response = co_await std::move(passing);
+  }
+  if (!response || response->status != 200) co_return std::nullopt;
+  co_return parse_json(response->body).value_or(Json{}).at("denial").get<Bytes>();
+}
+
 }  // namespace
+
+Answer answer_denial_call(Control* control, Json call) {
+  const Bytes client_id = call.at("client_id").get<Bytes>();
+  Question<Json> question = [client_id, topic = call.at("topic").get<Bytes>()](ShardCore& core) {
+    return denial_on(core, client_id, topic);
+  };
+  auto asking = ask<Json>(control, control->shard_of(client_id), std::move(question));
+  const Json answer = co_await std::move(asking);
+  co_return answer.is_null() ? refuse(404, "the client is not connected here") : reply(answer);
+}
 
 awaitable<Json> explain_delivery(Control* control, ClientFacts client, Bytes topic) {
   Question<QueueLimits> question = [](ShardCore& core) {
@@ -88,7 +128,7 @@ awaitable<Json> explain_delivery(Control* control, ClientFacts client, Bytes top
   const Bytes obstacle = co_await std::move(checking);
   std::optional<Bytes> denial;
   if (client.connected) {
-    auto finding = find_read_denial(control, client.node, client.client_id, topic);
+    auto finding = find_read_denial(control, &client, topic);
     denial = co_await std::move(finding);
   }
   std::vector<Bytes> reasons;

@@ -5,6 +5,7 @@
 // A coroutine on shard 0.
 #pragma once
 
+#include "broker/api/call/call.hpp"
 #include "broker/api/clients/client_facts.hpp"
 #include "broker/net/http/reply.hpp"
 
@@ -13,5 +14,8 @@ namespace naru::broker {
 // Returns {"topic", "receives", "reasons"}. `receives` is true if a QoS 1 publish would be sent to
 // the client or queued for it.
 awaitable<Json> explain_delivery(Control* control, ClientFacts client, Bytes topic);
+
+// Checks the ACLs for it, on the node of the client's connection.
+Answer answer_denial_call(Control* control, Json call);
 
 }  // namespace naru::broker

@@ -6,7 +6,7 @@
 
 #include "broker/api/call/control.hpp"
 #include "broker/api/call/page_budget.hpp"
-#include "broker/api/call/routes.hpp"
+#include "broker/api/clients/client_routes.hpp"
 
 namespace naru::broker {
 

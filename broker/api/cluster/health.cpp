@@ -11,7 +11,7 @@
 
 #include "broker/api/call/control.hpp"
 #include "broker/api/call/replication_facts.hpp"
-#include "broker/api/call/routes.hpp"
+#include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/api/records/record_mirror.hpp"
 #include "broker/shard/shard_core.hpp"
 

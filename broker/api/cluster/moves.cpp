@@ -10,7 +10,7 @@
 #include "broker/api/call/ask.hpp"
 #include "broker/api/call/control.hpp"
 #include "broker/api/call/replication_facts.hpp"
-#include "broker/api/call/routes.hpp"
+#include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/session/leader/spool.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "broker/text/json/exact_json.hpp"

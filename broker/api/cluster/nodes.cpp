@@ -8,7 +8,7 @@
 
 #include "broker/api/call/control.hpp"
 #include "broker/api/call/replication_facts.hpp"
-#include "broker/api/call/routes.hpp"
+#include "broker/api/cluster/cluster_routes.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
 namespace naru::broker {

@@ -8,7 +8,7 @@
 #include "broker/api/call/all_nodes.hpp"
 #include "broker/api/call/control.hpp"
 #include "broker/api/call/replication_facts.hpp"
-#include "broker/api/call/routes.hpp"
+#include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/net/http/json_text.hpp"
 #include "broker/session/leader/record_set.hpp"
 #include "storage/base/log.hpp"

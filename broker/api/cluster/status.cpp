@@ -6,8 +6,8 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/call/ask.hpp"
-#include "broker/api/call/routes.hpp"
 #include "broker/api/clients/client_facts.hpp"
+#include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/api/cluster/nodes.hpp"
 #include "broker/api/metrics/counters.hpp"
 #include "broker/api/sinks/sink_json.hpp"

@@ -3,7 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/call/control.hpp"
-#include "broker/api/call/routes.hpp"
+#include "broker/api/cluster/cluster_routes.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {

@@ -7,7 +7,7 @@
 #include "broker/api/call/control.hpp"
 #include "broker/api/call/lane_control.hpp"
 #include "broker/api/call/member_facts.hpp"
-#include "broker/api/call/routes.hpp"
+#include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/net/http/json_text.hpp"
 #include "cluster/lanes/directory.hpp"
 #include "cluster/lanes/replica_plan.hpp"

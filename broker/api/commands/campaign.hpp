@@ -7,7 +7,7 @@
 // No IO. Values.
 #pragma once
 
-#include "broker/api/call/fleet_calls.hpp"
+#include "broker/api/commands/command_calls.hpp"
 #include "broker/session/command/campaign_row.hpp"
 
 namespace naru::broker {

@@ -126,6 +126,7 @@ awaitable<bool> CampaignRunner::count(Campaign* campaign, Pace* pace) {
   auto counting = count_commands(&control_, campaign->command_id());
   std::optional<CommandCounts> counts = co_await std::move(counting);
   const std::vector<std::uint64_t> before = campaign->counts;
+  if (counts->gaps.lanes.any()) counts.reset();
   if (counts) campaign->use_counts(std::move(counts->by_state));
   const bool is_changed = before != campaign->counts;
   const bool has_work = campaign->is_stopped()

@@ -9,10 +9,9 @@
 #include "broker/api/call/command_request.hpp"
 #include "broker/api/call/control.hpp"
 #include "broker/api/call/memory_check.hpp"
-#include "broker/api/call/own_ids.hpp"
 #include "broker/api/call/request_caller.hpp"
-#include "broker/api/call/routes.hpp"
 #include "broker/api/commands/campaign_runner.hpp"
+#include "broker/api/commands/command_routes.hpp"
 #include "broker/api/devices/device_filter.hpp"
 #include "broker/api/devices/unknown_names.hpp"
 #include "broker/session/leader/command_quota.hpp"
@@ -38,12 +37,15 @@ HttpResponse no_such_campaign(const Bytes& id) {
 
 // The stored totals lag behind by up to a few seconds.
 Answer answer_with_totals(Control* control, Campaign campaign, unsigned status) {
+  CommandCounts counts;
   if (campaign.ended_at == 0) {
     auto counting = count_commands(control, campaign.command_id());
-    std::optional<CommandCounts> counts = co_await std::move(counting);
-    if (counts) campaign.use_counts(std::move(counts->by_state));
+    counts = co_await std::move(counting);
+    if (counts.gaps.lanes.none()) campaign.use_counts(std::move(counts.by_state));
   }
-  co_return reply(campaign_json(campaign, control->wall()), status);
+  Json body = campaign_json(campaign, control->wall());
+  counts.gaps.add_to(body);
+  co_return reply(body, status);
 }
 
 // Returns the members of the answer that name what the request names and no device has.
@@ -143,9 +145,9 @@ awaitable<Bytes> check_ledger_room(Control* control, const std::vector<Campaign>
 // The commands of an earlier campaign can outlast its record, and would pass for the new one's.
 awaitable<std::optional<HttpResponse>> refuse_used_id(Control* control, const Campaign* campaign) {
   auto counting = count_commands(control, campaign->command_id());
-  const std::optional<CommandCounts> counts = co_await std::move(counting);
+  const CommandCounts counts = co_await std::move(counting);
   // A list of devices can start while a lane is unavailable.
-  if (!counts || counts->by_state == CommandCounts{}.by_state) co_return std::nullopt;
+  if (counts.by_state == CommandCounts{}.by_state) co_return std::nullopt;
   co_return refuse(409, "devices still have commands with the id '" + campaign->command_id() +
                             "'; choose another id for the campaign");
 }

@@ -4,8 +4,9 @@
 // node does the waiting, so a wait outlasts a change of the lane's leader.
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/api.hpp"
 #include "broker/api/call/command_request.hpp"
+#include "broker/api/call/lane_calls.hpp"
+#include "broker/api/commands/command_routes.hpp"
 #include "broker/session/command/ledger.hpp"
 
 namespace naru::broker {
@@ -19,14 +20,10 @@ bool is_final(const Json& command) {
 }
 
 // Long-polls for a second, after which the caller checks its own deadline.
-HttpRequest next_state_request(const HttpRequest& original, const Json& command) {
-  HttpRequest request;
-  request.method = "GET";
-  request.path = original.path;
-  request.path.push_back(command.at("id").get<Bytes>());
-  request.query = {{"wait", "1"}, {"version", command.at("version").dump()}};
-  request.target = write_path(request.path) + "?wait=1&version=" + request.query["version"];
-  return request;
+Call next_state_call(const Call& call, const Json& command) {
+  return call.derive("GET", write_path(call.request.path) +
+                                write_path({command.at("id").get<Bytes>()}) +
+                                "?wait=1&version=" + command.at("version").dump());
 }
 
 }  // namespace
@@ -64,9 +61,9 @@ Answer await_final_state(Call call, HttpResponse accepted) {
   const Patience patience{call.request, wait};
   std::optional<Json> command = parse_json(accepted.body);
   while (command && !is_final(*command) && !patience.over()) {
-    Call poll{call.control, next_state_request(call.request, *command)};
+    Call poll = next_state_call(call, *command);
     poll.request.abandoned = [patience] { return patience.over(); };
-    Answer polling = call_api(std::move(poll));
+    Answer polling = call_lane(std::move(poll), call.request.path[2], get_command);
     HttpResponse response = co_await std::move(polling);
     if (response.status == 200) {
       accepted.body = std::move(response.body);

@@ -7,9 +7,10 @@
 
 #include "broker/api/call/all_nodes.hpp"
 #include "broker/api/call/ask.hpp"
-#include "broker/api/call/replication_facts.hpp"
-#include "broker/api/call/routes.hpp"
+#include "broker/api/call/lane_calls.hpp"
+#include "broker/api/call/list_page.hpp"
 #include "broker/api/commands/campaign_store.hpp"
+#include "broker/api/commands/command_routes.hpp"
 #include "broker/net/http/json_text.hpp"
 #include "broker/session/leader/lane_commands.hpp"
 #include "broker/shard/shard_core.hpp"
@@ -92,39 +93,21 @@ awaitable<std::optional<std::size_t>> decide_here(Control* control, bool release
   co_return *count;
 }
 
-// A lane that changes its leader meanwhile may be missed by both nodes.
-std::optional<std::uint64_t> stable_leaders(Control& control) {
-  const std::optional<ReplicationStatus> status = control.replication();
-  if (tally_replicas(status).leaderless != 0) return std::nullopt;
-  return status ? status->counts.leader_changes : 0;
-}
-
 Answer decide_everywhere(Call call, bool releases) {
-  constexpr std::uint64_t decision_seconds = 20;
-  const Patience patience{call.request, decision_seconds};
-  std::size_t count = 0;
-  while (true) {
-    const std::optional<std::uint64_t> leaders = stable_leaders(*call.control);
-    auto deciding = decide_here(call.control, releases);
-    const std::optional<std::size_t> own = co_await std::move(deciding);
-    if (is_local(call.request)) co_return own ? reply(Json{{"count", *own}}) : not_committed();
-    auto asking = ask_others(call.control, call.request.target, "POST");
-    const OtherNodes others = co_await std::move(asking);
-    count += own.value_or(0);
-    for (const OtherNodes::Told& each : others.told)
-      count += parse_json(each.body).value_or(Json::object()).value("count", std::size_t{0});
-    auto settling = await_fresh_status(call.control);
-    co_await std::move(settling);
-    const auto withholds_lanes = [&](const MemberFacts& each) {
-      return !each.lanes.empty() && std::ranges::count(others.silent, each.number) != 0;
-    };
-    if (own && leaders && leaders == stable_leaders(*call.control) &&
-        std::ranges::none_of(call.control->members(), withholds_lanes))
-      co_return reply(Json{{"count", count}});
-    if (!call.control->replication() || patience.over())
-      co_return refuse(503,
-                       "not all lanes could store the decision; see naru status, and try again");
-  }
+  auto deciding = decide_here(call.control, releases);
+  const std::optional<std::size_t> own = co_await std::move(deciding);
+  if (is_local(call.request)) co_return own ? reply(Json{{"count", *own}}) : not_committed();
+  // A release also accepts the clock of a node that leads no lane.
+  auto asking = ask_others(call.control, call.request.target, "POST");
+  const OtherNodes others = co_await std::move(asking);
+  std::size_t count = own.value_or(0);
+  for (const OtherNodes::Told& each : others.told)
+    count += parse_json(each.body).value_or(Json::object()).value("count", std::size_t{0});
+  auto calling = call_lanes({call, releases ? release_held_commands : cancel_held_commands});
+  const LaneReplies replies = co_await std::move(calling);
+  for (const Json& part : replies.bodies()) count += part.at("count").get<std::size_t>();
+  if (replies.gaps.lanes.none()) co_return reply(Json{{"count", count}});
+  co_return refuse(503, "not all lanes could store the decision; see naru status, and try again");
 }
 
 }  // namespace

@@ -3,7 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/routes.hpp"
+#include "broker/api/clients/client_routes.hpp"
 #include "broker/fleet/aws_iot/job_documents.hpp"
 #include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/session/context/command_obstacle.hpp"
@@ -88,11 +88,8 @@ QueuedReason find_queued_reason(ShardCore& core, const CommandRow& command) {
 // NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
 awaitable<Bytes> complete_queued_reason(Control* control, Bytes device, QueuedReason reason) {
   if (reason.topic_to_explain.empty()) co_return reason.text;
-  Call call{control, {}};
-  call.request.path = {"v1", "clients", device};
-  call.request.query["topic"] = reason.topic_to_explain;
-  call.request.target =
-      write_path(call.request.path) + "?topic=" + write_path({reason.topic_to_explain}).substr(1);
+  Call call = Call{control, {}}.derive("GET", write_path({"v1", "clients", device}));
+  set_parameter(call.request, "topic", reason.topic_to_explain);
   Answer explaining = get_client(std::move(call));
   const HttpResponse response = co_await std::move(explaining);
   const std::optional<Json> client = parse_json(response.body);

@@ -80,7 +80,7 @@ awaitable<std::optional<SentPage>> list_sent_commands(Control* control, SentQuer
   for (std::size_t lane = query.after.empty() ? 0 : cluster::lane_of(last_device);
        lane < cluster::lane_count; ++lane) {
     call["limit"] = query.limit - page.commands.size();
-    auto calling = call_leader(control, lane, call);
+    auto calling = call_leader(control, lane, call, answer_sender_call);
     const std::optional<Json> answer = co_await std::move(calling);
     if (!answer) co_return std::nullopt;
     for (const Json& each : answer->at("commands")) {
@@ -97,30 +97,27 @@ awaitable<std::optional<SentPage>> list_sent_commands(Control* control, SentQuer
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
 awaitable<SentCounts> count_sent_commands(Control* control, SenderFilter sender, bool cancels) {
-  auto calling = call_all_leaders(control, sender_call(cancels ? "cancel" : "count", sender));
-  const std::vector<std::optional<Json>> answers = co_await std::move(calling);
-  SentCounts counts;
-  for (const std::optional<Json>& answer : answers) {
-    counts.is_complete = counts.is_complete && answer.has_value();
-    if (!answer) continue;
-    counts.open += answer->at("open").get<std::uint64_t>();
-    counts.cancelled += answer->at("cancelled").get<std::uint64_t>();
-    counts.kept += answer->at("kept").get<std::uint64_t>();
+  auto calling = call_fleet(control, ~LaneSet{}, sender_call(cancels ? "cancel" : "count", sender),
+                            answer_sender_call);
+  const LaneReplies replies = co_await std::move(calling);
+  SentCounts counts{.is_complete = replies.gaps.lanes.none()};
+  for (const Json& answer : replies.bodies()) {
+    counts.open += answer.at("open").get<std::uint64_t>();
+    counts.cancelled += answer.at("cancelled").get<std::uint64_t>();
+    counts.kept += answer.at("kept").get<std::uint64_t>();
   }
   co_return counts;
 }
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): like a coroutine.
-awaitable<std::optional<Json>> answer_sender_call(Control* control, Json call) {
-  auto lanes = call.at("lanes").get<std::vector<LaneId>>();
+Answer answer_sender_call(Control* control, Json call) {
   SenderFilter sender{call.at("name").get<Bytes>(), call.at("token_id").get<Bytes>()};
   if (call.at("action") == "list") {
     SentQuery query{std::move(sender), call.at("open").get<bool>(), call.at("after").get<Bytes>(),
                     call.at("limit").get<std::size_t>()};
-    return visit_lanes(control, std::move(lanes), {{"commands", Json::array()}},
-                       sent_lister(std::move(query)));
+    return visit_lanes(control, call, {{"commands", Json::array()}}, sent_lister(std::move(query)));
   }
-  return visit_lanes(control, std::move(lanes), {{"open", 0u}, {"cancelled", 0u}, {"kept", 0u}},
+  return visit_lanes(control, call, {{"open", 0u}, {"cancelled", 0u}, {"kept", 0u}},
                      sent_counter(std::move(sender), call.at("action") == "cancel"));
 }
 

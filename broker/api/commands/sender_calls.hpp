@@ -6,7 +6,7 @@
 // Coroutines on shard 0.
 #pragma once
 
-#include "broker/api/call/fleet_answers.hpp"
+#include "broker/api/commands/command_calls.hpp"
 #include "broker/session/command/command_sender.hpp"
 
 namespace naru::broker {
@@ -43,6 +43,6 @@ struct SentCounts {
 awaitable<SentCounts> count_sent_commands(Control* control, SenderFilter sender, bool cancels);
 
 // A leader's side of both calls.
-awaitable<std::optional<Json>> answer_sender_call(Control* control, Json call);
+Answer answer_sender_call(Control* control, Json call);
 
 }  // namespace naru::broker

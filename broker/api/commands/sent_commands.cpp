@@ -6,8 +6,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/routes.hpp"
 #include "broker/api/commands/campaign_runner.hpp"
+#include "broker/api/commands/command_routes.hpp"
 #include "broker/api/commands/sender_calls.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "storage/base/base64.hpp"

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/call/ask.hpp"
+#include "broker/api/call/list_page.hpp"
 #include "broker/api/call/page_budget.hpp"
 #include "broker/api/devices/position_list.hpp"
 #include "broker/api/devices/tag_calls.hpp"
@@ -314,33 +315,18 @@ awaitable<Json> device_page(Control* control, std::uint16_t shard, DeviceQuery q
 
 Json merge_devices(const std::vector<Json>& parts, const Query& query) {
   const DeviceQuery wanted = *parse_device_query(query);
-  std::map<Bytes, const Json*> found;
-  const Bytes* end = nullptr;  // The earliest position after which a part has more devices.
-  for (const Json& part : parts) {
-    const auto* const next = part.at("next").get_ptr<const Bytes*>();
-    if (next != nullptr && (end == nullptr || *next < *end)) end = next;
-    for (const Json& each : part.at("devices")) {
-      const Json& seen = each.at("last_seen");
-      found.emplace(
-          position_of(wanted.order, each.at("id").get_ref<const Bytes&>(),
-                      each.at("connected").get<bool>(), seen.is_null() ? 0 : seen.get<WallMillis>(),
-                      each.at("queued").get<std::uint64_t>()),
-          &each);
-    }
-  }
-  if (end != nullptr) found.erase(found.upper_bound(*end), found.end());
-  Json devices = Json::array();
-  PageBudget budget;
-  const Bytes* last = nullptr;
-  for (const auto& [position, device] : found) {
-    if (devices.size() == wanted.limit || budget.is_spent())
-      return page_json(std::move(devices), last);
-    devices.push_back(*device);
-    devices.back().emplace("tags", Json::object());  // A node of an earlier release has none.
-    budget.add_entry(tags_and_signals_bytes(*device));
-    last = &position;
-  }
-  return page_json(std::move(devices), end);
+  const auto cursor_of = [&](const Json& each) {
+    const Json& seen = each.at("last_seen");
+    return position_of(
+        wanted.order, each.at("id").get_ref<const Bytes&>(), each.at("connected").get<bool>(),
+        seen.is_null() ? 0 : seen.get<WallMillis>(), each.at("queued").get<std::uint64_t>());
+  };
+  Json page =
+      ListPage{"devices", cursor_of, wanted.limit, std::less{}, tags_and_signals_bytes}.merge(
+          parts);
+  // A node of an earlier release sends no tags.
+  for (Json& each : page.at("devices")) each.emplace("tags", Json::object());
+  return page;
 }
 
 }  // namespace naru::broker

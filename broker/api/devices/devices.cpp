@@ -5,9 +5,9 @@
 
 #include "broker/api/call/ask.hpp"
 #include "broker/api/call/command_request.hpp"
-#include "broker/api/call/fleet_answers.hpp"
 #include "broker/api/call/list_pieces.hpp"
 #include "broker/api/devices/device_list.hpp"
+#include "broker/api/devices/device_routes.hpp"
 #include "broker/api/devices/position_list.hpp"
 #include "broker/api/devices/unknown_names.hpp"
 #include "broker/fleet/lane/lane_fleet.hpp"
@@ -137,13 +137,6 @@ Answer delete_state(Call call) {
                       [device](LaneDeviceStates& states, std::uint64_t request) {
                         return states.erase(device, request);
                       });
-}
-
-// POST /v1/internal/fleet
-Answer answer_fleet_peer(Call call) {
-  auto answering = answer_fleet_call(call.control, parse_json(call.request.body).value_or(Json{}));
-  const std::optional<Json> answer = co_await std::move(answering);
-  co_return answer ? reply(*answer) : not_committed();
 }
 
 }  // namespace naru::broker

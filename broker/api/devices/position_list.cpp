@@ -3,17 +3,14 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/api/call/list_page.hpp"
 #include "broker/fleet/device/geo_position.hpp"
+#include "broker/net/http/reply.hpp"
 
 namespace naru::broker {
 namespace {
 
 constexpr std::size_t usual_state_bytes = 4'096;  // A larger document counts as several.
-
-Json positions_json(Json positions, std::size_t next_lane) {
-  return {{"positions", std::move(positions)},
-          {"next", next_lane < cluster::lane_count ? Json(std::to_string(next_lane)) : Json{}}};
-}
 
 }  // namespace
 
@@ -42,22 +39,16 @@ Json position_page(ShardCore& core, std::size_t first_lane, std::size_t document
       positions.push_back(std::move(entry));
     }
   }
-  return positions_json(std::move(positions), lane);
+  return {{"positions", std::move(positions)},
+          {"next", lane < cluster::lane_count ? Json(std::to_string(lane)) : Json{}}};
 }
 
 Json merge_positions(const std::vector<Json>& parts, const Query& /*query*/) {
-  std::size_t end = cluster::lane_count;
-  for (const Json& part : parts) {
-    const Json& next = part.at("next");
-    if (next.is_string()) end = std::min<std::size_t>(end, std::stoul(next.get<Bytes>()));
-  }
-  Json positions = Json::array();
-  for (const Json& part : parts) {
-    for (const Json& each : part.at("positions")) {
-      if (cluster::lane_of(each.at("id").get_ref<const Bytes&>()) < end) positions.push_back(each);
-    }
-  }
-  return positions_json(std::move(positions), end);
+  const auto next_lane = [](const Json& each) {
+    return std::to_string(cluster::lane_of(each.at("id").get_ref<const Bytes&>()) + 1);
+  };
+  const auto is_before = [](BytesView a, BytesView b) { return parse_number(a) < parse_number(b); };
+  return ListPage{"positions", next_lane, SIZE_MAX, is_before}.merge(parts);
 }
 
 }  // namespace naru::broker

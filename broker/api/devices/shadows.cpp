@@ -5,7 +5,7 @@
 
 #include "broker/api/call/ask.hpp"
 #include "broker/api/call/command_request.hpp"
-#include "broker/api/call/routes.hpp"
+#include "broker/api/devices/device_routes.hpp"
 #include "broker/fleet/aws_iot/lane_shadows.hpp"
 #include "broker/shard/shard_core.hpp"
 

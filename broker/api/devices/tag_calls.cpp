@@ -85,7 +85,8 @@ awaitable<std::optional<TagVerdict>> apply_tag_sheet(Control* control, const Tag
       const SheetRows rows = rest.first(std::min(rest.size(), tag_batch_devices));
       rest = rest.subspan(rows.size());
       const std::size_t reserved = is_dry_run ? total.added - added_elsewhere : 0;
-      auto calling = call_leader(control, lane, tags_call(*sheet, rows, is_dry_run, reserved));
+      auto calling = call_leader(control, lane, tags_call(*sheet, rows, is_dry_run, reserved),
+                                 answer_tags_call);
       const std::optional<Json> answer = co_await std::move(calling);
       if (!answer) co_return std::nullopt;
       add_tag_verdict(*answer, rows, total);
@@ -95,11 +96,10 @@ awaitable<std::optional<TagVerdict>> apply_tag_sheet(Control* control, const Tag
 }
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine keeps its arguments.
-awaitable<std::optional<Json>> answer_tags_call(Control* control, Json call) {
+Answer answer_tags_call(Control* control, Json call) {
   auto committing = commit_tags(control, batch_in_call(call));
   const std::optional<TagVerdict> verdict = co_await std::move(committing);
-  if (!verdict) co_return std::nullopt;
-  co_return std::optional<Json>{std::in_place, tag_verdict_json(*verdict)};
+  co_return verdict ? reply(tag_verdict_json(*verdict)) : not_committed();
 }
 
 }  // namespace naru::broker

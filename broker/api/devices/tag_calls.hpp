@@ -6,6 +6,7 @@
 // Repeating a call is harmless.
 #pragma once
 
+#include "broker/api/call/call.hpp"
 #include "broker/fleet/device/tag_sheet.hpp"
 #include "broker/fleet/lane/lane_tags.hpp"
 #include "broker/net/http/reply.hpp"
@@ -21,6 +22,6 @@ awaitable<std::optional<TagVerdict>> commit_tags(Control* control, TagBatch batc
 awaitable<std::optional<TagVerdict>> apply_tag_sheet(Control* control, const TagSheet* sheet,
                                                      bool is_dry_run);
 // Serves one batch of apply_tag_sheet().
-awaitable<std::optional<Json>> answer_tags_call(Control* control, Json call);
+Answer answer_tags_call(Control* control, Json call);
 
 }  // namespace naru::broker

@@ -6,7 +6,7 @@
 #include "broker/api/call/ask.hpp"
 #include "broker/api/call/command_request.hpp"
 #include "broker/api/call/memory_check.hpp"
-#include "broker/api/call/routes.hpp"
+#include "broker/api/devices/device_routes.hpp"
 #include "broker/api/devices/tag_calls.hpp"
 #include "broker/api/devices/tag_input.hpp"
 #include "broker/net/http/json_fields.hpp"

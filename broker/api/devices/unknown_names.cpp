@@ -4,8 +4,10 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/call/fleet_calls.hpp"
+#include "broker/fleet/device/device_pattern.hpp"
 #include "broker/fleet/device/path_text.hpp"
 #include "broker/fleet/device/state_condition.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "broker/text/csv_table.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
@@ -29,8 +31,7 @@ Bytes unknown_name_text(const Bytes& name, const Bytes& pattern, bool is_field) 
          (is_field ? ", and put text in single quotes" : "");
 }
 
-}  // namespace
-
+// Adds the places of the names that one device has. Either row may be null.
 void add_known_names(const FieldList& fields, const Bytes* state_row, const Bytes* tags_row,
                      std::set<std::size_t>& places) {
   const std::size_t paths = fields.paths().size();
@@ -47,6 +48,30 @@ void add_known_names(const FieldList& fields, const Bytes* state_row, const Byte
   }
 }
 
+LaneVisitor name_finder(Bytes pattern, const Bytes& condition_text) {
+  return [pattern = std::move(pattern),
+          fields = StateCondition::parse(condition_text).value().fields()](
+             ShardCore& /*core*/, LaneState& lane, Json& answer) {
+    const DeviceTable& table = lane.devices();
+    std::set<std::size_t> places;
+    for (const auto& [id, device] : table.devices()) {
+      if (places.size() == fields.paths().size() + fields.tags().size()) break;
+      if (!matches_device(pattern, id)) continue;
+      add_known_names(fields, table.find({DeviceRowKind::state, id}),
+                      table.find({DeviceRowKind::tags, id}), places);
+    }
+    for (const std::size_t place : places) answer["names"].push_back(place);
+  };
+}
+
+}  // namespace
+
+Answer answer_names_call(Control* control, Json call) {
+  return visit_lanes(
+      control, call, {{"names", Json::array()}},
+      name_finder(call.at("pattern").get<Bytes>(), call.at("condition").get<Bytes>()));
+}
+
 // NOLINTBEGIN(performance-unnecessary-value-param): a coroutine keeps its arguments.
 awaitable<std::vector<Bytes>> warn_of_unknown_names(Control* control, Bytes subject,
                                                     Bytes condition, Bytes pattern) {
@@ -60,7 +85,7 @@ awaitable<std::vector<Bytes>> warn_of_unknown_names(Control* control, Bytes subj
   std::set<std::size_t> known;
   std::size_t lane = 0;
   for (; lane < cluster::lane_count && known.size() < names.size(); ++lane) {
-    auto calling = call_leader(control, lane, call);
+    auto calling = call_leader(control, lane, call, answer_names_call);
     const std::optional<Json> answer = co_await std::move(calling);
     if (!answer || !answer->contains("names")) break;
     for (const Json& place : answer->at("names")) known.insert(place.get<std::size_t>());

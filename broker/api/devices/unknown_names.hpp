@@ -9,19 +9,19 @@
 
 #include <set>
 
+#include "broker/api/call/call.hpp"
 #include "broker/net/http/reply.hpp"
 #include "broker/rules/expression.hpp"
 
 namespace naru::broker {
-
-// Adds the places of the names that one device has. Either row may be null.
-void add_known_names(const FieldList& fields, const Bytes* state_row, const Bytes* tags_row,
-                     std::set<std::size_t>& places);
 
 // Returns one sentence for each name that no device matching `pattern` has, or that could not be
 // checked. Each begins with `subject`, such as "where". A coroutine on shard 0.
 // REQUIRES: `condition` is empty or valid.
 awaitable<std::vector<Bytes>> warn_of_unknown_names(Control* control, Bytes subject,
                                                     Bytes condition, Bytes pattern);
+
+// A leader's side of it: a select with `find_names`. Release 2790be1f ignores that field.
+Answer answer_names_call(Control* control, Json call);
 
 }  // namespace naru::broker

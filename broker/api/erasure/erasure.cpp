@@ -6,9 +6,9 @@
 
 #include "broker/api/call/ask.hpp"
 #include "broker/api/call/query_times.hpp"
-#include "broker/api/call/routes.hpp"
 #include "broker/api/erasure/erasure_calls.hpp"
 #include "broker/api/erasure/erasure_json.hpp"
+#include "broker/api/erasure/erasure_routes.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "broker/text/date_alone.hpp"
@@ -91,8 +91,6 @@ Answer erase_device(Call call) {
   Control* const control = call.control;
   const auto scope = read_erasure_scope(call.request);
   if (!scope) co_return refuse(scope.error());
-  if (const auto fits = require_feature(control->format().version, Feature::erasure); !fits)
-    co_return refuse(409, fits.error().text);
   auto asking = ask<bool>(control, 0, [device = scope->device](ShardCore& core) {
     return std::ranges::count(core.settings().bridge_clients, device) != 0;
   });

@@ -1,10 +1,10 @@
 // broker/api/erasure/erasure_calls.cpp
 #include "broker/api/erasure/erasure_calls.hpp"
 
-#include <bitset>
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/all_nodes.hpp"
+#include "broker/api/call/lane_calls.hpp"
+#include "broker/api/erasure/erasure_routes.hpp"
 #include "broker/fleet/erasure/device_erasure.hpp"
 #include "broker/fleet/erasure/message_erasure.hpp"
 #include "broker/net/http/reply.hpp"
@@ -54,44 +54,29 @@ awaitable<bool> erase_retained(Control* control, storage::ErasureScope scope,
   co_return true;
 }
 
-// Returns no lanes on failure.
-awaitable<PeerErasure> erase_on_peer(Control* control, std::uint16_t node,
-                                     storage::ErasureScope scope) {
-  const bool has_report = supports(control->format().version, Feature::measurement_times);
-  auto posting = post_to_peer(
-      control, node, has_report ? "/v1/internal/erasures?report=true" : "/v1/internal/erasures",
-      storage::encode_row(scope), erasure_step_seconds);
-  const std::optional<Bytes> answer = co_await std::move(posting);
-  PeerErasure erased;
-  const bool is_valid = answer && (has_report ? decode_fields(*answer, erased)
-                                              : decode_fields(*answer, erased.lanes));
-  if (!is_valid) erased = {};
-  co_return erased;
-}
-
-// A second round finds the lanes that were changing their leader.
 awaitable<bool> erase_in_all_lanes(Control* control, RecordSearch* search, ErasureReport* report) {
-  std::bitset<cluster::lane_count> erased;
-  for (int round = 0; round < 2 && !erased.all(); ++round) {
-    auto erasing = erase_in_led_lanes(control, search);
-    const std::vector<LaneId> own = co_await std::move(erasing);
-    for (const LaneId lane : own) erased.set(lane);
-    // A peer of an earlier release would not search that lane.
-    if (!erased.test(cluster::lane_of(search->scope().device))) co_return false;
-    const std::vector<MemberFacts> members = control->members();
-    for (const MemberFacts& member : members) {
-      if (member.state == "self" || !member.linked) continue;
-      auto posting = erase_on_peer(control, member.number, search->scope());
-      const PeerErasure answer = co_await std::move(posting);
-      const std::size_t before = erased.count();
-      for (const LaneId lane : answer.lanes) {
-        if (lane < erased.size()) erased.set(lane);
-      }
-      if (erased.count() != before) report->add(answer.report);
-    }
-  }
+  LaneSet left = ~LaneSet{};
+  auto erasing = erase_in_led_lanes(control, search);
+  const std::vector<LaneId> own = co_await std::move(erasing);
+  for (const LaneId lane : own) left.reset(lane);
+  // A peer of an earlier release would not search that lane.
+  if (left[cluster::lane_of(search->scope().device)]) co_return false;
   report->add(search->report());
-  co_return erased.all();
+  const bool has_report = supports(control->format().version, Feature::measurement_times);
+  Call call = Call{control, {}}.derive("POST", "/v1/internal/erasures",
+                                       storage::encode_row(search->scope()));
+  if (has_report) set_parameter(call.request, "report", "true");
+  auto calling = call_lanes({.call = std::move(call), .serve = answer_erasure_peer, .lanes = left});
+  const LaneReplies replies = co_await std::move(calling);
+  for (const LaneReplies::Part& part : replies.parts) {
+    PeerErasure answer;
+    if (!(has_report ? decode_fields(part.body, answer) : decode_fields(part.body, answer.lanes)))
+      continue;
+    const LaneSet before = left;
+    for (const LaneId lane : answer.lanes) left.reset(lane);
+    if (left != before) report->add(answer.report);
+  }
+  co_return left.none();
 }
 
 }  // namespace

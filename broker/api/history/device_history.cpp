@@ -2,7 +2,7 @@
 //
 // /v1/devices/DEVICE/history, track, events and trips: what the streams hold about one device.
 #include "broker/api/call/ask.hpp"
-#include "broker/api/call/routes.hpp"
+#include "broker/api/history/history_routes.hpp"
 #include "broker/api/history/sample_search.hpp"
 #include "broker/fleet/history/signal_history.hpp"
 #include "broker/fleet/history/track_formats.hpp"

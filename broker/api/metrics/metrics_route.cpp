@@ -4,8 +4,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/routes.hpp"
 #include "broker/api/metrics/metric_history.hpp"
+#include "broker/api/metrics/metric_routes.hpp"
 #include "broker/api/metrics/scrape.hpp"
 
 namespace naru::broker {

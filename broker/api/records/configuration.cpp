@@ -3,7 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/call/control.hpp"
-#include "broker/api/call/routes.hpp"
+#include "broker/api/records/record_routes.hpp"
 
 namespace naru::broker {
 

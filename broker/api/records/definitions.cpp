@@ -7,10 +7,10 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/api.hpp"
 #include "broker/api/call/control.hpp"
 #include "broker/api/records/record_calls.hpp"
 #include "broker/api/records/record_mirror.hpp"
+#include "broker/api/records/record_routes.hpp"
 #include "broker/auth/password_hash.hpp"
 #include "broker/config/rule_schema.hpp"
 #include "broker/mqtt/topics.hpp"
@@ -161,19 +161,5 @@ Answer put_definition(Call call) {
 }
 
 Answer delete_definition(Call call) { return change_definition(std::move(call), {}); }
-
-// Records of a stream that is not defined would never expire.
-Answer clear_deleted_stream(Call call, HttpResponse deleted) {
-  if (deleted.status != 200) co_return deleted;
-  call.request.path.emplace_back("records");
-  call.request.target = write_path(call.request.path);
-  Answer clearing = call_api(std::move(call));
-  const HttpResponse cleared = co_await std::move(clearing);
-  const bool is_whole =
-      cleared.status == 200 && !parse_json(cleared.body).value_or(Json{}).contains("missing");
-  if (is_whole || cleared.status == 404) co_return deleted;
-  co_return refuse(
-      503, "the stream is deleted, but not all its records; delete them with `naru stream clear`");
-}
 
 }  // namespace naru::broker

@@ -6,7 +6,7 @@
 // Used on shard 0 of the node that leads the lane of RecordSet::key.
 #pragma once
 
-#include "broker/net/http/reply.hpp"
+#include "broker/api/call/call.hpp"
 #include "broker/session/leader/record_set.hpp"
 
 namespace naru::broker {

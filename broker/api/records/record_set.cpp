@@ -6,9 +6,9 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/call/memory_check.hpp"
-#include "broker/api/call/routes.hpp"
 #include "broker/api/records/record_calls.hpp"
 #include "broker/api/records/record_mirror.hpp"
+#include "broker/api/records/record_routes.hpp"
 #include "broker/mqtt/topics.hpp"
 
 namespace naru::broker {
@@ -69,8 +69,6 @@ Answer change_record(Call call, std::optional<Bytes> value) {
 }
 
 }  // namespace
-
-BytesView key_of_record_set(const HttpRequest&) { return RecordSet::key; }
 
 // GET /v1/records/KIND
 Answer list_records(Call call) {

@@ -4,7 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/call/control.hpp"
-#include "broker/api/call/routes.hpp"
+#include "broker/api/sinks/sink_routes.hpp"
 #include "broker/config/sink_definition.hpp"
 
 namespace naru::broker {

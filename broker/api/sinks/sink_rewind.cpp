@@ -7,10 +7,10 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/all_nodes.hpp"
 #include "broker/api/call/ask.hpp"
-#include "broker/api/call/routes.hpp"
+#include "broker/api/call/lane_calls.hpp"
 #include "broker/api/sinks/resend_count.hpp"
+#include "broker/api/sinks/sink_routes.hpp"
 #include "broker/api/streams/rewind_point.hpp"
 #include "broker/session/leader/lane_streams.hpp"
 #include "broker/shard/shard_core.hpp"
@@ -106,6 +106,7 @@ awaitable<void> rewind_shard(const RewindPass* pass, std::uint16_t shard, Rewind
   std::vector<SinkPlace> places;
   for (const RewindLane& each : lanes) {
     const SinkLane& lane = each.position;
+    if (pass->id != 0 && lane.rewind == pass->id) continue;  // The pass is being repeated.
     auto planning = plan_lane_rewind(pass, &lane, &each.runs, totals);
     const Result<std::uint64_t> offset = co_await std::move(planning);
     if (!offset) continue;
@@ -127,20 +128,24 @@ awaitable<void> rewind_shard(const RewindPass* pass, std::uint16_t shard, Rewind
   }
 }
 
-awaitable<RewindTotals> run_rewind_pass(const RewindPass* pass, const HttpRequest* request) {
+Answer rewind_own_lanes(const RewindPass* pass) {
   RewindTotals totals;
   for (std::uint16_t shard = 0; shard < pass->control->shards(); ++shard) {
     auto rewinding = rewind_shard(pass, shard, &totals);
     co_await std::move(rewinding);
   }
-  if (request->passed_on) co_return totals;
-  Bytes target = write_path(request->path) + "?to=" + std::to_string(pass->to) +
+  co_return reply(totals.json());
+}
+
+awaitable<RewindTotals> run_rewind_pass(const RewindPass* pass, const Call* call) {
+  Bytes target = write_path(call->request.path) + "?to=" + std::to_string(pass->to) +
                  "&rewind_id=" + std::to_string(pass->id);
-  auto asking = ask_others(pass->control, std::move(target), "POST");
-  const OtherNodes others = co_await std::move(asking);
-  for (const OtherNodes::Told& node : others.told) {
-    if (const auto body = parse_json(node.body)) totals.add_node(*body);
-  }
+  auto calling = call_lanes({.call = call->derive("POST", std::move(target)),
+                             .serve = [pass](const Call&) { return rewind_own_lanes(pass); },
+                             .is_snapshot = pass->id == 0});
+  const LaneReplies replies = co_await std::move(calling);
+  RewindTotals totals;
+  for (const Json& part : replies.bodies()) totals.add_node(part);
   co_return totals;
 }
 
@@ -185,12 +190,12 @@ Answer rewind_sink(Call call) {  // NOLINT(performance-unnecessary-value-param):
   if (!pass) co_return refuse(pass.error().code == Errc::not_found ? 404 : 400, pass.error().text);
   const auto is_dry = flag_parameter(call.request.query, "dry_run");
   if (!is_dry) co_return refuse(is_dry.error());
-  if (const auto fits = require_feature(call.control->format().version, Feature::sink_rewind);
-      !fits)
-    co_return refuse(409, fits.error().text);
-  auto counting = run_rewind_pass(&*pass, &call.request);
+  if (call.request.passed_on) {
+    Answer rewinding = rewind_own_lanes(&*pass);
+    co_return co_await std::move(rewinding);
+  }
+  auto counting = run_rewind_pass(&*pass, &call);
   RewindTotals totals = co_await std::move(counting);
-  if (call.request.passed_on) co_return reply(totals.json());
   if (totals.lanes.size() != cluster::lane_count) {
     co_return refuse(503,
                      "nothing was rewound, because some lanes are unavailable or their leader "
@@ -200,7 +205,7 @@ Answer rewind_sink(Call call) {  // NOLINT(performance-unnecessary-value-param):
     // The clock separates the ids of concurrent requests, and those before and after a restore.
     pass->id = 1 + (totals.highest_id + static_cast<RewindId>(call.control->wall() % 4096)) %
                        rewind_id_max;
-    auto storing = run_rewind_pass(&*pass, &call.request);
+    auto storing = run_rewind_pass(&*pass, &call);
     totals = co_await std::move(storing);
     if (totals.lanes.size() != cluster::lane_count) {
       co_return refuse(

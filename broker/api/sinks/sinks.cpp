@@ -7,12 +7,12 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/call/all_nodes.hpp"
-#include "broker/api/call/api.hpp"
 #include "broker/api/call/ask.hpp"
-#include "broker/api/call/routes.hpp"
+#include "broker/api/call/lane_calls.hpp"
 #include "broker/api/records/record_calls.hpp"
 #include "broker/api/records/record_mirror.hpp"
 #include "broker/api/sinks/sink_json.hpp"
+#include "broker/api/sinks/sink_routes.hpp"
 #include "broker/session/leader/lane_streams.hpp"
 #include "broker/shard/shard_core.hpp"
 
@@ -88,12 +88,9 @@ Answer set_paused(Call call, bool paused) {
   if (call.control->lanes() != nullptr &&
       supports(call.control->format().version, Feature::stored_sink_pause) &&
       !is_local(call.request)) {
-    Call inner = call;
-    inner.request.path = {"v1", "internal", "sink-pauses", sink};
-    inner.request.target = write_path(inner.request.path);
-    inner.request.body = dump(Json{{"paused", paused}, {"at", call.control->wall()}});
-    const RouteRow* const row = choose_route("POST", inner.request.path).row;
-    Answer storing = run_route(std::move(inner), row);
+    Call inner = call.derive("POST", write_path({"v1", "internal", "sink-pauses", sink}),
+                             dump(Json{{"paused", paused}, {"at", call.control->wall()}}));
+    Answer storing = call_lane(std::move(inner), Bytes{RecordSet::key}, store_sink_pause);
     const HttpResponse stored = co_await std::move(storing);
     if (stored.status == 200) {
       answer.update(parse_json(stored.body).value_or(Json::object()));
@@ -220,17 +217,9 @@ Answer store_sink_pause(Call call) {
 }
 
 // POST /v1/sinks/NAME/pause
-Answer pause_sink(Call call) {
-  Answer setting = set_paused(std::move(call), true);
-  HttpResponse response = co_await std::move(setting);
-  co_return response;
-}
+Answer pause_sink(Call call) { return set_paused(std::move(call), true); }
 
 // POST /v1/sinks/NAME/resume
-Answer resume_sink(Call call) {
-  Answer setting = set_paused(std::move(call), false);
-  HttpResponse response = co_await std::move(setting);
-  co_return response;
-}
+Answer resume_sink(Call call) { return set_paused(std::move(call), false); }
 
 }  // namespace naru::broker

@@ -4,7 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/call/control.hpp"
-#include "broker/api/call/routes.hpp"
+#include "broker/api/streams/stream_routes.hpp"
 #include "broker/config/definitions.hpp"
 #include "broker/config/rule_schema.hpp"
 #include "broker/config/rule_trial.hpp"

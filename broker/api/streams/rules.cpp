@@ -7,11 +7,12 @@
 #include "broker/api/call/all_nodes.hpp"
 #include "broker/api/call/ask.hpp"
 #include "broker/api/call/audit_message.hpp"
+#include "broker/api/call/list_page.hpp"
 #include "broker/api/call/request_caller.hpp"
-#include "broker/api/call/routes.hpp"
 #include "broker/api/records/record_calls.hpp"
 #include "broker/api/streams/rule_totals.hpp"
 #include "broker/api/streams/stream_reading.hpp"
+#include "broker/api/streams/stream_routes.hpp"
 #include "broker/session/publish/publisher.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "storage/base/base64.hpp"
@@ -90,7 +91,7 @@ awaitable<std::optional<Redriven>> redrive(Control* control, std::vector<DeadLet
 // Moves the request past the page that it returns.
 awaitable<Page> next_letters(Call call, PageRequest* request) {
   const StreamWish wish = wish_of(call.request);
-  auto looking = ask_state(call.control, wish, 0);
+  auto looking = ask_state(call.control, wish, 0, request->from);
   StreamState state = co_await std::move(looking);
   Patience patience{call.request, 0};
   auto reading = await_page(call.control, wish, std::move(state), *request, std::move(patience));
@@ -268,7 +269,7 @@ Answer redrive_letters(Call call) {
   request.until = until;
   request.with_messages = true;
   request.limit = letters_at_once;
-  request.from = clamp(begin ? *begin : StreamCursor{}, state.spans);
+  if (begin) request.from = *begin;
   // The position can pass a dead letter only by appending it again. That is needless unless a later
   // one can be reprocessed.
   auto counting = count_waiting(call, request);
@@ -276,6 +277,7 @@ Answer redrive_letters(Call call) {
   const bool leaves_all = waiting.are_all && waiting.count != 0;
   Redriven total{.dead = leaves_all ? waiting.count : 0};
   bool has_more = !leaves_all;
+  LaneGaps gaps = state.gaps;
   for (const Patience patience{call.request, waiting_letters_seconds}; has_more;) {
     auto reading = next_letters(call, &request);
     const Page page = co_await std::move(reading);
@@ -290,6 +292,7 @@ Answer redrive_letters(Call call) {
     if (!committed) co_return not_committed();
     total = {total.taken + done->taken, total.dead + done->dead, total.left_out + done->left_out};
     has_more = page.more;
+    if (page.gaps.lanes.any()) gaps = page.gaps;
     if (total.taken + total.dead + total.left_out >= waiting.count || patience.over()) break;
   }
   Json body;
@@ -298,7 +301,14 @@ Answer redrive_letters(Call call) {
   body["left_out"] = total.left_out;
   body["until"] = encode_cursor(wish.name, until);
   body["more"] = has_more;
+  gaps.add_to(body);
   co_return reply(body);
+}
+
+Json merge_rules(const std::vector<Json>& parts, const Query&) {
+  return add_up(parts, "rules",
+                {"matched", "taken", "dead_letters", "passed_over", "skipped", "lookup_misses",
+                 "odd_fields", "unknown_fields"});
 }
 
 }  // namespace naru::broker

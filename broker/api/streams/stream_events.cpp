@@ -15,15 +15,17 @@ struct Following {
   StreamWish wish;
   PageRequest request;
   std::function<bool()> abandoned;
+  bool is_complete = true;  // As the reader knows it.
 };
 
 awaitable<std::optional<Bytes>> next_events(std::shared_ptr<Following> following) {
   PageRequest& request = following->request;
-  auto asking = ask_state(following->control, following->wish, 0);
+  auto asking = ask_state(following->control, following->wish, 0, request.from);
   StreamState state = co_await std::move(asking);
   const std::uint64_t lost = records_lost(request.from, state.spans);
   request.from = clamp(request.from, state.spans);
-  Patience patience{following->abandoned, heartbeat_seconds};
+  const bool has_news = request.key.empty() && following->is_complete != state.gaps.lanes.none();
+  Patience patience{following->abandoned, has_news ? 0 : heartbeat_seconds};
   auto reading = await_page(following->control, following->wish, std::move(state), request,
                             std::move(patience));
   Page page = co_await std::move(reading);
@@ -31,6 +33,9 @@ awaitable<std::optional<Bytes>> next_events(std::shared_ptr<Following> following
   // Whoever comes back is told what is wrong.
   if (page.failure || following->abandoned()) co_return std::nullopt;
   Bytes events = events_of(request.stream, request.from, page);
+  if (std::exchange(following->is_complete, page.gaps.lanes.none()) != page.gaps.lanes.none())
+    events.insert(
+        0, following->is_complete ? "event: complete\ndata\n\n" : "event: incomplete\ndata\n\n");
   request.from = page.next;
   if (!page.records.empty()) request.since = 0;
   co_return events;

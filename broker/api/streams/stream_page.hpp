@@ -15,6 +15,7 @@
 #include <optional>
 #include <vector>
 
+#include "broker/api/call/lane_calls.hpp"
 #include "broker/api/streams/stream_cursor.hpp"
 #include "broker/net/http/json_text.hpp"
 #include "broker/stream/offset_gaps.hpp"
@@ -66,6 +67,7 @@ struct Page {
   bool more = false;  // There is something between `next` and the spans' ends.
   std::optional<Error> failure;
   std::uint64_t lost = 0;  // Records in front of these, which were removed before they were read.
+  LaneGaps gaps{};         // Set by await_page().
 };
 
 // REQUIRES: request.from is inside the spans.

@@ -7,6 +7,7 @@
 
 #include "broker/api/call/ask.hpp"
 #include "broker/api/call/audit_message.hpp"
+#include "broker/api/streams/stream_routes.hpp"
 #include "broker/api/streams/stream_start.hpp"
 #include "broker/session/leader/lane_streams.hpp"
 #include "broker/shard/shard_core.hpp"
@@ -25,9 +26,9 @@ struct LaneAt {
 
 std::vector<LaneAt> lanes_on(ShardCore& core, BytesView stream, WallMillis since) {
   std::vector<LaneAt> lanes;
-  const ShardSettings& settings = core.settings();
   core.lanes().each_lane([&](const LaneState& lane) {
-    if (settings.leader_of(lane.lane()) != settings.place()) return;  // Another node has it.
+    if (core.settings().leader_of(lane.lane()) != core.settings().place())
+      return;  // Another node has it.
     const auto found = lane.streams().find(stream);
     LaneSpan span;
     StreamStart start;
@@ -41,14 +42,41 @@ std::vector<LaneAt> lanes_on(ShardCore& core, BytesView stream, WallMillis since
   return lanes;
 }
 
-void add_lanes(const OtherNodes::Told& told, StreamState& state) {
-  const auto body = parse_json(told.body);
-  if (!body) return;
-  for (const Json& each : body->at("lanes")) {
-    const std::size_t lane = each.at("lane").get<std::size_t>();
-    state.nodes.at(lane) = told.node;
-    state.spans.at(lane) = {each.at("first"), each.at("end"), each.at("since"),
-                            OffsetGaps::parse(each.value("gaps", "")).value_or(OffsetGaps{})};
+StreamState state_of_replies(const LaneReplies& replies) {
+  StreamState state{{}, {~LaneSet{}, replies.gaps.nodes}};
+  state.spans.fill(not_known);
+  for (const LaneReplies::Part& part : replies.parts) {
+    const Json body = part.json();
+    for (const Json& each : body.at("lanes")) {
+      const std::size_t lane = each.at("lane").get<std::size_t>();
+      if (!part.lanes.test(lane)) continue;
+      state.gaps.lanes.reset(lane);
+      state.spans[lane] = {each.at("first"), each.at("end"), each.at("since"),
+                           OffsetGaps::parse(each.value("gaps", "")).value_or(OffsetGaps{})};
+    }
+  }
+  return state;
+}
+
+bool is_ahead(const StreamCursor& cursor, const StreamSpans& spans) {
+  return !std::ranges::equal(cursor.next, spans, [](std::uint64_t next, const LaneSpan& span) {
+    return span.end == 0 || next <= span.end;
+  });
+}
+
+awaitable<StreamState> ask_cluster_state(Control* control, Bytes target, StreamCursor reader) {
+  // A deposed leader notices that within this time. A lane that still ends before the reader has
+  // lost its records, as in a cluster that was created again.
+  std::optional<Patience> doubt;
+  while (true) {
+    const bool is_confirming = doubt && doubt->over();
+    auto calling = call_lanes({Call{control, {}}.derive("GET", target), list_stream_lanes});
+    const LaneReplies replies = co_await std::move(calling);
+    StreamState state = state_of_replies(replies);
+    if (is_confirming || !is_ahead(reader, state.spans) || !control->replication()) co_return state;
+    if (!doubt) doubt.emplace(HttpRequest{}, leader_wait_seconds);
+    auto pausing = Patience::pause();
+    co_await std::move(pausing);
   }
 }
 
@@ -61,12 +89,6 @@ struct PlacedRecord {
   Bytes text;
 };
 using Line = std::vector<PlacedRecord>;  // Of one node, in the order of its page.
-
-void add_record(const Json& record, Bytes text, WallMillis since, Line& line) {
-  PlacedRecord placed{record.at("received_at"), record.at("lane"), record.at("offset"),
-                      std::move(text)};
-  if (placed.received_at >= since) line.push_back(std::move(placed));
-}
 
 // The cursor stands behind all records of the pages; those that found no room come again. Parts of
 // one envelope stay together, with or without room.
@@ -100,19 +122,6 @@ void take_in_order(std::vector<Line>& lines, std::size_t limit, Page& page) {
   }
 }
 
-// A node that has told what it has and does not show it: whoever went on would pass over that.
-std::optional<Error> failure_of(const std::vector<std::uint16_t>& silent, const StreamState& state,
-                                const StreamCursor& from) {
-  for (std::size_t lane = 0; lane < state.nodes.size(); ++lane) {
-    const std::uint16_t node = state.nodes[lane];
-    const bool is_wanted = from.next[lane] < state.spans[lane].end;
-    if (node == 0 || !is_wanted || std::ranges::find(silent, node) == silent.end()) continue;
-    return Error{Errc::unavailable, "node " + std::to_string(node) +
-                                        " has records but did not return them; try again"};
-  }
-  return std::nullopt;
-}
-
 // Also finds the copies of audit records, such as dead letters, which keep the message.
 bool is_audit_text(const Bytes& text) {
   if (text.find(audit_topic) == Bytes::npos) return false;
@@ -120,30 +129,41 @@ bool is_audit_text(const Bytes& text) {
   return !record || is_audit_message(record->value("client_id", ""), record->value("topic", ""));
 }
 
-awaitable<Page> ask_page(Control* control, const StreamWish* wish, const StreamState* state,
-                         PageRequest request) {
-  OtherNodes others;
-  if (!wish->is_local) {
-    Bytes target = wish->path + "/records?from=" + encode_cursor(wish->name, request.from) +
-                   "&limit=" + std::to_string(request.limit);
-    if (request.until) target += "&until=" + encode_cursor(wish->name, *request.until);
-    if (request.to != UINT64_MAX) target += "&to=" + std::to_string(request.to);
-    if (request.with_messages) target += "&messages=true";
-    if (!request.key.empty()) target += "&key=" + write_path({request.key}).substr(1);
-    auto asking = ask_others(control, std::move(target));
-    others = co_await std::move(asking);
-    if (auto failure = failure_of(others.silent, *state, request.from)) {
-      co_return Page{{}, request.from, false, std::move(failure)};
-    }
+// Returns the call for the lanes that have unread records. A read of one key passes the others.
+LaneCall page_call(Control* control, const StreamWish& wish, PageRequest& request) {
+  LaneSet unread;
+  for (LaneId lane = 0; lane < cluster::lane_count; ++lane) {
+    if (request.from.next[lane] >= request.spans[lane].end) continue;
+    unread[lane] = request.key.empty() || lane == cluster::lane_of(request.key);
+    if (!unread[lane]) request.from.next[lane] = request.spans[lane].end;
   }
-  for (std::size_t lane = 0; lane < request.spans.size(); ++lane) {
-    if (state->nodes[lane] != 0) request.spans[lane] = not_known;
+  Bytes target = wish.path + "/records?from=" + encode_cursor(wish.name, request.from) +
+                 "&limit=" + std::to_string(request.limit);
+  if (request.until) target += "&until=" + encode_cursor(wish.name, *request.until);
+  if (request.to != UINT64_MAX) target += "&to=" + std::to_string(request.to);
+  if (request.with_messages) target += "&messages=true";
+  if (!request.key.empty()) target += "&key=" + write_path({request.key}).substr(1);
+  return {.call = Call{control, {}}.derive("GET", target),
+          .serve = read_records,
+          .lanes = unread,
+          .peer_seconds = wait_seconds_max};
+}
+
+awaitable<Page> ask_page(Control* control, const StreamWish* wish, PageRequest request) {
+  const bool is_here = wish->is_local || control->lanes() == nullptr;
+  LaneReplies replies;
+  if (!is_here) {
+    auto calling = call_lanes(page_call(control, *wish, request));
+    replies = co_await std::move(calling);
+    Error failure = replies.gaps.error();
+    if (replies.refusal)
+      failure = {Errc::io, parse_json(replies.refusal->body).value_or(Json{}).value("error", "")};
+    if (replies.gaps.lanes.any()) co_return Page{{}, request.from, false, std::move(failure)};
   }
   std::function<Page(const storage::KvStore&)> question =
-      [request = std::move(request), state = *state,
-       told = std::move(others.told)](const storage::KvStore& store) {
-        Page own = read_page(store, request);
-        Page page = told.empty() ? std::move(own) : put_together(request, state, own, told);
+      [is_here, request = std::move(request),
+       parts = std::move(replies.parts)](const storage::KvStore& store) {
+        Page page = is_here ? read_page(store, request) : put_together(request, parts);
         if (request.hides_audit) std::erase_if(page.records, is_audit_text);
         return page;
       };
@@ -188,11 +208,11 @@ awaitable<bool> commit_position(Control* control, Bytes stream, Bytes consumer, 
   co_return committed;
 }
 
-awaitable<StreamState> ask_state(Control* control, StreamWish wish, WallMillis since) {
+awaitable<StreamState> ask_own_state(Control* control, Bytes stream, WallMillis since) {
   StreamState state;
   state.spans.fill(not_known);
-  Question<std::vector<LaneAt>> question = [name = wish.name, since](ShardCore& core) {
-    return lanes_on(core, name, since);
+  Question<std::vector<LaneAt>> question = [stream, since](ShardCore& core) {
+    return lanes_on(core, stream, since);
   };
   auto asking = ask_all<std::vector<LaneAt>>(control, std::move(question));
   const std::vector<std::vector<LaneAt>> parts = co_await std::move(asking);
@@ -201,20 +221,21 @@ awaitable<StreamState> ask_state(Control* control, StreamWish wish, WallMillis s
       state.spans[each.lane] = each.span;
       if (each.start.known()) continue;
       std::function<std::uint64_t(const storage::KvStore&)> search =
-          [start = each.start, name = wish.name](const storage::KvStore& store) {
-            return start.find(store, name);
+          [start = each.start, stream](const storage::KvStore& store) {
+            return start.find(store, stream);
           };
       auto searching = ask_store<std::uint64_t>(control, std::move(search));
       const std::uint64_t offset = co_await std::move(searching);
       state.spans[each.lane].since = offset;
     }
   }
-  if (wish.is_local) co_return state;
-  auto asking_others = ask_others(control, wish.path + "/lanes?since=" + std::to_string(since));
-  const OtherNodes others = co_await std::move(asking_others);
-  for (const OtherNodes::Told& each : others.told) add_lanes(each, state);
-  state.missing = others.silent;
   co_return state;
+}
+
+awaitable<StreamState> ask_state(Control* control, StreamWish wish, WallMillis since,
+                                 StreamCursor reader) {
+  if (wish.is_local || control->lanes() == nullptr) return ask_own_state(control, wish.name, since);
+  return ask_cluster_state(control, wish.path + "/lanes?since=" + std::to_string(since), reader);
 }
 
 awaitable<Page> await_page(Control* control, StreamWish wish, StreamState state,
@@ -228,7 +249,7 @@ awaitable<Page> await_page(Control* control, StreamWish wish, StreamState state,
     if (request.until) end_at(*request.until, state.spans);
     if (records_behind(request.from, state.spans) != 0) {
       request.spans = state.spans;
-      auto reading = ask_page(control, &wish, &state, request);
+      auto reading = ask_page(control, &wish, request);
       page = co_await std::move(reading);
       request.from = page.next;
       if (!page.records.empty() || page.failure) break;
@@ -238,34 +259,36 @@ awaitable<Page> await_page(Control* control, StreamWish wish, StreamState state,
       auto pausing = Patience::pause();
       co_await std::move(pausing);
     }
-    auto asking = ask_state(control, wish, 0);
+    auto asking = ask_state(control, wish, 0, request.from);
     state = co_await std::move(asking);
   }
   page.lost = lost;
+  if (request.key.empty() || state.gaps.lanes[cluster::lane_of(request.key)])
+    page.gaps = state.gaps;
   co_return page;
 }
 
-Page put_together(const PageRequest& request, const StreamState& state, const Page& own,
-                  const std::vector<OtherNodes::Told>& others) {
-  Page page{{}, own.next, own.more, own.failure};
-  std::vector<Line> lines(1);
-  for (const Bytes& text : own.records) {
-    if (const auto record = parse_json(text)) add_record(*record, text, 0, lines[0]);
-  }
-  for (const OtherNodes::Told& each : others) {
-    const auto body = parse_json(each.body);
-    const auto cursor = body ? decode_cursor(request.stream, body->at("cursor").get<Bytes>())
-                             : Result<StreamCursor>{Error{Errc::invalid, {}}};
-    if (!cursor) continue;
-    for (std::size_t lane = 0; lane < state.nodes.size(); ++lane) {
-      if (state.nodes[lane] == each.node) page.next.next[lane] = cursor->next[lane];
+Page put_together(const PageRequest& request, const std::vector<LaneReplies::Part>& parts) {
+  Page page{{}, request.from, false, {}};
+  std::vector<Line> lines;
+  for (const LaneReplies::Part& part : parts) {
+    const Json body = part.json();
+    const auto cursor =
+        decode_cursor(request.stream, body.is_object() ? body.value("cursor", "") : "");
+    if (!cursor) return {{}, request.from, false, Error{Errc::io, "a node sent a malformed page"}};
+    // A node that is behind has restarted its lanes, which must not reach the reader.
+    for (const LaneId lane : lanes_in(part.lanes)) {
+      if (cursor->next[lane] < request.from.next[lane]) page.more = true;
+      page.next.next[lane] = std::max(cursor->next[lane], request.from.next[lane]);
     }
-    page.more = page.more || body->at("more").get<bool>();
+    page.more = page.more || body.at("more").get<bool>();
     Line& line = lines.emplace_back();
-    for (const Json& record : body->at("records")) {
-      // The node may have taken this lane over since `state`; its cursor for the lane is not used.
-      if (state.nodes.at(record.at("lane").get<std::size_t>()) != each.node) continue;
-      add_record(record, dump(record), request.since, line);
+    for (const Json& record : body.at("records")) {
+      PlacedRecord placed{record.at("received_at"), record.at("lane"), record.at("offset"),
+                          dump(record)};
+      if (part.lanes.test(placed.lane) && placed.offset >= request.from.next[placed.lane] &&
+          placed.received_at >= request.since)
+        line.push_back(std::move(placed));
     }
   }
   take_in_order(lines, request.limit, page);

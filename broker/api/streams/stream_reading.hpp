@@ -7,7 +7,7 @@
 // Bounded by: a page of each node at a time (stream_page.hpp).
 #pragma once
 
-#include "broker/api/call/all_nodes.hpp"
+#include "broker/api/call/lane_calls.hpp"
 #include "broker/api/streams/stream_page.hpp"
 
 namespace naru::broker {
@@ -22,12 +22,15 @@ StreamWish wish_of(const HttpRequest& request);
 // A stream at one moment. Of lanes whose node does not answer nothing is known.
 struct StreamState {
   StreamSpans spans;
-  std::array<std::uint16_t, cluster::lane_count> nodes{};  // Where each lane is; 0: here.
-  std::vector<std::uint16_t> missing;  // Nodes with lanes of which nothing is known.
+  LaneGaps gaps;
+
   bool has_records() const;
 };
 // since: where to begin for it is in the spans.
-awaitable<StreamState> ask_state(Control* control, StreamWish wish, WallMillis since);
+awaitable<StreamState> ask_own_state(Control* control, Bytes stream, WallMillis since);
+// A lane that ends before the position of `reader` is confirmed first, because clamp() restarts it.
+awaitable<StreamState> ask_state(Control* control, StreamWish wish, WallMillis since,
+                                 StreamCursor reader = {});
 
 // Where a consumer stands; empty: it has committed nothing yet. REQUIRES, as for the next: this
 // node is home to the lane of its name.
@@ -39,9 +42,8 @@ awaitable<bool> commit_position(Control* control, Bytes stream, Bytes consumer, 
 awaitable<Page> await_page(Control* control, StreamWish wish, StreamState state,
                            PageRequest request, Patience patience);
 
-// Our own page and those of other nodes, by the time of receipt: each lane's records in their
-// order, request.limit of them at most.
-Page put_together(const PageRequest& request, const StreamState& state, const Page& own,
-                  const std::vector<OtherNodes::Told>& others);
+// Merges the pages of the nodes by the time of receipt, up to request.limit records. Each lane's
+// records keep their order.
+Page put_together(const PageRequest& request, const std::vector<LaneReplies::Part>& parts);
 
 }  // namespace naru::broker

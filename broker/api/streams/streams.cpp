@@ -5,19 +5,21 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/call/ask.hpp"
+#include "broker/api/call/list_page.hpp"
 #include "broker/api/call/list_pieces.hpp"
 #include "broker/api/call/memory_check.hpp"
 #include "broker/api/call/query_times.hpp"
 #include "broker/api/call/request_caller.hpp"
 #include "broker/api/records/record_calls.hpp"
-#include "broker/api/streams/consumer_list.hpp"
 #include "broker/api/streams/lane_tally.hpp"
 #include "broker/api/streams/stream_events.hpp"
 #include "broker/api/streams/stream_reading.hpp"
+#include "broker/api/streams/stream_routes.hpp"
 #include "broker/api/streams/stream_totals.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/leader/lane_streams.hpp"
 #include "broker/shard/shard_core.hpp"
+#include "broker/sink/sink_feed.hpp"
 
 namespace naru::broker {
 
@@ -80,15 +82,9 @@ StreamCursor begin_at(const Start& start, const StreamSpans& spans) {
   return cursor;
 }
 
-// A lane of a replicated cluster that is between two leaders is in no node's answer, and `missing`
-// could not name it.
-bool lacks_lanes(Control& control, const StreamWish& wish, const StreamState& state) {
-  const auto is_unknown = [](const LaneSpan& span) { return span.end == 0; };
-  return !wish.is_local && std::ranges::any_of(state.spans, is_unknown) && control.replication();
-}
-
-HttpResponse lanes_unavailable() {
-  return refuse(503, "some lanes of this stream have no leader; try again, or see naru status");
+// An unreplicated cluster keeps working without the lanes of a node that is down.
+bool lacks_lanes(Control& control, const StreamState& state) {
+  return state.gaps.must_refuse() || (state.gaps.lanes.any() && control.replication());
 }
 
 FirstId first_id_of(const Start& start) {
@@ -96,17 +92,16 @@ FirstId first_id_of(const Start& start) {
   return start.kind == Start::Kind::cursor ? FirstId::field : FirstId::none;
 }
 
-Bytes page_json(BytesView stream, const Page& page, const std::vector<std::uint16_t>& missing) {
+Bytes page_json(BytesView stream, const Page& page) {
   Bytes text = "{\"records\":[";
   for (std::size_t i = 0; i < page.records.size(); ++i) {
     if (i != 0) text.push_back(',');
     text += page.records[i];
   }
-  text += "],\"cursor\":\"" + encode_cursor(stream, page.next) + "\",\"more\":";
-  text += page.more ? "true" : "false";
-  if (page.lost != 0) text += ",\"lost\":" + std::to_string(page.lost);
-  if (!missing.empty()) text += ",\"missing\":" + dump(Json(missing));
-  return text + "}";
+  Json rest{{"cursor", encode_cursor(stream, page.next)}, {"more", page.more}};
+  if (page.lost != 0) rest["lost"] = page.lost;
+  page.gaps.add_to(rest);
+  return text + "]," + dump(rest).substr(1);
 }
 
 bool is_consumer_name(BytesView name) {
@@ -118,15 +113,37 @@ HttpResponse bad_consumer_name() {
       400, "a consumer name must be 1 to " + std::to_string(consumer_name_max) + " bytes of UTF-8");
 }
 
-ConsumerList consumers_in(BytesView answer, BytesView after) {
-  ConsumerList list{{}, next_piece(answer).value_or("")};
-  const auto body = parse_json(answer);
-  if (!body) return list;
-  for (const Json& each : body->at("consumers")) {
-    const auto& consumer = each.at("name").get_ref<const Bytes&>();
-    if (consumer > after) list.cursors.emplace(consumer, each.at("cursor").get<Bytes>());
+// Returns a page of the consumers in this shard's lanes.
+Json consumers_on(ShardCore& core, BytesView stream, BytesView after, PageBudget budget) {
+  const Bytes prefix = Bytes{stream} + '\0';
+  std::vector<std::pair<BytesView, BytesView>> heap;
+  core.lanes().each_lane([&](const LaneState& lane) {
+    for (const auto& [row, cursor] : lane.consumers()) {
+      if (!row.starts_with(prefix) || row[prefix.size()] == sink_consumer_mark) continue;
+      const BytesView consumer = BytesView{row}.substr(prefix.size());
+      if (consumer > after) heap.emplace_back(consumer, cursor);
+    }
+  });
+  std::ranges::make_heap(heap, std::greater{});
+  Json list = Json::array();
+  for (; !heap.empty() && !budget.is_spent(); heap.pop_back()) {
+    std::ranges::pop_heap(heap, std::greater{});
+    const auto [consumer, cursor] = heap.back();
+    list.push_back({{"name", consumer}, {"cursor", cursor}});
+    budget.add_entry(consumer.size() + cursor.size());
   }
-  return list;
+  const Json next = heap.empty() ? Json{} : list.back().at("name");
+  return {{"consumers", std::move(list)}, {"next", next}};
+}
+
+// Turns a node's piece into a page. Release 2269cbe4 sends the whole list.
+Json consumers_in(const LaneReplies::Part& part, BytesView after) {
+  Json page = part.json();
+  const Bytes next = next_piece(part.body).value_or("");
+  page["next"] = next.empty() ? Json{} : Json(next);
+  std::erase_if(page.at("consumers").get_ref<Json::array_t&>(),
+                [&](const Json& each) { return each.at("name").get<Bytes>() <= after; });
+  return page;
 }
 
 }  // namespace
@@ -152,9 +169,7 @@ Answer list_streams(Call call) {
 Answer list_stream_lanes(Call call) {
   const auto since = number_parameter(call.request.query, "since", {0, ~std::uint64_t{0}, 0});
   if (!since) co_return refuse(since.error());
-  StreamWish wish = wish_of(call.request);
-  wish.is_local = true;
-  auto asking = ask_state(call.control, std::move(wish), *since);
+  auto asking = ask_own_state(call.control, call.request.path[2], *since);
   const StreamState state = co_await std::move(asking);
   Json body;
   Json& lanes = body["lanes"] = Json::array();
@@ -193,19 +208,21 @@ Answer read_records(Call call) {
   if (from.empty() && !consumer.empty()) {
     auto asking = ask_committed(call.control, wish.name, consumer);
     from = co_await std::move(asking);
-    if (call.control->home_elsewhere(consumer) != 0) co_return lanes_unavailable();
+    if (call.control->home_elsewhere(consumer) != 0)
+      co_return refuse(503, "the lane of this consumer has changed its leader; try again");
   }
   if (from.empty()) from = "earliest";
-  auto asking = ask_state(call.control, wish, parse_query_time(from).value_or(0));
+  const auto start = parse_start(wish.name, from);
+  const Start wanted = start ? *start : Start{};
+  auto asking = ask_state(call.control, wish, wanted.since, wanted.cursor);
   StreamState state = co_await std::move(asking);
   if (!exists(*call.control, wish.name, state)) co_return no_such_stream(wish.name);
-  const auto start = parse_start(wish.name, from);
   if (!start) co_return refuse(start.error());
   const auto to = parse_end_time(*call.control, query, *start, as_events);
   if (!to) co_return refuse(to.error());
   request.to = *to;
   const bool skips = start->kind == Start::Kind::latest || start->kind == Start::Kind::time;
-  if (skips && lacks_lanes(*call.control, wish, state)) co_return lanes_unavailable();
+  if (skips && lacks_lanes(*call.control, state)) co_return refuse(state.gaps.error());
   const Bytes until = text_parameter(query, "until");
   if (!until.empty()) {
     const auto end = decode_cursor(wish.name, until);
@@ -223,13 +240,13 @@ Answer read_records(Call call) {
     co_return follow_stream(call.control, wish, std::move(request), first_id_of(*start),
                             call.request.abandoned);
   }
-  const std::vector<std::uint16_t> missing = state.missing;
   Patience patience{call.request, *wait};
   auto reading =
       await_page(call.control, wish, std::move(state), std::move(request), std::move(patience));
   const Page page = co_await std::move(reading);
   if (page.failure) co_return refuse(*page.failure);
-  co_return HttpResponse{200, page_json(wish.name, page, missing), {}};
+  if (page.gaps.must_refuse()) co_return refuse(page.gaps.error());
+  co_return HttpResponse{200, page_json(wish.name, page), {}};
 }
 
 // DELETE /v1/streams/NAME/records: all that are there now.
@@ -240,7 +257,14 @@ Answer clear_stream(Call call) {
   if (!wish.is_local && !exists(*call.control, wish.name, state)) {
     co_return no_such_stream(wish.name);
   }
-  if (lacks_lanes(*call.control, wish, state)) co_return lanes_unavailable();
+  if (lacks_lanes(*call.control, state)) co_return refuse(state.gaps.error());
+  Json answer{{"name", wish.name}, {"records", records_behind(StreamCursor{}, state.spans)}};
+  if (!wish.is_local && call.control->lanes() != nullptr) {
+    auto calling = call_lanes({call.derive("DELETE", wish.path + "/records"), clear_stream});
+    const LaneReplies replies = co_await std::move(calling);
+    replies.gaps.add_to(answer);
+    co_return replies.gaps.must_refuse() ? not_committed() : reply(answer);
+  }
   for (std::uint16_t shard = 0; shard < call.control->shards(); ++shard) {
     std::function<bool(ShardCore&, std::uint64_t)> clear = [stream = wish.name](ShardCore& core,
                                                                                 std::uint64_t id) {
@@ -249,12 +273,6 @@ Answer clear_stream(Call call) {
     auto clearing = call.control->commit(shard, std::move(clear));
     const bool is_cleared = co_await std::move(clearing);
     if (!is_cleared) co_return not_committed();
-  }
-  Json answer{{"name", wish.name}, {"records", records_behind(StreamCursor{}, state.spans)}};
-  if (!wish.is_local) {
-    auto telling = ask_others(call.control, wish.path + "/records", "DELETE");
-    const OtherNodes others = co_await std::move(telling);
-    if (!others.silent.empty()) answer["missing"] = others.silent;
   }
   co_return reply(answer);
 }
@@ -304,6 +322,7 @@ Answer put_consumer(Call call) {
   const StreamCursor position = in_store(*cursor, call.control->store_id());
   answer["lag"] = records_behind(position, state.spans);
   answer["lost"] = records_lost(position, state.spans);
+  state.gaps.add_to(answer);
   co_return reply(answer);
 }
 
@@ -312,42 +331,56 @@ Answer list_consumers(Call call) {
   const StreamWish wish = wish_of(call.request);
   auto asking = ask_state(call.control, wish, 0);
   const StreamState state = co_await std::move(asking);
-  if (!exists(*call.control, wish.name, state)) co_return no_such_stream(wish.name);
+  // The consumers of a former stream can be on a node that has none of its records.
+  if (!call.request.passed_on && !exists(*call.control, wish.name, state))
+    co_return no_such_stream(wish.name);
   const PieceRequest piece = piece_request(call.request);
-  Question<ConsumerList> question = [stream = wish.name, piece](ShardCore& core) {
-    return consumers_on(core, stream, piece.after, piece.budget);
-  };
-  auto listing = ask_all<ConsumerList>(call.control, std::move(question));
-  std::vector<ConsumerList> parts = co_await std::move(listing);
-  ConsumerList consumers;
-  for (ConsumerList& part : parts) consumers.merge(std::move(part));
-  if (!wish.is_local) {
-    auto asking_others =
-        ask_others(call.control, wish.path + "/consumers?" + piece_parameter(piece.after));
-    const OtherNodes others = co_await std::move(asking_others);
-    if (!piece.after.empty() && !others.silent.empty())
-      co_return refuse(503, "a node is unreachable, so the list of consumers would have a gap");
-    for (const OtherNodes::Told& each : others.told)
-      consumers.merge(consumers_in(each.body, piece.after));
+  std::vector<Json> parts;
+  if (wish.is_local || call.control->lanes() == nullptr) {
+    Question<Json> question = [stream = wish.name, piece](ShardCore& core) {
+      return consumers_on(core, stream, piece.after, piece.budget);
+    };
+    auto listing = ask_all<Json>(call.control, std::move(question));
+    parts = co_await std::move(listing);
+  } else {  // A list in pieces has no place for `missing`.
+    if (state.gaps.lanes.any()) co_return refuse(state.gaps.error());
+    call.request.passed_on = true;
+    auto calling = call_lanes({.call = call, .serve = list_consumers, .is_snapshot = true});
+    const LaneReplies replies = co_await std::move(calling);
+    if (replies.gaps.lanes.any()) co_return refuse(replies.gaps.error());
+    for (const LaneReplies::Part& part : replies.parts)
+      parts.push_back(consumers_in(part, piece.after));
   }
-  Json list = Json::array();
-  PageBudget budget = piece.budget;
-  for (const auto& [name, token] : consumers.cursors) {
-    if (budget.is_spent()) {
-      consumers.next = list.back().at("name").get<Bytes>();
-      break;
-    }
-    budget.add_entry(name.size() + token.size());
-    const auto cursor = decode_cursor(wish.name, token);
-    Json& json = list.emplace_back();
-    json["name"] = name;
-    json["cursor"] = token;
+  ListPage shape{"consumers", [](const Json& each) { return each.at("name").get<Bytes>(); }};
+  if (!piece.is_whole) shape.bytes_of = [](const Json& each) { return dump(each).size(); };
+  Json page = shape.merge(parts);
+  for (Json& json : page.at("consumers")) {
+    const auto cursor = decode_cursor(wish.name, json.at("cursor").get<Bytes>());
     const StreamCursor position =
         in_store(cursor ? *cursor : StreamCursor{}, call.control->store_id());
     json["lag"] = records_behind(position, state.spans);
     json["lost"] = cursor ? records_lost(position, state.spans) : 0;
   }
-  co_return reply_with_piece(piece, "consumers", std::move(list), consumers.next);
+  const Bytes next = page.at("next").is_null() ? Bytes{} : page.at("next").get<Bytes>();
+  co_return reply_with_piece(piece, "consumers", std::move(page.at("consumers")), next);
+}
+
+Json merge_streams(const std::vector<Json>& parts, const Query&) {
+  return add_up(parts, "streams", {"records", "bytes", "keys"});
+}
+
+// Records of a stream that is not defined would never expire.
+Answer clear_deleted_stream(Call call, HttpResponse deleted) {
+  if (deleted.status != 200) co_return deleted;
+  call.request.path.emplace_back("records");
+  call.request.target = write_path(call.request.path);
+  Answer clearing = clear_stream(std::move(call));
+  const HttpResponse cleared = co_await std::move(clearing);
+  const bool is_whole =
+      cleared.status == 200 && !parse_json(cleared.body).value_or(Json{}).contains("missing");
+  if (is_whole || cleared.status == 404) co_return deleted;
+  co_return refuse(
+      503, "the stream is deleted, but not all its records; delete them with `naru stream clear`");
 }
 
 }  // namespace naru::broker

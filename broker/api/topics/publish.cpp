@@ -4,8 +4,8 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/call/control.hpp"
-#include "broker/api/call/routes.hpp"
 #include "broker/api/topics/publish_request.hpp"
+#include "broker/api/topics/topic_routes.hpp"
 #include "broker/session/context/topic_class.hpp"
 #include "broker/session/front/delayed_topic.hpp"
 #include "broker/session/publish/publisher.hpp"

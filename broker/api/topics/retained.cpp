@@ -9,7 +9,7 @@
 
 #include "broker/api/call/ask.hpp"
 #include "broker/api/call/page_budget.hpp"
-#include "broker/api/call/routes.hpp"
+#include "broker/api/topics/topic_routes.hpp"
 #include "broker/mqtt/routing/retained_index.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/shard/shard_core.hpp"

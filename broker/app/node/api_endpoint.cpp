@@ -5,9 +5,9 @@
 #include <boost/asio/detached.hpp>
 #include <boost/asio/use_future.hpp>
 
+#include "broker/api/api.hpp"
 #include "broker/api/api_guard.hpp"
 #include "broker/api/aws/iot_data_api.hpp"
-#include "broker/api/call/api.hpp"
 #include "broker/config/builtin_streams.hpp"
 #include "broker/dashboard/dashboard_files.hpp"
 #include "broker/session/front/front.hpp"

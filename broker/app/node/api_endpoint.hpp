@@ -14,6 +14,7 @@
 #include "broker/api/access/audit_log.hpp"
 #include "broker/api/access/limited_token_feed.hpp"
 #include "broker/api/ca/provisioner.hpp"
+#include "broker/api/call/call.hpp"
 #include "broker/api/commands/campaign_runner.hpp"
 #include "broker/api/metrics/metric_history.hpp"
 #include "broker/api/records/record_mirror.hpp"

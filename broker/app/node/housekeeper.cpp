@@ -6,7 +6,7 @@
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
 
-#include "broker/api/call/routes.hpp"
+#include "broker/api/streams/stream_routes.hpp"
 #include "broker/app/pipeline/left_event_streams.hpp"
 #include "broker/app/store/scrubber.hpp"
 #include "broker/app/store/stream_keeper.hpp"

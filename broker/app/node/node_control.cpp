@@ -234,9 +234,8 @@ void NodeControl::begin_replication() {
 
 LaneControl* NodeControl::lanes() { return node_.membership.lanes(); }
 
-std::uint16_t NodeControl::home_elsewhere(BytesView key) const {
+std::uint16_t NodeControl::leader_of(LaneId lane) const {
   if (!node_.membership.cluster) return 0;
-  const LaneId lane = cluster::lane_of(key);
   const auto& replication = node_.membership.replication;
   const MemberNumber leader =
       replication ? replication->leader_of(lane) : node_.membership.cluster->home_of(lane);

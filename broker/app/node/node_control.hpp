@@ -25,7 +25,7 @@ class NodeControl final : public Control {
   void begin_replication() override;
   LaneControl* lanes() override;
   FarRoutes far_routes(const FarQuery& query) const override { return node_.routes.far(query); }
-  std::uint16_t home_elsewhere(BytesView key) const override;
+  std::uint16_t leader_of(LaneId lane) const override;
   awaitable<std::optional<HttpResponse>> pass_on(std::uint16_t home, HttpRequest request) override;
 
   std::uint16_t shards() const override { return static_cast<std::uint16_t>(shards_.size()); }

@@ -17,26 +17,6 @@
 
 namespace naru::broker {
 
-class CampaignRunner;
-class Control;
-class DeviceRegistry;
-class MetricHistory;
-class RecordMirror;
-
-// Returns a socket to this broker for a local MQTT client with this id and user name, or -1.
-using LocalConnect = std::function<int(const Bytes& client_id, const Bytes& user)>;
-
-// A request on its way through the API. REQUIRES: control outlives it.
-struct Call {
-  Control* control = nullptr;
-  HttpRequest request;
-  RecordMirror* mirror = nullptr;
-  CampaignRunner* campaigns = nullptr;
-  const MetricHistory* history = nullptr;
-  const LocalConnect* connect = nullptr;
-  const DeviceRegistry* registry = nullptr;  // Null without a device CA.
-};
-
 HttpResponse reply(const Json& body, unsigned status = 200);
 // The text is one sentence that names the remedy.
 HttpResponse refuse(unsigned status, BytesView text);

@@ -3,7 +3,7 @@
 // Goal: the routes say what the shard's core knows and do what the contract promises.
 // Method: a real core of one shard over the model store; every answer comes in a turn of its own.
 
-#include "broker/api/call/api.hpp"
+#include "broker/api/api.hpp"
 
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/io_context.hpp>

@@ -8,9 +8,15 @@
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/api.hpp"
+#include "broker/api/api.hpp"
 #include "broker/api/clients/client_facts.hpp"
+#include "broker/api/clients/client_routes.hpp"
+#include "broker/api/cluster/cluster_routes.hpp"
+#include "broker/api/commands/command_routes.hpp"
 #include "broker/api/metrics/counters.hpp"
+#include "broker/api/metrics/metric_routes.hpp"
+#include "broker/api/streams/stream_routes.hpp"
+#include "broker/api/topics/topic_routes.hpp"
 
 namespace naru::broker::routes_test {
 

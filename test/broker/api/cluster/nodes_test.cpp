@@ -10,7 +10,7 @@
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/api.hpp"
+#include "broker/api/api.hpp"
 #include "broker/api/call/control.hpp"
 #include "broker/net/http/target.hpp"
 #include "cluster/lanes/lane_id.hpp"
@@ -34,7 +34,9 @@ class Node final : public Control {
   awaitable<StoreFacts> store_facts() override { co_return StoreFacts{}; }
   awaitable<Result<BackupTold>> backup(std::string) override { co_return BackupTold{}; }
   awaitable<ReloadOutcome> reload() override { co_return ReloadOutcome{}; }
-  std::uint16_t home_elsewhere(BytesView key) const override { return key == "far" ? 3 : 0; }
+  std::uint16_t leader_of(cluster::LaneId lane) const override {
+    return lane == cluster::lane_of("far") ? 3 : 0;
+  }
   awaitable<std::optional<HttpResponse>> pass_on(std::uint16_t home, HttpRequest request) override {
     passed.push_back(std::to_string(home) + " " + request.method + " " + request.target);
     co_return answer;

@@ -15,7 +15,7 @@ namespace {
 // A node whose peer leads the record set, and responds with prepared pages.
 class Follower final : public Control {
  public:
-  std::uint16_t home_elsewhere(BytesView) const override { return 2; }
+  std::uint16_t leader_of(cluster::LaneId) const override { return 2; }
   awaitable<std::optional<HttpResponse>> pass_on(std::uint16_t, HttpRequest request) override {
     fetched_since.push_back(std::stoi(request.target.substr(request.target.find('=') + 1)));
     HttpResponse response = reply(Json::parse(pages.at(fetched_since.back())));

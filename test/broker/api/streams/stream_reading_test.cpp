@@ -39,12 +39,12 @@ struct Node {
     page.more = next <= times.size();
     return page;
   }
-  Bytes answer(const StreamCursor& from, std::size_t limit) const {
+  LaneReplies::Part answer(const StreamCursor& from, std::size_t limit) const {
     const Page found = page(from, limit);
     Json body{{"records", Json::array()}, {"cursor", encode_cursor("s", found.next)}};
     for (const Bytes& record : found.records) body["records"].push_back(Json::parse(record));
     body["more"] = found.more;
-    return dump(body);
+    return {0, LaneSet{}.set(lane), dump(body)};
   }
 };
 
@@ -52,14 +52,12 @@ struct Node {
 
 TEST_CASE("Pages of two nodes are one page", "[http][cluster]") {
   const Node own{3, {10, 30, 20, 60}}, other{7, {5, 25, 26, 27, 70}};
-  StreamState state;
-  state.nodes[other.lane] = 2;
   const auto limit = GENERATE(std::size_t{1}, 2, 3, 8, 9, 10);
   PageRequest request{"s", {}, {}, 0, limit};
   std::vector<std::pair<std::size_t, std::uint64_t>> seen;
   for (bool more = true; more;) {
-    const Page page = put_together(request, state, own.page(request.from, limit),
-                                   {{2, other.answer(request.from, limit)}});
+    const Page page =
+        put_together(request, {own.answer(request.from, limit), other.answer(request.from, limit)});
     REQUIRE(page.records.size() <= limit);
     for (const Bytes& text : page.records) {
       const Json record = Json::parse(text);
@@ -79,21 +77,28 @@ TEST_CASE("Pages of two nodes are one page", "[http][cluster]") {
 TEST_CASE("A page omits the records of a lane that has changed its leader", "[http][cluster]") {
   const Node own{3, {10, 20}}, next_leader{3, {10, 20}};
   const PageRequest request{"s", {}, {}, 0, 10};
-  const Page page = put_together(request, StreamState{}, own.page(request.from, 10),
-                                 {{2, next_leader.answer(request.from, 10)}});
+  const Page page = put_together(
+      request, {own.answer(request.from, 10), {2, {}, next_leader.answer(request.from, 10).body}});
   CHECK(page.records.size() == 2);
+}
+
+TEST_CASE("A node that is behind does not move a cursor back", "[http][cluster]") {
+  PageRequest request{"s", {}, {}, 0, 10};
+  request.from.next[3] = 7;
+  const Page page = put_together(request, {Node{3, {10, 20}}.answer(StreamCursor{}, 10)});
+  CHECK(page.records.empty());
+  CHECK(page.next == request.from);
+  CHECK(page.more);
 }
 
 TEST_CASE("Parts of one envelope stay in one page, whichever node has them", "[http][cluster]") {
   const Node own{3, {10, 20, 30}, 3}, other{7, {10, 20, 20, 40}, 2};
-  StreamState state;
-  state.nodes[other.lane] = 2;
   const auto limit = GENERATE(std::size_t{1}, 2, 3, 4, 5, 16, 17);
   PageRequest request{"s", {}, {}, 0, limit};
   std::map<std::pair<std::size_t, std::uint64_t>, std::size_t> seen;
   for (bool more = true; more;) {
-    const Page page = put_together(request, state, own.page(request.from, limit),
-                                   {{2, other.answer(request.from, limit)}});
+    const Page page =
+        put_together(request, {own.answer(request.from, limit), other.answer(request.from, limit)});
     std::map<std::pair<std::size_t, std::uint64_t>, std::size_t> here;
     for (const Bytes& text : page.records) {
       const Json record = Json::parse(text);

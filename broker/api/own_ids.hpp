@@ -1,4 +1,4 @@
-// broker/api/call/own_ids.hpp
+// broker/api/own_ids.hpp
 //
 // A token that is limited to command names must not take an id that another caller needs. An id
 // that it chooses for a command or campaign therefore gets the suffix "-TOKEN_ID". The token can
@@ -7,13 +7,10 @@
 // Used on shard 0.
 #pragma once
 
-#include "broker/api/call/route_table.hpp"
+#include "broker/api/route_table.hpp"
 #include "broker/session/command/command_sender.hpp"
 
 namespace naru::broker {
-
-// Returns the id to store for an id that the sender has chosen.
-Result<Bytes> own_id(const CommandSender& sender, Bytes chosen);
 
 // Adds the suffix to the id in the request's path if the caller's token has such an object. Returns
 // the error if that cannot be determined. REQUIRES: the call outlives the coroutine.

@@ -1,4 +1,4 @@
-// broker/api/call/api.hpp
+// broker/api/api.hpp
 //
 // The control interface as a handler for HttpServer: from method and path to one of the routes.
 //
@@ -6,7 +6,7 @@
 #pragma once
 
 #include "broker/api/call/control.hpp"
-#include "broker/api/call/route_table.hpp"
+#include "broker/api/route_table.hpp"
 #include "broker/net/http/http_message.hpp"
 
 namespace naru::broker {
@@ -25,7 +25,7 @@ Handler make_api(Control& control, ApiParts parts = {});
 
 // Answers a request that a route makes itself, on whichever node has the answer.
 Answer call_api(Call call);
-// Runs only the route itself, without its LocalSteps, on the node that has its resource.
+// Runs only the route itself, without `before` and `after`, on the node that has its resource.
 Answer run_route(Call call, const RouteRow* route);
 
 }  // namespace naru::broker

@@ -1,11 +1,10 @@
-// broker/api/list_pieces.cpp
+// broker/api/call/list_pieces.cpp
 //
 // A piece is the text {"next_piece":"BASE64URL","LIST":[ENTRIES]}, so joining needs no parser.
 #include "broker/api/call/list_pieces.hpp"
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/api.hpp"
 #include "broker/net/http/passed_call.hpp"
 #include "broker/text/take_prefix.hpp"
 #include "broker/text/take_until.hpp"
@@ -18,24 +17,17 @@ constexpr BytesView list_end = "]}";
 
 struct StreamedList {
   Call call;
+  Serve run;
   Bytes next;  // Empty once the last piece has been read.
 };
-
-// Of a repeated parameter the last value counts.
-void set_piece(HttpRequest& request, BytesView after) {
-  request.query["piece"] = encode_base64url(after);
-  request.target += request.target.find('?') == Bytes::npos ? '?' : '&';
-  request.target += piece_parameter(after);
-}
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine keeps its arguments.
 awaitable<std::optional<Bytes>> continue_list(std::shared_ptr<StreamedList> list) {
   if (list->next.empty()) co_return Bytes{};
   if (list->call.request.abandoned()) co_return std::nullopt;
   Call call = list->call;
-  set_piece(call.request, list->next);
-  const RouteRow* const row = choose_route(call.request.method, call.request.path).row;
-  Answer running = run_route(std::move(call), row);
+  set_parameter(call.request, "piece", encode_base64url(list->next));
+  Answer running = list->run(std::move(call));
   const HttpResponse piece = co_await std::move(running);
   const std::optional<Bytes> next = next_piece(piece.body);
   if (!next) co_return std::nullopt;
@@ -55,8 +47,6 @@ PieceRequest piece_request(const HttpRequest& request) {
   return {false, decode_base64url(text_parameter(request.query, "piece")).value_or(""), {}};
 }
 
-Bytes piece_parameter(BytesView after) { return "piece=" + encode_base64url(after); }
-
 std::optional<Bytes> next_piece(BytesView body) {
   if (!take_prefix(body, R"({"next_piece":")")) return std::nullopt;
   return decode_base64url(take_until(body, '"'));
@@ -74,17 +64,18 @@ HttpResponse reply_with_piece(const PieceRequest& request, const char* list, Jso
 }
 
 std::optional<HttpResponse> ask_for_pieces(HttpRequest& request) {
-  set_piece(request, {});
+  set_parameter(request, "piece", {});
   return std::nullopt;
 }
 
-Answer stream_pieces(Call call, HttpResponse first) {
+Answer stream_pieces(Call call, HttpResponse first, Serve run) {
   const std::optional<Bytes> next = next_piece(first.body);
   if (!next) co_return first;
   first.body.erase(1, first.body.find(','));
   if (next->empty()) co_return first;
   first.body.resize(first.body.size() - list_end.size());
-  const auto list = std::make_shared<StreamedList>(StreamedList{std::move(call), *next});
+  const auto list =
+      std::make_shared<StreamedList>(StreamedList{std::move(call), std::move(run), *next});
   first.more = [list] { return continue_list(list); };
   co_return first;
 }

@@ -1,7 +1,8 @@
-// broker/api/request_caller.cpp
+// broker/api/call/request_caller.cpp
 #include "broker/api/call/request_caller.hpp"
 
-#include "broker/api/call/route_table.hpp"
+#include "broker/api/call/call.hpp"
+#include "broker/api/call/command_request.hpp"
 #include "broker/auth/role.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/tables/schema.hpp"
@@ -10,13 +11,6 @@ namespace naru::broker {
 namespace {
 
 constexpr BytesView caller_parameter = "forwarded_caller";
-
-// Other routes can refuse a parameter that they do not know, also on a node of an earlier release.
-bool reads_caller(const HttpRequest& request) {
-  const RouteRow* const row = choose_route(request.method, request.path).row;
-  return row != nullptr && (row->route == post_command || row->route == post_campaign ||
-                            row->route == read_records || row->route == redrive_letters);
-}
 
 RequestCaller caller_of_grant(const HttpRequest& request) {
   const HttpGrant& grant = request.grant;
@@ -51,15 +45,22 @@ CommandSender sender_of(const HttpRequest& request, FormatVersion version) {
 }
 
 void attach_caller(HttpRequest& request) {
-  if (!reads_caller(request) || (request.caller.empty() && request.source.empty())) return;
-  request.target += request.target.find('?') == Bytes::npos ? '?' : '&';
-  request.target.append(caller_parameter).append("=");
-  request.target += encode_base64url(storage::encode_row(caller_of_grant(request)));
+  if (request.caller.empty() && request.source.empty()) return;
+  set_parameter(request, caller_parameter,
+                encode_base64url(storage::encode_row(caller_of_grant(request))));
 }
 
 std::optional<HttpResponse> refuse_attached_caller(const HttpRequest& request) {
   if (request.passed_on || !request.query.contains(caller_parameter)) return std::nullopt;
   return refuse(400, "query parameter 'forwarded_caller' is reserved for the nodes; omit it");
+}
+
+Result<Bytes> own_id(const CommandSender& sender, Bytes chosen) {
+  const Bytes suffix = "-" + sender.token_id;
+  if (!sender.is_limited || chosen.ends_with(suffix)) return chosen;
+  if (chosen.size() + suffix.size() <= command_id_max) return chosen + suffix;
+  return Error{Errc::invalid, "the id of a token that is limited to command names can have " +
+                                  std::to_string(command_id_max - suffix.size()) + " bytes"};
 }
 
 }  // namespace naru::broker

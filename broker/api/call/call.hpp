@@ -1,0 +1,42 @@
+// broker/api/call/call.hpp
+//
+// Call is a request on its way through the API, with the parts of the node that routes use.
+//
+// Used on shard 0. The parts outlive every call.
+#pragma once
+
+#include "broker/net/http/reply.hpp"
+
+namespace naru::broker {
+
+class CampaignRunner;
+class Control;
+class DeviceRegistry;
+class MetricHistory;
+class RecordMirror;
+
+// Returns a socket to this broker for a local MQTT client with this id and user name, or -1.
+using LocalConnect = std::function<int(const Bytes& client_id, const Bytes& user)>;
+
+struct Call {
+  Control* control = nullptr;
+  HttpRequest request;
+  RecordMirror* mirror = nullptr;
+  CampaignRunner* campaigns = nullptr;
+  const MetricHistory* history = nullptr;
+  const LocalConnect* connect = nullptr;
+  const DeviceRegistry* registry = nullptr;  // Null without a device CA.
+
+  // Returns a request of the broker itself, which is abandoned together with this one.
+  Call derive(Bytes method, Bytes target, Bytes body = {}) const;
+};
+
+using Answer = awaitable<HttpResponse>;
+using Serve = std::function<Answer(Call)>;
+
+// Sets the parameter in the query and in the target, which is all that another node gets.
+void set_parameter(HttpRequest& request, BytesView name, BytesView value);
+// Returns true if the request asks only for this node's part.
+bool is_local(const HttpRequest& request);
+
+}  // namespace naru::broker

@@ -1,0 +1,302 @@
+// broker/api/call/lane_calls.cpp
+#include "broker/api/call/lane_calls.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include "broker/api/call/ask.hpp"
+#include "broker/shard/shard_core.hpp"
+#include "broker/text/take_prefix.hpp"
+
+namespace naru::broker {
+namespace {
+
+// A peer that gets this parameter responds with a media type below and a digit for each lane.
+// Releases before 0.4.0 ignore it.
+constexpr BytesView coverage_parameter = "report_lanes";
+constexpr BytesView exact_type = "application/x-naru; lanes=";
+constexpr BytesView inexact_type = "application/x-naru; at-least=";
+
+// The retry policy. Its time runs from the first failure.
+class LeaderWait {
+ public:
+  explicit LeaderWait(const Call& call)
+      : control_(*call.control), abandoned_(call.request.abandoned) {}
+
+  // Returns true after a pause, or false if waiting would not help.
+  awaitable<bool> again() {
+    if (!patience_) patience_.emplace(abandoned_, leader_wait_seconds);
+    if (patience_->over() || !can_change_leaders()) co_return false;
+    auto pausing = Patience::pause();
+    co_await std::move(pausing);
+    co_return true;
+  }
+
+ private:
+  bool can_change_leaders() const {
+    if (const auto status = control_.replication()) return status->has_majority;
+    return control_.lanes() != nullptr &&
+           std::ranges::all_of(control_.members(), [](const MemberFacts& each) {
+             return each.linked || each.state == "self" || each.lanes.empty();
+           });
+  }
+
+  Control& control_;
+  std::function<bool()> abandoned_;
+  std::optional<Patience> patience_;
+};
+
+// ---- one lane ----------------------------------------------------------------------------------
+
+HttpResponse leader_unreachable(const Control& control, std::uint16_t node) {
+  const std::vector<MemberFacts> members = control.members();
+  const auto member = std::ranges::find(members, node, &MemberFacts::number);
+  const Bytes address = member != members.end() ? " (" + member->address + ")" : "";
+  return refuse(503, "node " + std::to_string(node) + address +
+                         " owns this resource and is unreachable; check that it is running and "
+                         "reachable, then try again");
+}
+
+// Status 421 means that nothing was done, so that any request can be repeated.
+HttpResponse not_the_leader(unsigned status = 421) {
+  return refuse(status,
+                "the lane of this resource has no leader, or has changed its leader; try again, or "
+                "see naru status");
+}
+
+// A lane that leaves this node during a request looks empty from then on.
+Answer serve_as_leader(Call call, Bytes key, Serve serve) {
+  Control* const control = call.control;
+  const bool is_read = call.request.method == "GET";
+  const bool is_long_poll = call.request.query.contains("wait");
+  const Question<std::uint32_t> tenure = [lane = cluster::lane_of(key)](ShardCore& core) {
+    return core.tenure(lane);
+  };
+  auto asking = ask(control, control->shard_of(key), tenure);
+  const std::uint32_t before = co_await std::move(asking);
+  if (before == 0) co_return not_the_leader();
+  Answer serving = serve(std::move(call));
+  HttpResponse response = co_await std::move(serving);
+  if (response.status != 404 && (!is_read || (is_long_poll && response.status == 200)))
+    co_return response;
+  auto checking = ask(control, control->shard_of(key), tenure);
+  const std::uint32_t after = co_await std::move(checking);
+  if (after == before) co_return response;
+  co_return not_the_leader(is_read ? 421 : 503);
+}
+
+// ---- many lanes --------------------------------------------------------------------------------
+
+struct CoveredReply {
+  HttpResponse response{503, {}, {}};
+  LaneSet lanes;
+  bool is_exact = true;  // Cleared if the body can have data of further lanes.
+};
+
+struct Tenures {
+  std::array<std::uint32_t, cluster::lane_count> by_lane{};
+  bool may_be_deposed = false;
+};
+
+awaitable<Tenures> ask_tenures(Control* control) {
+  const auto tenures = std::make_shared<Tenures>();
+  Question<bool> question = [tenures](ShardCore& core) {
+    for (LaneId lane = 0; lane < cluster::lane_count; ++lane) {
+      if (core.settings().leader_of(lane) != core.settings().place()) continue;
+      tenures->by_lane[lane] = core.tenure(lane);
+      if (tenures->by_lane[lane] == 0) tenures->may_be_deposed = true;
+    }
+    return true;
+  };
+  auto asking = ask_all(control, std::move(question));
+  co_await std::move(asking);
+  co_return *tenures;
+}
+
+awaitable<CoveredReply> serve_and_cover(Call call, Serve serve) {
+  Control* const control = call.control;
+  auto asking = ask_tenures(control);
+  const Tenures before = co_await std::move(asking);
+  CoveredReply covered;
+  Answer serving = serve(std::move(call));
+  covered.response = co_await std::move(serving);
+  auto checking = ask_tenures(control);
+  const Tenures after = co_await std::move(checking);
+  for (LaneId lane = 0; lane < cluster::lane_count; ++lane)
+    covered.lanes[lane] = before.by_lane[lane] != 0 && before.by_lane[lane] == after.by_lane[lane];
+  covered.is_exact =
+      before.by_lane == after.by_lane && !before.may_be_deposed && !after.may_be_deposed;
+  co_return covered;
+}
+
+std::map<std::uint16_t, LaneSet> group_by_leader(const Control& control, const LaneSet& lanes) {
+  std::map<std::uint16_t, LaneSet> groups;
+  for (const LaneId lane : lanes_in(lanes)) groups[control.leader_of(lane)].set(lane);
+  return groups;
+}
+
+// `lanes` are those that this node believes `node` to lead.
+awaitable<CoveredReply> ask_leader(const LaneCall* wanted, std::uint16_t node, LaneSet lanes) {
+  Call call = wanted->call;
+  CoveredReply covered{.lanes = lanes};
+  set_parameter(call.request, "local", "true");
+  if (wanted->body_for) call.request.body = wanted->body_for(lanes);
+  if (node == 0 && wanted->body_for) {
+    Answer serving = wanted->serve(std::move(call));
+    covered.response = co_await std::move(serving);
+  } else if (node == 0) {
+    auto serving = serve_and_cover(std::move(call), wanted->serve);
+    covered = co_await std::move(serving);
+  } else {
+    if (!wanted->body_for) set_parameter(call.request, coverage_parameter, "true");
+    call.request.abandoned = [patience = Patience{call.request, wanted->peer_seconds}] {
+      return patience.over();
+    };
+    auto passing = call.control->pass_on(node, std::move(call.request));
+    std::optional<HttpResponse> response = co_await std::move(passing);
+    if (response) covered.response = std::move(*response);
+    BytesView type = covered.response.type;
+    covered.is_exact = !take_prefix(type, inexact_type);
+    if (!covered.is_exact || take_prefix(type, exact_type)) {
+      covered.lanes = LaneSet{Bytes{type}};
+    } else if (!wanted->body_for) {  // An earlier release, for which this node's view must do.
+      covered.lanes &= group_by_leader(*call.control, lanes)[node];
+    }
+  }
+  co_return covered;
+}
+
+// Asks the leader of each missing lane once.
+awaitable<void> ask_leaders(const LaneCall* wanted, LaneReplies* replies) {
+  LaneGaps& gaps = replies->gaps;
+  gaps.nodes.clear();
+  std::map<std::uint16_t, LaneSet> leaders = group_by_leader(*wanted->call.control, gaps.lanes);
+  leaders.erase(Control::no_leader);
+  if (wanted->is_snapshot) leaders.try_emplace(0);  // It checks the request, even without lanes.
+  for (const auto& leader : leaders) {
+    const std::uint16_t node = leader.first;
+    auto asking = ask_leader(wanted, node, leader.second);
+    CoveredReply covered = co_await std::move(asking);
+    const unsigned status = covered.response.status;
+    if (node == 0 && status != 200 && status != 503) {
+      replies->refusal = std::move(covered.response);
+      co_return;
+    }
+    if (node != 0 && status != 200) gaps.nodes.insert(node);
+    const bool can_count_twice = !covered.is_exact || (covered.lanes & ~gaps.lanes).any();
+    if (status != 200 || (wanted->is_snapshot && can_count_twice)) continue;
+    replies->parts.push_back({node, covered.lanes & gaps.lanes, std::move(covered.response.body)});
+    gaps.lanes &= ~covered.lanes;
+  }
+}
+
+Answer report_coverage(Call call, Serve serve) {
+  auto serving = serve_and_cover(std::move(call), std::move(serve));
+  CoveredReply covered = co_await std::move(serving);
+  covered.response.type =
+      Bytes{covered.is_exact ? exact_type : inexact_type} + covered.lanes.to_string();
+  co_return std::move(covered.response);
+}
+
+}  // namespace
+
+std::vector<LaneId> lanes_in(const LaneSet& lanes) {
+  std::vector<LaneId> ids;
+  for (LaneId lane = 0; lane < cluster::lane_count; ++lane) {
+    if (lanes[lane]) ids.push_back(lane);
+  }
+  return ids;
+}
+
+Answer call_lane(Call call, Bytes key, Serve serve) {
+  for (LeaderWait wait{call};;) {
+    const std::uint16_t node = call.control->home_elsewhere(key);
+    std::optional<HttpResponse> response;
+    if (node == 0) {
+      Answer serving =
+          call.control->lanes() == nullptr ? serve(call) : serve_as_leader(call, key, serve);
+      response = co_await std::move(serving);
+    } else if (node == Control::no_leader || call.request.passed_on) {
+      response = not_the_leader();
+    } else {
+      auto passing = call.control->pass_on(node, call.request);
+      response = co_await std::move(passing);
+    }
+    // The node that the client asked does the waiting.
+    if (response && (response->status != 421 || call.request.passed_on))
+      co_return std::move(*response);
+    if (response || call.request.method == "GET") {
+      auto waiting = wait.again();
+      const bool tries_again = co_await std::move(waiting);
+      if (tries_again) continue;
+    }
+    if (response) co_return not_the_leader(503);
+    co_return leader_unreachable(*call.control, node);
+  }
+}
+
+awaitable<LaneReplies> call_lanes(LaneCall wanted) {
+  const Control& control = *wanted.call.control;
+  const auto is_leaderless = [&](const LaneSet& lanes) {
+    return group_by_leader(control, lanes).contains(Control::no_leader);
+  };
+  LaneReplies replies{{}, {wanted.lanes, {}}, {}};
+  LeaderWait wait{wanted.call};
+  for (bool has_time = true;;) {
+    // A snapshot that cannot be complete is worth its cost only as the last resort.
+    if (!wanted.is_snapshot || !has_time || !is_leaderless(wanted.lanes)) {
+      if (wanted.is_snapshot) replies = {{}, {wanted.lanes, {}}, {}};
+      auto asking = ask_leaders(&wanted, &replies);
+      co_await std::move(asking);
+      if (replies.gaps.lanes.none()) replies.gaps.nodes.clear();
+      if (replies.gaps.lanes.none() || replies.refusal || !has_time) break;
+    }
+    auto waiting = wait.again();
+    has_time = co_await std::move(waiting);
+    if (!has_time && (!wanted.is_snapshot || !replies.parts.empty())) break;
+  }
+  if (!is_leaderless(replies.gaps.lanes)) co_return replies;
+  for (const MemberFacts& each : control.members()) {
+    if (each.number != 0 && each.state != "self" && !each.linked)
+      replies.gaps.nodes.insert(each.number);
+  }
+  co_return replies;
+}
+
+Answer answer_from_all_lanes(Call call, Serve serve, Merge merge) {
+  auto calling = call_lanes({.call = call, .serve = std::move(serve), .is_snapshot = true});
+  LaneReplies replies = co_await std::move(calling);
+  if (replies.refusal) co_return std::move(*replies.refusal);
+  if (replies.gaps.must_refuse() || replies.parts.empty()) co_return refuse(replies.gaps.error());
+  Json body = merge(replies.bodies(), call.request.query);
+  replies.gaps.add_to(body);
+  co_return reply(body);
+}
+
+Answer serve_own_lanes(Call call, Serve serve) {
+  if (!call.request.passed_on || !call.request.query.contains(coverage_parameter))
+    return serve(std::move(call));
+  return report_coverage(std::move(call), std::move(serve));
+}
+
+void LaneGaps::add_to(Json& body) const {
+  if (lanes.none()) return;
+  body["missing"] = nodes;
+  body["missing_lanes"] = lanes.count();
+}
+
+Error LaneGaps::error() const {
+  return {Errc::unavailable,
+          std::to_string(lanes.count()) +
+              " of the 256 lanes have no leader that responds; try again, or see naru status"};
+}
+
+Json LaneReplies::Part::json() const { return parse_json(body).value_or(Json{}); }
+
+std::vector<Json> LaneReplies::bodies() const {
+  std::vector<Json> parsed;
+  parsed.reserve(parts.size());
+  for (const Part& part : parts) parsed.push_back(part.json());
+  return parsed;
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,245 @@
+// broker/api/commands/command_calls.cpp
+#include "broker/api/commands/command_calls.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include "broker/api/call/ask.hpp"
+#include "broker/api/call/command_request.hpp"
+#include "broker/api/devices/device_filter.hpp"
+#include "broker/fleet/device/device_pattern.hpp"
+#include "broker/fleet/lane/lane_fleet.hpp"
+#include "storage/base/base64.hpp"
+#include "storage/tables/schema.hpp"
+
+namespace naru::broker {
+namespace {
+
+constexpr std::size_t outcome_result_bytes = 1'024;
+
+LaneVisitor selector(Bytes pattern, const Bytes& condition_text) {
+  DeviceFilter filter;
+  if (!condition_text.empty()) filter.condition = StateCondition::parse(condition_text).value();
+
+  return [pattern = std::move(pattern), filter](ShardCore& core, LaneState& lane, Json& answer) {
+    std::set<BytesView> ids;
+    const auto offer = [&](BytesView id) {
+      if (id.size() <= selected_id_bytes && matches_device(pattern, id)) ids.insert(id);
+    };
+    for (const auto& [id, device] : lane.devices().devices()) offer(id);
+    // The row of a device that has just connected is not committed yet.
+    for (const auto& presence : core.lanes().present_in(lane.lane())) offer(presence->client_id);
+    for (const BytesView id : ids) {
+      if (!check_device(id) || !core.fleet().presence().describe(lane, id)) continue;
+      if (filter.matches(core, lane.devices(), id)) answer["ids"].push_back(id);
+    }
+  };
+}
+
+LaneVisitor counter(Bytes id) {
+  return [id = std::move(id)](ShardCore& /*core*/, LaneState& lane, Json& answer) {
+    const auto add = [](Json& total, std::uint64_t more) {
+      total = total.get<std::uint64_t>() + more;
+    };
+    Json& counts = answer["counts"];
+    lane.ledger().each_with_id(id, [&](const CommandRow& row) {
+      add(counts[static_cast<std::size_t>(state_of(row))], 1);
+    });
+    add(answer["scanned"], lane.ledger().devices());
+  };
+}
+
+struct ShardBatch {
+  CommandBatch::Action action = CommandBatch::Action::read;
+  NewCommand command;
+  std::vector<std::pair<std::size_t, Bytes>> devices;  // With their places in the request.
+};
+
+void change_commands(ShardBatch batch, ShardCore& core, std::uint64_t request) {
+  LaneShard& lanes = core.lanes();
+  for (const auto& [place, device] : batch.devices) {
+    batch.command.device = device;
+    if (batch.action == CommandBatch::Action::send) {
+      lanes.submit(batch.command, 0);
+      continue;
+    }
+    const CommandRow* const row =
+        lanes.lane(cluster::lane_of(device)).ledger().find(device, batch.command.id);
+    if (row != nullptr && state_of(*row) <= CommandState::sent)
+      lanes.cancel(device, batch.command.id, 0);
+  }
+  lanes.await_commits(batch.command.device, request);
+}
+
+bool read_commands(const ShardBatch& batch, ShardCore& core, Json& outcomes) {
+  for (const auto& [place, device] : batch.devices) {
+    const LaneId lane = cluster::lane_of(device);
+    if (core.tenure(lane) == 0) return false;
+    const CommandRow* const row = core.lanes().lane(lane).ledger().find(device, batch.command.id);
+    if (row == nullptr) continue;
+    outcomes[place] = {static_cast<unsigned>(state_of(*row)), row->steps.back().at,
+                       row->result.size() <= outcome_result_bytes ? row->result : Bytes{}};
+  }
+  return true;
+}
+
+void add_unknown_places(const ShardBatch& batch, ShardCore& core, Json& places) {
+  for (const auto& [place, device] : batch.devices) {
+    LaneState& lane = core.lanes().lane(cluster::lane_of(device));
+    if (!core.fleet().presence().describe(lane, device)) places.push_back(place);
+  }
+}
+
+Answer answer_batch(Control* control, Json call) {
+  ShardBatch common{static_cast<CommandBatch::Action>(call.at("action").get<unsigned>()), {}, {}};
+  if (common.action == CommandBatch::Action::send) {
+    CommandSender sender;
+    const Bytes stored = decode_base64(call.value("sender", "")).value_or("");
+    if (call.contains("sender") && !storage::decode_row(stored, sender)) co_return not_committed();
+    common.command = new_command(parse_command(call.at("request").get<Bytes>()).value(), sender,
+                                 control->wall(), control->store_now());
+  }
+  common.command.id = call.at("id").get<Bytes>();
+  const auto devices = call.at("devices").get<std::vector<Bytes>>();
+  std::vector<ShardBatch> batches(control->shards(), common);
+  for (std::size_t i = 0; i < devices.size(); ++i)
+    batches[control->shard_of(devices[i])].devices.emplace_back(i, devices[i]);
+  const auto outcomes = std::make_shared<Json>(Json::array_t(devices.size()));
+  const auto unknown =
+      call.contains("find_unknown") ? std::make_shared<Json>(Json::array()) : nullptr;
+  for (std::uint16_t shard = 0; shard < control->shards(); ++shard) {
+    const ShardBatch batch = std::move(batches[shard]);
+    if (batch.devices.empty()) continue;
+    if (batch.action != CommandBatch::Action::read) {
+      std::function<bool(ShardCore&, std::uint64_t)> change = [batch](ShardCore& core,
+                                                                      std::uint64_t request) {
+        change_commands(batch, core, request);
+        return true;
+      };
+      auto committing = control->commit(shard, std::move(change));
+      const bool is_committed = co_await std::move(committing);
+      if (!is_committed) co_return not_committed();
+    }
+    Question<bool> read = [batch, outcomes, unknown](ShardCore& core) {
+      if (!read_commands(batch, core, *outcomes)) return false;
+      if (unknown) add_unknown_places(batch, core, *unknown);
+      return true;
+    };
+    auto reading = ask<bool>(control, shard, std::move(read));
+    const bool is_read = co_await std::move(reading);
+    if (!is_read) co_return not_committed();
+  }
+  Json answer;
+  answer["outcomes"] = std::move(*outcomes);
+  if (unknown) answer["unknown"] = std::move(*unknown);
+  co_return reply(answer);
+}
+
+// Returns the places of the ids that are in these lanes.
+std::vector<std::size_t> places_in(std::span<const Bytes> ids, const LaneSet& lanes) {
+  std::vector<std::size_t> places;
+  for (std::size_t place = 0; place < ids.size(); ++place) {
+    if (lanes[cluster::lane_of(ids[place])]) places.push_back(place);
+  }
+  return places;
+}
+
+// Sends each leader its own devices. REQUIRES: the ids outlive the call.
+awaitable<LaneReplies> call_devices(Control* control, std::span<const Bytes> ids, Json call) {
+  LaneSet lanes;
+  for (const Bytes& id : ids) lanes.set(cluster::lane_of(id));
+  return call_fleet(control, lanes, std::move(call), answer_batch,
+                    [ids](Json& body, const LaneSet& led) {
+                      for (const std::size_t place : places_in(ids, led))
+                        body["devices"].push_back(ids[place]);
+                    });
+}
+
+}  // namespace
+
+Answer answer_command_call(Control* control, Json call) {
+  const auto text = [&](const char* name) { return call.at(name).get<Bytes>(); };
+  if (text("op") == "batch") return answer_batch(control, std::move(call));
+  if (text("op") == "select")
+    return visit_lanes(control, call, {{"ids", Json::array()}},
+                       selector(text("pattern"), text("condition")));
+  return visit_lanes(control, call, {{"counts", CommandCounts{}.by_state}, {"scanned", 0u}},
+                     counter(text("id")));
+}
+
+awaitable<std::optional<std::vector<Bytes>>> select_devices(Control* control, Bytes pattern,
+                                                            Bytes condition, std::size_t limit) {
+  const Json call{{"op", "select"}, {"pattern", pattern}, {"condition", condition}};
+  std::vector<Bytes> ids;
+  for (std::size_t lane = 0; lane < cluster::lane_count; ++lane) {
+    auto calling = call_leader(control, lane, call, answer_command_call);
+    const std::optional<Json> answer = co_await std::move(calling);
+    if (!answer) co_return std::nullopt;
+    for (const Json& id : answer->at("ids")) ids.push_back(id.get<Bytes>());
+    if (ids.size() > limit) co_return ids;
+  }
+  std::ranges::sort(ids);
+  co_return ids;
+}
+
+awaitable<CommandCounts> count_commands(Control* control, Bytes id) {
+  const Json call{{"op", "count"}, {"id", id}};
+  auto calling = call_fleet(control, ~LaneSet{}, call, answer_command_call);
+  const LaneReplies replies = co_await std::move(calling);
+  CommandCounts counts{.gaps = replies.gaps};
+  for (const Json& answer : replies.bodies()) {
+    counts.scanned += answer.at("scanned").get<std::uint64_t>();
+    for (std::size_t state = 0; state < command_state_count; ++state)
+      counts.by_state[state] += answer.at("counts").at(state).get<std::uint64_t>();
+  }
+  co_return counts;
+}
+
+awaitable<std::optional<CommandOutcomes>> apply_batch(Control* control, CommandBatch batch) {
+  Json call{{"op", "batch"},
+            {"action", static_cast<unsigned>(batch.action)},
+            {"id", batch.id},
+            {"request", batch.request}};
+  if (!batch.sender.name.empty()) call["sender"] = encode_base64(storage::encode_row(batch.sender));
+  auto calling = call_devices(control, batch.devices, std::move(call));
+  const LaneReplies replies = co_await std::move(calling);
+  if (replies.gaps.lanes.any()) co_return std::nullopt;
+  CommandOutcomes outcomes(batch.devices.size());
+  for (const LaneReplies::Part& part : replies.parts) {
+    const Json answer = part.json();
+    std::size_t i = 0;
+    for (const std::size_t place : places_in(batch.devices, part.lanes)) {
+      const Json& each = answer.at("outcomes").at(i++);
+      if (each.is_null()) continue;
+      outcomes[place] = {static_cast<CommandState>(each.at(0).get<unsigned>()),
+                         each.at(1).get<WallMillis>(), each.at(2).get<Bytes>()};
+    }
+  }
+  co_return outcomes;
+}
+
+awaitable<std::optional<std::vector<Bytes>>> find_unknown_devices(Control* control,
+                                                                  std::vector<Bytes> ids) {
+  constexpr std::size_t ids_per_call = 2'000;
+  const Json call{{"op", "batch"},
+                  {"action", static_cast<unsigned>(CommandBatch::Action::read)},
+                  {"id", ""},
+                  {"find_unknown", true}};
+  std::vector<Bytes> unknown;
+  for (std::size_t first = 0; first < ids.size(); first += ids_per_call) {
+    const auto some = std::span{ids}.subspan(first, std::min(ids_per_call, ids.size() - first));
+    auto calling = call_devices(control, some, call);
+    const LaneReplies replies = co_await std::move(calling);
+    if (replies.gaps.lanes.any()) co_return std::nullopt;
+    for (const LaneReplies::Part& part : replies.parts) {
+      const Json answer = part.json();
+      if (!answer.contains("unknown")) co_return std::nullopt;
+      const std::vector<std::size_t> places = places_in(some, part.lanes);
+      for (const Json& place : answer.at("unknown"))
+        unknown.push_back(some[places.at(place.get<std::size_t>())]);
+    }
+  }
+  std::ranges::sort(unknown);
+  co_return unknown;
+}
+
+}  // namespace naru::broker

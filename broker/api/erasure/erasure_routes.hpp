@@ -1,0 +1,12 @@
+// broker/api/erasure/erasure_routes.hpp
+#pragma once
+
+#include "broker/api/call/call.hpp"
+
+namespace naru::broker {
+
+std::optional<HttpResponse> check_erasure(HttpRequest& request);
+Answer erase_device(Call call);
+Answer answer_erasure_peer(Call call);
+
+}  // namespace naru::broker

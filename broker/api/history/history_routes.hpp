@@ -1,0 +1,13 @@
+// broker/api/history/history_routes.hpp
+#pragma once
+
+#include "broker/api/call/call.hpp"
+
+namespace naru::broker {
+
+Answer get_device_history(Call call);
+Answer get_device_track(Call call);
+Answer list_device_events(Call call);
+Answer list_device_trips(Call call);
+
+}  // namespace naru::broker

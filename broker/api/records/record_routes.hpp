@@ -1,0 +1,20 @@
+// broker/api/records/record_routes.hpp
+#pragma once
+
+#include "broker/api/call/call.hpp"
+
+namespace naru::broker {
+
+Answer list_definitions(Call call);
+Answer get_definition(Call call);
+Answer put_definition(Call call);
+Answer delete_definition(Call call);
+Answer list_records(Call call);
+Answer get_record(Call call);
+Answer put_record(Call call);
+Answer delete_record(Call call);
+Answer list_record_changes(Call call);
+Answer refresh_records(Call call);
+Answer reload_configuration(Call call);
+
+}  // namespace naru::broker

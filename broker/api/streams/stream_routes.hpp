@@ -1,0 +1,27 @@
+// broker/api/streams/stream_routes.hpp
+#pragma once
+
+#include "broker/api/call/call.hpp"
+
+namespace naru::broker {
+
+Answer clear_deleted_stream(Call call, HttpResponse deleted);
+Answer list_streams(Call call);
+Answer list_stream_lanes(Call call);
+Answer read_records(Call call);
+Answer clear_stream(Call call);
+Answer put_consumer(Call call);
+Answer forget_consumer(Call call);
+Answer list_consumers(Call call);
+Json merge_streams(const std::vector<Json>& parts, const Query& query);
+Answer list_rules(Call call);
+Answer enable_rule(Call call);
+Answer disable_rule(Call call);
+// Takes over what other nodes have been told of rules while this one could not be reached.
+awaitable<void> follow_rules(Control* control);
+Answer redrive_letters(Call call);
+inline constexpr BytesView redriver = "redrive";  // The consumer that remembers how far it is.
+Json merge_rules(const std::vector<Json>& parts, const Query& query);
+Answer test_rule(Call call);
+
+}  // namespace naru::broker

@@ -1,0 +1,13 @@
+// broker/api/topics/topic_routes.hpp
+#pragma once
+
+#include "broker/api/call/call.hpp"
+
+namespace naru::broker {
+
+Answer list_retained(Call call);
+Answer clear_retained(Call call);
+Answer watch_topics(Call call);
+Answer post_publish(Call call);
+
+}  // namespace naru::broker
