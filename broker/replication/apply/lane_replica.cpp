@@ -72,6 +72,12 @@ std::uint64_t packed_position(const storage::RecordHead& head) {
   return cluster::LanePosition{head.term, head.index}.packed();
 }
 
+storage::TimeShift shift_of(const TimedBlocks& entry, StoreMillis proposed_at) {
+  // The entry may be older than this node's store time, so the shift names a later moment.
+  const StoreMillis later = static_cast<std::int64_t>(proposed_at) < 1 ? 1 - proposed_at : 0;
+  return {entry.time() + later, proposed_at + later};
+}
+
 }  // namespace
 
 LoadedLane LaneReplica::lead(raft::Term term) {
@@ -110,13 +116,49 @@ bool LaneReplica::defer_entry(const SharedBytes& data) {
   return true;
 }
 
+RowJob LaneReplica::prepare_deferred(TimedEntries&& entries) {
+  struct Values {
+    TimedEntries entries;
+    std::vector<Prepared> runs{};  // An empty one stands for the next of `others`.
+    std::vector<std::pair<BytesView, storage::TimeShift>> others{};
+    bool is_readable = true;
+  };
+  const auto values = std::make_shared<Values>(Values{std::move(entries)});
+  const auto encode = [values, id = lane(), packs = context_.packs_streams] {
+    for (const auto& timed : values->entries) {
+      TimedBlocks entry{*timed.first};
+      values->is_readable &= entry.each([&](BytesView record) {
+        if (add_to_run(values->runs, id, record)) return true;
+        values->runs.emplace_back();
+        values->others.emplace_back(record, shift_of(entry, timed.second));
+        return true;
+      });
+    }
+    for (const Prepared& each : values->runs) {
+      if (!each.run.empty()) each.run.write(each.rows, packs);
+    }
+  };
+  const auto prepare = [this, values] {
+    auto other = values->others.begin();
+    for (Prepared& each : values->runs) {
+      if (each.run.empty()) {
+        const auto& [record, shift] = *other++;
+        if (!prepare_record(record, shift)) return false;
+      } else {
+        prepared_.push_back(std::move(each));
+      }
+    }
+    return values->is_readable;
+  };
+  return {encode, prepare};
+}
+
 bool LaneReplica::prepare_entry(BytesView data, StoreMillis proposed_at) {
   TimedBlocks entry{data};
-  // The entry may be older than this node's store time, so the shift names a later moment.
-  const StoreMillis later = static_cast<std::int64_t>(proposed_at) < 1 ? 1 - proposed_at : 0;
-  const storage::TimeShift shift{entry.time() + later, proposed_at + later};
-  return entry.each(
-      [&](BytesView record) { return prepare_telemetry(record) || prepare_record(record, shift); });
+  const storage::TimeShift shift = shift_of(entry, proposed_at);
+  return entry.each([&](BytesView record) {
+    return add_to_run(prepared_, lane(), record) || prepare_record(record, shift);
+  });
 }
 
 bool LaneReplica::prepare_chunk(BytesView bytes, const storage::TimeShift& shift) {
@@ -131,18 +173,18 @@ bool LaneReplica::prepare_chunk(BytesView bytes, const storage::TimeShift& shift
   return chunk.records.each([&](BytesView record) {
     const std::optional<NamingRecord> naming = NamingRecord::parse(record);
     return naming ? prepare_broadcast(*naming, shift)
-                  : prepare_telemetry(record) || prepare_record(record, shift);
+                  : add_to_run(prepared_, lane(), record) || prepare_record(record, shift);
   });
 }
 
 // Returns false if no run takes the record.
-bool LaneReplica::prepare_telemetry(BytesView bytes) {
+bool LaneReplica::add_to_run(std::vector<Prepared>& prepared, LaneId lane, BytesView bytes) {
   const std::optional<storage::RecordView> record = storage::RecordView::parse(bytes);
-  if (!record || record->head.lane != lane()) return false;
-  if (!prepared_.empty() && !prepared_.back().run.empty()) return prepared_.back().run.add(*record);
+  if (!record || record->head.lane != lane) return false;
+  if (!prepared.empty() && !prepared.back().run.empty()) return prepared.back().run.add(*record);
   TelemetryRun run;
   if (!run.add(*record)) return false;
-  prepared_.emplace_back().run = std::move(run);
+  prepared.emplace_back().run = std::move(run);
   return true;
 }
 
@@ -265,7 +307,8 @@ void LaneReplica::write(std::vector<storage::CommitUnit>& units) const {
   }
   for (const Prepared& each : prepared_) {
     if (!each.run.empty()) {
-      each.run.write(units.emplace_back().rows, context_.packs_streams);
+      storage::Batch& rows = units.emplace_back().rows = std::exchange(each.rows, {});
+      if (rows.empty()) each.run.write(rows, context_.packs_streams);
       continue;
     }
     storage::write_record(each.record, units.emplace_back());

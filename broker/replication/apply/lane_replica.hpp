@@ -9,7 +9,6 @@
 // No IO. Used on the replication thread. Owned by Replication.
 #pragma once
 
-#include <atomic>
 #include <memory>
 #include <vector>
 
@@ -35,9 +34,9 @@ struct LaneReplicaContext {
   RecentArrivals arrivals{};
   StreamTails tails{};
   LentPayloads lent_payloads{horizon};
-  std::vector<LaneCommit> commits{};       // For the shards; the owner takes them.
-  std::uint64_t journal_committed = 0;     // The highest number written.
-  std::atomic<bool> packs_streams{false};  // Set from format version 3 on.
+  std::vector<LaneCommit> commits{};    // For the shards; the owner takes them.
+  std::uint64_t journal_committed = 0;  // The highest number written.
+  bool packs_streams = false;           // Set from format version 3 on.
 };
 
 // The data of a lane's Raft entry.
@@ -66,6 +65,7 @@ class LaneReplica final : public StateMachine {
   void release_postponed();
 
   bool defer_entry(const SharedBytes& data) override;
+  RowJob prepare_deferred(TimedEntries&& entries) override;
   bool prepare_entry(BytesView data, StoreMillis proposed_at) override;
   void prepare_erase() override;
   bool prepare_chunk(BytesView chunk, const storage::TimeShift& shift) override;
@@ -78,10 +78,11 @@ class LaneReplica final : public StateMachine {
  private:
   struct Prepared {
     storage::Record record;
-    storage::MessageRef message;  // Null if the record carries none.
-    std::uint64_t lender = 0;     // See storage::JournalEntry.
-    Bytes payload_name{};         // Set if other lanes may borrow its payload.
-    TelemetryRun run{};           // Unless it is empty, it stands in place of the other members.
+    storage::MessageRef message;    // Null if the record carries none.
+    std::uint64_t lender = 0;       // See storage::JournalEntry.
+    Bytes payload_name{};           // Set if other lanes may borrow its payload.
+    TelemetryRun run{};             // Unless it is empty, it stands in place of the other members.
+    mutable storage::Batch rows{};  // Of `run`, from a RowJob. The first write() takes them.
   };
   // A snapshot that is being received.
   struct Incoming {
@@ -91,7 +92,7 @@ class LaneReplica final : public StateMachine {
   };
 
   bool prepare_record(BytesView bytes, const storage::TimeShift& shift);
-  bool prepare_telemetry(BytesView bytes);
+  static bool add_to_run(std::vector<Prepared>& prepared, LaneId lane, BytesView bytes);
   void share_payload(BytesView name, Prepared& prepared);
   void report(const storage::RecordHead& head, std::uint64_t journal_number);
   bool prepare_broadcast(const NamingRecord& naming, const storage::TimeShift& shift);

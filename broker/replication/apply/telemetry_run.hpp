@@ -3,7 +3,7 @@
 // TelemetryRun holds consecutive stream records and state changes of one lane, between their commit
 // and the write of their rows. They share a few rows, and none is decoded into a storage::Record.
 //
-// No IO. Used on the replication thread. Owned by LaneReplica. Bounded by one write.
+// No IO. A value, used by one thread at a time. Bounded by one write.
 #pragma once
 
 #include <vector>

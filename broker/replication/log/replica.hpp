@@ -7,8 +7,8 @@
 #include <optional>
 
 #include "broker/replication/host/replication_host.hpp"
+#include "broker/replication/log/log_positions.hpp"
 #include "broker/replication/log/state_machine.hpp"
-#include "cluster/raft/group.hpp"
 
 namespace naru::broker {
 
@@ -28,20 +28,19 @@ struct Replica {
 
   // Committed entries after `applied` whose rows wait, so that they are written together.
   struct Deferred {
-    raft::Index through = 0;  // At most the commit index.
     std::size_t bytes = 0;
     bool is_due = false;  // Set when they are too many or too old; cleared when they are prepared.
   };
 
-  // Followers alone can commit an entry, but a leader's backup must have all that it acknowledged.
-  raft::Index deferrable() const { return std::min(group.commit(), group.log().synced()); }
+  raft::Index applied() const { return positions.applied(); }
+  raft::Index deferrable() const { return LogPositions::deferrable(group); }
   bool must_apply() const {
-    return deferrable() > applied && (deferred.is_due || deferred.through < deferrable());
+    return deferrable() > applied() && (deferred.is_due || positions.deferred() < deferrable());
   }
 
   raft::Group group;
   StateMachine& machine;
-  raft::Index applied = 0;
+  LogPositions positions;
   Deferred deferred{};
   Work work{};
   // On the leader: the entry that it is waiting to commit, and since when.

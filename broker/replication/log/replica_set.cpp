@@ -17,7 +17,7 @@ ReplicaSet::ReplicaSet(ReplicationHost& host, const ReplicationSettings& setting
     const raft::Index applied = logs.groups[id].applied;
     replicas_.push_back(
         {raft::Group{settings.raft, std::move(logs.groups[id]), rng.fork(), host.now()},
-         *machines[id], applied});
+         *machines[id], LogPositions{applied}});
   }
 }
 

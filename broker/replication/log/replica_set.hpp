@@ -44,7 +44,7 @@ class ReplicaSet {
   bool is_stalled() const { return writer_.waited() > settings_.raft.election_timeout; }
   // Returns the index up to which this node has the lane's rows, or 0 if it has no copy.
   raft::Index applied_to_copy(LaneId lane) const {
-    return !settings_.is_witness && replicas_[lane].group.is_complete() ? replicas_[lane].applied
+    return !settings_.is_witness && replicas_[lane].group.is_complete() ? replicas_[lane].applied()
                                                                         : 0;
   }
 

@@ -12,8 +12,6 @@ namespace {
 // Of the entries applied in one write, so that catching up does not stall the other groups.
 constexpr std::size_t applied_bytes_max = std::size_t{2} << 20;
 constexpr raft::Index shared_lookahead = 16;
-// However small the budget of the logs is, refills may keep this much beyond it.
-constexpr std::size_t pinned_bytes_min = std::size_t{64} << 20;
 
 }  // namespace
 
@@ -22,41 +20,17 @@ ReplicaWriter::ReplicaWriter(ReplicationHost& host, const ReplicationSettings& s
     : host_(host),
       settings_(settings),
       replicas_(replicas),
-      blocks_{logs.first_block, logs.next_block, logs.bytes},
-      payloads_(logs) {}
-
-void ReplicaWriter::defer_entries(Replica& replica) {
-  Replica::Deferred& deferred = replica.deferred;
-  deferred.through = std::max(deferred.through, replica.applied);
-  for (; deferred.through < replica.deferrable(); ++deferred.through) {
-    const raft::Entry& entry = replica.group.log().at(deferred.through + 1);
-    if (!entry.data || !replica.machine.defer_entry(entry.data)) break;
-    deferred.bytes += entry.bytes();
-    deferring_.is_busy = true;
-  }
-  if (deferred.bytes > settings_.log_bytes / 16 / cluster::lane_count) deferred.is_due = true;
-}
-
-// The lanes take turns, so that no write is large.
-void ReplicaWriter::age_deferred() {
-  constexpr std::size_t ticks_max = 10;
-  const bool is_busy = std::exchange(deferring_.is_busy, false);
-  const std::size_t turn = ++deferring_.ticks % ticks_max;
-  for (std::size_t id = 0; id < replicas_.size(); ++id) {
-    Replica& replica = replicas_[id];
-    if (replica.deferred.through > replica.applied && (!is_busy || id % ticks_max == turn))
-      replica.deferred.is_due = true;
-  }
-}
+      deferral_(settings, replicas),
+      compactor_(host, settings, replicas, logs) {}
 
 bool ReplicaWriter::is_idle() const {
-  const auto is_behind = [](const Replica& each) { return each.group.commit() > each.applied; };
+  const auto is_behind = [](const Replica& each) { return each.group.commit() > each.applied(); };
   return !write_ && marked_.empty() && std::ranges::none_of(replicas_, is_behind);
 }
 
 void ReplicaWriter::mark(GroupId id) {
   Replica& replica = replicas_[id];
-  defer_entries(replica);
+  deferral_.defer_entries(replica);
   const bool has_work =
       replica.group.has_unsaved() || replica.must_apply() || !replica.work.empty();
   if (!has_work || is_marked_.test(id)) return;
@@ -73,13 +47,12 @@ bool ReplicaWriter::admit(const raft::Append& append) {
 Duration ReplicaWriter::waited() const { return write_ ? host_.now() - write_->since : Duration{}; }
 
 void ReplicaWriter::write() {
-  const bool purges = purge_ && purge_->stage == Purge::Stage::cut;
+  const bool purges = compactor_.needs_block();
   if (write_ || (marked_.empty() && !purges)) return;
-  if (purges) purge_->stage = Purge::Stage::writing;
   is_marked_.reset();
   received_ = {};
   stores_payloads_ = false;
-  Write next{{}, {}, {}, host_.now()};
+  Write next{{}, {}, {}, {}, host_.now()};
   LogBlock block;
   EntryBytes applying;
   for (const GroupId id : std::exchange(marked_, {})) {
@@ -92,16 +65,7 @@ void ReplicaWriter::write() {
   }
   if (next.parts.empty() && !purges) return;
   next.shares_messages = applying.has_payloads();
-  const bool is_checkpoint = purges || is_checkpoint_due();
-  if (is_checkpoint) {
-    cut_longest_logs(settings_.log_bytes / 8, &raft::Group::not_pinned);
-    add_checkpoint(block);
-    next.rows.erase_range(storage::Family::log, block_key(blocks_.first), block_key(blocks_.next));
-    blocks_.first = blocks_.next;
-    blocks_.bytes = 0;
-  }
-  blocks_.bytes += payloads_.write(block, is_checkpoint, next.rows);
-  ++blocks_.next;
+  next.key = compactor_.add_block(block, next.rows);
   std::size_t bytes = applying.total();
   for (const GroupSave& save : block.saves) {
     for (const raft::Entry& entry : save.raft.entries) bytes += entry.bytes();
@@ -111,20 +75,22 @@ void ReplicaWriter::write() {
 }
 
 void ReplicaWriter::encode(Write& write, std::size_t bytes) {
-  const auto work = [this, &write, compresses = blocks_.are_compressed](std::size_t job) {
-    if (job != 0) return encode_part(write.parts[job - 1]);
+  const auto work = [&write, compresses = compresses_](std::size_t job) {
+    if (job != 0) {
+      if (const auto& encode_rows = write.parts[job - 1].job.encode) encode_rows();
+      return;
+    }
     write.block = encode_block(write.saves);
     write.plain_bytes = write.block.size();
     if (compresses) compress_block(write.block);
   };
   const auto finish = [this, &write] {
     for (const Part& part : write.parts) {
-      if (!part.is_readable)
+      if (!part.is_readable || (part.job.prepare && !part.job.prepare()))
         host_.fail(
             {Errc::newer, "group " + std::to_string(part.id) + " has an unreadable log entry"});
     }
     write.saves = {};  // Only this thread may release shared payloads.
-    blocks_.bytes += write.plain_bytes;
     submit(write, false);
   };
   const std::size_t jobs = 1 + write.parts.size();
@@ -133,20 +99,12 @@ void ReplicaWriter::encode(Write& write, std::size_t bytes) {
   finish();
 }
 
-void ReplicaWriter::encode_part(Part& part) const {
-  if (part.deferred.empty()) return;
-  StateMachine& machine = replicas_[part.id].machine;
-  for (const auto& [data, time] : std::exchange(part.deferred, {}))
-    part.is_readable = part.is_readable && machine.prepare_entry(*data, time);
-  machine.write(part.encoded);
-}
-
 // Returns false if the group has nothing to write.
 bool ReplicaWriter::prepare(Part& part, GroupSave& save, EntryBytes& applying) {
   Replica& replica = replicas_[part.id];
   for (const auto& each : std::exchange(replica.work.when_idle, {})) each();
   if (!replica.is_loading) prepare_work(replica, part);
-  if (std::exchange(replica.is_newly_loaded, false)) part.applied = replica.applied;
+  if (std::exchange(replica.is_newly_loaded, false)) part.applied = replica.applied();
   if (replica.group.is_complete() && replica.must_apply()) prepare_entries(replica, part, applying);
   if (!part.has_rows && !part.applied && !replica.group.has_unsaved()) {
     mark(part.id);  // It may have found the budget used up.
@@ -162,7 +120,7 @@ void ReplicaWriter::prepare_work(Replica& replica, Part& part) {
   Replica::Work& work = replica.work;
   if (std::exchange(work.erases, false)) {
     replica.machine.prepare_erase();
-    replica.applied = 0;
+    replica.positions.restart(0);
     replica.deferred = {};
     part.has_rows = true;
   } else if (work.chunk) {
@@ -176,12 +134,12 @@ void ReplicaWriter::prepare_work(Replica& replica, Part& part) {
 }
 
 void ReplicaWriter::prepare_entries(Replica& replica, Part& part, EntryBytes& applying) {
-  const bool are_deferred = replica.deferred.through >= replica.deferrable();
-  const raft::Index last = are_deferred ? replica.deferred.through : replica.group.commit();
+  const bool are_deferred = replica.positions.deferred() >= replica.deferrable();
+  const raft::Index last = are_deferred ? replica.positions.deferred() : replica.group.commit();
   // A lane that is a little short of a payload of this write goes on to it, beyond the budget.
   raft::Index shared_through = 0;
-  const raft::Index last_near = std::min(last, replica.applied + shared_lookahead);
-  for (raft::Index index = replica.applied + 1; index <= last_near && applying.has_payloads();
+  const raft::Index last_near = std::min(last, replica.applied() + shared_lookahead);
+  for (raft::Index index = replica.applied() + 1; index <= last_near && applying.has_payloads();
        ++index) {
     const raft::Entry& entry = replica.group.log().at(index);
     if (applying.covers(entry)) {
@@ -190,47 +148,24 @@ void ReplicaWriter::prepare_entries(Replica& replica, Part& part, EntryBytes& ap
       break;
     }
   }
-  for (raft::Index index = replica.applied + 1;
+  TimedEntries deferred;
+  for (raft::Index index = replica.applied() + 1;
        index <= last && (applying.total() < applied_bytes_max || index <= shared_through);
        ++index) {
     const raft::Entry& entry = replica.group.log().at(index);
     applying.add(entry);
+    replica.positions.write(index, replica.group);
     part.applied = index;
     if (!entry.data) continue;
     part.has_rows = true;
     if (are_deferred) {
-      part.deferred.emplace_back(entry.data, entry.time);
+      deferred.emplace_back(entry.data, entry.time);
     } else if (!replica.machine.prepare_entry(*entry.data, entry.time)) {
       part.is_readable = false;
     }
   }
-  if (part.applied >= replica.deferred.through) replica.deferred = {replica.deferred.through};
-}
-
-// Every commit waits for a checkpoint, so it must be small. Long logs get time to be sent to their
-// followers before they are cut for one.
-bool ReplicaWriter::is_checkpoint_due() const {
-  if (log_bytes_ > settings_.log_bytes / 8) {
-    return blocks_.bytes > 2 * (log_bytes_ + settings_.log_bytes);
-  }
-  return blocks_.bytes > 4 * log_bytes_ + settings_.log_bytes / 32;
-}
-
-// Replaces the saves in the block by every group as a whole.
-void ReplicaWriter::add_checkpoint(LogBlock& block) {
-  std::vector<std::optional<raft::Index>> applied(cluster::group_count);
-  for (const GroupSave& save : block.saves) applied[save.group] = save.applied;
-  block.saves.clear();
-  for (GroupId id = 0; id < cluster::group_count; ++id) {
-    const raft::Group& group = replicas_[id].group;
-    const raft::Log& log = group.log();
-    GroupSave& save = block.saves.emplace_back();
-    save = {
-        id, {group.state(), log.base().index + 1, {}}, applied[id].value_or(replicas_[id].applied)};
-    for (raft::Index index = save.raft.first; index <= log.last().index; ++index) {
-      save.raft.entries.push_back(log.at(index));
-    }
-  }
+  if (!deferred.empty()) part.job = replica.machine.prepare_deferred(std::move(deferred));
+  if (part.applied >= replica.positions.deferred()) replica.deferred = {};
 }
 
 void ReplicaWriter::submit(Write& write, bool resumes) {
@@ -238,8 +173,7 @@ void ReplicaWriter::submit(Write& write, bool resumes) {
   units.reserve(last_units_ + last_units_ / 4);
   for (Part& part : write.parts) {
     const std::size_t before = units.size();
-    if (part.has_rows && part.encoded.empty()) replicas_[part.id].machine.write(units);
-    std::ranges::move(std::exchange(part.encoded, {}), std::back_inserter(units));
+    if (part.has_rows) replicas_[part.id].machine.write(units);
     part.units = units.size() - before;
   }
   if (write.shares_messages) {
@@ -249,7 +183,7 @@ void ReplicaWriter::submit(Write& write, bool resumes) {
   }
   for (storage::CommitUnit& unit : units) unit.joins_next = true;
   units.emplace_back().rows = write.rows;
-  units.back().rows.put(storage::Family::log, block_key(blocks_.next - 1), write.block);
+  units.back().rows.put(storage::Family::log, write.key, write.block);
   last_units_ = write.units = units.size();
   write.has_failed = false;
   host_.submit(std::move(units), resumes);
@@ -263,18 +197,15 @@ std::vector<GroupId> ReplicaWriter::on_outcomes(
   const std::vector<Part> parts = std::move(write_->parts);
   std::vector<storage::CommitOutcome> by_lane(write_->order.size());
   for (std::size_t i = 0; i < by_lane.size(); ++i) by_lane[write_->order[i]] = outcomes[i];
+  compactor_.on_block_written(write_->plain_bytes);
   write_.reset();
-  if (purge_ && purge_->stage == Purge::Stage::writing) {
-    purge_->done();
-    purge_.reset();
-  }
   std::vector<GroupId> written;
   std::span<const storage::CommitOutcome> rest{by_lane.empty() ? outcomes : by_lane};
   for (const Part& part : parts) {
     Replica& replica = replicas_[part.id];
     if (part.has_rows) replica.machine.apply(rest.first(part.units));
     rest = rest.subspan(part.units);
-    replica.applied = part.applied.value_or(replica.applied);
+    if (part.applied) replica.positions.apply(*part.applied);
     replica.group.end_save(host_.now());
     if (part.on_chunk) part.on_chunk();
     written.push_back(part.id);
@@ -284,65 +215,8 @@ std::vector<GroupId> ReplicaWriter::on_outcomes(
 
 void ReplicaWriter::tick() {
   if (write_ && write_->has_failed) submit(*write_, true);
-  age_deferred();
-  if (purge_ && purge_->stage == Purge::Stage::cutting) cut_logs(*purge_);
-  compact();
-}
-
-void ReplicaWriter::purge(std::function<void()> done) {
-  std::vector<raft::Index> through;
-  std::ranges::transform(replicas_, std::back_inserter(through), &Replica::applied);
-  purge_ = Purge{std::move(done), std::move(through), host_.now()};
-}
-
-// A witness can send no snapshot, so it keeps the entries that a replica lacks.
-void ReplicaWriter::cut_logs(Purge& purge) {
-  constexpr Seconds catch_up_time{3};
-  const bool is_forced = !settings_.is_witness && host_.now() - purge.since > catch_up_time;
-  bool is_cut = true;
-  for (GroupId id = 0; id < cluster::lane_count; ++id) {
-    raft::Group& group = replicas_[id].group;
-    if (!group.is_complete()) continue;
-    const raft::Index through = std::min(purge.through[id], replicas_[id].applied);
-    if (is_forced) group.compact(std::min(through, group.not_pinned()));
-    is_cut = is_cut && group.log().base().index >= through;
-  }
-  if (is_cut) purge.stage = Purge::Stage::cut;
-}
-
-void ReplicaWriter::compact() {
-  log_bytes_ = 0;
-  for (Replica& replica : replicas_) {
-    raft::Group& group = replica.group;
-    if (group.is_complete()) group.compact(std::min(replica.applied, group.replicated()));
-    log_bytes_ += group.log().bytes();
-  }
-  log_bytes_ += payloads_.bytes_in_memory();
-  const std::size_t budget = settings_.log_bytes;
-  if (log_bytes_ > budget) cut_longest_logs(budget / 2, &raft::Group::not_pinned);
-  // A refill that cannot keep up starts again. Its log would exhaust the leader's memory.
-  const std::size_t limit = budget + std::max(2 * budget, pinned_bytes_min);
-  if (log_bytes_ > limit) cut_longest_logs(limit, &raft::Group::commit);
-}
-
-// The followers of the other groups can still catch up without a snapshot.
-void ReplicaWriter::cut_longest_logs(std::size_t bytes, raft::Index (raft::Group::*limit)() const) {
-  if (log_bytes_ <= bytes) return;
-  std::vector<Replica*> longest;
-  log_bytes_ = payloads_.bytes_in_memory();
-  for (Replica& replica : replicas_) {
-    log_bytes_ += replica.group.log().bytes();
-    if (replica.group.is_complete()) longest.push_back(&replica);
-  }
-  std::ranges::stable_sort(longest, std::greater{},
-                           [](const Replica* each) { return each->group.log().bytes(); });
-  for (Replica* const replica : longest) {
-    if (log_bytes_ <= bytes) return;
-    raft::Group& group = replica->group;
-    log_bytes_ -= group.log().bytes() + payloads_.bytes_in_memory();
-    group.compact(std::min(replica->applied, (group.*limit)()));
-    log_bytes_ += group.log().bytes() + payloads_.bytes_in_memory();
-  }
+  deferral_.age_deferred();
+  compactor_.tick();
 }
 
 }  // namespace naru::broker

@@ -35,14 +35,22 @@ class SnapshotSource {
   virtual std::vector<peer::SharedPayload> take_payloads() { return {}; }
 };
 
+using TimedEntries = std::vector<std::pair<SharedBytes, StoreMillis>>;
+
+struct RowJob {
+  std::function<void()> encode;   // On any thread. It touches only the job's own values.
+  std::function<bool()> prepare;  // Afterwards. Has the effect and result of prepare_entry().
+};
+
 class StateMachine {
  public:
   virtual ~StateMachine() = default;
 
   // Offers a committed entry before it is prepared. Returns true if its rows can wait, and the
   // state machine has then reported the commit. REQUIRES: earlier entries are applied or deferred.
-  // If all entries of a write were deferred, another thread may call prepare_entry() and write().
   virtual bool defer_entry(const SharedBytes& /*data*/) { return false; }
+  // Takes the place of prepare_entry() if all entries of a write were deferred.
+  virtual RowJob prepare_deferred(TimedEntries&& /*entries*/) { return {}; }
   // A committed entry, proposed at this time by this node's clock. Returns false if it is
   // malformed.
   virtual bool prepare_entry(BytesView data, StoreMillis proposed_at) = 0;

@@ -73,7 +73,7 @@ void LaneRestarts::follow(LaneId lane, const cluster::LaneRestart& restart) {
   if (restart.member != settings_.self()) return;
   // The end of this log may be the last copy of acknowledged entries.
   if (replica.group.is_complete() && !replica.is_damaged &&
-      replica.applied < replica.group.log().synced())
+      replica.applied() < replica.group.log().synced())
     return replicas_.touch(lane).group.commit_alone();
   if (std::exchange(begun_[lane], restart.term) == restart.term) return;
   replicas_.touch(lane).work.when_idle.emplace_back(
@@ -94,7 +94,7 @@ void LaneRestarts::begin_log(LaneId lane, const cluster::LaneRestart& restart) {
   }
   if (!replica.group.accept_snapshot(self, term, position, host_.now())) return;
   replica.group.install_snapshot(position, alone);
-  replica.applied = position.index;
+  replica.positions.restart(position.index);
   replica.is_newly_loaded = true;
 }
 

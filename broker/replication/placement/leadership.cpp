@@ -27,7 +27,7 @@ bool Leadership::serves(GroupId id, raft::Term term) const {
 
 bool Leadership::should_lead(GroupId id) const {
   const Replica& replica = replicas_[id];
-  const bool is_current = replica.applied >= replica.group.term_start() ||
+  const bool is_current = replica.applied() >= replica.group.term_start() ||
                           settings_.planted == PlantedFault::serve_before_applied;
   return replica.group.accepts_proposals() && is_current &&
          replica.group.term() >= known_[id].claim.term &&

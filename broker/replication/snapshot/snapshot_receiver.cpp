@@ -66,7 +66,7 @@ void SnapshotReceiver::on_loaded(GroupId id, bool is_loaded) {
     ++installed_;
     replica.has_partial_copy = false;
     replica.group.install_snapshot(transfer.latest.position, transfer.latest.configuration);
-    replica.applied = transfer.latest.position.index;
+    replica.positions.restart(transfer.latest.position.index);
     replica.is_newly_loaded = true;
   }
   outbox_.add(transfer.from, id, peer::SnapshotAck{transfer.latest.transfer, is_loaded});

@@ -72,9 +72,9 @@ void SnapshotSender::open(std::uint64_t id) {
   if (transfer.has_data && !transfer.source) return void(transfers_.erase(found));
   if (transfer.source && transfer.shares_payloads)
     transfer.source->share_payloads(settings_.shared_payload_min);
-  transfer.chunk.position = replica.group.log().position_at(replica.applied);
-  transfer.chunk.configuration = replica.group.log().configuration_at(replica.applied);
-  replica.group.begin_snapshot(transfer.to, replica.applied);
+  transfer.chunk.position = replica.group.log().position_at(replica.applied());
+  transfer.chunk.configuration = replica.group.log().configuration_at(replica.applied());
+  replica.group.begin_snapshot(transfer.to, replica.applied());
   read(id);
 }
 

@@ -123,7 +123,7 @@ struct Leader : ReplicaRig {
     group().receive(1, raft::AppendResponse{2, raft::AppendResponse::Result::synced, index}, {});
     finish_writes();
     replicas.tick();
-    REQUIRE(replicas[1].applied == index);
+    REQUIRE(replicas[1].applied() == index);
   }
 };
 

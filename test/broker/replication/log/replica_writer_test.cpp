@@ -50,7 +50,7 @@ TEST_CASE("No log is kept for a follower that needs a snapshot anyway", "[replic
 TEST_CASE("deferred entries stay in the log until their rows are written", "[replication]") {
   replica_rig::Leader rig;
   rig.commit(1);
-  const raft::Index written = rig.replicas[1].applied;
+  const raft::Index written = rig.replicas[1].applied();
   const auto commit = [&](std::size_t bytes) {
     const raft::Index index = rig.group().propose(std::make_shared<const Bytes>(bytes, 'd'), 0);
     for (const raft::Node follower : {raft::Node{1}, raft::Node{2}})
@@ -63,7 +63,7 @@ TEST_CASE("deferred entries stay in the log until their rows are written", "[rep
   rig.finish_writes();
   CHECK(rig.group().log().synced() == written + 1);
   CHECK(rig.group().log().base().index == written);
-  CHECK(rig.replicas[1].applied == written);
+  CHECK(rig.replicas[1].applied() == written);
   CHECK_FALSE(rig.replicas.is_idle());
 
   SECTION("until an entry cannot wait") { rig.commit(1); }
@@ -76,7 +76,7 @@ TEST_CASE("deferred entries stay in the log until their rows are written", "[rep
     }
   }
   rig.finish_writes();
-  CHECK(rig.replicas[1].applied > written);
+  CHECK(rig.replicas[1].applied() > written);
 }
 
 }  // namespace naru::broker::replica_writer_test

@@ -22,7 +22,7 @@ TEST_CASE("A snapshot is not mistaken for another leader's with the same number"
   offer(2, 2, "second");
   rig.finish_writes();
   CHECK(rig.machine.loaded == std::vector<Bytes>{"second"});
-  CHECK(rig.replicas[0].applied == 10);
+  CHECK(rig.replicas[0].applied() == 10);
 }
 
 TEST_CASE("A snapshot does not continue after its first chunks were erased", "[replication]") {
