@@ -9,6 +9,7 @@
 #include "broker/api/commands/campaign.hpp"
 #include "broker/api/devices/device_filter.hpp"
 #include "broker/config/rule_format.hpp"
+#include "broker/fleet/device/state_condition.hpp"
 
 namespace naru::broker {
 

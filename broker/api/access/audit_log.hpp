@@ -9,7 +9,7 @@
 // those that still wait for their commit.
 #pragma once
 
-#include "broker/net/http/reply.hpp"
+#include "broker/api/call/call.hpp"
 
 namespace naru::broker {
 

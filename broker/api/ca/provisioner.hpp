@@ -9,7 +9,7 @@
 
 #include "broker/api/ca/device_registry.hpp"
 #include "broker/api/ca/provisioning_messages.hpp"
-#include "broker/net/http/reply.hpp"
+#include "broker/api/call/call.hpp"
 #include "storage/base/recent_map.hpp"
 #include "storage/base/token_bucket.hpp"
 

@@ -8,7 +8,7 @@
 
 #include <vector>
 
-#include "broker/net/http/reply.hpp"
+#include "broker/api/call/call.hpp"
 
 namespace naru::broker {
 

@@ -6,6 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/fleet/device/state_condition.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/net/http/json_fields.hpp"
 #include "broker/session/command/ledger.hpp"

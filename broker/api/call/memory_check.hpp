@@ -5,8 +5,8 @@
 // Used on shard 0.
 #pragma once
 
+#include "broker/api/call/call.hpp"
 #include "broker/api/call/control.hpp"
-#include "broker/net/http/reply.hpp"
 
 namespace naru::broker {
 

@@ -7,7 +7,6 @@
 
 #include "broker/api/call/call.hpp"
 #include "broker/api/clients/client_facts.hpp"
-#include "broker/net/http/reply.hpp"
 
 namespace naru::broker {
 

@@ -9,6 +9,7 @@
 #include "broker/api/call/command_request.hpp"
 #include "broker/api/devices/tag_input.hpp"
 #include "broker/fleet/device/device_pattern.hpp"
+#include "broker/fleet/device/state_condition.hpp"
 #include "broker/net/http/json_fields.hpp"
 #include "broker/text/digest.hpp"
 #include "storage/base/archive.hpp"

@@ -7,6 +7,7 @@
 #include "broker/api/call/command_request.hpp"
 #include "broker/api/devices/device_filter.hpp"
 #include "broker/fleet/device/device_pattern.hpp"
+#include "broker/fleet/device/state_condition.hpp"
 #include "broker/fleet/lane/lane_fleet.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/tables/schema.hpp"

@@ -13,8 +13,8 @@
 #pragma once
 
 #include "broker/api/call/fleet_calls.hpp"
+#include "broker/session/command/campaign_row.hpp"
 #include "broker/session/command/command_sender.hpp"
-#include "broker/session/command/ledger.hpp"
 
 namespace naru::broker {
 

@@ -2,6 +2,7 @@
 #include "broker/api/devices/device_filter.hpp"
 
 #include "broker/api/call/ask.hpp"
+#include "broker/fleet/device/state_condition.hpp"
 #include "broker/fleet/device/tag_change.hpp"
 
 namespace naru::broker {

@@ -5,9 +5,9 @@
 // A value. matches() runs on the shard of the device's lane.
 #pragma once
 
+#include "broker/api/call/call.hpp"
 #include "broker/fleet/device/device_tags.hpp"
 #include "broker/fleet/device/state_condition.hpp"
-#include "broker/net/http/reply.hpp"
 #include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {

@@ -9,7 +9,6 @@
 #include "broker/api/call/call.hpp"
 #include "broker/fleet/device/tag_sheet.hpp"
 #include "broker/fleet/lane/lane_tags.hpp"
-#include "broker/net/http/reply.hpp"
 
 namespace naru::broker {
 

@@ -10,7 +10,6 @@
 #include <set>
 
 #include "broker/api/call/call.hpp"
-#include "broker/net/http/reply.hpp"
 #include "broker/rules/expression.hpp"
 
 namespace naru::broker {

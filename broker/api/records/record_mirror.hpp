@@ -14,7 +14,7 @@
 #include <map>
 #include <memory>
 
-#include "broker/net/http/reply.hpp"
+#include "broker/api/call/call.hpp"
 #include "storage/tables/definitions_row.hpp"
 
 namespace naru::broker {

@@ -4,6 +4,7 @@
 // Method: reports with times of their own, and the run after each.
 
 #include "broker/fleet/device/guard_run.hpp"
+#include "broker/fleet/device/state_condition.hpp"
 
 #include <catch2/catch.hpp>
 
