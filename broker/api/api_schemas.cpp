@@ -18,7 +18,8 @@ struct SchemaField {
 std::vector<BodySchema> all_body_schemas() {
   std::vector<BodySchema> all;
   for (const auto table :
-       {node_schemas(), device_schemas(), telemetry_schemas(), access_schemas(), alert_schemas()})
+       {access_schemas, ca_schemas, alert_schemas, device_schemas, client_schemas, command_schemas,
+        cluster_schemas, topic_schemas, stream_schemas, sink_schemas})
     all.insert(all.end(), table.begin(), table.end());
   return all;
 }

@@ -22,11 +22,10 @@ struct BodySchema {
   BytesView name, description, fields;
 };
 
-std::span<const BodySchema> node_schemas();
-std::span<const BodySchema> device_schemas();
-std::span<const BodySchema> telemetry_schemas();
-std::span<const BodySchema> access_schemas();
-std::span<const BodySchema> alert_schemas();
+// Each is defined in the folder of its resource.
+extern const std::initializer_list<BodySchema> access_schemas, ca_schemas, alert_schemas,
+    device_schemas, client_schemas, command_schemas, cluster_schemas, topic_schemas, stream_schemas,
+    sink_schemas;
 
 struct EnumSchema {
   BytesView name;

@@ -1,19 +1,15 @@
-// broker/api/schema/node_schemas.cpp
-//
-// The bodies about a node, its store and its cluster.
-#include <array>
-
+// broker/api/cluster/cluster_schemas.cpp
 #include "broker/api/schema/schema_tables.hpp"
 
-namespace naru::broker {
-namespace {
-
 // clang-format off
-constexpr auto node_bodies = std::to_array<BodySchema>({
+const std::initializer_list<naru::broker::BodySchema> naru::broker::cluster_schemas{
   {"Object", "Any JSON object", ""},
   {"Error", "The body of a 4xx or 5xx response", R"(
     error!str The fault and its remedy, for people
     *:any)"},
+  {"Gaps", "Present only if the answer is incomplete", R"(
+    missing:[int]
+    missing_lanes:int How many of the 256 lanes it lacks)"},
   {"NodeInfo", "The responding node", R"(
     id!str The node's permanent id
     version!str The release
@@ -67,7 +63,7 @@ constexpr auto node_bodies = std::to_array<BodySchema>({
     interval_s!int Seconds between samples
     until!int The time up to which there are samples
     samples![Sample]
-    missing:[int])"},
+    +Gaps)"},
   {"Liveness", "The process responds", R"(
     live!bool Always true)"},
   {"Readiness", "Whether a node can serve clients", R"(
@@ -203,11 +199,5 @@ constexpr auto node_bodies = std::to_array<BodySchema>({
     name!str Its name
     deleted!bool Always true
     missing:[int])"},
-});
+};
 // clang-format on
-
-}  // namespace
-
-std::span<const BodySchema> node_schemas() { return node_bodies; }
-
-}  // namespace naru::broker

@@ -1,54 +1,8 @@
-// broker/api/schema/telemetry_schemas.cpp
-//
-// The bodies and events about messages, rules, streams and sinks.
-#include <array>
-
+// broker/api/streams/stream_schemas.cpp
 #include "broker/api/schema/schema_tables.hpp"
 
-namespace naru::broker {
-namespace {
-
 // clang-format off
-constexpr auto telemetry_bodies = std::to_array<BodySchema>({
-  {"PublishRequest", "A message to publish", R"(
-    topic!str Its topic
-    payload:any A string is published as it is, and any other value as JSON
-    payload_base64:str A binary payload
-    qos:int 0, 1 (the default) or 2
-    retain:bool The retain flag
-    expires_s:int The Message Expiry Interval
-    content_type:str The Content Type
-    response_topic:str The Response Topic
-    correlation_data:str The Correlation Data, in base64
-    utf8:bool The Payload Format Indicator
-    user_properties:[{str}] The User Properties)"},
-  {"Published", "A message was published", R"(
-    matched!bool Whether a subscription or rule matched)"},
-  {"Payload", "A message's payload", R"(
-    payload:str The payload as text
-    payload_base64:str In place of `payload`, if that is not UTF-8 or is large)"},
-  {"Retained", "A retained message", R"(
-    topic!str Its topic
-    payload_bytes!int The size of its payload
-    qos!int Its QoS
-    client_id!str? Its publisher
-    received_at!int The time of its receipt
-    expires_at!int? The time at which it expires
-    +Payload)"},
-  {"RetainedPage", "A page of retained messages", R"(
-    retained![Retained]
-    next:str?)"},
-  {"TopicActivity", "A topic and its last message", R"(
-    topic!str The topic
-    count!int Messages since the previous event
-    retain!bool The retain flag
-    payload_bytes!int The size of the payload
-    truncated!bool Whether the payload was cut at 4 KiB
-    +Payload)"},
-  {"TopicsEvent", "The data of a server-sent event of the topic watch", R"(
-    at!int The time of the event
-    skipped!int Messages of topics that are not listed
-    topics![TopicActivity])"},
+const std::initializer_list<naru::broker::BodySchema> naru::broker::stream_schemas{
   {"RuleRequest", "The options of a rule", R"(
     from!any A topic filter, or a list of them
     to!str A stream, or `$state`
@@ -114,7 +68,7 @@ constexpr auto telemetry_bodies = std::to_array<BodySchema>({
     unknown_fields:int Protobuf fields that the schema lacks)"},
   {"Rules", "All rules", R"(
     rules![Rule]
-    missing:[int])"},
+    +Gaps)"},
   {"RuleSwitch", "A rule was enabled or disabled", R"(
     name!str Its name
     enabled!bool Whether it runs
@@ -139,7 +93,7 @@ constexpr auto telemetry_bodies = std::to_array<BodySchema>({
     retention_bytes:int Its size limit; 0 for none)"},
   {"Streams", "All streams", R"(
     streams![Stream]
-    missing:[int])"},
+    +Gaps)"},
   {"StreamLane", "A stream's offsets in one lane", R"(
     lane!int The lane
     first!int The oldest offset
@@ -170,11 +124,11 @@ constexpr auto telemetry_bodies = std::to_array<BodySchema>({
     cursor!str The `from` of the next page
     more!bool Whether more records are stored
     lost:int Records that were deleted before this reader reached them
-    missing:[int])"},
+    +Gaps)"},
   {"StreamCleared", "A stream's records were deleted", R"(
     name!str The stream
     records!int The number of records
-    missing:[int])"},
+    +Gaps)"},
   {"RedriveRequest", "The next batch of dead letters", R"(
     until:str The `until` of the previous response)"},
   {"Redriven", "A batch of dead letters was reprocessed", R"(
@@ -182,94 +136,17 @@ constexpr auto telemetry_bodies = std::to_array<BodySchema>({
     dead_letters!int Those that are dead letters again
     left_out!int Those that no rule took
     until:str For the next request
-    more!bool Whether to repeat the request)"},
+    more!bool Whether to repeat the request
+    +Gaps)"},
   {"ConsumerRequest", "A consumer's new position", R"(
     cursor!str The cursor of the last page that it has processed)"},
   {"Consumer", "A reader whose position the broker stores", R"(
     name!str Its name
     cursor:str Its position
     lag:int Records that it has not read
-    lost:int Records that were deleted before it read them)"},
+    lost:int Records that were deleted before it read them
+    +Gaps)"},
   {"Consumers", "A stream's consumers", R"(
     consumers![Consumer])"},
-  {"SinkRequest", "A sink, with the options that getSinkOptions lists", R"(
-    kind!SinkKindName
-    from!str The stream to deliver
-    *:any)"},
-  {"SinkDefinition", "A sink that was defined through the API", R"(
-    name!str Its name
-    problem:str Why it does not work on this node
-    +SinkRequest
-    missing:[int])"},
-  {"SinkHost", "A host that defined sinks may connect to", R"(
-    host!str The host
-    secrets![str] The names of the secrets that may be sent to it
-    node_aws!bool Whether the node's AWS credentials may be used)"},
-  {"SinkOption", "An option of a sink", R"(
-    key!str Its name
-    help!str Its meaning
-    default!str Its default
-    words!str Its possible values, if it has a fixed set
-    repeats!bool Whether it can have several values
-    secret!bool Whether its value is a secret)"},
-  {"SinkKind", "A kind of sink and its options", R"(
-    kind!SinkKindName
-    options![SinkOption])"},
-  {"SinkOptions", "What a sink's definition can use", R"(
-    hosts![SinkHost]
-    kinds![SinkKind])"},
-  {"Sink", "A sink's progress", R"(
-    name!str Its name
-    kind!SinkKindName
-    from!str Its stream
-    target!str Where it delivers
-    state!SinkState
-    since_s!int Seconds in that state
-    last_error!str The last error, or empty
-    lag!int Pending records
-    lag_s!int The age of the oldest pending record
-    delivered!int Records delivered
-    dead_letters!int Records that the target rejected
-    lost!int Records that retention deleted first)"},
-  {"Source", "A source's progress", R"(
-    name!str Its name
-    kind!SinkKindName
-    from!any Its Kafka topics
-    to!str The MQTT topic that it publishes to
-    address!str Its Kafka brokers
-    state!SourceState
-    since_s!int Seconds in that state
-    last_error!str The last error, or empty
-    lag!int Records that it has not read
-    published!int Records published
-    dead_letters!int Records that could not be published
-    lost_records:int Records that Kafka deleted first)"},
-  {"Sinks", "All sinks and sources", R"(
-    sinks![Sink]
-    sources![Source]
-    missing:[int])"},
-  {"SinkTest", "The check of a sink's target", R"(
-    name!str The sink
-    ok!bool Whether the check passed
-    detail!str What was found, for people)"},
-  {"SinkRewind", "A sink sends records again", R"(
-    name!str The sink
-    to!int The time of receipt from which it sends
-    dry_run!bool Whether the records were only counted
-    records!int The number of records
-    exact!bool False if the range is so large that `records` is an upper bound
-    truncated!bool Whether the stream no longer reaches back to that time
-    oldest_at:int The time of the stream's oldest record)"},
-  {"SinkSwitch", "A sink was paused or resumed", R"(
-    name!str The sink
-    paused!bool Whether it is paused
-    missing:[int]
-    stored:bool False if the record set was unavailable; repeat the request)"},
-});
+};
 // clang-format on
-
-}  // namespace
-
-std::span<const BodySchema> telemetry_schemas() { return telemetry_bodies; }
-
-}  // namespace naru::broker

@@ -1,15 +1,8 @@
-// broker/api/schema/alert_schemas.cpp
-//
-// The bodies and events about alerts, trips, zones, history, tags and erasure.
-#include <array>
-
+// broker/api/alerts/alert_schemas.cpp
 #include "broker/api/schema/schema_tables.hpp"
 
-namespace naru::broker {
-namespace {
-
 // clang-format off
-constexpr auto alert_bodies = std::to_array<BodySchema>({
+const std::initializer_list<naru::broker::BodySchema> naru::broker::alert_schemas{
   {"AlertRequest", "The options of an alert", R"(
     when:str The condition that raises it
     clear:str The condition that clears it; by default the negation of `when`
@@ -46,7 +39,7 @@ constexpr auto alert_bodies = std::to_array<BodySchema>({
   {"OpenAlerts", "A page of open alerts, by device", R"(
     alerts![OpenAlert]
     next!str?
-    missing:[int])"},
+    +Gaps)"},
   {"AlertTrialRequest", "An alert and the records to try it on", R"(
     alert!AlertRequest
     stream:str A stream that a rule writes to; by default one whose messages also feed the state
@@ -62,7 +55,7 @@ constexpr auto alert_bodies = std::to_array<BodySchema>({
     truncated!bool Whether the trial stopped at its limit
     unknown_fields![str] The fields that the alert reads and no sample had
     events![AlertEvent] The earliest 1,000 at most
-    missing:[int])"},
+    +Gaps)"},
   {"TripRequest", "The options of a kind of trip", R"(
     begin!str The condition that begins a trip
     end:str The condition that ends it; by default the negation of `begin`
@@ -122,56 +115,5 @@ constexpr auto alert_bodies = std::to_array<BodySchema>({
     type!GeoJsonType
     features![ZoneShape]
     truncated!bool Whether the box has more shapes)"},
-  {"SignalHistory", "A device's signals", R"(
-    signals!{[[any]]} For each signal, pairs of a time of measurement and a value
-    thinned!bool Whether values between the peaks were left out
-    truncated!bool Whether a part of the range or some signals were not read)"},
-  {"TrackProperties", "The times of a track", R"(
-    device!str The device
-    times![int] The time of each position
-    thinned!bool Whether positions were left out
-    truncated!bool Whether a part of the range was not read)"},
-  {"Track", "A device's positions, as a GeoJSON Feature with a LineString", R"(
-    type!GeoJsonType
-    geometry!Geometry
-    properties!TrackProperties)"},
-  {"TagsRequest", "A change of tags", R"(
-    tags!{str?} Values by key. Null or an empty string removes a tag.)"},
-  {"Tags", "A device's tags", R"(
-    device!str The device
-    tags!{str} Values by key)"},
-  {"TagsImported", "The effect of a CSV file of tags", R"(
-    devices!int Devices in the file
-    changed!int Devices whose tags change
-    unknown!int Ids that were no known device
-    keys![str] The keys in the file
-    dry_run!bool Whether the file was only checked)"},
-  {"DeviceErased", "An erasure was committed", R"(
-    device!str The device
-    known!bool Whether the broker knew the device
-    from!int? The start of the erased range
-    to!int? Its end
-    erased!ErasedCounts
-    left![ErasureRemainder] What the erasure has left)"},
-  {"ErasedCounts", "What this request has erased", R"(
-    records!int Stream records. Those that only any_key covers are not all counted.
-    retained_messages!int Retained messages
-    state_values!int Values of the state and of shadows
-    commands!int Commands
-    command_results!int Results of commands that stay
-    open_alerts!int Open alerts; for a range, those that have lost their values
-    open_trips!int Trips in progress that were dropped or have lost their start
-    tags!int Tags)"},
-  {"ErasureRemainder", "Data that an erasure has left", R"(
-    kind!ErasureRemainderKind
-    count!int? How many were found; null for a place that an erasure does not search
-    names![str] Up to 100 of their topics, streams, paths, ids or keys
-    reason!str Why they stay, and how to remove them)"},
-});
+};
 // clang-format on
-
-}  // namespace
-
-std::span<const BodySchema> alert_schemas() { return alert_bodies; }
-
-}  // namespace naru::broker

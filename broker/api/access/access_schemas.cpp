@@ -1,15 +1,8 @@
-// broker/api/schema/access_schemas.cpp
-//
-// The bodies and events about users, tokens and device certificates.
-#include <array>
-
+// broker/api/access/access_schemas.cpp
 #include "broker/api/schema/schema_tables.hpp"
 
-namespace naru::broker {
-namespace {
-
 // clang-format off
-constexpr auto access_bodies = std::to_array<BodySchema>({
+const std::initializer_list<naru::broker::BodySchema> naru::broker::access_schemas{
   {"Identity", "The caller of this request", R"(
     caller!str Its name in the audit stream
     role!Role
@@ -100,56 +93,5 @@ constexpr auto access_bodies = std::to_array<BodySchema>({
     open_commands:int? Their number, or null if a node could not be asked
     open_campaigns:int? The number of its campaigns that are still running or held
     missing:[int])"},
-  {"CertificateRequest", "A certificate to issue or import", R"(
-    csr:str A signing request in PEM. Without one, the broker creates the key.
-    certificate:str A certificate to import, in PEM
-    template:str The identity's template
-    claim:bool Whether it is a claim certificate, for provisioning
-    expires_s:int Seconds until it expires)"},
-  {"Certificate", "A certificate in the device CA's registry", R"(
-    id!str Its SHA-256 fingerprint
-    name!str Its device or claim
-    claim!bool Whether it is a claim certificate
-    template!str? The identity's template
-    state!CertificateState
-    imported!bool Whether it was imported
-    created_at!int The time of its registration
-    expires_at!int The time at which it expires
-    revoked_at!int? The time of its revocation
-    certificate:str When it is issued: the certificate in PEM
-    private_key:str When it is issued without a CSR: the key in PEM
-    missing:[int])"},
-  {"Certificates", "A page of certificates, soonest expiry first", R"(
-    ca!str? The CA's name
-    certificates![Certificate]
-    next!str?)"},
-  {"CertificatesRevoked", "Certificates were revoked", R"(
-    name!str Their device or claim
-    revoked![str] Their ids
-    missing:[int])"},
-  {"EnrollmentTokenRequest", "A new one-time token", R"(
-    template:str The device's template
-    expires_s:int Seconds until it expires)"},
-  {"EnrollmentToken", "A one-time token with which a device gets its certificate", R"(
-    name!str The device
-    token!str The secret
-    expires_at!int The time at which it expires
-    missing:[int])"},
-  {"Template", "A provisioning template", R"(
-    name:str Its name
-    acl![str] The permissions of its devices
-    device_name:str? The template of a new device's name
-    lifetime_s:int? The lifetime of its certificates
-    configuration:Object? Values that are sent to a new device
-    missing:[int])"},
-  {"Templates", "A page of templates", R"(
-    templates![Template]
-    next:str)"},
-});
+};
 // clang-format on
-
-}  // namespace
-
-std::span<const BodySchema> access_schemas() { return access_bodies; }
-
-}  // namespace naru::broker

@@ -1,0 +1,71 @@
+// broker/api/clients/client_schemas.cpp
+#include "broker/api/schema/schema_tables.hpp"
+
+// clang-format off
+const std::initializer_list<naru::broker::BodySchema> naru::broker::client_schemas{
+  {"Will", "A client's Will Message", R"(
+    topic!str Its topic
+    qos!int Its QoS
+    retain!bool Its retain flag
+    payload_bytes!int The size of its payload
+    delay_s!int The Will Delay Interval)"},
+  {"Delivery", "Whether a client would receive a publish to a topic", R"(
+    topic:str The topic
+    receives!bool True if it would
+    reasons![str] Why, for people)"},
+  {"Client", "A connected client or an offline session", R"(
+    client_id!str The client id
+    connected!bool Whether it has a connection
+    user:str? Its user name
+    lane:int Its lane
+    node:int? The node of its connection
+    address:str? Its network address
+    protocol:Protocol?
+    keep_alive_s:int? Its Keep Alive
+    epoch:int? Identifies the connection
+    connected_at:int? The time of its last connect
+    disconnected_at:int? The time of its last disconnect
+    reason:DisconnectReason?
+    clean_start:bool? The Clean Start flag
+    session:bool? Whether its session is persistent
+    session_expiry_s:int? The Session Expiry Interval
+    subscriptions:[TopicSubscription]?
+    queued:int Messages in its queue
+    queued_bytes:int Their size
+    in_flight:int? Messages that it has not acknowledged
+    window:int? The limit of messages in flight
+    throttled:int How often a rate limit has paused it
+    is_throttled:bool Whether a rate limit pauses it now
+    variables:{str?} The values of its ACL variables
+    will:Will?
+    explain:any A description in sentences
+    delivery:Delivery)"},
+  {"Clients", "A page of clients", R"(
+    clients![Client]
+    next:str?
+    +Gaps)"},
+  {"Disconnected", "A client was disconnected", R"(
+    client_id!str The client id
+    kicked!bool Always true)"},
+  {"SessionDeleted", "A session was deleted", R"(
+    client_id!str The client id
+    ended!bool Always true
+    queued!int The messages that were deleted with it)"},
+  {"TopicSubscription", "A topic filter and its subscription options", R"(
+    filter!str The topic filter
+    group:str? The name of a shared subscription
+    qos!int The maximum QoS
+    no_local:bool The No Local option
+    retain_as_published:bool The Retain As Published option
+    retain_handling:int The Retain Handling option
+    subscription_id:int? The Subscription Identifier)"},
+  {"Subscription", "A subscription and its client", R"(
+    client_id!str The client id
+    connected!bool Whether the client has a connection
+    +TopicSubscription)"},
+  {"Subscriptions", "A page of subscriptions", R"(
+    subscriptions![Subscription]
+    next:str?
+    +Gaps)"},
+};
+// clang-format on

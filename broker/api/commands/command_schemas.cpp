@@ -1,0 +1,117 @@
+// broker/api/commands/command_schemas.cpp
+#include "broker/api/schema/schema_tables.hpp"
+
+// clang-format off
+const std::initializer_list<naru::broker::BodySchema> naru::broker::command_schemas{
+  {"Guard", "A condition that must hold when a command is delivered", R"(
+    condition!str An expression over the device's reported state
+    max_age_s:int The greatest age of each value that the condition reads
+    wait:bool Keep the command queued until the condition holds. Needs `max_age_s`.
+    for_s:int For how long the device's reports must show that the condition has held. Needs `wait`.)"},
+  {"CommandRequest", "A new command", R"(
+    name!str The action, such as `unlock`
+    payload:any Its arguments
+    expires_s:int Seconds until it expires; 60 by default
+    id:str An idempotency key
+    group:str It supersedes the device's pending commands of this group
+    guard:Guard)"},
+  {"CommandStep", "A state that a command has had", R"(
+    state!CommandState
+    at!int The time of the change)"},
+  {"Command", "A command to a device", R"(
+    id!str Unique for the device
+    device!str The device
+    name!str The action
+    payload!any Its arguments
+    group!str? Its group
+    state!CommandState
+    version!int Counts its states and progress reports
+    created_at!int The time of its creation
+    expires_at!int The time at which it expires
+    states![CommandStep]
+    result!any The device's result, or the broker's reason for a rejection
+    sender:str The caller that sent it, as in the audit stream, or source:NAME
+    token_id:str The id of the sender's token
+    guard:Guard
+    queued_reason:str What delays it, for people)"},
+  {"Commands", "A device's commands, oldest first", R"(
+    commands![Command]
+    next:str)"},
+  {"SenderCommands", "A page of one sender's commands", R"(
+    commands![Command]
+    next:str)"},
+  {"SenderCancelled", "What was cancelled of one sender", R"(
+    commands!int The number of cancelled commands
+    campaigns!int The number of cancelled campaigns
+    left!int The number of commands in ChirpStack's queue, which cannot be cancelled)"},
+  {"CommandEvent", "The payload in the stream `commands`", R"(
+    device!str The device
+    id!str The command's id
+    name!str The action
+    group!str? The command's group
+    state!CommandState
+    at!int The time of the change
+    version!int The command's version
+    result!any The result so far
+    sender:str In the first event: the caller that sent it
+    payload:any In the first event: the arguments
+    expires_at:int In the first event: the time of expiry)"},
+  {"HeldCommand", "A command or campaign that waits for an operator", R"(
+    device!str The device; empty for a campaign
+    id!str Its id
+    name!str The action
+    created_at!int The time of its creation
+    expires_at:int? The time at which a command expires
+    reason!HoldReason)"},
+  {"HeldCommands", "Held commands", R"(
+    count!int Their number
+    commands:[HeldCommand] Up to 1,000 of them
+    +Gaps)"},
+  {"AbortThreshold", "When a campaign aborts", R"(
+    failed_percent!int The share of failures among the results
+    min_results:int The number of results to wait for)"},
+  {"CampaignRequest", "A new campaign", R"(
+    command!CommandRequest
+    id:str Its name, and an idempotency key
+    devices:[str] Select these devices
+    match:str Select the known devices that match this pattern
+    where:str Select the known devices that satisfy this condition
+    tags:{str} Select the devices that have all these tags
+    selection:str Reach exactly the devices of the dry run that returned this value
+    start_at:int The time at which it starts
+    rate:int The most devices a second
+    abort:AbortThreshold
+    dry_run:bool Only count the devices)"},
+  {"Campaign", "One command for many devices", R"(
+    id!str Its name
+    state!CampaignState
+    command_id!str The id of each device's command
+    command!Object The command of the request
+    match!str? The pattern that selected the devices
+    where!str? The condition that selected the devices
+    rate!int? The most devices a second
+    abort!AbortThreshold?
+    created_at!int The time of its creation
+    start_at!int The time of its start
+    ended_at!int? The time of its end
+    devices!int The number of its devices
+    sender:str The caller that created it, as in the audit stream
+    token_id:str The id of the sender's token
+    totals!{int} The number of devices in each CampaignResultState
+    unknown_devices:[str]? Listed ids that match no known device
+    warnings:[str] The fields and tags in `where` or in the guard that no device has
+    preview:[str] In a dry run: up to 10 of the devices
+    selection:str In a dry run: identifies the selected devices
+    +Gaps)"},
+  {"Campaigns", "Campaigns, newest first", R"(
+    campaigns![Campaign])"},
+  {"CampaignResult", "The outcome of a campaign for one device", R"(
+    device!str The device
+    state!CampaignResultState
+    at!int? The time of that state
+    result!any The command's result)"},
+  {"CampaignResults", "A page of a campaign's results", R"(
+    results![CampaignResult]
+    next!str?)"},
+};
+// clang-format on
