@@ -116,11 +116,12 @@ std::optional<HttpResponse> ApiGuard::authenticate(
     principal = std::move(*found);
     return std::nullopt;
   }
+  if (found.error().code == Errc::unavailable) return deny(request, 503, found.error().text);
   if (!may_fail) {
     return refuse(429, "too many failed logins from this address; check the token, then wait");
   }
   failures.take(1);
-  return deny(request, found.error().code == Errc::unavailable ? 503 : 401, found.error().text);
+  return deny(request, 401, found.error().text);
 }
 
 std::optional<HttpResponse> ApiGuard::authorize(const HttpRequest& request, const RouteRow& row,

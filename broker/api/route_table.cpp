@@ -27,7 +27,6 @@
 #include "broker/api/metrics/metric_routes.hpp"
 #include "broker/api/records/record_routes.hpp"
 #include "broker/api/sinks/sink_routes.hpp"
-#include "broker/api/streams/stream_events.hpp"
 #include "broker/api/streams/stream_routes.hpp"
 #include "broker/api/time_limit.hpp"
 #include "broker/api/topics/topic_routes.hpp"

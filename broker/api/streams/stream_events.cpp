@@ -43,10 +43,6 @@ awaitable<std::optional<Bytes>> next_events(std::shared_ptr<Following> following
 
 }  // namespace
 
-bool wants_events(const HttpRequest& request) {
-  return request.headers.accept.find("text/event-stream") != Bytes::npos;
-}
-
 Bytes events_of(BytesView stream, const StreamCursor& begin, const Page& page) {
   Bytes events;
   if (page.lost != 0) {

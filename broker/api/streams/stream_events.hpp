@@ -15,8 +15,6 @@
 
 namespace naru::broker {
 
-bool wants_events(const HttpRequest& request);
-
 // How the response tells the reader its position before the first record.
 enum class FirstId : std::uint8_t {
   // The same request starts at the same record again.

@@ -2,7 +2,6 @@
 //
 // GET /v1/topics: the active topics with their last messages, as server-sent events.
 #include "broker/mqtt/topics.hpp"
-#include "broker/api/streams/stream_events.hpp"
 #include "broker/api/topics/topic_routes.hpp"
 #include "broker/api/topics/topic_watch.hpp"
 #include "broker/text/digest.hpp"

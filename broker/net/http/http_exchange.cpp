@@ -44,6 +44,7 @@ Bytes header_of(const HttpResponse& response) {
   add("Content-Type", response.type);
   add("X-Content-Type-Options", "nosniff");
   add("Cache-Control", response.more || !response.etag.empty() ? "no-cache" : "no-store");
+  if (is_event_stream(response)) add("X-Accel-Buffering", "no");  // nginx buffers by default.
   add("ETag", response.etag);
   add("Allow", response.allow);
   add("Warning", response.warning);

@@ -68,6 +68,10 @@ struct HttpRequest {
   Bytes source{};  // The name of the Kafka source that makes this request, if one does.
 };
 
+inline bool wants_events(const HttpRequest& request) {
+  return request.headers.accept.find("text/event-stream") != Bytes::npos;
+}
+
 struct HttpResponse {
   unsigned status = 200;
   Bytes body;

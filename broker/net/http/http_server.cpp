@@ -30,6 +30,7 @@ using Protocol = asio::generic::stream_protocol;
 
 constexpr std::size_t private_connections_max = 256;  // Further ones wait to be accepted.
 constexpr std::size_t followers_max = 64;             // Responses that do not end.
+constexpr std::uint64_t start_wait_seconds = 5;
 // Handshakes run on a shard's thread, where each can take a millisecond from MQTT.
 constexpr TokenBucket::Rate handshakes_per_second = 200;
 constexpr Seconds idle_timeout{60};
@@ -245,6 +246,15 @@ awaitable<bool> HttpServer::Acceptor::exchange(Ref self, ConnectionRef connectio
   if (is_revoked(*connection)) co_return false;
   if (!response) response = parse_target_of(request);
   if (!response && is_public()) response = public_.screen(request);
+  // An EventSource gives up at any status but 200. So it waits for a node that is starting, and a
+  // reconnect that can succeed later gets no response.
+  const bool is_reconnect = wants_events(request) && !request.headers.last_event_id.empty();
+  for (const Patience patience{request, start_wait_seconds};
+       response && response->status == 503 && wants_events(request) && !patience.over();) {
+    auto pausing = Patience::pause();
+    co_await std::move(pausing);
+    response = public_.screen(request);
+  }
   if (!response) {
     connection->is_authenticated = connection->is_authenticated || !request.caller.empty();
     channel.set_deadline(idle_timeout);
@@ -262,6 +272,7 @@ awaitable<bool> HttpServer::Acceptor::exchange(Ref self, ConnectionRef connectio
   if (is_event_stream(*response) && followers_ == followers_max) {
     response = refuse(503, "64 readers are already following streams; close one, or use wait=60");
   }
+  if (is_reconnect && (response->status == 503 || response->status == 429)) co_return false;
   const std::size_t follows = is_event_stream(*response) ? 1 : 0;
   followers_ += follows;
   auto responding = http.respond(std::move(*response), is_last || is_stopped_);
