@@ -30,8 +30,6 @@ void print_held(const Json& held, Shape shape) {
          member_cell(each, "reason")});
   }
   print(table.text(shape));
-  if (held.contains("missing"))
-    print_error("the nodes " + member_cell(held, "missing") + " did not answer");
   if (!commands.empty())
     print_error(member_cell(held, "count") + " held in all; decide with --release or --cancel");
 }

@@ -5,6 +5,7 @@
 #include <CLI/CLI.hpp>
 
 #include "tools/naru/admin/sink_rewind_command.hpp"
+#include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/control_client.hpp"
@@ -24,7 +25,6 @@ Outcome list_sinks(const Invocation& invocation) {
   if (!broker) return broker.error();
   const auto answer = broker->get("/v1/sinks");
   if (!answer) return answer.error();
-  warn_of_missing(*answer);
   const Json sinks = find_member(*answer, "sinks");
   const Shape shape = output_shape(invocation.json);
   if (shape == Shape::json) {
@@ -48,7 +48,6 @@ Outcome run_sources(const Invocation& invocation) {
   if (!broker) return broker.error();
   const auto answer = broker->get("/v1/sinks");
   if (!answer) return answer.error();
-  warn_of_missing(*answer);
   const Json sources = find_member(*answer, "sources");
   const Shape shape = output_shape(invocation.json);
   if (shape == Shape::json) {
@@ -73,7 +72,7 @@ Outcome run_change(const Invocation& invocation, const std::string& name, const 
   const auto told =
       broker->call({.method = "POST", .path = "/v1/sinks/" + percent_encode(name) + "/" + change});
   if (!told) return told.error();
-  warn_of_missing(*told);
+  warn_of_unreached_nodes(*told);
   if (find_member(*told, "stored") == Json(false))
     print_error("the cluster could not store this; repeat it when naru status is green");
   print("sink " + name + ": " + change + "d\n");

@@ -51,7 +51,6 @@ Outcome list_streams(const Invocation& invocation) {
   if (!broker) return broker.error();
   const auto answer = broker->get("/v1/streams");
   if (!answer) return answer.error();
-  warn_of_missing(*answer);
   const Json streams = find_member(*answer, "streams");
   const Shape shape = output_shape(invocation.json);
   if (shape == Shape::json) {
@@ -130,7 +129,6 @@ Outcome run_clear(const Invocation& invocation, const std::string& name,
   const auto told = broker->call(
       {.method = "DELETE", .path = "/v1/streams/" + percent_encode(name) + "/records"});
   if (!told) return with_remedy(told.error(), which_streams);
-  warn_of_missing(*told);
   if (invocation.json) {
     print_json(*told);
   } else {
@@ -174,8 +172,6 @@ class Tail {
       const auto page = next_page();
       if (!page) return with_remedy(page.error(), which_streams);
       const Json records = find_member(*page, "records");
-      const Json missing = find_member(*page, "missing");
-      if (missing != std::exchange(missing_, missing)) warn_of_missing(*page);
       if (const Json lost = find_member(*page, "lost"); !lost.is_null()) {
         print_error(
             cell(lost) +
@@ -193,6 +189,10 @@ class Tail {
       const bool more = find_member(*page, "more") == Json(true);
       const bool enough = options_.limit > 0 && printed_ >= options_.limit;
       if (options_.show_cursor && (enough || !more)) show_cursor();
+      // The cursor waits in a missing lane, so only the last page decides.
+      if (!options_.follow && (enough || !more) && page->contains("missing"))
+        return Error{Errc::io,
+                     "the output is incomplete; repeat the command when naru status is green"};
       if (enough || (!more && !options_.follow)) return ExitCode::done;
       caught_up_ = !more;
     }
@@ -260,7 +260,6 @@ class Tail {
   std::string from_;  // Empty: where the consumer stands.
   std::string shown_;
   const Shape shape_;
-  Json missing_;  // Nodes, as was said last.
   std::uint64_t printed_ = 0;
   bool caught_up_ = false;
   bool was_there_ = false;

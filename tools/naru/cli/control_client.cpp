@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 
 #include "storage/base/address_shape.hpp"
+#include "tools/naru/cli/output.hpp"
 
 namespace naru::tools {
 namespace {
@@ -210,7 +211,17 @@ Result<Json> ControlClient::call(const Request& request) {
   const auto answer = perform(request);
   if (!answer) return answer.error();
   const bool good = request.also_good != 0 && answer->status == request.also_good;
-  return read_answer(good ? 200 : answer->status, answer->body);
+  Result<Json> body = read_answer(good ? 200 : answer->status, answer->body);
+  // After other changes, `missing` names nodes that follow later, and nothing is incomplete.
+  if (body && (std::string_view{request.method} == "GET" || body->contains("missing_lanes"))) {
+    for (const Json& node : find_member(*body, "missing"))
+      warn_once("node " + cell(node) + " is unreachable: its data is missing from this answer");
+  }
+  return body;
+}
+
+void ControlClient::warn_once(const std::string& text) {
+  if (warnings_.insert(text).second) print_error(text);
 }
 
 Result<std::string> ControlClient::text(const Request& request) {

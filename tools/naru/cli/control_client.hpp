@@ -9,6 +9,7 @@
 #pragma once
 
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -48,6 +49,7 @@ class ControlClient {
   };
   // The answer's JSON. An error of the broker keeps its sentence: not_found for 404, refused for
   // 401, 403 and 409, invalid for other 4xx, io for 5xx; unavailable when nobody answered.
+  // Warns on stderr if the answer is incomplete.
   Result<Json> call(const Request& request);
   Result<std::string> text(const Request& request);  // The same where the answer is no JSON.
   Result<Json> get(std::string path) { return call({.path = std::move(path)}); }
@@ -63,10 +65,12 @@ class ControlClient {
   ControlClient(std::string socket, std::optional<RemoteApi> remote);
   void set_destination(const std::string& path);
   Result<Answer> perform(const Request& request);
+  void warn_once(const std::string& text);
 
   std::string socket_;  // Empty if remote_ is set.
   std::optional<RemoteApi> remote_;
   std::unique_ptr<Transfer> transfer_;
+  std::set<std::string> warnings_;  // That were printed.
 };
 
 }  // namespace naru::tools

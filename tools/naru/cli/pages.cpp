@@ -18,12 +18,6 @@ std::string column_cell(const Json& element, const char* path) {
 
 }  // namespace
 
-void warn_of_missing(const Json& answer) {
-  for (const Json& node : find_member(answer, "missing")) {
-    print_error("node " + cell(node) + " is unreachable: its data is missing from this list");
-  }
-}
-
 void print_warnings(const Json& answer) {
   for (const Json& warning : find_member(answer, "warnings")) print_error(cell(warning));
 }
@@ -40,10 +34,7 @@ Result<Json> collect_pages(ControlClient& broker, const PagedRequest& request) {
     print_warnings(*answer);
     for (const Json& element : find_member(*answer, request.name)) list.push_back(element);
     const Json next = find_member(*answer, "next");
-    if (!next.is_string()) {
-      warn_of_missing(*answer);
-      break;
-    }
+    if (!next.is_string()) break;
     after = next.get<std::string>();
   }
   return list;

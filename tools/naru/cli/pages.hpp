@@ -23,8 +23,6 @@ struct PagedRequest {
   std::uint64_t page_max = 1'000;  // The route's maximum of `limit`.
 };
 
-// Says which nodes of the cluster have not given their part of a list.
-void warn_of_missing(const Json& answer);
 void print_warnings(const Json& answer);  // Its member `warnings`, on stderr.
 Result<Json> collect_pages(ControlClient& broker, const PagedRequest& request);
 

@@ -164,7 +164,6 @@ Outcome list_rules(const Invocation& invocation) {
   if (!broker) return broker.error();
   const auto answer = broker->get("/v1/rules");
   if (!answer) return answer.error();
-  warn_of_missing(*answer);
   const Json rules = find_member(*answer, "rules");
   const Shape shape = output_shape(invocation.json);
   if (shape == Shape::json) {
@@ -196,7 +195,6 @@ Outcome run_stat(const Invocation& invocation, const std::string& name) {
   if (!broker) return broker.error();
   const auto answer = broker->get("/v1/rules");
   if (!answer) return answer.error();
-  warn_of_missing(*answer);
   for (const Json& rule : find_member(*answer, "rules")) {
     if (member_cell(rule, "name") != name) continue;
     const Shape shape = output_shape(invocation.json);

@@ -57,7 +57,6 @@ void print_alert_trial(const Json& result) {
   if (result.at("truncated").get<bool>()) {
     print_error("the trial stopped at its limit; narrow it with --from, --to or --device");
   }
-  warn_of_missing(result);
 }
 
 Outcome try_alert(ControlClient& broker, bool json, const AlertOptions& options) {
