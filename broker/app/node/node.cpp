@@ -13,6 +13,7 @@
 #include "broker/api/metrics/sys_topics.hpp"
 #include "broker/app/store/stream_keeper.hpp"
 #include "broker/config/builtin_streams.hpp"
+#include "broker/fleet/alert/alert_set.hpp"
 #include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/session/context/bridge_lock_id.hpp"
 #include "broker/session/leader/lane_commands.hpp"
