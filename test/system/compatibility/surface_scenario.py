@@ -326,9 +326,9 @@ def observe_single_node(observer, releases):
         observe_failures(observer, server, closed_port)
 
 
-def launch_node(stack, port, seed_port=None):
+def launch_node(stack, port, seed_port=None, settings=""):
     """Starts a node that joins its seed or, without a seed, waits to found a cluster."""
-    node = stack.enter_context(contextlib.closing(Server("shards 1", "")))
+    node = stack.enter_context(contextlib.closing(Server(f"shards 1\n{settings}", "")))
     key = node.directory / "cluster.key"
     key.write_text(f"{seed_port or port:064x}\n")
     key.chmod(0o600)
@@ -372,11 +372,16 @@ def observe_lanes(observer, first, second):
 def observe_cluster(observer):
     with contextlib.ExitStack() as stack:
         ports = free_ports(4)
-        first, alone = launch_node(stack, ports[0]), launch_node(stack, ports[1])
+        first = launch_node(stack, ports[0])
+        alone = launch_node(stack, ports[1], settings="max_format_version 2")
         observer.request(first, "GET /v1/health/ready")
         observer.naru(first, "health", case="not ready")
         observer.request(first, "POST /v1/cluster")
         observer.naru(alone, "cluster init")
+        # Without a limit, format_held_by names a member only for a moment after the start.
+        alone.wait_for_ports()
+        wait_until(lambda: alone.get("/v1/nodes")["format_held_by"], PATIENCE_SECONDS, "the holder")
+        observer.request(alone, "GET /v1/nodes")
         first.wait_for_ports()
         second, third = (launch_node(stack, port, ports[0]) for port in ports[2:])
         numbers = [own_number(node.wait_for_ports()) for node in (second, third)]
