@@ -22,7 +22,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 2
 
 # Name | description. test/runner/stages.sh has a function for each.
 STAGES=(
-  "tidy              | include directions, class sizes, Markdown files, the specification tables"
+  "tidy              | include directions, function sizes, Markdown files, the specification tables"
   "format            | clang-format of every C++ file"
   "lint              | clang-tidy, ruff, mypy and shellcheck of new files"
   "dashboard         | Prettier, tsc and ESLint; the committed bundle matches its source"

@@ -37,7 +37,7 @@ tools/naru/admin: tools/naru/cli
 broker/net/*
 tools/*
 [allow]
-class storage/base/wide.hpp:Wide 20
+function storage/base/wide.hpp:wide 90
 catch broker/app/main.cpp
 friend storage/kv/old.hpp
 """)
@@ -58,6 +58,12 @@ class CheckTest(unittest.TestCase):
 
 
 class EdgesTest(CheckTest):
+    def test_the_subjects_of_the_broker_have_an_order(self):
+        include = '#include "broker/fleet/alert/a.hpp"'
+        self.assert_fine(tidy.check_subjects, "broker/shard/a.cpp", include)
+        self.assert_found(tidy.check_subjects, "broker/session/front/a.cpp", include, "is below")
+        self.assert_found(tidy.check_subjects, "broker/other/a.cpp", "", "not in BROKER_FOLDERS")
+
     def test_includes_point_down_only(self):
         self.assert_found(tidy.check_edges, "storage/kv/a.cpp", '\n#include "broker/mqtt/b.hpp"',
                           "storage must not include broker", 2)
@@ -219,83 +225,17 @@ def function(name, lines):
     return f"void {name}(int x) {{\n" + "  if (x) { f(); }\n" * (lines - 2) + "}\n"
 
 
-def struct(name, members):
-    return f"struct {name} {{\n" + "".join(f"  int m{i};\n" for i in range(members)) + "};\n"
-
-
-class MembersTest(unittest.TestCase):
-    def classes(self, text):
-        return [(name, count) for name, _, count in tidy.classes_of(tidy.Source("a.hpp", text))]
-
-    def assert_members(self, body, count):
-        # The last member shows that the declaration before it has ended.
-        found = self.classes(f"class A {{\n public:\n{body}\n private:\n  int last_;\n}};")
-        self.assertEqual(found[0], ("A", count + 1), body)
-
-    def test_each_declarator_counts(self):
-        for body, count in (
-                ("int a, *b, c[2];", 3), ("bool a : 1 = false, b : 1;", 2),
-                ("std::map<int, std::pair<int, int>> a, b;", 2), ("T a{1, 2}, b{3};", 2),
-                ("int a = f(1, 2), b = 1 << 3, c = x > 2;", 3), ("T a = g<int, int>();", 1),
-                ("std::function<void(int, int)> a = [](int, int) { f(); };", 1),
-                ("void (*a)(int, int);", 1), ("int (A::*a)() const;", 1), ("const T& a;", 1),
-                ("alignas(64) std::atomic<int> a{0};", 1), ("[[no_unique_address]] T a;", 1),
-                ("decltype(f()) a;", 1), ("struct stat a;", 1), ("struct stat a {};", 1),
-                ("enum class E : int { x, y } a = E::x;", 1), ("struct { int x, y, z; } a, b;", 2),
-                ("union { int a; float b; };", 2), ("int a = static_cast<int>(b);", 1)):
-            self.assert_members(body, count)
-
-    def test_other_declarations_do_not_count(self):
-        for body in (
-                "static int a, b;", "static constexpr auto a = [] { return 1; };",
-                "using A = std::map<int, int>;", "typedef int A, B;", "friend class B;",
-                "static_assert(sizeof(int) == 4);", "void f(int a = 1, int b = 2) const;",
-                "virtual void f() = 0;", "int f() const { int a, b; return a; }",
-                "A() : a_{1}, b_(2), c_{3} { int d; }", "A& operator=(const A&) = delete;",
-                "bool operator<(const A& a) const { return b > a.b; }", "~A() override {}",
-                "auto operator<=>(const A&) const = default;", "explicit operator bool() const;",
-                "template <class T = int, class U>\nvoid f(T) {}", "auto f() -> std::pair<A, B> {}",
-                "struct B;", "struct B : C, D { int a, b; };", "enum class E : int { a, b };",
-                "enum E { a, b };", "// int a;", "#define X int a;"):
-            self.assert_members(body, 0)
-
-    def test_nested_and_local_classes_are_counted_separately(self):
-        text = """
-template <class T>
-class [[nodiscard]] A final : public B<T, int> { struct C { int a, b; }; C c; };
-enum class E { a, b };
-struct A::D { int a; };
-template <> struct hash<A> {};
-void f() { struct Local { int a, b, c; }; }
-"""
-        self.assertEqual(self.classes(text),
-                         [("A", 1), ("A::C", 2), ("A::D", 1), ("hash", 0), ("Local", 3)])
-
-
 class SizesTest(CheckTest):
     def test_files_may_have_any_length(self):
         self.assert_fine(tidy.check_sizes, "storage/base/a.hpp", "\n" * 1000)
         self.assert_fine(tidy.check_sizes, "storage/base/a.cpp", "\n" * 1000)
 
-    def test_classes(self):
-        self.assert_fine(tidy.check_sizes, "storage/base/a.hpp", struct("A", 15))
-        self.assert_found(tidy.check_sizes, "storage/base/a.hpp", "\n" + struct("A", 16),
-                          "A: 16 data members; at most 15", 2)
-
     def test_allowances_only_shrink(self):
         path = "storage/base/wide.hpp"
-        self.assert_fine(tidy.check_sizes, path, struct("Wide", 20))
-        self.assert_found(tidy.check_sizes, path, struct("Wide", 21), "at most 20")
-        self.assert_found(tidy.check_sizes, path, struct("Wide", 19), "lower it to 19")
-        self.assert_found(tidy.check_sizes, path, struct("Wide", 15), "remove it")
-        self.assert_found(tidy.check_sizes, path, struct("Wide", 0), "remove it")
-        self.assert_found(tidy.check_sizes, path, struct("Other", 20), "at most 15")
-
-    def test_a_class_in_a_new_file_cannot_be_allowed(self):
-        path = "storage/base/wide.hpp"
-        for exempt, count in ((path, 0), (f"storage/old.hpp -> {path}", 0), ("", 1),
-                              (f"{path} -> storage/new.hpp", 1), (f"{path} -> deleted", 1)):
-            self.assertEqual(len(list(tidy.check_new_classes(LAYERS, exempt))), count, exempt)
+        self.assert_fine(tidy.check_sizes, path, function("wide", 90))
+        self.assert_found(tidy.check_sizes, path, function("wide", 91), "at most 90")
+        self.assert_found(tidy.check_sizes, path, function("wide", 89), "lower it to 89")
+        self.assert_found(tidy.check_sizes, path, function("wide", 75), "remove it")
 
     def test_functions(self):
         path = "storage/base/a.cpp"
@@ -365,15 +305,13 @@ class TreeTest(unittest.TestCase):
     def test_printed_edges_and_sizes_make_a_tree_pass(self):
         folders = [f"storage/folder_number_{i}" for i in range(8)]
         files = {f"{folder}/a.cpp": "" for folder in folders}
-        files["broker/a/a.cpp"] = ("".join(f'#include "{folder}/a.hpp"\n' for folder in folders)
-                                   + struct("A", 16))
+        files["cluster/a/a.cpp"] = ("".join(f'#include "{folder}/a.hpp"\n' for folder in folders)
+                                   + function("f", 76))
         edges, sizes = self.run_tidy(files, "--edges")[1], self.run_tidy(files, "--sizes")[1]
-        self.assertEqual(edges.count("broker/a:"), 3)
-        self.assertEqual(sizes, "class broker/a/a.cpp:A 16\n")
+        self.assertEqual(edges.count("cluster/a:"), 3)
+        self.assertEqual(sizes, "function cluster/a/a.cpp:f 76\n")
         self.assertIn("has no line in [edges]", self.run_tidy(files)[1])
         files["tools/layers.txt"] = f"[edges]\n{edges}[allow]\n{sizes}"
-        self.assertIn("in a new file", self.run_tidy(files)[1])
-        files["tools/exempt.txt"] = "broker/a/a.cpp\n"
         self.assertEqual(self.run_tidy(files), (0, ""))
 
 
