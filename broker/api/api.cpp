@@ -9,6 +9,7 @@
 #include "broker/api/change_scope.hpp"
 #include "broker/api/clients/client_routes.hpp"
 #include "broker/api/command_limit.hpp"
+#include "broker/api/devices/device_routes.hpp"
 #include "broker/api/format_check.hpp"
 #include "broker/api/json_body.hpp"
 #include "broker/api/own_ids.hpp"
@@ -49,6 +50,17 @@ awaitable<std::optional<HttpResponse>> apply_token_limits(Call* call, const Rout
   co_return refusal;
 }
 
+// Released clients expect an empty answer for such a device, and a command can await a new one.
+awaitable<void> warn_of_unknown_device(const Call* call, Bytes* warning) {
+  const Bytes& device = call->request.path[2];
+  Answer finding =
+      call_lane(call->derive("GET", write_path({"v1", "devices", device})), device, get_device);
+  const HttpResponse found = co_await std::move(finding);
+  if (found.status != 404) co_return;
+  warning->append(warning->empty() ? "" : ", ")
+      .append(R"(299 naru "no device with this id is known; check its spelling")");
+}
+
 Answer dispatch(Call call, AuditLog* audit) {
   RouteChoice choice = choose_route(call.request.method, call.request.path);
   if (choice.row == nullptr || (choice.row->role == Role::peer && !call.request.passed_on)) {
@@ -77,7 +89,7 @@ Answer dispatch(Call call, AuditLog* audit) {
   std::optional<Json> audited;
   if (audit != nullptr)
     audited = audit->begin(call.request, row.operation.id, row.policy.audit != AuditedBody::never);
-  Call after = steps.after != nullptr ? call : Call{};
+  Call after = steps.after != nullptr || steps.checks_device ? call : Call{};
   const Control* const control = call.control;
   const HttpGrant grant = call.request.grant;
   HttpResponse response;
@@ -92,6 +104,10 @@ Answer dispatch(Call call, AuditLog* audit) {
       audited->erase("body");
     auto auditing = audit->finish(std::move(*audited), &response);
     co_await std::move(auditing);
+  }
+  if (steps.checks_device && response.status == 200) {
+    auto finding = warn_of_unknown_device(&after, &warning);
+    co_await std::move(finding);
   }
   if (steps.after != nullptr) {
     Answer following = steps.after(std::move(after), std::move(response));

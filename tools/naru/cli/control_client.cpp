@@ -9,6 +9,7 @@
 #include <curl/curl.h>
 #include <sys/stat.h>
 
+#include "broker/text/take_until.hpp"
 #include "storage/base/address_shape.hpp"
 #include "tools/naru/cli/output.hpp"
 
@@ -199,6 +200,12 @@ Result<ControlClient::Answer> ControlClient::perform(const Request& request) {
     return remote_ ? unreachable(*remote_, code) : unreachable(socket_, code, os_error);
   }
   curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &answer.status);
+  curl_header* warning = nullptr;
+  if (curl_easy_header(easy, "Warning", 0, CURLH_HEADER, -1, &warning) == CURLHE_OK) {
+    BytesView rest = warning->value;  // 299 naru "TEXT", 299 naru "TEXT"
+    for (broker::take_until(rest, '"'); !rest.empty(); broker::take_until(rest, '"'))
+      warn_once(cell(Json(broker::take_until(rest, '"'))));
+  }
   if (answer.status == 401 && remote_ && remote_->token.empty()) {
     return Error{Errc::refused,
                  "this command needs --token or NARU_TOKEN; run `naru token create` on the "
