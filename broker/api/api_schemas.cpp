@@ -76,6 +76,21 @@ Json schema_of_field(const SchemaField& field) {
   return schema;
 }
 
+// A later release can add values to an enum, so a response may have any string in its place.
+// NOLINTNEXTLINE(misc-no-recursion): bounded by the nesting of a type.
+void open_enums(Json& schema) {
+  static const std::vector<EnumSchema> enums = enum_schemas();
+  if (!schema.is_structured()) return;
+  for (Json& inner : schema) open_enums(inner);
+  for (const EnumSchema& each : enums) {
+    const Json known = schema_of_type(each.name);
+    if (!schema.contains("$ref") || schema.at("$ref") != known.at("$ref")) continue;
+    schema.erase("$ref");
+    schema["anyOf"] = Json::array(
+        {known, Json{{"type", "string"}, {"description", "A value of a later release"}}});
+  }
+}
+
 Json schema_of_body(const BodySchema& body) {
   Json schema{{"type", "object"}, {"description", body.description}};
   for (const SchemaField& field : fields_of_schema(body.name)) {
@@ -86,6 +101,7 @@ Json schema_of_body(const BodySchema& body) {
     schema["properties"][Bytes{field.name}] = schema_of_field(field);
     if (field.is_required) schema["required"].push_back(field.name);
   }
+  if (!body.name.ends_with("Request")) open_enums(schema);
   return schema;
 }
 

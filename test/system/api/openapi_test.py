@@ -56,6 +56,13 @@ def test_every_parameter_of_the_route_table_is_described(document):
         assert set((row[1] or "").split()) - PARAMETERS_OF_NODES <= described, operation
 
 
+def test_a_response_may_have_an_enum_value_of_a_later_release(document):
+    described = dict(fields(document))
+    known, later = described["Command.state"]["anyOf"]
+    assert references(known) == {"CommandState"} and later["type"] == "string"
+    assert "anyOf" not in described["TokenRequest.role"]
+
+
 def test_no_state_or_event_is_a_plain_string(document):
     plain = {name for name, field in fields(document) if not references(field)}
     assert {name for name in plain if ENUM_FIELD.fullmatch(name.split(".")[1])} == TEXT_FOR_PEOPLE

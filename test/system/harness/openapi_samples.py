@@ -1,6 +1,6 @@
 """Validates real responses and events against the broker's OpenAPI document.
 
-The check is stricter than the document: a field that the schema lacks is a fault too.
+The check is stricter than the document: a field or enum value that it lacks is a fault too.
 """
 
 import json
@@ -53,6 +53,8 @@ class Samples:
             name: {"additionalProperties": "properties" not in schema, **schema}
             for name, schema in document["components"]["schemas"].items()
         }
+        later_value = json.dumps({"type": "string", "description": "A value of a later release"})
+        closed = json.loads(json.dumps(closed).replace(later_value, "false"))
         lists, samples = {}, {}
         for schema, text in self._with_schemas(document):
             name = schema["$ref"].rpartition("/")[2]
