@@ -87,6 +87,8 @@ class Control {
   virtual NodeFacts facts() const = 0;
   // Returns the problems that the other members cannot see by themselves.
   virtual std::vector<std::string> own_problems() const { return {}; }
+  // The same for what an operator has chosen or cannot undo, which leaves the node green.
+  virtual std::vector<std::string> own_warnings() const { return {}; }
   // The operator vouches for the system clock.
   virtual void accept_clock() {}
   virtual FormatFacts format() const { return {}; }

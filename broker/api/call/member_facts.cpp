@@ -38,6 +38,11 @@ constexpr auto member_table = std::to_array<MetricRow<MemberTally>>({
      gauge,
      "How far this node's system clock is from the time of its cluster, in either direction.",
      {}},
+    {&T::clock_offset_s,
+     "naru_clock_offset_seconds",
+     gauge,
+     "naru_clock_offset_milliseconds, rounded to whole seconds.",
+     {}},
     {&T::differing_settings,
      "naru_settings_differing",
      gauge,
@@ -177,6 +182,7 @@ MemberTally tally_members(const std::vector<MemberFacts>& members) {
     if (member.state == "self")
       tally.clock_offset =
           static_cast<std::uint64_t>(std::abs(member.details.clock_offset.value_or(0)));
+    tally.clock_offset_s = (tally.clock_offset + 500) / 1'000;
     tally.differing_settings += member.settings.differences.size();
     for (const auto& row : member_table) {
       if (row.label.value == state) ++(tally.*row.member);

@@ -33,9 +33,9 @@ struct MemberSettings {
 
 struct MemberDetails {
   std::string name;
-  std::string version;                       // Empty if it has not reported one.
-  std::vector<std::string> problems;         // Of another member: those that only it can see.
-  std::optional<std::int64_t> clock_offset;  // Of its system clock, in milliseconds.
+  std::string version;                          // Empty if it has not reported one.
+  std::vector<std::string> problems, warnings;  // Of another member: those that only it can see.
+  std::optional<std::int64_t> clock_offset;     // Of its system clock, in milliseconds.
   // Of this node only:
   std::uint64_t wrong_routes = 0;  // Times that its routes for a peer were wrong.
   std::string other_cluster;       // The address of an expected member that is in another cluster.
@@ -84,7 +84,7 @@ struct MemberTally {  // By state; this node is alive.
   std::uint64_t alive = 0, suspect = 0, dead = 0, left = 0, unknown = 0;
   std::uint64_t refused_datagrams = 0, refused_links = 0, wrong_routes = 0;
   std::uint64_t differing_settings = 0;
-  std::uint64_t clock_offset = 0;
+  std::uint64_t clock_offset = 0, clock_offset_s = 0;
 };
 std::span<const MetricRow<MemberTally>> member_rows();
 MemberTally tally_members(const std::vector<MemberFacts>& members);

@@ -34,6 +34,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::cluster_sche
     node!NodeInfo
     health!Health
     problems![str] Why the health is red
+    warnings:[str] What an operator has chosen or cannot undo; they leave `health` green
     connections!int Open MQTT connections
     sessions!int Persistent sessions
     sessions_connected!int Persistent sessions with a connection
@@ -108,6 +109,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::cluster_sche
     format_held_by:[int] The members that keep the version from rising
     settings:{str} A digest of each setting that members must share
     problems![str] The problems of the cluster
+    own_warnings:[str] The warnings that only this node can see
     own_problems:[str] The problems of this node
     cluster:ClusterState
     replication:Replication)"},

@@ -170,20 +170,23 @@ Answer own_drain(Call call) {
   auto asking = ask_all<std::uint64_t>(call.control, question);
   const std::vector<std::uint64_t> waiting = co_await std::move(asking);
   const std::uint64_t spooled = std::accumulate(waiting.begin(), waiting.end(), std::uint64_t{0});
-  const auto status = control->replication();
-  const std::size_t needing =
-      status ? groups_needing(*status, own_number(call.control->members())) : 0;
+  auto status = control->replication();
+  const std::uint16_t self = own_number(call.control->members());
   Json body = moving_json(moving);
-  if (needing != 0) {
-    body["failure"] =
-        std::to_string(needing) + " lanes would lose their majority without this node";
+  const bool is_needed = status && groups_needing(*status, self) != 0;
+  if (is_needed) {
+    status->groups.resize(cluster::lane_count);  // The last group is the cluster log.
+    const std::size_t needing = groups_needing(*status, self);
+    body["failure"] = needing == 0 ? "the cluster log would lose its majority without this node"
+                                   : std::to_string(needing) +
+                                         " lanes would lose their majority without this node";
   }
   body["draining"] = moving.draining;
   body["lanes"] = lanes;
   body["connections"] = moving.connections;
   body["spooled"] = spooled;  // Of its clients, for nodes that are away.
   body["safe"] =
-      moving.draining && lanes == 0 && moving.connections == 0 && spooled == 0 && needing == 0;
+      moving.draining && lanes == 0 && moving.connections == 0 && spooled == 0 && !is_needed;
   co_return reply(body);
 }
 

@@ -108,6 +108,7 @@ Answer list_nodes(Call call) {
     json["max_format_version"] = format.highest;
     json["format_held_by"] = list_format_holders(format, call.control->members());
     json["own_problems"] = call.control->own_problems();
+    json["own_warnings"] = call.control->own_warnings();
     json["cluster"] = cluster_json(*call.control);
   }
   const std::optional<ReplicationStatus> status = call.control->replication();

@@ -131,6 +131,18 @@ Json status_json(const NodeFacts& facts, std::uint16_t shards, const ShardTally&
   return status;
 }
 
+// A warning that this node has too, such as a paused sink, is listed once.
+std::vector<std::string> cluster_warnings(const Control& control) {
+  std::vector<std::string> warnings = control.own_warnings();
+  for (const MemberFacts& member : control.members()) {
+    for (const std::string& each : member.details.warnings) {
+      if (std::ranges::count(warnings, each) == 0)
+        warnings.push_back("on node " + std::to_string(member.number) + ": " + each);
+    }
+  }
+  return warnings;
+}
+
 }  // namespace
 
 Answer get_status(Call call) {
@@ -142,6 +154,7 @@ Answer get_status(Call call) {
   Json status = status_json(facts, call.control->shards(), sum(parts), lanes);
   auto bridging = bridges_json(call.control, facts.bridges);
   Json bridges = co_await std::move(bridging);
+  status["warnings"] = cluster_warnings(*call.control);
   status["format_version"] = call.control->format().version;
   if (call.control->lanes() != nullptr) status["cluster"] = cluster_json(*call.control);
   status["bridges"] = std::move(bridges);

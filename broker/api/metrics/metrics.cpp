@@ -83,6 +83,7 @@ constexpr auto bridge_rows = std::to_array<MetricRow<BridgeStats>>({
 using K = SinkStats;
 constexpr auto sink_rows = std::to_array<MetricRow<SinkStats>>({
   {&K::stalled,      "naru_sink_stalled",            gauge,   "1 while the sink cannot deliver its pending records."},
+  {&K::paused,       "naru_sink_paused",             gauge,   "1 while an operator has paused the sink."},
   {&K::lag,          "naru_sink_lag_records",        gauge,   "Records not yet delivered to the sink's target."},
   {&K::lag_s,        "naru_sink_lag_seconds",        gauge,   "Age of the oldest undelivered record."},
   {&K::delivered,    "naru_sink_delivered_total",    counter, "Records accepted by the sink's target."},

@@ -34,7 +34,7 @@ struct BridgeStats {
 
 struct SinkStats {
   std::uint64_t stalled = 0, lag = 0, lag_s = 0;
-  std::uint64_t delivered = 0, dead_letters = 0, lost = 0, targets = 0;
+  std::uint64_t delivered = 0, dead_letters = 0, lost = 0, targets = 0, paused = 0;
 };
 
 struct SourceStats {

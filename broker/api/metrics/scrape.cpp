@@ -99,10 +99,10 @@ void add_sinks(Scrape& scrape, const std::vector<SinkFacts>& sinks, WallMillis n
   for (const SinkFacts& each : sinks) {
     const std::uint64_t stalled = each.state == SinkCore::State::stalled ? 1 : 0;
     const SinkCounters& counters = each.counters;
-    scrape.sinks.push_back(
-        {{{"sink", each.name}},
-         {stalled, each.lag.records, lag_seconds(each.lag, now), counters.delivered,
-          counters.buried, counters.lost, counters.targets}});
+    scrape.sinks.push_back({{{"sink", each.name}},
+                            {stalled, each.lag.records, lag_seconds(each.lag, now),
+                             counters.delivered, counters.buried, counters.lost, counters.targets,
+                             each.state == SinkCore::State::paused ? 1u : 0u}});
   }
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/api/call/ask.hpp"
 #include "broker/session/publish/publisher.hpp"
 #include "broker/shard/shard_core.hpp"
 
@@ -36,6 +37,14 @@ void add_counts(std::vector<RuleTotals>& total, const std::vector<RuleTotals>& p
     same->counts.odd_fields += each.counts.odd_fields;
     same->counts.unknown_fields += each.counts.unknown_fields;
   }
+}
+
+awaitable<std::vector<RuleTotals>> ask_rules(Control* control) {
+  auto asking = ask_all<std::vector<RuleTotals>>(control, rules_on);
+  const std::vector<std::vector<RuleTotals>> parts = co_await std::move(asking);
+  std::vector<RuleTotals> rules;
+  for (const std::vector<RuleTotals>& part : parts) add_counts(rules, part);
+  co_return rules;
 }
 
 }  // namespace naru::broker

@@ -8,6 +8,7 @@
 
 #include <vector>
 
+#include "broker/api/call/call.hpp"
 #include "broker/session/context/shard_counters.hpp"
 #include "storage/base/bytes.hpp"
 
@@ -25,5 +26,7 @@ struct RuleTotals {
 
 std::vector<RuleTotals> rules_on(ShardCore& core);
 void add_counts(std::vector<RuleTotals>& total, const std::vector<RuleTotals>& part);
+
+awaitable<std::vector<RuleTotals>> ask_rules(Control* control);
 
 }  // namespace naru::broker

@@ -220,10 +220,8 @@ awaitable<void> follow_rules(Control* control) {
 
 // GET /v1/rules
 Answer list_rules(Call call) {
-  auto asking = ask_all<std::vector<RuleTotals>>(call.control, rules_on);
-  const std::vector<std::vector<RuleTotals>> parts = co_await std::move(asking);
-  std::vector<RuleTotals> rules;
-  for (const std::vector<RuleTotals>& part : parts) add_counts(rules, part);
+  auto asking = ask_rules(call.control);
+  const std::vector<RuleTotals> rules = co_await std::move(asking);
   const std::vector<storage::RuleSwitch> switches = call.control->facts().rule_switches;
   Json body;
   Json& list = body["rules"] = Json::array();

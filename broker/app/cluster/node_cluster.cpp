@@ -330,7 +330,8 @@ void NodeCluster::on_gossip() {
     const auto found = members.find(change.node);
     if (found == members.end()) continue;  // This node has come into the cluster and asks anew.
     const cluster::DirectoryMember* const known = member(change.node);
-    log(Severity::notice, "member",
+    const bool is_lost = known != nullptr && change.now == cluster::MemberState::dead;
+    log(is_lost ? Severity::warning : Severity::notice, "member",
         {{"number", known == nullptr ? 0 : known->number},
          {"address", to_text(found->second.row.address)},
          {"node", to_text(change.node)},

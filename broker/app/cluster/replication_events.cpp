@@ -13,12 +13,15 @@ void ReplicationEvents::follow(const ReplicationStatus& status) {
   const ReplicationCounts& now = status.counts;
   if (now.ticks < logged_.ticks + ticks_per_event) return;
   const ReplicationCounts before = std::exchange(logged_, now);
+  if (std::exchange(has_majority_, status.has_majority) && !status.has_majority)
+    log(Severity::warning, "majority_lost", {{"members_reached", status.reached.size()}});
   if (now.elections != before.elections)
     log(Severity::notice, "elections", {{"count", now.elections - before.elections}});
   if (now.leader_changes != before.leader_changes) {
     log(Severity::notice, "leaders_changed",
         {{"lanes", now.leader_changes - before.leader_changes},
-         {"leaderless", std::ranges::count(status.groups, 0, &LaneStatus::leader)}});
+         {"leaderless", std::ranges::count(std::span{status.groups}.first(cluster::lane_count), 0,
+                                           &LaneStatus::leader)}});
   }
   if (now.refills != before.refills)
     log(Severity::notice, "replicas_refilled", {{"count", now.refills - before.refills}});

@@ -16,7 +16,7 @@ class ReplicationEvents {
 
  private:
   ReplicationCounts logged_;
-  bool is_lagging_ = false;
+  bool is_lagging_ = false, has_majority_ = false;
 };
 
 }  // namespace naru::broker

@@ -22,7 +22,7 @@ constexpr Seconds round_interval{1};
 constexpr StoreMillis idle_time_write_interval = 600'000;
 constexpr std::uint64_t idle_time_write_rounds = 600, uptime_write_rounds = 10;
 constexpr std::uint64_t definition_wait_rounds = 5;
-constexpr std::uint64_t rule_sync_rounds = 5;
+constexpr std::uint64_t rule_sync_rounds = 5, rule_watch_rounds = 5;
 constexpr std::uint64_t settings_check_rounds = 2;
 constexpr std::uint64_t journal_trim_rounds = 30;
 constexpr std::uint64_t full_disk_trim_rounds = 2;
@@ -35,6 +35,12 @@ std::int64_t last_clock_step_s(const storage::ClockRow& clock) {
   };
   const auto last = clock.settings.rbegin();
   return (offset(*last) - offset(*std::next(last))) / 1000;
+}
+
+awaitable<void> watch_rules(Control* control, RuleWatch* watch, Instant now) {
+  auto asking = ask_rules(control);
+  const std::vector<RuleTotals> rules = co_await std::move(asking);
+  watch->update(rules, now);
 }
 
 }  // namespace
@@ -103,6 +109,10 @@ void Housekeeper::do_round(std::uint64_t round) {
   key_sets_.tick();
   if (!config_.cluster.name.empty() && round % rule_sync_rounds == 1) {
     boost::asio::co_spawn(shards_[0]->context(), follow_rules(&control_), boost::asio::detached);
+  }
+  if (round % rule_watch_rounds == 0) {
+    boost::asio::co_spawn(shards_[0]->context(), watch_rules(&control_, &rule_watch_, clock_.now()),
+                          boost::asio::detached);
   }
   if (membership_.settings && round % settings_check_rounds == 1) {
     boost::asio::co_spawn(shards_[0]->context(), membership_.settings->compare(&control_),

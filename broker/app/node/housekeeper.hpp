@@ -15,6 +15,7 @@
 #include "broker/app/access/key_set_fetcher.hpp"
 #include "broker/app/node/cluster_membership.hpp"
 #include "broker/app/node/resource_watch.hpp"
+#include "broker/app/node/rule_watch.hpp"
 #include "broker/app/pipeline/rule_book.hpp"
 #include "broker/app/store/journal_keeper.hpp"
 #include "broker/app/store/node_clock.hpp"
@@ -25,7 +26,7 @@ class Housekeeper {
  public:
   Housekeeper(const Config& config, NodeClock& clock, NodeStore& store, const Shards& shards,
               RuleBook& rules, ResourceWatch& resources, Control& control,
-              const ClusterMembership& membership, KeySetFetcher& key_sets)
+              const ClusterMembership& membership, KeySetFetcher& key_sets, RuleWatch& rule_watch)
       : config_(config),
         clock_(clock),
         store_(store),
@@ -35,6 +36,7 @@ class Housekeeper {
         control_(control),
         membership_(membership),
         key_sets_(key_sets),
+        rule_watch_(rule_watch),
         journal_(clock.system(), store, shards) {}
 
   void start();
@@ -58,6 +60,7 @@ class Housekeeper {
   Control& control_;
   const ClusterMembership& membership_;
   KeySetFetcher& key_sets_;
+  RuleWatch& rule_watch_;
   JournalKeeper journal_;
   struct {
     bool has_ended_doubt = false, has_synchronized = false;  // The shards know of these.

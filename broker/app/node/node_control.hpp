@@ -48,6 +48,7 @@ class NodeControl final : public Control {
   std::shared_ptr<const AlertCatalog> alerts() const override { return reloader_.alerts(); }
   NodeFacts facts() const override { return node_.gather(); }
   std::vector<std::string> own_problems() const override { return node_.own_problems(); }
+  std::vector<std::string> own_warnings() const override { return node_.own_warnings(); }
   void accept_clock() override { node_.clock.accept(); }
   FormatFacts format() const override { return node_.membership.format->facts(); }
   std::uint32_t store_id() const override;

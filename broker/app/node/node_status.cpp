@@ -63,6 +63,12 @@ std::vector<std::string> gather_own_problems(const NodeStatus& node) {
   };
   add({stall_problem(node), clock_problem(node.clock), hold_problem(node)});
   add(definition_problems(node));
+  add(node.rule_watch.problems());
+  if (node.store.erasures.is_scrub_overdue) {
+    add(
+        {"erased data is still in this node's files, because its scrub fails or is overdue; see "
+         "store_not_scrubbed in the log"});
+  }
   add(node.resources.disk().problems());
   add(node.resources.memory().problems());
   add(problems_of(node.store.set_aside, node.membership.replication != nullptr));
@@ -118,6 +124,24 @@ std::string node_id_text(std::uint64_t node) {
 }
 
 std::vector<std::string> NodeStatus::own_problems() const { return gather_own_problems(*this); }
+
+std::vector<std::string> NodeStatus::own_warnings() const {
+  std::vector<std::string> warnings;
+  const auto add_loss = [&](const std::string& subject, std::uint64_t lost, const char* cause) {
+    if (lost != 0)
+      warnings.push_back(subject + " has lost " + std::to_string(lost) +
+                         " records since the node started: " + cause);
+  };
+  for (const SinkFacts& each : sinks.facts()) {
+    if (each.state == SinkCore::State::paused)
+      warnings.push_back("sink " + each.name + " is paused; resume it with `naru sinks resume " +
+                         each.name + "`");
+    add_loss("sink " + each.name, each.counters.lost, "they were deleted before delivery");
+  }
+  for (const SourceFacts& each : sources.facts())
+    add_loss("source " + each.name, each.counters.lost, "Kafka deleted them before they were read");
+  return warnings;
+}
 
 NodeFacts NodeStatus::gather() const {
   NodeFacts facts;

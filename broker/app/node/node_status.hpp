@@ -12,6 +12,7 @@
 #include "broker/app/access/listeners.hpp"
 #include "broker/app/node/cluster_membership.hpp"
 #include "broker/app/node/resource_watch.hpp"
+#include "broker/app/node/rule_watch.hpp"
 #include "broker/app/node/store_threads.hpp"
 #include "broker/app/pipeline/bridges.hpp"
 #include "broker/app/pipeline/rule_book.hpp"
@@ -29,6 +30,7 @@ std::string node_id_text(std::uint64_t node);
 struct NodeStatus {
   NodeFacts gather() const;
   std::vector<std::string> own_problems() const;  // See Control.
+  std::vector<std::string> own_warnings() const;
   // Reads the store, so it runs on the reader thread.
   StoreFacts gather_store() const;
 
@@ -45,6 +47,7 @@ struct NodeStatus {
   const Sinks& sinks;
   const Sources& sources;
   const Reloader& reloader;
+  RuleWatch rule_watch{};
 };
 
 }  // namespace naru::broker

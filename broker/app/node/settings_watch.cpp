@@ -29,6 +29,7 @@ MemberDetails details_in(BytesView response) {
   const auto body = parse_json(response);
   if (!body || !body->is_object()) return details;
   details.problems = body->value("own_problems", details.problems);
+  details.warnings = body->value("own_warnings", details.warnings);
   for (const Json& node : body->value("nodes", Json::array())) {
     if (node.value("state", "") != "self") continue;
     details.version = node.value("version", "");
@@ -84,6 +85,7 @@ void SettingsWatch::add_to(std::vector<MemberFacts>& members) const {
       member.details.version = found->second.version;
       if (member.details.name.empty()) member.details.name = found->second.name;
       if (member.linked) member.details.problems = found->second.problems;
+      if (member.linked) member.details.warnings = found->second.warnings;
     }
     if (member.state == "self") {
       member.details.version = build_name();

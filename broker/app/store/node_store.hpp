@@ -48,6 +48,7 @@ struct NodeStore {
   struct {
     ErasureIndex index;
     std::unique_ptr<ErasingStore> kv;  // The store, for the committer and the readers of streams.
+    std::atomic<bool> is_scrub_overdue{false};  // Set by Scrubber, until a scrub succeeds.
   } erasures;
   std::unique_ptr<storage::KvStore> look;
   std::unique_ptr<storage::RocksKv> kv;

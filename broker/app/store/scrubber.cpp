@@ -30,7 +30,19 @@ Scrubber::~Scrubber() {
   if (running_.valid()) running_.wait();
 }
 
+// A scrub that has begun takes as long as the store needs, so only the wait before it counts.
+void Scrubber::check_wait() {
+  if (is_rewriting_ || store_.erasures.index.pending() == 0) waiting_since_ = clock_.now();
+  if (store_.erasures.index.pending() == 0) store_.erasures.is_scrub_overdue = false;
+  if (clock_.now() - waiting_since_.load() > scrub_pause_max + scrub_retry &&
+      !store_.erasures.is_scrub_overdue.exchange(true)) {
+    log(Severity::warning, "store_not_scrubbed",
+        {{"reason", "it has waited for over an hour for lane moves, refills or replicas"}});
+  }
+}
+
 void Scrubber::tick() {
+  check_wait();
   if (running_.valid()) {
     if (running_.wait_for(Seconds{0}) != std::future_status::ready) return;
     paused_until_ = running_.get();
@@ -70,7 +82,12 @@ Instant Scrubber::scrub_and_log(std::uint64_t serial) {
     }
   }
   const Instant start = clock_.now();
+  is_rewriting_ = true;
   const Result<void> done = scrub(serial);
+  waiting_since_ = clock_.now();
+  is_rewriting_ = false;
+  if (done || done.error().code != Errc::busy)
+    store_.erasures.is_scrub_overdue = !done && serial != 0;
   const Duration took = clock_.now() - start;
   if (!done) {
     if (!is_cancelled_)

@@ -27,6 +27,7 @@ class Scrubber {
   void tick();
 
  private:
+  void check_wait();
   bool is_due(std::uint64_t serial);
   Result<void> scrub(std::uint64_t serial);
   // Returns the earliest time for the next scrub.
@@ -39,7 +40,8 @@ class Scrubber {
   Instant routine_at_;             // When a member that holds no lanes scrubs next.
   std::uint64_t last_serial_ = 0;  // As of the previous tick.
   unsigned unsettled_ticks_ = 0;
-  std::atomic<bool> is_cancelled_{false};
+  std::atomic<bool> is_cancelled_{false}, is_rewriting_{false};
+  std::atomic<Instant> waiting_since_{clock_.now()};
   std::future<Instant> running_;
 };
 

@@ -136,6 +136,7 @@ def test_records_deleted_before_they_were_read_are_counted(kafka, topic, start_s
     await_published(broker, 30 - deleted_before)
     lost = deleted_before - 10
     assert source(broker)["lost_records"] == lost
+    assert any(f"lost {lost} " in each for each in broker.status()["warnings"]) == (lost != 0)
     assert f'naru_source_lost_total{{source="orders"}} {lost}' in metrics(broker)
 
     broker.restart()

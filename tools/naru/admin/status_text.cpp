@@ -245,6 +245,8 @@ std::string status_text(const Json& status, const Json& nodes) {
   for (const Json& problem : find_member(status, "problems")) {
     append_status_row(out, "problem", cell(problem));
   }
+  for (const Json& warning : find_member(status, "warnings"))
+    append_status_row(out, "warning", cell(warning));
   append_status_row(out, "node", summarize_node(status));
   append_status_row(out, "members", summarize_members(nodes));
   if (const Json cluster = find_member(status, "cluster"); cluster.is_object()) {
