@@ -1,4 +1,6 @@
 # Prometheus alert rules for Naru. NaruDown expects the scrape job to be named "naru".
+# increase() misses what a node counts before its first scrape. So the rules for losses also fire
+# for a counter that is above 0 and is new, or whose node has just started.
 groups:
   - name: naru
     rules:
@@ -9,6 +11,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot be scraped"
           description: Check that narud runs, and that the token has not expired.
+      - alert: NaruMetricsStale
+        expr: time() - node_textfile_mtime_seconds{file=~"(.*/)?naru.prom"} > 300
+        labels: {severity: critical}
+        annotations:
+          summary: "naru metrics fails on {{ $labels.instance }}"
+          description: The textfile collector serves old values. Check that narud runs.
       - alert: NaruProblem
         expr: naru_problems > 0
         for: 10m
@@ -101,19 +109,29 @@ groups:
           summary: "Commits on {{ $labels.instance }} are slow"
           description: Acknowledgements wait for the disk for more than 500 ms.
       - alert: NaruMessagesDropped
-        expr: increase(naru_dropped_total{cause!~"expired|slow|node_slow"}[10m]) > 0
+        expr: >-
+          increase(naru_dropped_total{cause!~"expired|slow|node_slow"}[10m]) > 0
+          or (naru_dropped_total{cause!~"expired|slow|node_slow"} > 0
+          unless (naru_dropped_total offset 10m
+          unless on (job, instance) naru_uptime_seconds < 600))
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has dropped messages: {{ $labels.cause }}"
           description: The metrics reference explains each cause.
       - alert: NaruDeadLetters
-        expr: sum by (job, rule) (increase(naru_rule_dead_letters_total[10m])) > 0
+        expr: >-
+          sum by (job, rule) (increase(naru_rule_dead_letters_total[10m]) > 0
+          or (naru_rule_dead_letters_total > 0 unless (naru_rule_dead_letters_total offset 10m
+          unless on (job, instance) naru_uptime_seconds < 600)))
         labels: {severity: warning}
         annotations:
           summary: "The rule {{ $labels.rule }} produces dead letters"
           description: Run naru stream tail dead-letter.
       - alert: NaruSinkDeadLetters
-        expr: sum by (job, sink) (increase(naru_sink_dead_letters_total[10m])) > 0
+        expr: >-
+          sum by (job, sink) (increase(naru_sink_dead_letters_total[10m]) > 0
+          or (naru_sink_dead_letters_total > 0 unless (naru_sink_dead_letters_total offset 10m
+          unless on (job, instance) naru_uptime_seconds < 600)))
         labels: {severity: warning}
         annotations:
           summary: "The sink {{ $labels.sink }} produces dead letters"
@@ -126,11 +144,30 @@ groups:
           summary: "The sink {{ $labels.sink }} is more than 10 minutes behind"
           description: Run naru sinks. Records are lost when the stream's retention ends.
       - alert: NaruSinkLostRecords
-        expr: sum by (job, sink) (increase(naru_sink_lost_total[10m])) > 0
+        expr: >-
+          sum by (job, sink) (increase(naru_sink_lost_total[10m]) > 0
+          or (naru_sink_lost_total > 0 unless (naru_sink_lost_total offset 10m
+          unless on (job, instance) naru_uptime_seconds < 600)))
         labels: {severity: critical}
         annotations:
           summary: "The sink {{ $labels.sink }} has lost records"
           description: They expired before it delivered them. Raise the stream's retention.
+      - alert: NaruSinkPaused
+        expr: max by (job, sink) (naru_sink_paused) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The sink {{ $labels.sink }} is paused"
+          description: Run naru sinks resume before the stream's retention ends.
+      - alert: NaruSourceLostRecords
+        expr: >-
+          sum by (job, source) (increase(naru_source_lost_total[10m]) > 0
+          or (naru_source_lost_total > 0 unless (naru_source_lost_total offset 10m
+          unless on (job, instance) naru_uptime_seconds < 600)))
+        labels: {severity: critical}
+        annotations:
+          summary: "The source {{ $labels.source }} has lost records"
+          description: Kafka deleted them before it read them. Raise the topic's retention.
       - alert: NaruSourceStalled
         expr: max by (job, source) (naru_source_stalled) > 0
         for: 5m

@@ -40,10 +40,19 @@ CASES = {
     "NaruSinkDeadLetters": {'naru_sink_dead_letters_total{sink="s"}': ("0x27 4x2", "4x30")},
     "NaruSinkBehind": {'naru_sink_lag_seconds{sink="s"}': ("0+60x30", "60x30")},
     "NaruSinkLostRecords": {'naru_sink_lost_total{sink="s"}': ("0x27 4x2", "4x30")},
+    "NaruSourceLostRecords": {'naru_source_lost_total{source="s"}': ("0x27 4x2", "4x30")},
+    "NaruSinkPaused": {'naru_sink_paused{sink="s"}': ("1x30", "0x25 1x4")},
+    "NaruMetricsStale": {'node_textfile_mtime_seconds{file="/a/naru.prom"}': ("60x30", "0+60x30")},
     "NaruSourceStalled": {'naru_source_stalled{source="s"}': ("1x30", "0x28 1 1")},
     "NaruBridgeDown": {'naru_bridge_connected{bridge="b",instance="1"}': ("0x30", "0x30"),
                        'naru_bridge_connected{bridge="b",instance="2"}': ("0x30", "1x30")},
 }
+LOSSES = {alert: next(iter(inputs)) for alert, inputs in CASES.items()
+          if re.search("Lost|Dropped|DeadLetters", alert)}
+# The first scrape already has the loss. After a short restart, the counter can look unchanged.
+EARLY_LOSSES = [(alert, inputs) for alert, series in LOSSES.items() for inputs in (
+    {series: ("_x25 4x5", "_x25 0x5")},
+    {series: ("4x30", "4x30"), "naru_uptime_seconds": ("0+60x25 0+60x4", "0+60x30")})]
 
 
 def with_job(series):
@@ -59,7 +68,7 @@ def test_each_alert_fires_only_when_it_should(tmp_path):
               "promql_expr_test": [{
                   "expr": f'count(ALERTS{{alertname="{alert}",alertstate="firing"}}) or vector(0)',
                   "eval_time": "30m", "exp_samples": [{"labels": "{}", "value": expected}]}]}
-             for alert, inputs in CASES.items() for expected in (1, 0)]
+             for alert, inputs in [*CASES.items(), *EARLY_LOSSES] for expected in (1, 0)]
     (tmp_path / "tests.yml").write_text(
         yaml.safe_dump({"rule_files": [str(FOLDER / "alerts.yml")], "tests": tests}))
     tool("promtool", "check", "rules", FOLDER / "alerts.yml")
