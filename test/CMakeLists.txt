@@ -24,6 +24,7 @@ endif()
 file(GLOB_RECURSE UNIT_SOURCES CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.cpp)
 add_executable(naru_unit support/golden.cpp ${UNIT_SOURCES})
 compile_together(naru_unit)
+limit_memory(naru_unit)
 set_target_properties(naru_unit PROPERTIES UNITY_BUILD_MODE GROUP)
 foreach(source IN LISTS UNIT_SOURCES)
   string(REGEX MATCH "^(broker/(session/leader|session|api|app|net|sink|fleet|config)|[a-z]+)"

@@ -62,11 +62,20 @@ function(compile_together target)
                               PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 endfunction()
 
+# No translation unit may need more than 1.3 GB. This makes g++ collect its garbage more often near
+# that size, which costs time.
+function(limit_memory target)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+    target_compile_options(${target} PRIVATE --param=ggc-min-heapsize=600000
+                                             --param=ggc-min-expand=15)
+  endif()
+endfunction()
+
 set(LAYERS ${PROJECT_SOURCE_DIR}/tools/layers.txt)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${LAYERS})
 
 # naru_library(FOLDER [COLD] [PCH NAME] [WITH LIBRARY] [USES LIBRARY...] [APART FILE...]
-#              [EXCEPT FILE...])
+#              [EXCEPT FILE...] [UNITS NUMBER])
 #
 # Makes a library of the folder's .cpp files: broker/session/front becomes broker_session_front.
 # It links the folders that tools/layers.txt lets it include.
@@ -76,8 +85,9 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${LAYERS})
 #   USES    external libraries
 #   APART   files that are not part of the library's one translation unit
 #   EXCEPT  files that belong to another target
+#   UNITS   for a large library: so many translation units, with limit_memory()
 function(naru_library folder)
-  cmake_parse_arguments(LIB "COLD" "PCH;WITH" "USES;APART;EXCEPT" ${ARGN})
+  cmake_parse_arguments(LIB "COLD" "PCH;WITH;UNITS" "USES;APART;EXCEPT" ${ARGN})
   set(directory ${CMAKE_CURRENT_SOURCE_DIR}/${folder})
   file(REAL_PATH ${directory} real)
   file(REAL_PATH ${PROJECT_SOURCE_DIR} root)
@@ -108,6 +118,12 @@ function(naru_library folder)
     set(LIB_PCH standard)
   endif()
   compile_together(${name} ${LIB_APART})
+  if(LIB_UNITS)
+    list(LENGTH sources count)
+    math(EXPR count "(${count} + ${LIB_UNITS} - 1) / ${LIB_UNITS}")
+    set_target_properties(${name} PROPERTIES UNITY_BUILD_BATCH_SIZE ${count})
+    limit_memory(${name})
+  endif()
   if(LIB_COLD)
     compile_cold(${name} ${LIB_PCH})
   else()
