@@ -2,7 +2,7 @@
 import type { VNode } from "preact";
 import { useEffect, useErrorBoundary, useRef } from "preact/hooks";
 import { isReachable, path } from "./api/client";
-import { useGet } from "./api/hooks";
+import { shortfalls, useGet } from "./api/hooks";
 import { logOut, may, type Session } from "./api/session";
 import { Alerts } from "./pages/alerts/Alerts";
 import { DefinitionPage } from "./pages/alerts/DefinitionPage";
@@ -22,6 +22,7 @@ import { Zones } from "./pages/Zones";
 import { href, replaceAddress, route } from "./router";
 import { useStore } from "./store";
 import { toggleTheme } from "./theme";
+import { sentence } from "./ui/format";
 import { Icon, type IconName } from "./ui/icons";
 import { Empty, Failure, PageHead } from "./ui/parts";
 
@@ -68,6 +69,16 @@ function Page({
         <a href={href()}>Go to the overview</a>
       </Empty>
     </>
+  );
+}
+
+function Shortfall() {
+  const [first] = useStore(shortfalls);
+  if (!first) return null;
+  return (
+    <div class="note warn outage" role="status">
+      <strong>This page is incomplete or out of date.</strong> {sentence(first.reason)}
+    </div>
   );
 }
 
@@ -124,6 +135,7 @@ export function Shell({ session }: { session: Session }): VNode {
             Reconnecting…
           </div>
         )}
+        {reachable && <Shortfall />}
         <Page key={`${section}/${name}`} section={section} name={name} devices={session.devices} />
       </main>
     </div>

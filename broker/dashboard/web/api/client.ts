@@ -1,6 +1,7 @@
 // Calls /v1. The token travels in a header and never in a cookie, so another site cannot make the
 // browser send it.
 import { Store } from "../store";
+import type { ClusterAnswer } from "./types";
 
 const TIMEOUT_MS = 15_000;
 
@@ -12,6 +13,11 @@ export class ApiError extends Error {
   ) {
     super(message);
   }
+}
+
+/** Returns true if the fault is the broker's and not the request's, so that a retry can succeed. */
+export function isOutage(error?: Error): error is ApiError {
+  return error instanceof ApiError && ([0, 429].includes(error.status) || error.status >= 500);
 }
 
 export const token = new Store("");
@@ -73,16 +79,31 @@ export async function call<T>(method: string, url: string, body?: object | strin
   return parseJson(await response.text().catch(() => Promise.reject(unreachable()))) as T;
 }
 
+/** Describes what an answer lacks. Returns undefined for a complete answer. */
+export function gapOf(answer: unknown): string | undefined {
+  const { missing = [], missing_lanes } = (answer ?? {}) as ClusterAnswer;
+  if (!missing_lanes) return undefined;
+  const nodes = missing.length > 0 ? `: no response from node ${missing.join(", ")}` : "";
+  return `The data of ${missing_lanes} of the 256 lanes is unavailable${nodes}.`;
+}
+
+export function requireComplete<T>(answer: T): T {
+  const gap = gapOf(answer);
+  if (gap) throw new ApiError(503, gap);
+  return answer;
+}
+
+/** Fails if the answer is incomplete. To show a part, use the `read` that usePoll() provides. */
 export function get<T>(url: string): Promise<T> {
-  return call<T>("GET", url);
+  return call<T>("GET", url).then(requireComplete);
 }
 
 export async function getText(url: string, type: string): Promise<string> {
   return (await open(url, { signal: AbortSignal.timeout(TIMEOUT_MS) }, type)).text();
 }
 
-export function getOrNull<T>(url: string): Promise<T | null> {
-  return get<T>(url).catch((error: unknown) => {
+export function getOrNull<T>(url: string, read = get): Promise<T | null> {
+  return read<T>(url).catch((error: unknown) => {
     if (error instanceof ApiError && error.status === 404) return null;
     throw error;
   });

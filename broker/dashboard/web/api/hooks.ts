@@ -1,10 +1,28 @@
 // Loading and changing things from a component.
-import { useCallback, useEffect, useRef, useState } from "preact/hooks";
-import { get } from "./client";
+import { useCallback, useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { Store } from "../store";
+import { call, gapOf, isOutage, path } from "./client";
+
+/** Like get(), but it accepts an incomplete answer and records the gap. */
+export type Read = <T>(url: string) => Promise<T>;
+
+/** Has an entry for each mounted poll whose data is incomplete or unavailable. */
+export const shortfalls = new Store<{ reason: string }[]>([]);
+
+function useShortfall(reason?: string): void {
+  useLayoutEffect(() => {
+    if (!reason) return;
+    const own = { reason };
+    shortfalls.set([...shortfalls.value, own]);
+    return () => shortfalls.set(shortfalls.value.filter((each) => each !== own));
+  }, [reason]);
+}
 
 export interface Loaded<T> {
   /** The last result. It stays while later attempts fail. */
   data?: T;
+  /** Describes what `data` lacks, if any answer that it was built from was incomplete. */
+  gap?: string;
   error?: Error;
   reload: () => void;
 }
@@ -15,36 +33,45 @@ export function asError(thrown: unknown): Error {
 
 /**
  * Calls `load` with its last result again and again, while the tab is visible. A new `key` starts
- * over, and null loads nothing. `pause` is in milliseconds.
+ * over, and null loads nothing. `pause` is in milliseconds. Gaps and outages go to `shortfalls`.
  */
 export function usePoll<T>(
   key: string | null,
-  load: (previous?: T) => Promise<T>,
+  load: (read: Read, previous?: T) => Promise<T>,
   pause: number | ((data: T) => number) = 2000,
 ): Loaded<T> {
-  const [state, setState] = useState<{ key?: string; data?: T; error?: Error }>({});
+  const [state, setState] = useState<{ key?: string; data?: T; gap?: string; error?: Error }>({});
   const latest = useRef({ load, pause });
   latest.current = { load, pause };
   const reload = useRef(() => {});
   useEffect(() => {
     if (key === null) return;
     let data: T | undefined;
+    let gap: string | undefined;
     let timer = 0;
     let round = 0; // A result of an earlier round is stale.
     const run = async () => {
       const own = ++round;
       clearTimeout(timer);
       let error: Error | undefined;
-      const result = await latest.current.load(data).catch((thrown: unknown) => {
+      let newGap: string | undefined;
+      const read = async <Answer>(url: string) => {
+        const answer = await call<Answer>("GET", url);
+        newGap ??= gapOf(answer);
+        return answer;
+      };
+      const result = await latest.current.load(read, data).catch((thrown: unknown) => {
         error = asError(thrown);
         return data;
       });
       if (own !== round) return;
       data = result;
-      setState({ key, data, error });
+      if (!error) gap = newGap;
+      setState({ key, data, gap, error });
       const wanted = latest.current.pause;
       const wait = typeof wanted === "number" ? wanted : data === undefined ? 2000 : wanted(data);
-      if (error || wait !== Infinity) timer = setTimeout(runIfVisible, error ? 2000 : wait);
+      const delay = error ? 2000 : gap ? Math.min(wait, 5000) : wait;
+      if (delay !== Infinity) timer = setTimeout(runIfVisible, delay);
     };
     const runIfVisible = () => void (document.hidden || run());
     const onVisible = () => void (latest.current.pause === Infinity || runIfVisible());
@@ -58,12 +85,21 @@ export function usePoll<T>(
       document.removeEventListener("visibilitychange", onVisible);
     };
   }, [key]);
-  const { data, error } = state.key === key ? state : { data: undefined, error: undefined };
-  return { data, error, reload: () => reload.current() };
+  const { data, gap, error }: typeof state = state.key === key ? state : {};
+  useShortfall(isOutage(error) ? error.message : gap);
+  return { data, gap, error, reload: () => reload.current() };
 }
 
 export function useGet<T>(url: string | null, pause?: number): Loaded<T> {
-  return usePoll<T>(url, () => get<T>(url ?? ""), pause);
+  return usePoll<T>(url, (read) => read<T>(url ?? ""), pause);
+}
+
+/**
+ * Reports missing lanes on a page that shows only the node's own copy of something. Such an answer
+ * does not say that the node is cut off. The rules are a cheap list that does.
+ */
+export function useLaneCheck(): Loaded<unknown> {
+  return useGet(path("rules"));
 }
 
 export interface Action {

@@ -3,21 +3,24 @@
 export type Json = null | boolean | number | string | Json[] | { [name: string]: Json };
 export type JsonObject = Record<string, Json>;
 
-/** `missing` names the nodes that did not respond. */
+/** An incomplete answer names the nodes that did not respond, and counts the lanes it lacks. */
 export interface ClusterAnswer {
   missing?: number[];
+  missing_lanes?: number;
 }
 
 export interface Status {
   node: { id: string; version: string; uptime_s: number };
   health: "green" | "red";
   problems: string[];
+  warnings: string[];
   sessions: number;
   queued_messages: number;
   retained: number;
   subscriptions: number;
   commands: { open: number };
   listeners: { address: string; port: number; protocol?: string }[];
+  cluster?: JsonObject;
   bridges?: { name: string; connected: boolean; state: string }[];
 }
 

@@ -10,6 +10,7 @@ import { Choice, ConfirmButton, usePager } from "../ui/forms";
 import {
   Badge,
   Card,
+  Count,
   DeviceLink,
   Empty,
   Facts,
@@ -17,6 +18,7 @@ import {
   Progress,
   Table,
   Time,
+  useCount,
   When,
 } from "../ui/parts";
 import { GuardText } from "./CommandFields";
@@ -56,12 +58,13 @@ export function CampaignBadge({ campaign }: { campaign: Campaign }): VNode {
 }
 
 export function CampaignProgress({ campaign }: { campaign: Campaign }): VNode {
+  const count = useCount();
   const succeeded = total(campaign, ["succeeded"]);
   const failed = failuresOf(campaign);
   const open = total(campaign, ["queued", "sent", "delivered", "accepted", "running"]);
   return (
     <Progress
-      label={`${succeeded} of ${campaign.devices} succeeded, ${failed} failed, ${open} open`}
+      label={`${count(succeeded)} of ${count(campaign.devices)} succeeded, ${count(failed)} failed, ${count(open)} open`}
       total={campaign.devices}
       parts={[
         ["good", succeeded],
@@ -79,9 +82,10 @@ function Results({ campaign }: { campaign: Campaign }) {
   const page = useGet<{ results: CampaignResult[]; next: string | null }>(
     path(["campaigns", campaign.id, "results"], query),
   );
+  const count = useCount();
   const states = Object.entries(campaign.totals)
     .filter(([name, size]) => size > 0 || name === state)
-    .map(([name, size]): [string, string] => [name, `${name} ${number(size)}`]);
+    .map(([name, size]): [string, string] => [name, `${name} ${count(size)}`]);
   const filter = (
     <Choice label="State" options={[["", "All"], ...states]} value={state} set={setState} />
   );
@@ -145,9 +149,9 @@ export function CampaignPage({ id }: { id: string }): VNode {
               <CampaignProgress campaign={campaign} />
               <Facts
                 rows={[
-                  ["Devices", number(campaign.devices)],
-                  ["Succeeded", number(total(campaign, ["succeeded"]))],
-                  ["Failed", number(failuresOf(campaign))],
+                  ["Devices", <Count of={campaign.devices} />],
+                  ["Succeeded", <Count of={total(campaign, ["succeeded"])} />],
+                  ["Failed", <Count of={failuresOf(campaign)} />],
                   ["Selection", <code>{selectionOf(campaign)}</code>],
                   ...commandFacts(campaign),
                   ["Sent by", campaign.sender],

@@ -1,7 +1,7 @@
 // The certificates of the device CA, soonest expiry first.
 import type { VNode } from "preact";
 import { call, path } from "../api/client";
-import { useGet } from "../api/hooks";
+import { useGet, useLaneCheck } from "../api/hooks";
 import { may } from "../api/session";
 import type { Certificate, CertificatePage } from "../api/types";
 import { href, useParameter } from "../router";
@@ -68,6 +68,7 @@ export function Certificates(): VNode {
   const within = days === "all" ? undefined : (Number(days) || SOON_DAYS) * DAY_S;
   const query = { expires_within_s: within, limit: 50, after: pager.after };
   const page = useGet<CertificatePage>(path(["ca", "certificates"], query), 5000);
+  const { gap } = useLaneCheck();
   const ranges: [string, string][] = [
     ["30", "30 days"],
     ["90", "90 days"],
@@ -87,7 +88,7 @@ export function Certificates(): VNode {
         <Choice label="Expiring within" options={ranges} value={days} set={setDays} />
       </PageHead>
       <Card title={within ? "Expiring and not renewed" : "All certificates"} flush>
-        <When of={page}>
+        <When of={{ ...page, gap }}>
           {(data) => (
             <>
               {data.certificates.length === 0 ? (

@@ -1,7 +1,7 @@
 // The list of campaigns, and the form that starts one.
 import { Fragment, type VNode } from "preact";
 import { useState } from "preact/hooks";
-import { call, path } from "../api/client";
+import { call, path, requireComplete } from "../api/client";
 import { newId } from "../api/commands";
 import { useAction, useFields, useGet } from "../api/hooks";
 import { may } from "../api/session";
@@ -11,6 +11,7 @@ import { count, number, sentence } from "../ui/format";
 import { ConfirmDialog, Field, Form } from "../ui/forms";
 import {
   Card,
+  Count,
   Empty,
   Facts,
   Failure,
@@ -89,7 +90,7 @@ function NewCampaign() {
       const fields = JSON.stringify({ ...plan, ...more }).slice(0, -1);
       return call<DryRun>("POST", path("campaigns"), `${fields},"command":${command}}`);
     };
-    const dryRun = await post({ dry_run: true });
+    const dryRun = requireComplete(await post({ dry_run: true }));
     if (dryRun.devices === 0) {
       const reasons = (dryRun.warnings ?? []).map(sentence);
       throw new Error(["No known device matches this selection.", ...reasons].join(" "));
@@ -160,7 +161,9 @@ export function Commands(): VNode {
                       <CampaignProgress campaign={campaign} />
                     </td>
                     <td class="number">{number(campaign.devices)}</td>
-                    <td class="number">{number(failuresOf(campaign))}</td>
+                    <td class="number">
+                      <Count of={failuresOf(campaign)} />
+                    </td>
                     <td>
                       <Time at={campaign.created_at} />
                     </td>

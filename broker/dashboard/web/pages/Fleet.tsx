@@ -1,18 +1,19 @@
 import type { VNode } from "preact";
 import { useMemo } from "preact/hooks";
-import { get, path } from "../api/client";
-import { useFields, useGet, usePoll, useSettled, type Loaded } from "../api/hooks";
+import { path } from "../api/client";
+import { useFields, useGet, usePoll, useSettled, type Loaded, type Read } from "../api/hooks";
 import { may } from "../api/session";
-import type { ClusterAnswer, Device, JsonObject, Vehicle } from "../api/types";
+import type { Device, JsonObject, Vehicle } from "../api/types";
 import { VehicleMap } from "../map/VehicleMap";
 import { href, navigate, useParameter } from "../router";
 import { number, reading } from "../ui/format";
 import { Choice, Field, Form, usePager } from "../ui/forms";
 import {
   Card,
+  Count,
   DeviceLink,
   Empty,
-  MissingNodes,
+  LoadState,
   PageHead,
   PresenceBadge,
   Table,
@@ -22,13 +23,13 @@ import {
 } from "../ui/parts";
 import { TagImport } from "./TagImport";
 
-type Page = ClusterAnswer & { next: string | null };
+type Page = { next: string | null };
 
-async function loadPositions(): Promise<Vehicle[]> {
+async function loadPositions(read: Read): Promise<Vehicle[]> {
   const pages: Vehicle[][] = [];
   let after: string | null = "";
   while (after !== null) {
-    const page: Page & { positions: Vehicle[] } = await get(path("positions", { after }));
+    const page: Page & { positions: Vehicle[] } = await read(path("positions", { after }));
     pages.push(page.positions);
     after = page.next;
   }
@@ -99,13 +100,14 @@ type ListQuery = Record<"search" | "connected" | "sort" | "where" | "signals", s
 
 /** Skips the empty pages that a condition can cause. */
 async function loadDevices(
+  read: Read,
   query: ListQuery,
   after?: string,
 ): Promise<Page & { devices: Device[] }> {
-  const page = await get<Page & { devices: Device[] }>(
+  const page = await read<Page & { devices: Device[] }>(
     path("devices", { ...query, limit: 50, after }),
   );
-  return page.devices.length === 0 && page.next ? loadDevices(query, page.next) : page;
+  return page.devices.length === 0 && page.next ? loadDevices(read, query, page.next) : page;
 }
 
 function DeviceList({ query, chosenTags }: { query: ListQuery; chosenTags: string[] }) {
@@ -113,7 +115,7 @@ function DeviceList({ query, chosenTags }: { query: ListQuery; chosenTags: strin
   const pager = usePager(JSON.stringify(query));
   const page = usePoll(
     JSON.stringify([query, pager.after]),
-    () => loadDevices(query, pager.after),
+    (read) => loadDevices(read, query, pager.after),
     3000,
   );
   const known = new Set(page.data?.devices.flatMap((each) => Object.keys(each.tags ?? {})));
@@ -128,9 +130,8 @@ function DeviceList({ query, chosenTags }: { query: ListQuery; chosenTags: strin
     );
   return (
     <When of={page}>
-      {({ devices, next, missing }) => (
+      {({ devices, next }) => (
         <>
-          <MissingNodes nodes={missing} />
           {devices.length === 0 && empty}
           {devices.length > 0 && (
             <Table columns={["Device", "Status", ...signals, ...tags, "Last seen", "Backlog>"]}>
@@ -170,10 +171,12 @@ function FleetMap({ search, connected }: { search: string; connected: string }) 
   );
   const online = vehicles.filter((each) => each.connected).length;
   const legend = (
-    <small class="row">
-      <i class="swatch online" /> {number(online)} online
-      <i class="swatch offline" /> {number(vehicles.length - online)} offline
-    </small>
+    <LoadState.Provider value={positions}>
+      <small class="row">
+        <i class="swatch online" /> <Count of={online} /> online
+        <i class="swatch offline" /> <Count of={vehicles.length - online} /> offline
+      </small>
+    </LoadState.Provider>
   );
   return (
     <Card title="Last positions" tools={positions.data && legend} flush>
@@ -237,7 +240,7 @@ export function Fleet(): VNode {
         </a>
       </PageHead>
       <ListOptions key={[where, signals, tags].join("/")} />
-      <Warnings texts={checked.data?.warnings} />
+      {!checked.gap && <Warnings texts={checked.data?.warnings} />}
       <div class={signals || tags ? "fleet wide-list" : "fleet"}>
         <Card
           title="Devices"

@@ -1,37 +1,46 @@
 import type { VNode } from "preact";
-import { get, path } from "../api/client";
-import { useGet, usePoll } from "../api/hooks";
+import { path } from "../api/client";
+import { useGet, usePoll, type Read } from "../api/hooks";
 import type { History, Sample, Status } from "../api/types";
 import { href, useParameter } from "../router";
 import { Chart } from "../ui/Chart";
 import { count, duration, number, sentence } from "../ui/format";
 import { Choice } from "../ui/forms";
 import { Icon } from "../ui/icons";
-import { Card, Empty, Facts, MissingNodes, PageHead, When } from "../ui/parts";
+import { Card, Empty, Facts, PageHead, useIsUncertain, When } from "../ui/parts";
 import { OpenAlerts } from "./alerts/OpenAlerts";
 import { ExpiryNote } from "./Certificates";
 
 const HOUR_MS = 3_600_000;
 
-async function loadHistory(previous?: History): Promise<History> {
-  const known = previous?.samples ?? [];
-  const news = await get<History>(path("history", { since: known.at(-1)?.at }));
+async function loadHistory(read: Read, previous?: History): Promise<History> {
+  // Partial sums are read again, or they would stay in the charts after the outage.
+  const known = previous && !previous.missing_lanes ? previous.samples : [];
+  const news = await read<History>(path("history", { since: known.at(-1)?.at }));
   const all = [...known, ...news.samples];
   const end = all.at(-1)?.at ?? 0;
   return { ...news, samples: all.filter(({ at }) => at > end - HOUR_MS) };
 }
 
 function Health({ status }: { status: Status }) {
-  const isGreen = status.health === "green";
+  const { problems, warnings } = status;
+  const isStale = useIsUncertain();
+  const tone = status.health !== "green" ? "bad" : warnings.length > 0 || isStale ? "warn" : "good";
+  const summary = [
+    problems.length > 0 && count(problems.length, "problem"),
+    warnings.length > 0 && count(warnings.length, "warning"),
+  ]
+    .filter(Boolean)
+    .join(", ");
   return (
-    <section class={`health ${isGreen ? "good" : "bad"}`} aria-label="Health">
-      <Icon name={isGreen ? "check" : "alert"} />
+    <section class={`health ${tone}`} aria-label="Health">
+      <Icon name={tone === "good" ? "check" : "alert"} />
       <div>
-        <h2>{isGreen ? "Everything is working" : count(status.problems.length, "problem")}</h2>
-        {isGreen && <p>The broker reports no problems.</p>}
+        <h2>{tone === "good" ? "Everything is working" : summary || "Health is unknown"}</h2>
+        {tone === "good" && <p>The broker reports no problems.</p>}
         <ul>
-          {status.problems.map((problem) => (
-            <li key={problem}>{sentence(problem)}</li>
+          {[...problems, ...warnings.map((text) => `Warning: ${text}`)].map((text) => (
+            <li key={text}>{sentence(text)}</li>
           ))}
         </ul>
       </div>
@@ -60,9 +69,13 @@ function Charts({ history, minutes }: { history: History; minutes: number }) {
         : [[sample.at, sample]];
     });
   const times = samples.map(([at]) => at);
+  // A partial sum of zero is unknown.
+  const zero = history.missing_lanes ? null : 0;
   const of = (name: keyof Sample, divisor = 1, label: string = name) => ({
     label,
-    values: samples.map(([, sample]) => sample && Math.round((10 * sample[name]) / divisor) / 10),
+    values: samples.map(
+      ([, sample]) => sample && (Math.round((10 * sample[name]) / divisor) / 10 || zero),
+    ),
   });
   const seconds = history.interval_s;
   const traffic = [of("received", seconds, "in"), of("sent", seconds, "out")];
@@ -105,12 +118,14 @@ export function Overview(): VNode {
       <When of={status}>{(data) => <Health status={data} />}</When>
       <ExpiryNote />
       <OpenAlerts limit={5} tools={<a href={href("alerts")}>All alerts</a>} />
-      <MissingNodes nodes={history.data?.missing} />
       <When of={history}>
         {(data) => <Charts history={data} minutes={Number(minutes) || 60} />}
       </When>
       {status.data && (
-        <Card title="This node">
+        <Card
+          title="This node"
+          tools={status.data.cluster && <small>Other nodes are not counted.</small>}
+        >
           <Facts
             rows={[
               ["Version", status.data.node.version],

@@ -1,11 +1,11 @@
 // The small parts that all pages are made of.
-import type { ComponentChildren, VNode } from "preact";
-import { useEffect, useId } from "preact/hooks";
-import { ApiError } from "../api/client";
+import { createContext, type ComponentChildren, type VNode } from "preact";
+import { useContext, useEffect, useId } from "preact/hooks";
+import { isOutage } from "../api/client";
 import type { Loaded } from "../api/hooks";
 import type { Device } from "../api/types";
 import { href } from "../router";
-import { ago, sentence, words } from "./format";
+import { ago, count, number, sentence, words } from "./format";
 
 export type Tone = "good" | "bad" | "warn" | "busy" | "plain";
 type Children = { children?: ComponentChildren };
@@ -70,7 +70,41 @@ export function Card(
   );
 }
 
-export function Empty({ title, children }: Children & { title: string }): VNode {
+/** The state of the load that the enclosed parts show. When provides it. */
+export const LoadState = createContext<{ gap?: string; error?: Error }>({});
+
+/** Returns true if the data is incomplete or out of date, so that an absence proves nothing. */
+export function useIsUncertain(): boolean {
+  const { gap, error } = useContext(LoadState);
+  return Boolean(gap ?? error);
+}
+
+/** Returns a formatter for counts. An uncertain zero is "?", and a partial sum is a lower bound. */
+export function useCount(): (value: number, noun?: string) => string {
+  const { gap } = useContext(LoadState);
+  const isUncertain = useIsUncertain();
+  return (value, noun) => {
+    if (isUncertain && value === 0) return noun ? `? ${noun}s` : "?";
+    return (gap ? "≥ " : "") + (noun ? count(value, noun) : number(value));
+  };
+}
+
+export function Count({ of }: { of: number }): VNode {
+  return <>{useCount()(of)}</>;
+}
+
+function Unknown() {
+  return <p class="empty muted">Unknown: the data is unavailable.</p>;
+}
+
+/** States that there is nothing, unless that is uncertain. `brief` makes it one quiet line. */
+export function Empty({
+  title,
+  brief,
+  children,
+}: Children & { title: string; brief?: boolean }): VNode {
+  if (useIsUncertain()) return <Unknown />;
+  if (brief) return <p class="nothing muted">{title}</p>;
   return (
     <div class="empty">
       <strong>{title}</strong>
@@ -91,11 +125,6 @@ export function Failure({ error }: { error?: Error }): VNode | null {
   return error ? <Note tone="bad">{sentence(error.message)}</Note> : null;
 }
 
-export function MissingNodes({ nodes }: { nodes?: number[] }): VNode | null {
-  if (!nodes?.length) return null;
-  return <Note tone="warn">Incomplete: no response from node {nodes.join(", ")}.</Note>;
-}
-
 export function Warnings({ texts = [] }: { texts?: string[] }): VNode {
   return (
     <>
@@ -110,15 +139,16 @@ export function Warnings({ texts = [] }: { texts?: string[] }): VNode {
 
 /** Shows the loading and error states of `of`, and otherwise its data. */
 export function When<T>(props: { of: Loaded<T>; children: (data: T) => ComponentChildren }): VNode {
-  const { data, error } = props.of;
-  // The banner at the top already reports a node that does not respond.
-  const isReported = error instanceof ApiError && error.status === 0 && data !== undefined;
+  const { data, gap, error } = props.of;
+  // The banner at the top reports an outage once for the whole page.
+  const isReported = isOutage(error);
   return (
-    <>
+    <LoadState.Provider value={{ gap, error }}>
       {!isReported && <Failure error={error} />}
       {data !== undefined && props.children(data)}
+      {data === undefined && isReported && <Unknown />}
       {data === undefined && !error && <div class="loading" role="status" aria-label="Loading" />}
-    </>
+    </LoadState.Provider>
   );
 }
 

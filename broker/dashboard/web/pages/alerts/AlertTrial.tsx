@@ -1,15 +1,15 @@
 // Shows the events that an alert would have had on a stream's stored records.
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { call, path } from "../../api/client";
+import { call, path, requireComplete } from "../../api/client";
 import { useAction, useFields, useGet } from "../../api/hooks";
-import type { AlertEvent, ClusterAnswer, JsonObject, Rule } from "../../api/types";
+import type { AlertEvent, JsonObject, Rule } from "../../api/types";
 import { count } from "../../ui/format";
 import { Field, Form } from "../../ui/forms";
-import { Card, Failure, MissingNodes, Note } from "../../ui/parts";
+import { Card, Failure, Note } from "../../ui/parts";
 import { EventTable } from "./EventTable";
 
-interface Outcome extends ClusterAnswer {
+interface Outcome {
   stream: string;
   records: number;
   raised: number;
@@ -23,7 +23,6 @@ function Result({ outcome }: { outcome: Outcome }) {
   const { stream, records, raised, cleared, truncated, events } = outcome;
   return (
     <>
-      <MissingNodes nodes={outcome.missing} />
       <Note tone={truncated ? "warn" : "plain"}>
         Raised {count(raised, "time")} and cleared {count(cleared, "time")} in{" "}
         {count(records, "record")} of <code>{stream}</code>.
@@ -56,7 +55,9 @@ export function AlertTrial({ alert }: { alert: JsonObject }): VNode {
       device: values.device || undefined,
       from: Date.now() - 3_600_000 * Number(values.hours),
     };
-    setTried({ input, outcome: await call<Outcome>("POST", path("alert-trials"), body) });
+    setTried(undefined);
+    const outcome = requireComplete(await call<Outcome>("POST", path("alert-trials"), body));
+    setTried({ input, outcome });
   };
   return (
     <Card title="Try it on stored records" flush>

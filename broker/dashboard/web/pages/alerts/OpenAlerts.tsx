@@ -2,12 +2,12 @@ import type { ComponentChildren, VNode } from "preact";
 import { call, path } from "../../api/client";
 import { useAction, useGet } from "../../api/hooks";
 import { may } from "../../api/session";
-import type { ClusterAnswer, OpenAlert } from "../../api/types";
+import type { OpenAlert } from "../../api/types";
 import { readings } from "../../ui/format";
 import { usePager } from "../../ui/forms";
-import { Card, DeviceLink, Failure, MissingNodes, Table, Time, When } from "../../ui/parts";
+import { Card, DeviceLink, Empty, Failure, Table, Time, When } from "../../ui/parts";
 
-type Page = ClusterAnswer & { alerts: OpenAlert[]; next: string | null };
+type Page = { alerts: OpenAlert[]; next: string | null };
 
 /** With `device`, it shows only that device's alerts, and nothing if there are none. */
 export function OpenAlerts(props: {
@@ -20,7 +20,8 @@ export function OpenAlerts(props: {
   const pager = usePager("");
   const page = useGet<Page>(path("open-alerts", { ...query, after: pager.after }), 3000);
   const action = useAction();
-  if (query.device && !pager.after && !page.data?.alerts.length) return null;
+  const hasNone = !page.data?.alerts.length && !page.gap && !page.error;
+  if (query.device && !pager.after && hasNone) return null;
   const acknowledgement = ({ device, alert, acknowledged_at, acknowledged_by }: OpenAlert) => {
     if (acknowledged_at) {
       return (
@@ -45,11 +46,10 @@ export function OpenAlerts(props: {
     <Card title="Open alerts" tools={tools} flush>
       <Failure error={action.error} />
       <When of={page}>
-        {({ alerts, next, missing }) => (
+        {({ alerts, next }) => (
           <>
-            <MissingNodes nodes={missing} />
             {alerts.length === 0 ? (
-              <p class="body muted">No alert is open.</p>
+              <Empty brief title="No alert is open." />
             ) : (
               <Table
                 columns={[

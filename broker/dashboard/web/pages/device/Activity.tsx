@@ -2,7 +2,7 @@
 import type { VNode } from "preact";
 import type { AlertEvent, Trip } from "../../api/types";
 import { distance, duration, moment, number } from "../../ui/format";
-import { Card, Note, Table, When } from "../../ui/parts";
+import { Card, Empty, Note, Table, When } from "../../ui/parts";
 import { EventTable } from "../alerts/EventTable";
 import { useRanged, type Range } from "./range";
 
@@ -52,7 +52,7 @@ export function Trips(props: {
       <When of={page}>
         {({ trips }) =>
           trips.length === 0 ? (
-            <p class="body muted">No finished trips in this range.</p>
+            <Empty brief title="No finished trips in this range." />
           ) : (
             <Table columns={["Start", "Trip", "Duration>", "Distance>", "Top speed>"]}>
               {trips.toReversed().map(row)}
@@ -72,7 +72,7 @@ export function Events({ id, range }: { id: string; range: Range }): VNode {
       <When of={page}>
         {({ events }) =>
           events.length === 0 ? (
-            <p class="body muted">No alert was raised or cleared in this range.</p>
+            <Empty brief title="No alert was raised or cleared in this range." />
           ) : (
             <EventTable events={events.toReversed()} subject="Alert" />
           )

@@ -6,7 +6,7 @@ import type { Client } from "../../api/types";
 import { useParameter } from "../../router";
 import { bytes, number, sentence } from "../../ui/format";
 import { Field, Form } from "../../ui/forms";
-import { Card, Facts, Note, When } from "../../ui/parts";
+import { Card, Empty, Facts, Note, When } from "../../ui/parts";
 
 function Explanation({ id, topic }: { id: string; topic: string }) {
   const url = path(["clients", id], { topic });
@@ -65,7 +65,7 @@ export function Delivery({ id }: { id: string }): VNode {
       <div class="stack">
         <When of={client}>
           {(data) =>
-            data ? <Queue client={data} /> : <p class="muted">The device has no session.</p>
+            data ? <Queue client={data} /> : <Empty brief title="The device has no session." />
           }
         </When>
         <Form onSubmit={() => setTopic(values.topic)}>

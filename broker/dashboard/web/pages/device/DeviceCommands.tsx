@@ -153,7 +153,7 @@ async function loadCommands(id: string, known?: History): Promise<History> {
 export function DeviceCommands({ id }: { id: string }): VNode {
   const commands = usePoll<History>(
     id,
-    (known) => loadCommands(id, known),
+    (_read, known) => loadCommands(id, known),
     ({ shown }) => (shown.some((each) => isOpen(each) && each.state !== "queued") ? 300 : 1000),
   );
   const action = useAction();

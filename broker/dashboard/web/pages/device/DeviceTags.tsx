@@ -4,7 +4,7 @@ import { useAction, useFields, useGet } from "../../api/hooks";
 import { may } from "../../api/session";
 import type { Tags } from "../../api/types";
 import { Field, Form } from "../../ui/forms";
-import { Card, Failure, Table, When } from "../../ui/parts";
+import { Card, Empty, Failure, Table, When } from "../../ui/parts";
 
 export function DeviceTags({ id }: { id: string }): VNode {
   const url = path(["devices", id, "tags"]);
@@ -21,7 +21,7 @@ export function DeviceTags({ id }: { id: string }): VNode {
       <When of={loaded}>
         {({ tags }) =>
           Object.keys(tags).length === 0 ? (
-            <p class="body muted">No tags.</p>
+            <Empty brief title="No tags." />
           ) : (
             <Table columns={["Tag", "Value", ...(mayEdit ? ["Actions>"] : [])]}>
               {Object.entries(tags).map(([key, value]) => (

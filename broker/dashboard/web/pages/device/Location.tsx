@@ -11,6 +11,7 @@ import { Card, Empty, Failure, Note, Time } from "../../ui/parts";
 import { timesOf, useRanged, type Range } from "./range";
 
 const DOWNLOAD_POINTS = 10_000;
+const TRUNCATED = "The track is incomplete. Choose a shorter range.";
 const FORMATS = { GeoJSON: "application/geo+json", GPX: "application/gpx+xml", CSV: "text/csv" };
 
 interface Track {
@@ -26,7 +27,11 @@ function Downloads({ id, range }: { id: string; range: Range }) {
       format,
       points: DOWNLOAD_POINTS,
     });
-    download(`${id}.${format}`, type, await getText(url, type));
+    const text = await getText(url, type);
+    // The broker itself refuses an incomplete track in the other formats.
+    if (format === "geojson" && (JSON.parse(text) as Track).properties.truncated)
+      throw new Error(TRUNCATED);
+    download(`${id}.${format}`, type, text);
   };
   return (
     <>
@@ -85,9 +90,7 @@ export function Location({ device, range }: { device: Device; range: Range }): V
           The device has not reported <code>lat</code> and <code>lon</code>.
         </Empty>
       )}
-      {data?.properties.truncated && (
-        <Note tone="warn">The track is incomplete. Choose a shorter range.</Note>
-      )}
+      {data?.properties.truncated && <Note tone="warn">{TRUNCATED}</Note>}
       {track && <Downloads id={id} range={range} />}
       {position && (error || (data && !track)) && (
         <p class="pager detail">

@@ -1,5 +1,5 @@
 import type { VNode } from "preact";
-import { get, path } from "../../api/client";
+import { call, get, path } from "../../api/client";
 import { usePoll } from "../../api/hooks";
 import type { RecordPage, Stream } from "../../api/types";
 import { words } from "../../ui/format";
@@ -22,7 +22,8 @@ interface Log {
 }
 
 async function begin(): Promise<Log> {
-  const { streams } = await get<{ streams: Stream[] }>(path("streams"));
+  // An incomplete answer has all the names too.
+  const { streams } = await call<{ streams: Stream[] }>("GET", path("streams"));
   // The built-in stream has this name if a rule writes to `presence`.
   const stream = streams.find(({ name }) => name === "naru-presence")?.name ?? "presence";
   return { stream, cursor: "earliest", more: true, events: [] };
@@ -44,7 +45,7 @@ async function readOn(id: string, previous?: Log): Promise<Log> {
 export function Presence({ id }: { id: string }): VNode {
   const log = usePoll<Log>(
     id,
-    (previous) => readOn(id, previous),
+    (_read, previous) => readOn(id, previous),
     ({ more }) => (more ? 50 : 2000),
   );
   return (

@@ -40,6 +40,7 @@ function Signal(props: {
   past?: [number, Json][];
   live: Point[];
   range: Range;
+  isLoaded: boolean;
   isThinned?: boolean;
 }) {
   const { name, live } = props;
@@ -51,7 +52,7 @@ function Signal(props: {
     return (
       <figure class="chart muted" aria-label={name}>
         <span class="name">{name}</span>
-        <small>No values in this range.</small>
+        <small>{props.isLoaded ? "No values in this range." : "Unknown."}</small>
       </figure>
     );
   }
@@ -135,6 +136,7 @@ export function Signals({
               name={name}
               past={past.get(name)}
               range={range}
+              isLoaded={history.data !== undefined && !history.error}
               isThinned={history.data?.thinned}
               live={live.get(name) ?? []}
             />

@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { call, getOrNull, path } from "../../api/client";
+import { call, getOrNull, path, requireComplete } from "../../api/client";
 import { usePoll } from "../../api/hooks";
 import { may } from "../../api/session";
 import type { RecordPage } from "../../api/types";
@@ -31,7 +31,7 @@ async function redrive(report: (text: string) => void): Promise<void> {
     report(
       `Redrive: ${number(taken)} stored, ${number(failed)} failed again, ${number(skipped)} skipped.`,
     );
-  } while (batch.more);
+  } while (requireComplete(batch).more);
 }
 
 function shorten(text: string): string {
@@ -45,11 +45,11 @@ export function DeadLetters({ total }: { total: number }): VNode {
   const [hours, setHours] = useParameter("hours");
   const [outcome, setOutcome] = useState("");
   const pager = usePager(hours);
-  const page = usePoll(`${hours}/${pager.after}`, () => {
+  const page = usePoll(`${hours}/${pager.after}`, (read) => {
     const start =
       Number(hours) > 0 ? Math.floor(Date.now() - Number(hours) * 3_600_000) : "earliest";
     const query = { from: pager.after ?? start, limit: 20 };
-    return getOrNull<RecordPage>(path(["streams", "dead-letter", "records"], query));
+    return getOrNull<RecordPage>(path(["streams", "dead-letter", "records"], query), read);
   });
   const ranges: [string, string][] = [
     ["", "All"],

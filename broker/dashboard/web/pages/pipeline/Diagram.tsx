@@ -2,8 +2,8 @@
 import type { ComponentChildren, VNode } from "preact";
 import { may } from "../../api/session";
 import { href } from "../../router";
-import { bytes, count, duration, number } from "../../ui/format";
-import { Badge, Facts } from "../../ui/parts";
+import { bytes, duration } from "../../ui/format";
+import { Badge, Facts, useCount, useIsUncertain } from "../../ui/parts";
 import type { Flow } from "./flow";
 
 const ROW = 96; // As --row in style.css.
@@ -49,12 +49,11 @@ function Box(props: { title: ComponentChildren; state?: string; lines: [string, 
   );
 }
 
-function perSecond(rate?: number): string {
-  return `${rate === undefined ? "–" : number(rate)} per second`;
-}
-
 export function Diagram({ flow }: { flow: Flow }): VNode {
   const { rules, sinks, rates } = flow;
+  const count = useCount();
+  const isUncertain = useIsUncertain();
+  const perSecond = (rate?: number) => `${rate === undefined ? "–" : count(rate)} per second`;
   // The targets of rules come first, in the rules' order, so that few arrows cross.
   const hasDeadLetters = rules.some(({ dead_letters }) => dead_letters > 0);
   const targets = [
@@ -107,7 +106,10 @@ export function Diagram({ flow }: { flow: Flow }): VNode {
                 <Box
                   key={name}
                   title={name}
-                  lines={[count(stream.records, "record"), bytes(stream.bytes)]}
+                  lines={[
+                    count(stream.records, "record"),
+                    isUncertain ? "Size unknown" : bytes(stream.bytes),
+                  ]}
                 />
               ) : (
                 <Box

@@ -3,14 +3,14 @@ import { call, path } from "../../api/client";
 import { useAction, usePoll } from "../../api/hooks";
 import { may } from "../../api/session";
 import { href } from "../../router";
-import { number } from "../../ui/format";
-import { Badge, Card, Failure, MissingNodes, PageHead, Table, When } from "../../ui/parts";
+import { Badge, Card, Failure, PageHead, Table, useCount, When } from "../../ui/parts";
 import { DeadLetters } from "./DeadLetters";
 import { Diagram } from "./Diagram";
 import { type Flow, loadFlow } from "./flow";
 
 function Connectors({ flow, reload }: { flow: Flow; reload: () => void }) {
   const action = useAction();
+  const count = useCount();
   const rows = [
     ...flow.sinks.map((each) => ({ ...each, role: "sink" })),
     ...flow.sources.map((each) => ({ ...each, role: "source" })),
@@ -29,8 +29,8 @@ function Connectors({ flow, reload }: { flow: Flow; reload: () => void }) {
             <td>
               <Badge state={state} />
             </td>
-            <td class="number">{number(flow.rates.get(`${role} ${name}`) ?? 0)}</td>
-            <td class="number">{number(lag)}</td>
+            <td class="number">{count(flow.rates.get(`${role} ${name}`) ?? 0)}</td>
+            <td class="number">{count(lag)}</td>
             <td class="text">{last_error}</td>
             <td class="number">
               {role === "sink" && may("pauseSink") && (
@@ -68,7 +68,6 @@ export function Pipeline(): VNode {
       <When of={loaded}>
         {(flow) => (
           <>
-            <MissingNodes nodes={flow.missing} />
             <div class="card">
               <Diagram flow={flow} />
             </div>

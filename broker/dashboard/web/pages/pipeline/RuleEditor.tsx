@@ -1,7 +1,7 @@
 // A rule's options beside a sample message.
 import type { VNode } from "preact";
 import { useEffect } from "preact/hooks";
-import { call, get, path } from "../../api/client";
+import { call, path } from "../../api/client";
 import { useAction, useFields } from "../../api/hooks";
 import { may } from "../../api/session";
 import type { JsonObject, Rule, Stream } from "../../api/types";
@@ -128,14 +128,15 @@ function definitionOf(original: JsonObject, values: Values): JsonObject {
 }
 
 async function save(name: string, definition: JsonObject, isNew: boolean): Promise<void> {
-  const { rules } = await get<{ rules: Rule[] }>(path("rules"));
+  // An incomplete answer has all the names too.
+  const { rules } = await call<{ rules: Rule[] }>("GET", path("rules"));
   if (isNew && rules.some((rule) => rule.name === name)) {
     throw new Error(`A rule named ${name} exists. Choose another name.`);
   }
   // An invalid rule must not leave a new stream behind.
   await call("POST", path(["rules", name, "test"]), { rule: definition, topic: "check" });
   const target = linesOf(definition.to).trim();
-  const { streams } = await get<{ streams: Stream[] }>(path("streams"));
+  const { streams } = await call<{ streams: Stream[] }>("GET", path("streams"));
   if (target !== "$state" && !streams.some((stream) => stream.name === target)) {
     await call("PUT", path(["streams", target]), {});
   }

@@ -4,15 +4,14 @@ import { useGet, usePoll } from "../../api/hooks";
 import { may } from "../../api/session";
 import type { JsonObject, Rule } from "../../api/types";
 import { href, navigate } from "../../router";
-import { number } from "../../ui/format";
 import { ConfirmButton } from "../../ui/forms";
-import { Badge, Empty, Facts, Note, PageHead, When } from "../../ui/parts";
+import { Badge, Count, Empty, Facts, Note, PageHead, When } from "../../ui/parts";
 import { RuleEditor } from "./RuleEditor";
 
 const PARENT: [string, string] = ["Pipeline", href("pipeline")];
 
-function unlessZero(value?: number): string | null {
-  return value ? number(value) : null;
+function unlessZero(value?: number): VNode | null {
+  return value ? <Count of={value} /> : null;
 }
 
 function ExistingRule({ name }: { name: string }) {
@@ -56,8 +55,8 @@ function ExistingRule({ name }: { name: string }) {
                 rows={[
                   ["From", <code>{rule.from.join(", ")}</code>],
                   ["To", <code>{rule.to}</code>],
-                  ["Messages taken", number(rule.taken)],
-                  ["Dead letters", number(rule.dead_letters)],
+                  ["Messages taken", <Count of={rule.taken} />],
+                  ["Dead letters", <Count of={rule.dead_letters} />],
                   ["Skipped: not a JSON object", unlessZero(rule.skipped)],
                   ["Without a lookup row", unlessZero(rule.lookup_misses)],
                   ["With an unreadable field", unlessZero(rule.odd_fields)],

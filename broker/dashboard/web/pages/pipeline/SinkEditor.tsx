@@ -1,7 +1,7 @@
 // The form of a sink. The broker lists the options of each kind.
 import type { VNode } from "preact";
 import { useEffect } from "preact/hooks";
-import { call, get, path } from "../../api/client";
+import { call, path } from "../../api/client";
 import { useAction, useFields } from "../../api/hooks";
 import type { Connector, JsonObject, SinkOption, SinkOptions } from "../../api/types";
 import { navigate } from "../../router";
@@ -21,7 +21,8 @@ function definitionOf(options: SinkOption[], values: Values): JsonObject {
 }
 
 async function save(name: string, definition: JsonObject, isNew: boolean): Promise<void> {
-  const { sinks } = await get<{ sinks: Connector[] }>(path("sinks"));
+  // An incomplete answer has all the names too.
+  const { sinks } = await call<{ sinks: Connector[] }>("GET", path("sinks"));
   if (isNew && sinks.some((sink) => sink.name === name)) {
     throw new Error(`A sink named ${name} exists. Choose another name.`);
   }

@@ -64,7 +64,7 @@ function SinkForAdmin({ name }: { name?: string }) {
               The configuration file defines this sink. Change it there, and reload.
             </Note>
           ) : (
-            list.data && <Empty title="There is no such sink" />
+            <When of={list}>{() => <Empty title="There is no such sink" />}</When>
           )
         }
       </When>

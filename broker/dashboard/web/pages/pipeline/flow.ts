@@ -1,8 +1,11 @@
 // The rules, streams and sinks of the cluster, with the rates between two readings.
-import { get, path } from "../../api/client";
-import type { ClusterAnswer, Connector, Rule, Stream } from "../../api/types";
+import { gapOf, path } from "../../api/client";
+import type { Read } from "../../api/hooks";
+import type { Connector, Rule, Stream } from "../../api/types";
 
-export interface Flow extends ClusterAnswer {
+export interface Flow {
+  /** What the answers lacked, for comparison with the next reading. */
+  gaps: string;
   at: number;
   rules: Rule[];
   streams: Stream[];
@@ -13,12 +16,14 @@ export interface Flow extends ClusterAnswer {
   rates: Map<string, number>;
 }
 
-export async function loadFlow(previous?: Flow): Promise<Flow> {
-  const [{ rules, missing }, { streams }, { sinks, sources }] = await Promise.all([
-    get<Pick<Flow, "rules" | "missing">>(path("rules")),
-    get<Pick<Flow, "streams">>(path("streams")),
-    get<Pick<Flow, "sinks" | "sources">>(path("sinks")),
+export async function loadFlow(read: Read, previous?: Flow): Promise<Flow> {
+  const answers = await Promise.all([
+    read<Pick<Flow, "rules">>(path("rules")),
+    read<Pick<Flow, "streams">>(path("streams")),
+    read<Pick<Flow, "sinks" | "sources">>(path("sinks")),
   ]);
+  const [{ rules }, { streams }, { sinks, sources }] = answers;
+  const gaps = answers.map(gapOf).join();
   const at = performance.now();
   const counts = new Map([
     ...rules.map(({ name, taken }) => [`rule ${name}`, taken] as const),
@@ -27,11 +32,11 @@ export async function loadFlow(previous?: Flow): Promise<Flow> {
   ]);
   const rates = new Map<string, number>();
   // The counts jump when a node leaves or returns, and start again at a restart.
-  if (previous && String(previous.missing) === String(missing)) {
+  if (previous?.gaps === gaps) {
     for (const [key, now] of counts) {
       const before = previous.counts.get(key) ?? Infinity;
       if (now >= before) rates.set(key, (1000 * (now - before)) / (at - previous.at));
     }
   }
-  return { at, rules, streams, sinks, sources, missing, counts, rates };
+  return { at, rules, streams, sinks, sources, gaps, counts, rates };
 }

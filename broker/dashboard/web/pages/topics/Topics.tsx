@@ -1,13 +1,13 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { call, path } from "../../api/client";
-import { useAction, useFields } from "../../api/hooks";
+import { useAction, useFields, useLaneCheck } from "../../api/hooks";
 import { may } from "../../api/session";
 import { useParameter } from "../../router";
 import { csv, download } from "../../ui/download";
 import { bytes, clock, count, number, payloadText } from "../../ui/format";
 import { Check, Field, Form } from "../../ui/forms";
-import { Badge, Card, Empty, Facts, Failure, Note, PageHead } from "../../ui/parts";
+import { Badge, Card, Empty, Facts, Failure, Note, PageHead, When } from "../../ui/parts";
 import { Branches } from "./Branches";
 import { type Message, TOPICS_MAX } from "./tree";
 import { useWatch } from "./watch";
@@ -115,6 +115,16 @@ export function Topics(): VNode {
   const [isPaused, setPaused] = useState(false);
   const { values, bind } = useFields({ filter });
   const { tree, isLive, error } = useWatch(filter, isPaused);
+  const lanes = useLaneCheck();
+  const gap =
+    lanes.gap ?? lanes.error?.message ?? (tree.isLoaded ? undefined : "The topics are not loaded.");
+  const exporting = useAction();
+  const save = (write: (messages: Message[]) => void) =>
+    exporting.run(() => {
+      const reason = gap ?? (tree.skipped > 0 && "Narrow the filter.");
+      if (reason) throw new Error(`The export would be incomplete. ${reason}`);
+      return Promise.resolve(write(tree.lastMessages()));
+    });
   const size = tree.byTopic.size;
   const state = isPaused ? "paused" : isLive ? "live" : error ? "failed" : "connecting";
   const tools = (
@@ -122,10 +132,10 @@ export function Topics(): VNode {
       <button type="button" onClick={() => setPaused(!isPaused)}>
         {isPaused ? "Resume" : "Pause"}
       </button>
-      <button type="button" disabled={size === 0} onClick={() => exportCsv(tree.lastMessages())}>
+      <button type="button" disabled={size === 0} onClick={() => save(exportCsv)}>
         Export CSV
       </button>
-      <button type="button" disabled={size === 0} onClick={() => exportJson(tree.lastMessages())}>
+      <button type="button" disabled={size === 0} onClick={() => save(exportJson)}>
         Export JSON
       </button>
     </>
@@ -148,11 +158,16 @@ export function Topics(): VNode {
         </Note>
       )}
       <div class="columns wide-first">
-        <Card title={count(size, "topic")} tools={tools} flush>
+        <Card title={gap ? "Topics" : count(size, "topic")} tools={tools} flush>
+          <Failure error={exporting.error} />
           {size === 0 ? (
-            <Empty title="No messages yet">
-              Retained and new messages that match <code>{filter}</code> appear here.
-            </Empty>
+            <When of={{ ...lanes, gap }}>
+              {() => (
+                <Empty title="No messages yet">
+                  Retained and new messages that match <code>{filter}</code> appear here.
+                </Empty>
+              )}
+            </When>
           ) : (
             <div class="tree">
               <Branches

@@ -33,6 +33,8 @@ export class TopicTree {
   readonly byTopic = new Map<string, Branch>();
   /** Messages whose topics were left out, here or by the broker. */
   skipped = 0;
+  /** Set when the retained messages are loaded; cleared when the watch breaks. */
+  isLoaded = false;
 
   /** `count` is the number of live messages of which this is the last; 0 for a retained one. */
   add(message: Message, count: number): void {

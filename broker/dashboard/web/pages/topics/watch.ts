@@ -28,6 +28,7 @@ async function loadRetained(tree: TopicTree, filter: string, signal: AbortSignal
     loaded += page.retained.length;
     after = page.next;
   }
+  if (!signal.aborted) tree.isLoaded = true;
 }
 
 export interface Watch {
@@ -60,6 +61,7 @@ export function useWatch(filter: string, isPaused: boolean): Watch {
         if (thrown instanceof ApiError && thrown.status !== 0) error = asError(thrown);
       }
       if (signal.aborted) return;
+      tree.isLoaded = false;
       setState({ isLive: false, error });
       const isHopeless = error instanceof ApiError && error.status === 400;
       if (!isHopeless) timer = setTimeout(() => void watch(), 2000);
