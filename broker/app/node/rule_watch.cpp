@@ -13,16 +13,19 @@ void RuleWatch::update(const std::vector<RuleTotals>& rules, Instant now) {
     const RuleCounts& counts = rule.counts;
     Watched& watched = rules_[rule.name] = before[rule.name];
     const bool was_rejecting = watched.is_rejecting;
-    // A rule that is replaced counts from 0.
-    if (counts.matched < watched.base.matched || counts.dead_letters < watched.dead_letters)
+    // A rule that is created again counts from 0.
+    if (counts.matched < watched.base.matched || counts.dead_letters < watched.last.dead_letters)
       watched = {};
-    if (std::exchange(watched.dead_letters, counts.dead_letters) != counts.dead_letters)
-      watched.rejected_at = now;
+    const RuleCounts last = std::exchange(watched.last, counts);
+    if (counts.dead_letters != last.dead_letters) watched.rejected_at = now;
     const std::uint64_t matched = counts.matched - watched.base.matched;
     const std::uint64_t rejected = counts.dead_letters - watched.base.dead_letters;
-    const bool is_idle = !rule.enabled || (was_rejecting && now - watched.rejected_at > quiet_max);
-    if (is_idle || matched >= messages_min) {
-      watched.is_rejecting = !is_idle && 100 * rejected >= percent_min * matched;
+    const bool has_recovered =
+        now != watched.rejected_at &&
+        (counts.taken != last.taken || now - watched.rejected_at > quiet_max);
+    const bool is_over = !rule.enabled || (was_rejecting && has_recovered);
+    if (is_over || matched >= messages_min) {
+      watched.is_rejecting = !is_over && 100 * rejected >= percent_min * matched;
       watched.base = counts;
     }
     if (watched.is_rejecting == was_rejecting) continue;

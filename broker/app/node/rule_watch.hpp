@@ -21,8 +21,8 @@ class RuleWatch {
 
  private:
   struct Watched {
-    RuleCounts base;  // At the last verdict.
-    std::uint64_t dead_letters = 0;
+    RuleCounts base;        // At the last verdict.
+    RuleCounts last;        // At the last update.
     Instant rejected_at{};  // When `dead_letters` last rose.
     bool is_rejecting = false;
   };

@@ -32,12 +32,14 @@ Scrubber::~Scrubber() {
 
 // A scrub that has begun takes as long as the store needs, so only the wait before it counts.
 void Scrubber::check_wait() {
-  if (is_rewriting_ || store_.erasures.index.pending() == 0) waiting_since_ = clock_.now();
-  if (store_.erasures.index.pending() == 0) store_.erasures.is_scrub_overdue = false;
-  if (clock_.now() - waiting_since_.load() > scrub_pause_max + scrub_retry &&
-      !store_.erasures.is_scrub_overdue.exchange(true)) {
+  if (store_.erasures.index.pending() == 0) {
+    waiting_since_ = clock_.now();
+    store_.erasures.is_scrub_overdue = false;
+  } else if (!is_rewriting_ &&
+             clock_.now() - waiting_since_.load() > scrub_pause_max + scrub_retry &&
+             !store_.erasures.is_scrub_overdue.exchange(true)) {
     log(Severity::warning, "store_not_scrubbed",
-        {{"reason", "it has waited for over an hour for lane moves, refills or replicas"}});
+        {{"reason", "no scrub has succeeded for over an hour; lane moves and refills delay it"}});
   }
 }
 
@@ -84,7 +86,7 @@ Instant Scrubber::scrub_and_log(std::uint64_t serial) {
   const Instant start = clock_.now();
   is_rewriting_ = true;
   const Result<void> done = scrub(serial);
-  waiting_since_ = clock_.now();
+  if (done) waiting_since_ = clock_.now();
   is_rewriting_ = false;
   if (done || done.error().code != Errc::busy)
     store_.erasures.is_scrub_overdue = !done && serial != 0;
