@@ -109,7 +109,7 @@ naru_library(app/store PCH shard)
 naru_library(app/access PCH shard)
 naru_library(app/pipeline COLD PCH shard)
 naru_library(app/cluster PCH shard UNITS 2)
-naru_library(app/node COLD PCH shard UNITS 3 USES build_name)
+naru_library(app/node COLD PCH shard UNITS 5 USES build_name)
 naru_library(app COLD PCH shard UNITS 2 EXCEPT main.cpp USES CLI11::CLI11 build_name)
 
 add_executable(narud app/main.cpp)

@@ -55,6 +55,8 @@ target_link_libraries(naru_simulation
   PUBLIC naru_test_support broker_replication cluster_links cluster_membership)
 target_precompile_headers(naru_simulation REUSE_FROM pch_standard)
 compile_together(naru_simulation lane_copy.cpp member_story.cpp member_sim.cpp)
+set_target_properties(naru_simulation PROPERTIES UNITY_BUILD_BATCH_SIZE 12)
+limit_memory(naru_simulation)
 
 add_executable(naru_drill drill_main.cpp)
 set_target_properties(naru_drill PROPERTIES OUTPUT_NAME naru-drill)
