@@ -126,7 +126,7 @@ def test_a_command_with_an_unknown_member_is_refused(broker):
     status, answer = broker.api("POST", "/v1/devices/car1/commands",
                                 {"name": "unlock", "expires": 5})
     assert status == 400 and "'expires'" in answer["error"], answer
-    assert naru(broker, "cmd", "list", "car1") == ""
+    assert broker.get("/v1/devices/car1/commands") == {"commands": []}
 
 
 def test_a_bench_of_no_process_leaves_nothing_behind(own_broker):

@@ -46,6 +46,12 @@ def head_of(broker, request, headers=None):
             return response.status, response.getheader("Warning")
 
 
+def add_device(node, device):
+    """An unknown device gets a warning of its own."""
+    wait_until(lambda: node.api("PATCH", f"/v1/devices/{device}/state", {"desired": {"a": 1}})[0]
+               == 200, 30, "the state")
+
+
 def unknown(name):
     return f"299 naru \"unknown query parameter '{name}' is ignored\""
 
@@ -53,6 +59,7 @@ def unknown(name):
 def test_every_route_names_an_unknown_parameter_and_answers_as_before(broker):
     assert len(ROUTES) > 40
     for method, path in ROUTES:
+        add_device(broker, "DEVICE")
         status, warning = head_of(broker, f"{method} {path}")
         assert warning is None
         is_erasure = (method, path) == ("DELETE", "/v1/devices/DEVICE")
@@ -87,6 +94,7 @@ def test_a_malformed_local_does_not_clear_every_node(cluster):
 
 
 def test_a_forwarded_request_keeps_its_warning(cluster):
+    add_device(cluster.nodes[0], "car1")
     for node in cluster.nodes:
         assert head_of(node, "GET /v1/devices/car1/commands?x=1") == (200, unknown("x"))
 

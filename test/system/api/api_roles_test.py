@@ -172,7 +172,7 @@ def assert_reaches_route(response, route):
 
 
 def routing_table():
-    source = (ROOT / "broker" / "api" / "v1" / "route_table.cpp").read_text()
+    source = (ROOT / "broker" / "api" / "route_table.cpp").read_text()
     return set(re.findall(r'\{"([A-Z]+)", +"(v1/[^"]+)"', source))
 
 

@@ -193,7 +193,7 @@ def test_table_of_contents_has_every_guide_page():
 
 
 def test_api_page_has_exactly_the_endpoints():
-    source = (ROOT / "broker" / "api" / "v1" / "route_table.cpp").read_text()
+    source = (ROOT / "broker" / "api" / "route_table.cpp").read_text()
     served = {(method, re.sub(r"\{\w+\}", "*", path))
               for method, path in re.findall(r'\{"([A-Z]+)", +"(v1/[^"]+)"', source)
               if not path.startswith("v1/internal/")}

@@ -11,7 +11,7 @@ STATES = r"Core::State state\) \{[^;]* names = \{([^}]+)\}"
 # Files that compute an event's name: its prefix, and the files and pattern that have the rest.
 COMPUTED = {
     "connection_door.cpp": ("", "app/access/connection_door.cpp", r" event = ([^;]+);"),
-    "letter_log.hpp": ("", "net/sink/**/*.cpp", r'letters_\(("\w+")'),
+    "letter_log.hpp": ("", "sink/**/*.cpp", r'letters_\(("\w+")'),
     "sink_link.cpp": ("sink_", "sink/sink_facts.cpp", STATES),
     "source_link.cpp": ("source_", "sink/source_facts.cpp", STATES),
 }
