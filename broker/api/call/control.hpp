@@ -9,6 +9,7 @@
 // Bounded by: one function of ours on each shard at a time per request.
 #pragma once
 
+#include <bitset>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -36,6 +37,8 @@ namespace naru::broker {
 
 class ShardCore;
 struct AlertCatalog;
+
+using LaneSet = std::bitset<cluster::lane_count>;
 
 class Control {
  public:
@@ -124,6 +127,10 @@ class Control {
   }
   virtual WallMillis wall() const = 0;
   virtual StoreMillis store_now() const = 0;
+
+  // A lane is set when a call has waited for it in vain, and cleared when it answers. Meanwhile
+  // no call waits for it.
+  LaneSet overdue_lanes;
 };
 
 }  // namespace naru::broker

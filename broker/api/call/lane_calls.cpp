@@ -23,10 +23,14 @@ class LeaderWait {
       : control_(*call.control), abandoned_(call.request.abandoned) {}
 
   // Returns true after a pause, or false if waiting would not help.
-  awaitable<bool> again() {
+  awaitable<bool> again(LaneSet missing) {
+    constexpr unsigned pauses_max = 8;
     if (!patience_) patience_.emplace(abandoned_, leader_wait_seconds);
-    if (patience_->over() || !can_change_leaders()) co_return false;
-    auto pausing = Patience::pause();
+    if (abandoned_() || !can_change_leaders()) co_return false;
+    if (patience_->over()) control_.overdue_lanes |= missing;
+    if ((missing & ~control_.overdue_lanes).none()) co_return false;
+    pauses_ = std::min(pauses_ + 1, pauses_max);
+    auto pausing = Patience::pause(pauses_);
     co_await std::move(pausing);
     co_return true;
   }
@@ -43,6 +47,7 @@ class LeaderWait {
   Control& control_;
   std::function<bool()> abandoned_;
   std::optional<Patience> patience_;
+  unsigned pauses_ = 0;
 };
 
 // ---- one lane ----------------------------------------------------------------------------------
@@ -94,16 +99,18 @@ struct CoveredReply {
 
 struct Tenures {
   std::array<std::uint32_t, cluster::lane_count> by_lane{};
-  bool may_be_deposed = false;
+  bool is_in_doubt = false;  // Set if this node has a lane that it cannot vouch for.
 };
 
-awaitable<Tenures> ask_tenures(Control* control) {
+// A lane that is closed for a move can be read, but a change skips it.
+awaitable<Tenures> ask_tenures(Control* control, bool is_read) {
   const auto tenures = std::make_shared<Tenures>();
-  Question<bool> question = [tenures](ShardCore& core) {
+  Question<bool> question = [tenures, is_read](ShardCore& core) {
     for (LaneId lane = 0; lane < cluster::lane_count; ++lane) {
       if (core.settings().leader_of(lane) != core.settings().place()) continue;
-      tenures->by_lane[lane] = core.tenure(lane);
-      if (tenures->by_lane[lane] == 0) tenures->may_be_deposed = true;
+      if (is_read || core.lanes().context().decides(lane))
+        tenures->by_lane[lane] = core.tenure(lane);
+      if (tenures->by_lane[lane] == 0) tenures->is_in_doubt = true;
     }
     return true;
   };
@@ -114,17 +121,17 @@ awaitable<Tenures> ask_tenures(Control* control) {
 
 awaitable<CoveredReply> serve_and_cover(Call call, Serve serve) {
   Control* const control = call.control;
-  auto asking = ask_tenures(control);
+  const bool is_read = call.request.method == "GET";
+  auto asking = ask_tenures(control, is_read);
   const Tenures before = co_await std::move(asking);
   CoveredReply covered;
   Answer serving = serve(std::move(call));
   covered.response = co_await std::move(serving);
-  auto checking = ask_tenures(control);
+  auto checking = ask_tenures(control, is_read);
   const Tenures after = co_await std::move(checking);
   for (LaneId lane = 0; lane < cluster::lane_count; ++lane)
     covered.lanes[lane] = before.by_lane[lane] != 0 && before.by_lane[lane] == after.by_lane[lane];
-  covered.is_exact =
-      before.by_lane == after.by_lane && !before.may_be_deposed && !after.may_be_deposed;
+  covered.is_exact = before.by_lane == after.by_lane && !before.is_in_doubt && !after.is_in_doubt;
   co_return covered;
 }
 
@@ -148,11 +155,11 @@ awaitable<CoveredReply> ask_leader(const LaneCall* wanted, std::uint16_t node, L
     covered = co_await std::move(serving);
   } else {
     if (!wanted->body_for) set_parameter(call.request, coverage_parameter, "true");
-    call.request.abandoned = [patience = Patience{call.request, wanted->peer_seconds}] {
-      return patience.over();
-    };
+    const Patience patience{call.request, wanted->peer_seconds};
+    call.request.abandoned = [patience] { return patience.over(); };
     auto passing = call.control->pass_on(node, std::move(call.request));
     std::optional<HttpResponse> response = co_await std::move(passing);
+    if (patience.over()) covered.response.status = 504;
     if (response) covered.response = std::move(*response);
     BytesView type = covered.response.type;
     covered.is_exact = !take_prefix(type, inexact_type);
@@ -165,10 +172,11 @@ awaitable<CoveredReply> ask_leader(const LaneCall* wanted, std::uint16_t node, L
   co_return covered;
 }
 
-// Asks the leader of each missing lane once.
-awaitable<void> ask_leaders(const LaneCall* wanted, LaneReplies* replies) {
+// Asks the leader of each missing lane once. Returns the lanes that are worth asking for again.
+awaitable<LaneSet> ask_leaders(const LaneCall* wanted, LaneReplies* replies) {
   LaneGaps& gaps = replies->gaps;
   gaps.nodes.clear();
+  LaneSet refused;
   std::map<std::uint16_t, LaneSet> leaders = group_by_leader(*wanted->call.control, gaps.lanes);
   leaders.erase(Control::no_leader);
   if (wanted->is_snapshot) leaders.try_emplace(0);  // It checks the request, even without lanes.
@@ -177,16 +185,22 @@ awaitable<void> ask_leaders(const LaneCall* wanted, LaneReplies* replies) {
     auto asking = ask_leader(wanted, node, leader.second);
     CoveredReply covered = co_await std::move(asking);
     const unsigned status = covered.response.status;
-    if (node == 0 && status != 200 && status != 503) {
-      replies->refusal = std::move(covered.response);
-      co_return;
+    if (status != 200 && status != 503) {
+      refused |= leader.second;
+      if (node == 0) {
+        replies->refusal = std::move(covered.response);
+        co_return LaneSet{};
+      }
     }
     if (node != 0 && status != 200) gaps.nodes.insert(node);
     const bool can_count_twice = !covered.is_exact || (covered.lanes & ~gaps.lanes).any();
     if (status != 200 || (wanted->is_snapshot && can_count_twice)) continue;
     replies->parts.push_back({node, covered.lanes & gaps.lanes, std::move(covered.response.body)});
     gaps.lanes &= ~covered.lanes;
+    wanted->call.control->overdue_lanes &= ~covered.lanes;
   }
+  if (gaps.lanes.none()) gaps.nodes.clear();
+  co_return gaps.lanes & ~refused;
 }
 
 Answer report_coverage(Call call, Serve serve) {
@@ -208,6 +222,7 @@ std::vector<LaneId> lanes_in(const LaneSet& lanes) {
 }
 
 Answer call_lane(Call call, Bytes key, Serve serve) {
+  const LaneSet lane = LaneSet{}.set(cluster::lane_of(key));
   for (LeaderWait wait{call};;) {
     const std::uint16_t node = call.control->home_elsewhere(key);
     std::optional<HttpResponse> response;
@@ -221,11 +236,12 @@ Answer call_lane(Call call, Bytes key, Serve serve) {
       auto passing = call.control->pass_on(node, call.request);
       response = co_await std::move(passing);
     }
-    // The node that the client asked does the waiting.
-    if (response && (response->status != 421 || call.request.passed_on))
-      co_return std::move(*response);
-    if (response || call.request.method == "GET") {
-      auto waiting = wait.again();
+    const bool is_answered = response && response->status != 421;
+    if (is_answered) call.control->overdue_lanes &= ~lane;
+    // The node that the client asked does the waiting. A long poll may have used up its time.
+    if (response && (is_answered || call.request.passed_on)) co_return std::move(*response);
+    if (response || (call.request.method == "GET" && !call.request.query.contains("wait"))) {
+      auto waiting = wait.again(lane);
       const bool tries_again = co_await std::move(waiting);
       if (tries_again) continue;
     }
@@ -236,25 +252,25 @@ Answer call_lane(Call call, Bytes key, Serve serve) {
 
 awaitable<LaneReplies> call_lanes(LaneCall wanted) {
   const Control& control = *wanted.call.control;
-  const auto is_leaderless = [&](const LaneSet& lanes) {
-    return group_by_leader(control, lanes).contains(Control::no_leader);
+  const auto leaderless = [&](const LaneSet& lanes) {
+    return group_by_leader(control, lanes)[Control::no_leader];
   };
   LaneReplies replies{{}, {wanted.lanes, {}}, {}};
   LeaderWait wait{wanted.call};
-  for (bool has_time = true;;) {
+  for (bool has_time = true; has_time;) {
     // A snapshot that cannot be complete is worth its cost only as the last resort.
-    if (!wanted.is_snapshot || !has_time || !is_leaderless(wanted.lanes)) {
-      if (wanted.is_snapshot) replies = {{}, {wanted.lanes, {}}, {}};
-      auto asking = ask_leaders(&wanted, &replies);
-      co_await std::move(asking);
-      if (replies.gaps.lanes.none()) replies.gaps.nodes.clear();
-      if (replies.gaps.lanes.none() || replies.refusal || !has_time) break;
+    while (wanted.is_snapshot && has_time && leaderless(wanted.lanes).any()) {
+      auto waiting = wait.again(leaderless(wanted.lanes));
+      has_time = co_await std::move(waiting);
     }
-    auto waiting = wait.again();
+    if (wanted.is_snapshot) replies = {{}, {wanted.lanes, {}}, {}};
+    auto asking = ask_leaders(&wanted, &replies);
+    const LaneSet missing = co_await std::move(asking);
+    if (missing.none()) break;
+    auto waiting = wait.again(missing);
     has_time = co_await std::move(waiting);
-    if (!has_time && (!wanted.is_snapshot || !replies.parts.empty())) break;
   }
-  if (!is_leaderless(replies.gaps.lanes)) co_return replies;
+  if (leaderless(replies.gaps.lanes).none()) co_return replies;
   for (const MemberFacts& each : control.members()) {
     if (each.number != 0 && each.state != "self" && !each.linked)
       replies.gaps.nodes.insert(each.number);

@@ -1,6 +1,6 @@
 // broker/api/call/lane_calls.hpp
 //
-// The only way for the API to reach lanes. A call runs a handler for the lanes that this node
+// The way for a route to reach lanes. A call runs a handler for the lanes that this node
 // leads, and sends its request to the leaders of the others. A reply counts for a lane only if its
 // node led that lane throughout. A lane that is changing its leader is waited for, for
 // leader_wait_seconds.
@@ -8,14 +8,10 @@
 // Coroutines on shard 0. Bounded by one reply of each node in each round.
 #pragma once
 
-#include <bitset>
-
 #include "broker/api/call/call.hpp"
 #include "broker/api/call/control.hpp"
 
 namespace naru::broker {
-
-using LaneSet = std::bitset<cluster::lane_count>;
 
 inline constexpr std::uint64_t leader_wait_seconds = 4;  // An election takes up to two.
 
@@ -38,7 +34,7 @@ struct LaneCall {
 // What an answer lacks.
 struct LaneGaps {
   LaneSet lanes;
-  std::set<std::uint16_t> nodes;  // That did not respond. Empty if no lane is missing.
+  std::set<std::uint16_t> nodes;  // That gave no part. Empty if no lane is missing.
 
   // Adds the fields `missing` and `missing_lanes`, unless no lane is missing.
   void add_to(Json& body) const;
@@ -49,7 +45,7 @@ struct LaneGaps {
 
 struct LaneReplies {
   struct Part {
-    std::uint16_t node = 0;  // 0 for this node, whose part comes first.
+    std::uint16_t node = 0;  // 0 for this node.
     LaneSet lanes;           // No other part has one of them.
     Bytes body;
 

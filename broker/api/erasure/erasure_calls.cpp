@@ -66,15 +66,18 @@ awaitable<bool> erase_in_all_lanes(Control* control, RecordSearch* search, Erasu
   Call call = Call{control, {}}.derive("POST", "/v1/internal/erasures",
                                        storage::encode_row(search->scope()));
   if (has_report) set_parameter(call.request, "report", "true");
-  auto calling = call_lanes({.call = std::move(call), .serve = answer_erasure_peer, .lanes = left});
-  const LaneReplies replies = co_await std::move(calling);
-  for (const LaneReplies::Part& part : replies.parts) {
-    PeerErasure answer;
-    if (!(has_report ? decode_fields(part.body, answer) : decode_fields(part.body, answer.lanes)))
-      continue;
-    const LaneSet before = left;
-    for (const LaneId lane : answer.lanes) left.reset(lane);
-    if (left != before) report->add(answer.report);
+  // A leader omits a lane whose commit has failed, so that lane gets a second attempt.
+  for (int attempt = 0; attempt < 2 && left.any(); ++attempt) {
+    auto calling = call_lanes({.call = call, .serve = answer_erasure_peer, .lanes = left});
+    const LaneReplies replies = co_await std::move(calling);
+    for (const LaneReplies::Part& part : replies.parts) {
+      PeerErasure answer;
+      if (!(has_report ? decode_fields(part.body, answer) : decode_fields(part.body, answer.lanes)))
+        continue;
+      const LaneSet before = left;
+      for (const LaneId lane : answer.lanes) left.reset(lane);
+      if (left != before) report->add(answer.report);
+    }
   }
   co_return left.none();
 }
@@ -109,10 +112,8 @@ awaitable<std::optional<bool>> erase_everywhere(Control* control, RecordSearch* 
   if (!first) co_return std::nullopt;
   report->add(first->report());
   if (first->was_connected()) {  // Its last publishes can still be in flight.
-    for (int i = 0; i < pauses_after_disconnect; ++i) {
-      auto pausing = Patience::pause();
-      co_await std::move(pausing);
-    }
+    auto pausing = Patience::pause(pauses_after_disconnect);
+    co_await std::move(pausing);
     auto repeating = erase_device_rows(control, search);
     const std::shared_ptr<DeviceErasure> second = co_await std::move(repeating);
     if (!second) co_return std::nullopt;

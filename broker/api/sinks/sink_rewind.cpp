@@ -142,7 +142,8 @@ awaitable<RewindTotals> run_rewind_pass(const RewindPass* pass, const Call* call
                  "&rewind_id=" + std::to_string(pass->id);
   auto calling = call_lanes({.call = call->derive("POST", std::move(target)),
                              .serve = [pass](const Call&) { return rewind_own_lanes(pass); },
-                             .is_snapshot = pass->id == 0});
+                             .is_snapshot = pass->id == 0,
+                             .peer_seconds = wait_seconds_max});
   const LaneReplies replies = co_await std::move(calling);
   RewindTotals totals;
   for (const Json& part : replies.bodies()) totals.add_node(part);

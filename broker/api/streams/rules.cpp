@@ -259,6 +259,7 @@ Answer redrive_letters(Call call) {
   const Bytes token = co_await std::move(asking);
   auto looking = ask_state(call.control, wish, 0);
   const StreamState state = co_await std::move(looking);
+  if (state.gaps.must_refuse()) co_return refuse(state.gaps.error());
   const StreamCursor until = *wanted ? **wanted : end_of(state.spans);
   const auto begin =
       token.empty() ? Result<StreamCursor>{StreamCursor{}} : decode_cursor(wish.name, token);

@@ -247,11 +247,11 @@ awaitable<bool> HttpServer::Acceptor::exchange(Ref self, ConnectionRef connectio
   if (!response) response = parse_target_of(request);
   if (!response && is_public()) response = public_.screen(request);
   // An EventSource gives up at any status but 200. So it waits for a node that is starting, and a
-  // reconnect that can succeed later gets no response.
+  // reconnect that can succeed later gets an empty stream.
   const bool is_reconnect = wants_events(request) && !request.headers.last_event_id.empty();
   for (const Patience patience{request, start_wait_seconds};
        response && response->status == 503 && wants_events(request) && !patience.over();) {
-    auto pausing = Patience::pause();
+    auto pausing = Patience::pause(10);
     co_await std::move(pausing);
     response = public_.screen(request);
   }
@@ -272,7 +272,8 @@ awaitable<bool> HttpServer::Acceptor::exchange(Ref self, ConnectionRef connectio
   if (is_event_stream(*response) && followers_ == followers_max) {
     response = refuse(503, "64 readers are already following streams; close one, or use wait=60");
   }
-  if (is_reconnect && (response->status == 503 || response->status == 429)) co_return false;
+  if (is_reconnect && (response->status == 503 || response->status == 429))
+    response = {200, ": " + response->body + "\nretry: 1000\n", {}, "text/event-stream"};
   const std::size_t follows = is_event_stream(*response) ? 1 : 0;
   followers_ += follows;
   auto responding = http.respond(std::move(*response), is_last || is_stopped_);

@@ -79,9 +79,9 @@ Result<bool> flag_parameter(const Query& query, BytesView name) {
   return Error{Errc::invalid, Bytes{name} + " must be true or false, not '" + text + "'"};
 }
 
-awaitable<void> Patience::pause() {
+awaitable<void> Patience::pause(unsigned moments) {
   auto executor = co_await boost::asio::this_coro::executor;
-  boost::asio::steady_timer timer{executor, moment};
+  boost::asio::steady_timer timer{executor, moments * moment};
   auto woken = co_await timer.async_wait(boost::asio::as_tuple(boost::asio::use_awaitable));
   static_cast<void>(woken);
 }

@@ -47,8 +47,8 @@ class Patience {
 
   bool abandoned() const { return abandoned_(); }
   bool over() const { return abandoned_() || std::chrono::steady_clock::now() >= until_; }
-  // A moment of 20 ms.
-  static awaitable<void> pause();
+  // A moment has 20 ms.
+  static awaitable<void> pause(unsigned moments = 1);
 
  private:
   std::chrono::steady_clock::time_point until_;

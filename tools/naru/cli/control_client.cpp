@@ -222,8 +222,10 @@ Result<Json> ControlClient::call(const Request& request) {
   // After other changes, `missing` names nodes that follow later, and nothing is incomplete.
   if (body && (std::string_view{request.method} == "GET" || body->contains("missing_lanes"))) {
     for (const Json& node : find_member(*body, "missing"))
-      warn_once("node " + cell(node) + " is unreachable: its data is missing from this answer");
+      warn_once("node " + cell(node) + " did not answer: its data is missing from this answer");
   }
+  if (body && body->contains("missing_lanes"))
+    warn_once("the answer is incomplete: some lanes are unavailable; see naru status");
   return body;
 }
 
