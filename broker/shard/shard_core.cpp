@@ -348,6 +348,7 @@ std::uint32_t ShardCore::tenure(LaneId lane) const {
   const ClusterView& view = settings_.cluster;
   const bool may_be_deposed = view.is_replicated && (is_late_ || !view.holds_leases);
   if (may_be_deposed || settings_.leader_of(lane) != settings_.place()) return 0;
+  if (view.is_replicated && devices_->fleet.presence().awaits_connections(lane)) return 0;
   return 1 + (lane < view.leader_changes.size() ? view.leader_changes[lane] : 0);
 }
 

@@ -27,6 +27,8 @@ class LeaderWait {
     constexpr unsigned pauses_max = 8;
     if (!patience_) patience_.emplace(abandoned_, leader_wait_seconds);
     if (abandoned_() || !can_change_leaders()) co_return false;
+    if (!control_.replication().value_or(ReplicationStatus{}).has_outage)
+      control_.overdue_lanes.reset();
     if (patience_->over()) control_.overdue_lanes |= missing;
     if ((missing & ~control_.overdue_lanes).none()) co_return false;
     pauses_ = std::min(pauses_ + 1, pauses_max);

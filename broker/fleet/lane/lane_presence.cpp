@@ -187,6 +187,21 @@ void LanePresence::on_disconnected(const hop::Detach& detach) {
   record(lane, detach.client_id, *row);
 }
 
+bool LanePresence::awaits_connections(LaneId id) {
+  constexpr StoreMillis wait_max = 1'000;
+  LaneNotes& notes = notes_[id];
+  if (notes.is_attached || context_.store_now + attach_time >= notes.attach_until + wait_max)
+    return false;
+  const ClusterView& cluster = context_.settings.cluster;
+  const LaneState& lane = context_.led(id);
+  notes.is_attached = std::ranges::none_of(lane.devices().devices(), [&](const auto& device) {
+    if (clients_.find(device.first) != nullptr) return false;
+    const std::optional<PresenceRow> row = latest(lane, device.first);
+    return row && row->connected && (row->node() == cluster.member || cluster.reaches(row->node()));
+  });
+  return !notes.is_attached;
+}
+
 void LanePresence::begin(LaneState& lane) {
   const ShardSettings& settings = context_.settings;
 

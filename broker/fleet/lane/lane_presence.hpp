@@ -55,13 +55,18 @@ class LanePresence {
   // if the device is unknown.
   std::optional<PresenceRow> describe(LaneState& lane, BytesView device) const;
 
+  // Returns true while connections from before a change of leader are about to attach again, and
+  // would be described as offline. That lasts a second at most.
+  bool awaits_connections(LaneId lane);
+
  private:
   struct LaneNotes {
     WallMillis begun_at = 0;       // When this shard started to lead the lane.
     WallMillis lost_at = 0;        // When the connections from before that were last known.
     StoreMillis attach_until = 0;  // Until then they can attach again.
     std::size_t sweep_above =
-        0;  // Keeps a lane whose rows cannot be forgotten from being rescanned.
+        0;                     // Keeps a lane whose rows cannot be forgotten from being rescanned.
+    bool is_attached = false;  // Set once awaits_connections() has returned false.
   };
 
   std::optional<PresenceRow> latest(const LaneState& lane, BytesView device) const;

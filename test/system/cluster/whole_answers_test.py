@@ -122,6 +122,19 @@ def test_no_answer_is_silently_short_during_a_drain(fleet):
     wait_until(lambda: all(fleet.read_all(*fleet.nodes)), 60, "complete answers")
 
 
+def test_connected_devices_stay_connected_during_a_drain(start_cluster, join):
+    first, drained, _ = await_format(start_cluster())
+    for car in names_on(drained, "car", 100):
+        join(first, V311, car, clean=False, keep_alive=0)
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        draining = pool.submit(naru, drained, "drain")
+        while not draining.done():
+            status, body = first.api("GET", "/v1/devices")
+            if status == 200 and "missing" not in body:
+                assert [each["connected"] for each in body["devices"]] == [True] * 100
+        draining.result()
+
+
 def test_a_node_that_has_stalled_serves_nothing_old(fleet):
     first, stalled, car = fleet.first, fleet.second, fleet.cars[0]
     number = number_of(stalled)
