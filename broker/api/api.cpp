@@ -114,7 +114,7 @@ Answer dispatch(Call call, AuditLog* audit) {
     response = co_await std::move(following);
   }
   response = filter_by_granted_times(row, grant, control->wall(), std::move(response));
-  response.warning = std::move(warning);
+  response.warning.append(response.warning.empty() || warning.empty() ? "" : ", ").append(warning);
   co_return response;
 }
 

@@ -55,6 +55,14 @@ Answer join_pieces(Call call, HttpResponse first) {
                        [row](Call piece) { return run_route(std::move(piece), row); });
 }
 
+// For a route that reads this node's copy of data which every node has.
+Answer warn_of_old_copy(Call call, HttpResponse response) {
+  const std::optional<ReplicationStatus> status = call.control->replication();
+  if (status && !status->has_majority)
+    response.warning = R"(299 naru "this node has no majority, so its copy may be out of date")";
+  co_return response;
+}
+
 // Released nodes send several calls to this one route.
 // NOLINTNEXTLINE(performance-unnecessary-value-param): the signature of a route.
 Answer answer_fleet_peer(Call call) {
@@ -139,7 +147,8 @@ constexpr auto rows = std::to_array<RouteRow>({
   {"GET", "v1/topics", watch_topics, Role::viewer,
    {"watchTopics", "Watch the active topics, as server-sent events", "TopicsEvent"}, "filter"},
   {"GET", "v1/retained", list_retained, Role::viewer,
-   {"listRetained", "List retained messages", "RetainedPage"}, "limit after filter payloads"},
+   {"listRetained", "List retained messages", "RetainedPage"}, "limit after filter payloads",
+   {.after = warn_of_old_copy}},
   {"DELETE", "v1/retained", clear_retained, Role::operate,
    {"deleteRetained", "Delete one page of retained messages", "RetainedPage"},
    "limit after filter"},
@@ -254,7 +263,8 @@ constexpr auto rows = std::to_array<RouteRow>({
    {"listCampaignResults", "List a campaign's result for each device", "CampaignResults"},
    "limit after state", {.key = record_set, .own_id = 2}},
   {"GET", "v1/alerts", list_alert_definitions, Role::viewer,
-   {"listAlerts", "List the definitions of alerts", "AlertDefinitions"}},
+   {"listAlerts", "List the definitions of alerts", "AlertDefinitions"}, "",
+   {.after = warn_of_old_copy}},
   {"GET", "v1/alerts/{name}", get_definition, Role::viewer,
    {"getAlert", "Show an alert that was defined through the API", "AlertDefinition"}, "",
    {.key = record_set}},
@@ -264,7 +274,8 @@ constexpr auto rows = std::to_array<RouteRow>({
   {"DELETE", "v1/alerts/{name}", delete_definition, Role::operate,
    {"deleteAlert", "Delete an alert", "Deleted"}, "", {.key = record_set}},
   {"GET", "v1/trips", list_alert_definitions, Role::viewer,
-   {"listTrips", "List the definitions of trips", "TripDefinitions"}},
+   {"listTrips", "List the definitions of trips", "TripDefinitions"}, "",
+   {.after = warn_of_old_copy}},
   {"GET", "v1/trips/{name}", get_definition, Role::viewer,
    {"getTrip", "Show a kind of trip that was defined through the API", "TripDefinition"}, "",
    {.key = record_set}},
@@ -274,7 +285,8 @@ constexpr auto rows = std::to_array<RouteRow>({
   {"DELETE", "v1/trips/{name}", delete_definition, Role::operate,
    {"deleteTrip", "Delete a kind of trip", "Deleted"}, "", {.key = record_set}},
   {"GET", "v1/zones", list_alert_definitions, Role::viewer,
-   {"listZones", "List the definitions of zones", "ZoneDefinitions"}},
+   {"listZones", "List the definitions of zones", "ZoneDefinitions"}, "",
+   {.after = warn_of_old_copy}},
   {"GET", "v1/zones/{name}", get_definition, Role::viewer,
    {"getZone", "Show a zone that was defined through the API", "ZoneDefinition"}, "",
    {.key = record_set}},
@@ -284,7 +296,8 @@ constexpr auto rows = std::to_array<RouteRow>({
   {"DELETE", "v1/zones/{name}", delete_definition, Role::operate,
    {"deleteZone", "Delete a zone", "Deleted"}, "", {.key = record_set}},
   {"GET", "v1/zone-shapes", list_zone_shapes, Role::viewer,
-   {"listZoneShapes", "Read the shapes of all zones, for a map", "ZoneShapes"}, "bbox limit"},
+   {"listZoneShapes", "Read the shapes of all zones, for a map", "ZoneShapes"}, "bbox limit",
+   {.after = warn_of_old_copy}},
   {"GET", "v1/open-alerts", list_open_alerts, Role::viewer,
    {"listOpenAlerts", "List the alerts that are raised", "OpenAlerts"},
    "alert device limit after local pattern",
@@ -388,7 +401,8 @@ constexpr auto rows = std::to_array<RouteRow>({
    {"revokeToken", "Revoke an API token", "TokenRevoked"}, "", {.key = record_set}},
   {"GET", "v1/ca/certificates", list_certificates, Role::viewer,
    {"listCertificates", "List the certificates of the device CA", "Certificates"},
-   "name expires_within_s limit after"},
+   "name expires_within_s limit after",
+   {.after = warn_of_old_copy}},
   {"POST", "v1/ca/identities/{name}/certificates", issue_certificate, Role::admin,
    {"issueCertificate", "Issue or import a certificate for a device or claim", "Certificate",
     "CertificateRequest", "201"}, "", {.key = record_set}},

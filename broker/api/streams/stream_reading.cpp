@@ -245,6 +245,7 @@ awaitable<Page> await_page(Control* control, StreamWish wish, StreamState state,
                            PageRequest request, Patience patience) {
   Page page;
   std::uint64_t lost = 0;
+  const bool was_complete = state.gaps.lanes.none();
   while (true) {
     lost += records_lost(request.from, state.spans);
     request.from = page.next = clamp(request.from, state.spans);
@@ -259,6 +260,7 @@ awaitable<Page> await_page(Control* control, StreamWish wish, StreamState state,
     }
     if (page.more ? patience.abandoned() : patience.over()) break;
     if (!page.more) {
+      if (state.gaps.lanes.none() != was_complete) break;  // The reader must learn of it.
       auto pausing = Patience::pause();
       co_await std::move(pausing);
     }

@@ -7,12 +7,13 @@ import json
 import os
 import re
 import signal
+import subprocess
 
 import pytest
 
 from cluster_actions import await_format, lane_of, names_on, naru, number_of, run_naru
 from http_api import client_of, with_api
-from narud_server import DEFAULT_SECTIONS, STATE_RULE, UnixConnection, wait_until
+from narud_server import DEFAULT_SECTIONS, STATE_RULE, UnixConnection, naru_binary, wait_until
 from raw_mqtt import V311
 from replicated_cluster import await_leaders, replication_of
 
@@ -172,6 +173,9 @@ def test_without_a_majority_nothing_looks_empty(fleet):
     assert not any(fleet.read_all(first))
     for words in "alert open", "devices list", "clients", "stream list", "held", "sinks":
         assert "is missing from this answer" in run_naru(first, *words.split()).stderr, words
+    for words in "retained list #", "alert list":
+        assert "may be out of date" in run_naru(first, *words.split()).stderr, words
+    assert "an unknown number of" in run_naru(first, "stream", "clear", "telemetry").stderr
     export = run_naru(first, "stream", "tail", "telemetry", "--json")
     assert export.returncode == 1 and "incomplete" in export.stderr
     for line in "warning majority_lost", "warning member .*state=dead":
@@ -181,3 +185,19 @@ def test_without_a_majority_nothing_looks_empty(fleet):
     wait_until(lambda: all(fleet.read_all(first)), 60, "complete answers")
     failure = first.get("/v1/drain")["failure"]
     assert failure == "256 lanes would lose their majority without this node"
+
+
+def test_a_waiting_command_outlasts_the_loss_of_its_leader(start_cluster):
+    first, lost, _ = await_format(start_cluster())
+    [car] = names_on(lost, "car")
+    words = ["--socket", first.api_socket, "cmd", "send", car, "lock", "--id", "a", "--wait"]
+    pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "text": True}
+    with subprocess.Popen([naru_binary(), *words], **pipes) as waiting:
+        try:
+            assert any("queued" in line for line in waiting.stdout)
+            lost.kill9()
+            path = f"/v1/devices/{car}/commands/a"
+            wait_until(lambda: first.api("DELETE", path)[0] != 503, 60, "the next leader")
+            assert "cancelled" in waiting.stdout.read()
+        finally:
+            waiting.kill()

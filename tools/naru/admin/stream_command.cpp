@@ -115,7 +115,10 @@ Result<void> confirm_clear(ControlClient& broker, const std::string& name,
   if (!answer) return answer.error();
   for (const Json& stream : find_member(*answer, "streams")) {
     if (member_cell(stream, "name") != name) continue;
-    return confirmation.require("all " + member_cell(stream, "records") + " records of '" + name +
+    const std::string amount = answer->contains("missing")
+                                   ? "an unknown number of"
+                                   : "all " + member_cell(stream, "records");
+    return confirmation.require(amount + " records of '" + name +
                                 "' would be lost, also for sinks and consumers");
   }
   return with_remedy(Error{Errc::not_found, "there is no stream '" + name + "'"}, which_streams);

@@ -14,7 +14,7 @@ constexpr Millis first_pause{50}, longest_pause{1'000};
 }  // namespace
 
 bool Absence::outlast(const Error& error, Instant until) {
-  if (error.code != Errc::unavailable) return false;
+  if (error.code != Errc::unavailable && error.code != Errc::busy) return false;
   const Millis pause = std::clamp(pause_ * 2, first_pause, longest_pause);
   if (until != Instant::never() && SystemClock{}.now() + pause >= until) return false;
   if (pause_.count() == 0) {

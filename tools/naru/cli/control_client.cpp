@@ -64,6 +64,7 @@ Error unreachable(const RemoteApi& api, CURLcode code) {
 Errc errc_of(long status) {
   if (status == 404) return Errc::not_found;
   if (status == 401 || status == 403 || status == 409) return Errc::refused;
+  if (status == 503) return Errc::busy;
   return status < 500 ? Errc::invalid : Errc::io;
 }
 

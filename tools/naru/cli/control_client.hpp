@@ -48,8 +48,8 @@ class ControlClient {
     long also_good = 0;     // A status whose JSON is an answer, no error.
   };
   // The answer's JSON. An error of the broker keeps its sentence: not_found for 404, refused for
-  // 401, 403 and 409, invalid for other 4xx, io for 5xx; unavailable when nobody answered.
-  // Warns on stderr if the answer is incomplete.
+  // 401, 403 and 409, invalid for other 4xx, busy for 503, io for other 5xx; unavailable when
+  // nobody answered. Warns on stderr if the answer is incomplete.
   Result<Json> call(const Request& request);
   Result<std::string> text(const Request& request);  // The same where the answer is no JSON.
   Result<Json> get(std::string path) { return call({.path = std::move(path)}); }

@@ -78,7 +78,7 @@ Outcome follow_campaign(ControlClient& broker, Json campaign, bool json, Instant
           "the campaign goes on, and the wait timed out; see `naru campaign show " + id + "`"};
     auto next = broker.get(campaign_path(id));
     // A cluster answers 503 while the record set changes its leader.
-    if (!next && next.error().code == Errc::io) continue;
+    if (!next && next.error().code == Errc::busy) continue;
     if (!next && absence.outlast(next.error(), deadline)) continue;
     if (!next) return next.error();
     absence.over();
