@@ -97,11 +97,12 @@ void encode_publish(Bytes& out, Version version, const PublishHead& head, BytesV
   NARU_CHECK(layout.body <= remaining_length_limit && topic.size() <= string_size_limit);
   NARU_CHECK((head.packet_id != 0) || (head.qos == Qos::at_most_once));
 
-  // Only the front is resized, which writes zeros; the payload is copied straight behind it.
+  // Resizing writes zeros, which costs less than a second append only if the payload is short.
+  const bool is_short = payload.size() <= 256;
   const std::size_t start = out.size();
   const std::size_t end = start + 1 + varint_size(layout.body) + layout.body;
   if (end > out.capacity()) out.reserve(end);
-  out.resize(end - payload.size());
+  out.resize(is_short ? end : end - payload.size());
   char* at = out.data() + start;
   at = put_varint(put_u8(at, publish_first_byte(head)), layout.body);
   at = put_bytes(put_u16(at, static_cast<unsigned>(topic.size())), topic);
@@ -110,8 +111,9 @@ void encode_publish(Bytes& out, Version version, const PublishHead& head, BytesV
     at = put_varint(at, layout.properties);
     at = put_bytes(put_hop_properties(at, head), properties);
   }
+  if (is_short) at = put_bytes(at, payload);
   NARU_CHECK(at == out.data() + out.size());
-  out.append(payload);
+  if (!is_short) out.append(payload);
 }
 
 void encode_ack(Bytes& out, Version version, PacketType type, PacketId id, ReasonCode reason) {

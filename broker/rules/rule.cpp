@@ -72,10 +72,11 @@ Result<void> Rule::read(DecodedPayload& decoded, std::span<JsonSpan> found) cons
 }
 
 Rule::Outcome Rule::judge(const MessageView& message, const LookupTable* table) const {
-  if (!input.problem.empty()) return dead(message, StreamNote::refused, input.problem);
-  if (is_out_at_first(message)) return not_taken(Omission::filtered);
   DecodedPayload decoded{message};
-  Outcome outcome = judge_payload(decoded, table);
+  // With a single return, the outcome is built in place.
+  Outcome outcome = !input.problem.empty()     ? dead(message, StreamNote::refused, input.problem)
+                    : is_out_at_first(message) ? not_taken(Omission::filtered)
+                                               : judge_payload(decoded, table);
   outcome.findings.decoded_bytes = decoded.decoded_bytes();
   return outcome;
 }

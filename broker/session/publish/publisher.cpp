@@ -265,8 +265,6 @@ Publisher::Outcome Publisher::publish(const MessageView& view, const TopicClass&
   const bool matched = !matches_.routes.empty() || command_reply_ || topic.is_appended();
   if (!matched) ++counters_.no_match;
   if (attempt == Attempt::repeat) router_->on_repeat(view, matches_);
-  Open open;
-  open.waiter = waiter;
   const bool overtakes = view.qos != 0 && open_.has_missed({from.place, from.owner});
   if (overtakes) {
     // An outbox repeats only what is stored, so clean sessions get its message now or never.
@@ -289,6 +287,9 @@ Publisher::Outcome Publisher::publish(const MessageView& view, const TopicClass&
   }
   sort_out(view, kept, from, attempt, live);
   const bool retains = view.retain && !overtakes && !topic.skips_subscribers() && !is_refused;
+  if (!send_live(view, attempt, retains)) return {matched, false, {}};
+  Open open;
+  open.waiter = waiter;
   const bool waits = hand_on(view, std::move(kept), from, attempt, retains, std::move(open));
   const RuleCost cost = rules_.take_cost();
   budget_.spend(cost.steps);
@@ -307,15 +308,17 @@ void Publisher::pass_live(const MessageView& view) {
   }
 }
 
+bool Publisher::send_live(const MessageView& view, Attempt attempt, bool retains) {
+  const bool may_be_repeated = attempt == Attempt::first && settings_.cluster.is_replicated;
+  if (!view.retain && !may_be_repeated) pass_live(view);
+  return retains || !rule_hits_.empty() || appended_ != nullptr || command_reply_ ||
+         remote_.is_refused || !remote_.direct.empty() || remote_.has_queues ||
+         std::ranges::any_of(targets_, [](const auto& list) { return !list.empty(); });
+}
+
 // What is not done at once goes to other shards and nodes. True: something has to be committed.
 bool Publisher::hand_on(const MessageView& view, MessageRef kept, const Route& from,
                         Attempt attempt, bool retains, Open open) {
-  const bool may_be_repeated = attempt == Attempt::first && settings_.cluster.is_replicated;
-  if (!view.retain && !may_be_repeated) pass_live(view);
-  const bool hops = retains || !rule_hits_.empty() || appended_ != nullptr || command_reply_ ||
-                    remote_.is_refused || !remote_.direct.empty() || remote_.has_queues ||
-                    std::ranges::any_of(targets_, [](const auto& list) { return !list.empty(); });
-  if (!hops) return false;
   if (!kept) kept = storage::Message::make(view);
   const Repeat repeat = repeat_of(attempt);
   const ReplyTo reply{settings_.place(), open_.next_number(), {from.place, from.owner}, 0};

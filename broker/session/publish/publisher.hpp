@@ -114,6 +114,8 @@ class Publisher {
   using Open = OpenPublish;
   void match(BytesView topic);  // Into matches_.
   void merge_owners();
+  // Passes a message on to other shards, and returns true if hand_on() has more to send.
+  bool send_live(const storage::MessageView& view, Attempt attempt, bool retains);
   bool hand_on(const storage::MessageView& view, storage::MessageRef kept, const Route& from,
                Attempt attempt, bool retains, Open open);
   void sort_out(const storage::MessageView& view, storage::MessageRef& kept, const Route& from,

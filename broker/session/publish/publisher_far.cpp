@@ -132,7 +132,10 @@ void Publisher::on(hop::Forward& forward, LiveSink& live) {
   Open open;
   open.forwarded = forward.reply;
   open.origin = view.origin;
-  if (hand_on(view, kept, from, attempt, false, std::move(open))) return;
+  if (send_live(view, attempt, false) &&
+      hand_on(view, kept, from, attempt, false, std::move(open))) {
+    return;
+  }
   if (is_stored) open_.forwarded().end(view.origin);
   open_.answer(forward.reply, false);
 }

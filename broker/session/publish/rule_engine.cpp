@@ -60,7 +60,7 @@ std::optional<hop::StreamAppend> mark_ingested(std::optional<hop::StreamAppend> 
 
 // What is on its way to a stream. Its note_text has the rule's name in any case, for the lane that
 // may find too many keys.
-hop::StreamAppend RuleEngine::append_of(const Rule& rule, Rule::Outcome outcome,
+hop::StreamAppend RuleEngine::append_of(const Rule& rule, Rule::Outcome&& outcome,
                                         const MessageRef& kept, Repeat repeat) const {
   const bool dead = is_dead(outcome.note);
   MessageRef message = kept;

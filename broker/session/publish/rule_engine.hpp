@@ -61,7 +61,7 @@ class RuleEngine {
                                        std::optional<hop::StreamAppend>* unmerged = nullptr);
   Rule::Outcome judge(const Rule& rule, const storage::MessageView& message,
                       const LookupTable* table);
-  hop::StreamAppend append_of(const Rule& rule, Rule::Outcome outcome,
+  hop::StreamAppend append_of(const Rule& rule, Rule::Outcome&& outcome,
                               const storage::MessageRef& kept, Repeat repeat) const;
   std::optional<hop::StreamAppend> ingest(const TopicClass& target,
                                           const storage::MessageView& received, Repeat repeat);

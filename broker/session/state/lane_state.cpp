@@ -225,6 +225,12 @@ const Outbox* LaneState::find_outbox(std::uint64_t id) const {
 }
 
 StreamLane& LaneState::stream(BytesView name) {
+  // Each record looks up its stream several times. A few comparisons cost less than a hash.
+  if (constexpr std::size_t few = 4; streams_.size() <= few) {
+    for (auto& [known, records] : streams_) {
+      if (known == name) return records;
+    }
+  }
   const auto found = streams_.find(name);
   return found != streams_.end() ? found->second : streams_[Bytes{name}];
 }
