@@ -62,6 +62,7 @@ def test_every_route_names_an_unknown_parameter_and_answers_as_before(broker):
         add_device(broker, "DEVICE")
         status, warning = head_of(broker, f"{method} {path}")
         assert warning is None
+        add_device(broker, "DEVICE")
         is_erasure = (method, path) == ("DELETE", "/v1/devices/DEVICE")
         expected = (400, None) if is_erasure else (status, unknown("colour"))
         assert head_of(broker, f"{method} {path}?colour=red") == expected, path
