@@ -76,6 +76,8 @@ class RocksIterator final : public KvIterator {
     // RocksDB asserts that a walk does not begin behind its end.
     if (!end_.empty() && from >= end_) return;
     at_->Seek(to_slice(from));
+    // See rocks_kv_blobs.cpp.
+    if (at_->Valid() && at_->key().empty() && family->GetName() == family_names[0]) at_->Next();
   }
 
   bool valid() const override { return at_->Valid(); }
@@ -245,9 +247,10 @@ Result<void> RocksKv::compact(Family family, BytesView from, BytesView to) {
 Result<void> RocksKv::drop_files(Family family, BytesView from, BytesView to) {
   const rocksdb::Slice begin = to_slice(from);
   const rocksdb::Slice end = to_slice(to);
-  return to_result(
-      rocksdb::DeleteFilesInRange(parts_->db.get(), parts_->family(family), &begin, &end),
-      "dropping files");
+  const auto status =
+      rocksdb::DeleteFilesInRange(parts_->db.get(), parts_->family(family), &begin, &end);
+  if (!status.ok()) return to_error(status, "dropping files");
+  return parts_->release_journal_blobs();
 }
 
 Result<void> RocksKv::checkpoint(const std::string& directory) {

@@ -116,6 +116,10 @@ rocksdb::ColumnFamilyOptions family_options(const RocksOptions& options, const S
   }
 
   rocksdb::BlockBasedTableOptions table;
+  // RocksDB 7.8 must read what later versions write, whatever their defaults are.
+  table.format_version = 5;
+  table.checksum = rocksdb::kXXH3;
+  table.index_type = rocksdb::BlockBasedTableOptions::kBinarySearch;
   table.block_cache = cache;
   // Inside the cache's budget, or many files would cost memory without bound.
   table.cache_index_and_filter_blocks = true;
@@ -241,6 +245,12 @@ Error to_open_error(const rocksdb::Status& status, const std::string& directory)
       has(text, "nsupported footer version") || has(text, "nknown footer version") ||
       has(text, "unknown tag") || has(text, "unknown WriteBatch tag")) {
     return {Errc::newer, store + "written by a newer release; start that release (" + text + ")"};
+  }
+  if (has(text, "unsupported format_version: 6")) {
+    return {Errc::newer, store +
+                             "written with a newer RocksDB than this build has; use the image or a "
+                             "build for Debian 13 (" +
+                             text + ")"};
   }
   if (status.IsCorruption() || lost_its_manifest(status, directory)) {
     return {Errc::corrupt, store + "damaged (" + text + ")"};

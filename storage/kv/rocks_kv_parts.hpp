@@ -17,6 +17,7 @@
 #include <array>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
@@ -74,6 +75,9 @@ struct RocksKv::Parts {
   void add(const Batch::Change& change);      // To `batch`.
   Result<void> write(Durability durability);  // What is in `batch`.
 
+  // Deletes the blob files of the journal if no table refers to any of them.
+  Result<void> release_journal_blobs();
+
   // Members in the order in which they must outlive one another.
   std::shared_ptr<SpareFileSystem> file_system;
   std::unique_ptr<rocksdb::Env> env;
@@ -83,7 +87,8 @@ struct RocksKv::Parts {
   std::vector<rocksdb::ColumnFamilyHandle*> families;  // By Family.
   rocksdb::WriteBatch batch;                           // Kept for its memory.
   const RowFilter* filter = nullptr;
-  bool broken = false;  // A commit failed in a way that leaves the log's end in doubt.
+  std::mutex releasing;  // Held by release_journal_blobs().
+  bool broken = false;   // A commit failed in a way that leaves the log's end in doubt.
 };
 
 // Returns true for the key of a stream record or a state change, which is inserted with a hint.

@@ -29,12 +29,14 @@ FamilyFiles list_files(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
 
 // A concurrent compaction can move old values below the levels that a pass rewrites.
 Result<void> replace_files(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
-                           const rocksdb::CompactRangeOptions& how, const FamilyFiles& old) {
+                           const rocksdb::CompactRangeOptions& how, const FamilyFiles& old,
+                           const std::function<Result<void>()>& release_blobs) {
   constexpr int passes_max = 4;
   const auto is_old = [&](std::uint64_t file) { return old.numbers.contains(file); };
   for (int pass = 0, last_level = old.last_level; pass < passes_max; ++pass) {
     const rocksdb::Status status = db.CompactRange(how, family, nullptr, nullptr);
     if (!status.ok()) return to_error(status, "scrub");
+    if (auto released = release_blobs(); !released) return released;
     const FamilyFiles now = list_files(db, family);
     if (now.last_level <= last_level && std::ranges::none_of(now.numbers, is_old)) return {};
     last_level = now.last_level;
@@ -63,7 +65,8 @@ Result<void> RocksKv::scrub(std::atomic<bool>& is_cancelled) {
       return Error{Errc::no_space, "rewriting the store needs " + std::to_string(needed) +
                                        " bytes; free some disk space"};
     }
-    if (auto replaced = replace_files(db, family, how, old); !replaced) return replaced;
+    const auto release = [this] { return parts_->release_journal_blobs(); };
+    if (auto replaced = replace_files(db, family, how, old, release); !replaced) return replaced;
   }
   return {};
 }

@@ -11,6 +11,8 @@
 #include <random>
 #include <string>
 
+#include <rocksdb/version.h>
+
 #include "storage/base/crc32c.hpp"
 #include "storage/kv/power_loss_fs.hpp"
 #include "storage/tables/schema.hpp"
@@ -317,6 +319,49 @@ TEST_CASE("RocksKv drops whole files of a range", "[rocks]") {
   REQUIRE(store->drop_files(Family::stream, key_of(0), key_of(30)).has_value());
   CHECK_FALSE(store->get(Family::stream, key_of(0)).value().has_value());
   CHECK(store->get(Family::stream, key_of(20)).value().has_value());
+}
+
+TEST_CASE("RocksKv frees the blob files of dropped tables", "[rocks]") {
+  const ScratchDirectory scratch;
+  const auto options = small_options(scratch);
+  const auto store = open(options);
+  put(*store, 0, Durability::written, Family::journal, 8'000);
+  REQUIRE(store->compact(Family::journal, "", "").has_value());
+  const fs::path blob = newest(options, ".blob");
+  put(*store, 2, Durability::written, Family::journal);
+  REQUIRE(store->drop_files(Family::journal, key_of(0), key_of(1)).has_value());
+  std::atomic<bool> is_cancelled{false};
+  CHECK(store->scrub(is_cancelled).has_value());
+  CHECK_FALSE(fs::exists(blob));
+  CHECK_FALSE(store->get(Family::journal, "").value().has_value());
+  CHECK(store->scan(Family::journal, "", "")->key() == key_of(2));
+}
+
+TEST_CASE("RocksKv hides and removes the row that a crash leaves while it frees blobs", "[rocks]") {
+  const ScratchDirectory scratch;
+  const auto store = open(small_options(scratch));
+  Batch left;
+  left.put(Family::journal, "", Bytes(4'096, '\0'));
+  REQUIRE(store->commit(left, Durability::written).has_value());
+  CHECK_FALSE(store->scan(Family::journal, "", "")->valid());
+  REQUIRE(store->drop_files(Family::journal, key_of(0), key_of(1)).has_value());
+  CHECK_FALSE(store->get(Family::journal, "").value().has_value());
+}
+
+TEST_CASE("RocksKv writes tables that RocksDB 7.8 reads, and knows later ones", "[rocks]") {
+  const ScratchDirectory scratch;
+  const auto options = small_options(scratch);
+  {
+    const auto store = open(options);
+    put(*store, 0, Durability::written);
+    REQUIRE(store->flush().has_value());
+  }
+  // A footer ends with the format's number and eight magic bytes.
+  std::fstream table{newest(options, ".sst"), std::ios::in | std::ios::out | std::ios::binary};
+  CHECK(table.seekg(-12, std::ios::end).get() == 5);
+  if (ROCKSDB_MAJOR >= 8) return;  // It reads format 6, and would find the edit.
+  table.seekp(-12, std::ios::end).put(6).flush();
+  CHECK(RocksKv::open(options).error().code == Errc::newer);
 }
 
 TEST_CASE("RocksKv copies itself into a checkpoint that opens", "[rocks]") {
