@@ -9,6 +9,8 @@
 
 #include "broker/net/http/reply.hpp"
 #include "storage/base/crc32c.hpp"
+#include "storage/base/log.hpp"
+#include "storage/kv/rocks_look.hpp"
 #include "storage/kv/synced_file.hpp"
 
 namespace naru::broker {
@@ -41,6 +43,23 @@ Result<void> append_piece(const std::filesystem::path& path, BytesView piece, bo
   if (!is_last) return {};
   const auto synced = backup_files::sync_path(path);
   return synced ? backup_files::sync_path(path.parent_path()) : synced;
+}
+
+// Reads every row, as a restore does. The checksums of the files only show that they arrived whole.
+Result<void> verify_copy(const std::filesystem::path& directory) {
+  storage::RocksOptions options;
+  options.directory = directory;
+  std::error_code ignored;
+  const bool had_lock = std::filesystem::exists(directory / "LOCK", ignored);
+  const auto store = storage::RocksLook::open(options);
+  if (!store) return store.error();
+  if (!had_lock) std::filesystem::remove(directory / "LOCK", ignored);
+  for (std::size_t family = 0; family < storage::family_count_with_log; ++family) {
+    const auto rows = (*store)->scan(static_cast<storage::Family>(family), {}, {});
+    while (rows->valid()) rows->next();
+    if (auto status = rows->status(); !status) return status;
+  }
+  return {};
 }
 
 }  // namespace
@@ -117,9 +136,10 @@ awaitable<Result<void>> ClusterBackup::take_checkpoints() {
   if (!needed) co_return needed.error();
   std::ptrdiff_t missing = cluster::lane_count;
   for (auto member = members_.begin(); member != members_.end() && missing != 0; ++member) {
+    if (*member == faulty_) continue;
     auto sending = send(*member, "checkpoint", Json{{"needed", *needed}});
     const Result<Bytes> sent = co_await std::move(sending);
-    if (!sent) co_return sent.error();
+    if (!sent) co_return blame(*member, sent.error());
     BackupPart part = parse_backup_part(*member, *sent);
     for (const std::uint16_t lane : part.lanes) needed->at(lane) = 0;
     missing -= std::ssize(part.lanes);
@@ -133,10 +153,11 @@ awaitable<Result<void>> ClusterBackup::take_checkpoints() {
 // A retained message is in no lane, and is acknowledged before every member has it.
 awaitable<Result<void>> ClusterBackup::take_retained() {
   for (const MemberNumber member : members_) {
-    if (std::ranges::count(manifest_.parts, member, &BackupPart::node) != 0) continue;
+    if (member == faulty_ || std::ranges::count(manifest_.parts, member, &BackupPart::node) != 0)
+      continue;
     auto sending = send(member, "retained", Json::object());
     const Result<Bytes> sent = co_await std::move(sending);
-    if (!sent) co_return sent.error();
+    if (!sent) co_return blame(member, sent.error());
     manifest_.parts.push_back(parse_backup_part(member, *sent));
   }
   co_return Result<void>{};
@@ -184,6 +205,14 @@ awaitable<Result<void>> ClusterBackup::write(std::string directory) {
       if (!fetched) co_return fetched;
     }
   }
+  for (const BackupPart& part : manifest_.parts) {
+    auto verifying = run_([path = *partial_ / part.folder()] { return verify_copy(path); });
+    const Result<void> verified = co_await std::move(verifying);
+    if (verified || verified.error().code == Errc::newer) continue;  // Its own build reads it.
+    const Bytes text =
+        "no backup was made; node " + std::to_string(part.node) + ": " + verified.error().text;
+    co_return blame(part.node, {Errc::io, text});
+  }
   auto finishing =
       run_([partial = partial_, whole = std::move(directory), text = manifest_.text()] {
         const auto written = storage::write_synced_file(*partial / cluster_manifest_name, text);
@@ -199,6 +228,26 @@ awaitable<Result<BackupTold>> ClusterBackup::take(std::string directory) {
   if (const auto fits = require_feature(version, Feature::cluster_backup); !fits)
     co_return Error{Errc::busy,
                     fits.error().text + "; until then, use naru store backup on each node"};
+  auto trying = attempt(directory);
+  Result<BackupTold> taken = co_await std::move(trying);
+  // With three members, two have each acknowledged retained message. So one can be left out.
+  const bool has_spare = control_.replication() && members_.size() >= 3 &&
+                         members_.size() == control_.members().size();
+  if (taken || faulty_ == 0 || !has_spare) co_return taken;
+  log(Severity::warning, "backup_skips_member",
+      {{"number", faulty_}, {"reason", taken.error().text}});
+  ++id_;
+  manifest_.parts.clear();
+  auto repeating = attempt(std::move(directory));
+  co_return co_await std::move(repeating);
+}
+
+Error ClusterBackup::blame(MemberNumber member, Error error) {
+  faulty_ = member;
+  return error;
+}
+
+awaitable<Result<BackupTold>> ClusterBackup::attempt(std::string directory) {
   auto beginning = run_([partial = partial_, directory]() -> Result<void> {
     const auto made = backup_files::begin_backup(directory);
     if (!made) return made.error();
