@@ -80,9 +80,11 @@ def test_the_alerts_name_only_metrics_and_labels_that_exist():
     for rule in RULES:
         grouped = re.findall(r"(?:by|without) \(([^)]*)\)", rule["expr"])
         labels = {*re.findall(r"(\w+)[=!][~\"]", rule["expr"]), *", ".join(grouped).split(", ")}
-        for metric in re.findall(r"naru_\w+", rule["expr"]):
+        # A metric that is joined by the scrape's labels needs none of the rule's other labels.
+        for joined, metric in re.findall(r"(on \(job, instance\) )?(naru_\w+)", rule["expr"]):
             [row] = re.findall(rf"^\| `{metric.removesuffix('_bucket')}` .*", reference, re.M)
-            assert all(f"`{label}`" in row for label in labels - {"job", ""}), rule["alert"]
+            needed = set() if joined else labels - {"job", ""}
+            assert all(f"`{label}`" in row for label in needed), rule["alert"]
 
 
 def test_every_query_of_the_grafana_dashboard_has_a_result(start_broker, tmp_path):
