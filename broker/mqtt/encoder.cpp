@@ -91,8 +91,9 @@ std::size_t publish_size(Version version, const PublishHead& head, BytesView top
   return body > remaining_length_limit ? body + 5 : 1 + varint_size(body) + body;
 }
 
-void encode_publish(Bytes& out, Version version, const PublishHead& head, BytesView topic,
-                    BytesView properties, BytesView payload) {
+// Runs for each delivery, so its helpers are inlined.
+[[gnu::flatten]] void encode_publish(Bytes& out, Version version, const PublishHead& head,
+                                     BytesView topic, BytesView properties, BytesView payload) {
   const PublishLayout layout = publish_layout(version, head, topic, properties, payload);
   NARU_CHECK(layout.body <= remaining_length_limit && topic.size() <= string_size_limit);
   NARU_CHECK((head.packet_id != 0) || (head.qos == Qos::at_most_once));
@@ -101,7 +102,7 @@ void encode_publish(Bytes& out, Version version, const PublishHead& head, BytesV
   const bool is_short = payload.size() <= 256;
   const std::size_t start = out.size();
   const std::size_t end = start + 1 + varint_size(layout.body) + layout.body;
-  if (end > out.capacity()) out.reserve(end);
+  if (!is_short && end > out.capacity()) out.reserve(end);
   out.resize(is_short ? end : end - payload.size());
   char* at = out.data() + start;
   at = put_varint(put_u8(at, publish_first_byte(head)), layout.body);
