@@ -1,6 +1,6 @@
 // broker/api/call/call.hpp
 //
-// Call is a request on its way through the API, with the parts of the node that routes use.
+// Call holds an API request and the parts of the node that its route handler uses.
 //
 // Used on shard 0. The parts outlive every call.
 #pragma once
