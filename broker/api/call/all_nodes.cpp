@@ -1,7 +1,9 @@
 #include "broker/api/call/all_nodes.hpp"
 
+#include <nlohmann/json.hpp>
 #include <utility>
 
+#include "broker/api/call/call.hpp"
 #include "broker/api/call/control.hpp"
 
 namespace naru::broker {
@@ -37,6 +39,20 @@ awaitable<void> await_fresh_status(Control* control) {
     auto moment = Patience::pause();
     co_await std::move(moment);
   }
+}
+
+awaitable<HttpResponse> call_node(Control* control, std::uint16_t node, HttpRequest request) {
+  auto passing = control->pass_on(node, std::move(request));
+  std::optional<HttpResponse> response = co_await std::move(passing);
+  if (response) co_return std::move(*response);
+  co_return refuse(503, "node " + std::to_string(node) + " is unreachable; see naru nodes");
+}
+
+awaitable<Json> get_from_node(Control* control, std::uint16_t node, Bytes target) {
+  auto calling = call_node(control, node, make_request("GET", std::move(target), {}, 5));
+  const HttpResponse response = co_await std::move(calling);
+  const Json body = parse_json(response.body).value_or(Json{});
+  co_return response.status == 200 && body.is_object() ? body : Json::object();
 }
 
 }  // namespace naru::broker

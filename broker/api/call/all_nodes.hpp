@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "broker/api/call/call.hpp"
+#include "broker/net/http/reply.hpp"
 
 namespace naru::broker {
 
@@ -26,5 +27,10 @@ awaitable<OtherNodes> ask_others(Control* control, Bytes target, const char* met
 
 // Waits until Control::replication() reflects everything that happened before the call.
 awaitable<void> await_fresh_status(Control* control);
+
+// Returns the response of another node, or status 503 if it is unreachable.
+awaitable<HttpResponse> call_node(Control* control, std::uint16_t node, HttpRequest request);
+// Returns the object that another node answers a GET with, or an empty one at any failure.
+awaitable<Json> get_from_node(Control* control, std::uint16_t node, Bytes target);
 
 }  // namespace naru::broker

@@ -5,13 +5,19 @@
 
 namespace naru::broker {
 
-Call Call::derive(Bytes method, Bytes target, Bytes body) const {
-  Call derived{control, {}, mirror, campaigns, history, connect, registry};
+HttpRequest make_request(Bytes method, Bytes target, Bytes body, std::uint64_t seconds) {
   Target parsed = parse_target(target).value();
-  derived.request = {std::move(method),       std::move(target), std::move(parsed.path),
-                     std::move(parsed.query), std::move(body),   false,
-                     request.abandoned};
-  return derived;
+  HttpRequest request{std::move(method), std::move(target), std::move(parsed.path),
+                      std::move(parsed.query), std::move(body)};
+  if (seconds != 0)
+    request.abandoned = [patience = Patience{request, seconds}] { return patience.over(); };
+  return request;
+}
+
+Call Call::derive(Bytes method, Bytes target, Bytes body) const {
+  HttpRequest own = make_request(std::move(method), std::move(target), std::move(body));
+  own.abandoned = request.abandoned;
+  return {control, std::move(own), mirror, campaigns, history, connect, registry};
 }
 
 // Of a repeated parameter the last value counts.

@@ -34,6 +34,8 @@ struct Call {
 using Answer = awaitable<HttpResponse>;
 using Serve = std::function<Answer(Call)>;
 
+// Returns a request of the broker itself. With `seconds`, it is abandoned after that time.
+HttpRequest make_request(Bytes method, Bytes target, Bytes body = {}, std::uint64_t seconds = 0);
 // Sets the parameter in the query and in the target, which is all that another node gets.
 void set_parameter(HttpRequest& request, BytesView name, BytesView value);
 // Returns true if the request asks only for this node's part.
