@@ -10,41 +10,14 @@
 #include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/api/cluster/nodes.hpp"
 #include "broker/api/metrics/counters.hpp"
+#include "broker/api/metrics/scrape.hpp"
 #include "broker/api/sinks/sink_json.hpp"
 #include "broker/api/streams/lane_tally.hpp"
-#include "broker/mqtt/routing/retained_index.hpp"
-#include "broker/session/front/front.hpp"
-#include "broker/session/leader/spool.hpp"
 #include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 
 namespace {
-
-struct ShardTally {
-  std::uint64_t connections = 0;
-  std::uint64_t retained = 0;
-  std::uint64_t delayed = 0;
-  std::uint64_t spooled = 0;
-  ShardCounters counters;
-};
-
-ShardTally tally_of(ShardCore& core) {
-  return {core.front().connections().size(), core.lanes().retained().size(), core.lanes().delayed(),
-          core.lanes().spool().size(), core.counters()};
-}
-
-ShardTally sum(const std::vector<ShardTally>& parts) {
-  ShardTally total;
-  for (const ShardTally& part : parts) {
-    total.connections += part.connections;
-    total.retained += part.retained;
-    total.delayed += part.delayed;
-    total.spooled += part.spooled;
-    add_stats(total.counters, part.counters, counter_rows());
-  }
-  return total;
-}
 
 Json node_json(const NodeFacts& facts, std::uint16_t shards) {
   Json node;
@@ -96,20 +69,20 @@ Json commits_json(const NodeFacts::Commits& commits) {
   return json;
 }
 
-Json status_json(const NodeFacts& facts, std::uint16_t shards, const ShardTally& total,
+Json status_json(const NodeFacts& facts, std::uint16_t shards, const Scrape& total,
                  const LaneTally& lanes) {
   Json status;
   status["node"] = node_json(facts, shards);
   status["health"] = facts.problems.empty() ? "green" : "red";
   status["problems"] = facts.problems;
-  status["connections"] = total.connections;
+  status["connections"] = total.node.connections;
   status["sessions"] = lanes.sessions.sessions;
   status["sessions_connected"] = lanes.sessions.connected;
   status["subscriptions"] = facts.subscriptions;
-  status["retained"] = total.retained;
+  status["retained"] = total.node.retained;
   status["queued_messages"] = lanes.sessions.messages;
-  status["delayed_messages"] = total.delayed;
-  status["spooled_messages"] = total.spooled;
+  status["delayed_messages"] = total.node.delayed;
+  status["spooled_messages"] = total.node.spooled;
   Json& counters = status["counters"] = Json::object();
   for (const auto& row : counter_rows()) {
     counters[short_name(row)] = total.counters.*row.member;
@@ -146,12 +119,12 @@ std::vector<std::string> cluster_warnings(const Control& control) {
 }  // namespace
 
 Answer get_status(Call call) {
-  auto asking = ask_all<ShardTally>(call.control, tally_of);
-  const std::vector<ShardTally> parts = co_await std::move(asking);
+  auto scraping = scrape_shards(call.control);
+  const Scrape total = co_await std::move(scraping);
   auto counting = tally_lanes(call.control);
   const LaneTally lanes = co_await std::move(counting);
   const NodeFacts facts = call.control->facts();
-  Json status = status_json(facts, call.control->shards(), sum(parts), lanes);
+  Json status = status_json(facts, call.control->shards(), total, lanes);
   auto bridging = bridges_json(call.control, facts.bridges);
   Json bridges = co_await std::move(bridging);
   status["warnings"] = cluster_warnings(*call.control);

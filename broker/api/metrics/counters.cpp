@@ -115,6 +115,14 @@ static_assert(counter_table.size() * sizeof(std::uint64_t) == sizeof(ShardCounte
 
 std::span<const MetricRow<ShardCounters>> counter_rows() { return counter_table; }
 
+std::uint64_t dropped_messages(const ShardCounters& counters) {
+  std::uint64_t sum = 0;
+  for (const auto& row : counter_table) {
+    if (row.name == dropped_metric) sum += counters.*row.member;
+  }
+  return sum;
+}
+
 Bytes short_name(const MetricRow<ShardCounters>& row) {
   BytesView name = row.name;
   name.remove_prefix(prefix.size());

@@ -7,12 +7,10 @@
 #include <boost/asio/this_coro.hpp>
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/ask.hpp"
 #include "broker/api/metrics/counters.hpp"
+#include "broker/api/metrics/scrape.hpp"
 #include "broker/api/sinks/sink_json.hpp"
 #include "broker/net/http/no_throw.hpp"
-#include "broker/session/front/front.hpp"
-#include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 namespace {
@@ -29,26 +27,13 @@ Json history_json(Json samples, WallMillis until) {
 }  // namespace
 
 awaitable<MetricHistory::Reading> MetricHistory::read() {
-  Question<Reading> question = [](ShardCore& core) {
-    const ShardCounters& counters = core.counters();
-    Reading part;
-    part.connections = core.front().connections().size();
-    part.received = counters.publishes_in;
-    part.sent = counters.deliveries_out;
-    for (const MetricRow<ShardCounters>& row : counter_rows()) {
-      if (row.name == dropped_metric) part.dropped += counters.*row.member;
-    }
-    return part;
-  };
-  auto asking = ask_all<Reading>(&control_, std::move(question));
-  const std::vector<Reading> parts = co_await std::move(asking);
+  auto scraping = scrape_shards(&control_);
+  const Scrape shards = co_await std::move(scraping);
   Reading total;
-  for (const Reading& part : parts) {
-    total.connections += part.connections;
-    total.received += part.received;
-    total.sent += part.sent;
-    total.dropped += part.dropped;
-  }
+  total.connections = shards.node.connections;
+  total.received = shards.counters.publishes_in;
+  total.sent = shards.counters.deliveries_out;
+  total.dropped = dropped_messages(shards.counters);
   if (is_stopped_) co_return total;
   const NodeFacts facts = control_.facts();
   total.commit_waits = facts.commits.waits;

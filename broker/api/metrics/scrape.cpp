@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "broker/api/call/ask.hpp"
 #include "broker/api/metrics/counters.hpp"
 #include "broker/api/metrics/metrics.hpp"
 #include "broker/api/metrics/scrape.hpp"
@@ -17,36 +16,16 @@ namespace naru::broker {
 
 namespace {
 
-struct ShardPart {
-  ShardCounters counters;
-  std::uint64_t connections = 0, retained = 0, delayed = 0, spooled = 0, uncommitted = 0;
-  bool paused = false;
-  std::vector<RuleTotals> rules;
-};
-
-ShardPart part_of(ShardCore& core) {
-  return {core.counters(),
-          core.front().connections().size(),
-          core.lanes().retained().size(),
-          core.lanes().delayed(),
-          core.lanes().spool().size(),
-          core.lanes().pending_bytes(),
-          (core.front().pressure() & on_disk) != 0,
-          rules_on(core)};
-}
-
-void add_shards(Scrape& scrape, const std::vector<ShardPart>& parts) {
+void add_shard(Scrape& scrape, ShardCore& core) {
   NodeStats& node = scrape.node;
-  for (const ShardPart& part : parts) {
-    add_stats(scrape.counters, part.counters, counter_rows());
-    node.connections += part.connections;
-    node.retained += part.retained;
-    node.delayed += part.delayed;
-    node.spooled += part.spooled;
-    node.uncommitted += part.uncommitted;
-    if (part.paused) ++node.shards_paused;
-  }
-  node.shards = parts.size();
+  add_stats(scrape.counters, core.counters(), counter_rows());
+  node.connections += core.front().connections().size();
+  node.retained += core.lanes().retained().size();
+  node.delayed += core.lanes().delayed();
+  node.spooled += core.lanes().spool().size();
+  node.uncommitted += core.lanes().pending_bytes();
+  if ((core.front().pressure() & on_disk) != 0) ++node.shards_paused;
+  ++node.shards;
 }
 
 void add_lanes(Scrape& scrape, const LaneTally& lanes, const NodeFacts& facts) {
@@ -115,9 +94,7 @@ void add_sources(Scrape& scrape, const std::vector<SourceFacts>& sources) {
   }
 }
 
-void add_rules(Scrape& scrape, const std::vector<ShardPart>& parts) {
-  std::vector<RuleTotals> rules;
-  for (const ShardPart& part : parts) add_counts(rules, part.rules);
+void add_rules(Scrape& scrape, const std::vector<RuleTotals>& rules) {
   for (const RuleTotals& each : rules) scrape.rules.push_back({{{"rule", each.name}}, each.counts});
 }
 
@@ -132,9 +109,20 @@ void add_store(Scrape& scrape, const StoreFacts& store) {
 
 }  // namespace
 
+awaitable<Scrape> scrape_shards(Control* control) {
+  const auto scrape = std::make_shared<Scrape>();  // The shards write to it one at a time.
+  for (std::uint16_t shard = 0; shard < control->shards(); ++shard) {
+    auto adding = control->run(shard, [scrape](ShardCore& core) { add_shard(*scrape, core); });
+    co_await std::move(adding);
+  }
+  co_return std::move(*scrape);
+}
+
 awaitable<Scrape> gather_scrape(Control* control) {
-  auto asking = ask_all<ShardPart>(control, part_of);
-  const std::vector<ShardPart> parts = co_await std::move(asking);
+  auto scraping = scrape_shards(control);
+  Scrape scrape = co_await std::move(scraping);
+  auto asking = ask_rules(control);
+  const std::vector<RuleTotals> rules = co_await std::move(asking);
   auto counting = tally_lanes(control);
   const LaneTally lanes = co_await std::move(counting);
   auto reading = control->store_facts();
@@ -142,11 +130,9 @@ awaitable<Scrape> gather_scrape(Control* control) {
   const NodeFacts facts = control->facts();
   auto sinking = ask_sinks(control, facts.sinks);
   const std::vector<SinkFacts> sinks = co_await std::move(sinking);
-  Scrape scrape;
-  add_shards(scrape, parts);
   add_lanes(scrape, lanes, facts);
   add_facts(scrape, facts);
-  add_rules(scrape, parts);
+  add_rules(scrape, rules);
   add_bridges(scrape, facts);
   add_sinks(scrape, sinks, control->wall());
   add_sources(scrape, facts.sources);

@@ -11,5 +11,7 @@
 namespace naru::broker {
 
 awaitable<Scrape> gather_scrape(Control* control);
+// Fills in only the counters and the gauges that shards keep, so it scans no lane.
+awaitable<Scrape> scrape_shards(Control* control);
 
 }  // namespace naru::broker

@@ -38,14 +38,6 @@ constexpr NodeTopic node_topics[] = {
   {&N::problems,      "problems"},
 };
 
-std::uint64_t dropped_messages(const C& counters) {
-  std::uint64_t dropped = 0;
-  for (const auto& row : counter_rows()) {
-    if (row.name == dropped_metric) dropped += counters.*row.member;
-  }
-  return dropped;
-}
-
 template <auto... members>
 std::uint64_t sum_of(const C& counters) { return ((counters.*members) + ...); }
 
