@@ -18,10 +18,7 @@ awaitable<OtherNodes> ask_others(Control* control, Bytes target, const char* met
     if (member.lanes.empty() && !is_for_all) continue;
     std::optional<HttpResponse> response;
     if (member.linked) {
-      HttpRequest request;
-      request.method = method;
-      request.target = target;
-      auto passing = control->pass_on(member.number, std::move(request));
+      auto passing = control->pass_on(member.number, make_request(method, target));
       response = co_await std::move(passing);
     }
     if (response && response->status == 200) {
@@ -41,11 +38,12 @@ awaitable<void> await_fresh_status(Control* control) {
   }
 }
 
-awaitable<HttpResponse> call_node(Control* control, std::uint16_t node, HttpRequest request) {
+awaitable<HttpResponse> call_node(Control* control, std::uint16_t node, HttpRequest request,
+                                  const char* failure) {
   auto passing = control->pass_on(node, std::move(request));
   std::optional<HttpResponse> response = co_await std::move(passing);
   if (response) co_return std::move(*response);
-  co_return refuse(503, "node " + std::to_string(node) + " is unreachable; see naru nodes");
+  co_return refuse(503, "node " + std::to_string(node) + failure);
 }
 
 awaitable<Json> get_from_node(Control* control, std::uint16_t node, Bytes target) {

@@ -81,8 +81,7 @@ std::string problem_of(const MemberFacts& member) {
 auto count_members(const std::vector<MemberFacts>& members) {
   const auto all = std::ranges::count_if(
       members, [](const MemberFacts& each) { return each.number != 0 && each.state != "left"; });
-  const auto seen = std::ranges::count_if(
-      members, [](const MemberFacts& each) { return each.state == "self" || each.linked; });
+  const auto seen = std::ranges::count_if(members, &MemberFacts::is_reachable);
   return std::pair{seen, all};
 }
 
@@ -147,7 +146,7 @@ std::vector<std::string> member_problems(const std::vector<MemberFacts>& members
       problems.push_back("on node " + std::to_string(member.number) + ": " + each);
     const auto has_its_name = [&](const MemberFacts& other) {
       return other.number < member.number && other.details.name == member.details.name &&
-             (other.linked || other.state == "self");
+             other.is_reachable();
     };
     if (!member.details.name.empty() && std::ranges::any_of(members, has_its_name)) {
       problems.push_back("node " + std::to_string(member.number) +

@@ -59,6 +59,10 @@ struct MemberFacts {
   std::uint16_t feature_level_max = 0;  // Of its release; 0: it has not told.
   MemberSettings settings{};
   MemberDetails details{};
+
+  bool is_reachable() const { return linked || state == "self"; }
+  // Without replication, the leader of lane 0 writes the directory.
+  bool writes_directory() const { return !lanes.empty() && lanes.front() == 0; }
 };
 
 // Returns entries such as "rule doors (only on this node)", in the order of their names.

@@ -99,13 +99,10 @@ std::string link_problem(const ReplicationStatus& status) {
 
 std::string_view cluster_state(const std::vector<MemberFacts>& members,
                                const std::optional<ReplicationStatus>& status) {
-  const auto is_absent = [](const MemberFacts& each) {
-    return each.state != "self" && !each.linked;
+  const auto withholds_lanes = [](const MemberFacts& each) {
+    return !each.is_reachable() && !each.lanes.empty();
   };
-  const auto withholds_lanes = [&](const MemberFacts& each) {
-    return is_absent(each) && !each.lanes.empty();
-  };
-  const bool lacks_member = std::ranges::any_of(members, is_absent);
+  const bool lacks_member = !std::ranges::all_of(members, &MemberFacts::is_reachable);
   if (!status)
     return std::ranges::any_of(members, withholds_lanes) ? "outage"
            : lacks_member                                ? "degraded"

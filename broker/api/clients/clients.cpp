@@ -38,46 +38,23 @@ awaitable<MaybeClient> ask_for_guest(Control* control, Bytes client_id) {
 
 // By the home of its lane, or for that node by the one that it is connected to.
 awaitable<MaybeClient> ask_client(Control* control, bool guest_here, Bytes client_id) {
-  if (guest_here) {
-    auto looking = ask_for_guest(control, std::move(client_id));
-    MaybeClient guest = co_await std::move(looking);
-    co_return guest;
-  }
+  if (guest_here) return ask_for_guest(control, std::move(client_id));
   Question<MaybeClient> question = [client_id](ShardCore& core) {
     return find_client(core, client_id);
   };
-  auto asking = ask<MaybeClient>(control, control->shard_of(client_id), std::move(question));
-  MaybeClient client = co_await std::move(asking);
-  co_return client;
+  return ask(control, control->shard_of(client_id), std::move(question));
 }
 
 // What the node says that a client is connected to, where that alone knows all of it.
 awaitable<std::optional<HttpResponse>> ask_its_node(Control* control, Bytes target,
                                                     ClientFacts client) {
   if (!client.is_known_there) co_return std::nullopt;
-  HttpRequest request;
-  request.method = "GET";
-  request.target = std::move(target);
+  HttpRequest request = make_request("GET", std::move(target));
   set_parameter(request, of_guest, "true");
   auto passing = control->pass_on(client.node, std::move(request));
   std::optional<HttpResponse> response = co_await std::move(passing);
   if (response && response->status != 200) response.reset();
   co_return response;
-}
-
-enum class Ended : std::uint8_t { yes, not_yet, failed };
-
-awaitable<Ended> try_end(Control* control, Bytes client_id) {
-  auto submitted = std::make_shared<bool>(false);
-  std::function<bool(ShardCore&, std::uint64_t)> end = [client_id, submitted](
-                                                           ShardCore& core, std::uint64_t request) {
-    *submitted = core.lanes().end_session(client_id, request);
-    return *submitted;
-  };
-  auto committing = control->commit(control->shard_of(client_id), std::move(end));
-  const bool committed = co_await std::move(committing);
-  if (!committed) co_return Ended::failed;
-  co_return *submitted ? Ended::yes : Ended::not_yet;
 }
 
 Json ended_json(const ClientFacts& client) {
@@ -220,6 +197,11 @@ Answer end_session(Call call) {
         409, "client '" + client_id + "' is bridge " + bridge.name +
                  "; remove its connection section from the configuration and restart narud first");
   }
+  const auto is_submitted = std::make_shared<bool>(false);
+  const auto end = [client_id, is_submitted](ShardCore& core, std::uint64_t request) {
+    *is_submitted = core.lanes().end_session(client_id, request);
+    return *is_submitted;
+  };
   Patience patience{call.request, settling_seconds};
   while (true) {
     auto asking = ask_client(call.control, false, client_id);
@@ -232,10 +214,10 @@ Answer end_session(Call call) {
                        "client '" + client_id +
                            "' is connected, so its session cannot be deleted; disconnect it first");
     }
-    auto ending = try_end(call.control, client_id);
-    const Ended ended = co_await std::move(ending);
-    if (ended == Ended::failed) co_return not_committed();
-    if (ended == Ended::yes) co_return reply(ended_json(*client));
+    auto ending = call.control->commit(call.control->shard_of(client_id), end);
+    const bool is_committed = co_await std::move(ending);
+    if (!is_committed) co_return not_committed();
+    if (*is_submitted) co_return reply(ended_json(*client));
     auto pausing = Patience::pause();
     co_await std::move(pausing);
   }

@@ -3,6 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/api/call/all_nodes.hpp"
 #include "broker/api/call/ask.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/context/command_obstacle.hpp"
@@ -88,14 +89,14 @@ awaitable<std::optional<Bytes>> find_read_denial(Control* control, const ClientF
                                                  Bytes topic) {
   const Json call{{"op", "denial"}, {"client_id", client->client_id}, {"topic", topic}};
   Answer asking = answer_denial_call(control, call);
-  std::optional<HttpResponse> response = co_await std::move(asking);
-  if (response->status != 200 && client->node != 0) {
-    auto passing =
-        control->pass_on(client->node, {"POST", "/v1/internal/fleet", {}, {}, dump(call)});
-    response = co_await std::move(passing);
+  HttpResponse response = co_await std::move(asking);
+  if (response.status != 200 && client->node != 0) {
+    auto calling =
+        call_node(control, client->node, make_request("POST", "/v1/internal/fleet", dump(call)));
+    response = co_await std::move(calling);
   }
-  if (!response || response->status != 200) co_return std::nullopt;
-  co_return parse_json(response->body).value_or(Json{}).at("denial").get<Bytes>();
+  if (response.status != 200) co_return std::nullopt;
+  co_return parse_json(response.body).value_or(Json{}).at("denial").get<Bytes>();
 }
 
 }  // namespace

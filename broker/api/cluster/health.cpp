@@ -9,7 +9,7 @@
 #include <boost/asio/use_awaitable.hpp>
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/control.hpp"
+#include "broker/api/call/ask.hpp"
 #include "broker/api/call/replication_facts.hpp"
 #include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/api/records/record_mirror.hpp"
@@ -26,13 +26,10 @@ using ShardHealths = std::vector<ShardHealth>;
 
 awaitable<void> ask_shard(Control* control, std::uint16_t shard,
                           std::shared_ptr<ShardHealths> all) {
-  auto can_publish = std::make_shared<bool>(false);
-  std::function<void(ShardCore&)> question = [can_publish](ShardCore& core) {
-    *can_publish = core.settings().cluster.can_publish();
-  };
-  auto running = control->run(shard, std::move(question));
-  co_await std::move(running);
-  (*all)[shard] = *can_publish ? ShardHealth::serving : ShardHealth::paused;
+  Question<bool> question = [](ShardCore& core) { return core.settings().cluster.can_publish(); };
+  auto asking = ask(control, shard, std::move(question));
+  const bool can_publish = co_await std::move(asking);
+  (*all)[shard] = can_publish ? ShardHealth::serving : ShardHealth::paused;
 }
 
 // Asks all shards at once. A paused one is asked again, since every lane move pauses it briefly.

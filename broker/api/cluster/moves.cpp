@@ -3,16 +3,14 @@
 
 #include <algorithm>
 #include <map>
-#include <numeric>
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/ask.hpp"
+#include "broker/api/call/all_nodes.hpp"
 #include "broker/api/call/control.hpp"
 #include "broker/api/call/replication_facts.hpp"
 #include "broker/api/cluster/cluster_routes.hpp"
-#include "broker/session/leader/spool.hpp"
-#include "broker/shard/shard_core.hpp"
+#include "broker/api/metrics/scrape.hpp"
 #include "broker/text/json/exact_json.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
@@ -76,7 +74,7 @@ HttpResponse move_replicated(LaneControl& control, const ReplicationStatus& stat
   if (highest >= cluster::lane_count) return no_such_lane(highest);
   if (!status.has_majority) return refuse(503, minority_problem(status));
   const MemberFacts& to = *std::ranges::find(members, wanted.to, &MemberFacts::number);
-  if (std::ranges::count(status.may_lead, wanted.to) == 0 || (!to.linked && to.state != "self")) {
+  if (std::ranges::count(status.may_lead, wanted.to) == 0 || !to.is_reachable()) {
     return refuse(409, "node " + std::to_string(wanted.to) +
                            " cannot lead lanes: it is a witness, drained or unreachable");
   }
@@ -118,13 +116,10 @@ Answer move_lanes(Call call) {
     } else {
       HttpRequest request = call.request;
       request.body = Json{{"lanes", lanes}, {"to", wanted->to}}.dump();
-      auto passing = call.control->pass_on(home, std::move(request));
-      const std::optional<HttpResponse> response = co_await std::move(passing);
-      if (!response || response->status >= 300) {
-        co_return response ? *response
-                           : refuse(503, "node " + std::to_string(home) +
-                                             ", which leads some of these lanes, is unreachable");
-      }
+      auto calling = call_node(call.control, home, std::move(request),
+                               ", which leads some of these lanes, is unreachable");
+      HttpResponse response = co_await std::move(calling);
+      if (response.status >= 300) co_return response;
     }
     from.push_back(home == 0 ? own_number(members) : home);
   }
@@ -144,10 +139,8 @@ Answer run_on_node(Call call, Answer (*route)(Call)) {
     co_return refuse(404, "there is no node " + std::to_string(*node));
   }
   if (asked != members.end() && asked->state != "self" && !call.request.passed_on) {
-    auto passing = call.control->pass_on(asked->number, call.request);
-    std::optional<HttpResponse> response = co_await std::move(passing);
-    if (response) co_return std::move(*response);
-    co_return refuse(503, "node " + std::to_string(*node) + " is unreachable");
+    auto calling = call_node(call.control, asked->number, call.request, " is unreachable");
+    co_return co_await std::move(calling);
   }
   Answer answering = route(std::move(call));
   HttpResponse own = co_await std::move(answering);
@@ -164,12 +157,9 @@ Answer own_drain(Call call) {
   for (const MemberFacts& member : call.control->members()) {
     if (member.state == "self") lanes = member.lanes.size();
   }
-  const Question<std::uint64_t> question = [](ShardCore& core) {
-    return core.lanes().spool().size();
-  };
-  auto asking = ask_all<std::uint64_t>(call.control, question);
-  const std::vector<std::uint64_t> waiting = co_await std::move(asking);
-  const std::uint64_t spooled = std::accumulate(waiting.begin(), waiting.end(), std::uint64_t{0});
+  auto scraping = scrape_shards(call.control);
+  const Scrape shards = co_await std::move(scraping);
+  const std::uint64_t spooled = shards.node.spooled;
   auto status = control->replication();
   const std::uint16_t self = own_number(call.control->members());
   Json body = moving_json(moving);

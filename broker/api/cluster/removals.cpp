@@ -36,13 +36,6 @@ auto find_numbered(const std::vector<MemberFacts>& members, BytesView number) {
       members, [&](const MemberFacts& each) { return std::to_string(each.number) == number; });
 }
 
-// Without replication, the leader of lane 0 writes the directory.
-auto find_writer(const std::vector<MemberFacts>& members) {
-  return std::ranges::find_if(members, [](const MemberFacts& each) {
-    return !each.lanes.empty() && each.lanes.front() == 0;
-  });
-}
-
 HttpResponse no_such_node(const Bytes& number) {
   return refuse(404,
                 "there is no node " + number + " in this cluster; use a number from naru nodes");
@@ -96,17 +89,10 @@ Answer forget_replica(Call call, std::uint16_t number, ReplicationStatus status,
       Json{{"forgotten", number}, {"lanes", 0}, {"replicas", replicas}, {"forced", needs_force}});
 }
 
-// Starts the retirement of this node, and responds as GET /v1/drain.
-Answer begin_retiring(Call call) {
-  call.control->lanes()->retire();
-  return get_drain(std::move(call));
-}
-
 // Returns an empty string if the member's lanes and replicas can go to the others.
 std::string retirement_obstacle(Control& control, const std::vector<MemberFacts>& members,
                                 std::uint16_t number) {
-  const auto absent = std::ranges::find_if(
-      members, [](const MemberFacts& each) { return each.state != "self" && !each.linked; });
+  const auto absent = std::ranges::find_if_not(members, &MemberFacts::is_reachable);
   if (absent != members.end())
     return "node " + std::to_string(absent->number) +
            " is unreachable; start it, or remove it with naru nodes --forget";
@@ -142,7 +128,7 @@ Answer forget_node(Call call) {
   const std::uint64_t wanted = parse_number(number).value_or(0);
   const bool was_removed = status && std::ranges::count(status->removed, wanted) != 0;
   if (lost == members.end() && !was_removed) co_return no_such_node(number);
-  if (lost != members.end() && (lost->state == "self" || lost->linked)) {
+  if (lost != members.end() && lost->is_reachable()) {
     co_return refuse(409, "node " + number +
                               " is reachable; only a permanently lost node can be removed. For a "
                               "running one, use naru cluster retire " +
@@ -155,8 +141,7 @@ Answer forget_node(Call call) {
         forget_replica(call, static_cast<std::uint16_t>(wanted), std::move(*status), *forced);
     co_return co_await std::move(forgetting);
   }
-  const auto seen = std::ranges::count_if(
-      members, [](const MemberFacts& each) { return each.state == "self" || each.linked; });
+  const auto seen = std::ranges::count_if(members, &MemberFacts::is_reachable);
   const auto away = std::ranges::count(members, "left", &MemberFacts::state);  // In good order.
   if (!*forced && 2 * seen <= std::ssize(members) - away) {
     co_return refuse(
@@ -166,17 +151,16 @@ Answer forget_node(Call call) {
                  number + " really is permanently lost, run `naru nodes --forget " + number +
                  " --force`");
   }
-  const auto writer = find_writer(members);
+  const auto writer = std::ranges::find_if(members, &MemberFacts::writes_directory);
   if (writer != members.end() && writer->state != "self" && writer != lost) {
-    auto passing = call.control->pass_on(writer->number, call.request);
-    std::optional<HttpResponse> response = co_await std::move(passing);
-    if (response && response->status == 200) {
+    auto calling = call_node(call.control, writer->number, call.request,
+                             ", which assigns the lanes, is unreachable");
+    HttpResponse response = co_await std::move(calling);
+    if (response.status == 200) {
       auto waiting = await_gone(call.control, lost->number, Patience{call.request, gone_seconds});
       co_await std::move(waiting);
     }
-    if (response) co_return std::move(*response);
-    co_return refuse(503, "node " + std::to_string(writer->number) +
-                              ", which assigns the lanes, is unreachable");
+    co_return response;
   }
   const std::size_t lanes = lost->lanes.size();
   call.control->give_up_member(lost->number, false);
@@ -193,32 +177,32 @@ Answer retire_node(Call call) {
   const auto member = find_numbered(members, call.request.path[2]);
   if (member == members.end()) co_return no_such_node(call.request.path[2]);
   const std::uint16_t number = member->number;
-  std::optional<HttpResponse> drain;
   if (const std::string obstacle = retirement_obstacle(*call.control, members, number);
       !obstacle.empty())
     co_return refuse(409, obstacle);
+  HttpResponse drain;  // The member starts its retirement, and responds as GET /v1/drain.
   if (member->state == "self") {
-    Answer beginning = begin_retiring(call);
-    drain = co_await std::move(beginning);
-    if (call.request.passed_on) co_return std::move(*drain);
+    call.control->lanes()->retire();
+    Answer asking = get_drain(call);
+    drain = co_await std::move(asking);
+    if (call.request.passed_on) co_return drain;
   } else {
-    auto passing = call.control->pass_on(number, call.request);
-    drain = co_await std::move(passing);
+    auto calling = call_node(call.control, number, call.request, " did not answer; try again");
+    drain = co_await std::move(calling);
   }
-  if (!drain)
-    co_return refuse(503, "node " + std::to_string(number) + " did not answer; try again");
-  if (drain->status != 200) co_return std::move(*drain);
-  Json progress = parse_json(drain->body).value_or(Json::object());
+  if (drain.status != 200) co_return drain;
+  Json progress = parse_json(drain.body).value_or(Json::object());
   const std::optional<ReplicationStatus> status = call.control->replication();
   progress["replicas"] = status ? groups_holding(*status, number) : 0;
   progress["retired"] = false;
   if (!progress.value("safe", false) || progress["replicas"] != 0 || !member->lanes.empty())
     co_return reply(progress);
-  if (const auto writer = find_writer(members); status || writer->state == "self") {
+  if (const auto writer = std::ranges::find_if(members, &MemberFacts::writes_directory);
+      status || writer->state == "self") {
     call.control->give_up_member(number, false);
   } else {
-    auto passing = call.control->pass_on(writer->number, call.request);
-    drain = co_await std::move(passing);
+    auto calling = call_node(call.control, writer->number, call.request);
+    drain = co_await std::move(calling);
   }
   auto waiting = await_gone(call.control, number, Patience{call.request, gone_seconds + 2});
   const bool is_gone = co_await std::move(waiting);

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "broker/api/call/all_nodes.hpp"
 #include "broker/api/call/control.hpp"
 #include "broker/api/call/lane_control.hpp"
 #include "broker/api/call/member_facts.hpp"
@@ -18,7 +19,7 @@ namespace {
 // Returns an empty string if the member is ready.
 std::string obstacle_of(const MemberFacts& member) {
   const std::string name = "node " + std::to_string(member.number) + " (" + member.address + ")";
-  if (member.state != "self" && !member.linked) {
+  if (!member.is_reachable()) {
     return name + " is unreachable; start it, or remove it with naru nodes --forget";
   }
   if (member.feature_level_max < cluster::replicated_level) {
@@ -31,12 +32,9 @@ std::string obstacle_of(const MemberFacts& member) {
 // NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
 awaitable<bool> is_resting(Control* control, MemberFacts member) {
   if (member.state == "self") co_return control->lanes()->moving().waiting == 0;
-  HttpRequest request;
-  request.method = "GET";
-  request.target = "/v1/lanes/moves";
-  auto passing = control->pass_on(member.number, std::move(request));
-  const std::optional<HttpResponse> response = co_await std::move(passing);
-  const auto json = response && response->status == 200 ? parse_json(response->body) : std::nullopt;
+  auto calling = call_node(control, member.number, make_request("GET", "/v1/lanes/moves"));
+  const HttpResponse response = co_await std::move(calling);
+  const auto json = response.status == 200 ? parse_json(response.body) : std::nullopt;
   co_return json && json->is_object() && json->value("waiting", 1) == 0;
 }
 
@@ -62,10 +60,7 @@ Answer upgrade_cluster(Call call) {
                            " is moving lanes or does not answer; try again when it has finished");
     }
   }
-  // The leader of lane 0 writes the directory.
-  const auto writer = std::ranges::find_if(members, [](const MemberFacts& each) {
-    return !each.lanes.empty() && each.lanes.front() == 0;
-  });
+  const auto writer = std::ranges::find_if(members, &MemberFacts::writes_directory);
   if (writer != members.end() && writer->state == "self") {
     call.control->begin_replication();
     co_return reply(upgraded, 202);
@@ -73,11 +68,9 @@ Answer upgrade_cluster(Call call) {
   if (writer == members.end() || call.request.passed_on) {
     co_return refuse(421, "the nodes do not yet agree on the lane leaders; try again in a moment");
   }
-  auto passing = call.control->pass_on(writer->number, call.request);
-  std::optional<HttpResponse> response = co_await std::move(passing);
-  if (response) co_return std::move(*response);
-  co_return refuse(503, "node " + std::to_string(writer->number) +
-                            " did not answer, perhaps because it is restarting; see naru nodes");
+  auto calling = call_node(call.control, writer->number, call.request,
+                           " did not answer, perhaps because it is restarting; see naru nodes");
+  co_return co_await std::move(calling);
 }
 
 }  // namespace naru::broker

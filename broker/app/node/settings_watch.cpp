@@ -5,6 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/api/call/all_nodes.hpp"
 #include "broker/net/http/json_text.hpp"
 #include "storage/base/build_name.hpp"
 #include "storage/base/log.hpp"
@@ -14,23 +15,21 @@ namespace naru::broker {
 namespace {
 
 // Reads a response to GET /v1/nodes. Returns nothing for a release that sends no digests.
-std::optional<SettingDigests> digests_in(BytesView response) {
-  const auto body = parse_json(response);
-  if (!body || !body->is_object() || !body->contains("settings")) return std::nullopt;
+std::optional<SettingDigests> digests_in(const Json& body) {
+  if (!body.contains("settings")) return std::nullopt;
   SettingDigests digests;
-  for (const auto& [name, digest] : body->at("settings").items()) {
+  for (const auto& [name, digest] : body.at("settings").items()) {
     if (digest.is_string()) digests[name] = digest.get<std::string>();
   }
   return digests;
 }
 
-MemberDetails details_in(BytesView response) {
+MemberDetails details_in(const Json& body) {
   MemberDetails details;
-  const auto body = parse_json(response);
-  if (!body || !body->is_object()) return details;
-  details.problems = body->value("own_problems", details.problems);
-  details.warnings = body->value("own_warnings", details.warnings);
-  for (const Json& node : body->value("nodes", Json::array())) {
+  if (!body.is_object()) return details;
+  details.problems = body.value("own_problems", details.problems);
+  details.warnings = body.value("own_warnings", details.warnings);
+  for (const Json& node : body.value("nodes", Json::array())) {
     if (node.value("state", "") != "self") continue;
     details.version = node.value("version", "");
     details.name = node.value("name", "");
@@ -53,15 +52,12 @@ awaitable<void> SettingsWatch::compare(Control* control) {
       rejected_before_ = member.refused_datagrams;
     }
     if (!member.linked) continue;
-    HttpRequest request;
-    request.method = "GET";
-    request.target = "/v1/nodes";
-    auto passing = control->pass_on(member.number, std::move(request));
-    const std::optional<HttpResponse> response = co_await std::move(passing);
-    const auto theirs = response ? digests_in(response->body) : std::nullopt;
-    if (theirs) set_differences(member.number, *theirs);
+    auto calling = call_node(control, member.number, make_request("GET", "/v1/nodes"));
+    const HttpResponse response = co_await std::move(calling);
+    const Json body = parse_json(response.body).value_or(Json{});
+    if (const auto theirs = digests_in(body)) set_differences(member.number, *theirs);
     const std::lock_guard lock{mutex_};
-    reported_[member.number] = details_in(response ? response->body : "");
+    reported_[member.number] = details_in(body);
   }
 }
 
