@@ -20,20 +20,10 @@ namespace {
 
 constexpr std::size_t topics_a_step = 10'000;
 
-struct RetainedFacts {
-  Bytes topic;
-  std::uint64_t payload_bytes = 0;
-  std::uint8_t qos = 0;
-  Bytes sender;
-  WallMillis received_at = 0;
-  StoreMillis expires_at = 0;   // 0: never.
-  storage::MessageRef message;  // Only if payloads were asked for.
-};
-
-// What one shard has of a page, in order; it is complete up to `through`, or wholly when empty.
-struct RetainedPart {
-  std::vector<RetainedFacts> messages;
-  Bytes through;
+// A page, or what one shard has of it, in order; it is complete up to `next`.
+struct RetainedPage {
+  std::vector<storage::MessageRef> messages;
+  Bytes next;  // Empty: this was the last.
 };
 
 struct RetainedQuery {
@@ -43,46 +33,40 @@ struct RetainedQuery {
   bool has_payloads = false;
 };
 
-RetainedPart part_of(ShardCore& core, const RetainedQuery& query, StoreMillis now) {
-  RetainedPart part;
+RetainedPage part_of(ShardCore& core, const RetainedQuery& query, StoreMillis now) {
+  RetainedPage part;
   RetainedIndex::Walk walk{query.filter, query.after, topics_a_step};
-  part.through = core.lanes().retained().walk(walk, now, [&](const storage::MessageRef& message) {
-    const storage::MessageView& view = message->view();
-    part.messages.push_back({Bytes{view.topic}, view.payload.size(), view.qos, Bytes{view.sender},
-                             view.stamp.received_at, view.expires_at,
-                             query.has_payloads ? message : nullptr});
+  part.next = core.lanes().retained().walk(walk, now, [&](const storage::MessageRef& message) {
+    part.messages.push_back(message);
     return part.messages.size() < query.limit;
   });
   return part;
 }
 
-struct RetainedPage {
-  std::vector<RetainedFacts> messages;
-  Bytes next;  // Empty: this was the last.
-};
-
 // Ordered as a whole: nothing behind the place to which every shard's part is complete.
-RetainedPage merge(std::vector<RetainedPart> parts, std::size_t limit) {
+RetainedPage merge(std::vector<RetainedPage> parts, const RetainedQuery& query) {
   RetainedPage page;
-  for (RetainedPart& part : parts) {
+  for (RetainedPage& part : parts) {
     std::ranges::move(part.messages, std::back_inserter(page.messages));
-    if (part.through.empty()) continue;
-    page.next = page.next.empty() ? part.through : std::min(page.next, part.through);
+    if (part.next.empty()) continue;
+    page.next = page.next.empty() ? part.next : std::min(page.next, part.next);
   }
-  std::ranges::sort(page.messages, {}, &RetainedFacts::topic);
+  const auto topic = [](const storage::MessageRef& each) { return each->view().topic; };
+  std::ranges::sort(page.messages, {}, topic);
   if (!page.next.empty()) {
-    std::erase_if(page.messages, [&](const RetainedFacts& each) { return each.topic > page.next; });
+    std::erase_if(page.messages, [&](const auto& each) { return topic(each) > page.next; });
   }
   PageBudget budget;
+  std::size_t limit = query.limit;
   for (std::size_t i = 0; i < std::min(limit, page.messages.size()); ++i) {
-    const RetainedFacts& each = page.messages[i];
+    const storage::MessageView& each = page.messages[i]->view();
     budget.add_entry(each.topic.size() + each.sender.size() +
-                     (each.message ? each.message->view().payload.size() : 0));
+                     (query.has_payloads ? each.payload.size() : 0));
     if (budget.is_spent()) limit = i + 1;
   }
   if (page.messages.size() > limit) {
     page.messages.resize(limit);
-    page.next = page.messages.back().topic;
+    page.next = topic(page.messages.back());
   }
   return page;
 }
@@ -105,25 +89,21 @@ Result<RetainedQuery> read_query(const Query& query) {
 
 awaitable<RetainedPage> ask_page(Control* control, RetainedQuery query) {
   const StoreMillis now = control->store_now();
-  Question<RetainedPart> question = [query, now](ShardCore& core) {
+  Question<RetainedPage> question = [query, now](ShardCore& core) {
     return part_of(core, query, now);
   };
-  auto asking = ask_all<RetainedPart>(control, std::move(question));
-  std::vector<RetainedPart> parts = co_await std::move(asking);
-  co_return merge(std::move(parts), query.limit);
+  auto asking = ask_all<RetainedPage>(control, std::move(question));
+  std::vector<RetainedPage> parts = co_await std::move(asking);
+  co_return merge(std::move(parts), query);
 }
 
 // Clears the topics of one shard and comes back when that is on disk. Each topic is looked up
 // again: one that was published anew meanwhile is cleared as well, as by an empty publish.
-awaitable<bool> clear_on(Control* control, std::uint16_t shard,
-                         std::shared_ptr<const std::vector<Bytes>> topics) {
-  std::function<bool(ShardCore&, std::uint64_t)> f = [topics](ShardCore& core,
-                                                              std::uint64_t request) {
-    return core.lanes().clear_retained(*topics, request);
-  };
-  auto committing = control->commit(shard, std::move(f));
-  const bool committed = co_await std::move(committing);
-  co_return committed;
+awaitable<bool> clear_on(Control* control, std::uint16_t shard, std::vector<Bytes> topics) {
+  const auto shared = std::make_shared<const std::vector<Bytes>>(std::move(topics));
+  return control->commit(shard, [shared](ShardCore& core, std::uint64_t request) {
+    return core.lanes().clear_retained(*shared, request);
+  });
 }
 
 HttpResponse refuse_unfinished_clear(Control& control) {
@@ -134,25 +114,26 @@ HttpResponse refuse_unfinished_clear(Control& control) {
   return refuse(507, "only some of the messages were cleared; free some disk space and try again");
 }
 
-Json retained_json(const RetainedFacts& facts, Control& control) {
+Json retained_json(const storage::MessageView& message, bool has_payload, Control& control) {
   Json json;
-  json["topic"] = facts.topic;
-  json["payload_bytes"] = facts.payload_bytes;
-  json["qos"] = facts.qos;
-  json["client_id"] = facts.sender.empty() ? Json(nullptr) : Json(facts.sender);
-  json["received_at"] = facts.received_at;
+  json["topic"] = message.topic;
+  json["payload_bytes"] = message.payload.size();
+  json["qos"] = message.qos;
+  json["client_id"] = message.sender.empty() ? Json(nullptr) : Json(message.sender);
+  json["received_at"] = message.stamp.received_at;
   json["expires_at"] = nullptr;
-  if (facts.expires_at != 0) {
-    json["expires_at"] = control.wall() + (facts.expires_at - control.store_now());
+  if (message.expires_at != 0) {
+    json["expires_at"] = control.wall() + (message.expires_at - control.store_now());
   }
-  if (facts.message) add_payload(json, facts.message->view().payload);
+  if (has_payload) add_payload(json, message.payload);
   return json;
 }
 
-Json page_json(const RetainedPage& page, Control& control) {
+Json page_json(const RetainedPage& page, bool has_payloads, Control& control) {
   Json body;
   Json& list = body["retained"] = Json::array();
-  for (const RetainedFacts& each : page.messages) list.push_back(retained_json(each, control));
+  for (const storage::MessageRef& each : page.messages)
+    list.push_back(retained_json(each->view(), has_payloads, control));
   body["next"] = page.next.empty() ? Json(nullptr) : Json(page.next);
   return body;
 }
@@ -168,7 +149,7 @@ Answer list_retained(Call call) {
   query->has_payloads = *has_payloads;
   auto asking = ask_page(call.control, *query);
   const RetainedPage page = co_await std::move(asking);
-  co_return reply(page_json(page, *call.control));
+  co_return reply(page_json(page, query->has_payloads, *call.control));
 }
 
 // DELETE /v1/retained?filter=F&limit=N&after=TOPIC: one page of them; answers as GET does.
@@ -182,17 +163,16 @@ Answer clear_retained(Call call) {
   auto asking = ask_page(call.control, *query);
   const RetainedPage page = co_await std::move(asking);
   std::vector<std::vector<Bytes>> by_shard(call.control->shards());
-  for (const RetainedFacts& each : page.messages) {
-    by_shard[call.control->shard_of(each.topic)].push_back(each.topic);
+  for (const storage::MessageRef& each : page.messages) {
+    by_shard[call.control->shard_of(each->view().topic)].emplace_back(each->view().topic);
   }
   for (std::uint16_t shard = 0; shard < by_shard.size(); ++shard) {
     if (by_shard[shard].empty()) continue;
-    const auto topics = std::make_shared<const std::vector<Bytes>>(std::move(by_shard[shard]));
-    auto clearing = clear_on(call.control, shard, topics);
+    auto clearing = clear_on(call.control, shard, std::move(by_shard[shard]));
     const bool cleared = co_await std::move(clearing);
     if (!cleared) co_return refuse_unfinished_clear(*call.control);
   }
-  co_return reply(page_json(page, *call.control));
+  co_return reply(page_json(page, query->has_payloads, *call.control));
 }
 
 }  // namespace naru::broker
