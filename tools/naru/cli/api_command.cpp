@@ -3,6 +3,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/time_argument.hpp"
 
 namespace naru::tools {
@@ -16,17 +17,30 @@ CLI::App& add_command_group(CLI::App& app, const char* name, const char* help,
   return *group;
 }
 
+void set_api_run(Invocation& invocation, ApiRun run) {
+  invocation.run = [&invocation, run = std::move(run)]() -> Outcome {
+    auto broker = ControlClient::open(invocation.api);
+    if (!broker) return broker.error();
+    return run(*broker, invocation.json);
+  };
+}
+
 CLI::App& add_api_command(CLI::App& parent, Invocation& invocation, ApiCommand command) {
   CLI::App* const added = parent.add_subcommand(command.name, command.help);
-  added->footer(std::string{"Example: naru "} + command.example);
-  added->callback([&invocation, run = std::move(command.run)] {
-    invocation.run = [&invocation, run]() -> Outcome {
-      auto broker = ControlClient::open(invocation.api);
-      if (!broker) return broker.error();
-      return run(*broker, invocation.json);
-    };
+  added->footer(std::string{command.notes} + "Example: naru " + command.example);
+  added->callback([&invocation, added, run = std::move(command.run)] {
+    if (added->get_subcommands().empty()) set_api_run(invocation, run);
   });
   return *added;
+}
+
+CLI::Option* add_required(CLI::App& command, const char* name, std::string& value,
+                          const std::string& help) {
+  return command.add_option(name, value, help)->required()->check(refuse_empty);
+}
+
+void print_answer(const Json& answer, bool json, std::string_view text) {
+  json ? print_json(answer) : print(text);
 }
 
 void print_object(const Json& value, bool json) {

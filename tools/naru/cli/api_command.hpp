@@ -13,7 +13,8 @@
 
 namespace CLI {
 class App;
-}
+class Option;
+}  // namespace CLI
 
 namespace naru::tools {
 
@@ -23,13 +24,23 @@ inline constexpr Millis cluster_change_time{60'000};
 // Adds a command that only has subcommands.
 CLI::App& add_command_group(CLI::App& app, const char* name, const char* help, const char* example);
 
+using ApiRun = std::function<Outcome(ControlClient& broker, bool json)>;
+
+// Makes the invocation find the broker and call `run`. For a command with a callback of its own.
+void set_api_run(Invocation& invocation, ApiRun run);
+
 struct ApiCommand {
   const char* name;
   const char* help;
-  const char* example;  // After "naru ".
-  std::function<Outcome(ControlClient& broker, bool json)> run;
+  const char* example;     // After "naru ".
+  ApiRun run;              // Not called if a subcommand was named.
+  const char* notes = "";  // Lines of help before the example.
 };
 CLI::App& add_api_command(CLI::App& parent, Invocation& invocation, ApiCommand command);
+
+// Adds an argument that must be given and must not be empty.
+CLI::Option* add_required(CLI::App& command, const char* name, std::string& value,
+                          const std::string& help);
 
 // Returns a `run` that gets the options as they are after parsing.
 template <class Options>
@@ -40,6 +51,8 @@ auto with_options(Outcome (*run)(ControlClient&, bool, const Options&),
   };
 }
 
+// Prints the answer as JSON, or else the text.
+void print_answer(const Json& answer, bool json, std::string_view text);
 // Prints the value as JSON, or a row for each of its leaves. Members named *_at are times.
 void print_object(const Json& value, bool json);
 void warn_of_unreached_nodes(const Json& answer);

@@ -7,11 +7,12 @@
 namespace naru::tools {
 namespace {
 
-std::string column_cell(const Json& element, const char* path) {
+std::string column_cell(const Json& element, const Column& column) {
+  const std::string_view path = column.path;
+  if (column.format != nullptr) return column.format(element, path);
   const Json value = find_member(element, path);
   if (value.is_boolean()) return value == Json(true) ? "yes" : "no";
-  const bool is_time = std::string_view{path}.ends_with("_at") || std::string_view{path} == "at" ||
-                       std::string_view{path} == "last_seen";
+  const bool is_time = path.ends_with("_at") || path == "at" || path == "last_seen";
   if (is_time && value.is_number()) return format_time(value.get<WallMillis>());
   return cell(value);
 }
@@ -51,10 +52,25 @@ void print_list(const Json& list, const std::vector<Column>& columns, bool json)
   Table table{std::move(titles)};
   for (const Json& element : list) {
     Table::Row row;
-    for (const Column& column : columns) row.push_back(column_cell(element, column.path));
+    for (const Column& column : columns) row.push_back(column_cell(element, column));
     table.add(std::move(row));
   }
   print(table.text(shape));
+}
+
+Outcome print_pages(ControlClient& broker, const PagedRequest& request,
+                    const std::vector<Column>& columns, bool json) {
+  const auto list = collect_pages(broker, request);
+  if (!list) return list.error();
+  print_list(*list, columns, json);
+  return ExitCode::done;
+}
+
+Outcome print_list_in(const Result<Json>& answer, const char* name,
+                      const std::vector<Column>& columns, bool json) {
+  if (!answer) return answer.error();
+  print_list(find_member(*answer, name), columns, json);
+  return ExitCode::done;
 }
 
 }  // namespace naru::tools

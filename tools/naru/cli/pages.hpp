@@ -30,7 +30,15 @@ Result<Json> collect_pages(ControlClient& broker, const PagedRequest& request);
 struct Column {
   const char* title;
   const char* path;
+  // Returns the cell. If null, a boolean is shown as yes or no, and a time in ISO 8601.
+  std::string (*format)(const Json& element, std::string_view path) = nullptr;
 };
 void print_list(const Json& list, const std::vector<Column>& columns, bool json);
+// Collects the pages and prints them as one list. Prints no list if a request fails.
+Outcome print_pages(ControlClient& broker, const PagedRequest& request,
+                    const std::vector<Column>& columns, bool json);
+// Prints the list `name` of an answer without pages, or returns the answer's error.
+Outcome print_list_in(const Result<Json>& answer, const char* name,
+                      const std::vector<Column>& columns, bool json);
 
 }  // namespace naru::tools

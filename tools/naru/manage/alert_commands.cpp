@@ -21,16 +21,13 @@ Outcome list_open_alerts(ControlClient& broker, bool json, const AlertOptions& o
   std::string path = "/v1/open-alerts?";
   if (!options.alert.empty()) path += "alert=" + percent_encode(options.alert) + "&";
   if (!options.device.empty()) path += "device=" + percent_encode(options.device) + "&";
-  const auto list = collect_pages(broker, {.path = path, .name = "alerts"});
-  if (!list) return list.error();
-  print_list(*list,
-             {{"DEVICE", "device"},
-              {"ALERT", "alert"},
-              {"RAISED", "raised_at"},
-              {"ACKNOWLEDGED BY", "acknowledged_by"},
-              {"VALUES", "values"}},
-             json);
-  return ExitCode::done;
+  return print_pages(broker, {.path = path, .name = "alerts"},
+                     {{"DEVICE", "device"},
+                      {"ALERT", "alert"},
+                      {"RAISED", "raised_at"},
+                      {"ACKNOWLEDGED BY", "acknowledged_by"},
+                      {"VALUES", "values"}},
+                     json);
 }
 
 Outcome acknowledge_alert(ControlClient& broker, bool json, const AlertOptions& options) {
@@ -100,8 +97,8 @@ void add_alert_operations(CLI::App& group, Invocation& invocation) {
       add_api_command(group, invocation,
                       {"ack", "Acknowledge an open alert", "alert ack car-0001 low-battery",
                        with_options(acknowledge_alert, options)});
-  ack.add_option("device", options->device, "Id of the device")->required()->check(refuse_empty);
-  ack.add_option("alert", options->alert, "Name of the alert")->required()->check(refuse_empty);
+  add_required(ack, "device", options->device, "Id of the device");
+  add_required(ack, "alert", options->alert, "Name of the alert");
 
   CLI::App& trial = add_api_command(
       group, invocation,

@@ -136,7 +136,7 @@ Outcome import_certificate(ControlClient& broker, bool json, const CaOptions& op
 Outcome create_enrollment_token(ControlClient& broker, bool json, const CaOptions& options) {
   const auto token = call_identity(broker, options, "/token", Json::object());
   if (!token) return token.error();
-  json ? print_json(*token) : print(member_cell(*token, "token") + "\n");
+  print_answer(*token, json, member_cell(*token, "token") + "\n");
   return ExitCode::done;
 }
 
@@ -146,39 +146,34 @@ Outcome revoke_certificates(ControlClient& broker, bool json, const CaOptions& o
       options.id.empty() ? "/certificates" : "/certificates/" + percent_encode(options.id));
   if (!answer) return answer.error();
   const char* const what = options.id.empty() ? "all credentials of " : "one certificate of ";
-  json ? print_json(*answer) : print("revoked " + (what + options.name) + "\n");
+  print_answer(*answer, json, "revoked " + (what + options.name) + "\n");
   return ExitCode::done;
 }
 
 Outcome remove_identity(ControlClient& broker, bool json, const CaOptions& options) {
   const auto answer = call_identity(broker, options, "");
   if (!answer) return answer.error();
-  json ? print_json(*answer) : print("removed " + options.name + "\n");
+  print_answer(*answer, json, "removed " + options.name + "\n");
   return ExitCode::done;
 }
 
 Outcome list_certificates(ControlClient& broker, bool json, const CaOptions& options) {
   std::string path = "/v1/ca/certificates?name=" + percent_encode(options.name) + "&";
   if (options.expiring_s) path += "expires_within_s=" + std::to_string(*options.expiring_s) + "&";
-  const auto certificates = collect_pages(broker, {.path = path, .name = "certificates"});
-  if (!certificates) return certificates.error();
-  print_list(*certificates,
-             {{"NAME", "name"},
-              {"CLAIM", "claim"},
-              {"TEMPLATE", "template"},
-              {"STATE", "state"},
-              {"EXPIRES", "expires_at"},
-              {"ID", "id"}},
-             json);
-  return ExitCode::done;
+  return print_pages(broker, {.path = path, .name = "certificates"},
+                     {{"NAME", "name"},
+                      {"CLAIM", "claim"},
+                      {"TEMPLATE", "template"},
+                      {"STATE", "state"},
+                      {"EXPIRES", "expires_at"},
+                      {"ID", "id"}},
+                     json);
 }
 
 CLI::App& add_identity_command(CLI::App& ca, Invocation& invocation, ApiCommand command,
                                CaOptions& options) {
   CLI::App& added = add_api_command(ca, invocation, std::move(command));
-  added.add_option("name", options.name, "Name of the device or claim")
-      ->required()
-      ->check(refuse_empty);
+  add_required(added, "name", options.name, "Name of the device or claim");
   return added;
 }
 
@@ -201,9 +196,7 @@ void add_granting_commands(CLI::App& ca, Invocation& invocation,
       {"import", "Register a certificate of another CA, such as that of AWS IoT",
        "ca import car1 car1.crt --template car", with_options(import_certificate, options)},
       *options);
-  import.add_option("file", options->file, "The certificate in PEM")
-      ->required()
-      ->check(refuse_empty);
+  add_required(import, "file", options->file, "The certificate in PEM");
   CLI::App& token = add_identity_command(
       ca, invocation,
       {"token", "Print a one-time token with which a device gets its certificate",
@@ -234,9 +227,7 @@ void add_ca_command(CLI::App& app, Invocation& invocation) {
   const auto options = std::make_shared<CaOptions>();
   CLI::App* const init = ca.add_subcommand("init", "Create the certificate and key of a device CA");
   init->footer("Example: naru ca init /etc/naru/device-ca");
-  init->add_option("directory", options->directory, "Directory for ca.crt and ca.key")
-      ->required()
-      ->check(refuse_empty);
+  add_required(*init, "directory", options->directory, "Directory for ca.crt and ca.key");
   init->callback([&invocation, options] {
     invocation.run = [&invocation, options] { return init_ca(*options, invocation.json); };
   });

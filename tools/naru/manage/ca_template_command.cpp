@@ -22,8 +22,8 @@ Outcome change_template(ControlClient& broker, bool json, const std::string& nam
                                    .body = body.is_null() ? "" : json_text(body),
                                    .limit = cluster_change_time});
   if (!answer) return with_remedy(answer.error(), "`naru ca template list` lists them");
-  json ? print_json(*answer)
-       : print("template " + name + (body.is_null() ? " is deleted\n" : " is set\n"));
+  print_answer(*answer, json,
+               "template " + name + (body.is_null() ? " is deleted\n" : " is set\n"));
   warn_of_unreached_nodes(*answer);
   return ExitCode::done;
 }
@@ -46,16 +46,12 @@ Outcome delete_template(ControlClient& broker, bool json, const TemplateOptions&
 }
 
 Outcome list_templates(ControlClient& broker, bool json) {
-  const auto templates =
-      collect_pages(broker, {.path = "/v1/ca/templates?", .name = "templates", .page_max = 200});
-  if (!templates) return templates.error();
-  print_list(*templates,
-             {{"NAME", "name"},
-              {"DEVICE NAME", "device_name"},
-              {"LIFETIME (S)", "lifetime_s"},
-              {"ACL", "acl"}},
-             json);
-  return ExitCode::done;
+  return print_pages(broker, {.path = "/v1/ca/templates?", .name = "templates", .page_max = 200},
+                     {{"NAME", "name"},
+                      {"DEVICE NAME", "device_name"},
+                      {"LIFETIME (S)", "lifetime_s"},
+                      {"ACL", "acl"}},
+                     json);
 }
 
 }  // namespace
@@ -65,9 +61,7 @@ void add_ca_template_command(CLI::App& ca, Invocation& invocation) {
                                       "ca template list");
   const auto options = std::make_shared<TemplateOptions>();
   const auto add_name = [&](CLI::App& command) {
-    command.add_option("name", options->name, "Name of the template")
-        ->required()
-        ->check(refuse_empty);
+    add_required(command, "name", options->name, "Name of the template");
   };
   CLI::App& set = add_api_command(
       group, invocation,

@@ -149,17 +149,14 @@ Result<WallMillis> parse_start(const std::string& text) {
 }
 
 Outcome list_campaigns(ControlClient& broker, bool json) {
-  const auto answer = broker.get("/v1/campaigns");
-  if (!answer) return answer.error();
-  print_list(find_member(*answer, "campaigns"),
-             {{"ID", "id"},
-              {"COMMAND", "command.name"},
-              {"STATE", "state"},
-              {"DEVICES", "devices"},
-              {"SUCCEEDED", "totals.succeeded"},
-              {"START", "start_at"}},
-             json);
-  return ExitCode::done;
+  return print_list_in(broker.get("/v1/campaigns"), "campaigns",
+                       {{"ID", "id"},
+                        {"COMMAND", "command.name"},
+                        {"STATE", "state"},
+                        {"DEVICES", "devices"},
+                        {"SUCCEEDED", "totals.succeeded"},
+                        {"START", "start_at"}},
+                       json);
 }
 
 Outcome print_campaign(const Result<Json>& campaign, bool json) {
@@ -181,12 +178,9 @@ Outcome cancel_campaign(ControlClient& broker, bool json, const CampaignChoice& 
 Outcome list_results(ControlClient& broker, bool json, const CampaignChoice& choice) {
   const std::string path =
       campaign_path(choice.id) + "/results?state=" + percent_encode(choice.state) + "&";
-  const auto results = collect_pages(broker, {.path = path, .name = "results"});
-  if (!results) return results.error();
-  print_list(*results,
-             {{"DEVICE", "device"}, {"STATE", "state"}, {"SINCE", "at"}, {"RESULT", "result"}},
-             json);
-  return ExitCode::done;
+  return print_pages(
+      broker, {.path = path, .name = "results"},
+      {{"DEVICE", "device"}, {"STATE", "state"}, {"SINCE", "at"}, {"RESULT", "result"}}, json);
 }
 
 }  // namespace
@@ -262,8 +256,8 @@ Outcome start_campaign(ControlClient& broker, const CampaignOptions& options, Ca
     print(preview_text(*campaign) + "\n");
     return ExitCode::done;
   }
-  start.json ? print_json(*campaign)
-             : print(options.is_dry_run ? devices + "\n" : id + "\t" + devices + "\n");
+  print_answer(*campaign, start.json,
+               options.is_dry_run ? devices + "\n" : id + "\t" + devices + "\n");
   return ExitCode::done;
 }
 
@@ -275,7 +269,7 @@ void add_campaign_command(CLI::App& app, Invocation& invocation) {
                        auto run) -> CLI::App& {
     CLI::App& command =
         add_api_command(group, invocation, {name, help, example, with_options(run, choice)});
-    command.add_option("id", choice->id, "The campaign's id")->required()->check(refuse_empty);
+    add_required(command, "id", choice->id, "The campaign's id");
     return command;
   };
   add_api_command(group, invocation,

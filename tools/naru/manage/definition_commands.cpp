@@ -58,7 +58,7 @@ Outcome send_definition(ControlClient& broker, bool json, const DefinitionOption
                                    .limit = cluster_change_time});
   if (!answer) return answer.error();
   const char* const outcome = answer->contains("deleted") ? " is deleted\n" : " is in force\n";
-  json ? print_json(*answer) : print(options.noun + " " + printable(options.name) + outcome);
+  print_answer(*answer, json, options.noun + " " + printable(options.name) + outcome);
   if (loss) print_error(loss->done);
   warn_of_unreached_nodes(*answer);
   return ExitCode::done;
@@ -191,9 +191,7 @@ struct DefinitionCommands {
     CLI::App& command =
         add_api_command(parent, invocation, {name, help, example, with_options(run, options)});
     if (run != list_definitions && run != list_in_force)
-      command.add_option("name", options->name, "Name of the " + options->noun)
-          ->required()
-          ->check(refuse_empty);
+      add_required(command, "name", options->name, "Name of the " + options->noun);
     if (options->find_loss != nullptr && run != show_definition)
       options->confirmation.add_flag(command);
     return command;

@@ -98,9 +98,7 @@ void add_devices_command(CLI::App& app, Invocation& invocation) {
                         "devices list --offline");
   const auto options = std::make_shared<DevicesOptions>();
   const auto add_device = [&](CLI::App& command) {
-    command.add_option("device", options->device, "The device's client id")
-        ->required()
-        ->check(refuse_empty);
+    add_required(command, "device", options->device, "The device's client id");
   };
 
   CLI::App& list = add_api_command(

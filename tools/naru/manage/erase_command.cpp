@@ -86,9 +86,7 @@ void add_erase_command(CLI::App& devices, Invocation& invocation) {
                       {"erase", "Erase a device, or its records of a time range, permanently",
                        "devices erase car-0001 --from 2026-08-01T09:00Z --to 2026-08-01T17:00Z",
                        with_options(run_erase, options)});
-  erase.add_option("device", options->device, "The device's client id")
-      ->required()
-      ->check(refuse_empty);
+  add_required(erase, "device", options->device, "The device's client id");
   CLI::Option* const all = erase.add_flag("--all", options->all, "Erase the whole device");
   const auto add_time = [&](const char* name, std::string& text, const char* help) {
     return erase.add_option(name, text, help)

@@ -84,10 +84,7 @@ Outcome print_device_log(ControlClient& broker, bool json, const HistoryOptions&
                          const char* name, const std::vector<Column>& columns) {
   const auto path = history_path(options, name);
   if (!path) return path.error();
-  const auto list = collect_pages(broker, {.path = *path, .name = name});
-  if (!list) return list.error();
-  print_list(*list, columns, json);
-  return ExitCode::done;
+  return print_pages(broker, {.path = *path, .name = name}, columns, json);
 }
 
 Outcome print_device_events(ControlClient& broker, bool json, const HistoryOptions& options) {
@@ -112,9 +109,7 @@ void add_history_commands(CLI::App& app, Invocation& invocation) {
   const auto options = std::make_shared<HistoryOptions>();
   const auto add = [&](ApiCommand definition) {
     CLI::App& command = add_api_command(devices, invocation, std::move(definition));
-    command.add_option("device", options->device, "The device's client id")
-        ->required()
-        ->check(refuse_empty);
+    add_required(command, "device", options->device, "The device's client id");
     command
         .add_option("--from", options->from,
                     "Start at this time of measurement (2026-08-01T12:00Z, or -2h)")

@@ -34,20 +34,17 @@ CLI::Option* add_sender_options(CLI::App& command, SenderOptions& options) {
 
 Outcome list_by_sender(ControlClient& broker, const SenderOptions& options, bool is_open_only,
                        bool json) {
-  const auto commands = collect_pages(
+  return print_pages(
       broker,
-      {.path = sender_path(options) + (is_open_only ? "&open=true&" : "&"), .name = "commands"});
-  if (!commands) return commands.error();
-  print_list(*commands,
-             {{"DEVICE", "device"},
-              {"ID", "id"},
-              {"NAME", "name"},
-              {"STATE", "state"},
-              {"CREATED", "created_at"},
-              {"EXPIRES", "expires_at"},
-              {"TOKEN", "token_id"}},
-             json);
-  return ExitCode::done;
+      {.path = sender_path(options) + (is_open_only ? "&open=true&" : "&"), .name = "commands"},
+      {{"DEVICE", "device"},
+       {"ID", "id"},
+       {"NAME", "name"},
+       {"STATE", "state"},
+       {"CREATED", "created_at"},
+       {"EXPIRES", "expires_at"},
+       {"TOKEN", "token_id"}},
+      json);
 }
 
 Result<Json> cancel_by_sender(ControlClient& broker, const SenderOptions& options) {

@@ -80,9 +80,7 @@ void add_tags_commands(CLI::App& devices, Invocation& invocation) {
       add_api_command(devices, invocation,
                       {"tags", "Show or change the tags of a device",
                        "devices tags car-0001 depot=north", with_options(run_tags, options)});
-  tags.add_option("device", options->device, "The device's client id")
-      ->required()
-      ->check(refuse_empty);
+  add_required(tags, "device", options->device, "The device's client id");
   tags.add_option("tags", options->tags, "Set these tags; an empty value removes one")
       ->type_name("KEY=VALUE");
   tags.add_flag("--replace", options->replaces, "Remove all other tags");
@@ -91,9 +89,8 @@ void add_tags_commands(CLI::App& devices, Invocation& invocation) {
       devices, invocation,
       {"import-tags", "Set the tags of many devices from a spreadsheet",
        "devices import-tags cars.csv --dry-run", with_options(import_tags, options)});
-  sheet.add_option("file", options->file, "CSV with a column 'device', and a column for each tag")
-      ->required()
-      ->check(refuse_empty);
+  add_required(sheet, "file", options->file,
+               "CSV with a column 'device', and a column for each tag");
   sheet.add_flag("--dry-run", options->is_dry_run, "Check the file, and change nothing");
 }
 

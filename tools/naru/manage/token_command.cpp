@@ -62,18 +62,14 @@ Outcome create_token(ControlClient& broker, bool json, const TokenOptions& optio
 }
 
 Outcome list_tokens(ControlClient& broker, bool json) {
-  const auto tokens =
-      collect_pages(broker, {.path = "/v1/tokens?", .name = "tokens", .page_max = 200});
-  if (!tokens) return tokens.error();
-  print_list(*tokens,
-             {{"NAME", "name"},
-              {"ROLE", "role"},
-              {"DEVICES", "devices"},
-              {"CREATED", "created_at"},
-              {"EXPIRES", "expires_at"},
-              {"COMMANDS", "commands"}},
-             json);
-  return ExitCode::done;
+  return print_pages(broker, {.path = "/v1/tokens?", .name = "tokens", .page_max = 200},
+                     {{"NAME", "name"},
+                      {"ROLE", "role"},
+                      {"DEVICES", "devices"},
+                      {"CREATED", "created_at"},
+                      {"EXPIRES", "expires_at"},
+                      {"COMMANDS", "commands"}},
+                     json);
 }
 
 // Returns true if the commands and campaigns that a revoked token has left are to be cancelled.
@@ -162,7 +158,7 @@ void add_token_command(CLI::App& app, Invocation& invocation) {
   CLI::App& revoke = add_api_command(token, invocation,
                                      {"revoke", "Revoke a token on all nodes", "token revoke depot",
                                       with_options(revoke_token, options)});
-  revoke.add_option("name", options->name, "Name of the token")->required()->check(refuse_empty);
+  add_required(revoke, "name", options->name, "Name of the token");
   revoke.add_flag("--cancel-commands", options->cancels_commands,
                   "Also cancel the token's open commands and campaigns");
 }
