@@ -6,8 +6,8 @@
 
 #include "tools/naru/admin/lane_commands.hpp"
 #include "tools/naru/admin/nodes_text.hpp"
+#include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/commands.hpp"
-#include "tools/naru/cli/control_client.hpp"
 #include "tools/naru/cli/output.hpp"
 
 namespace naru::tools {
@@ -33,13 +33,10 @@ Outcome run_init(const Invocation& invocation) {
     }
     std::this_thread::sleep_for(answer_every);
   }
-  if (output_shape(invocation.json) == Shape::json) {
-    print_json(*answer);
-  } else {
-    print("cluster " + member_cell(*answer, "cluster") +
-          " was created with this node; other nodes can join with cluster_seeds or "
-          "cluster_multicast\n");
-  }
+  print_answer(*answer, invocation.json,
+               "cluster " + member_cell(*answer, "cluster") +
+                   " was created with this node; other nodes can join with cluster_seeds or "
+                   "cluster_multicast\n");
   return ExitCode::done;
 }
 
@@ -74,18 +71,15 @@ Outcome run_upgrade(const Invocation& invocation) {
 }  // namespace
 
 void add_cluster_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* cluster =
-      app.add_subcommand("cluster", "Create, shrink, repair, back up or restore a cluster");
-  cluster->require_subcommand(1);
-  cluster->fallthrough();
-  cluster->footer("Example: naru cluster init");
-  CLI::App* init = cluster->add_subcommand(
+  CLI::App& cluster = add_command_group(
+      app, "cluster", "Create, shrink, repair, back up or restore a cluster", "cluster init");
+  CLI::App* init = cluster.add_subcommand(
       "init",
       "Create a cluster from this node and its data; the node must be waiting for a cluster");
   init->footer("Example: naru cluster init");
   init->callback(
       [&invocation] { invocation.run = [&invocation] { return run_init(invocation); }; });
-  CLI::App* upgrade = cluster->add_subcommand(
+  CLI::App* upgrade = cluster.add_subcommand(
       "upgrade",
       "Turn replication on, so that every lane is kept on three nodes; cannot be undone");
   upgrade->footer(
@@ -94,7 +88,7 @@ void add_cluster_command(CLI::App& app, Invocation& invocation) {
       "Example: naru cluster upgrade");
   upgrade->callback(
       [&invocation] { invocation.run = [&invocation] { return run_upgrade(invocation); }; });
-  add_cluster_repair_commands(*cluster, invocation);
+  add_cluster_repair_commands(cluster, invocation);
 }
 
 }  // namespace naru::tools

@@ -7,8 +7,8 @@
 #include <CLI/CLI.hpp>
 
 #include "tools/naru/admin/lane_commands.hpp"
+#include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/confirmation.hpp"
-#include "tools/naru/cli/control_client.hpp"
 #include "tools/naru/cli/output.hpp"
 
 namespace naru::tools {
@@ -16,24 +16,25 @@ namespace {
 
 constexpr Millis repair_call_time{60'000}, retire_poll_interval{500};
 
-Outcome run_retire(const Invocation& invocation, const std::string& number) {
-  auto broker = ControlClient::open(invocation.api);
-  if (!broker) return broker.error();
-  const bool is_json = output_shape(invocation.json) == Shape::json;
+struct RestartOptions {
+  bool is_forced = false;
+  Confirmation confirmation;
+};
+
+Outcome run_retire(ControlClient& broker, bool json, const std::string& number) {
   for (std::string printed;; std::this_thread::sleep_for(retire_poll_interval)) {
-    const auto step = broker->call({.method = "POST",
-                                    .path = "/v1/nodes/" + percent_encode(number) + "/retire",
-                                    .limit = repair_call_time});
+    const auto step = broker.call({.method = "POST",
+                                   .path = "/v1/nodes/" + percent_encode(number) + "/retire",
+                                   .limit = repair_call_time});
     if (!step) return step.error();
     if (find_member(*step, "retired") == Json(true)) {
-      is_json ? print_json(*step)
-              : print("node " + number + " was retired and stops; disable its service\n");
+      print_answer(*step, json, "node " + number + " was retired and stops; disable its service\n");
       return ExitCode::done;
     }
     const std::string left = "remaining: " + member_cell(*step, "lanes") + " lanes, " +
                              member_cell(*step, "replicas") + " replicas, " +
                              member_cell(*step, "connections") + " clients\n";
-    if (!is_json && std::exchange(printed, left) != left) print(left);
+    if (!json && std::exchange(printed, left) != left) print(left);
   }
 }
 
@@ -58,12 +59,10 @@ std::string loss_text(const Json& lost) {
   return text;
 }
 
-Outcome run_restart_lanes(const Invocation& invocation, bool is_forced,
-                          const Confirmation& confirmation) {
-  auto broker = ControlClient::open(invocation.api);
-  if (!broker) return broker.error();
+Outcome run_restart_lanes(ControlClient& broker, bool json, const RestartOptions& options) {
+  const auto& [is_forced, confirmation] = options;
   if (is_forced && confirmation.is_needed()) {
-    const auto listed = broker->get("/v1/lanes/lost");
+    const auto listed = broker.get("/v1/lanes/lost");
     if (!listed) return listed.error();
     const auto meant =
         confirmation.require(loss_text(*listed) + "lost lanes would restart without their data");
@@ -71,12 +70,12 @@ Outcome run_restart_lanes(const Invocation& invocation, bool is_forced,
   }
   const auto lost =
       is_forced
-          ? broker->call(
+          ? broker.call(
                 {.method = "POST", .path = "/v1/lanes/lost/restart", .limit = repair_call_time})
-          : broker->get("/v1/lanes/lost");
+          : broker.get("/v1/lanes/lost");
   if (!lost) return lost.error();
   const std::string loss = loss_text(*lost);
-  if (output_shape(invocation.json) == Shape::json) {
+  if (json) {
     print_json(*lost);
   } else if (loss.empty()) {
     print("no lane is known to be lost; if some have no leader, follow naru nodes first\n");
@@ -90,31 +89,23 @@ Outcome run_restart_lanes(const Invocation& invocation, bool is_forced,
 }  // namespace
 
 void add_cluster_repair_commands(CLI::App& cluster, Invocation& invocation) {
-  CLI::App* retire = cluster.add_subcommand(
-      "retire", "Move everything off a running node, remove it from the cluster and stop it");
   const auto number = std::make_shared<std::string>();
-  retire->add_option("number", *number, "The node's number, as naru nodes shows it")->required();
-  retire->footer(
-      "Run it on any node. If you interrupt it, run it again to finish, or run naru drain --undo "
-      "on\n"
-      "that node to keep it.\n"
-      "Example: naru cluster retire 3");
-  retire->callback([&invocation, number] {
-    invocation.run = [&invocation, number] { return run_retire(invocation, *number); };
-  });
+  CLI::App& retire = add_api_command(
+      cluster, invocation,
+      {"retire", "Move everything off a running node, remove it from the cluster and stop it",
+       "cluster retire 3", with_options(run_retire, number),
+       "Run it on any node. If you interrupt it, run it again to finish, or run naru drain --undo "
+       "on\n"
+       "that node to keep it.\n"});
+  retire.add_option("number", *number, "The node's number, as naru nodes shows it")->required();
 
-  CLI::App* restart = cluster.add_subcommand(
-      "restart-lanes", "Show the lanes that have lost all their replicas, and restart them");
-  const auto is_forced = std::make_shared<bool>(false);
-  restart->add_flag("--force", *is_forced, "Restart them without the lost data");
-  restart->footer("Example: naru cluster restart-lanes --force");
-  const auto confirmation = std::make_shared<Confirmation>();
-  confirmation->add_flag(*restart);
-  restart->callback([&invocation, is_forced, confirmation] {
-    invocation.run = [&invocation, is_forced, confirmation] {
-      return run_restart_lanes(invocation, *is_forced, *confirmation);
-    };
-  });
+  const auto options = std::make_shared<RestartOptions>();
+  CLI::App& restart = add_api_command(
+      cluster, invocation,
+      {"restart-lanes", "Show the lanes that have lost all their replicas, and restart them",
+       "cluster restart-lanes --force", with_options(run_restart_lanes, options)});
+  restart.add_flag("--force", options->is_forced, "Restart them without the lost data");
+  options->confirmation.add_flag(restart);
 }
 
 }  // namespace naru::tools

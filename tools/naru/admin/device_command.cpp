@@ -8,10 +8,11 @@
 #include "broker/text/utf8.hpp"
 #include "storage/base/clock.hpp"
 #include "tools/naru/cli/absence.hpp"
+#include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
-#include "tools/naru/cli/control_client.hpp"
 #include "tools/naru/cli/output.hpp"
+#include "tools/naru/cli/pages.hpp"
 #include "tools/naru/cli/seconds_option.hpp"
 #include "tools/naru/cli/time_argument.hpp"
 #include "tools/naru/manage/campaign_command.hpp"
@@ -166,13 +167,10 @@ Outcome run_send(const Invocation& invocation, const SendOptions& options) {
   const auto command = broker->call(
       {.method = "POST", .path = commands_path(options.device), .body = json_text(*body)});
   if (!command) return command.error();
-  const bool json = output_shape(invocation.json) == Shape::json;
+  const bool json = invocation.json;
   if (options.wait) return follow_command(*broker, *command, deadline, json);
-  if (json) {
-    print_json(*command);
-  } else {
-    print(member_cell(*command, "id") + "\t" + text_of(*command, "state") + "\n");
-  }
+  print_answer(*command, json,
+               member_cell(*command, "id") + "\t" + text_of(*command, "state") + "\n");
   return ExitCode::done;
 }
 
@@ -183,22 +181,14 @@ Outcome run_list(const Invocation& invocation, const CommandOptions& options) {
   if (!broker) return broker.error();
   if (options.device.empty())
     return list_by_sender(*broker, options.by, options.is_open_only, invocation.json);
-  const auto answer = broker->get(commands_path(options.device));
-  if (!answer) return answer.error();
-  const Json commands = find_member(*answer, "commands");
-  const Shape shape = output_shape(invocation.json);
-  if (shape == Shape::json) {
-    print_json(commands);
-    return ExitCode::done;
-  }
-  Table table{{"ID", "NAME", "STATE", "CREATED", "EXPIRES", "RESULT"}};
-  for (const Json& command : commands) {
-    table.add({text_of(command, "id"), text_of(command, "name"), text_of(command, "state"),
-               time_cell(command, "created_at"), time_cell(command, "expires_at"),
-               member_cell(command, "result")});
-  }
-  print(table.text(shape));
-  return ExitCode::done;
+  return print_list_in(broker->get(commands_path(options.device)), "commands",
+                       {{"ID", "id"},
+                        {"NAME", "name"},
+                        {"STATE", "state"},
+                        {"CREATED", "created_at"},
+                        {"EXPIRES", "expires_at"},
+                        {"RESULT", "result", member_cell}},
+                       invocation.json);
 }
 
 // Shows or, with DELETE, cancels a command.
@@ -242,7 +232,7 @@ Outcome run_cancel(const Invocation& invocation, const CommandOptions& options) 
   if (!broker) return broker.error();
   const auto answer = cancel_by_sender(*broker, options.by);
   if (!answer) return answer.error();
-  invocation.json ? print_json(*answer) : print(cancelled_text(*answer));
+  print_answer(*answer, invocation.json, cancelled_text(*answer));
   return find_member(*answer, "left") == Json(0) ? ExitCode::done : ExitCode::not_done;
 }
 
@@ -250,12 +240,8 @@ void add_send(CLI::App& parent, Invocation& invocation) {
   CLI::App* send = parent.add_subcommand("send", "Send a command to a device, or to many");
   const auto options = std::make_shared<SendOptions>();
   send->footer("Example: naru cmd send car-0001 unlock '{\"door\":\"driver\"}' --wait");
-  send->add_option("device", options->device, "The device's client id")
-      ->required()
-      ->check(refuse_empty);
-  send->add_option("name", options->name, "Command name, such as unlock")
-      ->required()
-      ->check(refuse_empty);
+  add_required(*send, "device", options->device, "The device's client id");
+  add_required(*send, "name", options->name, "Command name, such as unlock");
   send->add_option("payload", options->payload, "Command arguments, as JSON")->type_name("JSON");
   send->add_option("--expires", options->expires,
                    "Expire the command if the device has not responded within this time")
@@ -317,10 +303,8 @@ void add_show(CLI::App& parent, Invocation& invocation) {
   CLI::App* show = parent.add_subcommand("show", "Show one command with its states");
   const auto options = std::make_shared<CommandOptions>();
   show->footer("Example: naru cmd show car-0001 0123456789abcdef");
-  show->add_option("device", options->device, "The device's client id")
-      ->required()
-      ->check(refuse_empty);
-  show->add_option("id", options->id, "The command's id")->required()->check(refuse_empty);
+  add_required(*show, "device", options->device, "The device's client id");
+  add_required(*show, "id", options->id, "The command's id");
   show->callback([&invocation, options] {
     invocation.run = [&invocation, options] { return run_one(invocation, *options, "GET"); };
   });
@@ -343,14 +327,12 @@ void add_cancel(CLI::App& parent, Invocation& invocation) {
 }  // namespace
 
 void add_cmd_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* cmd = app.add_subcommand("cmd", "Send commands to devices and track their results");
-  cmd->require_subcommand(1);
-  cmd->fallthrough();
-  cmd->footer("Example: naru cmd send car-0001 unlock --wait");
-  add_send(*cmd, invocation);
-  add_list(*cmd, invocation);
-  add_show(*cmd, invocation);
-  add_cancel(*cmd, invocation);
+  CLI::App& cmd = add_command_group(app, "cmd", "Send commands to devices and track their results",
+                                    "cmd send car-0001 unlock --wait");
+  add_send(cmd, invocation);
+  add_list(cmd, invocation);
+  add_show(cmd, invocation);
+  add_cancel(cmd, invocation);
 }
 
 }  // namespace naru::tools

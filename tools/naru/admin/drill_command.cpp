@@ -13,6 +13,7 @@
 #include <CLI/CLI.hpp>
 
 #include "tools/naru/admin/drill_command.hpp"
+#include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/output.hpp"
 
 namespace naru::tools {
@@ -140,13 +141,11 @@ Outcome run_sim(const Invocation& invocation, const Drill& drill) {
 }  // namespace
 
 void add_drill_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* drill = app.add_subcommand("drill", "Test how a cluster handles faults");
-  drill->require_subcommand(1);
-  drill->fallthrough();
-  drill->footer("Example: naru drill sim --nodes 100 --minutes 10");
+  CLI::App& drill = add_command_group(app, "drill", "Test how a cluster handles faults",
+                                      "drill sim --nodes 100 --minutes 10");
   const auto wanted = std::make_shared<Drill>();
   CLI::App* sim =
-      drill->add_subcommand("sim", "Inject faults into a simulated cluster and check the result");
+      drill.add_subcommand("sim", "Inject faults into a simulated cluster and check the result");
   sim->add_option("--seed", wanted->seed, "Use this seed (default: random, printed in the result)")
       ->type_name("N");
   sim->add_option("--nodes", wanted->nodes, "Number of nodes")

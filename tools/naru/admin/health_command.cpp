@@ -4,8 +4,8 @@
 
 #include <CLI/CLI.hpp>
 
+#include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/commands.hpp"
-#include "tools/naru/cli/control_client.hpp"
 #include "tools/naru/cli/output.hpp"
 
 namespace naru::tools {
@@ -14,15 +14,13 @@ namespace {
 constexpr Millis probe_time{5'000};
 constexpr long service_unavailable = 503;
 
-Outcome run_health(const Invocation& invocation, bool live) {
-  auto broker = ControlClient::open(invocation.api);
-  if (!broker) return broker.error();
-  const auto health = broker->call({.path = live ? "/v1/health/live" : "/v1/health/ready",
-                                    .limit = probe_time,
-                                    .also_good = service_unavailable});
+Outcome run_health(ControlClient& broker, bool json, const bool& live) {
+  const auto health = broker.call({.path = live ? "/v1/health/live" : "/v1/health/ready",
+                                   .limit = probe_time,
+                                   .also_good = service_unavailable});
   if (!health) return health.error();
   const bool good = find_member(*health, live ? "live" : "ready") == Json(true);
-  if (invocation.json) {
+  if (json) {
     print_json(*health);
   } else if (good) {
     print(live ? "live\n" : "ready\n");
@@ -46,12 +44,10 @@ Json metrics_json(std::string_view text) {
   return values;
 }
 
-Outcome run_metrics(const Invocation& invocation) {
-  auto broker = ControlClient::open(invocation.api);
-  if (!broker) return broker.error();
-  const auto text = broker->text({.path = "/v1/metrics"});
+Outcome run_metrics(ControlClient& broker, bool json) {
+  const auto text = broker.text({.path = "/v1/metrics"});
   if (!text) return text.error();
-  if (output_shape(invocation.json) == Shape::json) {
+  if (json) {
     print_json(metrics_json(*text));
   } else {
     print(*text);
@@ -62,21 +58,20 @@ Outcome run_metrics(const Invocation& invocation) {
 }  // namespace
 
 void add_health_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* command = app.add_subcommand("health", "Check readiness; exit 0 if ready, 1 if not");
   const auto live = std::make_shared<bool>(false);
-  command->footer("Example: naru health || echo 'take it out of the load balancer'");
-  command->add_flag("--live", *live, "Check only that the broker responds");
-  command->callback([&invocation, live] {
-    invocation.run = [&invocation, live] { return run_health(invocation, *live); };
-  });
+  CLI::App& command = add_api_command(
+      app, invocation,
+      {"health", "Check readiness; exit 0 if ready, 1 if not",
+       "health || echo 'take it out of the load balancer'", with_options(run_health, live)});
+  command.add_flag("--live", *live, "Check only that the broker responds");
 }
 
 void add_metrics_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* command = app.add_subcommand("metrics", "Print metrics in the Prometheus text format");
-  command->footer(
-      "Example: naru metrics | grep dropped\n\n"
-      "With --json, prints one object whose keys are metric names with their labels.");
-  command->callback([&invocation] { invocation.run = [&] { return run_metrics(invocation); }; });
+  add_api_command(app, invocation,
+                  {"metrics", "Print metrics in the Prometheus text format",
+                   "metrics | grep dropped\n\n"
+                   "With --json, prints one object whose keys are metric names with their labels.",
+                   run_metrics});
 }
 
 }  // namespace naru::tools

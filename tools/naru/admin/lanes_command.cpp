@@ -7,7 +7,7 @@
 
 #include "tools/naru/admin/lane_commands.hpp"
 #include "tools/naru/admin/nodes_text.hpp"
-#include "tools/naru/cli/control_client.hpp"
+#include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/output.hpp"
 
 namespace naru::tools {
@@ -28,13 +28,11 @@ std::string in_runs(const std::vector<std::uint64_t>& numbers) {
 
 std::string node_cell(std::uint64_t node) { return node == 0 ? "this one" : std::to_string(node); }
 
-Outcome run_lanes(const Invocation& invocation, const std::string& key) {
-  auto broker = ControlClient::open(invocation.api);
-  if (!broker) return broker.error();
-  const auto answer = broker->get("/v1/lanes" + (key.empty() ? "" : "?of=" + percent_encode(key)));
+Outcome run_lanes(ControlClient& broker, bool json, const std::string& key) {
+  const auto answer = broker.get("/v1/lanes" + (key.empty() ? "" : "?of=" + percent_encode(key)));
   if (!answer) return answer.error();
   const Json lanes = find_member(*answer, "lanes");
-  const Shape shape = output_shape(invocation.json);
+  const Shape shape = output_shape(json);
   if (shape == Shape::json) {
     print_json(lanes);
     return ExitCode::done;
@@ -50,7 +48,7 @@ Outcome run_lanes(const Invocation& invocation, const std::string& key) {
   }
   std::string others;
   if (key.empty()) {
-    const auto nodes = broker->get("/v1/nodes");
+    const auto nodes = broker.get("/v1/nodes");
     if (!nodes) return nodes.error();
     others = laneless_text(*nodes);
   }
@@ -61,16 +59,13 @@ Outcome run_lanes(const Invocation& invocation, const std::string& key) {
 }  // namespace
 
 void add_lanes_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* command = app.add_subcommand("lanes", "Show which node leads each lane, or move lanes");
   const auto key = std::make_shared<std::string>();
-  command->add_option("client", *key, "Show only the lane of this client id, device or stream key")
+  CLI::App& command = add_api_command(app, invocation,
+                                      {"lanes", "Show which node leads each lane, or move lanes",
+                                       "lanes car-0001", with_options(run_lanes, key)});
+  command.add_option("client", *key, "Show only the lane of this client id, device or stream key")
       ->type_name("CLIENT_ID");
-  command->footer("Example: naru lanes car-0001");
-  add_lane_moves(*command, invocation);
-  command->callback([&invocation, command, key] {
-    if (!command->get_subcommands().empty()) return;
-    invocation.run = [&invocation, key] { return run_lanes(invocation, *key); };
-  });
+  add_lane_moves(command, invocation);
 }
 
 }  // namespace naru::tools

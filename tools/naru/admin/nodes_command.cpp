@@ -4,25 +4,31 @@
 #include <CLI/CLI.hpp>
 
 #include "tools/naru/admin/nodes_text.hpp"
+#include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/confirmation.hpp"
-#include "tools/naru/cli/control_client.hpp"
 #include "tools/naru/cli/output.hpp"
 
 namespace naru::tools {
 namespace {
 
-Outcome run_forget(const Invocation& invocation, const std::string& number, bool is_forced,
-                   const Confirmation& confirmation) {
-  auto broker = ControlClient::open(invocation.api);
-  if (!broker) return broker.error();
-  const auto meant = confirmation.require("node " + number +
-                                          " would be removed permanently; sessions, messages and "
-                                          "records that no other node has would be lost");
+struct NodesOptions {
+  std::string forgotten;  // The number of the node to remove, or empty.
+  bool is_forced = false;
+  bool is_wide = false;
+  Confirmation confirmation;
+};
+
+Outcome run_forget(ControlClient& broker, const NodesOptions& options) {
+  const std::string& number = options.forgotten;
+  const auto meant =
+      options.confirmation.require("node " + number +
+                                   " would be removed permanently; sessions, messages and "
+                                   "records that no other node has would be lost");
   if (!meant) return meant.error();
-  const auto told = broker->call(
+  const auto told = broker.call(
       {.method = "DELETE",
-       .path = "/v1/nodes/" + percent_encode(number) + (is_forced ? "?force=true" : "")});
+       .path = "/v1/nodes/" + percent_encode(number) + (options.is_forced ? "?force=true" : "")});
   if (!told) return told.error();
   if (told->contains("replicas")) {
     const bool was_forced = find_member(*told, "forced") == Json(true);
@@ -38,16 +44,15 @@ Outcome run_forget(const Invocation& invocation, const std::string& number, bool
   return ExitCode::done;
 }
 
-Outcome run_nodes(const Invocation& invocation, bool is_wide) {
-  auto broker = ControlClient::open(invocation.api);
-  if (!broker) return broker.error();
-  const auto nodes = broker->get("/v1/nodes");
+Outcome run_nodes(ControlClient& broker, bool json, const NodesOptions& options) {
+  if (!options.forgotten.empty()) return run_forget(broker, options);
+  const auto nodes = broker.get("/v1/nodes");
   if (!nodes) return nodes.error();
-  const Shape shape = output_shape(invocation.json);
+  const Shape shape = output_shape(json);
   if (shape == Shape::json) {
     print_json(*nodes);
   } else {
-    print(nodes_text(*nodes, shape, is_wide));
+    print(nodes_text(*nodes, shape, options.is_wide));
     print_cluster_notice(*nodes);
   }
   return ExitCode::done;
@@ -56,28 +61,19 @@ Outcome run_nodes(const Invocation& invocation, bool is_wide) {
 }  // namespace
 
 void add_nodes_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* command = app.add_subcommand("nodes", "List cluster members and their problems");
-  const auto number = std::make_shared<std::string>();
+  const auto options = std::make_shared<NodesOptions>();
+  CLI::App& command = add_api_command(app, invocation,
+                                      {"nodes", "List cluster members and their problems", "nodes",
+                                       with_options(run_nodes, options)});
   command
-      ->add_option(
-          "--forget", *number,
-          "Remove a permanently lost node. Without replication this abandons its data: its "
-          "lanes restart empty on the other nodes, and its clients can reconnect")
+      .add_option("--forget", options->forgotten,
+                  "Remove a permanently lost node. Without replication this abandons its data: its "
+                  "lanes restart empty on the other nodes, and its clients can reconnect")
       ->type_name("NUMBER");
-  const auto is_forced = std::make_shared<bool>(false);
-  command->add_flag("--force", *is_forced,
-                    "Remove the node even if the cluster or a lane has no majority without it");
-  const auto is_wide = std::make_shared<bool>(false);
-  command->add_flag("--wide", *is_wide, "Print each node's name and version in a pipe too");
-  const auto confirmation = std::make_shared<Confirmation>();
-  confirmation->add_flag(*command);
-  command->footer("Example: naru nodes");
-  command->callback([&invocation, number, is_forced, is_wide, confirmation] {
-    invocation.run = [&invocation, number, is_forced, is_wide, confirmation] {
-      return number->empty() ? run_nodes(invocation, *is_wide)
-                             : run_forget(invocation, *number, *is_forced, *confirmation);
-    };
-  });
+  command.add_flag("--force", options->is_forced,
+                   "Remove the node even if the cluster or a lane has no majority without it");
+  command.add_flag("--wide", options->is_wide, "Print each node's name and version in a pipe too");
+  options->confirmation.add_flag(command);
 }
 
 }  // namespace naru::tools

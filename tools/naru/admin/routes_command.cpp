@@ -3,8 +3,8 @@
 
 #include <CLI/CLI.hpp>
 
+#include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/commands.hpp"
-#include "tools/naru/cli/control_client.hpp"
 #include "tools/naru/cli/output.hpp"
 #include "tools/naru/cli/pages.hpp"
 
@@ -25,48 +25,33 @@ std::string path_of(const RoutesOptions& options) {
   return path;
 }
 
-Outcome run_count(const Invocation& invocation) {
-  auto broker = ControlClient::open(invocation.api);
-  if (!broker) return broker.error();
-  const auto answer = broker->get("/v1/routes?limit=1");
-  if (!answer) return answer.error();
-  print_list(find_member(*answer, "nodes"),
-             {{"NODE", "node"}, {"BY CLIENTS", "by_clients"}, {"BY LANES", "by_lanes"}},
-             invocation.json);
-  return ExitCode::done;
-}
-
-Outcome run_routes(const Invocation& invocation, const RoutesOptions& options) {
-  if (options.count) return run_count(invocation);
-  auto broker = ControlClient::open(invocation.api);
-  if (!broker) return broker.error();
-  const auto list =
-      collect_pages(*broker, {.path = path_of(options), .name = "routes", .limit = options.limit});
-  if (!list) return list.error();
-  print_list(
-      *list,
+Outcome run_routes(ControlClient& broker, bool json, const RoutesOptions& options) {
+  if (options.count) {
+    return print_list_in(broker.get("/v1/routes?limit=1"), "nodes",
+                         {{"NODE", "node"}, {"BY CLIENTS", "by_clients"}, {"BY LANES", "by_lanes"}},
+                         json);
+  }
+  return print_pages(
+      broker, {.path = path_of(options), .name = "routes", .limit = options.limit},
       {{"FILTER", "filter"}, {"NODE", "node"}, {"CLIENTS", "by_clients"}, {"LANES", "lanes"}},
-      invocation.json);
-  return ExitCode::done;
+      json);
 }
 
 }  // namespace
 
 void add_routes_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* command =
-      app.add_subcommand("routes", "List the topic filters that other nodes subscribe to");
   const auto options = std::make_shared<RoutesOptions>();
-  command->add_option("node", options->node, "List only this node's filters")
+  CLI::App& command = add_api_command(
+      app, invocation,
+      {"routes", "List the topic filters that other nodes subscribe to",
+       "routes --topic vehicles/car-0001/telemetry", with_options(run_routes, options)});
+  command.add_option("node", options->node, "List only this node's filters")
       ->type_name("NUMBER")
       ->check(CLI::Range(1, 1'023));
-  command->add_option("--topic", options->topic, "List only filters that match this topic");
-  command->add_option("--limit", options->limit, "List at most this many filters (default: all)")
+  command.add_option("--topic", options->topic, "List only filters that match this topic");
+  command.add_option("--limit", options->limit, "List at most this many filters (default: all)")
       ->check(CLI::Range(1, 10'000'000));
-  command->add_flag("--count", options->count, "Print only the number of filters per node");
-  command->footer("Example: naru routes --topic vehicles/car-0001/telemetry");
-  command->callback([&invocation, options] {
-    invocation.run = [&invocation, options] { return run_routes(invocation, *options); };
-  });
+  command.add_flag("--count", options->count, "Print only the number of filters per node");
 }
 
 }  // namespace naru::tools

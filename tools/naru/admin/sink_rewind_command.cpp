@@ -33,7 +33,7 @@ Outcome run_sink_rewind(ControlClient& broker, bool json, const RewindOptions& o
   if (options.is_dry) path += "&dry_run=true";
   const auto answer = broker.call({.method = "POST", .path = path, .limit = Seconds{300}});
   if (!answer) return with_remedy(answer.error(), "naru sinks");
-  if (output_shape(json) == Shape::json) {
+  if (json) {
     print_json(*answer);
   } else {
     const std::string count = member_cell(*answer, "records");
@@ -54,16 +54,10 @@ void add_sink_rewind_command(CLI::App& sinks, Invocation& invocation) {
       sinks, invocation,
       {"rewind", "Send all records since a time again, even those that the target still has",
        "sinks rewind main --to 2026-08-01T12:00Z", with_options(run_sink_rewind, options)});
-  command.add_option("sink", options->sink, "Sink name")
-      ->type_name("NAME")
-      ->required()
-      ->check(refuse_empty);
-  command
-      .add_option("--to", options->to,
-                  "Time of receipt: ISO 8601, a time ago such as -2h, or earliest")
-      ->type_name("TIME")
-      ->required()
-      ->check(refuse_empty);
+  add_required(command, "sink", options->sink, "Sink name")->type_name("NAME");
+  add_required(command, "--to", options->to,
+               "Time of receipt: ISO 8601, a time ago such as -2h, or earliest")
+      ->type_name("TIME");
   command.add_flag("--dry-run", options->is_dry, "Count the records and change nothing");
 }
 

@@ -3,24 +3,22 @@
 #include <algorithm>
 
 #include "tools/naru/admin/status_text.hpp"
+#include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/commands.hpp"
-#include "tools/naru/cli/control_client.hpp"
 #include "tools/naru/cli/output.hpp"
 #include "tools/naru/cli/time_argument.hpp"
 
 namespace naru::tools {
 namespace {
 
-Outcome run_status(const Invocation& invocation) {
-  auto broker = ControlClient::open(invocation.api);
-  if (!broker) return broker.error();
-  const auto status = broker->get("/v1/status");
+Outcome run_status(ControlClient& broker, bool json) {
+  const auto status = broker.get("/v1/status");
   if (!status) return status.error();
-  switch (output_shape(invocation.json)) {
+  switch (output_shape(json)) {
     case Shape::json: print_json(*status); break;
     case Shape::aligned: {
       // The status is still useful without the members.
-      const auto nodes = broker->get("/v1/nodes");
+      const auto nodes = broker.get("/v1/nodes");
       print(status_text(*status, nodes ? *nodes : Json()));
       break;
     }
@@ -36,11 +34,11 @@ Outcome run_status(const Invocation& invocation) {
 }  // namespace
 
 void add_status_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* command = app.add_subcommand("status", "Show the broker's health and activity");
-  command->footer(
-      "Example: naru status\n\n"
-      "Prints a summary on a terminal, and every counter in a pipe or with --json.");
-  command->callback([&invocation] { invocation.run = [&] { return run_status(invocation); }; });
+  add_api_command(app, invocation,
+                  {"status", "Show the broker's health and activity",
+                   "status\n\n"
+                   "Prints a summary on a terminal, and every counter in a pipe or with --json.",
+                   run_status});
 }
 
 }  // namespace naru::tools

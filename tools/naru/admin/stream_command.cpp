@@ -8,10 +8,10 @@
 #include "storage/base/clock.hpp"
 #include "storage/base/options.hpp"
 #include "tools/naru/cli/absence.hpp"
+#include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/confirmation.hpp"
-#include "tools/naru/cli/control_client.hpp"
 #include "tools/naru/cli/output.hpp"
 #include "tools/naru/cli/pages.hpp"
 #include "tools/naru/cli/time_argument.hpp"
@@ -25,6 +25,13 @@ constexpr Seconds follow_wait{30};
 
 constexpr const char* which_streams = "`naru stream list` lists them";
 
+struct StreamOptions {
+  std::string name;
+  std::string forgotten;  // The consumer to delete, or empty.
+  Confirmation forgetting;
+  Confirmation clearing{Confirmation::InScript::needs_yes};
+};
+
 struct TailOptions {
   std::string name;
   std::string from, to, key;
@@ -34,9 +41,8 @@ struct TailOptions {
 };
 
 // By time, and by bytes where there is such a limit: "2d, 10G".
-std::string retention_cell(const Json& stream) {
-  const Json seconds = find_member(stream, "retention_s"),
-             bytes = find_member(stream, "retention_bytes");
+std::string retention_cell(const Json& stream, std::string_view path) {
+  const Json seconds = find_member(stream, path), bytes = find_member(stream, "retention_bytes");
   if (!seconds.is_number()) return "-";
   const auto count = seconds.get<std::int64_t>();
   std::string text = count == 0 ? "none: not configured" : format_duration(Seconds{count});
@@ -46,24 +52,14 @@ std::string retention_cell(const Json& stream) {
                        bytes.get<std::int64_t>());
 }
 
-Outcome list_streams(const Invocation& invocation) {
-  auto broker = ControlClient::open(invocation.api);
-  if (!broker) return broker.error();
-  const auto answer = broker->get("/v1/streams");
-  if (!answer) return answer.error();
-  const Json streams = find_member(*answer, "streams");
-  const Shape shape = output_shape(invocation.json);
-  if (shape == Shape::json) {
-    print_json(streams);
-    return ExitCode::done;
-  }
-  Table table{{"STREAM", "RECORDS", "BYTES", "KEYS", "RETENTION"}};
-  for (const Json& stream : streams) {
-    table.add({member_cell(stream, "name"), member_cell(stream, "records"),
-               member_cell(stream, "bytes"), member_cell(stream, "keys"), retention_cell(stream)});
-  }
-  print(table.text(shape));
-  return ExitCode::done;
+Outcome list_streams(ControlClient& broker, bool json) {
+  return print_list_in(broker.get("/v1/streams"), "streams",
+                       {{"STREAM", "name"},
+                        {"RECORDS", "records"},
+                        {"BYTES", "bytes"},
+                        {"KEYS", "keys"},
+                        {"RETENTION", "retention_s", retention_cell}},
+                       json);
 }
 
 Result<void> forget_consumer(ControlClient& broker, const std::string& stream,
@@ -83,29 +79,18 @@ Result<void> forget_consumer(ControlClient& broker, const std::string& stream,
   return {};
 }
 
-Outcome run_consumers(const Invocation& invocation, const std::string& name,
-                      const std::string& forgotten, const Confirmation& confirmation) {
-  auto broker = ControlClient::open(invocation.api);
-  if (!broker) return broker.error();
-  if (!forgotten.empty()) {
-    if (const auto done = forget_consumer(*broker, name, forgotten, confirmation); !done)
+Outcome run_consumers(ControlClient& broker, bool json, const StreamOptions& options) {
+  const std::string& name = options.name;
+  if (!options.forgotten.empty()) {
+    if (const auto done = forget_consumer(broker, name, options.forgotten, options.forgetting);
+        !done)
       return done.error();
   }
-  const auto answer = broker->get("/v1/streams/" + percent_encode(name) + "/consumers");
+  const auto answer = broker.get("/v1/streams/" + percent_encode(name) + "/consumers");
   if (!answer) return with_remedy(answer.error(), which_streams);
-  const Json consumers = find_member(*answer, "consumers");
-  const Shape shape = output_shape(invocation.json);
-  if (shape == Shape::json) {
-    print_json(consumers);
-    return ExitCode::done;
-  }
-  Table table{{"CONSUMER", "LAG", "LOST", "CURSOR"}};
-  for (const Json& consumer : consumers) {
-    table.add({member_cell(consumer, "name"), member_cell(consumer, "lag"),
-               member_cell(consumer, "lost"), member_cell(consumer, "cursor")});
-  }
-  print(table.text(shape));
-  return ExitCode::done;
+  return print_list_in(
+      answer, "consumers",
+      {{"CONSUMER", "name"}, {"LAG", "lag"}, {"LOST", "lost"}, {"CURSOR", "cursor"}}, json);
 }
 
 Result<void> confirm_clear(ControlClient& broker, const std::string& name,
@@ -124,19 +109,15 @@ Result<void> confirm_clear(ControlClient& broker, const std::string& name,
   return with_remedy(Error{Errc::not_found, "there is no stream '" + name + "'"}, which_streams);
 }
 
-Outcome run_clear(const Invocation& invocation, const std::string& name,
-                  const Confirmation& confirmation) {
-  auto broker = ControlClient::open(invocation.api);
-  if (!broker) return broker.error();
-  if (const auto meant = confirm_clear(*broker, name, confirmation); !meant) return meant.error();
-  const auto told = broker->call(
-      {.method = "DELETE", .path = "/v1/streams/" + percent_encode(name) + "/records"});
+Outcome run_clear(ControlClient& broker, bool json, const StreamOptions& options) {
+  const std::string& name = options.name;
+  if (const auto meant = confirm_clear(broker, name, options.clearing); !meant)
+    return meant.error();
+  const auto told =
+      broker.call({.method = "DELETE", .path = "/v1/streams/" + percent_encode(name) + "/records"});
   if (!told) return with_remedy(told.error(), which_streams);
-  if (invocation.json) {
-    print_json(*told);
-  } else {
-    print("stream " + name + ": " + member_cell(*told, "records") + " records cleared\n");
-  }
+  print_answer(*told, json,
+               "stream " + name + ": " + member_cell(*told, "records") + " records cleared\n");
   return ExitCode::done;
 }
 
@@ -270,15 +251,13 @@ class Tail {
 };
 
 // Step by step up to what is there now: what fails again goes behind that.
-Outcome run_redrive(const Invocation& invocation) {
-  auto broker = ControlClient::open(invocation.api);
-  if (!broker) return broker.error();
+Outcome run_redrive(ControlClient& broker, bool json) {
   Json total{{"taken", 0}, {"dead_letters", 0}, {"left_out", 0}}, body = Json::object();
   for (bool more = true; more;) {
-    const auto answer = broker->call({.method = "POST",
-                                      .path = "/v1/streams/dead-letter/redrive",
-                                      .body = body.dump(),
-                                      .limit = Seconds{60}});
+    const auto answer = broker.call({.method = "POST",
+                                     .path = "/v1/streams/dead-letter/redrive",
+                                     .body = body.dump(),
+                                     .limit = Seconds{60}});
     if (!answer) return answer.error();
     for (auto& [name, count] : total.items()) {
       count = count.get<std::uint64_t>() + answer->at(name).get<std::uint64_t>();
@@ -286,7 +265,7 @@ Outcome run_redrive(const Invocation& invocation) {
     body["until"] = answer->at("until");
     more = answer->at("more").get<bool>();
   }
-  const Shape shape = output_shape(invocation.json);
+  const Shape shape = output_shape(json);
   if (shape == Shape::json) {
     print_json(total);
   } else {
@@ -317,7 +296,7 @@ void add_tail_command(CLI::App& stream, Invocation& invocation) {
   CLI::App* tail = stream.add_subcommand("tail", "Print a stream's records");
   const auto options = std::make_shared<TailOptions>();
   tail->footer("Example: naru stream tail telemetry --from 2026-08-01T12:00:00Z --limit 10");
-  tail->add_option("name", options->name, "The stream")->required()->check(refuse_empty);
+  add_required(*tail, "name", options->name, "The stream");
   tail->add_option(
           "--from", options->from,
           "Start at earliest, latest, a time (2026-08-01T12:00:00Z, or -15m), or a cursor. "
@@ -349,51 +328,38 @@ void add_tail_command(CLI::App& stream, Invocation& invocation) {
 }  // namespace
 
 void add_stream_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* stream = app.add_subcommand("stream", "Read and manage streams");
-  stream->require_subcommand(1);
-  stream->fallthrough();
-  stream->footer("Example: naru stream tail telemetry --from -15m --follow");
-  CLI::App* list = stream->add_subcommand("list", "List the streams");
-  list->footer("Example: naru stream list");
-  list->callback([&invocation] { invocation.run = [&] { return list_streams(invocation); }; });
+  CLI::App& stream = add_command_group(app, "stream", "Read and manage streams",
+                                       "stream tail telemetry --from -15m --follow");
+  add_api_command(stream, invocation, {"list", "List the streams", "stream list", list_streams});
 
-  CLI::App* consumers =
-      stream->add_subcommand("consumers", "List a stream's consumers and their lag");
-  const auto name = std::make_shared<std::string>();
-  const auto forgotten = std::make_shared<std::string>();
-  consumers->footer("Example: naru stream consumers telemetry");
-  consumers->add_option("name", *name, "The stream")->required()->check(refuse_empty);
-  consumers->add_option("--forget", *forgotten, "Delete this consumer's position")
+  const auto options = std::make_shared<StreamOptions>();
+  CLI::App& consumers =
+      add_api_command(stream, invocation,
+                      {"consumers", "List a stream's consumers and their lag",
+                       "stream consumers telemetry", with_options(run_consumers, options)});
+  add_required(consumers, "name", options->name, "The stream");
+  consumers.add_option("--forget", options->forgotten, "Delete this consumer's position")
       ->type_name("CONSUMER")
       ->check(refuse_empty);
-  const auto forgetting = std::make_shared<Confirmation>();
-  forgetting->add_flag(*consumers);
-  consumers->callback([&invocation, name, forgotten, forgetting] {
-    invocation.run = [&invocation, name, forgotten, forgetting] {
-      return run_consumers(invocation, *name, *forgotten, *forgetting);
-    };
-  });
+  options->forgetting.add_flag(consumers);
 
-  CLI::App* clear = stream->add_subcommand("clear", "Delete all records of a stream");
-  const auto clearing = std::make_shared<Confirmation>(Confirmation::InScript::needs_yes);
-  clear->footer("Example: naru stream clear old-telemetry --yes");
-  clear->add_option("name", *name, "The stream")->required()->check(refuse_empty);
-  clearing->add_flag(*clear);
-  clear->callback([&invocation, name, clearing] {
-    invocation.run = [&invocation, name, clearing] {
-      return run_clear(invocation, *name, *clearing);
-    };
-  });
+  CLI::App& clear =
+      add_api_command(stream, invocation,
+                      {"clear", "Delete all records of a stream",
+                       "stream clear old-telemetry --yes", with_options(run_clear, options)});
+  add_required(clear, "name", options->name, "The stream");
+  options->clearing.add_flag(clear);
 
-  CLI::App* redrive =
-      stream->add_subcommand("redrive", "Run dead letters through the current rules again");
-  redrive->footer(
-      "Example: naru stream redrive\n\n"
-      "Processes the dead letters added since the last redrive. If interrupted, run it again: none "
-      "is lost, but some may be stored twice. Exits with status 1 if a rule rejects any again. A "
-      "sink tries its records afterwards; see 'naru sinks'.");
-  redrive->callback([&invocation] { invocation.run = [&] { return run_redrive(invocation); }; });
-  add_tail_command(*stream, invocation);
+  add_api_command(
+      stream, invocation,
+      {"redrive", "Run dead letters through the current rules again",
+       "stream redrive\n\n"
+       "Processes the dead letters added since the last redrive. If interrupted, run it again: "
+       "none "
+       "is lost, but some may be stored twice. Exits with status 1 if a rule rejects any again. A "
+       "sink tries its records afterwards; see 'naru sinks'.",
+       run_redrive});
+  add_tail_command(stream, invocation);
 }
 
 }  // namespace naru::tools
