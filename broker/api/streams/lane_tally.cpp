@@ -58,28 +58,14 @@ void count_commands(LaneTally& tally, const Ledger& ledger) {
 
 void count_streams(StreamTotalsByName& totals, const LaneState& lane) {
   for (const auto& [name, stream] : lane.streams()) {
-    add_stream(totals[name], {stream.records(), stream.bytes(), stream.keys()});
+    StreamTotals& total = totals[name];
+    total.records += stream.records();
+    total.bytes += stream.bytes();
+    total.keys += stream.keys();
   }
 }
 
-void add(LaneTally& total, const LaneTally& part) {
-  SessionTally& sessions = total.sessions;
-  sessions.sessions += part.sessions.sessions;
-  sessions.connected += part.sessions.connected;
-  sessions.messages += part.sessions.messages;
-  sessions.bytes += part.sessions.bytes;
-  sessions.in_flight += part.sessions.in_flight;
-  sessions.longest = std::max(sessions.longest, part.sessions.longest);
-  add_stats(total.commands, part.commands, command_table);
-  total.commands_open += part.commands_open;
-  total.commands_ended += part.commands_ended;
-  for (const auto& [name, stream] : part.streams) add_stream(total.streams[name], stream);
-}
-
-}  // namespace
-
-std::span<const MetricRow<CommandTally>> command_rows() { return command_table; }
-
+// Counts lanes from `first` on; says which lane comes next, lane_count when none is left.
 std::size_t count_lanes(ShardCore& core, std::size_t first, LaneTally& tally) {
   std::size_t entries = 0;
   std::size_t id = first;
@@ -94,26 +80,22 @@ std::size_t count_lanes(ShardCore& core, std::size_t first, LaneTally& tally) {
   return id;
 }
 
+}  // namespace
+
+std::span<const MetricRow<CommandTally>> command_rows() { return command_table; }
+
 awaitable<LaneTally> tally_lanes(Control* control) {
-  struct Step {
-    LaneTally tally;
-    std::size_t next = 0;
-  };
-  LaneTally total;
+  const auto total = std::make_shared<LaneTally>();
   for (std::uint16_t shard = 0; shard < control->shards(); ++shard) {
     for (std::size_t next = 0; next < cluster::lane_count;) {
-      Question<Step> question = [next](ShardCore& core) {
-        Step step;
-        step.next = count_lanes(core, next, step.tally);
-        return step;
+      Question<std::size_t> question = [next, total](ShardCore& core) {
+        return count_lanes(core, next, *total);
       };
-      auto asking = ask<Step>(control, shard, std::move(question));
-      const Step step = co_await std::move(asking);
-      add(total, step.tally);
-      next = step.next;
+      auto asking = ask(control, shard, std::move(question));
+      next = co_await std::move(asking);
     }
   }
-  co_return total;
+  co_return std::move(*total);
 }
 
 }  // namespace naru::broker

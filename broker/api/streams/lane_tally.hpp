@@ -4,7 +4,7 @@
 // that a shard with a million of them serves its connections in between.
 //
 // Edge: coroutines on shard 0; the counting runs on the shard it counts.
-// Lives on: values, handed from shard to shard 0. Owned by the asking coroutine.
+// Lives on: the heap. The shards add to one tally, one after another.
 // Bounded by: entries_a_step clients and commands in one turn of a shard, and one lane more.
 #pragma once
 
@@ -39,9 +39,6 @@ struct LaneTally {
   std::uint64_t commands_open = 0, commands_ended = 0;
   StreamTotalsByName streams;
 };
-
-// Counts lanes from `first` on; says which lane comes next, lane_count when none is left.
-std::size_t count_lanes(ShardCore& core, std::size_t first, LaneTally& tally);
 
 awaitable<LaneTally> tally_lanes(Control* control);
 

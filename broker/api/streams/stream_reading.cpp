@@ -178,10 +178,7 @@ awaitable<Page> ask_page(Control* control, const StreamWish* wish, PageRequest r
 }  // namespace
 
 StreamWish wish_of(const HttpRequest& request) {
-  std::size_t end = 0;
-  for (int slash = 0; slash < 3; ++slash) end = request.target.find('/', end) + 1;
-  return {request.path[2], request.target.substr(0, request.target.find('/', end)),
-          is_local(request)};
+  return {request.path[2], write_path({"v1", "streams", request.path[2]}), is_local(request)};
 }
 
 bool StreamState::has_records() const {
@@ -194,21 +191,14 @@ awaitable<Bytes> ask_committed(Control* control, Bytes stream, Bytes consumer) {
     const Bytes* const token = lane.consumer(stream, consumer);
     return token != nullptr ? *token : Bytes{};
   };
-  auto asking = ask<Bytes>(control, control->shard_of(consumer), std::move(question));
-  Bytes token = co_await std::move(asking);
-  co_return token;
+  return ask(control, control->shard_of(consumer), std::move(question));
 }
 
 awaitable<bool> commit_position(Control* control, Bytes stream, Bytes consumer, Bytes token) {
-  const std::uint16_t shard = control->shard_of(consumer);
-  std::function<bool(ShardCore&, std::uint64_t)> put = [stream, consumer, token](
-                                                           ShardCore& core, std::uint64_t request) {
+  return control->commit(control->shard_of(consumer), [=](ShardCore& core, std::uint64_t request) {
     core.lanes().streams().put_consumer(stream, consumer, token, request);
     return true;
-  };
-  auto committing = control->commit(shard, std::move(put));
-  const bool committed = co_await std::move(committing);
-  co_return committed;
+  });
 }
 
 awaitable<StreamState> ask_own_state(Control* control, Bytes stream, WallMillis since) {

@@ -8,12 +8,6 @@
 
 namespace naru::broker {
 
-void add_stream(StreamTotals& total, const StreamTotals& part) {
-  total.records += part.records;
-  total.bytes += part.bytes;
-  total.keys += part.keys;
-}
-
 std::vector<NodeFacts::Stream> all_streams(const NodeFacts& facts,
                                            const StreamTotalsByName& totals) {
   std::vector<NodeFacts::Stream> streams = facts.streams;

@@ -19,8 +19,6 @@ struct StreamTotals {
 };
 using StreamTotalsByName = std::map<Bytes, StreamTotals, std::less<>>;
 
-void add_stream(StreamTotals& total, const StreamTotals& part);
-
 // The configured streams in their order, the dead letters, then what else there still is.
 std::vector<NodeFacts::Stream> all_streams(const NodeFacts& facts,
                                            const StreamTotalsByName& totals);

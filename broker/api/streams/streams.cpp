@@ -372,8 +372,6 @@ Json merge_streams(const std::vector<Json>& parts, const Query&) {
 // Records of a stream that is not defined would never expire.
 Answer clear_deleted_stream(Call call, HttpResponse deleted) {
   if (deleted.status != 200) co_return deleted;
-  call.request.path.emplace_back("records");
-  call.request.target = write_path(call.request.path);
   Answer clearing = clear_stream(std::move(call));
   const HttpResponse cleared = co_await std::move(clearing);
   const bool is_whole =
