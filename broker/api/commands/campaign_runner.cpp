@@ -124,20 +124,20 @@ awaitable<Duration> CampaignRunner::advance(Campaign campaign) {
 awaitable<bool> CampaignRunner::count(Campaign* campaign, Pace* pace) {
   if (SystemClock{}.now() < pace->count_at) co_return false;
   auto counting = count_commands(&control_, campaign->command_id());
-  std::optional<CommandCounts> counts = co_await std::move(counting);
+  CommandCounts counts = co_await std::move(counting);
   const std::vector<std::uint64_t> before = campaign->counts;
-  if (counts->gaps.lanes.any()) counts.reset();
-  if (counts) campaign->use_counts(std::move(counts->by_state));
+  const bool is_complete = counts.gaps.lanes.none();
+  if (is_complete) campaign->use_counts(std::move(counts.by_state));
   const bool is_changed = before != campaign->counts;
   const bool has_work = campaign->is_stopped()
                             ? campaign->withdrawn < devices_to_withdraw(*campaign)
                             : campaign->sent < campaign->devices;
   const Duration interval =
       std::max(count_interval,
-               count_time_per_device * static_cast<std::int64_t>(counts ? counts->scanned : 0));
+               count_time_per_device * static_cast<std::int64_t>(is_complete ? counts.scanned : 0));
   pace->count_at =
       SystemClock{}.now() + (is_changed || has_work ? interval : interval * quiet_count_factor);
-  if (!counts) co_return false;
+  if (!is_complete) co_return false;
   if (!has_work && !campaign->has_open_commands()) {
     campaign->ended_at = control_.wall();
     if (campaign->stage == Stage::running) campaign->stage = Stage::completed;

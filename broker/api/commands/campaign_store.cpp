@@ -107,42 +107,44 @@ awaitable<bool> write_campaign(Control* control, Campaign* campaign) {
   co_return version.has_value();
 }
 
-awaitable<bool> write_campaign_sender(Control* control, const Campaign* campaign) {
-  if (campaign->sender.name.empty()) co_return true;
-  RecordSet::Change change{sender_kind, campaign->id, storage::encode_row(campaign->sender),
-                           std::nullopt};
-  auto changing = change_campaign_record(control, std::move(change));
-  const std::optional<std::uint64_t> version = co_await std::move(changing);
-  co_return version.has_value();
-}
-
-awaitable<bool> erase_campaign(Control* control, Campaign campaign) {
-  for (std::uint64_t place = 0; place < campaign.devices; place += campaign_chunk_devices) {
-    RecordSet::Change chunk{chunk_kind, chunk_name(campaign.id, place), std::nullopt, std::nullopt};
-    auto erasing = change_campaign_record(control, std::move(chunk));
-    const std::optional<std::uint64_t> version = co_await std::move(erasing);
+awaitable<bool> start_campaign(Control* control, Campaign* campaign, std::vector<Bytes> devices) {
+  campaign->devices = std::max<std::uint64_t>(campaign->devices, devices.size());
+  auto preparing = write_campaign(control, campaign);
+  const bool is_prepared = co_await std::move(preparing);
+  if (!is_prepared) co_return false;
+  if (!campaign->sender.name.empty()) {
+    RecordSet::Change change{sender_kind, campaign->id, storage::encode_row(campaign->sender),
+                             std::nullopt};
+    auto changing = change_campaign_record(control, std::move(change));
+    const std::optional<std::uint64_t> version = co_await std::move(changing);
     if (!version) co_return false;
   }
-  RecordSet::Change sender{sender_kind, campaign.id, std::nullopt, std::nullopt};
-  auto erasing_sender = change_campaign_record(control, std::move(sender));
-  const std::optional<std::uint64_t> erased = co_await std::move(erasing_sender);
-  if (!erased) co_return false;
-  RecordSet::Change record{campaign_kind, campaign.id, std::nullopt, campaign.version};
-  auto erasing = change_campaign_record(control, std::move(record));
-  const std::optional<std::uint64_t> version = co_await std::move(erasing);
-  co_return version.has_value();
-}
-
-awaitable<bool> write_campaign_devices(Control* control, Bytes id, std::vector<Bytes> devices) {
   for (std::size_t place = 0; place < devices.size(); place += campaign_chunk_devices) {
     const auto ids =
         std::span{devices}.subspan(place, std::min(campaign_chunk_devices, devices.size() - place));
     DeviceChunk chunk;
     chunk.ids.assign(ids.begin(), ids.end());
-    RecordSet::Change change{chunk_kind, chunk_name(id, place), storage::encode_row(chunk),
-                             std::nullopt};
+    RecordSet::Change change{chunk_kind, chunk_name(campaign->id, place),
+                             storage::encode_row(chunk), std::nullopt};
     auto changing = change_campaign_record(control, std::move(change));
     const std::optional<std::uint64_t> version = co_await std::move(changing);
+    if (!version) co_return false;
+  }
+  campaign->devices = devices.size();
+  campaign->stage = Campaign::Stage::running;
+  auto starting = write_campaign(control, campaign);
+  co_return co_await std::move(starting);
+}
+
+awaitable<bool> erase_campaign(Control* control, Campaign campaign) {
+  std::vector<RecordSet::Change> changes;
+  for (std::uint64_t place = 0; place < campaign.devices; place += campaign_chunk_devices)
+    changes.push_back({chunk_kind, chunk_name(campaign.id, place), std::nullopt, std::nullopt});
+  changes.push_back({sender_kind, campaign.id, std::nullopt, std::nullopt});
+  changes.push_back({campaign_kind, campaign.id, std::nullopt, campaign.version});
+  for (RecordSet::Change& change : changes) {
+    auto erasing = change_campaign_record(control, std::move(change));
+    const std::optional<std::uint64_t> version = co_await std::move(erasing);
     if (!version) co_return false;
   }
   co_return true;

@@ -23,11 +23,10 @@ awaitable<std::optional<StoredCampaigns>> peek_campaigns(Control* control);
 awaitable<std::optional<Campaign>> read_campaign(Control* control, Bytes id);
 // Writes the record if it still has the campaign's version, and updates that.
 awaitable<bool> write_campaign(Control* control, Campaign* campaign);
-// Call while the campaign is being prepared.
-awaitable<bool> write_campaign_sender(Control* control, const Campaign* campaign);
+// Stores a campaign that is being prepared, with its sender and devices, and then starts it.
+awaitable<bool> start_campaign(Control* control, Campaign* campaign, std::vector<Bytes> devices);
 awaitable<bool> erase_campaign(Control* control, Campaign campaign);
 
-awaitable<bool> write_campaign_devices(Control* control, Bytes id, std::vector<Bytes> devices);
 // Returns up to `count` devices from this place in the list on, but none of the next chunk.
 awaitable<std::optional<std::vector<Bytes>>> read_campaign_devices(Control* control, Bytes id,
                                                                    std::uint64_t first,

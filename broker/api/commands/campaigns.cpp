@@ -36,7 +36,7 @@ HttpResponse no_such_campaign(const Bytes& id) {
 }
 
 // The stored totals lag behind by up to a few seconds.
-Answer answer_with_totals(Control* control, Campaign campaign, unsigned status) {
+Answer answer_with_totals(Control* control, Campaign campaign) {
   CommandCounts counts;
   if (campaign.ended_at == 0) {
     auto counting = count_commands(control, campaign.command_id());
@@ -45,7 +45,7 @@ Answer answer_with_totals(Control* control, Campaign campaign, unsigned status) 
   }
   Json body = campaign_json(campaign, control->wall());
   counts.gaps.add_to(body);
-  co_return reply(body, status);
+  co_return reply(body);
 }
 
 // Returns the members of the answer that name what the request names and no device has.
@@ -137,9 +137,7 @@ awaitable<Bytes> check_ledger_room(Control* control, const std::vector<Campaign>
   Question<Bytes> question = [bytes, is_limited = campaign->sender.is_limited](ShardCore& core) {
     return check_campaign_quota(core.lanes().context(), bytes, is_limited);
   };
-  auto asking = ask<Bytes>(control, control->shard_of(RecordSet::key), std::move(question));
-  Bytes refusal = co_await std::move(asking);
-  co_return refusal;
+  return ask(control, control->shard_of(RecordSet::key), std::move(question));
 }
 
 // The commands of an earlier campaign can outlast its record, and would pass for the new one's.
@@ -170,23 +168,8 @@ Answer store_campaign(Call call, Campaign campaign, std::vector<Bytes> devices, 
                      "the last command is sent; raise one of the two");
   }
   campaign.created_at = call.control->wall();
-  campaign.devices = std::max<std::uint64_t>(campaign.devices, devices.size());
-  auto preparing = write_campaign(call.control, &campaign);
-  bool is_stored = co_await std::move(preparing);
-  campaign.devices = devices.size();
-  if (is_stored) {
-    auto naming = write_campaign_sender(call.control, &campaign);
-    is_stored = co_await std::move(naming);
-  }
-  if (is_stored) {
-    auto listing = write_campaign_devices(call.control, campaign.id, std::move(devices));
-    is_stored = co_await std::move(listing);
-  }
-  if (is_stored) {
-    campaign.stage = Campaign::Stage::running;
-    auto starting = write_campaign(call.control, &campaign);
-    is_stored = co_await std::move(starting);
-  }
+  auto starting = start_campaign(call.control, &campaign, std::move(devices));
+  const bool is_stored = co_await std::move(starting);
   if (!is_stored) co_return not_committed();
   call.campaigns->wake();
   co_return reply_with_new(campaign, slips, 201);
@@ -202,35 +185,6 @@ Json result_json(const Bytes& device, const std::optional<CommandOutcome>& outco
           {"state", name(outcome->state)},
           {"at", outcome->at},
           {"result", parse_json(outcome->result).value_or(Json{})}};
-}
-
-struct ResultQuery {
-  std::uint64_t place = 0, limit = 0;
-  Bytes state;  // Empty for all.
-};
-
-Answer answer_with_results(Control* control, Campaign campaign, ResultQuery query) {
-  Json body;
-  Json& list = body["results"] = Json::array();
-  const auto wants_more = [&] {
-    return query.place < campaign.devices && list.size() < query.limit;
-  };
-  for (std::size_t reads = 0; reads < reads_per_page && wants_more(); ++reads) {
-    auto reading = read_campaign_devices(control, campaign.id, query.place, results_per_read);
-    const std::optional<std::vector<Bytes>> devices = co_await std::move(reading);
-    if (!devices) co_return not_committed();
-    CommandBatch batch{CommandBatch::Action::read, campaign.command_id(), {}, *devices};
-    auto applying = apply_batch(control, std::move(batch));
-    const std::optional<CommandOutcomes> outcomes = co_await std::move(applying);
-    if (!outcomes) co_return lane_unreachable();
-    for (std::size_t i = 0; i < devices->size() && wants_more(); ++i, ++query.place) {
-      Json result = result_json((*devices)[i], (*outcomes)[i], query.place < campaign.sent);
-      if (query.state.empty() || result["state"] == Json(query.state))
-        list.push_back(std::move(result));
-    }
-  }
-  body["next"] = query.place < campaign.devices ? Json(std::to_string(query.place)) : Json{};
-  co_return reply(body);
 }
 
 }  // namespace
@@ -258,7 +212,7 @@ Answer post_campaign(Call call) {
     co_return refuse(409, "the id '" + campaign->id + "' is already used by another campaign");
   }
   if (campaign->stage != Campaign::Stage::preparing) {
-    Answer repeating = answer_with_totals(call.control, std::move(*campaign), 200);
+    Answer repeating = answer_with_totals(call.control, std::move(*campaign));
     HttpResponse response = co_await std::move(repeating);
     co_return response;
   }
@@ -317,7 +271,7 @@ Answer get_campaign(Call call) {
   std::optional<Campaign> campaign = co_await std::move(reading);
   if (!campaign) co_return not_committed();
   if (campaign->version == 0) co_return no_such_campaign(campaign->id);
-  Answer answering = answer_with_totals(call.control, std::move(*campaign), 200);
+  Answer answering = answer_with_totals(call.control, std::move(*campaign));
   HttpResponse response = co_await std::move(answering);
   co_return response;
 }
@@ -352,9 +306,8 @@ Answer list_campaign_results(Call call) {
   if (!limit) co_return refuse(limit.error());
   const auto after = number_parameter(call.request.query, "after", {0, campaign_devices_max, 0});
   if (!after) co_return refuse(after.error());
-  ResultQuery query{*after, *limit, text_parameter(call.request.query, "state")};
-  if (!query.state.empty() && query.state != "pending" && query.state != "erased" &&
-      !command_state(query.state)) {
+  const Bytes state = text_parameter(call.request.query, "state");  // Empty for all.
+  if (!state.empty() && state != "pending" && state != "erased" && !command_state(state)) {
     co_return refuse(400,
                      "state must be pending, erased or the state of a command, such as failed");
   }
@@ -362,9 +315,26 @@ Answer list_campaign_results(Call call) {
   std::optional<Campaign> campaign = co_await std::move(reading);
   if (!campaign) co_return not_committed();
   if (campaign->version == 0) co_return no_such_campaign(campaign->id);
-  Answer answering = answer_with_results(call.control, std::move(*campaign), std::move(query));
-  HttpResponse response = co_await std::move(answering);
-  co_return response;
+
+  std::uint64_t place = *after;
+  Json body;
+  Json& list = body["results"] = Json::array();
+  const auto wants_more = [&] { return place < campaign->devices && list.size() < *limit; };
+  for (std::size_t reads = 0; reads < reads_per_page && wants_more(); ++reads) {
+    auto listing = read_campaign_devices(call.control, campaign->id, place, results_per_read);
+    const std::optional<std::vector<Bytes>> devices = co_await std::move(listing);
+    if (!devices) co_return not_committed();
+    CommandBatch batch{CommandBatch::Action::read, campaign->command_id(), {}, *devices};
+    auto applying = apply_batch(call.control, std::move(batch));
+    const std::optional<CommandOutcomes> outcomes = co_await std::move(applying);
+    if (!outcomes) co_return lane_unreachable();
+    for (std::size_t i = 0; i < devices->size() && wants_more(); ++i, ++place) {
+      Json result = result_json((*devices)[i], (*outcomes)[i], place < campaign->sent);
+      if (state.empty() || result["state"] == Json(state)) list.push_back(std::move(result));
+    }
+  }
+  body["next"] = place < campaign->devices ? Json(std::to_string(place)) : Json{};
+  co_return reply(body);
 }
 
 }  // namespace naru::broker

@@ -40,27 +40,15 @@ HttpResponse reply_with(const GuardedCommand& command, unsigned status = 200) {
   return reply(json, status);
 }
 
-// Of this device, on its lane's shard.
-Ledger& ledger_of(ShardCore& core, BytesView device) {
-  return core.lanes().lane(cluster::lane_of(device)).ledger();
-}
-
-MaybeCommand copy_command(ShardCore& core, BytesView device, BytesView id) {
-  const CommandRow* const row = ledger_of(core, device).find(device, id);
-  if (row == nullptr) return std::nullopt;
-  const LaneState& lane = core.lanes().lane(cluster::lane_of(device));
-  return GuardedCommand{{*row, LaneGuards::find(lane, *row), CommandSenders::find(lane, *row)},
-                        find_queued_reason(core, *row)};
-}
-
 awaitable<MaybeCommand> ask_command(Control* control, Bytes device, Bytes id) {
-  const std::uint16_t shard = control->shard_of(device);
-  Question<MaybeCommand> question = [device, id](ShardCore& core) {
-    return copy_command(core, device, id);
+  Question<MaybeCommand> question = [device, id](ShardCore& core) -> MaybeCommand {
+    LaneState& lane = core.lanes().lane(cluster::lane_of(device));
+    const CommandRow* const row = lane.ledger().find(device, id);
+    if (row == nullptr) return std::nullopt;
+    return GuardedCommand{{*row, LaneGuards::find(lane, *row), CommandSenders::find(lane, *row)},
+                          find_queued_reason(core, *row)};
   };
-  auto asking = ask<MaybeCommand>(control, shard, std::move(question));
-  MaybeCommand command = co_await std::move(asking);
-  co_return command;
+  return ask(control, control->shard_of(device), std::move(question));
 }
 
 HttpResponse no_such_command(BytesView device, BytesView id) {
@@ -103,23 +91,12 @@ awaitable<bool> submit(Control* control, NewCommand command, std::shared_ptr<Sub
   return control->commit(shard, std::move(run));
 }
 
-// For a request whose id another one has on its way to the disk at this moment.
-awaitable<MaybeCommand> await_command(Control* control, Bytes device, Bytes id, Patience patience) {
-  MaybeCommand command;
-  while (!command && !patience.over() && control->home_elsewhere(device) == 0) {
-    auto pausing = Patience::pause();
-    co_await std::move(pausing);
-    auto asking = ask_command(control, device, id);
-    command = co_await std::move(asking);
-  }
-  co_return command;
-}
-
 // Resumes when the command has another number of steps, or is gone. Polling copies no payload.
 awaitable<void> await_step(Control* control, Bytes device, Bytes id, std::size_t steps,
                            Patience patience) {
   const Question<bool> question = [device, id, steps](ShardCore& core) {
-    const CommandRow* const row = ledger_of(core, device).find(device, id);
+    const CommandRow* const row =
+        core.lanes().lane(cluster::lane_of(device)).ledger().find(device, id);
     return row == nullptr || row->steps.size() != steps;
   };
   for (bool has_changed = false; !has_changed && !patience.over();) {
@@ -155,9 +132,14 @@ Answer post_command(Call call) {
   auto asking = ask_command(call.control, device, command.id);
   MaybeCommand row = co_await std::move(asking);
   if (row) co_return outcome->is_created ? reply_with(*row, 201) : answer_again(*row, *wanted);
-  Patience patience{call.request, wait_seconds_max};
-  auto waiting = await_command(call.control, device, command.id, patience);
-  row = co_await std::move(waiting);
+  // Another request has a command with this id on its way to the disk at this moment.
+  const Patience patience{call.request, wait_seconds_max};
+  while (!row && !patience.over() && call.control->home_elsewhere(device) == 0) {
+    auto pausing = Patience::pause();
+    co_await std::move(pausing);
+    auto polling = ask_command(call.control, device, command.id);
+    row = co_await std::move(polling);
+  }
   co_return row ? answer_again(*row, *wanted) : not_committed();
 }
 
