@@ -14,16 +14,13 @@
 namespace naru::broker {
 namespace {
 
-Json alerting_section_json(const AlertingSection& section) {
-  return {{"name", section.name}, {"source", section.is_defined ? "api" : "file"}};
-}
-
 template <class Section>
 Json alerting_sections_json(const std::vector<Section>& sections,
                             const std::vector<OptionRow<Section>>& rows, FormatVersion version) {
   Json list = Json::array();
   for (const Section& section : sections) {
-    Json& json = list.emplace_back(alerting_section_json(section));
+    Json& json = list.emplace_back(
+        Json{{"name", section.name}, {"source", section.is_defined ? "api" : "file"}});
     for (const OptionRow<Section>& row : rows) {
       const std::vector<OptionValue> values = row.get(section);
       if (values != row.get(Section{}))

@@ -173,19 +173,23 @@ awaitable<Result<Json>> replay_alert(Control* control, AlertReplay plan,
   co_return Result<Json>(boost::system::in_place_value, replayer->result());
 }
 
-void add_replay_result(Json& result, const Json& part) {
-  for (const char* const count : {"records", "samples", "raised", "cleared"}) {
-    result[count] = result.at(count).get<std::uint64_t>() + part.at(count).get<std::uint64_t>();
-  }
-  if (part.at("truncated").get<bool>()) result["truncated"] = true;
-  const auto unknown = part.at("unknown_fields").get<std::set<Bytes>>();
-  std::erase_if(result.at("unknown_fields").get_ref<Json::array_t&>(),
-                [&](const Json& field) { return !unknown.contains(field.get<Bytes>()); });
+Json merge_replays(const std::vector<Json>& parts, const Query& /*query*/) {
+  Json result = parts.front();
   auto& events = result.at("events").get_ref<Json::array_t&>();
-  events.insert(events.end(), part.at("events").begin(), part.at("events").end());
+  for (const Json& part : std::span{parts}.subspan(1)) {
+    for (const char* const count : {"records", "samples", "raised", "cleared"}) {
+      result[count] = result.at(count).get<std::uint64_t>() + part.at(count).get<std::uint64_t>();
+    }
+    if (part.at("truncated").get<bool>()) result.at("truncated") = true;
+    const auto unknown = part.at("unknown_fields").get<std::set<Bytes>>();
+    std::erase_if(result.at("unknown_fields").get_ref<Json::array_t&>(),
+                  [&](const Json& field) { return !unknown.contains(field.get<Bytes>()); });
+    events.insert(events.end(), part.at("events").begin(), part.at("events").end());
+  }
   std::ranges::stable_sort(events, {},
                            [](const Json& each) { return each.at("at").get<WallMillis>(); });
   if (events.size() > replay_events_max) events.resize(replay_events_max);
+  return result;
 }
 
 }  // namespace naru::broker

@@ -28,6 +28,6 @@ struct AlertReplay {
 // counts cover all that was read, and `events` has the earliest 1,000 at most.
 awaitable<Result<Json>> replay_alert(Control* control, AlertReplay plan,
                                      std::function<bool()> abandoned);
-void add_replay_result(Json& result, const Json& part);
+Json merge_replays(const std::vector<Json>& parts, const Query& query);
 
 }  // namespace naru::broker

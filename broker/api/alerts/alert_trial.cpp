@@ -67,12 +67,6 @@ Result<AlertReplay> plan_alert_trial(BytesView body, const Control& control,
   return AlertReplay{*compile_alerts({*alert}, {}), zones, rules, *stream, device, *times};
 }
 
-Json merge_replays(const std::vector<Json>& parts, const Query& /*query*/) {
-  Json result = parts.front();
-  for (const Json& part : std::span{parts}.subspan(1)) add_replay_result(result, part);
-  return result;
-}
-
 }  // namespace
 
 Answer try_alert(Call call) {

@@ -108,10 +108,7 @@ Answer get_state(Call call) {
     const Result<DeviceState> state = decode_state(row);
     return state ? HttpResponse{200, state->json(device), {}} : refuse(500, state.error().text);
   };
-  auto asking =
-      ask<HttpResponse>(call.control, call.control->shard_of(device), std::move(question));
-  HttpResponse response = co_await std::move(asking);
-  co_return response;
+  return ask(call.control, call.control->shard_of(device), std::move(question));
 }
 
 // PATCH /v1/devices/DEVICE/state

@@ -42,16 +42,13 @@ Answer change_shadow(Call call, AwsRequest::Kind kind) {
 // GET /v1/devices/DEVICE/shadow?shadow=
 Answer get_shadow(Call call) {
   const Bytes thing = call.request.path[2];
-  Question<LaneShadows::Verdict> question = [thing,
-                                             name = text_parameter(call.request.query, "shadow"),
-                                             now = call.control->wall()](ShardCore& core) {
-    if (!core.settings().fleet.aws_iot) return shadows_are_off();
-    return LaneShadows::get(core.lanes().lane(cluster::lane_of(thing)), {thing, name}, now);
+  Question<HttpResponse> question = [thing, name = text_parameter(call.request.query, "shadow"),
+                                     now = call.control->wall()](ShardCore& core) {
+    if (!core.settings().fleet.aws_iot) return shadow_response(shadows_are_off());
+    LaneState& lane = core.lanes().lane(cluster::lane_of(thing));
+    return shadow_response(LaneShadows::get(lane, {thing, name}, now));
   };
-  auto asking =
-      ask<LaneShadows::Verdict>(call.control, call.control->shard_of(thing), std::move(question));
-  LaneShadows::Verdict verdict = co_await std::move(asking);
-  co_return shadow_response(std::move(verdict));
+  return ask(call.control, call.control->shard_of(thing), std::move(question));
 }
 
 // POST /v1/devices/DEVICE/shadow?shadow=

@@ -28,21 +28,18 @@ Json definable_kinds_json() {
   return kinds;
 }
 
-Json sink_options_json(const std::vector<HostGrant>& grants) {
-  Json hosts = Json::array();
-  for (const HostGrant& each : grants) {
-    hosts.push_back(
-        {{"host", each.pattern}, {"secrets", each.secrets}, {"node_aws", each.has_node_aws}});
-  }
-  return {{"hosts", std::move(hosts)}, {"kinds", definable_kinds_json()}};
-}
-
 }  // namespace
 
 Answer get_sink_options(Call call) {
   auto asking = call.control->sink_hosts();
   const std::vector<HostGrant> grants = co_await std::move(asking);
-  co_return reply(sink_options_json(grants));
+  Json hosts = Json::array();
+  for (const HostGrant& each : grants) {
+    hosts.push_back(
+        {{"host", each.pattern}, {"secrets", each.secrets}, {"node_aws", each.has_node_aws}});
+  }
+  const Json body{{"hosts", std::move(hosts)}, {"kinds", definable_kinds_json()}};
+  co_return reply(body);
 }
 
 }  // namespace naru::broker

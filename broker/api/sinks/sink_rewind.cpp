@@ -188,7 +188,7 @@ Result<RewindPass> parse_rewind(const Call& call) {
 
 Answer rewind_sink(Call call) {  // NOLINT(performance-unnecessary-value-param): a coroutine
   Result<RewindPass> pass = parse_rewind(call);
-  if (!pass) co_return refuse(pass.error().code == Errc::not_found ? 404 : 400, pass.error().text);
+  if (!pass) co_return refuse(pass.error());
   const auto is_dry = flag_parameter(call.request.query, "dry_run");
   if (!is_dry) co_return refuse(is_dry.error());
   if (call.request.passed_on) {

@@ -85,9 +85,9 @@ Answer set_paused(Call call, bool paused) {
     co_return refuse(404, "there is no sink '" + sink + "'");
   }
   Json answer{{"name", sink}, {"paused", paused}};
+  if (is_local(call.request)) co_return reply(answer);
   if (call.control->lanes() != nullptr &&
-      supports(call.control->format().version, Feature::stored_sink_pause) &&
-      !is_local(call.request)) {
+      supports(call.control->format().version, Feature::stored_sink_pause)) {
     Call inner = call.derive("POST", write_path({"v1", "internal", "sink-pauses", sink}),
                              dump(Json{{"paused", paused}, {"at", call.control->wall()}}));
     Answer storing = call_lane(std::move(inner), Bytes{RecordSet::key}, store_sink_pause);
@@ -98,11 +98,9 @@ Answer set_paused(Call call, bool paused) {
     }
     answer["stored"] = false;
   }
-  if (!is_local(call.request)) {
-    auto asking = ask_others(call.control, call.request.target, "POST");
-    const OtherNodes others = co_await std::move(asking);
-    if (!others.silent.empty()) answer["missing"] = others.silent;
-  }
+  auto asking = ask_others(call.control, call.request.target, "POST");
+  const OtherNodes others = co_await std::move(asking);
+  if (!others.silent.empty()) answer["missing"] = others.silent;
   co_return reply(answer);
 }
 
