@@ -6,6 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/api/call/all_nodes.hpp"
 #include "broker/net/http/json_text.hpp"
 #include "broker/net/http/reply.hpp"
 #include "broker/shard/shard_core.hpp"
@@ -14,20 +15,6 @@
 
 namespace naru::broker {
 namespace {
-
-// Returns the base version if the member does not answer, or its release names none.
-awaitable<FormatVersion> ask_highest_version(Control* control, MemberNumber member) {
-  constexpr Seconds limit{2};
-  HttpRequest request;
-  request.method = "GET";
-  request.target = "/v1/nodes";
-  request.abandoned = [until = SystemClock{}.now() + limit] { return SystemClock{}.now() > until; };
-  auto passing = control->pass_on(member, std::move(request));
-  const std::optional<HttpResponse> response = co_await std::move(passing);
-  const std::optional<Json> body = response ? parse_json(response->body) : std::nullopt;
-  if (!body || !body->is_object()) co_return base_format_version;
-  co_return body->value("max_format_version", base_format_version);
-}
 
 void log_format_raised(FormatVersion version) {
   log(Severity::notice, "format_version_raised", {{"version", unsigned{version}}});
@@ -52,15 +39,16 @@ void FormatKeeper::start(const Config& config, NodeStore& store, NodeCluster* cl
   store.first_rows.put(storage::Family::meta, storage::node_key, storage::encode_row(row_));
 }
 
+// A new cluster is not green before its version has risen, so the steps follow each other quickly.
 awaitable<void> FormatKeeper::advance(Control* control) {
   if (std::exchange(is_advancing_, true)) co_return;
-  const FormatVersion agreed = cluster_->format_version();
-  if (agreed > facts_.version) {
-    auto marking = mark_store(control, agreed);
-    co_await std::move(marking);
-  } else if (agreed < format_version_max) {
-    auto asking = ask_members(control);
-    co_await std::move(asking);
+  for (const Patience patience{HttpRequest{}, 1}; facts_.version < format_version_max;) {
+    const FormatVersion agreed = cluster_->format_version();
+    auto step = agreed > facts_.version ? mark_store(control, agreed) : ask_members(control);
+    co_await std::move(step);
+    if (!can_rise() || !facts_.held_by.empty() || patience.over()) break;
+    auto pausing = Patience::pause(5);
+    co_await std::move(pausing);
   }
   is_advancing_ = false;
 }
@@ -69,17 +57,21 @@ awaitable<void> FormatKeeper::ask_members(Control* control) {
   const std::vector<MemberFacts> members = control->members();
   std::vector<MemberNumber> supporters, others;
   FormatVersion common = facts_.highest;
+  bool is_held = false;
   for (const MemberFacts& member : members) {
     FormatVersion highest = member.state == "self" ? facts_.highest : base_format_version;
     if (member.linked) {
-      auto asking = ask_highest_version(control, member.number);
-      highest = co_await std::move(asking);
+      auto asking = get_from_node(control, member.number, "/v1/nodes");
+      const Json answer = co_await std::move(asking);
+      highest = answer.value("max_format_version", base_format_version);
+      is_held = is_held || (!answer.empty() && highest <= facts_.version);
     }
     common = std::min(common, highest);
     (highest > facts_.version ? supporters : others).push_back(member.number);
   }
   if (others.empty()) cluster_->raise_format(common, std::move(supporters));
   facts_.held_by = std::move(others);
+  is_held_ = is_held;
   facts_.has_asked = !members.empty();
 }
 

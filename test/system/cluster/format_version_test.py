@@ -1,7 +1,10 @@
 """The format version rises when every node supports it, and never falls."""
+import contextlib
+
 import pytest
 
 from cluster_actions import LATEST_FORMAT, await_format, naru, number_of
+from narud_cluster import Cluster, UnreplicatedCluster
 from narud_server import wait_until
 
 HELD = "max_format_version 2"
@@ -30,6 +33,17 @@ def test_a_single_node_rises_at_its_start(start_broker):
         assert node.status()["format_version"] == node.get("/v1/store")["format"] == LATEST_FORMAT
         assert node.api("POST", "/v1/devices/car/commands", WAITING)[0] == 201
         assert event in node.log()
+
+
+@pytest.mark.parametrize("kind", [Cluster, UnreplicatedCluster])
+def test_a_new_cluster_is_not_green_before_its_version_has_risen(kind):
+    def is_green(node):
+        status = node.status()
+        assert status["health"] == "red" or status["format_version"] == LATEST_FORMAT
+        return status["health"] == "green"
+    with contextlib.closing(kind(3)) as cluster:
+        cluster.start()
+        wait_until(lambda: sum(map(is_green, cluster.nodes)) == 3, 60, "a green cluster")
 
 
 @pytest.mark.both_modes
