@@ -22,6 +22,7 @@ struct ApiParts {
   const DeviceRegistry* registry = nullptr;
 };
 Handler make_api(Control& control, ApiParts parts = {});
+bool carries_file(const HttpRequest& request);  // An HttpServer::FileTest.
 
 // Answers a request that a route makes itself, on whichever node has the answer.
 Answer call_api(Call call);

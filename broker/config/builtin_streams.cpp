@@ -5,9 +5,15 @@
 
 namespace naru::broker {
 
+constexpr const char* builtin_prefix = "naru-";
+
+bool can_be_builtin_stream(std::string_view name, std::string_view events) {
+  return name == events || name == builtin_prefix + std::string{events};
+}
+
 std::string builtin_stream_name(const Config& config, std::string_view events) {
   const bool is_taken = std::ranges::count(config.rules, events, &RuleConfig::to) != 0;
-  return (is_taken ? "naru-" : "") + std::string{events};
+  return (is_taken ? builtin_prefix : "") + std::string{events};
 }
 
 std::string defined_builtin_stream(const Config& config, std::string_view events) {

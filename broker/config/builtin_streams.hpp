@@ -19,7 +19,9 @@ inline constexpr std::array builtin_streams = {audit_events, presence_events, co
 // Returns `events`, with "naru-" before it if a rule of the operator writes to a stream of that
 // name.
 std::string builtin_stream_name(const Config& config, std::string_view events);
-// The same, or an empty string if the stream is not defined.
+// Returns true if builtin_stream_name() can give this name, under any configuration.
+bool can_be_builtin_stream(std::string_view name, std::string_view events);
+// Returns builtin_stream_name(), or an empty string if the stream is not defined.
 std::string defined_builtin_stream(const Config& config, std::string_view events);
 void add_builtin_streams(Config& config);
 void add_builtin_stream(Config& config, std::string name, Millis retention);

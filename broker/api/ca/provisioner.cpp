@@ -3,7 +3,9 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/api/ca/ca_routes.hpp"
 #include "broker/api/call/control.hpp"
+#include "broker/api/call/lane_calls.hpp"
 #include "broker/session/leader/record_set.hpp"
 #include "storage/base/log.hpp"
 
@@ -82,26 +84,13 @@ std::optional<ProvisioningError> Provisioner::prepare(const ProvisioningRequest&
 }
 
 awaitable<HttpResponse> Provisioner::call_leader(Bytes body) {
-  HttpRequest request;
-  request.method = "POST";
-  request.path = {"v1", "internal", "ca", "enroll"};
-  request.target = write_path(request.path);
-  request.body = std::move(body);
-  request.abandoned = [patience = Patience{[this] { return is_stopped_; }, registration_wait_s}] {
-    return patience.over();
-  };
-  const std::uint16_t leader = control_.home_elsewhere(RecordSet::key);
-  std::optional<HttpResponse> response;
-  if (leader == 0) {
-    request.passed_on = true;
-    auto answering = api_(std::move(request));
-    response = co_await std::move(answering);
-  } else if (leader != Control::no_leader) {
-    auto passing = control_.pass_on(leader, std::move(request));
-    response = co_await std::move(passing);
-  }
-  if (response && response->status != 421) co_return std::move(*response);
-  co_return refuse(503, "the node with the device registry is unreachable; try again");
+  Call call{.control = &control_,
+            .request = make_request("POST", "/v1/internal/ca/enroll", std::move(body)),
+            .mirror = &mirror_,
+            .registry = &registry_};
+  const Patience patience{[this] { return is_stopped_; }, registration_wait_s};
+  call.request.abandoned = [patience] { return patience.over(); };
+  return call_lane(std::move(call), Bytes{RecordSet::key}, enroll_device);
 }
 
 Json Provisioner::success_of(const Plan& plan) const {

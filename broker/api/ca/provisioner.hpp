@@ -21,9 +21,8 @@ class Provisioner {
   // Requests a second. Many devices share a claim.
   static constexpr TokenBucket::Rate claim_rate = 50, device_rate = 5;
 
-  // `api` is this node's handler of /v1.
-  Provisioner(Control& control, const DeviceRegistry& registry, Handler api)
-      : control_(control), registry_(registry), api_(std::move(api)) {}
+  Provisioner(Control& control, const DeviceRegistry& registry, RecordMirror& mirror)
+      : control_(control), registry_(registry), mirror_(mirror) {}
 
   awaitable<ProvisioningResponse> answer(ProvisioningRequest request);
   void stop() { is_stopped_ = true; }
@@ -47,7 +46,7 @@ class Provisioner {
 
   Control& control_;
   const DeviceRegistry& registry_;
-  Handler api_;
+  RecordMirror& mirror_;
   RecentMap<Bytes, std::optional<TokenBucket>> rates_{4'096};  // By name.
   std::size_t pending_ = 0;
   bool is_stopped_ = false;

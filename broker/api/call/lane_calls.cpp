@@ -261,8 +261,10 @@ awaitable<LaneReplies> call_lanes(LaneCall wanted) {
   LeaderWait wait{wanted.call};
   for (bool has_time = true; has_time;) {
     // A snapshot that cannot be complete is worth its cost only as the last resort.
-    while (wanted.is_snapshot && has_time && leaderless(wanted.lanes).any()) {
-      auto waiting = wait.again(leaderless(wanted.lanes));
+    while (wanted.is_snapshot && has_time) {
+      const LaneSet awaited = leaderless(wanted.lanes);
+      if (awaited.none()) break;
+      auto waiting = wait.again(awaited);
       has_time = co_await std::move(waiting);
     }
     if (wanted.is_snapshot) replies = {{}, {wanted.lanes, {}}, {}};

@@ -63,8 +63,8 @@ SearchPlan plan_record_search(ShardCore& core, const storage::ErasureScope& scop
     std::vector<StreamSearch>& searches = plan[lane.lane()];
     const bool is_own = lane.lane() == cluster::lane_of(scope.device);
     for (const auto& [name, stream] : lane.streams()) {
-      const bool is_shared = name == dead_letter_stream || name == audit_events ||
-                             name == "naru-" + Bytes{audit_events};
+      const bool is_shared =
+          name == dead_letter_stream || can_be_builtin_stream(name, audit_events);
       // A stream that has too many keys stores events without one.
       const bool has_key = is_own && (stream.knows(scope.device) || stream.knows(""));
       if (stream.first() < stream.end() && (is_shared || has_key))

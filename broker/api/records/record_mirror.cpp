@@ -7,7 +7,9 @@
 #include <boost/asio/this_coro.hpp>
 #include <nlohmann/json.hpp>
 
+#include "broker/api/call/all_nodes.hpp"
 #include "broker/api/call/ask.hpp"
+#include "broker/api/call/lane_calls.hpp"
 #include "broker/api/call/page_budget.hpp"
 #include "broker/net/http/no_throw.hpp"
 #include "broker/shard/shard_core.hpp"
@@ -21,14 +23,6 @@ constexpr unsigned quick_retries = 100;
 constexpr Seconds stale_after{30}, deposed_max{5};
 constexpr std::uint64_t peer_timeout_s = 5;
 constexpr int copies_max = 3;  // In one refresh. Each further one follows a concurrent deletion.
-
-HttpRequest request_to_peer(const char* method, Bytes target) {
-  HttpRequest request;
-  request.method = method;
-  request.target = std::move(target);
-  request.abandoned = [patience = Patience{request, peer_timeout_s}] { return patience.over(); };
-  return request;
-}
 
 // Returns the version up to which `records` is complete now.
 std::uint64_t merge_changes(const Json& page, RecordMirror::Records& records) {
@@ -70,19 +64,19 @@ awaitable<HttpResponse> answer_with_changes(Control* control, std::uint64_t sinc
   co_return reply(body);
 }
 
+// The handler checks the leadership itself. A tenure would begin too late: publishes await the
+// copy.
 awaitable<std::optional<Json>> RecordMirror::fetch(std::uint64_t since) {
-  const std::uint16_t leader = control_.home_elsewhere(RecordSet::key);
-  std::optional<HttpResponse> response;
-  if (leader == 0) {
-    auto answering = answer_with_changes(&control_, since);
-    response = co_await std::move(answering);
-  } else if (leader != Control::no_leader) {
-    auto passing = control_.pass_on(
-        leader, request_to_peer("GET", "/v1/internal/records?since=" + std::to_string(since)));
-    response = co_await std::move(passing);
-  }
-  if (!response || response->status != 200) co_return std::nullopt;
-  co_return parse_json(response->body);
+  auto calling = call_lanes(
+      {.call = {&control_,
+                make_request("GET", "/v1/internal/records?since=" + std::to_string(since))},
+       .serve = [since](const Call& own) { return answer_with_changes(own.control, since); },
+       .lanes = LaneSet{}.set(cluster::lane_of(RecordSet::key)),
+       .body_for = [](const LaneSet&) { return Bytes{}; },
+       .peer_seconds = peer_timeout_s});
+  const LaneReplies replies = co_await std::move(calling);
+  if (replies.parts.empty()) co_return std::nullopt;
+  co_return parse_json(replies.parts.front().body);
 }
 
 awaitable<bool> RecordMirror::refresh() {
@@ -217,11 +211,12 @@ awaitable<std::vector<std::uint16_t>> RecordMirror::announce_change() {
     if (member.number == 0) continue;
     bool has_change = member.state == "self" && is_current;
     if (member.state != "self" && member.linked) {
-      auto passing =
-          control_.pass_on(member.number, request_to_peer("POST", "/v1/internal/records/refresh"));
-      const std::optional<HttpResponse> response = co_await std::move(passing);
+      Answer calling =
+          call_node(&control_, member.number,
+                    make_request("POST", "/v1/internal/records/refresh", {}, peer_timeout_s));
+      const HttpResponse response = co_await std::move(calling);
       // A release without this route has no copy.
-      has_change = response && (response->status == 200 || response->status == 404);
+      has_change = response.status == 200 || response.status == 404;
     }
     if (!has_change) missing.push_back(member.number);
   }

@@ -62,8 +62,9 @@ Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenList
   history_ = std::make_unique<MetricHistory>(control);
   const Handler api = make_api(control, {mirror_.get(), audit_.get(), campaigns_.get(),
                                          history_.get(), &connect_, registry});
-  if (registry != nullptr) provisioner_ = std::make_unique<Provisioner>(control, *registry, api);
-  servers_.push_back(std::make_unique<HttpServer>(io, config.api_socket, api));
+  if (registry != nullptr)
+    provisioner_ = std::make_unique<Provisioner>(control, *registry, *mirror_);
+  servers_.push_back(std::make_unique<HttpServer>(io, config.api_socket, api, carries_file));
   std::map<ListenerNumber, std::shared_ptr<ApiGuard>> guards;
   for (const OpenListener& open : listeners) {
     if (!open.is_api) continue;
@@ -78,9 +79,9 @@ Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenList
     }
     Screen screen = screen_of(config, guard);
     if (config.aws_iot) screen = with_iot_data(std::move(screen), guard);
-    servers_.push_back(
-        std::make_unique<HttpServer>(io, public_socket(open, std::move(screen)),
-                                     config.aws_iot ? with_iot_data(api, guard) : api));
+    servers_.push_back(std::make_unique<HttpServer>(
+        io, public_socket(open, std::move(screen)),
+        config.aws_iot ? with_iot_data(api, guard) : api, carries_file));
   }
   // A single node has the records itself, so no valid token is ever turned down.
   if (config.cluster.name.empty())

@@ -18,10 +18,6 @@ constexpr std::uint64_t body_bytes_max = std::uint64_t{1024} * 1024;
 constexpr std::uint64_t file_bytes_max = 8 * body_bytes_max;
 constexpr Seconds write_timeout{60};
 
-bool carries_file(BytesView method, BytesView target) {
-  return method == "POST" && target.substr(0, target.find('?')) == "/v1/tags";
-}
-
 HttpResponse response_to_error(const boost::system::error_code& error) {
   if (error == http::error::body_limit) {
     return refuse(
@@ -102,13 +98,6 @@ awaitable<HttpExchange::Failure> HttpExchange::read_header(HttpRequest* request)
   const auto& header = parser_->get();
   request->method = Bytes{header.method_string()};
   request->target = Bytes{header.target()};
-  // An AWS signature is verified only after the body has been read.
-  if (!carries_file(request->method, request->target) ||
-      header[http::field::authorization].starts_with("AWS4-")) {
-    if (parser_->content_length().value_or(0) > body_bytes_max)
-      co_return response_to_error(http::error::body_limit);
-    parser_->body_limit(body_bytes_max);
-  }
   request->headers.accept = Bytes{header[http::field::accept]};
   request->headers.last_event_id = Bytes{header["Last-Event-ID"]};
   request->authorization = Bytes{header[http::field::authorization]};
@@ -122,6 +111,12 @@ awaitable<HttpExchange::Failure> HttpExchange::read_header(HttpRequest* request)
     request->idempotency_key = Bytes{header["Idempotency-Key"]};
   }
   co_return std::nullopt;
+}
+
+HttpExchange::Failure HttpExchange::refuse_file() {
+  parser_->body_limit(body_bytes_max);
+  if (parser_->content_length().value_or(0) <= body_bytes_max) return std::nullopt;
+  return response_to_error(http::error::body_limit);
 }
 
 awaitable<HttpExchange::Failure> HttpExchange::read_body(HttpRequest* request) {

@@ -28,6 +28,8 @@ class HttpExchange {
 
   // Fills in the method, the target and the headers.
   awaitable<Failure> read_header(HttpRequest* request);
+  // Lowers the limit of the body from that of a file, 8 MiB, to 1 MiB.
+  Failure refuse_file();
   awaitable<Failure> read_body(HttpRequest* request);
   // Returns true if the connection can take another request. `is_last` prevents that.
   awaitable<bool> respond(HttpResponse response, bool is_last);

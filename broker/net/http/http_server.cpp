@@ -74,10 +74,12 @@ class HttpServer::Acceptor {
  public:
   using Ref = std::shared_ptr<Acceptor>;
 
-  Acceptor(asio::io_context& io, std::string path, PublicSocket socket, Handler handler)
+  Acceptor(asio::io_context& io, std::string path, PublicSocket socket, Handler handler,
+           FileTest carries_file)
       : path_(std::move(path)),
         public_(std::move(socket)),
         handler_(std::move(handler)),
+        carries_file_(carries_file),
         socket_(io),
         pause_(io) {}
 
@@ -104,6 +106,7 @@ class HttpServer::Acceptor {
   const std::string path_;
   const PublicSocket public_;
   const Handler handler_;
+  const FileTest carries_file_;
   asio::basic_socket_acceptor<Protocol> socket_;
   asio::steady_timer pause_;
   std::list<ConnectionRef> connections_;  // Oldest first.
@@ -245,6 +248,8 @@ awaitable<bool> HttpServer::Acceptor::exchange(Ref self, ConnectionRef connectio
   bool is_last = response.has_value();
   if (is_revoked(*connection)) co_return false;
   if (!response) response = parse_target_of(request);
+  if (!response && (carries_file_ == nullptr || !carries_file_(request)))
+    response = http.refuse_file();
   if (!response && is_public()) response = public_.screen(request);
   // An EventSource gives up at any status but 200. So it waits for a node that is starting, and a
   // reconnect that can succeed later gets an empty stream.
@@ -311,12 +316,15 @@ void HttpServer::Acceptor::answer(const Ref& self, HttpRequest request,
 
 // ---- the server --------------------------------------------------------------------------------
 
-HttpServer::HttpServer(asio::io_context& io, std::string path, Handler handler)
-    : acceptor_(
-          std::make_shared<Acceptor>(io, std::move(path), PublicSocket{}, std::move(handler))) {}
+HttpServer::HttpServer(asio::io_context& io, std::string path, Handler handler,
+                       FileTest carries_file)
+    : acceptor_(std::make_shared<Acceptor>(io, std::move(path), PublicSocket{}, std::move(handler),
+                                           carries_file)) {}
 
-HttpServer::HttpServer(asio::io_context& io, PublicSocket socket, Handler handler)
-    : acceptor_(std::make_shared<Acceptor>(io, "", std::move(socket), std::move(handler))) {}
+HttpServer::HttpServer(asio::io_context& io, PublicSocket socket, Handler handler,
+                       FileTest carries_file)
+    : acceptor_(std::make_shared<Acceptor>(io, "", std::move(socket), std::move(handler),
+                                           carries_file)) {}
 
 HttpServer::~HttpServer() { stop(); }
 

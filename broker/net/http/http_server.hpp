@@ -30,9 +30,14 @@ struct PublicSocket {
 
 class HttpServer {
  public:
+  // Sees a request before its body is read. Returns true if the body may have the size of a file.
+  using FileTest = bool (*)(const HttpRequest&);
+
   // Serves the broker's user and root on a Unix socket; see api_socket.hpp.
-  HttpServer(boost::asio::io_context& io, std::string path, Handler handler);
-  HttpServer(boost::asio::io_context& io, PublicSocket socket, Handler handler);
+  HttpServer(boost::asio::io_context& io, std::string path, Handler handler,
+             FileTest carries_file = nullptr);
+  HttpServer(boost::asio::io_context& io, PublicSocket socket, Handler handler,
+             FileTest carries_file = nullptr);
   ~HttpServer();  // Stops.
   HttpServer(const HttpServer&) = delete;
   HttpServer& operator=(const HttpServer&) = delete;
