@@ -40,18 +40,12 @@ inline constexpr std::size_t filters_per_session = 10'000;
 inline constexpr std::uint32_t delay_seconds = 4'294'967;
 // Delayed publishes of a shard that are read back and published at a time.
 inline constexpr std::size_t delayed_at_once = 64;
-// Our Topic Alias Maximum: each remembered alias costs a topic in memory per connection.
-inline constexpr std::uint16_t topic_aliases = 64;
 
 // -- Connections and sessions --------------------------------------------------------------------
 // Packet ids of queued messages are 1 + queue number mod this; the rest belongs to the front.
 inline constexpr std::uint16_t queued_packet_ids = 32'767;
-// Inbound QoS 1 and 2 publishes of one connection that wait for their commit (Receive Maximum).
-inline constexpr std::uint16_t inbound_window = 1024;
 // Messages of a group that one member may hold; the others wait for whoever is free first.
 inline constexpr std::uint16_t lent_at_once = 64;
-// One lane's sessions: 256 lanes of these are 16 million clients, beyond any memory we run in.
-inline constexpr std::size_t sessions_per_lane = 65'536;
 
 // Clients whose passwords wait for a thread that may take its time; further ones are told to come
 // again, which costs less than to keep them.

@@ -109,9 +109,6 @@ Result<void> AlertSet::parse(CompiledDefinition& definition, Source on, Source o
   definition.id = definition_id(encoded);
   definition.reads_position = fields.reads_position();
   for (const JsonPath& path : fields.paths()) definition.inputs.push_back(add_input(path));
-  for (const Bytes& zone : fields.zones()) {
-    if (std::ranges::count(zone_names_, zone) == 0) zone_names_.push_back(zone);
-  }
   reads_position_ = reads_position_ || fields.reads_position();
   reads_tags_ = reads_tags_ || fields.reads_tags();
   return {};

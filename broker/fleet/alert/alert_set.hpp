@@ -49,8 +49,6 @@ class AlertSet {
   const CompiledDefinition* find(std::uint64_t id) const;
   const std::vector<Bytes>& unloaded() const { return unloaded_; }
   const std::vector<Input>& inputs() const { return inputs_; }
-  // The constant first arguments of in_zone(), each once.
-  const std::vector<Bytes>& zone_names() const { return zone_names_; }
   bool reads_position() const { return reads_position_; }
   bool reads_tags() const { return reads_tags_; }
   bool has_silence() const { return has_silence_; }
@@ -67,7 +65,7 @@ class AlertSet {
 
   std::vector<CompiledDefinition> alerts_, trips_;
   std::vector<Input> inputs_;
-  std::vector<Bytes> zone_names_, unloaded_;
+  std::vector<Bytes> unloaded_;
   bool reads_position_ = false, reads_tags_ = false, has_silence_ = false;
 };
 
