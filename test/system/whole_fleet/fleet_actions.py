@@ -513,6 +513,25 @@ def stall_sink(fleet):
 
 
 @action()
+def pause_sink(fleet):
+    """Every node warns of the pause while it lasts, and the sink must then catch up."""
+    name = pick_sink(fleet)
+
+    def warnings_are(expected):
+        return all(
+            any(f"sink {name} is paused" in each for each in node.status()["warnings"]) == expected
+            for node in fleet.site.running()
+        )
+
+    fleet.site.hook.resume()
+    fleet.site.call("POST", f"/v1/sinks/{name}/pause")
+    fleet.report(fleet.pick("car"), {"speed": 90})
+    wait_until(lambda: warnings_are(True), PATIENCE_SECONDS, f"the warning of {name}")
+    fleet.site.call("POST", f"/v1/sinks/{name}/resume")
+    wait_until(lambda: warnings_are(False), PATIENCE_SECONDS, f"the end of the warning of {name}")
+
+
+@action()
 def rewind_sink(fleet):
     """The webhook loses what one sink has sent, and must get all of it again."""
     name = pick_sink(fleet)

@@ -31,6 +31,7 @@ class Reading:
         path = self.path(route, *parameters)
         body = self.api.get(path).expect(status)
         self.site.samples.add_response("GET", path, status, body)
+        assert "missing_lanes" not in body, (path, body)
         return body
 
     def pages(self, field, route, *parameters):

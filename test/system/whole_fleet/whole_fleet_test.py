@@ -57,6 +57,15 @@ def kill_one_node(fleet):
 
 
 def kill_all_nodes(fleet):
+    """The last node of a cluster must say what its answers lack."""
+    *others, last = fleet.site.nodes
+    for node in others:
+        node.check_alive()
+        node.kill9()
+    for route in ("devices", "open-alerts", "clients", "streams", "sinks") if others else ():
+        status, body = last.api("GET", f"/v1/{route}")
+        fleet.site.samples.add_response("GET", f"/v1/{route}", status, body)
+        assert status == 503 or body["missing_lanes"] > 0, (route, body)
     fleet.kill(fleet.site.nodes)
 
 
