@@ -7,8 +7,14 @@
 
 namespace naru::broker {
 
+void RecordSpans::load(std::vector<RecordSpan> stored) {
+  NARU_CHECK(spans_.empty());
+  spans_ = std::move(stored);
+  for (const RecordSpan& span : spans_) bytes_ += span.bytes;
+}
+
 void RecordSpans::add(std::uint64_t offset, std::uint64_t bytes, WallMillis received_at) {
-  NARU_CHECK(spans_.empty() || spans_.back().end <= offset);
+  if (!spans_.empty() && offset < spans_.back().end) return;
   bytes_ += bytes;
   if (spans_.empty() || spans_.back().size != RecordSpan::Size::exact ||
       spans_.back().bytes + bytes > bytes_ / (spans_max / 2)) {

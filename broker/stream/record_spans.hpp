@@ -11,28 +11,19 @@
 #include <vector>
 
 #include "storage/base/clock.hpp"
+#include "storage/tables/stream_records.hpp"
 
 namespace naru::broker {
 
-struct RecordSpan {
-  enum class Size : std::uint8_t {
-    exact,
-    upper_bound,  // A trim has deleted its first records.
-    unread,       // Loaded without being read: `bytes` is an estimate, and its times are unknown.
-  };
-
-  std::uint64_t begin = 0, end = 0;
-  std::uint64_t bytes = 0;      // Of keys and messages.
-  WallMillis received_at = 0;   // The latest of its records.
-  StoreMillis appended_at = 0;  // Of its last record; 0 until it is dated.
-  Size size = Size::exact;
-};
+using storage::RecordSpan;
 
 class RecordSpans {
  public:
   static constexpr std::size_t spans_max = 32;
 
-  // Call both in the order of offsets.
+  // Call before any record is added.
+  void load(std::vector<RecordSpan> stored);
+  // Call both in the order of offsets. A record of a loaded span is not counted again.
   void add(std::uint64_t offset, std::uint64_t bytes, WallMillis received_at);
   void add_unread(std::uint64_t begin, std::uint64_t end, std::uint64_t estimated_bytes);
   // Notes when the record at this offset was appended.

@@ -7,8 +7,7 @@ namespace naru::broker {
 
 namespace {
 constexpr WallMillis time_mark_every = 60'000;
-// A mark dates records that came up to a minute of the wall clock before or after it.
-constexpr StoreMillis mark_span = 2 * time_mark_every;
+constexpr std::size_t time_marks_max = 512;
 }  // namespace
 
 StreamLane::Place StreamLane::reserve(BytesView key, std::uint64_t floor) {
@@ -34,6 +33,7 @@ void StreamLane::apply(OffsetGaps gaps) {
 
 void StreamLane::rewind() {
   reserved_first_ = 0;
+  dates_.rewind();
   reserved_ = end() - 1;
   for (auto& [key, sequence] : keys_) sequence.reserved = sequence.applied;
   is_forgetting_ = false;
@@ -79,12 +79,25 @@ void StreamLane::apply(Place place, BytesView key, std::size_t message_bytes,
   if (times_.empty()) return times_.push_back({place.offset, received_at});
   const WallMillis last = times_.back().received_at;
   const WallMillis apart = received_at > last ? received_at - last : last - received_at;
-  if (apart >= time_mark_every) times_.push_back({place.offset, received_at});
+  if (apart >= time_mark_every) add_time_mark({place.offset, received_at});
+}
+
+// Beyond the limit, the older half of the marks loses the one with the closest neighbours.
+void StreamLane::add_time_mark(TimeMark mark) {
+  times_.push_back(mark);
+  if (times_.size() <= time_marks_max) return;
+  const auto width = [](auto at) { return at[1].offset - at[-1].offset; };
+  auto closest = times_.begin() + 1;
+  for (auto at = closest; at != times_.begin() + time_marks_max / 2; ++at) {
+    if (width(at) < width(closest)) closest = at;
+  }
+  unmarked_end_ = std::max(unmarked_end_, times_.erase(closest)->offset);
 }
 
 void StreamLane::apply(const storage::StreamTrimmed& trim) {
   first_ = std::max(first_, trim.first_offset);
   runs_.trim(first_);
+  dates_.trim(first_);
   spans_.trim(first_);
   while (times_.size() > 1 && times_[1].offset <= first_) times_.pop_front();
 }
@@ -93,6 +106,7 @@ void StreamLane::apply(const storage::StreamMarked& mark) {
   marked_ = std::max(marked_, mark.offset);
   first_ = std::max(first_, mark.first_offset);
   runs_.trim(first_);
+  dates_.trim(first_);
   spans_.trim(first_);
   forgotten_sequence_ = std::max(forgotten_sequence_, mark.forgotten_sequence);
   if (mark.forgotten_before != 0) {
@@ -124,49 +138,26 @@ void StreamLane::load_marked(std::uint64_t offset, WallMillis received_at) {
   if (times_.empty() || times_.back().offset < offset) times_.push_back({offset, received_at});
 }
 
-void StreamLane::assume_sizes(std::uint64_t bytes_each) {
-  if (records() != 0) spans_.add_unread(first(), applied_ + 1, records() * bytes_each);
+void StreamLane::load_sizes(std::vector<RecordSpan> stored, std::uint64_t estimate_each) {
+  if (!stored.empty() && stored.back().end > applied_) {
+    spans_.load(std::move(stored));
+    spans_.trim(first_);
+  } else if (records() != 0) {
+    spans_.add_unread(first(), applied_ + 1, records() * estimate_each);
+  }
 }
 
 void StreamLane::date(std::uint64_t offset, StoreMillis appended_at) {
   spans_.date(offset, appended_at);
-  for (auto mark = times_.rbegin(); mark != times_.rend() && mark->offset >= offset; ++mark) {
-    if (mark->offset == offset) mark->appended_at = appended_at;
-  }
+  dates_.note(offset, appended_at);
 }
 
 void StreamLane::date_loaded(const std::function<StoreMillis(WallMillis)>& store_time) {
-  StoreMillis previous = 0;  // No record was appended before its predecessor.
-  for (TimeMark& mark : times_) {
-    if (mark.appended_at == undated)
-      mark.appended_at = std::max(previous, store_time(mark.received_at));
-    previous = mark.appended_at;
-  }
   spans_.date_by_receipt(store_time);
 }
 
-void StreamLane::on_read(const RecordSpan& span, const RecordSpans& found) {
-  const bool is_unread = spans_.unread() != nullptr && spans_.unread()->end == span.end;
-  if (!spans_.replace(span, found) || !is_unread) return;
-  // A time mark dates all records before it, and the loaded marks came from two records.
-  for (const RecordSpan& part : found.all()) {
-    for (TimeMark& mark : times_) {
-      if (mark.offset + 1 >= part.end || &mark == &times_.back())
-        mark.appended_at = std::max(mark.appended_at, part.appended_at);
-    }
-  }
-}
-
 std::uint64_t StreamLane::trim_point(StoreMillis since) const {
-  // A mark dates everything before the next mark: what precedes the last mark that is too old
-  // is older still.
-  std::uint64_t point = first_;
-  for (std::size_t i = 1; i < times_.size() && times_[i].appended_at < since; ++i) {
-    point = std::max(point, times_[i].offset);
-  }
-  if (times_.empty() || times_.back().appended_at == undated) return point;
-  if (times_.back().appended_at + mark_span < since) point = end();
-  return point;
+  return std::max(first_, dates_.expired_end(since, end()));
 }
 
 WallMillis StreamLane::received_at(std::uint64_t offset) const {
@@ -204,6 +195,11 @@ storage::StreamMarked StreamLane::mark(BytesView stream, std::uint64_t most) con
   }
   std::ranges::sort(mark.keys, {}, &storage::KeySequence::key);
   return mark;
+}
+
+storage::StreamSized StreamLane::sizes(BytesView stream) const {
+  const std::uint64_t first_date = dates_.start_of(reserved_first_);
+  return {Bytes{stream}, spans_.all(), first_date > dates_.first(end()) ? first_date : 0};
 }
 
 }  // namespace naru::broker

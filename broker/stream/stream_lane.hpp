@@ -5,7 +5,7 @@
 //
 // Sans-IO. Lives on the lane's shard; not thread-safe. Owned by LaneState, by value.
 // Bounded by: keys per stream (option keys_max), where those without a record make room for others,
-// and one time mark a minute of retention.
+// by 512 time marks, and by StreamDates.
 #pragma once
 
 #include <deque>
@@ -15,6 +15,7 @@
 #include "broker/mqtt/routing/filter_index.hpp"
 #include "broker/stream/offset_gaps.hpp"
 #include "broker/stream/record_spans.hpp"
+#include "broker/stream/stream_dates.hpp"
 #include "broker/stream/time_runs.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/tables/records.hpp"
@@ -36,6 +37,8 @@ class StreamLane {
   // Later marks state this first offset. A start relies on them, since a trim can leave a part of a
   // pack. REQUIRES: the trim is appended, or everything is rewound.
   void reserve_trim(std::uint64_t first) { reserved_first_ = std::max(reserved_first_, first); }
+  // See StreamDates::reserve().
+  std::optional<StoreMillis> reserve_date(StoreMillis now) { return dates_.reserve(now); }
   void rewind();
   bool knows(BytesView key) const { return keys_.contains(key); }
   std::size_t keys() const { return keys_.size(); }
@@ -50,19 +53,21 @@ class StreamLane {
   void apply(const storage::StreamTrimmed& trim);
   void apply(const storage::StreamMarked& mark);
   void apply(const storage::TimeRunsPut& stored) { runs_.load(stored.runs); }
+  void apply(const storage::StreamDated& date) { dates_.add_stored(date.offset, date.until); }
   void apply(OffsetGaps gaps);
 
-  // When a record was appended, which is what retention goes by. Undated ones stay.
+  // Notes when a record was appended.
   void date(std::uint64_t offset, StoreMillis appended_at);
 
   // At a start: the oldest record that is there, and the one the mark stands on.
   void load_first(std::uint64_t offset, WallMillis received_at);
   void load_marked(std::uint64_t offset, WallMillis received_at);
-  // The records between the two are not read. The estimate of their size is only for display.
-  void assume_sizes(std::uint64_t bytes_each);
+  // The records between the two are not read. Unless `stored` covers them, their size is an
+  // estimate, which is only for display.
+  void load_sizes(std::vector<RecordSpan> stored, std::uint64_t estimate_each);
   void date_loaded(const std::function<StoreMillis(WallMillis)>& store_time);
   // Takes the sizes and times that a read of one of spans() has found.
-  void on_read(const RecordSpan& span, const RecordSpans& found);
+  void on_read(const RecordSpan& span, const RecordSpans& found) { spans_.replace(span, found); }
 
   // The oldest retained offset, and the offset of the next record to be committed.
   std::uint64_t first() const { return gaps_.next(first_); }
@@ -71,28 +76,30 @@ class StreamLane {
   std::uint64_t records() const { return gaps_.count(first_, applied_ + 1); }
   const OffsetGaps& gaps() const { return gaps_; }
   const TimeRuns& runs() const { return runs_; }
+  const StreamDates& dates() const { return dates_; }
   const RecordSpans& spans() const { return spans_; }
   std::uint64_t bytes() const { return spans_.bytes(); }  // About.
   std::uint64_t marked() const { return marked_; }
 
   // The first offset to keep so that everything appended since then stays; first() when
-  // nothing may go. It is an estimate while a span is unread.
+  // nothing may go. Records without a date go only with the first one.
   std::uint64_t trim_point(StoreMillis since) const;
-  // When the record at an offset was received, at most a minute early.
+  // When the record at an offset was received, at most a minute early after unmarked_end().
   WallMillis received_at(std::uint64_t offset) const;
   // Where a reader that wants `since` and later has to begin; it may get a few older ones.
   // It cannot vouch for the records before unmarked_end().
   std::uint64_t seek(WallMillis since) const;
-  // The records before this offset were not read when the lane was loaded, and have no time marks.
+  // The records before this offset have too few time marks: they are old, or were loaded unread.
   std::uint64_t unmarked_end() const { return unmarked_end_; }
   // Returns an offset after the key's newest record, or 0 for an unknown key.
   std::uint64_t end_of(BytesView key) const;
 
+  // Returns the record that goes with the next mark.
+  storage::StreamSized sizes(BytesView stream) const;
   // Stands for no more than `most`; what lies behind it is read at a start.
   storage::StreamMarked mark(BytesView stream, std::uint64_t most = ~std::uint64_t{0}) const;
 
  private:
-  static constexpr StoreMillis undated = ~StoreMillis{0};
   struct Sequence {
     std::uint64_t applied = 0;
     std::uint64_t reserved = 0;
@@ -102,12 +109,13 @@ class StreamLane {
   struct TimeMark {
     std::uint64_t offset = 0;
     WallMillis received_at = 0;
-    StoreMillis appended_at = undated;
   };
+  void add_time_mark(TimeMark mark);
 
   TextMap<Sequence> keys_;
   std::deque<TimeMark> times_;
   TimeRuns runs_;
+  StreamDates dates_;
   RecordSpans spans_;
   std::uint64_t first_ = 1;
   std::uint64_t reserved_first_ = 0;

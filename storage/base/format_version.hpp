@@ -68,6 +68,7 @@ enum class Feature : std::uint8_t {
   token_time_range,
   measurement_times,  // An erasure finds a derived value only by the time at which it was stored.
   definition_rows,    // Each change stores all definitions again.
+  stream_facts,       // Retention reads the older records of a lane that was loaded.
 };
 
 struct FeatureRow {
@@ -119,6 +120,7 @@ inline constexpr auto feature_table = std::to_array<FeatureRow>({
     {Feature::token_time_range, 4, "limiting a token to a range of time"},
     {Feature::measurement_times, 4, "storing when a derived value was measured"},
     {Feature::definition_rows, 4, "storing each definition in a row"},
+    {Feature::stream_facts, 4, "storing the dates and sizes of a stream"},
 });
 
 static_assert(

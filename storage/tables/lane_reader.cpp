@@ -62,6 +62,10 @@ std::optional<Body> stream_body(ByteReader key, BytesView value) {
   } else if (tag == 'o') {
     TimeRunsPut body;
     if (decode_row(value, body)) return body;
+  } else if (tag == 'e') {
+    if (StreamDated body; decode_row(value, body)) return body;
+  } else if (tag == 'n') {
+    if (StreamSized body; decode_row(value, body)) return body;
   } else if (tag == 'p') {
     PacePut body{stream, Bytes{key.rest()}, {}};
     if (decode_row(value, body.row)) return body;

@@ -47,6 +47,10 @@ struct Shifter {
     message(row.message);
   }
 
+  void operator()(StreamDated& body) const { body.until += shift.to - shift.from; }
+  void operator()(StreamSized& body) const {
+    for (RecordSpan& span : body.spans) past(span.appended_at);
+  }
   template <class Each>
   void operator()(Each& body) const {
     if constexpr (requires { row(body.row); }) row(body.row);

@@ -34,7 +34,8 @@ using Body = std::variant<SessionPut, SessionErased, FiltersPut, FiltersErased, 
                           OutboxPut, OutboxReleased, OutboxErased, OriginForgotten, CommandPut,
                           CommandErased, StreamAppended, StreamTrimmed, StreamMarked, ConsumerPut,
                           DelayedPut, DelayedPutAs, CommandPutIn, PacePut, PacePassed, DevicePut,
-                          StatesChanged, StatesCompacted, StreamsErased, TimeRunsPut>;
+                          StatesChanged, StatesCompacted, StreamsErased, TimeRunsPut, StreamDated,
+                          StreamSized>;
 
 // Origin and stamp of a record are those of the message it carries, encoded inside it.
 struct Record {

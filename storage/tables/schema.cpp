@@ -104,6 +104,16 @@ struct RowWriter {
   void operator()(const TimeRunsPut& body) const {
     unit.rows.put(Family::stream, time_runs_key(head.lane, body.stream), encode_row(body));
   }
+  void operator()(const StreamDated& body) const {
+    unit.rows.put(Family::stream, stream_date_key(head.lane, body.stream, body.offset),
+                  encode_row(body));
+  }
+  void operator()(const StreamSized& body) const {
+    unit.rows.put(Family::stream, stream_sizes_key(head.lane, body.stream), encode_row(body));
+    if (body.first_date == 0) return;
+    unit.rows.erase_range(Family::stream, stream_date_key(head.lane, body.stream, 0),
+                          stream_date_key(head.lane, body.stream, body.first_date));
+  }
   void operator()(const StreamsErased& body) const {
     unit.rows.put(Family::stream, erasure_key(head.lane, 0), encode_row(StreamsErased{}));
     if (body.id != 0)
@@ -262,6 +272,16 @@ Bytes stream_mark_key(std::uint16_t lane, BytesView stream) {
 
 Bytes time_runs_key(std::uint16_t lane, BytesView stream) {
   return stream_prefix(lane, stream) + 'o';
+}
+
+Bytes stream_sizes_key(std::uint16_t lane, BytesView stream) {
+  return stream_prefix(lane, stream) + 'n';
+}
+
+Bytes stream_date_key(std::uint16_t lane, BytesView stream, std::uint64_t offset) {
+  Bytes key = stream_prefix(lane, stream) + 'e';
+  ByteWriter{key}.u64(offset);
+  return key;
 }
 
 Bytes consumer_key(std::uint16_t lane, BytesView stream, BytesView consumer) {

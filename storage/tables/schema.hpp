@@ -19,6 +19,8 @@
 //   stream    lane name 'r' offset                       StreamRow, or a pack (stream_packs.hpp)
 //             lane name 'm'                              StreamMarked
 //             lane name 'o'                              TimeRunsPut
+//             lane name 'n'                              StreamSized
+//             lane name 'e' offset                       StreamDated
 //             lane name 'c' consumer                     cursor token
 //             lane name 'p' key                          PaceRow
 //             lane name 'q' key                          its `next`, where it has come further
@@ -51,6 +53,8 @@ Bytes stream_prefix(std::uint16_t lane, BytesView stream);
 Bytes stream_key(std::uint16_t lane, BytesView stream, std::uint64_t offset);
 Bytes stream_mark_key(std::uint16_t lane, BytesView stream);
 Bytes time_runs_key(std::uint16_t lane, BytesView stream);
+Bytes stream_sizes_key(std::uint16_t lane, BytesView stream);
+Bytes stream_date_key(std::uint16_t lane, BytesView stream, std::uint64_t offset);
 Bytes consumer_key(std::uint16_t lane, BytesView stream, BytesView consumer);
 Bytes pace_key(std::uint16_t lane, BytesView stream, BytesView key);
 Bytes pace_next_key(std::uint16_t lane, BytesView stream, BytesView key);

@@ -90,6 +90,47 @@ struct TimeRunsPut {
     a(stream, runs);
   }
 };
+// No record from `offset` up to the next date is appended after the store time `until`. A date is
+// committed with its first record. Needs Feature::stream_facts.
+struct StreamDated {
+  Bytes stream;
+  std::uint64_t offset = 0;
+  std::uint64_t until = 0;  // Modulo 2^64, since it can precede the start of a node's store time.
+  template <class Archive>
+  void fields(Archive& a) {
+    a(stream, offset, until);
+  }
+};
+
+struct RecordSpan {
+  enum class Size : std::uint8_t {
+    exact,
+    upper_bound,  // A trim has deleted its first records.
+    unread,       // Loaded without being read: `bytes` is an estimate, and its times are unknown.
+  };
+
+  std::uint64_t begin = 0, end = 0;
+  std::uint64_t bytes = 0;        // Of keys and messages.
+  std::uint64_t received_at = 0;  // The latest of its records.
+  std::uint64_t appended_at = 0;  // The store time of its last record; 0 until it is dated.
+  Size size = Size::exact;
+  template <class Archive>
+  void fields(Archive& a) {
+    a(begin, end, bytes, received_at, appended_at, size);
+  }
+};
+
+// Precedes a StreamMarked, and covers at least the marked records. Needs Feature::stream_facts.
+struct StreamSized {
+  Bytes stream;
+  std::vector<RecordSpan> spans;
+  std::uint64_t first_date = 0;  // The dates before this offset are erased.
+  template <class Archive>
+  void fields(Archive& a) {
+    a(stream, spans, first_date);
+  }
+};
+
 struct ConsumerPut {
   Bytes stream;
   Bytes consumer;

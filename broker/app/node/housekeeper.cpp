@@ -6,6 +6,7 @@
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
 
+#include "broker/api/streams/stream_bytes.hpp"
 #include "broker/api/streams/stream_routes.hpp"
 #include "broker/app/pipeline/left_event_streams.hpp"
 #include "broker/app/store/scrubber.hpp"
@@ -75,7 +76,12 @@ void Housekeeper::run() {
     purge_logs = [replication](auto then) { replication->purge_logs(std::move(then)); };
   Scrubber scrubber{clock_.system(), store_, membership_.cluster != nullptr, std::move(purge_logs)};
   LeftEventStreams left_streams{config_, *store_.kv, shards_, rules_};
-  StreamKeeper stream_keeper{shards_, membership_.reader_of(store_)};
+  const auto ask_bytes = [this](Bytes stream, LaneSet lanes, auto then) {
+    boost::asio::co_spawn(
+        shards_[0]->context(), ask_stream_bytes(&control_, std::move(stream), lanes),
+        [then = std::move(then)](const std::exception_ptr&, std::uint64_t bytes) { then(bytes); });
+  };
+  StreamKeeper stream_keeper{shards_, membership_.reader_of(store_), ask_bytes};
   std::uint64_t round = 0;
   Instant next = clock_.now() + round_interval;
   while (true) {

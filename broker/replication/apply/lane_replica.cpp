@@ -65,7 +65,7 @@ bool opens_outbox(const storage::Body& body) {
 bool can_defer(const storage::RecordView& record) {
   return record.is<storage::StreamAppended>() || record.is<storage::StatesChanged>() ||
          record.is<storage::StatesCompacted>() || record.is<storage::ConsumerPut>() ||
-         record.is<storage::DevicePut>();
+         record.is<storage::DevicePut>() || record.is<storage::StreamDated>();
 }
 
 std::uint64_t packed_position(const storage::RecordHead& head) {

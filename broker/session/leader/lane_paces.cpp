@@ -86,7 +86,7 @@ void LanePaces::append_parts(LaneState& lane, BytesView stream, BytesView key, P
     MessageView view = made->view();
     view.stamp.received_at = context_.wall;  // As a delayed publish: it comes now.
     const MessageRef message = Message::make(view);
-    const StreamLane::Place place = reserve_position(lane, stream, key, unit);
+    const StreamLane::Place place = reserve_position(context_, lane, stream, key, unit);
     StreamAppended body;
     body.stream = Bytes{stream};
     body.offset = place.offset;

@@ -58,6 +58,8 @@ void LaneStreams::add_mark(LaneState& lane, StreamMarked mark, UnitDraft& unit) 
   const std::vector<TimeRun>& runs = lane.stream(mark.stream).runs().closed();
   if (!runs.empty() && context_.settings.cluster.supports(Feature::stream_time_runs))
     unit.add(lane, TimeRunsPut{mark.stream, runs});
+  if (context_.settings.cluster.supports(Feature::stream_facts))
+    unit.add(lane, lane.stream(mark.stream).sizes(mark.stream));
   unit.add(lane, std::move(mark));
 }
 
@@ -78,7 +80,7 @@ void LaneStreams::append_event(LaneState& lane, BytesView stream, const MessageR
                                UnitDraft& unit) {
   BytesView key = message->view().sender.substr(0, limits::stream_key_bytes);
   if (has_no_key_left(lane, stream, key, unit)) key = {};
-  const StreamLane::Place place = reserve_position(lane, stream, key, unit);
+  const StreamLane::Place place = reserve_position(context_, lane, stream, key, unit);
   StreamAppended body;
   body.stream = stream;
   body.offset = place.offset;
@@ -129,7 +131,7 @@ void LaneStreams::on(hop::StreamAppend& append) {
   }
   paces_.let_out(lane, append.stream, append.key, unit);
   const std::optional<LanePaces::Rest> rest = paces_.take_first(append);
-  const StreamLane::Place place = reserve_position(lane, append.stream, append.key, unit);
+  const StreamLane::Place place = reserve_position(context_, lane, append.stream, append.key, unit);
   const storage::Origin& origin = message->view().origin;
   // Our own come from another node where their publisher's lane is led there.
   const bool is_far = context_.units.is_replicated() ||
@@ -299,7 +301,8 @@ bool LaneStreams::bury(LaneId lane_id, StreamRow row, std::uint64_t request) {
   if (!context_.room.sessions || !message || !context_.decides(lane_id)) return false;
   LaneState& lane = context_.led(lane_id);
   UnitDraft unit{context_.units};
-  const StreamLane::Place place = reserve_position(lane, dead_letter_stream, row.key, unit);
+  const StreamLane::Place place =
+      reserve_position(context_, lane, dead_letter_stream, row.key, unit);
   StreamAppended body;
   body.stream = dead_letter_stream;
   body.offset = place.offset;

@@ -149,6 +149,8 @@ struct LaneState::Applier {
   }
   void operator()(const StreamTrimmed& body) const { lane.stream(body.stream).apply(body); }
   void operator()(const StreamMarked& body) const { lane.stream(body.stream).apply(body); }
+  void operator()(const StreamDated& body) const { lane.stream(body.stream).apply(body); }
+  void operator()(const StreamSized&) const {}  // A lane in memory counts its own records.
   void operator()(const TimeRunsPut& body) const { lane.stream(body.stream).apply(body); }
   void operator()(const StreamsErased&) const {}  // ErasingStore follows its rows.
   void operator()(const ConsumerPut& body) const {

@@ -10,6 +10,7 @@
 #include "broker/session/state/queue_loader.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/tables/journal.hpp"
+#include "storage/tables/lane_reader.hpp"
 #include "storage/tables/retained.hpp"
 #include "storage/tables/schema.hpp"
 #include "storage/tables/stream_packs.hpp"
@@ -349,13 +350,23 @@ class Loader {
     if (!read) return read;
     if (read = load_paces(lane, name); !read) return read;
     StreamLane& stream = lane.stream(name);
-    const auto runs = store_.get(Family::stream, time_runs_key(lane_id, name));
-    if (!runs) return runs.error();
-    if (TimeRunsPut row; *runs && decode_row(**runs, row)) stream.apply(row);
-    StreamMarked mark;
-    const auto marked = store_.get(Family::stream, stream_mark_key(lane_id, name));
-    if (!marked) return marked.error();
-    const bool has_mark = *marked && decode_row(**marked, mark);
+    std::optional<StreamMarked> marked;
+    std::vector<RecordSpan> sizes;
+    read = each(Family::stream, stream_date_key(lane_id, name, 0), pace_key(lane_id, name, {}),
+                [&](BytesView key, BytesView value) {
+                  std::optional<Body> body = body_of_row(Family::stream, key, value);
+                  if (!body) return false;
+                  if (const auto* const date = std::get_if<StreamDated>(&*body))
+                    stream.apply(*date);
+                  if (const auto* const runs = std::get_if<TimeRunsPut>(&*body))
+                    stream.apply(*runs);
+                  if (auto* const sized = std::get_if<StreamSized>(&*body))
+                    sizes = std::move(sized->spans);
+                  if (auto* const mark = std::get_if<StreamMarked>(&*body))
+                    marked = std::move(*mark);
+                  return true;
+                });
+    if (!read) return read;
     bool first = true;
     const auto load = [&](BytesView key, BytesView value) {
       StreamAppended record;
@@ -378,7 +389,8 @@ class Loader {
     };
     const Bytes begin = stream_key(lane_id, name, 0);
     const Bytes end = prefix + 's';
-    if (!has_mark) return each(Family::stream, begin, end, load);
+    if (!marked) return each(Family::stream, begin, end, load);
+    StreamMarked& mark = *marked;
     // The oldest one dates the beginning, the one at the mark all up to it.
     std::uint64_t bytes_each = 0;
     const auto oldest = scan_unpacked(store_, Family::stream, begin, end);
@@ -389,7 +401,7 @@ class Loader {
         bytes_each = oldest->value().size();
         first = false;
       }
-    } else {
+    } else if (oldest->status()) {
       // A mark that was made before a trim and written behind it knows of less than is gone.
       mark.first_offset = mark.offset + 1;
     }
@@ -401,7 +413,7 @@ class Loader {
       stream.load_marked(mark.offset, *at);
       bytes_each = (bytes_each + (*newest)->size()) / 2;
     }
-    stream.assume_sizes(bytes_each);
+    stream.load_sizes(std::move(sizes), bytes_each);
     return each(Family::stream, stream_key(lane_id, name, mark.offset + 1), end, load);
   }
 

@@ -106,7 +106,6 @@ TEST_CASE("Retention keeps all that may be younger than the limit", "[stream]") 
   StreamLane lane;
   for (std::uint64_t i = 1; i <= 10; ++i) {
     lane.apply(record(i, "a", i), wall + i * 60'000);
-    CHECK(lane.trim_point(10'000'000) < lane.end());  // Nobody has said when that was.
     lane.date(i, i * 60'000);
   }
   CHECK(lane.trim_point(0) == 1);
@@ -137,18 +136,35 @@ TEST_CASE("A clock that is set ends no retention, and none lasts longer", "[stre
   }
 }
 
-TEST_CASE("What a mark stands for at a start is not as old as the oldest record", "[stream]") {
+TEST_CASE("Records without a date expire only with a later date", "[stream]") {
   StreamLane lane;
   lane.load_first(1, wall);
   lane.apply(storage::StreamMarked{"s", 100, 1, {}});
-  lane.load_marked(100, wall + hour);
-  lane.date_loaded([](WallMillis received_at) { return received_at - wall; });
+  CHECK(lane.trim_point(9 * hour) == 1);
+  lane.apply(storage::StreamDated{"s", 101, hour});
+  lane.apply(record(101, "a", 1), wall);
   CHECK(lane.trim_point(hour) == 1);
-  CHECK(lane.trim_point(hour + 1) == 100);
-  CHECK(lane.trim_point(hour + 3 * minute) == lane.end());
+  CHECK(lane.trim_point(hour + 1) == lane.end());
 }
 
-TEST_CASE("After a start, a redriven record does not expire newer ones", "[stream]") {
+TEST_CASE("The dates of a year are few, never early and little late", "[stream]") {
+  constexpr StoreMillis step = 40'000, start = 0 - 999 * hour;  // Before this store began.
+  const StoreMillis retention = GENERATE(as<StoreMillis>{}, 48, 720) * hour;
+  StreamDates dates;
+  std::uint64_t stored = 0, fewest = UINT64_MAX, most = 0;
+  for (std::uint64_t offset = 1; offset < 8'760 * hour / step; ++offset) {
+    const StoreMillis now = start + offset * step;
+    if (const auto until = dates.reserve(now)) dates.add_stored(offset, *until), ++stored;
+    dates.trim(dates.expired_end(now - retention, offset + 1));
+    most = std::max(most, offset - dates.first(0));
+    if (offset * step > retention) fewest = std::min(fewest, offset - dates.first(0));
+  }
+  CHECK(fewest * step >= retention);
+  CHECK(most * step <= retention + std::max(2 * minute, retention / 2'000));
+  CHECK(stored < 3'000 * (8'760 * hour / retention));
+}
+
+TEST_CASE("After a start, a redriven record still ends a run", "[stream]") {
   const std::vector<WallMillis> times{wall, wall + hour, wall + minute};
   StreamLane before, lane;
   for (std::uint64_t i = 1; i <= 3; ++i) before.apply(record(i, "a", i), times[i - 1]);
@@ -158,9 +174,6 @@ TEST_CASE("After a start, a redriven record does not expire newer ones", "[strea
   lane.apply(before.mark("s", marked));
   lane.load_marked(marked, times[marked - 1]);
   for (std::uint64_t i = marked + 1; i <= 3; ++i) lane.apply(record(i, "a", i), times[i - 1]);
-  lane.date_loaded([](WallMillis received_at) { return received_at - wall; });
-  CHECK(lane.trim_point(hour) <= 2);
-  CHECK(lane.trim_point(2 * hour) == lane.end());
   CHECK(lane.runs().closed().size() == 1);
   lane.apply(storage::StreamTrimmed{"s", 3});
   CHECK(lane.runs().closed().empty());
@@ -170,7 +183,7 @@ TEST_CASE("What was not read has the size of what was, and goes with what is tri
   StreamLane lane;
   lane.load_first(11, wall);
   lane.apply(storage::StreamMarked{"s", 110, 11, {}});
-  lane.assume_sizes(50);
+  lane.load_sizes({}, 50);
   CHECK(lane.bytes() == 100 * 50);
   lane.apply(storage::StreamTrimmed{"s", 61});
   CHECK(lane.bytes() == 50 * 50);
@@ -178,27 +191,16 @@ TEST_CASE("What was not read has the size of what was, and goes with what is tri
   CHECK(lane.bytes() == 0);
 }
 
-TEST_CASE("A read corrects the age that a start has taken from the marked record", "[stream]") {
-  const auto store_time = [](WallMillis received_at) { return received_at - wall; };
-  StreamLane lane;  // As in format 2, which stores no time runs. The marked record was redriven.
-  lane.load_first(1, wall);
-  lane.apply(storage::StreamMarked{"s", 3, 1, {}});
-  lane.load_marked(3, wall + minute);
-  lane.assume_sizes(50);
-  lane.date_loaded(store_time);
-  REQUIRE(lane.trim_point(hour) == lane.end());
-  REQUIRE(lane.spans().unread() != nullptr);
-
-  RecordSpans found;
-  found.add(1, 10, wall);
-  found.add(2, 10, wall + 2 * hour);
-  found.add(3, 10, wall + minute);
-  found.date_by_receipt(store_time);
-  lane.on_read(RecordSpan{*lane.spans().unread()}, found);
+TEST_CASE("Stored sizes are exact without a read", "[stream]") {
+  StreamLane before, lane;
+  for (std::uint64_t i = 1; i <= 90; ++i) before.apply({i, i}, "a", i * i, wall);
+  lane.apply(before.mark("s", 80));
+  lane.load_sizes(before.sizes("s").spans, 50);
+  for (std::uint64_t i = 81; i <= 99; ++i) {
+    for (StreamLane* const each : {&before, &lane}) each->apply({i, i}, "a", i * i, wall);
+  }
   CHECK(lane.spans().unread() == nullptr);
-  CHECK(lane.bytes() == 30);
-  CHECK(lane.trim_point(hour) == 1);
-  CHECK(lane.trim_point(3 * hour) == lane.end());
+  CHECK(lane.bytes() == before.bytes());
 }
 
 TEST_CASE("A mark and the records behind it are as good as all records", "[stream]") {

@@ -158,6 +158,8 @@ void check_keys() {
       {"stream_key", "key stream record", stream_key(0x1f, "tele", number)},
       {"stream_mark_key", "key stream mark", stream_mark_key(0x1f, "tele")},
       {"time_runs_key", "key time runs", time_runs_key(0x1f, "t")},
+      {"stream_sizes_key", "key stream sizes", stream_sizes_key(0x1f, "t")},
+      {"stream_date_key", "key stream date", stream_date_key(0x1f, "t", number)},
       {"consumer_key", "key consumer", consumer_key(0x1f, "tele", "me")},
       {"pace_key", "key pace", pace_key(0x1f, "tele", "car")},
       {"pace_next_key", "key pace next", pace_next_key(0x1f, "tele", "car")},

@@ -108,14 +108,16 @@ inline std::vector<NamedRecord> sample_records() {
       StatesCompacted{{{"car", "row"}}, 300},
       StreamsErased{5, {"car", 1, 2, true}, {{"t", 9, {7}}}},
       TimeRunsPut{"t", {{9, 300, false}}},
+      StreamDated{"t", 9, 60'000},
+      StreamSized{"t", {{1, 9, 700, 300, 200, RecordSpan::Size::upper_bound}}, 5},
   };
   static constexpr const char* names[] = {
-      "session_put",  "session_erased", "filters_put",     "filters_erased",   "enqueued",
-      "cursor_put",   "outbox_put",     "outbox_released", "outbox_erased",    "origin_forgotten",
-      "command_put",  "command_erased", "stream_appended", "stream_trimmed",   "stream_marked",
-      "consumer_put", "delayed_put",    "delayed_put_as",  "command_put_in",   "pace_put",
-      "pace_passed",  "device_put",     "states_changed",  "states_compacted", "streams_erased",
-      "time_runs_put"};
+      "session_put",   "session_erased", "filters_put",     "filters_erased",   "enqueued",
+      "cursor_put",    "outbox_put",     "outbox_released", "outbox_erased",    "origin_forgotten",
+      "command_put",   "command_erased", "stream_appended", "stream_trimmed",   "stream_marked",
+      "consumer_put",  "delayed_put",    "delayed_put_as",  "command_put_in",   "pace_put",
+      "pace_passed",   "device_put",     "states_changed",  "states_compacted", "streams_erased",
+      "time_runs_put", "stream_dated",   "stream_sized"};
   std::vector<NamedRecord> records;
   for (std::size_t i = 0; i < bodies.size(); ++i) {
     records.push_back({names[i], {{0x1f, 3, 300 + i}, bodies[i]}});

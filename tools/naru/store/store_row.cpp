@@ -239,6 +239,19 @@ bool read_erasure(std::uint16_t lane, BytesView value, Json& out, About& about) 
   return true;
 }
 
+bool read_stream_fact(std::uint8_t tag, BytesView value, Json& out) {
+  out["kind"] = tag == 'e' ? "date" : "sizes";
+  if (storage::StreamDated date; tag == 'e' && storage::decode_row(value, date)) {
+    out["offset"] = date.offset;
+    out["until"] = static_cast<std::int64_t>(date.until);
+    return true;
+  }
+  storage::StreamSized sizes;
+  if (tag != 'n' || !storage::decode_row(value, sizes)) return false;
+  out["spans"] = sizes.spans.size();
+  return true;
+}
+
 bool read_stream(const RowView& row, Json& out, About& about) {
   if (const auto erasure = storage::parse_erasure_key(row.key))
     return read_erasure(erasure->lane, row.value, out, about);
@@ -282,6 +295,7 @@ bool read_stream(const RowView& row, Json& out, About& about) {
     out["runs"] = stored.runs.size();
     return true;
   }
+  if (tag == 'e' || tag == 'n') return read_stream_fact(tag, row.value, out);
   if (tag == 'p' || tag == 'q') {
     storage::PaceRow pace;
     out["kind"] = "pace";

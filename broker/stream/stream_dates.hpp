@@ -1,0 +1,61 @@
+// broker/stream/stream_dates.hpp
+//
+// StreamDates bounds the time at which each record of one lane of a stream was appended. Retention
+// goes by it. The times are store times, so no setting of a clock expires a record.
+//
+// A leader stores a date before the first record that the last date does not cover. Below
+// Feature::stream_facts, each replica notes dates only in its memory.
+//
+// A value; no IO. A date covers a minute, or a 2,048th of the lane's age if that is longer.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "storage/base/clock.hpp"
+
+namespace naru::broker {
+
+// Compares store times modulo 2^64: a record can be older than the store that holds it.
+inline bool is_earlier(StoreMillis time, StoreMillis than) {
+  return static_cast<std::int64_t>(time - than) < 0;
+}
+
+class StreamDates {
+ public:
+  // Returns the `until` of the date that a record appended at `now` needs, or nothing if it has
+  // one. REQUIRES: that date is stored, or rewind() is called.
+  std::optional<StoreMillis> reserve(StoreMillis now);
+  void rewind() { reserved_.reset(); }
+
+  // Call both in the order of offsets. note() does nothing once a date is stored.
+  void add_stored(std::uint64_t offset, StoreMillis until);
+  void note(std::uint64_t offset, StoreMillis appended_at);
+  // Forgets the dates that cover only records before `first`.
+  void trim(std::uint64_t first);
+
+  bool has_stored() const { return has_stored_; }
+  // Returns the offset of the date that covers this one, or 0 if none does.
+  std::uint64_t start_of(std::uint64_t offset) const;
+  // Returns the first dated offset. `end` is the end of the lane, here and below.
+  std::uint64_t first(std::uint64_t end) const { return dates_.empty() ? end : dates_[0].offset; }
+  // Returns an offset before which every record was appended before `since`.
+  std::uint64_t expired_end(StoreMillis since, std::uint64_t end) const;
+
+ private:
+  struct Date {
+    std::uint64_t offset = 0;
+    StoreMillis until = 0;
+  };
+  bool covers(StoreMillis time) const {
+    return !dates_.empty() && !is_earlier(dates_.back().until, time);
+  }
+  StoreMillis next_until(StoreMillis now) const;
+
+  std::vector<Date> dates_;              // Their offsets ascend.
+  std::optional<StoreMillis> reserved_;  // Of the leader's newest date, committed or not.
+  bool has_stored_ = false;              // Set by the first stored date; never cleared.
+};
+
+}  // namespace naru::broker
