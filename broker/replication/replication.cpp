@@ -197,10 +197,8 @@ void Replication::tick() {
 }
 
 void Replication::pump(bool starts_write) {
-  if (directory_.supports(Feature::packed_logs)) {
-    parts_->context.packs_streams = true;
-    replicas_.compress_blocks();
-  }
+  parts_->context.packing = storage::packing_of(directory_.format_version);
+  if (directory_.supports(Feature::packed_logs)) replicas_.compress_blocks();
   const std::vector<GroupId> touched = replicas_.flush();
   std::vector<LaneCommit>& commits = parts_->context.commits;
   if (!commits.empty()) host().report_commits(std::exchange(commits, {}));

@@ -69,6 +69,7 @@ enum class Feature : std::uint8_t {
   measurement_times,  // An erasure finds a derived value only by the time at which it was stored.
   definition_rows,    // Each change stores all definitions again.
   stream_facts,       // Retention reads the older records of a lane that was loaded.
+  zstd_packs,         // Replicas pack with LZ4, and a single node writes a row for each record.
 };
 
 struct FeatureRow {
@@ -121,6 +122,7 @@ inline constexpr auto feature_table = std::to_array<FeatureRow>({
     {Feature::measurement_times, 4, "storing when a derived value was measured"},
     {Feature::definition_rows, 4, "storing each definition in a row"},
     {Feature::stream_facts, 4, "storing the dates and sizes of a stream"},
+    {Feature::zstd_packs, 4, "packing streams and state changes with zstd"},
 });
 
 static_assert(

@@ -1,6 +1,7 @@
 // storage/tables/compression.hpp
 //
-// LZ4 for rows that hold many records. The stored form is the plain size, as LEB128, and one block.
+// Compression for rows that hold many records. With LZ4, the stored form is the plain size, as
+// LEB128, and one block. With zstd, it is one frame that states its size.
 //
 // Pure functions. Any thread.
 #pragma once
@@ -16,5 +17,9 @@ inline constexpr std::size_t compressible_bytes_max = std::size_t{64} << 20;
 void append_compressed(BytesView plain, Bytes& out);
 // Returns nothing if the bytes are malformed.
 std::optional<Bytes> decompress(BytesView compressed);
+
+// The same with zstd, which saves a further third of JSON.
+void append_zstd(BytesView plain, Bytes& out);
+std::optional<Bytes> decompress_zstd(BytesView frame);
 
 }  // namespace naru::storage

@@ -6,6 +6,7 @@
 
 #include "storage/tables/journal.hpp"
 #include "storage/tables/schema.hpp"
+#include "storage/tables/stream_packs.hpp"
 
 namespace naru::storage {
 namespace {
@@ -125,7 +126,7 @@ bool LaneReader::open_next() {
   family_ = families[walk / lanes_.size()];
   lane_ = lanes_[walk % lanes_.size()];
   const Bytes prefix = lane_prefix(lane_);
-  rows_ = store_.scan(family_, prefix, end_of_prefix(prefix));
+  rows_ = scan_unpacked(store_, family_, prefix, end_of_prefix(prefix));
   return true;
 }
 

@@ -5,6 +5,7 @@
 #include <map>
 
 #include "storage/tables/schema.hpp"
+#include "storage/tables/stream_packs.hpp"
 
 namespace naru::storage {
 
@@ -77,8 +78,8 @@ std::optional<std::vector<StateChange>> parse_state_changes(std::span<const Stat
 
 Result<std::vector<StatesChanged>> read_state_changes(const KvStore& store, std::uint16_t lane) {
   std::vector<StatesChanged> log;
-  const auto rows = store.scan(Family::session, state_changes_key(lane, 0),
-                               state_changes_key(lane, ~std::uint64_t{0}));
+  const auto rows = scan_unpacked(store, Family::session, state_changes_key(lane, 0),
+                                  state_changes_key(lane, ~std::uint64_t{0}));
   for (; rows->valid(); rows->next())
     log.push_back({ByteReader{rows->key().substr(3)}.u64(), Bytes{rows->value()}});
   if (const auto status = rows->status(); !status) return status.error();

@@ -9,12 +9,15 @@ namespace naru::storage {
 
 namespace {
 
-constexpr char plain_row_version = 1, pack_version = 2;
+Packing packing_of_row(BytesView value) {
+  const auto first = static_cast<Packing>(ByteReader{value}.u8());
+  return first == Packing::lz4 || first == Packing::zstd ? first : Packing::none;
+}
 
-Bytes encode_pack(std::uint64_t count, BytesView plain) {
-  Bytes pack{pack_version};
+Bytes encode_pack(Packing packing, std::uint64_t count, BytesView plain) {
+  Bytes pack{static_cast<char>(packing)};
   ByteWriter{pack}.leb(count);
-  append_compressed(plain, pack);
+  packing == Packing::zstd ? append_zstd(plain, pack) : append_compressed(plain, pack);
   return pack;
 }
 
@@ -23,7 +26,8 @@ void decode_pack(std::uint64_t last, BytesView value, Bytes& plain,
                  std::vector<BytesView>& records) {
   ByteReader pack{value.substr(1)};
   const std::uint64_t count = pack.leb();
-  plain = decompress(pack.rest()).value_or(Bytes{});
+  const auto expand = packing_of_row(value) == Packing::zstd ? decompress_zstd : decompress;
+  plain = expand(pack.rest()).value_or(Bytes{});
   ByteReader in{plain};
   while (!in.empty()) records.push_back(in.block());
   if (!in.ok() || records.size() != count || count > last) records.clear();
@@ -51,7 +55,7 @@ class UnpackingIterator final : public KvIterator {
   void unpack() {
     records_.clear();
     at_ = 0;
-    if (!rows_->valid() || !rows_->value().starts_with(pack_version)) return;
+    if (!rows_->valid() || packing_of_row(rows_->value()) == Packing::none) return;
     const std::optional<StreamRecordKey> last = StreamRecordKey::parse(rows_->key());
     if (!last) return;
     decode_pack(last->offset, rows_->value(), plain_, records_);
@@ -73,7 +77,47 @@ class UnpackingIterator final : public KvIterator {
   std::uint64_t first_ = 0;  // The offset of records_[0].
 };
 
+class StateChangesIterator final : public KvIterator {
+ public:
+  explicit StateChangesIterator(std::unique_ptr<KvIterator> rows) : rows_(std::move(rows)) {
+    unpack();
+  }
+
+  bool valid() const override { return rows_->valid(); }
+  BytesView key() const override { return rows_->key(); }
+  BytesView value() const override { return plain_ ? *plain_ : rows_->value(); }
+  Result<void> status() const override { return rows_->status(); }
+  void next() override {
+    rows_->next();
+    unpack();
+  }
+
+ private:
+  void unpack() {
+    const bool is_packed =
+        valid() && is_state_changes_key(Family::session, key()) && rows_->value().starts_with('\0');
+    plain_ = is_packed ? decompress_zstd(rows_->value().substr(1)) : std::nullopt;
+  }
+
+  const std::unique_ptr<KvIterator> rows_;
+  std::optional<Bytes> plain_;
+};
+
 }  // namespace
+
+bool is_state_changes_key(Family family, BytesView key) {
+  return family == Family::session && key.size() == 3 + sizeof(std::uint64_t) && key[2] == 'x';
+}
+
+Bytes pack_state_changes(BytesView changes, Packing packing) {
+  constexpr std::size_t bytes_min = 256;  // Fewer do not shrink enough to pay for the time.
+  if (packing != Packing::zstd || changes.size() < bytes_min ||
+      changes.size() > compressible_bytes_max)
+    return Bytes{changes};
+  Bytes row(1, '\0');
+  append_zstd(changes, row);
+  return row;
+}
 
 std::optional<StreamRecordKey> StreamRecordKey::parse(BytesView key) {
   ByteReader in{key};
@@ -87,7 +131,7 @@ void StreamPacker::add(std::uint64_t offset, BytesView fields) {
   if (offset != last_.offset + 1 || plain_.size() + fields.size() > bytes_max_) flush();
   ByteWriter writer{plain_};
   writer.leb(1 + fields.size());
-  writer.u8(plain_row_version);
+  writer.u8(static_cast<std::uint8_t>(Packing::none));
   writer.bytes(fields);
   last_.offset = offset;
   ++count_;
@@ -99,7 +143,7 @@ void StreamPacker::flush() {
   if (count_ == 1) {
     rows_.put(Family::stream, key, ByteReader{plain_}.block());
   } else {
-    rows_.put(Family::stream, key, encode_pack(count_, plain_));
+    rows_.put(Family::stream, key, encode_pack(packing_, count_, plain_));
   }
   plain_.clear();
   count_ = 0;
@@ -107,6 +151,8 @@ void StreamPacker::flush() {
 
 std::unique_ptr<KvIterator> scan_unpacked(const KvStore& store, Family family, BytesView from,
                                           BytesView to) {
+  if (family == Family::session)
+    return std::make_unique<StateChangesIterator>(store.scan(family, from, to));
   if (family != Family::stream) return store.scan(family, from, to);
   // A pack whose key is beyond the range can begin inside it.
   const std::optional<StreamRecordKey> end = StreamRecordKey::parse(to);
@@ -124,7 +170,7 @@ Result<std::optional<Bytes>> get_unpacked(const KvStore& store, BytesView key) {
 
 std::optional<Bytes> rewrite_records(std::uint64_t last, BytesView value,
                                      const RecordRewrite& rewrite) {
-  if (!value.starts_with(pack_version)) return rewrite(last, value);
+  if (packing_of_row(value) == Packing::none) return rewrite(last, value);
   Bytes plain, rewritten;
   std::vector<BytesView> records;
   decode_pack(last, value, plain, records);
@@ -135,7 +181,7 @@ std::optional<Bytes> rewrite_records(std::uint64_t last, BytesView value,
     ByteWriter{rewritten}.block(row ? BytesView{*row} : record);
   }
   if (!is_changed) return std::nullopt;
-  return encode_pack(records.size(), rewritten);
+  return encode_pack(packing_of_row(value), records.size(), rewritten);
 }
 
 }  // namespace naru::storage

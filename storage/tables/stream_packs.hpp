@@ -1,10 +1,13 @@
 // storage/tables/stream_packs.hpp
 //
-// A pack is one row that holds consecutive records of a lane's stream. Only replicas write packs,
-// from format version 3 on, and each replica packs in its own way.
+// A pack is one row that holds consecutive records of a lane's stream. Replicas write packs from
+// format version 3 on, each in its own way, and a single node from version 4 on.
 //
 //   key     that of its last record, so a seek finds it and a trim erases only whole packs
-//   value   2, the number of records, and compressed: the row of each record with its length
+//   value   2 for LZ4 or 3 for zstd, the number of records, and compressed: the row of each
+//           record with its length
+//
+// A packed row of state changes is a zero byte, with which no change begins, and a zstd frame.
 //
 // Reads through KvStore only. Any thread.
 #pragma once
@@ -12,6 +15,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include "storage/base/format_version.hpp"
 #include "storage/kv/kv_store.hpp"
 
 namespace naru::storage {
@@ -24,15 +28,30 @@ struct StreamRecordKey {
   static std::optional<StreamRecordKey> parse(BytesView key);
 };
 
+// The values are the first bytes of the rows.
+enum class Packing : std::uint8_t { none = 1, lz4 = 2, zstd = 3 };
+
+constexpr Packing packing_of(FormatVersion version) {
+  if (supports(version, Feature::zstd_packs)) return Packing::zstd;
+  return supports(version, Feature::packed_logs) ? Packing::lz4 : Packing::none;
+}
+
+bool is_state_changes_key(Family family, BytesView key);
+// Returns the row for these state changes.
+Bytes pack_state_changes(BytesView changes, Packing packing);
+
 // Writes the records of one stream of one lane. The arguments must outlive it.
 class StreamPacker {
  public:
-  // JSON of this size compresses to less than RocksDB puts into blob files.
+  // Before compression. Reading one record decompresses its whole pack.
   static constexpr std::size_t pack_bytes = std::size_t{8} << 10;
 
-  // With a `bytes_max` of 0, each record gets a plain row.
-  StreamPacker(Batch& rows, std::uint16_t lane, BytesView stream, std::size_t bytes_max)
-      : rows_(rows), last_{lane, stream}, bytes_max_(bytes_max) {}
+  StreamPacker(Batch& rows, std::uint16_t lane, BytesView stream, Packing packing,
+               std::size_t bytes_max = pack_bytes)
+      : rows_(rows),
+        last_{lane, stream},
+        packing_(packing),
+        bytes_max_(packing == Packing::none ? 0 : bytes_max) {}
 
   // `fields` is an encoded StreamRow without its version.
   void add(std::uint64_t offset, BytesView fields);
@@ -42,13 +61,14 @@ class StreamPacker {
  private:
   Batch& rows_;
   StreamRecordKey last_;
+  const Packing packing_;
   const std::size_t bytes_max_;
   Bytes plain_;
   std::uint64_t count_ = 0;
 };
 
-// As KvStore::scan(), but returns a row for each record of a pack. A malformed pack is returned as
-// it is, and no decoder of rows accepts it.
+// As KvStore::scan(), but returns a row for each record of a pack, and plain state changes. A
+// malformed pack is returned as it is, and no decoder of rows accepts it.
 std::unique_ptr<KvIterator> scan_unpacked(const KvStore& store, Family family, BytesView from,
                                           BytesView to);
 // As KvStore::get(), for the key of a stream record.

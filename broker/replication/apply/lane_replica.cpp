@@ -124,7 +124,7 @@ RowJob LaneReplica::prepare_deferred(TimedEntries&& entries) {
     bool is_readable = true;
   };
   const auto values = std::make_shared<Values>(Values{std::move(entries)});
-  const auto encode = [values, id = lane(), packs = context_.packs_streams] {
+  const auto encode = [values, id = lane(), packing = context_.packing] {
     for (const auto& timed : values->entries) {
       TimedBlocks entry{*timed.first};
       values->is_readable &= entry.each([&](BytesView record) {
@@ -135,7 +135,7 @@ RowJob LaneReplica::prepare_deferred(TimedEntries&& entries) {
       });
     }
     for (const Prepared& each : values->runs) {
-      if (!each.run.empty()) each.run.write(each.rows, packs);
+      if (!each.run.empty()) each.run.write(each.rows, packing);
     }
   };
   const auto prepare = [this, values] {
@@ -308,7 +308,7 @@ void LaneReplica::write(std::vector<storage::CommitUnit>& units) const {
   for (const Prepared& each : prepared_) {
     if (!each.run.empty()) {
       storage::Batch& rows = units.emplace_back().rows = std::exchange(each.rows, {});
-      if (rows.empty()) each.run.write(rows, context_.packs_streams);
+      if (rows.empty()) each.run.write(rows, context_.packing);
       continue;
     }
     storage::write_record(each.record, units.emplace_back());

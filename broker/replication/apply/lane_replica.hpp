@@ -36,7 +36,7 @@ struct LaneReplicaContext {
   LentPayloads lent_payloads{horizon};
   std::vector<LaneCommit> commits{};    // For the shards; the owner takes them.
   std::uint64_t journal_committed = 0;  // The highest number written.
-  bool packs_streams = false;           // Set from format version 3 on.
+  storage::Packing packing = storage::Packing::none;
 };
 
 // The data of a lane's Raft entry.

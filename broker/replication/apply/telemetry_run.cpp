@@ -47,20 +47,18 @@ bool TelemetryRun::add_append(const storage::RecordView& record) {
   return true;
 }
 
-void TelemetryRun::write(storage::Batch& rows, bool packs) const {
+void TelemetryRun::write(storage::Batch& rows, storage::Packing packing) const {
   const LaneId lane = heads_.front().lane;
   std::map<BytesView, storage::StreamPacker> streams;
   for (const Append& each : appends_) {
     const BytesView name = text(each.stream);
-    const auto found =
-        streams.try_emplace(name, rows, lane, name, packs ? storage::StreamPacker::pack_bytes : 0)
-            .first;
+    const auto found = streams.try_emplace(name, rows, lane, name, packing).first;
     found->second.add(each.place.offset, text(each.row));
   }
   for (auto& [name, packer] : streams) packer.flush();
   if (!changes_.changes.empty())
     rows.put(storage::Family::session, storage::state_changes_key(lane, changes_.number),
-             changes_.changes);
+             storage::pack_state_changes(changes_.changes, packing));
 }
 
 void TelemetryRun::apply(LaneState& lane, RecentArrivals& arrivals, StoreMillis now) const {

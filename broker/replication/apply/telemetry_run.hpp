@@ -11,6 +11,7 @@
 #include "broker/session/state/lane_state.hpp"
 #include "storage/kv/batch.hpp"
 #include "storage/tables/record_views.hpp"
+#include "storage/tables/stream_packs.hpp"
 
 namespace naru::broker {
 
@@ -22,8 +23,7 @@ class TelemetryRun {
   bool empty() const { return heads_.empty(); }
   const std::vector<storage::RecordHead>& heads() const { return heads_; }
 
-  // `packs` needs format version 3.
-  void write(storage::Batch& rows, bool packs) const;
+  void write(storage::Batch& rows, storage::Packing packing) const;
   void apply(LaneState& lane, RecentArrivals& arrivals, StoreMillis now) const;
 
  private:

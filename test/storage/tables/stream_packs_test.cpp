@@ -20,9 +20,9 @@ std::map<Bytes, Bytes> rows_of(const std::unique_ptr<KvIterator>& at) {
 }
 
 // Offsets 1 to 200, without 90 to 99. One record is larger than a pack.
-void fill(MemKv& store, std::size_t pack_bytes) {
+void fill(MemKv& store, std::size_t pack_bytes, Packing packing = Packing::lz4) {
   Batch rows;
-  StreamPacker packer{rows, 7, "s", pack_bytes};
+  StreamPacker packer{rows, 7, "s", packing, pack_bytes};
   for (std::uint64_t offset = 1; offset <= 200; ++offset) {
     if (offset / 10 != 9)
       packer.add(offset, Bytes(offset == 50 ? 900 : 20, 'x') + std::to_string(offset));
@@ -35,7 +35,7 @@ void fill(MemKv& store, std::size_t pack_bytes) {
 TEST_CASE("any range of packed records reads like plain rows", "[stream]") {
   MemKv plain, packed;
   fill(plain, 0);
-  fill(packed, 500);
+  fill(packed, 500, GENERATE(Packing::lz4, Packing::zstd));
   CHECK(rows_of(packed.scan(Family::stream, {}, {})).size() < 20);
   CHECK(rows_of(scan_unpacked(packed, Family::stream, {}, {})) ==
         rows_of(plain.scan(Family::stream, {}, {})));
@@ -50,10 +50,11 @@ TEST_CASE("any range of packed records reads like plain rows", "[stream]") {
 
 TEST_CASE("a damaged pack is one unreadable row", "[stream]") {
   MemKv store;
-  fill(store, 500);
+  const Packing packing = GENERATE(Packing::lz4, Packing::zstd);
+  fill(store, 500, packing);
   const Bytes key{store.scan(Family::stream, stream_key(7, "s", 1), {})->key()};
   const Bytes pack = store.get(Family::stream, key).value().value_or("");
-  REQUIRE(pack.starts_with('\2'));
+  REQUIRE(pack.starts_with(static_cast<char>(packing)));
   for (std::size_t size = 1; size < pack.size(); ++size) {
     Batch cut;
     cut.put(Family::stream, key, pack.substr(0, size));
