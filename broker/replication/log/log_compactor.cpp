@@ -8,16 +8,39 @@ namespace naru::broker {
 Bytes LogCompactor::add_block(LogBlock& block, storage::Batch& rows) {
   const bool purges = needs_block();
   if (purge_ && purges) purge_->stage = Purge::Stage::writing;
-  const bool is_checkpoint = purges || is_checkpoint_due();
-  if (is_checkpoint) {
-    cut_longest_logs(settings_.log_bytes / 8, &raft::Group::not_pinned);
-    add_checkpoint(block);
-    rows.erase_range(storage::Family::log, block_key(blocks_.first), block_key(blocks_.next));
-    blocks_.first = blocks_.next;
-    blocks_.bytes = 0;
+  const bool rewrites = purges || is_rewrite_due();
+  if (rewrites) cut_longest_logs(settings_.log_bytes / 8, &raft::Group::not_pinned);
+  const std::uint64_t first = blocks_.first;
+  const std::size_t segment_bytes = std::min<std::size_t>(settings_.log_bytes / 64, 1 << 20);
+  if (rewrites || blocks_.bytes - blocks_.segment_bytes > segment_bytes) {
+    end_segment();
+    for (; !segments_.empty() && (rewrites || is_obsolete(segments_.front()));
+         segments_.pop_front()) {
+      blocks_.first = segments_.front().end;
+      blocks_.bytes = blocks_.segment_bytes -= segments_.front().bytes;
+    }
   }
-  blocks_.bytes += payloads_.write(block, is_checkpoint, rows);
+  if (blocks_.first != first) {
+    add_checkpoint(block, rewrites, rows);
+    rows.erase_range(storage::Family::log, block_key(first), block_key(blocks_.first));
+  }
+  blocks_.bytes += payloads_.write(block, rows);
   return block_key(blocks_.next++);
+}
+
+void LogCompactor::end_segment() {
+  segments_.push_back({blocks_.next, blocks_.bytes - blocks_.segment_bytes});
+  for (const Replica& each : replicas_)
+    segments_.back().last_entries.push_back(each.group.log().last().index);
+  blocks_.segment_bytes = blocks_.bytes;
+}
+
+bool LogCompactor::is_obsolete(const Segment& segment) const {
+  return std::ranges::equal(replicas_, segment.last_entries,
+                            [](const Replica& replica, raft::Index last) {
+                              const raft::Log& log = replica.group.log();
+                              return log.base().index >= std::min(last, log.last().index);
+                            });
 }
 
 void LogCompactor::on_block_written(std::size_t plain_bytes) {
@@ -33,31 +56,36 @@ void LogCompactor::tick() {
   compact();
 }
 
-// Every commit waits for a checkpoint, so it must be small. Long logs get time to be sent to their
+// Every commit waits for a rewrite, so it must be small. Long logs get time to be sent to their
 // followers before they are cut for one.
-bool LogCompactor::is_checkpoint_due() const {
+bool LogCompactor::is_rewrite_due() const {
   if (log_bytes_ > settings_.log_bytes / 8) {
     return blocks_.bytes > 2 * (log_bytes_ + settings_.log_bytes);
   }
   return blocks_.bytes > 4 * log_bytes_ + settings_.log_bytes / 32;
 }
 
-// Replaces the saves in the block by every group as a whole.
-void LogCompactor::add_checkpoint(LogBlock& block) {
-  std::vector<std::optional<raft::Index>> applied(cluster::group_count);
-  for (const GroupSave& save : block.saves) applied[save.group] = save.applied;
-  block.saves.clear();
+void LogCompactor::add_checkpoint(LogBlock& block, bool rewrites, storage::Batch& rows) {
+  std::vector<GroupSave> saves(cluster::group_count);
+  for (GroupSave& save : block.saves) saves[save.group] = std::move(save);
+  std::set<Bytes> payloads;
   for (GroupId id = 0; id < cluster::group_count; ++id) {
     const raft::Group& group = replicas_[id].group;
     const raft::Log& log = group.log();
-    GroupSave& save = block.saves.emplace_back();
-    save = {id,
-            {group.state(), log.base().index + 1, {}},
-            applied[id].value_or(replicas_[id].applied())};
-    for (raft::Index index = save.raft.first; index <= log.last().index; ++index) {
-      save.raft.entries.push_back(log.at(index));
+    const raft::Index first = log.base().index + 1;
+    const bool is_rewritten = rewrites || group.has_unsaved();
+    GroupSave& save = saves[id];
+    if (is_rewritten) save.raft = {{}, first, {}, true};
+    save.group = id;
+    save.raft.state = group.state();
+    save.applied = save.applied.value_or(replicas_[id].applied());
+    for (raft::Index index = first; index <= log.last().index; ++index) {
+      if (is_rewritten) save.raft.entries.push_back(log.at(index));
+      for (const PayloadRef& each : payloads_of(log.at(index))) payloads.insert(each->name);
     }
   }
+  block.saves = std::move(saves);
+  payloads_.erase_others(payloads, rows);
 }
 
 void LogCompactor::purge(std::function<void()> done) {

@@ -1,8 +1,9 @@
 // broker/replication/log/log_compactor.hpp
 //
 // LogCompactor bounds the Raft logs of a node. Entries stay in memory until every replica has them
-// or the budget is used up. When most of the stored blocks are obsolete, a checkpoint stores what
-// remains and erases them.
+// or the budget is used up. A checkpoint stores the state of every group, and erases the oldest
+// blocks once no log has their entries. Only if a few entries keep many blocks, as when a follower
+// is down, does it write those entries again.
 //
 // No IO. Used on the replication thread. Owned by ReplicaWriter.
 #pragma once
@@ -37,7 +38,14 @@ class LogCompactor {
  private:
   struct StoredBlocks {
     std::uint64_t first = 0, next = 0;
-    std::size_t bytes = 0;  // Before compression.
+    std::size_t bytes = 0;          // Before compression.
+    std::size_t segment_bytes = 0;  // The part of them that is in `segments_`.
+  };
+  // Consecutive blocks that are erased together.
+  struct Segment {
+    std::uint64_t end = 0;
+    std::size_t bytes = 0;
+    std::vector<raft::Index> last_entries{};  // By GroupId. It has no later ones.
   };
   struct Purge {
     enum class Stage : std::uint8_t { cutting, cut, writing };
@@ -47,8 +55,10 @@ class LogCompactor {
     Stage stage = Stage::cutting;
   };
 
-  bool is_checkpoint_due() const;
-  void add_checkpoint(LogBlock& block);
+  bool is_rewrite_due() const;
+  void end_segment();
+  bool is_obsolete(const Segment& segment) const;
+  void add_checkpoint(LogBlock& block, bool rewrites, storage::Batch& rows);
   void compact();
   void cut_logs(Purge& purge);
   // Compacts the longest logs, each up to its `limit`, until all logs together have `bytes`.
@@ -58,6 +68,7 @@ class LogCompactor {
   const ReplicationSettings& settings_;
   std::deque<Replica>& replicas_;
   StoredBlocks blocks_;
+  std::deque<Segment> segments_;
   PayloadRows payloads_;
   std::optional<Purge> purge_;
   std::size_t log_bytes_ = 0;  // Of the entries and payloads in memory, as of the last tick.

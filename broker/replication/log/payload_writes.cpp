@@ -20,25 +20,25 @@ bool EntryBytes::covers(const cluster::raft::Entry& entry) const {
          });
 }
 
-std::size_t PayloadRows::write(const LogBlock& block, bool is_checkpoint, storage::Batch& rows) {
-  std::set<Bytes> unused;
-  if (is_checkpoint) unused = stored_;
+std::size_t PayloadRows::write(const LogBlock& block, storage::Batch& rows) {
   std::size_t bytes = 0;
   for (const GroupSave& save : block.saves) {
     for (const cluster::raft::Entry& entry : save.raft.entries) {
       for (const PayloadRef& payload : payloads_of(entry)) {
-        unused.erase(payload->name);
         if (!stored_.insert(payload->name).second) continue;
         rows.put(storage::Family::log, payload_key(payload->name), payload->bytes);
         bytes += payload->bytes.size();
       }
     }
   }
-  for (const Bytes& name : unused) {
-    rows.erase(storage::Family::log, payload_key(name));
-    stored_.erase(name);
-  }
   return bytes;
+}
+
+void PayloadRows::erase_others(const std::set<Bytes>& needed, storage::Batch& rows) {
+  std::erase_if(stored_, [&](const Bytes& name) {
+    if (!needed.contains(name)) rows.erase(storage::Family::log, payload_key(name));
+    return !needed.contains(name);
+  });
 }
 
 std::vector<std::size_t> group_by_message(std::vector<storage::CommitUnit>& units,

@@ -33,9 +33,9 @@ class PayloadRows {
  public:
   explicit PayloadRows(const StoredLogs& logs) : pool_(logs.payloads), stored_(logs.payload_rows) {}
 
-  // Adds the rows that the block's entries need. A checkpoint also erases all others. Returns the
-  // size of the new payloads.
-  std::size_t write(const LogBlock& block, bool is_checkpoint, storage::Batch& rows);
+  // Adds the rows that the block's entries need. Returns the size of the new payloads.
+  std::size_t write(const LogBlock& block, storage::Batch& rows);
+  void erase_others(const std::set<Bytes>& needed, storage::Batch& rows);
   std::size_t bytes_in_memory() const { return pool_->bytes(); }
 
  private:

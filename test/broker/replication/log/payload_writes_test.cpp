@@ -38,12 +38,13 @@ TEST_CASE("A payload has one row until a checkpoint no longer needs it", "[repli
   }
   CHECK(rows.bytes_in_memory() == view.payload.size());
   storage::Batch batch;
-  CHECK(rows.write(block, false, batch) == view.payload.size());
-  CHECK(rows.write(block, true, batch) == 0);
+  CHECK(rows.write(block, batch) == view.payload.size());
+  CHECK(rows.write(block, batch) == 0);
+  rows.erase_others({payloads_of(block.saves[0].raft.entries[0])[0]->name}, batch);
   CHECK(batch.count() == 1);
   block.saves.clear();
   CHECK(rows.bytes_in_memory() == 0);
-  rows.write(block, true, batch);
+  rows.erase_others({}, batch);
   CHECK(batch.count() == 2);
 }
 
