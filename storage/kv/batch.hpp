@@ -24,7 +24,7 @@ enum class Family : std::uint8_t {
   ledger,    // commands by device
   stream,    // telemetry by lane, stream and offset
   meta,      // node id, format, store time, checkpoints
-  log,       // Raft logs; empty unless the node belongs to a replicated cluster
+  log,       // Raft logs, or a single node's records that are not packed yet
 };
 inline constexpr std::size_t family_count = 8;  // Those before `log`, which hold the broker's data.
 inline constexpr std::size_t family_count_with_log = family_count + 1;
@@ -51,6 +51,7 @@ class Batch {
   void erase_range(Family family, BytesView from, BytesView to) {
     add(Op::erase_range, family, from, to);
   }
+  void append(const Change& change) { add(change.op, change.family, change.key, change.value); }
   void append(const Batch& other) {
     raw_.append(other.raw_);
     count_ += other.count_;

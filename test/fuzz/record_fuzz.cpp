@@ -14,11 +14,13 @@
 #include "storage/base/check.hpp"
 #include "storage/base/tagged.hpp"
 #include "storage/kv/torn_tail.hpp"
+#include "storage/tables/compression.hpp"
 #include "storage/tables/journal.hpp"
 #include "storage/tables/message.hpp"
 #include "storage/tables/meta.hpp"
 #include "storage/tables/records.hpp"
 #include "storage/tables/retained.hpp"
+#include "storage/tables/row_tails.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::storage {
@@ -81,6 +83,16 @@ void write_ahead_log(BytesView bytes) {
   NARU_CHECK(scan_log(bytes.substr(0, scan.valid_bytes)).valid_bytes == scan.valid_bytes);
 }
 
+void tail_block(BytesView bytes) {
+  decompress_zstd(bytes);
+  RowTails tails;
+  if (!tails.apply(bytes)) return;
+  Batch packs;
+  Bytes removal;
+  tails.pack_from({}, SIZE_MAX, packs, removal);
+  NARU_CHECK(tails.apply(removal) && tails.between(Family::stream, {}, {}).empty());
+}
+
 // Append only: the corpus names them by their place.
 constexpr void (*decoders[])(BytesView) = {
     message,
@@ -109,6 +121,7 @@ constexpr void (*decoders[])(BytesView) = {
     row<broker::MissedReport>,
     gaps,
     write_ahead_log,
+    tail_block,
 };
 
 }  // namespace

@@ -75,7 +75,7 @@ void Housekeeper::run() {
   if (NodeReplication* const replication = membership_.replication.get())
     purge_logs = [replication](auto then) { replication->purge_logs(std::move(then)); };
   Scrubber scrubber{clock_.system(), store_, membership_.cluster != nullptr, std::move(purge_logs)};
-  LeftEventStreams left_streams{config_, *store_.kv, shards_, rules_};
+  LeftEventStreams left_streams{config_, *store_.rows, shards_, rules_};
   const auto ask_bytes = [this](Bytes stream, LaneSet lanes, auto then) {
     boost::asio::co_spawn(
         shards_[0]->context(), ask_stream_bytes(&control_, std::move(stream), lanes),

@@ -203,6 +203,14 @@ Result<void> recall_secret(const Config& config, NodeStore& store) {
   return {};
 }
 
+// The largest value fills a pack in each lane, with the state changes beside it.
+std::size_t tail_bytes_of(const Config& config, FormatVersion version) {
+  if (!config.cluster.name.empty() || !supports(version, Feature::zstd_packs)) return 0;
+  constexpr std::uint64_t bytes_max = std::uint64_t{4} << 20;
+  return static_cast<std::size_t>(
+      config.memory_limit == 0 ? bytes_max : std::min(bytes_max, config.memory_limit / 24));
+}
+
 Result<void> judge_clock(NodeStore& store) {
   constexpr WallMillis tolerance = 2'000;
   auto trust = storage::read_clock_trust(*store.look);
@@ -308,12 +316,14 @@ Result<void> look_at_store(const Config& config, const Clock& clock, NodeStore& 
   auto look = storage::RocksLook::open(options);
   if (look) {
     store.last_run.torn_tails = (*look)->torn_tails();
-    store.look = std::move(*look);
+    store.read_only = std::move(*look);
   } else if (look.error().code == Errc::not_found) {
-    store.look = std::make_unique<storage::MemKv>();
+    store.read_only = std::make_unique<storage::MemKv>();
   } else {
     return look.error();
   }
+  store.look = std::make_unique<storage::PackingStore>(*store.read_only);
+  if (auto loaded = store.look->load(); !loaded) return loaded;
   // A disk that reports a sync too early can also tear writes that were acknowledged.
   store.last_run.rollback = store.last_run.torn_tails.empty()
                                 ? find_rollback(config.persistence_location)
@@ -327,13 +337,20 @@ Result<void> take_store(const Config& config, NodeStore& store,
                         const std::shared_ptr<void>& file_system) {
   const auto cut = cut_torn_tails(config.persistence_location, store.last_run.torn_tails);
   if (!cut) return cut;
-  store.look.reset();  // Its lock has kept other processes away until here.
+  store.look.reset();
+  store.read_only.reset();  // Its lock has kept other processes away until here.
   storage::RocksOptions options = rocks_options(config, store);
   options.file_system = file_system;
   auto opened = storage::RocksKv::open(options);
   if (!opened) return opened.error();
   store.kv = std::move(*opened);
-  store.erasures.kv = std::make_unique<ErasingStore>(*store.kv, store.erasures.index);
+  const std::size_t tail_bytes = tail_bytes_of(config, store.node.format_version());
+  store.rows = std::make_unique<storage::PackingStore>(*store.kv, tail_bytes);
+  auto loaded = store.rows->load();
+  if (loaded && tail_bytes == 0)
+    loaded = store.rows->drain();  // A single node has founded a cluster.
+  if (!loaded) return loaded;
+  store.erasures.kv = std::make_unique<ErasingStore>(*store.rows, store.erasures.index);
   const auto committed = store.erasures.kv->commit(store.first_rows, storage::Durability::synced);
   if (!committed) return committed;
   return mark_running(config.persistence_location, config.durability);

@@ -22,6 +22,7 @@
 #include "storage/kv/torn_tail.hpp"
 #include "storage/tables/horizon.hpp"
 #include "storage/tables/meta.hpp"
+#include "storage/tables/packing_store.hpp"
 
 namespace naru::broker {
 
@@ -50,9 +51,11 @@ struct NodeStore {
     std::unique_ptr<ErasingStore> kv;  // The store, for the committer and the readers of streams.
     std::atomic<bool> is_scrub_overdue{false};  // Set by Scrubber, until a scrub succeeds.
   } erasures;
-  std::unique_ptr<storage::KvStore> look;
+  std::unique_ptr<storage::KvStore> read_only;
+  std::unique_ptr<storage::PackingStore> look;  // Of `read_only`.
   std::unique_ptr<storage::RocksKv> kv;
-  storage::Batch first_rows;  // What take_store() writes.
+  std::unique_ptr<storage::PackingStore> rows;  // Of `kv`, which can lack the newest records.
+  storage::Batch first_rows;                    // What take_store() writes.
   storage::NodeRow node;
   LastRun last_run;
   Bytes secret;                // One for all nodes of a cluster.

@@ -68,6 +68,7 @@ bool Scrubber::is_due(std::uint64_t serial) {
 }
 
 Result<void> Scrubber::scrub(std::uint64_t serial) {
+  if (auto drained = store_.rows->drain(); !drained) return drained;
   if (auto rewritten = store_.kv->scrub(is_cancelled_); !rewritten) return rewritten;
   if (store_.horizon.is_held()) return Error{Errc::busy, "a lane move keeps the journal's entries"};
   return store_.erasures.index.finish(*store_.kv, serial, is_cancelled_);

@@ -2,6 +2,7 @@
 #include "broker/replication/log/log_rows.hpp"
 
 #include "storage/tables/compression.hpp"
+#include "storage/tables/packing_store.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -38,6 +39,7 @@ bool read_log_row(BytesView key, BytesView value, StoredLogs& logs,
   if (key == witness_key) return logs.is_witness = true;
   ByteReader in{key};
   const std::uint8_t tag = in.u8();
+  if (tag == storage::tail_block_tag) return true;
   if (tag == 'b') {
     const std::uint64_t number = in.u64();
     return in.done() && read_block(number, value, logs);

@@ -8,6 +8,7 @@
 //   'd'                             the directory, as the cluster log has applied it
 //   'o' lane origin stream 0 rule   a remembered origin, with its offset and its outbox's lane
 //   'p' name                        a payload that entries share; from format 3 on
+//   't' number                      of a single node; see storage/tables/packing_store.hpp
 //   'w'                             empty; the node is a witness
 //
 // A block holds what all Raft groups saved in one write, so a write costs one row however many

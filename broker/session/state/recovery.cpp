@@ -292,13 +292,14 @@ class Loader {
 
   // Two looks for each stream of each lane; only what lies behind its mark is read.
   Result<void> load_streams() {
-    if (only_ == nullptr) return load_streams_between({}, {});
-    for (const LaneId lane : only_->lanes) {
+    for (LaneId lane = 0; lane < cluster::lane_count; ++lane) {
+      if (only_ != nullptr && !is_kept(lane)) continue;
       const Bytes prefix = lane_prefix(lane);
       const auto read = load_streams_between(prefix, end_of_prefix(prefix));
       if (!read) return read;
     }
-    return {};
+    if (only_ != nullptr) return {};
+    return load_streams_between(end_of_prefix(lane_prefix(cluster::lane_count - 1)), {});
   }
 
   Result<void> load_streams_between(Bytes from, const Bytes& to) {
@@ -366,7 +367,13 @@ class Loader {
                     marked = std::move(*mark);
                   return true;
                 });
-    if (!read) return read;
+    return read ? load_records(lane, name, std::move(marked), std::move(sizes)) : read;
+  }
+
+  Result<void> load_records(LaneState& lane, const Bytes& name, std::optional<StreamMarked> marked,
+                            std::vector<RecordSpan> sizes) {
+    const LaneId lane_id = lane.lane();
+    StreamLane& stream = lane.stream(name);
     bool first = true;
     const auto load = [&](BytesView key, BytesView value) {
       StreamAppended record;
@@ -388,7 +395,7 @@ class Loader {
       return true;
     };
     const Bytes begin = stream_key(lane_id, name, 0);
-    const Bytes end = prefix + 's';
+    const Bytes end = stream_prefix(lane_id, name) + 's';
     if (!marked) return each(Family::stream, begin, end, load);
     StreamMarked& mark = *marked;
     // The oldest one dates the beginning, the one at the mark all up to it.

@@ -6,6 +6,7 @@
 
 #include "broker/app/store/backup.hpp"
 #include "broker/app/store/cluster_restore.hpp"
+#include "storage/tables/packing_store.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/control_client.hpp"
@@ -120,8 +121,10 @@ void tell_damages(const ReadableRows& store) {
 Outcome run_check(const Invocation& invocation, const StoreOptions& options) {
   const auto store = open_store_at_rest(options.data);
   if (!store) return store.error();
-  const ReadableRows readable{**store};
-  const auto found = check_rows(readable);
+  ReadableRows readable{**store};
+  storage::PackingStore unpacked{readable};
+  if (const auto loaded = unpacked.load(); !loaded) return loaded.error();
+  const auto found = check_rows(unpacked);
   if (!found) return found.error();
   show(Json{{"rows", found->rows},
             {"sessions", found->sessions},
@@ -160,8 +163,10 @@ Outcome run_dump(const Invocation& invocation, const StoreOptions& options) {
   const bool json = output_shape(invocation.json) == Shape::json;
   std::uint64_t shown = 0;
   bool readable = true;
-  const ReadableRows rows{**store};
-  const auto dumped = dump_rows(rows, choice, [&](const Json& row) {
+  ReadableRows rows{**store};
+  storage::PackingStore unpacked{rows};
+  if (const auto loaded = unpacked.load(); !loaded) return loaded.error();
+  const auto dumped = dump_rows(unpacked, choice, [&](const Json& row) {
     readable = readable && !row.contains("unreadable");
     const bool more = ++shown != options.limit;
     if (json) return print_json(row) && more;

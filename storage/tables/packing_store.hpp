@@ -1,0 +1,61 @@
+// storage/tables/packing_store.hpp
+//
+// PackingStore gives a single node the write path of a replica. A commit stores its stream records
+// and state changes as one compressed block in Family::log, and keeps them in RowTails. When enough
+// blocks have gathered, the next commits carry the packs of all tails, and then erase those blocks.
+//
+// Its readers get plain rows, from packs and tails alike. A store of a single node is complete only
+// through this class.
+//
+// Any thread; commits wait for each other. The inner store must outlive it. The tails hold little
+// more than `tail_bytes`.
+#pragma once
+
+#include <mutex>
+#include <optional>
+
+#include "storage/kv/kv_store.hpp"
+#include "storage/tables/row_tails.hpp"
+
+namespace naru::storage {
+
+inline constexpr char tail_block_tag = 't';  // A block's key is this and its number.
+
+class PackingStore final : public KvStore {
+ public:
+  // With a `tail_bytes` of 0 it defers nothing. Any other value needs Feature::zstd_packs, and that
+  // no record is stored twice, as a lane's move does.
+  explicit PackingStore(KvStore& inner, std::size_t tail_bytes = 0)
+      : inner_(inner), tail_bytes_(tail_bytes) {}
+
+  // Reads the stored blocks. Call it once, before anything else.
+  Result<void> load();
+  // Packs all tails and erases all blocks.
+  Result<void> drain();
+
+  Result<std::optional<Bytes>> get(Family family, BytesView key,
+                                   Reach reach = Reach::disk) const override;
+  std::unique_ptr<KvIterator> scan(Family family, BytesView from, BytesView to) const override;
+  Result<void> commit(const Batch& batch, Durability durability) override;
+
+ private:
+  struct Blocks {
+    std::uint64_t first = 1, next = 1;
+    std::size_t bytes = 0;  // Since the last round began, before compression.
+    // A round packs every tail, and so makes the blocks before `round_start` obsolete.
+    std::uint64_t round_start = 0;
+    std::optional<Bytes> next_tail{};  // Set during a round.
+  };
+  void add_packs(std::size_t bytes, Blocks& blocks);
+
+  KvStore& inner_;
+  const std::size_t tail_bytes_;
+  std::mutex committing_;  // Guards the following members.
+  Blocks blocks_;
+  Batch rows_;  // These two are kept for their memory.
+  Bytes block_;
+  mutable std::mutex reading_;  // A change of `tails_` holds both mutexes.
+  RowTails tails_;
+};
+
+}  // namespace naru::storage
