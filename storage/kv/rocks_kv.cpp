@@ -8,6 +8,7 @@
 
 #include <utility>
 
+#include "storage/base/byte_reader.hpp"
 #include "storage/base/check.hpp"
 #include "storage/kv/rocks_kv_parts.hpp"
 
@@ -67,10 +68,11 @@ Result<void> to_result(const rocksdb::Status& status, const char* what) {
 class RocksIterator final : public KvIterator {
  public:
   RocksIterator(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, BytesView from, BytesView to,
-                ErrorOf error_of)
+                ErrorOf error_of, bool with_erased)
       : error_of_(std::move(error_of)), end_(to), end_slice_(end_) {
     rocksdb::ReadOptions read;
     read.fill_cache = false;  // A long walk would push out what shards read again and again.
+    read.ignore_range_deletions = with_erased;
     if (!end_.empty()) read.iterate_upper_bound = &end_slice_;
     at_.reset(db.NewIterator(read, family));
     // RocksDB asserts that a walk does not begin behind its end.
@@ -111,8 +113,9 @@ Result<std::optional<Bytes>> to_answer(const rocksdb::Status& status,
 }
 
 std::unique_ptr<KvIterator> make_iterator(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
-                                          BytesView from, BytesView to, ErrorOf error_of) {
-  return std::make_unique<RocksIterator>(db, family, from, to, std::move(error_of));
+                                          BytesView from, BytesView to, ErrorOf error_of,
+                                          bool with_erased) {
+  return std::make_unique<RocksIterator>(db, family, from, to, std::move(error_of), with_erased);
 }
 
 Error to_error(const rocksdb::Status& status, const char* what) {
@@ -125,6 +128,7 @@ Error to_error(const rocksdb::Status& status, const char* what) {
 
 RocksKv::Parts::~Parts() {
   if (!db) return;
+  ++upkeep.waiting;
   for (rocksdb::ColumnFamilyHandle* handle : families) delete handle;
   // Every commit is in the log; a failure to close costs nothing but time at the next start.
   db->Close().PermitUncheckedError();
@@ -162,6 +166,10 @@ void RocksKv::get_many(Family family, std::span<const Bytes> keys, Reach reach,
   std::vector<rocksdb::Status> statuses(keys.size());
   parts_->db->MultiGet(read_options(reach), parts_->family(family), keys.size(), slices.data(),
                        values.data(), statuses.data());
+  // Before RocksDB 9.2, one unreadable blob can make the other results wrong.
+  if (std::ranges::any_of(statuses,
+                          [](const auto& each) { return !each.ok() && !each.IsNotFound(); }))
+    return KvStore::get_many(family, keys, reach, out);
   for (std::size_t n = 0; n < keys.size(); ++n) {
     out.push_back(to_answer(statuses[n], values[n], to_error));
   }
@@ -171,23 +179,58 @@ std::unique_ptr<KvIterator> RocksKv::scan(Family family, BytesView from, BytesVi
   return make_iterator(*parts_->db, parts_->family(family), from, to, to_error);
 }
 
+std::unique_ptr<KvIterator> RocksKv::scan_with_erased(Family family, BytesView from,
+                                                      BytesView to) const {
+  return make_iterator(*parts_->db, parts_->family(family), from, to, to_error, true);
+}
+
+// What is in memory must still find its way to disk, and the batch goes to disk twice.
+bool RocksKv::Parts::has_room_for(const Batch& changes, bool deletes_records) {
+  const std::uint64_t needed = 2 * changes.size_bytes() + margin_bytes;
+  if (!is_spare_lent && file_system->fill_spare() &&
+      file_system->free_bytes() >= needed + write_buffers->memory_usage())
+    return true;
+  if (!deletes_records) return false;
+  if (file_system->free_bytes() < needed) file_system->give_up_spare();
+  return file_system->free_bytes() >= needed;
+}
+
+// The deleted ranges of a lane overlap. Until they are flushed, the first read after a deletion
+// takes time and memory for each pair of them.
+void RocksKv::Parts::count_deletion(const Batch::Change& change) {
+  constexpr std::uint64_t pairs_max = 200'000;
+  if (change.family == Family::stream) ++stream_deletions;
+  if (change.family != Family::stream && change.family != Family::session) return;
+  deletion_pairs += lane_deletions[ByteReader{change.key}.u16() % lane_deletions.size()]++;
+  if (deletion_pairs < pairs_max || file_system->free_bytes() < write_buffers->buffer_size())
+    return;
+  lane_deletions = {};
+  deletion_pairs = 0;
+  rocksdb::FlushOptions how;
+  how.wait = false;
+  how.allow_write_stall = true;
+  // The next commit gets any error.
+  db->Flush(how, {family(Family::stream), family(Family::session)}).PermitUncheckedError();
+}
+
 Result<void> RocksKv::commit(const Batch& batch, Durability durability) {
   if (parts_->broken) {
     return Error{Errc::io, "store: an earlier commit failed; restart narud to recover"};
   }
   if (batch.empty()) return durability == Durability::synced ? sync_wal() : Result<void>{};
 
-  SpareFileSystem& files = *parts_->file_system;
-  // What is in memory must still find its way to disk, and the batch goes to disk twice.
-  const std::uint64_t needed =
-      parts_->write_buffers->memory_usage() + 2 * batch.size_bytes() + margin_bytes;
-  if (!files.fill_spare() || files.free_bytes() < needed) {
-    return Error{Errc::no_space, "store: the disk is full; free some disk space"};
-  }
-
+  std::vector<Batch::Change> deletions;
   parts_->batch.Clear();
-  batch.each([this](const Batch::Change& change) { parts_->add(change); });
-  return parts_->write(durability);
+  batch.each([&](const Batch::Change& change) {
+    parts_->add(change);
+    if (change.op == Batch::Op::erase_range) deletions.push_back(change);
+  });
+  if (!parts_->has_room_for(
+          batch, std::ranges::count(deletions, Family::stream, &Batch::Change::family) != 0))
+    return Error{Errc::no_space, "store: the disk is full; free some disk space"};
+  if (auto written = parts_->write(durability); !written) return written;
+  for (const Batch::Change& each : deletions) parts_->count_deletion(each);
+  return {};
 }
 
 Result<void> RocksKv::Parts::write(Durability durability) {
@@ -230,18 +273,11 @@ void RocksKv::Parts::add(const Batch::Change& change) {
 
 Result<void> RocksKv::sync_wal() { return to_result(parts_->db->FlushWAL(true), "sync"); }
 
+// A flush that fails would stop all commits, also those that delete.
 Result<void> RocksKv::flush() {
+  if (parts_->file_system->free_bytes() < parts_->write_buffers->memory_usage())
+    return Error{Errc::no_space, "store: the disk is too full for a flush; free some disk space"};
   return to_result(parts_->db->Flush({}, parts_->families), "flush");
-}
-
-Result<void> RocksKv::compact(Family family, BytesView from, BytesView to) {
-  const rocksdb::Slice begin = to_slice(from);
-  const rocksdb::Slice end = to_slice(to);
-  rocksdb::CompactRangeOptions how;
-  how.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
-  const auto status =
-      parts_->db->CompactRange(how, parts_->family(family), &begin, to.empty() ? nullptr : &end);
-  return to_result(status, "compaction");
 }
 
 Result<void> RocksKv::drop_files(Family family, BytesView from, BytesView to) {
@@ -265,6 +301,8 @@ RocksKv::Stats RocksKv::stats() const {
   rocksdb::DB& db = *parts_->db;
   Stats stats;
   stats.wal_bytes = parts_->file_system->log_bytes_alive();
+  stats.logged_bytes = parts_->file_system->log_bytes_appended();
+  stats.stream_deletions = parts_->stream_deletions;
   stats.write_buffer_bytes = parts_->write_buffers->memory_usage();
   stats.free_bytes = parts_->file_system->free_bytes();
   using Properties = rocksdb::DB::Properties;
@@ -294,7 +332,8 @@ std::vector<RocksKv::FamilyStats> RocksKv::family_stats() const {
       return value;
     };
     family.rows = read(Properties::kEstimateNumKeys);
-    family.bytes = read(Properties::kTotalSstFilesSize) + read(Properties::kTotalBlobFileSize) +
+    family.table_bytes = read(Properties::kTotalSstFilesSize);
+    family.bytes = family.table_bytes + read(Properties::kTotalBlobFileSize) +
                    read(Properties::kCurSizeAllMemTables);
   }
   return all;

@@ -3,7 +3,7 @@
 // RocksKv is the KvStore on disk: one RocksDB, one column family for each Family.
 //
 // Edge: files, and RocksDB's two background threads. Lives on: reads and stats() on any thread;
-// commit(), sync_wal(), flush() and the rest on one thread at a time, the committer's.
+// commit() on one thread at a time; flushes and compactions beside it.
 // Owned by the composition root; must outlive its iterators. Holds the RowFilter by pointer.
 // Bounded by the options below, all of which scale down with the file system.
 //
@@ -11,6 +11,7 @@
 // no_space and nothing of it is on disk; the next commit that finds room succeeds. A file of
 // spare bytes ("spare") covers whoever else takes the room in between. A flush in the background
 // that ran out of room is tried again by the commit that finds it.
+// A batch that deletes stream records may use the spare bytes, and so may compact().
 // After any error but no_space commits are refused for good: the log's end is in doubt.
 #pragma once
 
@@ -52,7 +53,9 @@ struct RocksOptions {
 class RocksKv final : public KvStore {
  public:
   struct Stats {
-    std::uint64_t wal_bytes = 0;  // Log files that are still needed.
+    std::uint64_t wal_bytes = 0;         // Log files that are still needed.
+    std::uint64_t logged_bytes = 0;      // Ever, by this process.
+    std::uint64_t stream_deletions = 0;  // Ranges, by this process.
     std::uint64_t write_buffer_bytes = 0;
     std::uint64_t live_bytes = 0;      // An estimate, without the log.
     std::uint64_t free_bytes = 0;      // Of the file system, for this user.
@@ -70,13 +73,19 @@ class RocksKv final : public KvStore {
   void get_many(Family family, std::span<const Bytes> keys, Reach reach,
                 std::vector<Result<std::optional<Bytes>>>& out) const override;
   std::unique_ptr<KvIterator> scan(Family family, BytesView from, BytesView to) const override;
+  // The same, with the rows of erased ranges that still take space.
+  std::unique_ptr<KvIterator> scan_with_erased(Family family, BytesView from, BytesView to) const;
   // REQUIRES: no put_numbered; the committer has replaced it.
   Result<void> commit(const Batch& batch, Durability durability) override;
 
   Result<void> sync_wal();  // Makes every commit so far survive power loss.
   Result<void> flush();     // Moves the write buffers into files.
-  // Rewrites the files of a range; what the filter drops and deletions cover is gone after it.
-  Result<void> compact(Family family, BytesView from, BytesView to);
+  // Rewrites the tables of a range; what the filter drops and deletions cover is gone after it.
+  // It copies no blob, and deletes the blob files that only such rows used.
+  Result<void> compact(Family family, BytesView from, BytesView to,
+                       std::atomic<bool>* is_cancelled = nullptr);
+  // Rewrites the oldest blob files, as far as at least `garbage_min` of their bytes are unused.
+  Result<void> collect_blobs(Family family, double garbage_min, std::atomic<bool>& is_cancelled);
   // Removes the files that hold nothing but keys of the range, from and to included. Rows of the
   // range may remain in other files. Never use on rows that an iterator still needs.
   Result<void> drop_files(Family family, BytesView from, BytesView to);
@@ -86,8 +95,8 @@ class RocksKv final : public KvStore {
   // end, and on a disk without room for a table. May run beside commits.
   Result<Bytes> sweep_journal(BytesView from, BytesView to);
   // Replaces all log, table and blob files, so that none holds a value that was deleted,
-  // overwritten or filtered before the call. May run beside commits. Fails soon after
-  // `is_cancelled` is set.
+  // overwritten or filtered before the call. It works in steps that fit the free space. May run
+  // beside commits. Fails soon after `is_cancelled` is set.
   Result<void> scrub(std::atomic<bool>& is_cancelled);
   // A copy of everything committed, by hard links where it can. `directory` must not exist.
   Result<void> checkpoint(const std::string& directory);
@@ -97,6 +106,7 @@ class RocksKv final : public KvStore {
     std::string name;
     std::uint64_t rows = 0;   // An estimate.
     std::uint64_t bytes = 0;  // In files and write buffers.
+    std::uint64_t table_bytes = 0;
   };
   std::vector<FamilyStats> family_stats() const;  // By Family.
 

@@ -24,7 +24,7 @@ namespace fs = std::filesystem;
 constexpr std::uint64_t mebibyte = std::uint64_t{1} << 20;
 // Where addresses have 32 bits that is less than the options allow.
 constexpr std::uint64_t write_buffers_most = std::numeric_limits<std::size_t>::max() / 2;
-constexpr std::uint64_t blob_bytes_min = 4096;
+constexpr std::uint64_t blob_bytes_min = 4096, stream_blob_bytes_min = 512;
 
 // Sends what matters to a callback. RocksDB's own logger keeps a file, and aborts when the disk
 // is full.
@@ -55,16 +55,6 @@ class WarningLogger final : public rocksdb::Logger {
   std::function<void(int, std::string_view)> out_;
 };
 
-// RocksDB looks for room every five seconds after a flush that found none. The next commit asks
-// sooner; two that try to recover would be in each other's way.
-class OwnRecovery final : public rocksdb::EventListener {
- public:
-  void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason, rocksdb::Status error,
-                            bool* automatic) override {
-    if (error.severity() >= rocksdb::Status::Severity::kHardError) *automatic = false;
-  }
-};
-
 constexpr std::size_t key_number_bytes = 8;
 
 // RocksDB remembers where it last inserted into each sequence, and need not search its skip list.
@@ -90,7 +80,7 @@ rocksdb::CompressionType best_compression() {
                                                                       : rocksdb::kNoCompression;
 }
 
-rocksdb::ColumnFamilyOptions family_options(const RocksOptions& options, const Sizes& sizes,
+rocksdb::ColumnFamilyOptions family_options(const Sizes& sizes,
                                             const std::shared_ptr<rocksdb::Cache>& cache,
                                             Family family) {
   rocksdb::ColumnFamilyOptions cf;
@@ -120,6 +110,9 @@ rocksdb::ColumnFamilyOptions family_options(const RocksOptions& options, const S
   table.format_version = 5;
   table.checksum = rocksdb::kXXH3;
   table.index_type = rocksdb::BlockBasedTableOptions::kBinarySearch;
+  table.data_block_index_type = rocksdb::BlockBasedTableOptions::kDataBlockBinarySearch;
+  table.block_size = 4'096;
+  table.partition_filters = table.optimize_filters_for_memory = false;
   table.block_cache = cache;
   // Inside the cache's budget, or many files would cost memory without bound.
   table.cache_index_and_filter_blocks = true;
@@ -133,16 +126,21 @@ rocksdb::ColumnFamilyOptions family_options(const RocksOptions& options, const S
   if (payloads) {
     cf.enable_blob_files = true;
     cf.min_blob_size = blob_bytes_min;
-    cf.blob_file_size = 4 * cf.target_file_size_base;
+    cf.blob_file_size = std::min(cf.target_file_size_base, 16 * mebibyte);
     cf.blob_compression_type = cf.compression;
     cf.enable_blob_garbage_collection = true;
     cf.blob_cache = cache;
   }
-  if (options.stream_filter != nullptr && family == Family::stream) {
-    cf.compaction_filter_factory = make_filter_factory(*options.stream_filter, family);
-  } else if (options.filter != nullptr && (family == Family::journal || family == Family::stream)) {
-    cf.compaction_filter_factory = make_filter_factory(*options.filter, family);
+  // Packs never change and expire in the order of their arrival. So they stay in the blob file of
+  // their flush until it is deleted, and compactions sort only their keys.
+  if (family == Family::stream) {
+    cf.min_blob_size = stream_blob_bytes_min;
+    cf.enable_blob_garbage_collection = false;
+    cf.target_file_size_base = mebibyte;
+    cf.max_bytes_for_level_base = 4 * mebibyte;
   }
+  // A compaction needs this much free space. The tables of the journal do not overlap.
+  cf.max_compaction_bytes = (family == Family::journal ? 2 : 16) * cf.target_file_size_base;
   return cf;
 }
 
@@ -201,7 +199,7 @@ rocksdb::DBOptions db_options(const RocksOptions& options, const Sizes& sizes) {
   db.create_if_missing = true;
   db.create_missing_column_families = true;
   db.info_log = std::make_shared<WarningLogger>(options.on_warning);
-  db.listeners.push_back(std::make_shared<OwnRecovery>());
+  db.wal_compression = rocksdb::kNoCompression;
   // A torn end of the log is what a crash leaves; damage before it must not pass for an end.
   db.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
   db.track_and_verify_wals_in_manifest = true;
@@ -228,11 +226,10 @@ bool lost_its_pointer(const std::string& directory) {
 }
 
 std::vector<rocksdb::ColumnFamilyDescriptor> family_descriptors(
-    const RocksOptions& options, const Sizes& sizes, const std::shared_ptr<rocksdb::Cache>& cache) {
+    const Sizes& sizes, const std::shared_ptr<rocksdb::Cache>& cache) {
   std::vector<rocksdb::ColumnFamilyDescriptor> families;
   for (std::size_t n = 0; n < family_count_with_log; ++n) {
-    families.emplace_back(family_names[n],
-                          family_options(options, sizes, cache, static_cast<Family>(n)));
+    families.emplace_back(family_names[n], family_options(sizes, cache, static_cast<Family>(n)));
   }
   return families;
 }
@@ -246,7 +243,8 @@ Error to_open_error(const rocksdb::Status& status, const std::string& directory)
       has(text, "unknown tag") || has(text, "unknown WriteBatch tag")) {
     return {Errc::newer, store + "written by a newer release; start that release (" + text + ")"};
   }
-  if (has(text, "unsupported format_version: 6")) {
+  // The second is a key type that RocksDB 9 can leave in a manifest (facebook/rocksdb#14101).
+  if (has(text, "unsupported format_version: 6") || has(text, "new-file4 entry")) {
     return {Errc::newer, store +
                              "written with a newer RocksDB than this build has; use the image or a "
                              "build for Debian 13 (" +
@@ -295,7 +293,15 @@ Result<std::unique_ptr<RocksKv>> RocksKv::open(const RocksOptions& options) {
   rocksdb::DBOptions db = db_options(options, sizes);
   db.env = parts->env.get();
   db.write_buffer_manager = parts->write_buffers;
-  const auto families = family_descriptors(options, sizes, parts->cache);
+  db.listeners.push_back(make_error_listener(parts->upkeep));
+  auto families = family_descriptors(sizes, parts->cache);
+  for (const Family family : {Family::journal, Family::stream}) {
+    const bool has_own = family == Family::stream && options.stream_filter != nullptr;
+    if (const RowFilter* const filter = has_own ? options.stream_filter : options.filter) {
+      families[static_cast<std::size_t>(family)].options.compaction_filter_factory =
+          make_filter_factory(*filter, family, parts->upkeep);
+    }
+  }
 
   rocksdb::DB* opened = nullptr;
   const auto attempt = [&] {

@@ -43,7 +43,14 @@ Result<std::optional<Bytes>> to_answer(const rocksdb::Status& status,
                                        const rocksdb::PinnableSlice& value,
                                        const ErrorOf& error_of);
 std::unique_ptr<KvIterator> make_iterator(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
-                                          BytesView from, BytesView to, ErrorOf error_of);
+                                          BytesView from, BytesView to, ErrorOf error_of,
+                                          bool with_erased = false);
+
+// What RocksDB's background threads need to know of the store's own work.
+struct Upkeep {
+  std::atomic<bool> is_scrubbing{false};  // Set while a scrub rewrites the tables.
+  std::atomic<int> waiting{0};  // Manual compactions in progress, and a store that is closing.
+};
 
 // The options with nothing left to choose.
 struct Sizes {
@@ -55,13 +62,16 @@ Sizes sizes_for(const RocksOptions& options);
 rocksdb::DBOptions db_options(const RocksOptions& options, const Sizes& sizes);
 // By Family.
 std::vector<rocksdb::ColumnFamilyDescriptor> family_descriptors(
-    const RocksOptions& options, const Sizes& sizes, const std::shared_ptr<rocksdb::Cache>& cache);
+    const Sizes& sizes, const std::shared_ptr<rocksdb::Cache>& cache);
 // RocksDB would start afresh where only the pointer to the manifest is lost, and delete the rows.
 // A lone manifest, though, is a first start that was cut off.
 bool lost_its_pointer(const std::string& directory);
 
 std::shared_ptr<rocksdb::CompactionFilterFactory> make_filter_factory(const RowFilter& filter,
-                                                                      Family family);
+                                                                      Family family,
+                                                                      const Upkeep& upkeep);
+// Decides how the store goes on after a flush or a compaction has failed.
+std::shared_ptr<rocksdb::EventListener> make_error_listener(const Upkeep& upkeep);
 // Has every table rewritten on its way to level 1, which drops the deletions that cover nothing.
 std::shared_ptr<rocksdb::SstPartitionerFactory> make_first_level_rewriter();
 
@@ -77,8 +87,17 @@ struct RocksKv::Parts {
 
   // Deletes the blob files of the journal if no table refers to any of them.
   Result<void> release_journal_blobs();
+  // Also copies the blobs of the oldest files, whose share of all blob files is `blob_share`.
+  Result<void> compact(Family which, BytesView from, BytesView to, double blob_share,
+                       std::atomic<bool>* is_cancelled);
+  // Replaces the blob files up to the number `last`, a few at a time.
+  Result<void> replace_blobs(Family which, std::uint64_t last, std::atomic<bool>& is_cancelled);
+  Result<void> replace_tables(Family which, std::atomic<bool>& is_cancelled);
+  bool has_room_for(const Batch& changes, bool deletes_records);
+  void count_deletion(const Batch::Change& change);
 
   // Members in the order in which they must outlive one another.
+  Upkeep upkeep;
   std::shared_ptr<SpareFileSystem> file_system;
   std::unique_ptr<rocksdb::Env> env;
   std::shared_ptr<rocksdb::WriteBufferManager> write_buffers;
@@ -87,8 +106,14 @@ struct RocksKv::Parts {
   std::vector<rocksdb::ColumnFamilyHandle*> families;  // By Family.
   rocksdb::WriteBatch batch;                           // Kept for its memory.
   const RowFilter* filter = nullptr;
-  std::mutex releasing;  // Held by release_journal_blobs().
-  bool broken = false;   // A commit failed in a way that leaves the log's end in doubt.
+  std::atomic<std::uint64_t> stream_deletions{0};
+  // Deleted ranges by lane, and their pairs, since count_deletion() last asked for a flush.
+  std::array<std::uint32_t, 256> lane_deletions{};
+  std::uint64_t deletion_pairs = 0;
+  std::mutex compacting;                   // Held by compact().
+  std::atomic<bool> is_spare_lent{false};  // Set while compact() uses the spare bytes.
+  std::mutex releasing;                    // Held by release_journal_blobs().
+  bool broken = false;  // A commit failed in a way that leaves the log's end in doubt.
 };
 
 // Returns true for the key of a stream record or a state change, which is inserted with a hint.

@@ -102,7 +102,7 @@ Result<Bytes> RocksKv::sweep_journal(BytesView from, BytesView to) {
   std::size_t looked_at = 0;
   for (std::size_t n = 0; n < tables.size(); ++n) {
     const Table& table = tables[n];
-    if (table.level == 0 || table.last_key < from) continue;
+    if (table.last_key < from) continue;
     if (++looked_at > tables_a_step) return table.last_key;
     rocksdb::PinnableSlice value;
     const auto status = parts_->db->Get(read, journal, table.last_key, &value);
@@ -111,7 +111,8 @@ Result<Bytes> RocksKv::sweep_journal(BytesView from, BytesView to) {
         !parts_->filter->droppable(Family::journal, table.last_key, to_view(value))) {
       continue;
     }
-    const auto rewritten = rewrite(*parts_->db, journal, with_neighbours(tables, n), table.level);
+    const auto rewritten =
+        rewrite(*parts_->db, journal, with_neighbours(tables, n), std::max(table.level, 1));
     if (!rewritten) return rewritten.error();
     return table.last_key + '\0';
   }

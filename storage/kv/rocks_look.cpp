@@ -58,7 +58,7 @@ rocksdb::Status RocksLook::Parts::open(const RocksOptions& options) {
   std::vector<std::string> there;
   const auto listed = rocksdb::DB::ListColumnFamilies(how, directory, &there);
   if (!listed.ok()) return listed;
-  auto wanted = family_descriptors(options, sizes, rocksdb::NewLRUCache(options.cache_bytes));
+  auto wanted = family_descriptors(sizes, rocksdb::NewLRUCache(options.cache_bytes));
   std::erase_if(wanted, [&](const rocksdb::ColumnFamilyDescriptor& each) {
     return std::ranges::find(there, each.name) == there.end();
   });

@@ -10,6 +10,7 @@
 #include "broker/api/streams/stream_routes.hpp"
 #include "broker/app/pipeline/left_event_streams.hpp"
 #include "broker/app/store/scrubber.hpp"
+#include "broker/app/store/space_keeper.hpp"
 #include "broker/app/store/stream_keeper.hpp"
 #include "broker/session/leader/lane_commands.hpp"
 #include "storage/base/log.hpp"
@@ -82,6 +83,7 @@ void Housekeeper::run() {
         [then = std::move(then)](const std::exception_ptr&, std::uint64_t bytes) { then(bytes); });
   };
   StreamKeeper stream_keeper{shards_, membership_.reader_of(store_), ask_bytes};
+  SpaceKeeper space_keeper{clock_.system(), *store_.kv};
   std::uint64_t round = 0;
   Instant next = clock_.now() + round_interval;
   while (true) {
@@ -99,6 +101,7 @@ void Housekeeper::run() {
     stream_keeper.tick(rules_.streams(), store_.clock, clock_.store_now());
     left_streams.tick(round);
     scrubber.tick();
+    space_keeper.tick(!resources_.disk().room().streams);
   }
 }
 

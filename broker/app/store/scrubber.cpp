@@ -25,11 +25,6 @@ Scrubber::Scrubber(const Clock& clock, NodeStore& store, bool is_in_cluster, Pur
       paused_until_(clock.now()),
       routine_at_(is_in_cluster ? clock.now() + scrub_retry : Instant::never()) {}
 
-Scrubber::~Scrubber() {
-  is_cancelled_ = true;
-  if (running_.valid()) running_.wait();
-}
-
 // A scrub that has begun takes as long as the store needs, so only the wait before it counts.
 void Scrubber::check_wait() {
   if (store_.erasures.index.pending() == 0) {
@@ -45,14 +40,11 @@ void Scrubber::check_wait() {
 
 void Scrubber::tick() {
   check_wait();
-  if (running_.valid()) {
-    if (running_.wait_for(Seconds{0}) != std::future_status::ready) return;
-    paused_until_ = running_.get();
-  }
+  if (job_.is_running()) return;
   const std::uint64_t serial = store_.erasures.index.pending();
   if (!is_due(serial)) return;
   unsettled_ticks_ = 0;
-  running_ = std::async(std::launch::async, [this, serial] { return scrub_and_log(serial); });
+  job_.start([this, serial] { paused_until_ = scrub_and_log(serial); });
 }
 
 bool Scrubber::is_due(std::uint64_t serial) {
@@ -69,9 +61,9 @@ bool Scrubber::is_due(std::uint64_t serial) {
 
 Result<void> Scrubber::scrub(std::uint64_t serial) {
   if (auto drained = store_.rows->drain(); !drained) return drained;
-  if (auto rewritten = store_.kv->scrub(is_cancelled_); !rewritten) return rewritten;
+  if (auto rewritten = store_.kv->scrub(job_.is_cancelled); !rewritten) return rewritten;
   if (store_.horizon.is_held()) return Error{Errc::busy, "a lane move keeps the journal's entries"};
-  return store_.erasures.index.finish(*store_.kv, serial, is_cancelled_);
+  return store_.erasures.index.finish(*store_.kv, serial, job_.is_cancelled);
 }
 
 Instant Scrubber::scrub_and_log(std::uint64_t serial) {
@@ -81,7 +73,7 @@ Instant Scrubber::scrub_and_log(std::uint64_t serial) {
     const std::future<void> waiting = purged->get_future();
     purge_logs_([purged] { purged->set_value(); });
     while (waiting.wait_for(Millis{50}) != std::future_status::ready) {
-      if (is_cancelled_) return Instant::never();
+      if (job_.is_cancelled) return Instant::never();
     }
   }
   const Instant start = clock_.now();
@@ -93,7 +85,7 @@ Instant Scrubber::scrub_and_log(std::uint64_t serial) {
     store_.erasures.is_scrub_overdue = !done && serial != 0;
   const Duration took = clock_.now() - start;
   if (!done) {
-    if (!is_cancelled_)
+    if (!job_.is_cancelled)
       log(Severity::warning, "store_not_scrubbed", {{"reason", done.error().text}});
     return clock_.now() + scrub_retry;
   }

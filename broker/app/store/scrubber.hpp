@@ -9,8 +9,8 @@
 
 #include <atomic>
 #include <functional>
-#include <future>
 
+#include "broker/app/store/background_job.hpp"
 #include "broker/app/store/node_store.hpp"
 
 namespace naru::broker {
@@ -21,7 +21,6 @@ class Scrubber {
   using PurgeLogs = std::function<void(std::function<void()>)>;
 
   Scrubber(const Clock& clock, NodeStore& store, bool is_in_cluster, PurgeLogs purge_logs);
-  ~Scrubber();
 
   // Call once a second.
   void tick();
@@ -40,9 +39,9 @@ class Scrubber {
   Instant routine_at_;             // When a member that holds no lanes scrubs next.
   std::uint64_t last_serial_ = 0;  // As of the previous tick.
   unsigned unsettled_ticks_ = 0;
-  std::atomic<bool> is_cancelled_{false}, is_rewriting_{false};
+  std::atomic<bool> is_rewriting_{false};
   std::atomic<Instant> waiting_since_{clock_.now()};
-  std::future<Instant> running_;
+  BackgroundJob job_;
 };
 
 }  // namespace naru::broker

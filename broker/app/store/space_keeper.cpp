@@ -1,0 +1,76 @@
+// broker/app/store/space_keeper.cpp
+#include "broker/app/store/space_keeper.hpp"
+
+#include <malloc.h>
+#include <algorithm>
+
+#include "storage/base/log.hpp"
+#include "storage/tables/deleted_records.hpp"
+
+namespace naru::broker {
+
+using storage::Family;
+
+void SpaceKeeper::tick(bool is_short) {
+  if (job_.is_running()) return;
+  const Duration pause = is_short ? took_ + Seconds{1} : 5 * took_ + Seconds{10};
+  if (clock_.now() - ended_at_ >= std::min<Duration>(pause, Seconds{120}))
+    job_.start([this, is_short] { free_space(is_short); });
+}
+
+void SpaceKeeper::free_space(bool is_short) {
+  const Instant start = clock_.now();
+  std::string failure;
+  const auto note = [&](const Result<void>& step) {
+    if (!step && failure.empty() && !job_.is_cancelled) failure = step.error().text;
+  };
+  note(sweep_streams(is_short));
+  note(empty_logs(is_short));
+  for (const Family family : {Family::stream, Family::journal, Family::retained})
+    note(store_.collect_blobs(family, is_short ? 0.05 : 0.25, job_.is_cancelled));
+  if (std::exchange(failure_, failure).empty() && !failure.empty())
+    log(Severity::warning, "space_not_freed", {{"reason", failure}});
+  ended_at_ = clock_.now();
+  took_ = ended_at_ - start;
+}
+
+Result<void> SpaceKeeper::sweep_streams(bool is_short) {
+  constexpr std::uint64_t gain_min = 256 << 10, range_cost = 8 << 20;
+  const std::pair state{store_.stats().stream_deletions, is_short};
+  if (examined_ == state) return {};
+  storage::DeletedRecords deleted = find_deleted_records(store_);
+  const auto streams = store_.family_stats()[static_cast<std::size_t>(Family::stream)];
+  const std::uint64_t cost = std::min(streams.table_bytes, range_cost * deleted.ranges.size());
+  if (cost == streams.table_bytes) deleted.ranges = {{Bytes{}, Bytes{}}};
+  const std::uint64_t wanted = is_short ? 0 : std::min(2 * cost, streams.bytes / 4);
+  if (deleted.bytes < static_cast<double>(std::max(gain_min, wanted))) deleted.ranges.clear();
+  for (const auto& [from, to] : deleted.ranges) {
+    if (auto step = store_.compact(Family::stream, from, to, &job_.is_cancelled); !step)
+      return step;
+  }
+  examined_ = state;
+  return {};
+}
+
+// After a burst, the write-ahead log, the write buffers and the newest tables are mostly obsolete.
+Result<void> SpaceKeeper::empty_logs(bool is_short) {
+  constexpr std::uint64_t quiet_bytes = 32 << 10, burst_bytes = 4 << 20;
+  const std::uint64_t logged = store_.stats().logged_bytes, burst = logged - logged_at_flush_;
+  const bool is_quiet = logged - std::exchange(logged_at_run_, logged) < quiet_bytes;
+  if (burst < burst_bytes || !(is_quiet || is_short)) return {};
+  Result<void> step = store_.flush();
+  if (!step) return step;
+  logged_at_flush_ = logged;
+  step = store_.compact(Family::log, {}, {}, &job_.is_cancelled);
+  const auto families = store_.family_stats();
+  for (const Family family :
+       {Family::session, Family::cursor, Family::inbound, Family::retained, Family::ledger}) {
+    const std::uint64_t cost = families[static_cast<std::size_t>(family)].table_bytes;
+    if (step && cost < std::min(burst, store_.stats().free_bytes / 2))
+      step = store_.compact(family, {}, {}, &job_.is_cancelled);
+  }
+  ::malloc_trim(0);
+  return step;
+}
+
+}  // namespace naru::broker
