@@ -10,7 +10,6 @@
 #include "broker/net/http/reply.hpp"
 #include "storage/base/crc32c.hpp"
 #include "storage/base/log.hpp"
-#include "storage/kv/rocks_look.hpp"
 #include "storage/kv/synced_file.hpp"
 
 namespace naru::broker {
@@ -43,23 +42,6 @@ Result<void> append_piece(const std::filesystem::path& path, BytesView piece, bo
   if (!is_last) return {};
   const auto synced = backup_files::sync_path(path);
   return synced ? backup_files::sync_path(path.parent_path()) : synced;
-}
-
-// Reads every row, as a restore does. The checksums of the files only show that they arrived whole.
-Result<void> verify_copy(const std::filesystem::path& directory) {
-  storage::RocksOptions options;
-  options.directory = directory;
-  std::error_code ignored;
-  const bool had_lock = std::filesystem::exists(directory / "LOCK", ignored);
-  const auto store = storage::RocksLook::open(options);
-  if (!store) return store.error();
-  if (!had_lock) std::filesystem::remove(directory / "LOCK", ignored);
-  for (std::size_t family = 0; family < storage::family_count_with_log; ++family) {
-    const auto rows = (*store)->scan(static_cast<storage::Family>(family), {}, {});
-    while (rows->valid()) rows->next();
-    if (auto status = rows->status(); !status) return status;
-  }
-  return {};
 }
 
 }  // namespace
@@ -206,7 +188,8 @@ awaitable<Result<void>> ClusterBackup::write(std::string directory) {
     }
   }
   for (const BackupPart& part : manifest_.parts) {
-    auto verifying = run_([path = *partial_ / part.folder()] { return verify_copy(path); });
+    auto verifying =
+        run_([path = *partial_ / part.folder()] { return backup_files::verify_copy(path); });
     const Result<void> verified = co_await std::move(verifying);
     if (verified || verified.error().code == Errc::newer) continue;  // Its own build reads it.
     const Bytes text =

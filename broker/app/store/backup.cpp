@@ -61,6 +61,9 @@ Result<void> fill(storage::RocksKv& store, const std::string& data, const fs::pa
                   BackupFacts& facts) {
   const auto copied = store.checkpoint(partial / store_folder);
   if (!copied) return copied;
+  if (const auto verified = verify_copy(partial / store_folder); !verified)
+    return Error{Errc::io,
+                 "no backup was made, because it could not be restored: " + verified.error().text};
   auto files = list_files(partial / store_folder);
   if (!files) return files.error();
   const auto summed = add_checksums(partial / store_folder, *files);

@@ -12,6 +12,7 @@
 
 #include "broker/app/store/rollback.hpp"
 #include "storage/base/crc32c.hpp"
+#include "storage/kv/rocks_look.hpp"
 
 namespace naru::broker::backup_files {
 
@@ -174,6 +175,23 @@ Result<void> restore_into(const std::string& data,
   if (restored) return restored;
   for (const fs::path& made : contents_of(to, error)) fs::remove_all(made, error);
   return restored;
+}
+
+// Reads every row, as a restore does. The checksums of the files only show that they arrived whole.
+Result<void> verify_copy(const std::filesystem::path& directory) {
+  storage::RocksOptions options;
+  options.directory = directory;
+  std::error_code ignored;
+  const bool had_lock = std::filesystem::exists(directory / "LOCK", ignored);
+  const auto store = storage::RocksLook::open(options);
+  if (!store) return store.error();
+  if (!had_lock) std::filesystem::remove(directory / "LOCK", ignored);
+  for (std::size_t family = 0; family < storage::family_count_with_log; ++family) {
+    const auto rows = (*store)->scan(static_cast<storage::Family>(family), {}, {});
+    while (rows->valid()) rows->next();
+    if (auto status = rows->status(); !status) return status;
+  }
+  return {};
 }
 
 }  // namespace naru::broker::backup_files

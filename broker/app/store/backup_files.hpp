@@ -34,6 +34,8 @@ Result<void> sync_path(const fs::path& path);
 Result<void> rename_synced(const fs::path& from, const fs::path& to);
 Result<StoredFiles> list_files(const fs::path& directory);
 Result<void> add_checksums(const fs::path& directory, StoredFiles& files);
+// Opens a checkpoint and reads every row.
+Result<void> verify_copy(const fs::path& directory);
 // Checks the names and sizes.
 Result<void> check_files(const fs::path& store, const StoredFiles& files);
 // Also verifies the checksums.
