@@ -63,6 +63,7 @@ struct Config : AccessConfig, LimitConfig, FleetConfig, DeliveryConfig, SinkGran
   storage::Durability durability = storage::Durability::synced;
   Millis commit_interval{0};
   OnCorrupt store_on_corrupt = OnCorrupt::automatic;
+  Millis store_verify_interval{0};
   DowntimeCounts downtime_counts = DowntimeCounts::automatic;
   std::uint64_t write_buffer = 0;
   std::uint8_t stream_disk_percent = 0;  // Above it that much is refused.

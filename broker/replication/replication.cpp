@@ -218,6 +218,18 @@ LaneState* Replication::replica_of(LaneId lane) {
   return is_held ? &parts_->lanes[lane].state() : nullptr;
 }
 
+// Erasing a replica while another is missing stops the lane until the refill ends. That is worth
+// it only for a leader, whose readers meet the damage.
+void Replication::set_damaged(LaneId lane, bool is_damaged) {
+  if (lane >= cluster::lane_count || replica_of(lane) == nullptr) return;
+  const auto in_sync =
+      std::ranges::count_if(leadership_.known(lane).claim.in_sync,
+                            [this](MemberNumber each) { return peers_.reaches(each); });
+  if (!is_damaged || replicas_[lane].group.accepts_proposals() ||
+      std::cmp_greater_equal(in_sync, cluster::lane_replicas))
+    replicas_.touch(lane).is_damaged = is_damaged;
+}
+
 ReplicationCounts Replication::counts() const {
   ReplicationCounts counts{replicas_.ticks(), 0, leadership_.leader_changes(),
                            receiver_.installed()};

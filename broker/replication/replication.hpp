@@ -53,6 +53,8 @@ class Replication {
     replicas_.on_outcomes(outcomes);
   }
   void set_shortage(std::uint8_t shortage) { reports_.set_shortage(shortage); }
+  // See Replica::is_damaged.
+  void set_damaged(LaneId lane, bool is_damaged);
   // See ReplicaWriter::purge().
   void purge_logs(std::function<void()> done) { replicas_.purge_logs(std::move(done)); }
   Controller& controller() { return controller_; }

@@ -69,7 +69,7 @@ class RocksIterator final : public KvIterator {
  public:
   RocksIterator(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family, BytesView from, BytesView to,
                 ErrorOf error_of, bool with_erased)
-      : error_of_(std::move(error_of)), end_(to), end_slice_(end_) {
+      : error_of_(std::move(error_of)), end_(to), end_slice_(end_), last_(from) {
     rocksdb::ReadOptions read;
     read.fill_cache = false;  // A long walk would push out what shards read again and again.
     read.ignore_range_deletions = with_erased;
@@ -80,36 +80,44 @@ class RocksIterator final : public KvIterator {
     at_->Seek(to_slice(from));
     // See rocks_kv_blobs.cpp.
     if (at_->Valid() && at_->key().empty() && family->GetName() == family_names[0]) at_->Next();
+    check();
   }
 
   bool valid() const override { return at_->Valid(); }
   BytesView key() const override { return to_view(at_->key()); }
   BytesView value() const override { return to_view(at_->value()); }
-  void next() override { at_->Next(); }
-  Result<void> status() const override {
-    const rocksdb::Status status = at_->status();
-    if (status.ok()) return {};
-    return error_of_(status, "scan");
+  void next() override {
+    last_ = key();
+    at_->Next();
+    check();
   }
+  Result<void> status() const override { return status_; }
 
  private:
+  // Reports an error even if no caller asks for the status.
+  void check() {
+    if (!at_->Valid() && !at_->status().ok()) status_ = error_of_(at_->status(), "scan", last_);
+  }
+
   const ErrorOf error_of_;
   const Bytes end_;
   const rocksdb::Slice end_slice_;
+  Bytes last_;
+  Result<void> status_;
   std::unique_ptr<rocksdb::Iterator> at_;
 };
 
 }  // namespace
 
 Result<std::optional<Bytes>> to_answer(const rocksdb::Status& status,
-                                       const rocksdb::PinnableSlice& value,
+                                       const rocksdb::PinnableSlice& value, BytesView key,
                                        const ErrorOf& error_of) {
   if (status.ok()) return std::optional<Bytes>{value.ToString()};
   if (status.IsNotFound()) return std::optional<Bytes>{};
   if (status.IsIncomplete()) {
     return Error{Errc::not_cached, "the row may be on disk only; ask with Reach::disk"};
   }
-  return error_of(status, "read");
+  return error_of(status, "read", key);
 }
 
 std::unique_ptr<KvIterator> make_iterator(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
@@ -144,7 +152,8 @@ Result<std::optional<Bytes>> RocksKv::get(Family family, BytesView key, Reach re
       parts_->db->Get(read_options(reach), parts_->family(family), to_slice(key), &value);
   // Of a table that is not open RocksDB only says that the row may be there: by an empty value.
   const bool may_be = reach == Reach::cache && status.ok() && value.empty();
-  return to_answer(may_be ? rocksdb::Status::Incomplete() : status, value, to_error);
+  return to_answer(may_be ? rocksdb::Status::Incomplete() : status, value, key,
+                   parts_->reporter(family));
 }
 
 void RocksKv::get_many(Family family, std::span<const Bytes> keys, Reach reach,
@@ -171,17 +180,19 @@ void RocksKv::get_many(Family family, std::span<const Bytes> keys, Reach reach,
                           [](const auto& each) { return !each.ok() && !each.IsNotFound(); }))
     return KvStore::get_many(family, keys, reach, out);
   for (std::size_t n = 0; n < keys.size(); ++n) {
-    out.push_back(to_answer(statuses[n], values[n], to_error));
+    out.push_back(to_answer(statuses[n], values[n], keys[n], parts_->reporter(family)));
   }
 }
 
 std::unique_ptr<KvIterator> RocksKv::scan(Family family, BytesView from, BytesView to) const {
-  return make_iterator(*parts_->db, parts_->family(family), from, to, to_error);
+  return make_iterator(*parts_->db, parts_->family(family), from, to, parts_->reporter(family));
 }
 
 std::unique_ptr<KvIterator> RocksKv::scan_with_erased(Family family, BytesView from,
                                                       BytesView to) const {
-  return make_iterator(*parts_->db, parts_->family(family), from, to, to_error, true);
+  return make_iterator(
+      *parts_->db, parts_->family(family), from, to,
+      [](const auto& status, const char* what, BytesView) { return to_error(status, what); }, true);
 }
 
 // What is in memory must still find its way to disk, and the batch goes to disk twice.
@@ -228,6 +239,8 @@ Result<void> RocksKv::commit(const Batch& batch, Durability durability) {
   if (!parts_->has_room_for(
           batch, std::ranges::count(deletions, Family::stream, &Batch::Change::family) != 0))
     return Error{Errc::no_space, "store: the disk is full; free some disk space"};
+  if (parts_->upkeep.has_met_damage && parts_->awaits_compactions)
+    parts_->stop_awaiting_compactions();
   if (auto written = parts_->write(durability); !written) return written;
   for (const Batch::Change& each : deletions) parts_->count_deletion(each);
   return {};

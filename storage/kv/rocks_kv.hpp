@@ -27,6 +27,21 @@
 
 namespace naru::storage {
 
+struct ReadError {
+  enum class Kind : std::uint8_t {
+    other,          // Such as too many open files.
+    damaged_blob,   // Deleting its row removes it.
+    damaged_table,  // RocksDB can neither compact nor delete it.
+  };
+  Kind kind = Kind::other;
+  std::string text;
+  std::optional<Family> family{};  // Not known for a compaction.
+  Bytes key{};                     // The unreadable row is this one or the next.
+
+  // Only RocksDB's message tells the kinds apart.
+  static Kind kind_of(std::string_view text);
+};
+
 struct RocksOptions {
   // Must exist but for its last part. No other program may write to it.
   std::string directory;
@@ -46,6 +61,10 @@ struct RocksOptions {
   const RowFilter* stream_filter = nullptr;  // If set, it replaces `filter` for the streams.
   // RocksDB's warnings (1), errors (2) and last words (3). From any thread; must not call back.
   std::function<void(int severity, std::string_view text)> on_warning;
+  // Gets every failed read of an open RocksKv, in the same way.
+  std::function<void(const ReadError&)> on_read_error;
+  // Set if the machine has stopped with unsynced writes, whose pages reach the disk in any order.
+  bool has_unsynced_log = false;
   // Tests only: the file system of PowerLossFs, in place of the machine's.
   std::shared_ptr<void> file_system;
 };
@@ -73,7 +92,7 @@ class RocksKv final : public KvStore {
   void get_many(Family family, std::span<const Bytes> keys, Reach reach,
                 std::vector<Result<std::optional<Bytes>>>& out) const override;
   std::unique_ptr<KvIterator> scan(Family family, BytesView from, BytesView to) const override;
-  // The same, with the rows of erased ranges that still take space.
+  // The same, with the rows of erased ranges that still take space. It reports no error.
   std::unique_ptr<KvIterator> scan_with_erased(Family family, BytesView from, BytesView to) const;
   // REQUIRES: no put_numbered; the committer has replaced it.
   Result<void> commit(const Batch& batch, Durability durability) override;

@@ -288,6 +288,7 @@ Result<std::unique_ptr<RocksKv>> RocksKv::open(const RocksOptions& options) {
   parts->env = rocksdb::NewCompositeEnv(parts->file_system);
   parts->write_buffers = std::make_shared<rocksdb::WriteBufferManager>(sizes.write_buffers);
   parts->cache = rocksdb::NewLRUCache(options.cache_bytes);
+  parts->upkeep.on_read_error = options.on_read_error;
   parts->filter = options.filter;
 
   rocksdb::DBOptions db = db_options(options, sizes);

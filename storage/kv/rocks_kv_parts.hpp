@@ -38,9 +38,9 @@ inline BytesView to_view(const rocksdb::Slice& slice) { return {slice.data(), sl
 Error to_error(const rocksdb::Status& status, const char* what);
 Error to_open_error(const rocksdb::Status& status, const std::string& directory);
 
-using ErrorOf = std::function<Error(const rocksdb::Status&, const char* what)>;
+using ErrorOf = std::function<Error(const rocksdb::Status&, const char* what, BytesView key)>;
 Result<std::optional<Bytes>> to_answer(const rocksdb::Status& status,
-                                       const rocksdb::PinnableSlice& value,
+                                       const rocksdb::PinnableSlice& value, BytesView key,
                                        const ErrorOf& error_of);
 std::unique_ptr<KvIterator> make_iterator(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
                                           BytesView from, BytesView to, ErrorOf error_of,
@@ -48,7 +48,11 @@ std::unique_ptr<KvIterator> make_iterator(rocksdb::DB& db, rocksdb::ColumnFamily
 
 // What RocksDB's background threads need to know of the store's own work.
 struct Upkeep {
+  std::function<void(const ReadError&)> on_read_error;
   std::atomic<bool> is_scrubbing{false};  // Set while a scrub rewrites the tables.
+  // The bytes of packs that a scrub's filter may still write. Without any, it reads no pack.
+  std::atomic<std::int64_t> pack_budget{0};
+  std::atomic<bool> has_met_damage{false};  // Set by a compaction; never cleared.
   std::atomic<int> waiting{0};  // Manual compactions in progress, and a store that is closing.
 };
 
@@ -69,9 +73,9 @@ bool lost_its_pointer(const std::string& directory);
 
 std::shared_ptr<rocksdb::CompactionFilterFactory> make_filter_factory(const RowFilter& filter,
                                                                       Family family,
-                                                                      const Upkeep& upkeep);
+                                                                      Upkeep& upkeep);
 // Decides how the store goes on after a flush or a compaction has failed.
-std::shared_ptr<rocksdb::EventListener> make_error_listener(const Upkeep& upkeep);
+std::shared_ptr<rocksdb::EventListener> make_error_listener(Upkeep& upkeep);
 // Has every table rewritten on its way to level 1, which drops the deletions that cover nothing.
 std::shared_ptr<rocksdb::SstPartitionerFactory> make_first_level_rewriter();
 
@@ -93,6 +97,8 @@ struct RocksKv::Parts {
   // Replaces the blob files up to the number `last`, a few at a time.
   Result<void> replace_blobs(Family which, std::uint64_t last, std::atomic<bool>& is_cancelled);
   Result<void> replace_tables(Family which, std::atomic<bool>& is_cancelled);
+  ErrorOf reporter(Family which) const;  // Also passes the error to on_read_error.
+  void stop_awaiting_compactions();
   bool has_room_for(const Batch& changes, bool deletes_records);
   void count_deletion(const Batch::Change& change);
 
@@ -110,6 +116,7 @@ struct RocksKv::Parts {
   // Deleted ranges by lane, and their pairs, since count_deletion() last asked for a flush.
   std::array<std::uint32_t, 256> lane_deletions{};
   std::uint64_t deletion_pairs = 0;
+  bool awaits_compactions = true;          // Cleared by stop_awaiting_compactions().
   std::mutex compacting;                   // Held by compact().
   std::atomic<bool> is_spare_lent{false};  // Set while compact() uses the spare bytes.
   std::mutex releasing;                    // Held by release_journal_blobs().

@@ -19,6 +19,45 @@ const MemKv& no_rows() {
   return none;
 }
 
+class ShortenedFile final : public rocksdb::FSSequentialFileOwnerWrapper {
+ public:
+  ShortenedFile(std::unique_ptr<rocksdb::FSSequentialFile> file, std::uint64_t bytes)
+      : FSSequentialFileOwnerWrapper(std::move(file)), left_(bytes) {}
+
+  rocksdb::IOStatus Read(std::size_t bytes, const rocksdb::IOOptions& options,
+                         rocksdb::Slice* result, char* scratch,
+                         rocksdb::IODebugContext* debug) override {
+    bytes = static_cast<std::size_t>(std::min<std::uint64_t>(bytes, left_));
+    left_ -= bytes;
+    return target()->Read(bytes, options, result, scratch, debug);
+  }
+
+ private:
+  std::uint64_t left_;
+};
+
+// Shows the logs as they will be without their torn tails. RocksDB would read on after zeros.
+class WithoutTails final : public rocksdb::FileSystemWrapper {
+ public:
+  WithoutTails(const std::shared_ptr<rocksdb::FileSystem>& files, std::vector<TornTail> tails)
+      : FileSystemWrapper(files), tails_(std::move(tails)) {}
+  const char* Name() const override { return "NaruWithoutTails"; }
+
+  rocksdb::IOStatus NewSequentialFile(const std::string& path, const rocksdb::FileOptions& options,
+                                      std::unique_ptr<rocksdb::FSSequentialFile>* file,
+                                      rocksdb::IODebugContext* debug) override {
+    const rocksdb::IOStatus status = target()->NewSequentialFile(path, options, file, debug);
+    for (const TornTail& tail : tails_) {
+      if (status.ok() && fs::path{tail.path}.filename() == fs::path{path}.filename())
+        *file = std::make_unique<ShortenedFile>(std::move(*file), tail.valid_bytes);
+    }
+    return status;
+  }
+
+ private:
+  const std::vector<TornTail> tails_;
+};
+
 }  // namespace
 
 struct RocksLook::Parts {
@@ -43,6 +82,7 @@ struct RocksLook::Parts {
   std::string directory;
   std::vector<TornTail> torn_tails;
   std::unique_ptr<rocksdb::Env> own_env;  // Of a test's file system.
+  std::unique_ptr<rocksdb::Env> without_tails;
   rocksdb::Env* env = rocksdb::Env::Default();
   rocksdb::FileLock* lock = nullptr;
   std::unique_ptr<rocksdb::DB> db;
@@ -66,13 +106,15 @@ rocksdb::Status RocksLook::Parts::open(const RocksOptions& options) {
   const bool known = wanted.size() == there.size();
   if (!known) return rocksdb::Status::InvalidArgument("Column families not opened");
   rocksdb::DB* opened = nullptr;
-  LogDamage damage = inspect_logs(directory);
+  LogDamage damage = inspect_logs(directory, options.has_unsynced_log);
   auto status = damage.zeroed_log.empty()
                     ? rocksdb::DB::OpenForReadOnly(how, directory, wanted, &handles, &opened)
                     : rocksdb::Status::Corruption("zeros in the middle of " + damage.zeroed_log);
   if (status.IsCorruption()) torn_tails = std::move(damage.tails);
   if (!torn_tails.empty()) {
-    how.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;  // Stops at the damage.
+    without_tails =
+        rocksdb::NewCompositeEnv(std::make_shared<WithoutTails>(env->GetFileSystem(), torn_tails));
+    how.env = without_tails.get();
     status = rocksdb::DB::OpenForReadOnly(how, directory, wanted, &handles, &opened);
   }
   if (!status.ok()) return status;
@@ -118,16 +160,17 @@ Result<std::optional<Bytes>> RocksLook::get(Family family, BytesView key, Reach 
   if (from == nullptr) return std::optional<Bytes>{};
   rocksdb::PinnableSlice value;
   const auto status = parts_->db->Get({}, from, to_slice(key), &value);
-  return to_answer(status, value, [this](const rocksdb::Status& failed, const char* what) {
-    return parts_->error_of(failed, what);
-  });
+  return to_answer(status, value, key,
+                   [this](const rocksdb::Status& failed, const char* what, BytesView) {
+                     return parts_->error_of(failed, what);
+                   });
 }
 
 std::unique_ptr<KvIterator> RocksLook::scan(Family family, BytesView from, BytesView to) const {
   rocksdb::ColumnFamilyHandle* const among = parts_->families[static_cast<std::size_t>(family)];
   if (among == nullptr) return no_rows().scan(family, from, to);
   return make_iterator(*parts_->db, among, from, to,
-                       [this](const rocksdb::Status& failed, const char* what) {
+                       [this](const rocksdb::Status& failed, const char* what, BytesView) {
                          return parts_->error_of(failed, what);
                        });
 }

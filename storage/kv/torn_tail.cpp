@@ -108,20 +108,20 @@ LogScan scan_log(BytesView log) {
   return scan;
 }
 
-LogDamage inspect_logs(const std::string& store_directory) {
+LogDamage inspect_logs(const std::string& store_directory, bool is_unsynced) {
   LogDamage damage;
   bool is_in_middle = false;
   for (const std::string& path : logs_in(store_directory)) {
     const std::optional<Bytes> log = read_log_from(path, 0);
     if (!log) return {};
-    const LogScan scan = scan_log(*log);
+    const LogScan scan = is_unsynced && !damage.tails.empty() ? LogScan{} : scan_log(*log);
     const bool follows_damage = !damage.tails.empty() && scan.valid_bytes != 0;
     is_in_middle = is_in_middle || follows_damage || scan.has_record_after_damage;
     if (scan.damage_is_zeros) damage.zeroed_log = path;
     if (scan.valid_bytes != log->size())
       damage.tails.push_back({path, scan.valid_bytes, log->size()});
   }
-  if (is_in_middle) damage.tails.clear();
+  if (is_in_middle && !is_unsynced) damage.tails.clear();
   return damage;
 }
 

@@ -38,7 +38,8 @@ struct LogDamage {
   std::string zeroed_log;  // The path of a log whose damage_is_zeros; empty if there is none.
 };
 // A log that cannot be read counts as intact; RocksDB reports that error.
-LogDamage inspect_logs(const std::string& store_directory);
+// If `is_unsynced` is set, everything after the first damage counts as a torn tail.
+LogDamage inspect_logs(const std::string& store_directory, bool is_unsynced = false);
 
 // Copies the tail into a new file in `directory`, and then cuts it off. Returns that file's path.
 // REQUIRES: the store is not open for writing.

@@ -70,6 +70,11 @@ HttpResponse not_the_leader(unsigned status = 421) {
                 "see naru status");
 }
 
+// A replica that cannot read its store hands the lane over, so the next leader can answer.
+bool is_failed_read(Control& control, bool is_read, const HttpResponse& response) {
+  return is_read && response.status == 500 && control.replication();
+}
+
 // A lane that leaves this node during a request looks empty from then on.
 Answer serve_as_leader(Call call, Bytes key, Serve serve) {
   Control* const control = call.control;
@@ -83,6 +88,7 @@ Answer serve_as_leader(Call call, Bytes key, Serve serve) {
   if (before == 0) co_return not_the_leader();
   Answer serving = serve(std::move(call));
   HttpResponse response = co_await std::move(serving);
+  if (is_failed_read(*control, is_read, response)) co_return not_the_leader();
   if (response.status != 404 && (!is_read || (is_long_poll && response.status == 200)))
     co_return response;
   auto checking = ask(control, control->shard_of(key), tenure);
@@ -129,6 +135,7 @@ awaitable<CoveredReply> serve_and_cover(Call call, Serve serve) {
   CoveredReply covered;
   Answer serving = serve(std::move(call));
   covered.response = co_await std::move(serving);
+  if (is_failed_read(*control, is_read, covered.response)) covered.response.status = 503;
   auto checking = ask_tenures(control, is_read);
   const Tenures after = co_await std::move(checking);
   for (LaneId lane = 0; lane < cluster::lane_count; ++lane)

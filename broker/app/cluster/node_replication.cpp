@@ -80,7 +80,7 @@ void NodeReplication::post(std::function<void()> work) {
 }
 
 void NodeReplication::tick(DiskRoom room) {
-  core_->set_shortage(!room.ledger ? 3 : !room.sessions ? 2 : !room.streams ? 1 : 0);
+  core_->set_shortage(is_unfit_ || !room.ledger ? 3 : !room.sessions ? 2 : !room.streams ? 1 : 0);
   frames_->send_queued();
   core().tick();
   follow_status();
@@ -123,6 +123,10 @@ void NodeReplication::ask_journal_need(std::function<void(LaneShard::JournalNeed
   post([this, then = std::move(then)] {
     then({core_->journal_needed(), core_->journal_committed()});
   });
+}
+
+void NodeReplication::set_damaged(LaneId lane, bool is_damaged) {
+  post([this, lane, is_damaged] { core_->set_damaged(lane, is_damaged); });
 }
 
 void NodeReplication::purge_logs(std::function<void()> then) {

@@ -67,6 +67,10 @@ class NodeReplication final : public ReplicationHost, public LaneControl {
   // Each calls `then` on the cluster's thread.
   void ask_journal_need(std::function<void(LaneShard::JournalNeed)> then);
   void purge_logs(std::function<void()> then);
+  // A damaged copy of a lane is erased and refilled, once another node leads it.
+  void set_damaged(LaneId lane, bool is_damaged);
+  // While it is set, this node leads only the lanes that no other node can.
+  void set_unfit(bool is_unfit) { is_unfit_ = is_unfit; }
   // Readers of streams must use this in place of the store.
   const storage::KvStore& reader() const { return *writing_.reader; }
   // Returns 0 while the lane has no leader.
@@ -145,6 +149,7 @@ class NodeReplication final : public ReplicationHost, public LaneControl {
   std::unique_ptr<Replication> core_;
   std::unique_ptr<FrameLinks> frames_;
   bool is_pump_posted_ = false;
+  std::atomic<bool> is_unfit_{false};
   mutable std::mutex mutex_;
   Shared shared_;  // Guarded by mutex_.
   boost::asio::thread_pool background_{1};

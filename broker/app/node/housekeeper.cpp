@@ -8,9 +8,11 @@
 
 #include "broker/api/streams/stream_bytes.hpp"
 #include "broker/api/streams/stream_routes.hpp"
+#include "broker/app/node/damage_repair.hpp"
 #include "broker/app/pipeline/left_event_streams.hpp"
 #include "broker/app/store/scrubber.hpp"
 #include "broker/app/store/space_keeper.hpp"
+#include "broker/app/store/store_verifier.hpp"
 #include "broker/app/store/stream_keeper.hpp"
 #include "broker/session/leader/lane_commands.hpp"
 #include "storage/base/log.hpp"
@@ -75,6 +77,8 @@ void Housekeeper::run() {
   Scrubber::PurgeLogs purge_logs;
   if (NodeReplication* const replication = membership_.replication.get())
     purge_logs = [replication](auto then) { replication->purge_logs(std::move(then)); };
+  // It ends after the scrubber, whose compaction it may be waiting for.
+  SpaceKeeper space_keeper{clock_.system(), *store_.kv};
   Scrubber scrubber{clock_.system(), store_, membership_.cluster != nullptr, std::move(purge_logs)};
   LeftEventStreams left_streams{config_, *store_.rows, shards_, rules_};
   const auto ask_bytes = [this](Bytes stream, LaneSet lanes, auto then) {
@@ -83,7 +87,8 @@ void Housekeeper::run() {
         [then = std::move(then)](const std::exception_ptr&, std::uint64_t bytes) { then(bytes); });
   };
   StreamKeeper stream_keeper{shards_, membership_.reader_of(store_), ask_bytes};
-  SpaceKeeper space_keeper{clock_.system(), *store_.kv};
+  StoreVerifier verifier{clock_.system(), store_, config_.store_verify_interval};
+  DamageRepair repair{config_, store_, membership_};
   std::uint64_t round = 0;
   Instant next = clock_.now() + round_interval;
   while (true) {
@@ -102,6 +107,8 @@ void Housekeeper::run() {
     left_streams.tick(round);
     scrubber.tick();
     space_keeper.tick(!resources_.disk().room().streams);
+    verifier.tick();
+    repair.tick();
   }
 }
 

@@ -6,6 +6,7 @@
 
 #include "broker/api/call/member_names.hpp"
 #include "broker/api/call/replication_facts.hpp"
+#include "broker/app/node/damage_repair.hpp"
 #include "broker/app/node/reloader.hpp"
 #include "storage/tables/journal.hpp"
 #include "storage/tables/schema.hpp"
@@ -62,6 +63,7 @@ std::vector<std::string> gather_own_problems(const NodeStatus& node) {
     }
   };
   add({stall_problem(node), clock_problem(node.clock), hold_problem(node)});
+  add({damage_problem(node.config, node.store, node.membership)});
   add(definition_problems(node));
   add(node.rule_watch.problems());
   if (node.store.erasures.is_scrub_overdue) {
@@ -145,6 +147,11 @@ std::vector<std::string> NodeStatus::own_warnings() const {
   }
   for (const SourceFacts& each : sources.facts())
     add_loss("source " + each.name, each.counters.lost, "Kafka deleted them before they were read");
+  if (const std::uint64_t errors = store.damage.count()) {
+    warnings.push_back(
+        "read errors of the store since the node started: " + std::to_string(errors) +
+        "; see store_unreadable in the log, and check the disk");
+  }
   return warnings;
 }
 

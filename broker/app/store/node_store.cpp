@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <ctime>
 #include <filesystem>
+#include <fstream>
 #include <random>
 
 #include "broker/bridge/topic_rule.hpp"
@@ -15,6 +16,7 @@
 #include "storage/base/log.hpp"
 #include "storage/kv/mem_kv.hpp"
 #include "storage/kv/rocks_look.hpp"
+#include "storage/kv/synced_file.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -24,6 +26,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr const char* store_name = "store";
+constexpr const char* damage_file = "/damaged";
 constexpr const char* corrupt_mark = ".corrupt-";
 constexpr WallMillis noted_downtime = 60'000;
 constexpr std::size_t former_filters_most = 64;  // Of a bridge, each one packet at each connection.
@@ -88,7 +91,8 @@ Result<void> set_aside(const std::string& directory, const std::string& why, con
 
 Result<void> cut_torn_tails(const std::string& data_directory,
                             const std::vector<storage::TornTail>& tails) {
-  for (const storage::TornTail& tail : tails) {
+  // The newest first, or an interrupted start would leave a log that follows a gap.
+  for (const storage::TornTail& tail : std::vector(tails.rbegin(), tails.rend())) {
     const auto marked = mark_rolled_back(data_directory);
     if (!marked) return marked;
     const auto aside = storage::set_tail_aside(tail, data_directory);
@@ -296,6 +300,7 @@ storage::RocksOptions rocks_options(const Config& config, NodeStore& store) {
   options.memory_bytes = config.memory_limit;
   options.filter = &store.horizon;
   options.stream_filter = &store.erasures.index;
+  options.on_read_error = [&store](const storage::ReadError& error) { store.damage.report(error); };
   options.on_warning = [](int severity, std::string_view text) {
     log(severity > 1 ? Severity::error : Severity::warning, "store", {{"text", text}});
   };
@@ -313,7 +318,11 @@ Result<void> look_at_store(const Config& config, const Clock& clock, NodeStore& 
   }
   storage::RocksOptions options = rocks_options(config, store);
   options.file_system = file_system;
+  options.has_unsynced_log = has_unsynced_writes(config.persistence_location);
   auto look = storage::RocksLook::open(options);
+  if (std::string reason;
+      look && std::getline(std::ifstream{options.directory + damage_file}, reason))
+    return Error{Errc::corrupt, reason};
   if (look) {
     store.last_run.torn_tails = (*look)->torn_tails();
     store.read_only = std::move(*look);
@@ -366,6 +375,10 @@ void add_store_time(NodeStore& store, storage::Batch& batch, StoreMillis time, W
             storage::encode_row(storage::TimeRow{time, wall}));
 }
 
+Result<void> mark_damaged(const Config& config, const std::string& reason) {
+  return storage::write_synced_file(store_directory(config) + damage_file, reason);
+}
+
 Result<void> answer_corruption(const Config& config, const Clock& clock, const Error& found,
                                bool has_replicas) {
   if (has_replicas && config.store_on_corrupt != OnCorrupt::refuse) {
@@ -377,7 +390,8 @@ Result<void> answer_corruption(const Config& config, const Clock& clock, const E
   }
   return Error{Errc::corrupt, found.text +
                                   "; nothing was changed. Move the directory away and restore a "
-                                  "backup with 'naru store restore', or set 'store_on_corrupt "
+                                  "backup with 'naru store restore', or keep what is readable with "
+                                  "'naru store repair', or set 'store_on_corrupt "
                                   "start_empty' to set this store aside and start without it: " +
                                   what_is_lost + " would be lost to this node"};
 }

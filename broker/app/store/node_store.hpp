@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "broker/app/store/rollback.hpp"
+#include "broker/app/store/store_damage.hpp"
 #include "broker/config/config.hpp"
 #include "broker/fleet/erasure/erasing_store.hpp"
 #include "storage/kv/rocks_kv.hpp"
@@ -46,6 +47,7 @@ struct LastRun {
 
 struct NodeStore {
   storage::Horizon horizon;
+  StoreDamage damage;
   struct {
     ErasureIndex index;
     std::unique_ptr<ErasingStore> kv;  // The store, for the committer and the readers of streams.
@@ -92,6 +94,9 @@ void add_store_time(NodeStore& store, storage::Batch& batch, StoreMillis time, W
 // `has_replicas` means that other nodes will refill this one. REQUIRES: nobody has the store open.
 Result<void> answer_corruption(const Config& config, const Clock& clock, const Error& found,
                                bool has_replicas);
+
+// Makes the next start find the store corrupt, although it does not read every row.
+Result<void> mark_damaged(const Config& config, const std::string& reason);
 
 // A sentence for each store that is still where it was set aside: moving it away acknowledges it.
 std::vector<std::string> problems_of(const std::vector<std::string>& set_aside, bool has_replicas);

@@ -30,11 +30,14 @@ Rollback find_rollback(const std::string& data_directory) {
   std::error_code ignored;
   if (std::filesystem::exists(data_directory + rolled_back_file, ignored))
     return Rollback::anything;
-  const std::string unsynced = data_directory + unsynced_file;
-  if (!std::filesystem::exists(unsynced, ignored)) return Rollback::none;
-  const std::string boot = boot_id();
-  const bool is_same_boot = !boot.empty() && first_line_of(unsynced) == boot;
-  return is_same_boot ? Rollback::none : Rollback::unsynced_writes;
+  return has_unsynced_writes(data_directory) ? Rollback::unsynced_writes : Rollback::none;
+}
+
+bool has_unsynced_writes(const std::string& data_directory) {
+  std::error_code ignored;
+  const std::string unsynced = data_directory + unsynced_file, boot = boot_id();
+  return std::filesystem::exists(unsynced, ignored) &&
+         (boot.empty() || first_line_of(unsynced) != boot);
 }
 
 Result<void> mark_rolled_back(const std::string& data_directory) {

@@ -27,6 +27,8 @@ enum class Rollback : std::uint8_t {
 };
 
 Rollback find_rollback(const std::string& data_directory);
+// Returns true if the file unsynced names an earlier boot.
+bool has_unsynced_writes(const std::string& data_directory);
 
 // Makes the file rolled_back, and syncs it.
 Result<void> mark_rolled_back(const std::string& data_directory);

@@ -49,8 +49,8 @@ struct Replica {
   bool is_loading = false;        // The state machine reads a snapshot back, and takes no work.
   bool is_newly_loaded = false;   // `applied` is a snapshot's index, which has to be saved.
   bool has_partial_copy = false;  // From a snapshot's first chunk until it is loaded or erased.
-  bool is_damaged = false;  // Its rows could not be read for a snapshot. Cleared by an erasure.
-  bool is_touched = false;  // It is in ReplicaSet's list of groups that may have output.
+  bool is_damaged = false;        // Some of its rows cannot be read. Cleared by an erasure.
+  bool is_touched = false;        // It is in ReplicaSet's list of groups that may have output.
 };
 
 }  // namespace naru::broker
