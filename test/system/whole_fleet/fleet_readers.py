@@ -36,7 +36,7 @@ NOT_READING = {
     "naru retained": "clear",
     "naru rule": "delete disable enable set",
     "naru sinks": "delete pause resume rewind set",
-    "naru store": "backup restore",
+    "naru store": "backup repair restore",
     "naru stream": "clear delete redrive set",
     "naru token": "create revoke",
     "naru trip": "delete set",

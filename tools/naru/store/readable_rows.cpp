@@ -57,6 +57,7 @@ class ReadableRows::Walk final : public KvIterator {
       if (status) return;
       rows_.add(family_, status.error().text);
       auto behind = find_behind();
+      rows_.gaps_.push_back({{family_, status.error().text}, last_ + '\0', behind.value_or(to_)});
       if (!behind) return;
       at_ = rows_.store_.scan(family_, *behind, to_);
       last_ = std::move(*behind);

@@ -26,6 +26,12 @@ class ReadableRows final : public storage::KvStore {
     bool operator==(const Damage&) const = default;
   };
 
+  // The rows from `from` up to `to` are unreadable. An empty `to` is the end of the family.
+  struct Gap {
+    Damage damage;
+    Bytes from, to;
+  };
+
   explicit ReadableRows(const storage::KvStore& store) : store_(store) {}
 
   // A row that cannot be read is not there.
@@ -38,6 +44,8 @@ class ReadableRows final : public storage::KvStore {
 
   // Of all reads so far, each once.
   const std::vector<Damage>& damages() const { return damages_; }
+  // Of all scans so far.
+  const std::vector<Gap>& gaps() const { return gaps_; }
 
  private:
   class Walk;
@@ -46,6 +54,7 @@ class ReadableRows final : public storage::KvStore {
 
   const storage::KvStore& store_;
   mutable std::vector<Damage> damages_;
+  mutable std::vector<Gap> gaps_;
 };
 
 }  // namespace naru::tools

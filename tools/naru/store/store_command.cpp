@@ -7,6 +7,7 @@
 #include "broker/app/store/backup.hpp"
 #include "broker/app/store/cluster_restore.hpp"
 #include "storage/tables/packing_store.hpp"
+#include "storage/tables/row_places.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/control_client.hpp"
@@ -15,6 +16,7 @@
 #include "tools/naru/store/readable_rows.hpp"
 #include "tools/naru/store/store_check.hpp"
 #include "tools/naru/store/store_dump.hpp"
+#include "tools/naru/store/store_repair.hpp"
 
 namespace naru::tools {
 namespace {
@@ -29,6 +31,7 @@ struct StoreOptions {
   std::string data = "./var";
   bool holds_commands = false;
   bool is_cluster = false;
+  bool is_confirmed = false;
 };
 using Options = std::shared_ptr<StoreOptions>;
 
@@ -141,6 +144,25 @@ Outcome run_check(const Invocation& invocation, const StoreOptions& options) {
   return good ? ExitCode::done : ExitCode::not_done;
 }
 
+Outcome run_repair(const Invocation& invocation, const StoreOptions& options) {
+  const auto repair = repair_store(options.data, options.is_confirmed);
+  if (!repair) return repair.error();
+  for (const auto& [damage, from, to] : repair->gaps) {
+    const std::string first = place_of_row(damage.family, from),
+                      last = place_of_row(damage.family, to);
+    print_error("unreadable: " + first + (first == last ? "" : ", up to " + last));
+  }
+  const bool is_intact = repair->gaps.empty();
+  show(Json{{"damaged", repair->gaps.size()}, {"repaired", options.is_confirmed && !is_intact}},
+       invocation.json);
+  if (!repair->old_store.empty())
+    print_error("the damaged store is now " + repair->old_store +
+                "; keep it until you have checked the data");
+  if (is_intact || options.is_confirmed) return ExitCode::done;
+  print_error("nothing was changed; add --yes to give up this data for good");
+  return ExitCode::not_done;
+}
+
 // A JSON value in one cell: "a=1 b=x", nested ones as JSON.
 std::string row_cell(const Json& row) {
   const bool is_decoded = row.contains("sink") && row.at("kind") != "sink";
@@ -220,7 +242,7 @@ void add_cluster_backup_commands(CLI::App& cluster, Invocation& invocation) {
 
 void add_store_command(CLI::App& app, Invocation& invocation) {
   CLI::App* store =
-      app.add_subcommand("store", "Inspect, check, dump, back up or restore the store");
+      app.add_subcommand("store", "Inspect, check, repair, dump, back up or restore the store");
   store->require_subcommand(1);
   store->fallthrough();
   store->footer("Example: naru store backup /backup/naru-monday");
@@ -269,6 +291,12 @@ void add_store_command(CLI::App& app, Invocation& invocation) {
           "Read every row; exit 1 if any is unreadable, damaged or missing", options, run_check);
   check->footer("Example: naru store check --data /var/lib/naru");
   add_data(check, options);
+
+  CLI::App* repair = add(*store, invocation, "repair",
+                         "Delete the rows that damage has made unreadable", options, run_repair);
+  repair->footer("Example: naru store repair --data /var/lib/naru --yes");
+  repair->add_flag("--yes", options->is_confirmed, "Delete them; without it, only list them");
+  add_data(repair, options);
 }
 
 }  // namespace naru::tools

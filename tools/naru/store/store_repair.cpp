@@ -1,0 +1,127 @@
+// tools/naru/store/store_repair.cpp
+#include "tools/naru/store/store_repair.hpp"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <algorithm>
+#include <cstdio>
+#include <cstring>
+#include <filesystem>
+
+#include "broker/app/store/backup_files.hpp"
+#include "broker/app/store/rollback.hpp"
+#include "broker/replication/log/log_rows.hpp"
+#include "cluster/lanes/replica_plan.hpp"
+#include "storage/kv/rocks_kv.hpp"
+#include "storage/tables/meta.hpp"
+#include "tools/naru/store/store_check.hpp"
+
+namespace naru::tools {
+namespace {
+
+using ErrorKind = storage::ReadError::Kind;
+
+Result<std::unique_ptr<storage::RocksKv>> open_for_repair(const std::string& directory) {
+  storage::RocksOptions options;
+  options.directory = directory;
+  return storage::RocksKv::open(options);
+}
+
+bool has_other_replicas(const storage::KvStore& store) {
+  const auto row = store.get(storage::Family::log, broker::directory_key);
+  cluster::Directory directory;
+  return row && cluster::decode_directory(row->value_or(""), directory) &&
+         std::cmp_greater_equal(
+             std::ranges::count(directory.members, false, &cluster::DirectoryMember::removed),
+             cluster::lane_replicas);
+}
+
+// Only the streams' compactions never read a deleted blob.
+bool can_delete(const ReadableRows::Gap& gap) {
+  return gap.damage.family == storage::Family::stream &&
+         storage::ReadError::kind_of(gap.damage.text) == ErrorKind::damaged_blob;
+}
+
+Result<void> delete_gaps(const std::string& directory, const std::vector<ReadableRows::Gap>& gaps) {
+  const auto store = open_for_repair(directory);
+  if (!store) return store.error();
+  storage::Batch batch;
+  for (const ReadableRows::Gap& gap : gaps)
+    batch.erase_range(gap.damage.family, gap.from, gap.to.empty() ? "\xff" : gap.to);
+  return (*store)->commit(batch, storage::Durability::synced);
+}
+
+Result<void> copy_readable(const ReadableRows& from, const std::string& directory) {
+  constexpr std::size_t batch_bytes = 1 << 20;
+  const auto store = open_for_repair(directory);
+  if (!store) return store.error();
+  storage::Batch batch;
+  for (std::size_t n = 0; n < storage::family_count_with_log; ++n) {
+    const auto family = static_cast<storage::Family>(n);
+    for (const auto rows = from.scan(family, {}, {}); rows->valid(); rows->next()) {
+      batch.put(family, rows->key(), rows->value());
+      if (batch.size_bytes() < batch_bytes) continue;
+      if (auto step = (*store)->commit(batch, storage::Durability::written); !step) return step;
+      batch.clear();
+    }
+  }
+  return (*store)->commit(batch, storage::Durability::synced);
+}
+
+// The directories are exchanged in one step, since a start without a store would make an empty one.
+Result<void> replace_store(const ReadableRows& rows, const std::string& directory,
+                           const std::string& aside) {
+  const std::string copy = directory + ".repairing";
+  std::error_code ignored;
+  std::filesystem::remove_all(copy, ignored);
+  Result<void> step = copy_readable(rows, copy);
+  if (step &&
+      ::renameat2(AT_FDCWD, copy.c_str(), AT_FDCWD, directory.c_str(), RENAME_EXCHANGE) != 0)
+    step = Error{Errc::io, "cannot replace " + directory + ": " + std::strerror(errno)};
+  if (step) return broker::backup_files::rename_synced(copy, aside);
+  std::filesystem::remove_all(copy, ignored);
+  return step;
+}
+
+}  // namespace
+
+Result<StoreRepair> repair_store(const std::string& data, bool is_confirmed) {
+  const std::string directory = data + "/store";
+  // The new files would belong to another user, and narud could not open them.
+  if (struct stat owner{};
+      is_confirmed && ::stat(directory.c_str(), &owner) == 0 && owner.st_uid != ::geteuid())
+    return Error{Errc::refused, "run the repair as the user that owns " + directory};
+  auto store = open_store_at_rest(data);
+  if (!store) return store.error();
+  const ReadableRows readable{**store};
+  for (std::size_t n = 0; n < storage::family_count_with_log; ++n) {
+    const auto rows = readable.scan(static_cast<storage::Family>(n), {}, {});
+    while (rows->valid()) rows->next();
+  }
+  StoreRepair repair{readable.gaps()};
+  if (repair.gaps.empty()) return repair;
+  for (const ReadableRows::Gap& gap : repair.gaps) {
+    if (storage::ReadError::kind_of(gap.damage.text) == ErrorKind::other)
+      return Error{Errc::io, gap.damage.text};
+  }
+  if (has_other_replicas(readable))
+    return Error{Errc::refused,
+                 "this store is a replica, so nothing need be lost; start narud, and the other "
+                 "nodes refill it"};
+  if (const auto node = storage::next_incarnation(**store, 0); !node) return node.error();
+  if (!is_confirmed) return repair;
+  // The newest records may be among the lost ones, and their offsets must not be used again.
+  Result<void> step = broker::mark_rolled_back(data);
+  if (step && std::ranges::all_of(repair.gaps, can_delete) && !broker::has_unsynced_writes(data)) {
+    store->reset();
+    step = delete_gaps(directory, repair.gaps);
+  } else if (step) {
+    repair.old_store = directory + ".before-repair-" + std::to_string(SystemClock{}.wall() / 1'000);
+    step = replace_store(readable, directory, repair.old_store);
+  }
+  if (!step) return step.error();
+  return repair;
+}
+
+}  // namespace naru::tools

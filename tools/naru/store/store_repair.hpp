@@ -1,0 +1,23 @@
+// tools/naru/store/store_repair.hpp
+//
+// Makes a damaged store usable again, without the rows that cannot be read.
+//
+// File IO, on the store of a stopped broker.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "tools/naru/store/readable_rows.hpp"
+
+namespace naru::tools {
+
+struct StoreRepair {
+  std::vector<ReadableRows::Gap> gaps;
+  std::string old_store{};  // Set if the readable rows were copied into a new store.
+};
+
+// Unless `is_confirmed` is set, it only finds the gaps.
+Result<StoreRepair> repair_store(const std::string& data, bool is_confirmed);
+
+}  // namespace naru::tools
