@@ -198,7 +198,7 @@ void Replication::tick() {
 
 void Replication::pump(bool starts_write) {
   parts_->context.packing = storage::packing_of(directory_.format_version);
-  if (directory_.supports(Feature::packed_logs)) replicas_.compress_blocks();
+  replicas_.compress_blocks(parts_->context.packing);
   const std::vector<GroupId> touched = replicas_.flush();
   std::vector<LaneCommit>& commits = parts_->context.commits;
   if (!commits.empty()) host().report_commits(std::exchange(commits, {}));

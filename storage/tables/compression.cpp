@@ -58,4 +58,17 @@ std::optional<Bytes> decompress_zstd(BytesView frame) {
   return plain;
 }
 
+Packing packing_of_row(BytesView value) {
+  const auto first = static_cast<Packing>(ByteReader{value}.u8());
+  return first == Packing::lz4 || first == Packing::zstd ? first : Packing::none;
+}
+
+void append_packed(Packing packing, BytesView plain, Bytes& out) {
+  packing == Packing::zstd ? append_zstd(plain, out) : append_compressed(plain, out);
+}
+
+std::optional<Bytes> unpack_bytes(Packing packing, BytesView packed) {
+  return packing == Packing::zstd ? decompress_zstd(packed) : decompress(packed);
+}
+
 }  // namespace naru::storage

@@ -8,6 +8,7 @@
 
 #include <optional>
 #include "storage/base/bytes.hpp"
+#include "storage/base/format_version.hpp"
 
 namespace naru::storage {
 
@@ -21,5 +22,18 @@ std::optional<Bytes> decompress(BytesView compressed);
 // The same with zstd, which saves a further third of JSON.
 void append_zstd(BytesView plain, Bytes& out);
 std::optional<Bytes> decompress_zstd(BytesView frame);
+
+// The values are the first bytes of the rows.
+enum class Packing : std::uint8_t { none = 1, lz4 = 2, zstd = 3 };
+
+constexpr Packing packing_of(FormatVersion version) {
+  if (supports(version, Feature::zstd_packs)) return Packing::zstd;
+  return supports(version, Feature::packed_logs) ? Packing::lz4 : Packing::none;
+}
+
+Packing packing_of_row(BytesView value);
+// These choose among the functions above. REQUIRES: `packing` is not none.
+void append_packed(Packing packing, BytesView plain, Bytes& out);
+std::optional<Bytes> unpack_bytes(Packing packing, BytesView packed);
 
 }  // namespace naru::storage

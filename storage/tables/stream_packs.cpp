@@ -9,15 +9,10 @@ namespace naru::storage {
 
 namespace {
 
-Packing packing_of_row(BytesView value) {
-  const auto first = static_cast<Packing>(ByteReader{value}.u8());
-  return first == Packing::lz4 || first == Packing::zstd ? first : Packing::none;
-}
-
 Bytes encode_pack(Packing packing, std::uint64_t count, BytesView plain) {
   Bytes pack{static_cast<char>(packing)};
   ByteWriter{pack}.leb(count);
-  packing == Packing::zstd ? append_zstd(plain, pack) : append_compressed(plain, pack);
+  append_packed(packing, plain, pack);
   return pack;
 }
 
@@ -26,8 +21,7 @@ void decode_pack(std::uint64_t last, BytesView value, Bytes& plain,
                  std::vector<BytesView>& records) {
   ByteReader pack{value.substr(1)};
   const std::uint64_t count = pack.leb();
-  const auto expand = packing_of_row(value) == Packing::zstd ? decompress_zstd : decompress;
-  plain = expand(pack.rest()).value_or(Bytes{});
+  plain = unpack_bytes(packing_of_row(value), pack.rest()).value_or(Bytes{});
   ByteReader in{plain};
   while (!in.empty()) records.push_back(in.block());
   if (!in.ok() || records.size() != count || count > last) records.clear();

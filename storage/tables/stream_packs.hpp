@@ -15,8 +15,8 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include "storage/base/format_version.hpp"
 #include "storage/kv/kv_store.hpp"
+#include "storage/tables/compression.hpp"
 
 namespace naru::storage {
 
@@ -27,14 +27,6 @@ struct StreamRecordKey {
   // Returns nothing for any other key of Family::stream.
   static std::optional<StreamRecordKey> parse(BytesView key);
 };
-
-// The values are the first bytes of the rows.
-enum class Packing : std::uint8_t { none = 1, lz4 = 2, zstd = 3 };
-
-constexpr Packing packing_of(FormatVersion version) {
-  if (supports(version, Feature::zstd_packs)) return Packing::zstd;
-  return supports(version, Feature::packed_logs) ? Packing::lz4 : Packing::none;
-}
 
 bool is_state_changes_key(Family family, BytesView key);
 // Returns the row for these state changes.

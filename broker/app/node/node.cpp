@@ -127,6 +127,8 @@ ShardSettings Node::settings_of(const Config& config, std::uint16_t shard) const
     settings.session_expiry_max_s =
         static_cast<std::uint32_t>(config.persistent_client_expiration.count());
   }
+  // Storing the states of a few devices costs an SD card less than packing their changes.
+  if (config.profile == Profile::pi) settings.state_log_bytes = 2'048;
   settings.max_keep_alive_s = config.max_keepalive;
   settings.limits = client_limits(config);
   settings.limits.node_memory = resources_.memory().limit();

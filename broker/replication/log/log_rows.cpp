@@ -8,8 +8,6 @@
 namespace naru::broker {
 namespace {
 
-constexpr char compressed_block_version = 2;
-
 Error damaged_log(const std::string& what) {
   return {Errc::corrupt, "the replication log is damaged: " + what};
 }
@@ -17,8 +15,8 @@ Error damaged_log(const std::string& what) {
 bool read_block(std::uint64_t number, BytesView value, StoredLogs& logs) {
   if (logs.is_new()) logs.first_block = logs.next_block = number;
   Bytes plain;
-  if (value.starts_with(compressed_block_version)) {
-    plain = storage::decompress(value.substr(1)).value_or(Bytes{});
+  if (const auto packing = storage::packing_of_row(value); packing != storage::Packing::none) {
+    plain = unpack_bytes(packing, value.substr(1)).value_or(Bytes{});
     value = plain;
   }
   LogBlock block;
@@ -94,11 +92,12 @@ Bytes encode_block(const LogBlock& block) {
   return row;
 }
 
-void compress_block(Bytes& row) {
+void compress_block(Bytes& row, storage::Packing packing) {
   constexpr std::size_t page_bytes = 4'096;  // A sync writes at least this much.
   if (row.size() < page_bytes || row.size() > storage::compressible_bytes_max) return;
-  Bytes compressed{compressed_block_version};
-  storage::append_compressed(row, compressed);
+  if (packing == storage::Packing::none) return;
+  Bytes compressed{static_cast<char>(packing)};
+  append_packed(packing, row, compressed);
   if (compressed.size() < row.size()) row = std::move(compressed);
 }
 

@@ -26,6 +26,7 @@
 #include "cluster/lanes/directory.hpp"
 #include "cluster/raft/group.hpp"
 #include "storage/kv/kv_store.hpp"
+#include "storage/tables/compression.hpp"
 
 namespace naru::broker {
 
@@ -79,8 +80,8 @@ struct ArrivalsRow {
 inline constexpr BytesView directory_key = "d";
 inline constexpr BytesView witness_key = "w";
 Bytes encode_block(const LogBlock& block);
-// Replaces the row by one of version 2, unless that would not pay.
-void compress_block(Bytes& row);
+// Replaces the row by a compressed one, unless that would not pay.
+void compress_block(Bytes& row, storage::Packing packing);
 Bytes block_key(std::uint64_t number);
 Bytes payload_key(BytesView name);
 Bytes arrivals_key(LaneId lane);

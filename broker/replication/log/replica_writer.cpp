@@ -75,14 +75,14 @@ void ReplicaWriter::write() {
 }
 
 void ReplicaWriter::encode(Write& write, std::size_t bytes) {
-  const auto work = [&write, compresses = compresses_](std::size_t job) {
+  const auto work = [&write, packing = packing_](std::size_t job) {
     if (job != 0) {
       if (const auto& encode_rows = write.parts[job - 1].job.encode) encode_rows();
       return;
     }
     write.block = encode_block(write.saves);
     write.plain_bytes = write.block.size();
-    if (compresses) compress_block(write.block);
+    compress_block(write.block, packing);
   };
   const auto finish = [this, &write] {
     for (const Part& part : write.parts) {

@@ -38,8 +38,7 @@ class ReplicaWriter {
   // Returns how long the write in progress has taken, or 0.
   Duration waited() const;
   bool is_idle() const;
-  // It needs format version 3.
-  void compress_blocks() { compresses_ = true; }
+  void compress_blocks(storage::Packing packing) { packing_ = packing; }
   void purge(std::function<void()> done) { compactor_.purge(std::move(done)); }
 
  private:
@@ -80,7 +79,7 @@ class ReplicaWriter {
   std::optional<Write> write_;
   EntryDeferral deferral_;
   LogCompactor compactor_;
-  bool compresses_ = false;
+  storage::Packing packing_ = storage::Packing::none;
   std::size_t last_units_ = 0;  // Of the previous write; the next is likely to have as many.
   // Set once the write has a chunk with a new payload. Others wait, so that they can borrow it.
   bool stores_payloads_ = false;
