@@ -203,4 +203,20 @@ TEST_CASE("RocksKv keeps within a disk of 40 MB while it is used", "[rocks]") {
   check_rows(*store, 1000);
 }
 
+TEST_CASE("A compaction that has found no space does not hold up smaller ones", "[rocks]") {
+  SmallDisk disk;
+  if (!disk.mounted()) return;
+  RocksOptions options = options_on(disk);
+  options.write_buffer_bytes = 16 << 20;
+  const auto store = open(options);
+  for (unsigned n = 0; n < 2'000; ++n) REQUIRE(put(*store, n).has_value());
+  REQUIRE(store->flush().has_value());
+  disk.take_all_but(3 << 20);
+  put_at_last(*store, 0);  // Its table overlaps the first, which so has to be rewritten.
+  CHECK_FALSE(store->compact(Family::journal, "", "").has_value());
+  CHECK(store->compact(Family::cursor, "", "").has_value());
+  put_at_last(*store, 2'000);
+  check_rows(*store, 2'001);
+}
+
 }  // namespace naru::storage::rocks_full_disk_test

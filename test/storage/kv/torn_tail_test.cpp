@@ -68,7 +68,7 @@ TEST_CASE("A log whose last page was lost opens with all synced rows", "[kv]") {
   CHECK(count_rows(**store) == 10);
 }
 
-TEST_CASE("Zeros in the middle of a log are corruption", "[kv]") {
+TEST_CASE("Zeros in the middle of a log are corruption, unless it was not synced", "[kv]") {
   // From 0 they begin with a record's header, and RocksDB alone would skip the block.
   const std::streamoff from = GENERATE(0, 50, 32'768);
   const ScratchDirectory scratch;
@@ -85,6 +85,14 @@ TEST_CASE("Zeros in the middle of a log are corruption", "[kv]") {
   const auto look = RocksLook::open(options);
   REQUIRE_FALSE(look.has_value());
   CHECK(look.error().code == Errc::corrupt);
+
+  options.has_unsynced_log = true;
+  auto tolerant = RocksLook::open(options);
+  REQUIRE(tolerant.has_value());
+  const auto rows = count_rows(**tolerant);
+  REQUIRE(set_tail_aside((*tolerant)->torn_tails().at(0), scratch.path(".")).has_value());
+  tolerant->reset();
+  CHECK(count_rows(*RocksKv::open(options).value()) == rows);
 }
 
 }  // namespace naru::storage::torn_tail_test

@@ -1,0 +1,94 @@
+"""A flipped bit is found, named, and repaired from the peers or by an explicit step."""
+
+import shutil
+
+import pytest
+from cluster_actions import await_problem, lane_of, names_on, naru, run_naru
+from narud_server import DEFAULT_SECTIONS, wait_until
+from replicated_cluster import await_balance
+from stored_reports import is_of_streams, send_reports, stored_numbers
+
+REPORTS = list(range(4300))  # A start reads only the records after the first mark.
+VERIFYING = "store_verify_interval 1s"
+
+
+def flip_bit(node, suffix):
+    """Stops the node, and damages an old record in a table or a blob file."""
+    node.restart()  # Moves the log into such files.
+    node.terminate()
+    files = [each for each in node.data.glob(f"store/*.{suffix}") if is_of_streams(each)]
+    path = max(files, key=lambda each: each.stat().st_size)
+    data = bytearray(path.read_bytes())
+    data[len(data) // 3] ^= 1
+    path.write_bytes(data)
+
+
+def fill(node, car="car0"):
+    """Each report has a row of its own, so the table has many blocks."""
+    assert send_reports(node, REPORTS, 4200, topic=f"vehicles/{car}/telemetry") == REPORTS
+
+
+@pytest.mark.parametrize("suffix", ["blob", "sst"])
+def test_a_single_node_names_the_damage_and_is_repaired(start_broker, suffix, tmp_path):
+    node = start_broker(VERIFYING)
+    fill(node)
+    flip_bit(node, suffix)
+    place = f"stream telemetry, lane {lane_of('car0')}, near offset"
+    assert "naru store repair" in await_problem(node.start(), place)
+    assert "store_unreadable" in node.log()
+    assert "no backup was made" in run_naru(node, "store", "backup", tmp_path / "copy").stderr
+    assert send_reports(node, [9000]) == [9000]
+    node.terminate()
+    for _ in range(2):
+        listed = run_naru(node, "store", "repair", "--data", node.data)
+        assert listed.returncode == 1 and place in listed.stderr
+    naru(node, "store", "repair", "--data", node.data, "--yes")
+    naru(node, "store", "check", "--data", node.data)
+    lost = {*REPORTS, 9000} - set(stored_numbers(node.start()))
+    assert 1 <= len(lost) <= (1 if suffix == "blob" else 300) and max(lost) - min(lost) < len(lost)
+    naru(node, "devices", "erase", "car0", "--all", "--yes")
+    wait_until(lambda: "store_scrubbed" in node.log(), 50, "the scrub")
+    assert node.status()["problems"] == []
+
+
+def test_no_reader_sees_the_damage_of_a_leader(start_cluster):
+    nodes = reader, damaged, _ = start_cluster("store_verify_interval 0", DEFAULT_SECTIONS)
+    fill(reader, names_on(damaged, "car")[0])
+    flip_bit(damaged, "blob")
+    damaged.start()
+    await_balance(nodes)
+    assert "store_unreadable" not in damaged.log()
+    assert stored_numbers(reader) == REPORTS
+    assert any("read errors" in each for each in damaged.status()["warnings"])
+    await_balance(nodes)
+    assert stored_numbers(damaged) == REPORTS
+    assert not list(damaged.data.glob("store.corrupt-*"))
+
+
+@pytest.mark.timeout(300)
+@pytest.mark.parametrize("count", [1, pytest.param(2, marks=pytest.mark.long)])
+def test_damaged_tables_cost_one_store_at_a_time(start_cluster, count):
+    nodes = start_cluster(VERIFYING, DEFAULT_SECTIONS)
+    fill(nodes[2])
+    await_balance(nodes)
+    for node in nodes[:count]:
+        flip_bit(node, "sst")
+        assert "is a replica" in run_naru(node, "store", "repair", "--data", node.data).stderr
+    for node in [node.start() for node in nodes[:count]]:
+        wait_until(lambda node=node: "store_set_aside" in node.log(10**7), 120, "the new store")
+        shutil.rmtree(next(node.data.glob("store.corrupt-*")))
+    await_balance(nodes)
+    assert stored_numbers(nodes[0]) == REPORTS
+
+
+def test_verifying_writes_nothing(start_broker):
+    node = start_broker(f"profile pi\n{VERIFYING}")
+    send_reports(node, range(100))
+    node.restart()
+
+    def files_after(passes):
+        wanted = node.log().count("store_verified") + passes
+        wait_until(lambda: node.log().count("store_verified") >= wanted, 30, "the passes")
+        return {path: path.stat().st_mtime_ns for path in node.data.rglob("*")}
+
+    assert files_after(3) == files_after(2)
