@@ -64,4 +64,4 @@ def use_format_4(node, join):
 
 
 if __name__ == "__main__":
-    write_archives(FORMAT_4_STEM, lambda node, _ca: write_format_4(node))
+    write_archives(FORMAT_4_STEM, 4, lambda node, _ca: write_format_4(node))
