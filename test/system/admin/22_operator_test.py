@@ -207,10 +207,10 @@ def test_retained_messages_are_listed_and_cleared(own_broker, naru, join):
     (["naru", "--socket", "here/other.conf", "stat"], ["status"]),
     (["naru", "passwd", "here/o"], ["here/other.conf"]),
     (["naru", "--json", "clients", "list", "--con"], ["--connected"]),
-    (["naru", "store", "re"], ["restore"]),
+    (["naru", "store", "re"], ["repair", "restore"]),
     (["naru", "he"], ["health", "held", "help"]),
     (["naru", "help", ""], ["clients", "store", "help"]),
-    (["naru", "--json", "help", "store", "re"], ["restore"]),
+    (["naru", "--json", "help", "store", "re"], ["repair", "restore"]),
 ])
 def test_bash_completes_words(typed, offered, tmp_path):
     (tmp_path / "here").mkdir()

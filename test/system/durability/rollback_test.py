@@ -1,6 +1,7 @@
 """A store that has lost its newest writes starts, and uses none of their numbers again."""
 import json
 import os
+import random
 import shutil
 
 import pytest
@@ -11,12 +12,13 @@ from raw_mqtt import V5, keep
 
 RECORDS = "/v1/streams/telemetry/records"
 PAGE = 4096
+PADDING = bytes(random.Random(1).choices(b" \t\n\r", k=3000))  # About 1,000 bytes in the log.
 
 
 def publish(join, broker, numbers):
     client = join(broker, V5, "car1")
     for number in numbers:
-        client.publish("vehicles/car1/telemetry", str(number).encode().ljust(1000), 1)
+        client.publish("vehicles/car1/telemetry", str(number).encode() + PADDING, 1)
     client.disconnect()
 
 
