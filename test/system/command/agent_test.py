@@ -1,0 +1,225 @@
+"""The packaged naru-agent against a real broker."""
+
+import contextlib
+import json
+import os
+import pathlib
+import random
+import signal
+import socket
+import subprocess
+
+import pytest
+from certificates import Authority, openssl
+from cluster_actions import naru
+from narud_server import DEFAULT_SECTIONS, STATE_RULE, let_pass, wait_until
+from raw_mqtt import V5, Kind
+from stepped_clock import SteppedClock
+from stored_reports import stored_numbers
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+FINAL = ("succeeded", "failed", "rejected")
+PROGRAMS = {
+    "note": 'read -r line; echo "$line" >> runs; sleep 0.02; echo "$line"',
+    "hang": "echo hang >> runs; exec sleep 5",
+    "flood": "yes | head -c 1000000; exit 3",
+    "wait": "until [ -e go ]; do sleep 0.05; done",
+}
+
+
+class Agent:
+    def __init__(self, program, directory):
+        self.program, self.directory = program, directory
+        self.prefix, self.process = [], None
+        (directory / "runs").touch()
+        (directory / "commands").mkdir()
+        for name, text in PROGRAMS.items():
+            (directory / "commands" / name).write_text(f"#!/bin/sh\n{text}\n")
+            (directory / "commands" / name).chmod(0o755)
+
+    def start(self, port, **settings):
+        self.close()
+        own = {"device": "car", "commands": "commands", "store": "db", "socket": "in"}
+        settings = {**own, "brokers": [f"localhost:{port}"], **settings}
+        lines = [f"{key} = {json.dumps(value)}\n" for key, value in settings.items()]
+        (self.directory / "conf").write_text("".join(lines))
+        with (self.directory / "log").open("w") as log:
+            words = [*self.prefix, self.program, "run", "--config", "conf"]
+            self.process = subprocess.Popen(words, cwd=self.directory, stderr=log)
+        wait_until(self.log, 30, "the agent's first line")
+
+    def log(self):
+        return (self.directory / "log").read_text()
+
+    def runs(self):
+        return (self.directory / "runs").read_text().split()
+
+    def send(self, text):
+        words = [self.program, "send", "--socket", self.directory / "in"]
+        return subprocess.run(words, input=text, capture_output=True, text=True, check=False)
+
+    def close(self):
+        if self.process:
+            self.process.send_signal(signal.SIGKILL)
+            self.process.wait()
+
+
+@pytest.fixture(scope="module")
+def program(tmp_path_factory):
+    directory = tmp_path_factory.mktemp("package")
+    package = subprocess.check_output([ROOT / "deploy/agent/build.sh", directory], text=True)
+    subprocess.run(["dpkg-deb", "-x", package.strip(), directory], check=True)
+    return directory / "usr/bin/naru-agent"
+
+
+@pytest.fixture
+def agent(program, tmp_path_factory):
+    with contextlib.closing(Agent(program, tmp_path_factory.mktemp("agent"))) as made:
+        yield made
+
+
+def send(broker, name, payload=None, device="car", **more):
+    body = {"name": name, "payload": payload, "expires_s": 900, **more}
+    status, command = broker.api("POST", f"/v1/devices/{device}/commands", body)
+    assert status == 201, command
+    return f"/v1/devices/{device}/commands/{command['id']}"
+
+
+def outcome(broker, path):
+    wait_until(lambda: broker.get(path)["state"] in FINAL, 60, path)
+    return broker.get(path)["state"], broker.get(path)["result"]
+
+
+def test_status_and_output_become_the_reply(own_broker, agent):
+    agent.start(own_broker.port, command_seconds=2)
+    done = outcome(own_broker, send(own_broker, "note", "$(id)"))
+    assert done == ("succeeded", {"exit": 0, "output": '"$(id)"\n'})
+    state, result = outcome(own_broker, send(own_broker, "flood"))
+    assert (state, result) == ("failed", {"exit": 3, "output": "y\n" * 1024, "truncated": True})
+    assert "killed after 2 s" in outcome(own_broker, send(own_broker, "hang"))[1]["error"]
+    for name in "unknown", "/bin/true", "../commands/note":
+        assert outcome(own_broker, send(own_broker, name))[0] == "rejected"
+
+
+def test_a_command_behind_a_running_one_can_be_cancelled(own_broker, agent):
+    agent.start(own_broker.port)
+    first = send(own_broker, "wait")
+    wait_until(lambda: own_broker.get(first)["state"] == "running", 30)
+    assert own_broker.api("DELETE", send(own_broker, "note", 1))[0] == 200
+    last = send(own_broker, "note", 2)
+    (agent.directory / "go").touch()
+    assert (outcome(own_broker, last)[0], agent.runs()) == ("succeeded", ["2"])
+
+
+def test_an_interrupted_run_is_reported_and_not_repeated(own_broker, agent):
+    agent.start(own_broker.port)
+    path = send(own_broker, "hang")
+    wait_until(agent.runs, 30)
+    agent.start(own_broker.port)
+    assert "interrupted" in outcome(own_broker, path)[1]["error"]
+    outcome(own_broker, send(own_broker, "note", 1))
+    assert agent.runs() == ["hang", "1"]
+
+
+@pytest.mark.parametrize(("has_ntp", "state"), [(False, "succeeded"), (True, "rejected")])
+def test_only_a_synchronized_clock_expires_and_dates(own_broker, agent, has_ntp, state):
+    SteppedClock(agent).set(86_400, has_ntp)
+    agent.start(own_broker.port)
+    assert outcome(own_broker, send(own_broker, "note"))[0] == state
+    assert agent.send('{"n": 1}').returncode == 0
+    [record] = wait_until(lambda: own_broker.records("telemetry"), 30)
+    assert ("measured_at" in json.loads(record["payload"])) == has_ntp
+
+
+def test_only_commands_signed_for_this_device_run(start_broker, agent, join):
+    key, public = agent.directory / "key", agent.directory / "public"
+    openssl("genpkey", "-algorithm", "ed25519", "-out", key)
+    openssl("pkey", "-in", key, "-pubout", "-out", public)
+    signer, plain = start_broker(f"command_signing_key {key}"), start_broker("commands false")
+    signed = {}
+    for device in "car", "van":
+        client = join(signer, V5, device)
+        client.subscribe(f"vehicles/{device}/commands/+", 1)
+        send(signer, "note", 1, device, id="a")
+        signed[device] = client.take().payload
+    agent.start(plain.port, command_keys=["public"])
+    sender, reader = join(plain), join(plain)
+    reader.subscribe("vehicles/car/commands/a/reply", 0)
+    expiry = {"message_expiry_interval": 900}
+    for message, states in [
+        (signed["van"], ["rejected"]),
+        (signed["car"][:-104] + b"}", ["rejected"]),
+        (signed["car"][:-1] + b',"name":"hang"}', ["rejected"]),
+        (signed["car"], ["running", "succeeded"]),
+        (signed["car"], ["succeeded"]),
+    ]:
+        sender.publish("vehicles/car/commands/a", message, 1, properties=expiry)
+        replies = [json.loads(reader.await_kind(Kind.PUBLISH).payload) for _ in states]
+        assert [each["state"] for each in replies] == states
+    assert agent.runs() == ["1"]
+
+
+def test_rejected_readings_stay_within_the_limit(start_broker, agent):
+    acl = agent.directory / "acl"
+    acl.write_text("topic read #\n")
+    broker = start_broker(f"acl_file {acl}")
+    agent.start(broker.port, readings_bytes=500)
+    assert os.stat(agent.directory / "in").st_mode & 0o777 == 0o660
+    sent = agent.send("7\n" + "x" * 70_000 + "\n" + "".join(f'{{"n":{n}}}\n' for n in range(4)))
+    assert sent.returncode == 1
+    assert [line.split()[2] for line in sent.stderr.splitlines()] == ["1:", "2:", "6:"]
+    wait_until(lambda: "0x87" in agent.log(), 30)
+    acl.write_text("topic readwrite #\n")
+    naru(broker, "config", "reload")
+    wait_until(lambda: stored_numbers(broker) == [0, 1, 2], 30)
+
+
+def test_a_backlog_satisfies_no_guard(start_broker, agent):
+    broker = start_broker("", DEFAULT_SECTIONS + STATE_RULE)
+    agent.start(broker.port, ca_file=str(Authority(agent.directory).crt))  # It has no TLS.
+    agent.send('{"speed": 0}')
+    let_pass(1)
+    agent.start(broker.port)
+    wait_until(lambda: broker.api("GET", "/v1/devices/car/state")[0] == 200, 30)
+    guard = {"condition": "speed = 0", "max_age_s": 600}
+    assert outcome(broker, send(broker, "note", guard=guard))[0] == "rejected"
+
+
+def test_the_next_broker_is_tried_with_a_certificate(start_broker, own_broker, agent):
+    ca = Authority(agent.directory)
+    certificate, key = ca.issue("broker", "localhost")
+    tls = f"cafile {ca.crt}\ncertfile {certificate}\nkeyfile {key}"
+    broker = start_broker(f"listener auto 127.0.0.1\n{tls}\nrequire_certificate true")
+    files = map(str, (ca.crt, *ca.issue("car", "car")))
+    settings = dict(zip(("ca_file", "cert_file", "key_file"), files, strict=True))
+    agent.start(0, brokers=[f"localhost:{each.port}" for each in (own_broker, broker)], **settings)
+    assert outcome(broker, send(broker, "note"))[0] == "succeeded"
+
+
+@pytest.mark.parametrize(
+    "wrong", [{"pasword": "a"}, {"brokers": "a:1"}, {"device": ""}, {"command_seconds": True}]
+)
+def test_a_wrong_setting_is_named(agent, wrong):
+    agent.start(1, **wrong)
+    assert agent.process.wait(30) == 1 and next(iter(wrong)) in agent.log()
+
+
+@pytest.mark.timeout(600)
+@pytest.mark.parametrize("kills", [10, pytest.param(100, marks=pytest.mark.long)])
+def test_kills_repeat_no_command_and_lose_no_reading(own_broker, agent, kills):
+    choices, paths = random.Random(kills), []
+    for _ in range(kills):
+        agent.start(own_broker.port)
+        with socket.socket(socket.AF_UNIX) as sensor:
+            sensor.connect(str(agent.directory / "in"))
+            for number in range(len(paths), len(paths) + 3):
+                paths.append(send(own_broker, "note", number))
+                sensor.sendall(b'{"n": %d}\n' % number)
+                assert sensor.recv(100) == b"ok\n"
+        let_pass(choices.uniform(0, 0.15))
+    agent.start(own_broker.port)
+    states = [outcome(own_broker, path)[0] for path in paths]
+    assert "rejected" not in states and states.count("failed") <= kills
+    assert len(agent.runs()) == len(set(agent.runs()))
+    assert {str(n) for n, state in enumerate(states) if state == "succeeded"} <= set(agent.runs())
+    wait_until(lambda: set(stored_numbers(own_broker)) == set(range(len(paths))), 60)

@@ -1,0 +1,159 @@
+"""Keeps the device connected: commands come in, and the store's messages go out.
+
+The agent acknowledges a command after it has run, and takes one at a time. So the next command
+waits at the broker, where it can still expire, be cancelled or fail its guard.
+"""
+
+import collections
+import concurrent.futures
+import itertools
+import logging
+import random
+import time
+from typing import Any
+
+from paho.mqtt.client import MQTTMessage
+from paho.mqtt.packettypes import PacketTypes
+from paho.mqtt.properties import Properties
+
+from . import clock
+from .client import Client
+from .commands import Commands
+from .readings import age_ms, dated_payload
+from .settings import Settings, split_address
+from .store import Message, Store
+
+KEEP_ALIVE_SECONDS = 30
+RETRY_SECONDS = 5
+WINDOW = 10
+LIVE_MS = 1000  # An older reading states its age, so that no guard takes it for the present.
+FIRST_FAILURE_CODE = 0x80
+TOO_LARGE_CODE = 0x83  # Implementation specific error: beyond the broker's message_size_limit.
+log = logging.getLogger(__name__)
+
+
+def make_properties(packet_type: int, **values: object) -> Properties:
+    properties = Properties(packet_type)  # type: ignore[no-untyped-call]
+    for name, value in values.items():
+        setattr(properties, name, value)
+    return properties
+
+
+class Sender:
+    """Sends either the readings or the replies, so that no reply waits behind a backlog."""
+
+    def __init__(self, settings: Settings, store: Store, client: Client, of_readings: bool) -> None:
+        self._settings, self._store, self._client = settings, store, client
+        self._of_readings = of_readings
+        self._in_flight: dict[int, Message] = {}  # By packet id.
+        self._paused_until = 0.0
+
+    def advance(self) -> None:
+        if not self._in_flight.keys() <= self._client.reason_codes.keys():
+            return
+        self._store.remove([each for key, each in self._in_flight.items() if self._is_done(key)])
+        count = WINDOW if time.monotonic() >= self._paused_until else 0
+        messages = self._store.oldest(self._of_readings, count)
+        self._in_flight = {self._publish(each): each for each in messages}
+
+    def _is_done(self, packet_id: int) -> bool:
+        code = self._client.reason_codes.pop(packet_id)
+        if code == TOO_LARGE_CODE:
+            log.error("a message is dropped, because it is too large for the broker")
+        elif code >= FIRST_FAILURE_CODE:
+            if time.monotonic() >= self._paused_until:
+                log.warning("the broker rejects a message with reason code %#x; it is kept", code)
+            self._paused_until = time.monotonic() + RETRY_SECONDS
+            return False
+        return True
+
+    def _publish(self, message: Message) -> int:
+        if message.command_id is not None:
+            topic = self._settings.topic("commands", message.command_id, "reply")
+            return self._client.publish(topic, message.payload, 1).mid
+        age, properties = age_ms(message), None
+        if age is None or not 0 <= age < LIVE_MS:
+            claim = "naru-age", "unknown" if age is None else str(age)
+            properties = make_properties(PacketTypes.PUBLISH, UserProperty=claim)
+        topic = self._settings.topic("telemetry")
+        return self._client.publish(topic, dated_payload(message), 1, properties=properties).mid
+
+
+class Connection:
+    """Everything that outlives it is in the store, or in the broker's persistent session."""
+
+    # All connections share it, because a command can outlast the one that brought it.
+    _runner = concurrent.futures.ThreadPoolExecutor(1)
+
+    def __init__(self, settings: Settings, store: Store, commands: Commands) -> None:
+        self._settings, self._commands = settings, commands
+        self._client = client = Client(settings.device)
+        self._senders = [Sender(settings, store, client, kind) for kind in (False, True)]
+        self._unacknowledged: collections.deque[tuple[int, concurrent.futures.Future[None]]]
+        self._unacknowledged = collections.deque()
+        client.on_connect, client.on_subscribe = self._on_connect, self._on_subscribe
+        client.on_message = self._on_message
+        if settings.username or settings.password:
+            client.username_pw_set(settings.username or settings.device, settings.password)
+        if settings.ca_file:
+            client.tls_set(settings.ca_file, settings.cert_file or None, settings.key_file or None)
+
+    def run(self, address: str) -> None:
+        """Raises OSError when the connection ends."""
+        terms = make_properties(
+            PacketTypes.CONNECT, SessionExpiryInterval=0xFFFFFFFF, ReceiveMaximum=1
+        )
+        host, port = split_address(address)
+        self._client.connect(host, port, KEEP_ALIVE_SECONDS, clean_start=False, properties=terms)
+        try:
+            while not self._client.loop(0.02 if self._unacknowledged else 0.2):
+                if self._client.is_connected():
+                    self._advance()
+        finally:
+            for _, handling in self._unacknowledged:
+                handling.cancel()  # The broker sends it again, if it still stands behind it.
+            if stream := self._client.socket():
+                stream.close()
+        raise ConnectionError("the connection has ended")
+
+    def _advance(self) -> None:
+        while self._unacknowledged and self._unacknowledged[0][1].done():
+            packet_id, handling = self._unacknowledged.popleft()
+            handling.result()  # An error of the store ends the agent.
+            self._client.acknowledge(packet_id)
+        for sender in self._senders:
+            sender.advance()
+
+    def _on_connect(self, _client: Any, _user: Any, _flags: Any, reason: Any, *_: Any) -> None:
+        if reason.value >= FIRST_FAILURE_CODE:
+            raise ConnectionError(f"the broker rejects the connection: {reason}")
+        self._client.subscribe(self._settings.topic("commands", "+"), 1)
+
+    def _on_subscribe(self, _client: Any, _user: Any, _id: Any, reasons: Any, *_: Any) -> None:
+        if reasons[0].value >= FIRST_FAILURE_CODE:
+            raise ConnectionError(f"the broker rejects the subscription to commands: {reasons[0]}")
+        log.info("connected")
+
+    def _on_message(self, _client: Any, _user: Any, message: MQTTMessage) -> None:
+        parent, _, command_id = message.topic.rpartition("/")
+        if message.qos != 1:
+            return
+        if parent != self._settings.topic("commands"):  # Of an earlier program's subscription.
+            self._client.acknowledge(message.mid)
+            return
+        seconds = getattr(message.properties, "MessageExpiryInterval", None)
+        deadline = None if seconds is None else clock.uptime_ms() + 1000 * seconds
+        handling = self._runner.submit(self._commands.handle, command_id, message.payload, deadline)
+        self._unacknowledged.append((message.mid, handling))
+
+
+def stay_connected(settings: Settings, store: Store, commands: Commands) -> None:
+    pause = 1
+    for address in itertools.cycle(settings.brokers):
+        connection, began_at = Connection(settings, store, commands), time.monotonic()
+        try:
+            connection.run(address)
+        except OSError as error:
+            log.warning("%s: %s", address, error)
+        pause = 1 if time.monotonic() - began_at > KEEP_ALIVE_SECONDS else min(2 * pause, 16)
+        time.sleep(random.uniform(0, pause))  # A fleet must not return all at once.

@@ -1,0 +1,50 @@
+"""Runs a command's program, within limits of time and output."""
+
+import contextlib
+import os
+import select
+import signal
+import subprocess
+import time
+from pathlib import Path
+
+OUTPUT_BYTES = 2048
+
+
+def run_program(path: Path, payload: bytes, seconds: int) -> dict[str, object]:
+    """Returns the command's result. Its `exit` is negative if a signal ended the program."""
+    with open(os.memfd_create("payload"), "w+b") as stdin:  # Unlike a pipe, it never fills up.
+        stdin.write(payload)
+        stdin.seek(0)
+        process = subprocess.Popen(
+            [path],
+            stdin=stdin,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            start_new_session=True,
+        )
+    with process:
+        output = collect_output(process, time.monotonic() + seconds)
+        result: dict[str, object] = {"output": output[:OUTPUT_BYTES].decode(errors="replace")}
+        if len(output) > OUTPUT_BYTES:
+            result["truncated"] = True
+        if process.poll() is None:
+            os.killpg(process.pid, signal.SIGKILL)
+            result["error"] = f"it was killed after {seconds} s"
+        return {"exit": process.wait(), **result}
+
+
+def collect_output(process: subprocess.Popen[bytes], deadline: float) -> bytes:
+    """Returns when the program has ended, even if a child of it keeps the pipe open."""
+    assert process.stdout
+    output, has_ended = b"", False
+    while not has_ended and time.monotonic() < deadline:
+        has_ended = process.poll() is not None
+        if not select.select([process.stdout], [], [], 0.05)[0]:
+            continue
+        piece = os.read(process.stdout.fileno(), 65536)
+        output = (output + piece)[: OUTPUT_BYTES + 1]
+        if not piece:
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                process.wait(deadline - time.monotonic())
+    return output

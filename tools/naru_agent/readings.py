@@ -1,0 +1,99 @@
+"""Takes readings from local programs.
+
+A program writes one JSON object a line to a Unix socket. The agent answers each line with `ok`
+once it is on disk, or with `error: REASON`.
+"""
+
+import contextlib
+import json
+import os
+import socket
+import socketserver
+import sqlite3
+import sys
+import threading
+from collections.abc import Iterable
+from pathlib import Path
+
+from . import clock
+from .settings import Settings
+from .store import Message, Store
+
+LINE_BYTES = 65536
+CLIENTS_MAX = 32
+TIME_FIELD = "measured_at"
+
+
+def age_ms(reading: Message) -> int | None:
+    """Returns None if it is unknown, as after a reboot without a synchronized clock."""
+    if reading.boot_id == clock.BOOT_ID:
+        return clock.uptime_ms() - reading.uptime_ms
+    now = clock.trusted_time_ms()
+    return now - reading.time_ms if now and reading.time_ms else None
+
+
+def dated_payload(reading: Message) -> str:
+    """A clock that is synchronized later in the same boot dates the earlier readings too."""
+    now, age, fields = clock.trusted_time_ms(), age_ms(reading), json.loads(reading.payload)
+    time_ms = reading.time_ms or (now - age if now and age is not None else None)
+    if time_ms is None or TIME_FIELD in fields:
+        return reading.payload
+    return f'{reading.payload[:-1]}{"," if fields else ""}"{TIME_FIELD}":{time_ms}}}'
+
+
+def take_line(store: Store, line: bytes) -> str:
+    try:
+        if len(line) > LINE_BYTES:
+            raise ValueError(f"a reading can have {LINE_BYTES} bytes")
+        text = line.decode("utf-8-sig").strip()
+        if not isinstance(json.loads(text), dict):
+            return "error: a reading must be a JSON object"
+        store.queue_reading(text)
+    except (ValueError, RecursionError, sqlite3.Error) as error:
+        return f"error: {error}"
+    return "ok"
+
+
+def serve_readings(settings: Settings, store: Store) -> None:
+    """Listens in the background. Only the agent's user and group can connect."""
+
+    class Client(socketserver.StreamRequestHandler):
+        def handle(self) -> None:
+            while line := self.rfile.readline(LINE_BYTES + 1):
+                answer = take_line(store, line)
+                while line and not line.endswith(b"\n"):  # The rest of a line that is too long.
+                    line = self.rfile.readline(LINE_BYTES)
+                with contextlib.suppress(OSError):  # A program need not read the answers.
+                    self.request.send(f"{answer}\n".encode(), socket.MSG_DONTWAIT)
+
+    class Server(socketserver.ThreadingUnixStreamServer):
+        daemon_threads = True
+
+        def verify_request(self, request: object, client_address: object) -> bool:
+            return threading.active_count() < CLIENTS_MAX
+
+    Path(settings.socket).unlink(missing_ok=True)
+    umask = os.umask(0o117)
+    server = Server(settings.socket, Client)
+    os.umask(umask)
+    threading.Thread(target=server.serve_forever, args=(3600,), daemon=True).start()
+
+
+def send_readings(path: str, lines: Iterable[bytes]) -> bool:
+    """Returns True if all lines are on disk. Each has its own connection, so that a pipe outlasts
+    a restart of the agent."""
+    are_stored = True
+    for number, line in enumerate(lines, 1):
+        if not line.strip():
+            continue
+        try:
+            with socket.socket(socket.AF_UNIX) as agent:
+                agent.connect(path)
+                agent.sendall(line.rstrip() + b"\n")
+                answer = agent.recv(1024).decode().strip() or "error: the agent did not answer"
+        except OSError as error:
+            answer = f"error: {path}: {error.strerror}"
+        if answer != "ok":
+            print(f"naru-agent: line {number}: {answer}", file=sys.stderr)
+            are_stored = False
+    return are_stored
