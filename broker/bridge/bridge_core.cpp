@@ -171,11 +171,12 @@ void BridgeCore::on_time(Instant now) {
   if (keep_alive_s_ == 0) return;
   if (!wants_input(Side::remote)) heard_ = now;  // What is not read cannot be silence.
   const Duration keep_alive = Seconds{keep_alive_s_};
-  if (now - heard_ > keep_alive * 3 / 2)
+  if (now - heard_ > keep_alive * 3 / 2 + ping_delay_.longest())
     return leave("the remote broker exceeded the keep alive", now);
   if (now - said_ >= keep_alive * 3 / 4) {
     mqtt::encode(mqtt::Pingreq{}, relay_.version(Side::remote), output(Side::remote));
     said_ = now;
+    ping_delay_.on_ping();
   }
 }
 
@@ -185,7 +186,8 @@ Instant BridgeCore::next_deadline() const {
   next = std::min({next, probe_due_, look_due_, schedule_.idle_deadline()});
   if (keep_alive_s_ == 0) return next;
   const Duration keep_alive = Seconds{keep_alive_s_};
-  return std::min({next, said_ + keep_alive * 3 / 4, heard_ + keep_alive * 3 / 2 + Millis{1}});
+  return std::min({next, said_ + keep_alive * 3 / 4,
+                   heard_ + keep_alive * 3 / 2 + ping_delay_.longest() + Millis{1}});
 }
 
 void BridgeCore::report_drops(Instant now) {
@@ -234,6 +236,7 @@ Bytes BridgeCore::on_packet(Side side, const mqtt::Frame& frame, Instant now) {
   if (type >= PacketType::publish && type <= PacketType::pubcomp) schedule_.on_traffic(now);
   switch (type) {
     case PacketType::publish:
+      if (side == Side::local) ping_delay_.on_publish(frame.size);
       // While our session is prepared nothing crosses; what came is sent again.
       return state_ == State::relaying ? relay_.on_publish(side, frame) : Bytes{};
     case PacketType::puback:
@@ -246,7 +249,7 @@ Bytes BridgeCore::on_packet(Side side, const mqtt::Frame& frame, Instant now) {
     case PacketType::unsuback:
       if (side == Side::local) on_local_answer(now);
       return {};
-    case PacketType::pingresp: return {};
+    case PacketType::pingresp: ping_delay_.on_response(); return {};
     default: return "received a packet that only clients may send";
   }
 }

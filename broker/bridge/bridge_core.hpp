@@ -24,6 +24,7 @@
 
 #include "broker/bridge/bridge_schedule.hpp"
 #include "broker/bridge/greeting_choice.hpp"
+#include "broker/bridge/ping_delay.hpp"
 #include "broker/bridge/relay.hpp"
 
 namespace naru::broker {
@@ -142,6 +143,7 @@ class BridgeCore {
   std::size_t unanswered_ = 0;     // SUBSCRIBE and UNSUBSCRIBE, here.
   std::deque<Bytes> subscribing_;  // Filters without SUBACK, at the remote broker.
   std::uint16_t keep_alive_s_ = 0;
+  PingDelay ping_delay_;
   std::uint16_t remote_window_ = 0;
   Instant due_ = Instant::never();  // When the state has lasted too long, or long enough.
   Instant probe_due_ = Instant::never(), look_due_ = Instant::never();

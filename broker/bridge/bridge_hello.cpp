@@ -49,6 +49,7 @@ void BridgeCore::on_open(Side side, Instant now) {
   state_ = State::greeting;
   due_ = now + Seconds{30};
   heard_ = said_ = now;
+  ping_delay_ = {};
   greet_remote();
 }
 

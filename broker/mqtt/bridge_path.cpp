@@ -49,4 +49,15 @@ void append_passage(Bytes& properties, BytesView node) {
   append_user_property(properties, via_property, node);
 }
 
+BytesView without_passages(BytesView properties, Bytes& scratch) {
+  if (properties.find(via_property) == BytesView::npos) return properties;
+  Bytes kept;
+  ByteReader in{properties};
+  for (Property each; next_property(in, each); properties = in.rest()) {
+    if (each.id != property::user_property || each.bytes != via_property)
+      kept += properties.substr(0, properties.size() - in.left());
+  }
+  return scratch = std::move(kept);
+}
+
 }  // namespace naru::mqtt

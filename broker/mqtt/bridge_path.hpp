@@ -32,6 +32,8 @@ Bytes node_text(std::uint64_t node);
 // `node` as text; empty: a node without id, where nothing has been.
 bool has_passed(BytesView properties, BytesView node);
 void append_passage(Bytes& properties, BytesView node);
+// Returns the properties without their passages. The result can point into `scratch`.
+BytesView without_passages(BytesView properties, Bytes& scratch);
 // Which node a bridge says it comes from or has reached; empty: it says nothing.
 BytesView bridge_node(const UserProperties& properties);
 void append_user_property(Bytes& properties, BytesView name, BytesView value);

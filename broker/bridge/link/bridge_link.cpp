@@ -19,7 +19,7 @@ namespace {
 // How deep the core may ask anew for connections within one turn.
 constexpr int rounds_most = 64;
 
-void set_tcp_timeouts(int fd, const BridgeRoute& route) {
+void set_tcp_timeouts(int fd, const BridgeRoute& route, int keep_alive_s) {
   const auto set = [fd](int level, int name, int value) {
     if (value != 0) ::setsockopt(fd, level, name, &value, sizeof value);
   };
@@ -28,7 +28,8 @@ void set_tcp_timeouts(int fd, const BridgeRoute& route) {
   set(IPPROTO_TCP, TCP_KEEPIDLE, idle);
   set(IPPROTO_TCP, TCP_KEEPINTVL, interval);
   set(IPPROTO_TCP, TCP_KEEPCNT, count);
-  set(IPPROTO_TCP, TCP_USER_TIMEOUT, route.tcp_user_timeout_ms);
+  set(IPPROTO_TCP, TCP_USER_TIMEOUT,
+      route.tcp_user_timeout_ms != 0 ? route.tcp_user_timeout_ms : 1'500 * keep_alive_s);
 }
 
 }  // namespace
@@ -135,6 +136,7 @@ bool BridgeLink::follow(Side side) {
   it.attempt = wished;
   if (side == Side::remote) {
     resolver_.cancel();
+    dial_timer_.cancel();
     error_code ignored;
     socket_.close(ignored);
   }
@@ -185,23 +187,26 @@ void BridgeLink::fail_dial(std::uint64_t attempt, std::string_view why) {
   turn();
 }
 
+// Each attempt begins at another address of the name, since a node can listen and still not serve.
 void BridgeLink::dial() {
-  resolver_.async_resolve(address().host, std::to_string(address().port),
-                          [this, attempt = remote_.attempt](
-                              const error_code& error, const Tcp::resolver::results_type& found) {
-                            if (attempt != core_.wished(Side::remote)) return;
-                            if (error)
-                              return fail_dial(attempt,
-                                               "cannot resolve the host name: " + error.message());
-                            try_next(attempt, found, found.begin(), "the host name has no address");
-                          });
+  const auto on_resolved = [this, attempt = remote_.attempt](
+                               const error_code& error, const Tcp::resolver::results_type& found) {
+    if (attempt != core_.wished(Side::remote)) return;
+    if (error) return fail_dial(attempt, "cannot resolve the host name: " + error.message());
+    std::vector<Tcp::endpoint> all(found.begin(), found.end());
+    const std::size_t first = dials_[core_.address()]++ % std::max<std::size_t>(all.size(), 1);
+    std::ranges::rotate(all, all.begin() + static_cast<std::ptrdiff_t>(first));
+    try_next(attempt, std::move(all), "the host name has no address");
+  };
+  resolver_.async_resolve(address().host, std::to_string(address().port), on_resolved);
 }
 
-void BridgeLink::try_next(std::uint64_t attempt, Tcp::resolver::results_type found,
-                          Tcp::resolver::results_type::const_iterator next, std::string why) {
-  if (next == found.end()) return fail_dial(attempt, why);
-  const Tcp::endpoint to = next->endpoint();
-  ++next;
+void BridgeLink::try_next(std::uint64_t attempt, std::vector<Tcp::endpoint> left,
+                          const std::string& why) {
+  constexpr Seconds address_limit{8};  // Enough for four SYNs.
+  if (left.empty()) return fail_dial(attempt, why);
+  const Tcp::endpoint to = left.front();
+  left.erase(left.begin());
   error_code error;
   socket_.close(error);
   socket_.open(to.protocol(), error);
@@ -209,10 +214,14 @@ void BridgeLink::try_next(std::uint64_t attempt, Tcp::resolver::results_type fou
     const auto from = boost::asio::ip::make_address(route_.bind_address, error);
     if (!error) socket_.bind({from, 0}, error);
   }
-  if (error) return try_next(attempt, found, next, error.message());
-  socket_.async_connect(to, [this, attempt, found, next](const error_code& failure) {
+  if (error) return try_next(attempt, left, error.message());
+  dial_timer_.expires_after(address_limit);
+  dial_timer_.async_wait([this, is_last = left.empty()](error_code cancelled) {
+    if (!cancelled && !is_last) socket_.cancel(cancelled);
+  });
+  socket_.async_connect(to, [this, attempt, left](const error_code& failure) {
     if (attempt != core_.wished(Side::remote)) return;
-    if (failure) return try_next(attempt, found, next, failure.message());
+    if (failure) return try_next(attempt, left, failure.message());
     dialed(attempt);
   });
 }
@@ -223,7 +232,7 @@ void BridgeLink::dialed(std::uint64_t attempt) {
   const int fd = socket_.release(error);
   if (error) return fail_dial(attempt, error.message());
   ::fcntl(fd, F_SETFL, ::fcntl(fd, F_GETFL) | O_NONBLOCK);
-  set_tcp_timeouts(fd, route_);
+  set_tcp_timeouts(fd, route_, core_.settings().keep_alive_s);
   remote_.stream = std::make_shared<BridgeStream>(context_, fd);
   remote_.stream->start(remote_, route_.tls, {address().host, route_.checks_name});
 }

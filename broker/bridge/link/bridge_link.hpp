@@ -13,6 +13,7 @@
 #include <mutex>
 
 #include <boost/asio/ip/tcp.hpp>
+#include <map>
 
 #include "broker/bridge/bridge_core.hpp"
 #include "broker/bridge/link/bridge_stream.hpp"
@@ -92,8 +93,7 @@ class BridgeLink {
   bool feed(Side side);
   void connect_here();
   void dial();
-  void try_next(std::uint64_t attempt, Tcp::resolver::results_type found,
-                Tcp::resolver::results_type::const_iterator next, std::string why);
+  void try_next(std::uint64_t attempt, std::vector<Tcp::endpoint> left, const std::string& why);
   void dialed(std::uint64_t attempt);
   void fail_dial(std::uint64_t attempt, std::string_view why);
   void look();
@@ -117,6 +117,8 @@ class BridgeLink {
   Tcp::socket probe_;
   bool probing_ = false, looking_ = false, turning_ = false;
   boost::asio::steady_timer timer_;
+  boost::asio::steady_timer dial_timer_{context_};
+  std::map<std::size_t, std::size_t> dials_;  // Their number, by address.
   std::weak_ptr<BridgeStream> leaving_[2];
   mutable std::mutex facts_mutex_;
   BridgeFacts facts_;

@@ -101,9 +101,16 @@ bool Inbound::permit(Connection& c, const mqtt::Publish& p, bool has_bad_delay) 
     discard(c, p, ReasonCode::topic_name_invalid, AckText::delayed_topic);
   } else if (topic_.kind == TopicKind::provisioning && take_provisioning_request(context_, c, p)) {
     discard(c, p, ReasonCode::success);
-  } else if (!authorizer_.acls_allow(c, action, p.topic) ||
-             !authorizer_.service_allows(c, action, p.topic)) {
+  } else if (!authorizer_.acls_allow(c, action, p.topic)) {
     discard(c, p, ReasonCode::not_authorized);
+  } else if (!authorizer_.service_allows(c, action, p.topic)) {
+    // A failure of the service is temporary. The client resends what has no acknowledgement.
+    const KnownRight* const answer = find_right(c, Access::write, p.topic);
+    if (answer == nullptr || answer->fault.empty() || p.qos == Qos::at_most_once) {
+      discard(c, p, ReasonCode::not_authorized);
+    } else {
+      disconnector_.disconnect(c, ReasonCode::server_busy, "the authorization service has failed");
+    }
   } else if (c.handshake.is_bridge &&
              mqtt::has_passed(p.properties, mqtt::node_text(settings.node))) {  // A bridge loop.
     ++context_.counters.repeated;
@@ -135,6 +142,9 @@ void Inbound::accept(Connection& c, const mqtt::Publish& p, std::uint32_t delay_
   view.user = c.identity;
   view.topic = p.topic;
   view.properties = forwarded_properties(p.properties, p.properties_clean, properties_);
+  // A client that copies the properties of another message has still published a new one.
+  if (!view.properties.empty() && !c.handshake.is_bridge && !c.peer.own_bridge)
+    view.properties = mqtt::without_passages(view.properties, properties_);
   view.payload = p.payload;
   const StoreMillis due_at = delay_s == 0 ? 0 : context_.store_now + std::uint64_t{delay_s} * 1000;
   if (p.qos != Qos::exactly_once) return publish(c, p.packet_id, view, due_at);

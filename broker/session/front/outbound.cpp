@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "broker/mqtt/age_claim.hpp"
+#include "broker/mqtt/bridge_path.hpp"
 #include "broker/mqtt/encoder.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/context/command_route.hpp"
@@ -39,6 +41,25 @@ BytesView apply_alias(Connection& c, const MessageView& view, BytesView topic,
   return topic;
 }
 
+// The remote broker must not take a message that has waited here, or was resent, for a live one.
+// After a restart, the clock may not have counted the downtime.
+[[gnu::noinline]] void write_to_bridge(const FrontContext& context, Connection& c,
+                                       const mqtt::PublishHead& head, BytesView topic,
+                                       const MessageView& view) {
+  constexpr WallMillis live_age = 1'000;
+  const bool is_of_earlier_run = view.origin.node == context.settings.node &&
+                                 view.origin.incarnation != context.settings.incarnation;
+  const WallMillis received_at = view.stamp.received_at,
+                   age = context.wall - std::min(context.wall, received_at);
+  const bool is_known = !is_of_earlier_run && received_at < context.wall + live_age &&
+                        view.passage != storage::Passage::resent;
+  Bytes properties{view.properties};
+  if ((!is_known || age >= live_age) && !mqtt::claims_age(properties))
+    mqtt::append_user_property(properties, mqtt::age_property,
+                               is_known ? std::to_string(age) : "unknown");
+  mqtt::encode_publish(c.output, c.version, head, topic, properties, view.payload);
+}
+
 // Counts the bytes as a session's queue does.
 mqtt::PacketId offer(OutboundState& state, unsigned qos, const MessageView& view) {
   return state.window.offer(static_cast<Qos>(qos), view.topic.size() + view.payload.size());
@@ -53,7 +74,11 @@ void Outbound::write(Connection& c, const MessageView& view, mqtt::PacketId id,
   mqtt::PublishHead head = head_of(view, context_.store_now, id, options, dup, ids);
   BytesView topic = client_topic(c.peer, view.topic);
   if (c.aliases.may_send()) topic = apply_alias(c, view, topic, head);
-  mqtt::encode_publish(c.output, c.version, head, topic, view.properties, view.payload);
+  if (c.peer.own_bridge) {
+    write_to_bridge(context_, c, head, topic, view);
+  } else {
+    mqtt::encode_publish(c.output, c.version, head, topic, view.properties, view.payload);
+  }
   context_.counters.bytes_out += c.output.size() - before;
   context_.counters.payload_bytes_out += view.payload.size();
   context_.mark_dirty(c);

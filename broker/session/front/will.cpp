@@ -39,7 +39,8 @@ NotOffered check_will(FrontContext& context, Authorizer& authorizer, const Conne
     const KnownRight* const answer = find_right(c, Access::write, topic);
     if (answer != nullptr && !answer->fault.empty()) return {ReasonCode::server_unavailable, {}};
   }
-  if (c.is_v5()) return not_authorized;
+  // The will of a bridge is only its notification, which no one has asked for.
+  if (c.is_v5() && !c.handshake.is_bridge) return not_authorized;
   will.reset();
   return {};
 }

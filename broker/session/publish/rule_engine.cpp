@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/mqtt/age_claim.hpp"
 #include "broker/session/context/message_expiry.hpp"
 #include "broker/session/hop/state_request.hpp"
 #include "broker/session/publish/released_reports.hpp"
@@ -21,6 +22,10 @@ constexpr BytesView ingest_mark = " (Basic Ingest)";
 // A step is some 50 ns. An element's steps include those of its lane.
 constexpr std::size_t decoded_bytes_of_step = 16;
 constexpr std::uint64_t steps_of_element = 100;
+
+storage::Passage passage_of(const storage::MessageView& message) {
+  return mqtt::claims_age(message.properties) ? storage::Passage::unknown : message.passage;
+}
 
 Evidence evidence_of(storage::Passage passage) {
   if (passage == storage::Passage::unknown) return {};
@@ -139,7 +144,7 @@ std::optional<hop::StreamAppend> RuleEngine::ask(std::size_t place, const Messag
   if (!outcome.is_taken) return std::nullopt;
   ++(is_dead(outcome.note) ? counts.dead_letters : counts.taken);
   if (is_dead(outcome.note)) ++counters_.dead_letters;
-  outcome.head.evidence = outcome.head.evidence.within(evidence_of(received.passage));
+  outcome.head.evidence = outcome.head.evidence.within(evidence_of(passage_of(received)));
   return append_of(rule, std::move(outcome), kept, repeat);
 }
 
@@ -160,7 +165,7 @@ std::span<hop::StreamAppend> RuleEngine::ask_all(std::span<const std::size_t> pl
   }
   if (topic != nullptr && topic->kind != TopicKind::rule_input) {
     appends_.push_back(append_to_state(topic->name, kept, repeat));
-    if (received.passage != storage::Passage::live &&
+    if (passage_of(received) != storage::Passage::live &&
         settings_.cluster.supports(Feature::resent_reports))
       appends_.back().note = resent_report_note;
   } else if (topic != nullptr) {

@@ -355,7 +355,7 @@ def test_no_answer_allows_nothing(ruled, service, join):
     client = join(broker, V5, "c")
     assert client.subscribe("a", 1) == NOT_AUTHORIZED
     client.send(publish_packet("a", b"x", 1, 9))
-    assert client.expect(Kind.PUBACK).code == NOT_AUTHORIZED
+    assert client.expect(Kind.DISCONNECT).code == 0x89
     assert broker.counter("failed_access_calls") == 2
     explained(broker, "acl_http_url failed: HTTP status 500")
 

@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <map>
 
+#include "broker/app/store/rollback.hpp"
 #include "broker/replication/log/log_rows.hpp"
 #include "broker/session/state/recovery.hpp"
 #include "broker/shard/device_row_check.hpp"
@@ -95,6 +96,7 @@ Result<std::unique_ptr<storage::KvStore>> open_store_at_rest(const std::string& 
     return Error{Errc::invalid,
                  "there is no store in " + data + "; name the data directory with --data"};
   }
+  options.has_unsynced_log = broker::has_unsynced_writes(data);
   auto store = storage::RocksLook::open(options);
   if (!store) return store.error();
   return std::unique_ptr<storage::KvStore>{std::move(*store)};
