@@ -7,7 +7,7 @@ import itertools
 import json
 import queue
 
-import paho.mqtt.client as mqtt  # type: ignore
+import paho.mqtt.client as mqtt
 
 TIMEOUT_SECONDS = 30
 
@@ -15,7 +15,11 @@ TIMEOUT_SECONDS = 30
 def connect(options: argparse.Namespace, commands: queue.Queue[mqtt.MQTTMessage]) -> mqtt.Client:
     client = mqtt.Client(client_id=options.name, clean_session=False)
     client.tls_set("var/server.crt", f"var/{options.name}.crt", f"var/{options.name}.key")
-    client.on_connect = lambda *_: client.subscribe(f"vehicles/{options.name}/commands/+", 1)
+
+    def subscribe(*_: object) -> None:
+        client.subscribe(f"vehicles/{options.name}/commands/+", 1)
+
+    client.on_connect = subscribe
     client.on_message = lambda _client, _data, message: commands.put(message)
     client.connect("127.0.0.1", options.port)
     client.loop_start()
