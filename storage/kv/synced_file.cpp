@@ -11,6 +11,8 @@ namespace naru::storage {
 
 namespace {
 
+constexpr const char* draft_suffix = ".new";
+
 // Writes the content, syncs and closes. Returns false with errno set.
 bool write_and_sync(int fd, BytesView content) {
   if (fd < 0) return false;
@@ -29,7 +31,7 @@ bool write_and_sync(int fd, BytesView content) {
 }  // namespace
 
 Result<void> write_synced_file(const std::string& path, BytesView content, unsigned mode) {
-  const std::string draft = path + ".new";
+  const std::string draft = path + draft_suffix;
   const std::filesystem::path directory = std::filesystem::path{path}.parent_path() / ".";
   constexpr int create = O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC;
   if (write_and_sync(::open(draft.c_str(), create, mode), content) &&
@@ -41,6 +43,16 @@ Result<void> write_synced_file(const std::string& path, BytesView content, unsig
   ::unlink(draft.c_str());
   return Error{error == ENOSPC ? Errc::no_space : Errc::io,
                "cannot write " + path + ": " + std::strerror(error)};
+}
+
+// The next write truncates this draft.
+void reserve_next_write(const std::string& path, std::size_t bytes) {
+  constexpr off_t page = 4'096;
+  const int fd = ::open((path + draft_suffix).c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0640);
+  if (fd < 0) return;
+  auto size = static_cast<off_t>(bytes);
+  while (size > 0 && ::posix_fallocate(fd, 0, size) == ENOSPC) size -= page;
+  ::close(fd);
 }
 
 }  // namespace naru::storage

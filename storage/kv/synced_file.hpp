@@ -15,4 +15,7 @@ namespace naru::storage {
 // Replaces the file atomically, and syncs it and its directory.
 Result<void> write_synced_file(const std::string& path, BytesView content, unsigned mode = 0640);
 
+// Sets up to `bytes` aside, so that the next write_synced_file() succeeds on a full disk.
+void reserve_next_write(const std::string& path, std::size_t bytes);
+
 }  // namespace naru::storage

@@ -46,7 +46,10 @@ bool has_replicas_elsewhere(const std::string& directory) {
 Result<void> write_cluster_row(const std::string& directory, const ClusterRow& row) {
   Bytes bytes;
   encode_fields(row, bytes);
-  return storage::write_synced_file(path_in(directory), bytes);
+  auto written = storage::write_synced_file(path_in(directory), bytes);
+  constexpr std::size_t growth_bytes = 128 << 10;
+  storage::reserve_next_write(path_in(directory), bytes.size() + growth_bytes);
+  return written;
 }
 
 }  // namespace naru::broker

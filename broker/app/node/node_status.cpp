@@ -8,6 +8,7 @@
 #include "broker/api/call/replication_facts.hpp"
 #include "broker/app/node/damage_repair.hpp"
 #include "broker/app/node/reloader.hpp"
+#include "cluster/lanes/replica_plan.hpp"
 #include "storage/tables/journal.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -72,6 +73,12 @@ std::vector<std::string> gather_own_problems(const NodeStatus& node) {
          "store_not_scrubbed in the log"});
   }
   add(node.resources.disk().problems());
+  if (node.membership.replication && !node.resources.disk().room().sessions &&
+      node.membership.members().size() >= cluster::lane_replicas) {
+    add(
+        {"a replica without space cannot catch up, not even with deletions; enlarge its disk, or "
+         "start it with an empty data directory while all other nodes are healthy"});
+  }
   add(node.resources.memory().problems());
   add(problems_of(node.store.set_aside, node.membership.replication != nullptr));
   add(tls_problems(node.config, node.listeners, node.clock.wall()));
