@@ -41,6 +41,17 @@ std::int64_t last_clock_step_s(const storage::ClockRow& clock) {
   return (offset(*last) - offset(*std::next(last))) / 1000;
 }
 
+// One node with the wrong retention in its file must not delete the cluster's records.
+std::vector<StreamConfig> undisputed(std::vector<StreamConfig> streams,
+                                     const ClusterMembership& membership) {
+  if (!membership.settings) return streams;
+  const std::vector<MemberFacts> members = membership.members();
+  std::erase_if(streams, [&](const StreamConfig& stream) {
+    return membership.settings->is_disputed("stream " + stream.name, members);
+  });
+  return streams;
+}
+
 awaitable<void> watch_rules(Control* control, RuleWatch* watch, Instant now) {
   auto asking = ask_rules(control);
   const std::vector<RuleTotals> rules = co_await std::move(asking);
@@ -103,7 +114,7 @@ void Housekeeper::run() {
     if (clock_.now() < next) continue;
     next = clock_.now() + round_interval;
     do_round(++round);
-    stream_keeper.tick(rules_.streams(), store_.clock, clock_.store_now());
+    stream_keeper.tick(undisputed(rules_.streams(), membership_), store_.clock, clock_.store_now());
     left_streams.tick(round);
     scrubber.tick();
     space_keeper.tick(!resources_.disk().room().streams);

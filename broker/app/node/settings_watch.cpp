@@ -55,8 +55,10 @@ awaitable<void> SettingsWatch::compare(Control* control) {
     auto calling = call_node(control, member.number, make_request("GET", "/v1/nodes"));
     const HttpResponse response = co_await std::move(calling);
     const Json body = parse_json(response.body).value_or(Json{});
-    if (const auto theirs = digests_in(body)) set_differences(member.number, *theirs);
+    const auto theirs = digests_in(body);
+    if (theirs) set_differences(member.number, *theirs);
     const std::lock_guard lock{mutex_};
+    if (body.contains("nodes")) theirs_[member.number] = theirs.value_or(SettingDigests{});
     reported_[member.number] = details_in(body);
   }
 }
@@ -71,6 +73,24 @@ void SettingsWatch::set_differences(std::uint16_t member, const SettingDigests& 
   }
   log(Severity::warning, "settings_differ",
       {{"number", member}, {"settings", differences_text(differences)}});
+}
+
+bool SettingsWatch::is_disputed(const std::string& setting,
+                                const std::vector<MemberFacts>& members) const {
+  const std::lock_guard lock{mutex_};
+  const auto own = own_.find(setting);
+  if (own == own_.end()) return false;
+  int lead = 1;
+  for (const MemberFacts& member : members) {
+    if (!member.linked || member.state == "self") continue;
+    const auto theirs = theirs_.find(member.number);
+    if (theirs == theirs_.end()) {
+      --lead;
+    } else if (theirs->second.contains(setting)) {
+      lead += theirs->second.at(setting) == own->second ? 1 : -1;
+    }
+  }
+  return lead <= 0;
 }
 
 void SettingsWatch::add_to(std::vector<MemberFacts>& members) const {

@@ -29,11 +29,16 @@ class SettingsWatch {
   // Fills in MemberFacts::settings, and the versions and problems.
   void add_to(std::vector<MemberFacts>& members) const;
 
+  // Returns true if at least half of the reachable members have another value for this setting, or
+  // have not answered yet.
+  bool is_disputed(const std::string& setting, const std::vector<MemberFacts>& members) const;
+
  private:
   void set_differences(std::uint16_t member, const SettingDigests& theirs);
 
   mutable std::mutex mutex_;
   SettingDigests own_;
+  std::map<std::uint16_t, SettingDigests> theirs_;                 // By member.
   std::map<std::uint16_t, MemberDetails> reported_;                // By member.
   std::map<std::uint16_t, std::vector<std::string>> differences_;  // By member.
   // The datagrams that this node had rejected when it last reached at least half of the members.
