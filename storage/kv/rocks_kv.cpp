@@ -253,9 +253,11 @@ Result<void> RocksKv::Parts::write(Durability durability) {
   const std::uint64_t logged = file_system->log_bytes_appended();
   const auto nothing_logged = [&] { return file_system->log_bytes_appended() == logged; };
 
+  const std::uint64_t sequence = db->GetLatestSequenceNumber() + batch.Count();
   auto status = db->Write(how, &batch);
   // A flush that found the disk full stops all writes; by now there is room again.
   if (is_full(status) && nothing_logged() && db->Resume().ok()) status = db->Write(how, &batch);
+  if (status.ok() && how.sync) sync_mark->set(sequence);
   if (status.ok()) return {};
 
   Error error = to_error(status, "commit");
@@ -284,7 +286,12 @@ void RocksKv::Parts::add(const Batch::Change& change) {
   NARU_CHECK(status.ok());
 }
 
-Result<void> RocksKv::sync_wal() { return to_result(parts_->db->FlushWAL(true), "sync"); }
+Result<void> RocksKv::sync_wal() {
+  const std::uint64_t sequence = parts_->db->GetLatestSequenceNumber();
+  const rocksdb::Status status = parts_->db->FlushWAL(true);
+  if (status.ok()) parts_->sync_mark->set(sequence);
+  return to_result(status, "sync");
+}
 
 // A flush that fails would stop all commits, also those that delete.
 Result<void> RocksKv::flush() {

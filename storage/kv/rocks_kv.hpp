@@ -22,6 +22,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/base/clock.hpp"
 #include "storage/kv/kv_store.hpp"
 #include "storage/kv/row_filter.hpp"
 
@@ -65,6 +66,7 @@ struct RocksOptions {
   std::function<void(const ReadError&)> on_read_error;
   // Set if the machine has stopped with unsynced writes, whose pages reach the disk in any order.
   bool has_unsynced_log = false;
+  Duration sync_mark_interval{0};  // See SyncMark.
   // Tests only: the file system of PowerLossFs, in place of the machine's.
   std::shared_ptr<void> file_system;
 };

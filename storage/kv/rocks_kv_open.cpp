@@ -317,6 +317,7 @@ Result<std::unique_ptr<RocksKv>> RocksKv::open(const RocksOptions& options) {
   if (status.IsNoSpace() && parts->file_system->give_up_spare()) status = attempt();
   if (!status.ok()) return to_open_error(status, options.directory);
   parts->db.reset(opened);
+  parts->sync_mark = std::make_unique<SyncMark>(options.directory, options.sync_mark_interval);
   // Without it the first commit asks again.
   static_cast<void>(parts->file_system->fill_spare());
   return std::unique_ptr<RocksKv>{new RocksKv{std::move(parts)}};

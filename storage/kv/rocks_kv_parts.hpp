@@ -24,6 +24,7 @@
 
 #include "storage/kv/rocks_kv.hpp"
 #include "storage/kv/rocks_kv_spare.hpp"
+#include "storage/kv/sync_mark.hpp"
 
 namespace naru::storage {
 
@@ -109,6 +110,7 @@ struct RocksKv::Parts {
   std::shared_ptr<rocksdb::WriteBufferManager> write_buffers;
   std::shared_ptr<rocksdb::Cache> cache;
   std::unique_ptr<rocksdb::DB> db;
+  std::unique_ptr<SyncMark> sync_mark;
   std::vector<rocksdb::ColumnFamilyHandle*> families;  // By Family.
   rocksdb::WriteBatch batch;                           // Kept for its memory.
   const RowFilter* filter = nullptr;

@@ -132,6 +132,31 @@ RocksLook::~RocksLook() = default;
 
 const std::vector<TornTail>& RocksLook::torn_tails() const { return parts_->torn_tails; }
 
+bool RocksLook::has_lost_writes() const {
+  return parts_->db->GetLatestSequenceNumber() < SyncMark::read(parts_->directory);
+}
+
+void RocksLook::each_hidden(Family family, BytesView from, BytesView to, BytesView error,
+                            const HiddenRow& visit) const {
+  std::vector<rocksdb::LiveFileMetaData> tables;
+  parts_->db->GetLiveFilesMetaData(&tables);
+  const auto damaged = std::ranges::find_if(tables, [error](const auto& table) {
+    return error.find('/' + table.relative_filename) != BytesView::npos;
+  });
+  if (damaged == tables.end()) return;
+  rocksdb::ReadOptions read;
+  read.table_filter = [damaged](const rocksdb::TableProperties& table) {
+    return table.orig_file_number != damaged->file_number;  // Its deleted ranges still apply.
+  };
+  const std::unique_ptr<rocksdb::Iterator> row{
+      parts_->db->NewIterator(read, parts_->families[static_cast<std::size_t>(family)])};
+  for (row->Seek(to_slice(from)); row->Valid(); row->Next()) {
+    const BytesView key = to_view(row->key());
+    const bool is_current = key < damaged->smallestkey || key > damaged->largestkey;
+    if ((!to.empty() && key >= to) || !visit(key, to_view(row->value()), is_current)) return;
+  }
+}
+
 Result<std::unique_ptr<RocksLook>> RocksLook::open(const RocksOptions& options) {
   if (lost_its_pointer(options.directory)) {
     return to_open_error(rocksdb::Status::Corruption("rows, but no file CURRENT"),

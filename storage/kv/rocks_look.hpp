@@ -25,6 +25,15 @@ class RocksLook final : public KvStore {
 
   // The damaged ends of the log that were ignored. RocksKv opens the store once they are cut off.
   const std::vector<TornTail>& torn_tails() const;
+  // Returns true if the log ends before a write that was synced.
+  bool has_lost_writes() const;
+
+  // A damaged block also hides the rows that other tables have in its range. This visits them,
+  // until `visit` returns false. `error` is the text of the failed read. A row is current if the
+  // damaged table cannot have replaced or deleted it.
+  using HiddenRow = std::function<bool(BytesView key, BytesView value, bool is_current)>;
+  void each_hidden(Family family, BytesView from, BytesView to, BytesView error,
+                   const HiddenRow& visit) const;
 
   // Errc::corrupt: what is there is damaged. newer: a later release wrote it.
   Result<std::optional<Bytes>> get(Family family, BytesView key,

@@ -11,6 +11,7 @@
 
 #include "broker/api/ca/device_registry.hpp"
 #include "broker/api/metrics/sys_topics.hpp"
+#include "broker/app/cluster/cluster_file.hpp"
 #include "broker/app/store/stream_keeper.hpp"
 #include "broker/config/builtin_streams.hpp"
 #include "broker/fleet/alert/alert_set.hpp"
@@ -169,7 +170,9 @@ ShardSettings Node::settings_of(const Config& config, std::uint16_t shard) const
 Result<void> Node::start() {
   clock_.start();
   config_.shards = shard_count(config_);
-  auto step = look_at_store(config_, clock_.system(), store_, variation_.file_system);
+  auto step =
+      look_at_store(config_, clock_.system(), has_replicas_elsewhere(config_.persistence_location),
+                    store_, variation_.file_system);
   if (step) step = membership_.join(config_, store_, clock_, routes_);
   if (step) step = membership_.open_replicas(config_, store_, routes_, shards_);
   if (step) step = load_rules_and_access();

@@ -57,6 +57,7 @@ class NodeClock final : public Clock {
     return store_.store_base + static_cast<StoreMillis>(uptime().count() / 1000);
   }
   ClockTrust trust() const;
+  StoreMillis uncounted_downtime() const;
   template <class Step>
   Bytes with_cluster(const Step& step);
 
@@ -67,6 +68,7 @@ class NodeClock final : public Clock {
   mutable std::mutex mutex_;
   std::unique_ptr<ClusterClock> cluster_;  // Guarded by mutex_.
   std::function<void()> on_new_lead_;      // Guarded by mutex_.
+  StoreMillis deferred_ = 0;               // See LastRun::defers_downtime. Guarded by mutex_.
   // Copies of its results, for the shards.
   std::atomic<std::int64_t> base_{no_base};
   std::atomic<StoreMillis> missed_{0};

@@ -234,7 +234,8 @@ Result<void> judge_clock(NodeStore& store) {
   return {};
 }
 
-Result<void> read_node(const Config& config, const Clock& clock, NodeStore& store) {
+Result<void> read_node(const Config& config, const Clock& clock, bool has_replicas,
+                       NodeStore& store) {
   auto node = storage::next_incarnation(*store.look, random_node_id());
   if (!node) return node.error();
   store.node = *node;
@@ -245,8 +246,11 @@ Result<void> read_node(const Config& config, const Clock& clock, NodeStore& stor
   if (!kept) return kept.error();
   store.wall_at_start = clock.wall();
   store.last_run.until = kept->wall;
+  store.last_run.defers_downtime =
+      config.downtime_counts == DowntimeCounts::always && has_replicas && kept->wall != 0 &&
+      supports(store.node.format_version(), Feature::cluster_time) && !is_clock_synchronised();
   const bool trusted =
-      config.downtime_counts == DowntimeCounts::always ||
+      (config.downtime_counts == DowntimeCounts::always && !store.last_run.defers_downtime) ||
       (config.downtime_counts == DowntimeCounts::automatic && is_clock_synchronised());
   store.store_base = storage::resume_store_time(*kept, store.wall_at_start, trusted);
   store.last_run.doubts_downtime = config.downtime_counts == DowntimeCounts::automatic && !trusted;
@@ -298,6 +302,8 @@ storage::RocksOptions rocks_options(const Config& config, NodeStore& store) {
   options.directory = store_directory(config);
   options.write_buffer_bytes = config.write_buffer;
   options.memory_bytes = config.memory_limit;
+  // Each write of the mark can add a block to the file system's journal, which wears a card.
+  if (config.profile == Profile::pi) options.sync_mark_interval = Seconds{5};
   options.filter = &store.horizon;
   options.stream_filter = &store.erasures.index;
   options.on_read_error = [&store](const storage::ReadError& error) { store.damage.report(error); };
@@ -307,8 +313,8 @@ storage::RocksOptions rocks_options(const Config& config, NodeStore& store) {
   return options;
 }
 
-Result<void> look_at_store(const Config& config, const Clock& clock, NodeStore& store,
-                           const std::shared_ptr<void>& file_system) {
+Result<void> look_at_store(const Config& config, const Clock& clock, bool has_replicas,
+                           NodeStore& store, const std::shared_ptr<void>& file_system) {
   std::error_code error;
   fs::create_directories(config.persistence_location, error);
   if (error) {
@@ -325,8 +331,13 @@ Result<void> look_at_store(const Config& config, const Clock& clock, NodeStore& 
     return Error{Errc::corrupt, reason};
   if (look) {
     store.last_run.torn_tails = (*look)->torn_tails();
+    store.last_run.has_lost_writes = (*look)->has_lost_writes();
     store.read_only = std::move(*look);
   } else if (look.error().code == Errc::not_found) {
+    if (fs::exists(options.directory + ".partial", error)) {
+      return Error{Errc::refused, config.persistence_location +
+                                      " holds an unfinished restore; empty it, and restore again"};
+    }
     store.read_only = std::make_unique<storage::MemKv>();
   } else {
     return look.error();
@@ -334,16 +345,27 @@ Result<void> look_at_store(const Config& config, const Clock& clock, NodeStore& 
   store.look = std::make_unique<storage::PackingStore>(*store.read_only);
   if (auto loaded = store.look->load(); !loaded) return loaded;
   // A disk that reports a sync too early can also tear writes that were acknowledged.
-  store.last_run.rollback = store.last_run.torn_tails.empty()
+  store.last_run.rollback = store.last_run.torn_tails.empty() && !store.last_run.has_lost_writes
                                 ? find_rollback(config.persistence_location)
                                 : Rollback::anything;
+  if (store.last_run.has_lost_writes) {
+    const std::string text =
+        "the write-ahead log has lost writes that were synced; check the disk, and that nothing "
+        "deletes or rotates " +
+        options.directory + "/*.log";
+    log(Severity::error, "store_lost_writes", {{"text", text}});
+    if (!has_replicas) store.problems.push_back(text + ". A restart clears this problem");
+  }
   store.set_aside = find_set_aside(config.persistence_location);
   if (auto loaded = store.erasures.index.load(*store.look); !loaded) return loaded;
-  return read_node(config, clock, store);
+  return read_node(config, clock, has_replicas, store);
 }
 
 Result<void> take_store(const Config& config, NodeStore& store,
                         const std::shared_ptr<void>& file_system) {
+  if (store.last_run.has_lost_writes) {  // The first commit overwrites the evidence.
+    if (auto marked = mark_rolled_back(config.persistence_location); !marked) return marked;
+  }
   const auto cut = cut_torn_tails(config.persistence_location, store.last_run.torn_tails);
   if (!cut) return cut;
   store.look.reset();

@@ -36,12 +36,14 @@ struct BridgeRemains {
 struct LastRun {
   bool was_stopped = false;      // It ended in order.
   bool doubts_downtime = false;  // The time since then is unknown.
+  bool defers_downtime = false;  // NodeClock counts it, once a peer has checked the clock.
   WallMillis until = 0;          // The last time that it has stored; 0 if there was no run.
   // The system clock is evidently wrong: it is behind `until`, or has lost its synchronization.
   bool doubts_clock = false;
   storage::ClockTrustRow clock_trust;         // As it is stored; later the housekeeper's.
   std::atomic<std::size_t> held_commands{0};  // Of the lanes that this node leads.
   Rollback rollback = Rollback::none;
+  bool has_lost_writes = false;               // They were synced, and the log no longer has them.
   std::vector<storage::TornTail> torn_tails;  // take_store() sets them aside.
 };
 
@@ -80,8 +82,8 @@ struct NodeStore {
 storage::RocksOptions rocks_options(const Config& config, NodeStore& store);
 
 // After a failure of either the files are as they were. Errc::corrupt: answer_corruption().
-Result<void> look_at_store(const Config& config, const Clock& clock, NodeStore& store,
-                           const std::shared_ptr<void>& file_system);
+Result<void> look_at_store(const Config& config, const Clock& clock, bool has_replicas,
+                           NodeStore& store, const std::shared_ptr<void>& file_system);
 Result<void> take_store(const Config& config, NodeStore& store,
                         const std::shared_ptr<void>& file_system);
 

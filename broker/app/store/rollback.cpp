@@ -11,6 +11,7 @@ namespace naru::broker {
 namespace {
 
 constexpr const char* rolled_back_file = "/rolled_back";
+constexpr const char* backup_file = "/backup.json";
 constexpr const char* founder_file = "/founder";
 constexpr const char* unsynced_file = "/unsynced";
 
@@ -28,7 +29,8 @@ std::string boot_id() { return first_line_of("/proc/sys/kernel/random/boot_id");
 
 Rollback find_rollback(const std::string& data_directory) {
   std::error_code ignored;
-  if (std::filesystem::exists(data_directory + rolled_back_file, ignored))
+  if (std::filesystem::exists(data_directory + rolled_back_file, ignored) ||
+      std::filesystem::exists(data_directory + backup_file, ignored))
     return Rollback::anything;
   return has_unsynced_writes(data_directory) ? Rollback::unsynced_writes : Rollback::none;
 }
@@ -66,6 +68,8 @@ std::uint32_t incarnation_after_rollback(std::uint32_t incarnation, WallMillis a
 Result<void> mark_running(const std::string& data_directory, storage::Durability durability) {
   std::error_code ignored;
   std::filesystem::remove(data_directory + rolled_back_file, ignored);
+  std::filesystem::rename(data_directory + backup_file, data_directory + backup_file + ".used",
+                          ignored);
   std::filesystem::remove(data_directory + founder_file, ignored);
   if (durability == storage::Durability::written) {
     const std::string path = data_directory + unsynced_file;

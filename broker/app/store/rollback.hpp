@@ -1,10 +1,11 @@
 // broker/app/store/rollback.hpp
 //
 // A store is rolled back if it may lack writes that readers or other nodes have seen. A start must
-// then not reuse the numbers of those writes. Two files in the data directory reveal it:
+// then not reuse the numbers of those writes. These files in the data directory reveal it:
 //
 //   rolled_back  Made by a restore, before a log's torn tail is cut off, before a corrupt store is
 //                set aside, or by an operator who has copied a directory back.
+//   backup.json  Shows that a backup was copied here without `naru store restore`.
 //   unsynced     Exists while narud runs with `durability written`, and holds the kernel's boot id.
 //                If it names an earlier boot, the machine stopped before narud did.
 //

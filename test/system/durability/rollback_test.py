@@ -6,7 +6,7 @@ import shutil
 
 import pytest
 
-from cluster_actions import naru, restore
+from cluster_actions import await_problem, naru, restore
 from narud_server import DEFAULT_SECTIONS, wait_until
 from raw_mqtt import V5, keep
 
@@ -65,6 +65,19 @@ def by_torn_tail(broker, _):
     broker.start()
 
 
+def by_copied_backup(broker, saved):
+    broker.kill9()
+    shutil.rmtree(broker.data)
+    shutil.copytree(saved / "backup", broker.data)
+    broker.start()
+
+
+def by_shortened_log(broker, _):
+    broker.kill9()
+    os.truncate(newest_log(broker), newest_log(broker).stat().st_size - PAGE)
+    await_problem(broker.start(), "has lost writes that were synced")
+
+
 def by_corruption(broker, _):
     broker.kill9()
     for path in (broker.data / "store").glob("MANIFEST-*"):
@@ -73,7 +86,8 @@ def by_corruption(broker, _):
 
 
 @pytest.mark.parametrize("roll_back", [by_restore, by_copy_with_mark, by_power_loss_without_sync,
-                                       by_torn_tail, by_corruption])
+                                       by_torn_tail, by_copied_backup, by_shortened_log,
+                                       by_corruption])
 def test_a_reader_gets_every_new_record_under_new_numbers(start_broker, join, tmp_path, roll_back):
     broker = start_broker("store_on_corrupt start_empty\nwrite_buffer 2M")
     publish(join, broker, range(3))
@@ -97,6 +111,17 @@ def test_a_reader_gets_every_new_record_under_new_numbers(start_broker, join, tm
             break  # A second store would be set aside under the same name within a second.
     kept = broker.records("telemetry")
     assert broker.restart().get("/v1/streams")["streams"][0]["records"] == len(kept)
+
+
+def test_an_interrupted_restore_does_not_start_empty(own_broker):
+    own_broker.terminate()
+    store = own_broker.data / "store"
+    partial = store.rename(own_broker.data / "store.partial")
+    own_broker.launch()
+    assert own_broker.process.wait(30) != 0
+    assert "unfinished restore" in own_broker.log()
+    partial.rename(store)
+    own_broker.start()
 
 
 def test_connection_epochs_rise_across_a_restore(own_broker, join, tmp_path):

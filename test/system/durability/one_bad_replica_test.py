@@ -1,0 +1,86 @@
+"""One replica's clock, configuration, log or disk costs the cluster no record."""
+
+import contextlib
+import os
+
+import pytest
+from cluster_actions import await_format, await_problem, naru
+from narud_server import DEFAULT_SECTIONS, let_pass, wait_until
+from replicated_cluster import await_balance, await_leaders, pin_leaders
+from small_disk import SmallDisk
+from stepped_clock import SteppedClock
+from stored_reports import send_reports, stored_numbers
+
+REPORTS = list(range(300))
+MONTH = 30 * 86_400
+
+
+@pytest.mark.unsanitized
+def test_downtime_goes_by_more_than_one_clock(start_cluster):
+    clocks = []
+    nodes = start_cluster("downtime_counts always", DEFAULT_SECTIONS,
+                          lambda nodes: clocks.extend(map(SteppedClock, nodes)))
+    assert send_reports(await_format(nodes)[0], REPORTS, cars=100) == REPORTS
+
+    def months_after_restart(count):
+        for node in nodes[:count]:
+            node.kill9()
+        for node, clock in zip(nodes[:count], clocks[:count], strict=True):
+            clock.set(MONTH)
+            node.launch()
+        for node in nodes[:count]:
+            node.wait_for_ports()
+        await_leaders(nodes)
+        wait_until(lambda: all("clock_offset_ms" in each for node in nodes
+                               for each in node.get("/v1/nodes")["nodes"]), 30, "the probes")
+        return [round(node.status()["node"]["store_time"] / 1000 / MONTH) for node in nodes]
+
+    assert months_after_restart(1) == [0, 0, 0]
+    pin_leaders(nodes)
+    assert stored_numbers(nodes[1]) == REPORTS
+    assert months_after_restart(3) == [1, 1, 1]
+
+
+def test_a_retention_that_the_others_lack_deletes_nothing(start_cluster):
+    nodes = odd, reader, _ = start_cluster("", DEFAULT_SECTIONS)
+    assert send_reports(reader, REPORTS, 20_000, cars=100) == REPORTS
+    odd.sections = odd.sections.replace("stream telemetry\n",
+                                        "stream telemetry\nretention_bytes 1M\n")
+    await_problem(odd.restart(), "has other settings: stream telemetry")
+    wait_until(lambda: all(each["lanes"] > 50 for each in odd.get("/v1/nodes")["nodes"]), 60)
+    pin_leaders(nodes)
+    let_pass(4)
+    assert stored_numbers(reader) == REPORTS
+
+
+def test_an_emptied_log_does_not_outvote_an_intact_one(start_cluster):
+    nodes = emptied, intact, behind = start_cluster("", DEFAULT_SECTIONS)
+    emptied.restart()
+    await_balance(nodes)
+    behind.terminate()
+    assert send_reports(intact, REPORTS, cars=100) == REPORTS
+    emptied.kill9()
+    intact.kill9()
+    os.truncate(max(emptied.data.glob("store/*.log")), 0)
+    emptied.launch()
+    behind.launch()
+    let_pass(8)  # Enough for elections.
+    intact.launch()
+    for node in nodes:
+        node.wait_for_ports()
+    await_balance(nodes)
+    assert stored_numbers(behind) == REPORTS
+
+
+def test_a_full_replica_follows_changes_of_the_cluster(start_cluster):
+    disks = []
+    nodes = start_cluster("write_buffer 2M", DEFAULT_SECTIONS,
+                          lambda nodes: disks.append(SmallDisk(nodes[0])))
+    with contextlib.closing(disks[0]) as disk:
+        disk.fill(100)
+        await_problem(nodes[0], "cannot catch up")
+        naru(nodes[0], "drain")
+        naru(nodes[0], "drain", "--undo")
+        disk.empty()
+        await_balance(nodes)
+        assert nodes[0].terminate() == 0
