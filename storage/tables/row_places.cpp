@@ -9,9 +9,15 @@ namespace naru::storage {
 
 std::string place_of_row(Family family, BytesView key) {
   constexpr std::array<const char*, family_count_with_log> contents{
-      "queued messages",           "sessions and device states", "positions of sessions",
-      "pending publishes",         "retained messages",          "commands",
-      "streams and device states", "the node's own rows",        "the log"};
+      "queued messages",
+      "sessions and device states",
+      "positions of sessions",
+      "pending publishes",
+      "retained messages",
+      "commands",
+      "streams and device states",
+      "the node's own rows",
+      "recent records and device states"};
   std::string place = contents.at(static_cast<std::size_t>(family));
   ByteReader in{key};
   const std::string lane = ", lane " + std::to_string(in.u16());

@@ -51,6 +51,23 @@ def test_a_single_node_names_the_damage_and_is_repaired(start_broker, suffix, tm
     assert node.status()["problems"] == []
 
 
+@pytest.mark.parametrize(("size", "family"), [(200, b"default"), (4200, b"stream")])
+def test_a_repair_keeps_the_records_of_intact_tables(start_broker, size, family):
+    node = start_broker()
+    send_reports(node, range(1000), size, cars=50)
+    intact = set(node.restart().data.glob("store/*.sst"))
+    send_reports(node, range(1000, 1100), size, cars=50)
+    node.restart().terminate()
+    [path] = [each for each in set(node.data.glob("store/*.sst")) - intact
+              if b"name" + family in each.read_bytes()]
+    data = bytearray(path.read_bytes())
+    data[20] ^= 1
+    path.write_bytes(data)
+    repair = run_naru(node, "store", "repair", "--data", node.data, "--yes")
+    assert repair.returncode == 0 and "unreadable" in repair.stderr
+    assert set(stored_numbers(node.start())) >= set(range(1000))
+
+
 def test_no_reader_sees_the_damage_of_a_leader(start_cluster):
     nodes = reader, damaged, _ = start_cluster("store_verify_interval 0", DEFAULT_SECTIONS)
     fill(reader, names_on(damaged, "car")[0])
@@ -75,8 +92,13 @@ def test_damaged_tables_cost_one_store_at_a_time(start_cluster, count):
         flip_bit(node, "sst")
         assert "is a replica" in run_naru(node, "store", "repair", "--data", node.data).stderr
     for node in [node.start() for node in nodes[:count]]:
-        wait_until(lambda node=node: "store_set_aside" in node.log(10**7), 120, "the new store")
-        shutil.rmtree(next(node.data.glob("store.corrupt-*")))
+        wait_until(lambda node=node: "intact=true" in node.log(10**7).partition("intact=false")[2],
+                   120, "the repair")
+    # The second node may have had just the one lane refilled, when the first asked for it.
+    old_stores = [each for node in nodes for each in node.data.glob("store.corrupt-*")]
+    assert old_stores
+    for each in old_stores:
+        shutil.rmtree(each)
     await_balance(nodes)
     assert stored_numbers(nodes[0]) == REPORTS
 

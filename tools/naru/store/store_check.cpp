@@ -88,7 +88,7 @@ Result<StoreFindings> check_rows(const storage::KvStore& store) {
   return found;
 }
 
-Result<std::unique_ptr<storage::KvStore>> open_store_at_rest(const std::string& data) {
+Result<std::unique_ptr<storage::RocksLook>> open_store_at_rest(const std::string& data) {
   storage::RocksOptions options;
   options.directory = data + "/store";
   std::error_code ignored;
@@ -97,9 +97,7 @@ Result<std::unique_ptr<storage::KvStore>> open_store_at_rest(const std::string& 
                  "there is no store in " + data + "; name the data directory with --data"};
   }
   options.has_unsynced_log = broker::has_unsynced_writes(data);
-  auto store = storage::RocksLook::open(options);
-  if (!store) return store.error();
-  return std::unique_ptr<storage::KvStore>{std::move(*store)};
+  return storage::RocksLook::open(options);
 }
 
 }  // namespace naru::tools

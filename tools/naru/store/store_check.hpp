@@ -13,6 +13,7 @@
 
 #include "storage/base/result.hpp"
 #include "storage/kv/kv_store.hpp"
+#include "storage/kv/rocks_look.hpp"
 
 namespace naru::tools {
 
@@ -25,7 +26,7 @@ struct StoreFindings {
 };
 
 // Errc::invalid: there is no store. busy: a broker has it. corrupt, newer: as at its start.
-Result<std::unique_ptr<storage::KvStore>> open_store_at_rest(const std::string& data);
+Result<std::unique_ptr<storage::RocksLook>> open_store_at_rest(const std::string& data);
 Result<StoreFindings> check_rows(const storage::KvStore& store);
 
 }  // namespace naru::tools

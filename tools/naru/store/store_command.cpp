@@ -90,6 +90,12 @@ Outcome run_restore(const Invocation& invocation, const StoreOptions& options) {
             {"bytes", restored->bytes}},
        invocation.json);
   print_held_commands(*restored);
+  if (std::error_code ignored; std::filesystem::exists(options.data + "/cluster", ignored)) {
+    print_error(
+        "starting this member brings back, on all nodes, the retained messages that were cleared "
+        "or erased since the backup; if other replicas are intact, start it with an empty "
+        "directory instead");
+  }
   if (restored->unchecked != 0) {
     print_error(
         "the backup has no checksums, so its files were not checked; 'naru store check "

@@ -15,6 +15,8 @@
 #include "cluster/lanes/replica_plan.hpp"
 #include "storage/kv/rocks_kv.hpp"
 #include "storage/tables/meta.hpp"
+#include "storage/tables/packing_store.hpp"
+#include "storage/tables/stream_packs.hpp"
 #include "tools/naru/store/store_check.hpp"
 
 namespace naru::tools {
@@ -52,25 +54,47 @@ Result<void> delete_gaps(const std::string& directory, const std::vector<Readabl
   return (*store)->commit(batch, storage::Durability::synced);
 }
 
-Result<void> copy_readable(const ReadableRows& from, const std::string& directory) {
+// An older version of any other row could bring back a cancelled command or a revoked credential.
+bool holds_records(storage::Family family, BytesView key) {
+  return (family == storage::Family::stream && storage::StreamRecordKey::parse(key)) ||
+         (family == storage::Family::log && key.starts_with(storage::tail_block_tag));
+}
+
+Result<void> copy_readable(const storage::RocksLook& from, const std::string& directory) {
   constexpr std::size_t batch_bytes = 1 << 20;
   const auto store = open_for_repair(directory);
   if (!store) return store.error();
   storage::Batch batch;
+  Result<void> step;
+  const auto copy = [&](storage::Family family, BytesView key, BytesView value) {
+    batch.put(family, key, value);
+    if (batch.size_bytes() < batch_bytes || !step) return;
+    step = (*store)->commit(batch, storage::Durability::written);
+    batch.clear();
+  };
+  const ReadableRows readable{from};
   for (std::size_t n = 0; n < storage::family_count_with_log; ++n) {
     const auto family = static_cast<storage::Family>(n);
-    for (const auto rows = from.scan(family, {}, {}); rows->valid(); rows->next()) {
-      batch.put(family, rows->key(), rows->value());
-      if (batch.size_bytes() < batch_bytes) continue;
-      if (auto step = (*store)->commit(batch, storage::Durability::written); !step) return step;
-      batch.clear();
-    }
+    for (const auto rows = readable.scan(family, {}, {}); step && rows->valid(); rows->next())
+      copy(family, rows->key(), rows->value());
   }
-  return (*store)->commit(batch, storage::Durability::synced);
+  for (const ReadableRows::Gap& gap : readable.gaps()) {
+    const storage::Family family = gap.damage.family;
+    from.each_hidden(family, gap.from, gap.to, gap.damage.text,
+                     [&](BytesView key, BytesView value, bool is_current) {
+                       if (is_current || holds_records(family, key)) copy(family, key, value);
+                       return step.has_value();
+                     });
+  }
+  if (step) step = (*store)->commit(batch, storage::Durability::synced);
+  if (step || step.error().code != Errc::no_space) return step;
+  return Error{Errc::no_space,
+               "this repair needs as much free space as the store takes; free it, or repair a copy "
+               "of the data directory on another disk"};
 }
 
 // The directories are exchanged in one step, since a start without a store would make an empty one.
-Result<void> replace_store(const ReadableRows& rows, const std::string& directory,
+Result<void> replace_store(const storage::RocksLook& rows, const std::string& directory,
                            const std::string& aside) {
   const std::string copy = directory + ".repairing";
   std::error_code ignored;
@@ -118,7 +142,7 @@ Result<StoreRepair> repair_store(const std::string& data, bool is_confirmed) {
     step = delete_gaps(directory, repair.gaps);
   } else if (step) {
     repair.old_store = directory + ".before-repair-" + std::to_string(SystemClock{}.wall() / 1'000);
-    step = replace_store(readable, directory, repair.old_store);
+    step = replace_store(**store, directory, repair.old_store);
   }
   if (!step) return step.error();
   return repair;
