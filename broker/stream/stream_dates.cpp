@@ -8,6 +8,8 @@ namespace naru::broker {
 StoreMillis StreamDates::next_until(StoreMillis now) const {
   constexpr StoreMillis minute = 60'000;
   constexpr std::size_t dates_wanted = 2'048;
+  // A retention of seconds leaves few dates, so the first ones cover 5, 10, 20 and 40 seconds.
+  if (dates_.size() < 4) return now + (StoreMillis{5'000} << dates_.size());
   if (dates_.size() < dates_wanted / 2 || is_earlier(now, dates_.front().until))
     return now + minute;
   return now + std::max(minute, (now - dates_.front().until) / dates_wanted);

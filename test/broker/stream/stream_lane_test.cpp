@@ -147,6 +147,13 @@ TEST_CASE("Records without a date expire only with a later date", "[stream]") {
   CHECK(lane.trim_point(hour + 1) == lane.end());
 }
 
+TEST_CASE("A retention of seconds does not wait for a minute", "[stream]") {
+  StreamDates dates;
+  dates.add_stored(1, dates.reserve(hour).value_or(0));
+  CHECK(dates.expired_end(hour, 2) == 0);
+  CHECK(dates.expired_end(hour + 6'000, 2) == 2);
+}
+
 TEST_CASE("The dates of a year are few, never early and little late", "[stream]") {
   constexpr StoreMillis step = 40'000, start = 0 - 999 * hour;  // Before this store began.
   const StoreMillis retention = GENERATE(as<StoreMillis>{}, 48, 720) * hour;
