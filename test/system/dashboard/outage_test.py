@@ -51,9 +51,10 @@ def nodes(servers, tmp_path):
     with contextlib.closing(ReplicatedCluster(3, "", SECTIONS + archive(tmp_path))) as cluster:
         servers.extend(cluster.nodes)
         first = cluster.nodes[0]
-        first.settings = (
-            f"listener auto 127.0.0.1\nlistener {free_port()} 127.0.0.1\nprotocol http_api"
-        )
+        for node in cluster.nodes:  # The API adds streams, which must be the same on all nodes.
+            node.settings = (
+                f"listener auto 127.0.0.1\nlistener {free_port()} 127.0.0.1\nprotocol http_api"
+            )
         await_balance(cluster.start().nodes)
         await_record_set(first)
         yield cluster.nodes
