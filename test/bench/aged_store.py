@@ -29,7 +29,7 @@ SETUPS = {  # Settings, cars, messages a second, retention.
     "one": ("", 18_000, 18_000, "retention_bytes 500M"),
     "pi": ("profile pi", 200, 200, "retention_bytes 16M"),
     "pi-age": ("profile pi", 200, 200, "retention 5m"),
-    "files": ("write_buffer 256K", 18_000, 0, "retention 48h"),
+    "files": ("write_buffer 256k", 18_000, 0, "retention 48h"),
 }
 
 
