@@ -14,7 +14,7 @@ using namespace dialogue;
 Bytes publish_packet(BytesView topic, mqtt::PacketId packet_id) {
   Bytes bytes;
   mqtt::PublishHead head;
-  head.qos = mqtt::Qos::at_least_once;
+  head.qos = packet_id == 0 ? mqtt::Qos::at_most_once : mqtt::Qos::at_least_once;
   head.packet_id = packet_id;
   mqtt::encode_publish(bytes, mqtt::Version::v5, head, topic, {}, "x");
   return bytes;
@@ -105,12 +105,13 @@ TEST_CASE("All filters of a packet are asked for at once", "[session][gate]") {
 TEST_CASE("A failure of the service counts for what waited for it and is not kept",
           "[session][gate]") {
   const auto shard = asking();
-  shard->hear(publish_packet("a", 1));
+  const Bytes qos_0 = publish_packet("a", 0);  // With a higher QoS, the client is disconnected.
+  shard->hear(qos_0);
   shard->turn([&] {
     shard->core.front().on_right(id,
                                  {"a", Access::write, false, "HTTP status 500", Millis{20'000}});
   });
-  shard->hear(publish_packet("a", 1));
+  shard->hear(qos_0);
   CHECK(shard->core.counters().denied_publishes == 1);
   asked(*shard);
   shard->now = shard->now + Seconds{1};
