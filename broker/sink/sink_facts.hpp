@@ -20,6 +20,7 @@ struct SinkFacts {
   SinkLag lag;
   SinkCounters counters;
   std::uint64_t lost_in_state = 0;
+  std::string damage{};  // The first that its target has reported since the sink started.
 };
 
 // The outcome of `naru sinks test`.

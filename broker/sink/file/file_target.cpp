@@ -256,7 +256,21 @@ FileTarget::Part* FileTarget::open_part(const std::string& partition, RewindId r
   return parts_.emplace_back(std::move(part)).get();
 }
 
+bool FileTarget::check_size(const Part& part) {
+  std::error_code failure;
+  const std::uintmax_t size = fs::file_size(part.path, failure);
+  const bool is_gone = failure == std::errc::no_such_file_or_directory;
+  if ((failure && !is_gone) || (is_gone ? 0 : size) >= part.size - part.unwritten.size())
+    return true;
+  failure_ = part.path.string() + " was deleted or shortened before it was finished";
+  owner_->on_target_damaged(
+      failure_ +
+      "; exclude *.part from clean-up jobs, and write its records again with `naru sinks rewind`");
+  return false;
+}
+
 bool FileTarget::write_out(Part& part) {
+  if (!check_size(part)) return false;
   if (part.unwritten.empty()) return true;
   const Bytes lines = std::exchange(part.unwritten, {});
   const File file{part.path, O_WRONLY | O_APPEND};  // A backlog may need a thousand of them.

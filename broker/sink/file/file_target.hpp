@@ -77,6 +77,8 @@ class FileTarget final : public SinkTarget {
   Part* part_for(WallMillis received_at, RewindId rewind);
   Part* open_part(const std::string& partition, RewindId rewind);
   void sync();
+  // Fails if another program has deleted or shortened the part.
+  bool check_size(const Part& part);
   bool write_out(Part& part);
   void rotate();
   bool is_committed(const Part& part) const;

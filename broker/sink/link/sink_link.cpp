@@ -53,6 +53,12 @@ void SinkLink::on_target_ready(const std::vector<SinkPlace>& held) {
   core_.on_ready(held, host_.now());
 }
 
+void SinkLink::on_target_damaged(BytesView damage) {
+  log(Severity::error, "sink_lost", {{"sink", plan_.identity.name}, {"why", damage}});
+  const std::lock_guard lock{shared_.mutex};
+  if (shared_.facts.damage.empty()) shared_.facts.damage = damage;
+}
+
 void SinkLink::start() {
   core_.begin(plan_.paused, host_.now());
   logged_.state = core_.state();

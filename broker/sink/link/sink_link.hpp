@@ -88,6 +88,7 @@ class SinkLink final : public SinkTargetOwner {
   // ---- SinkTargetOwner ----
   void on_target_ready(const std::vector<SinkPlace>& held) override;
   void on_target_failed(BytesView why) override { core_.on_failed(why, host_.now()); }
+  void on_target_damaged(BytesView damage) override;
   void on_target_trouble(BytesView why) override { core_.on_trouble(why); }
   void on_target_away() override { core_.on_away(host_.now()); }
   void on_target_collecting() override { core_.on_collecting(host_.now()); }

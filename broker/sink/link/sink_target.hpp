@@ -23,6 +23,8 @@ class SinkTargetOwner {
   virtual void on_target_away() = 0;
   // No request is pending, and records wait for their batch to fill. Repeats every second.
   virtual void on_target_collecting() {}
+  // Records that were delivered are gone from the target. The sentence has the remedy.
+  virtual void on_target_damaged(BytesView) {}
   // Each part of a record that was sent gets one of these.
   virtual void on_delivered(SinkPlace place) = 0;
   virtual void on_refused(SinkPlace place, Refusal refusal, BytesView why) = 0;

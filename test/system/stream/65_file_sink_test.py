@@ -257,3 +257,14 @@ def test_a_directory_that_hangs_is_told_and_does_not_keep_narud(start_broker, jo
     began = time.monotonic()
     assert broker.terminate() == 0
     bounds.below(time.monotonic() - began, 10, "seconds to shut down")
+
+
+@pytest.mark.parametrize("harm", [os.unlink, lambda path: os.truncate(path, 10)])
+def test_the_loss_of_an_unfinished_file_is_reported(start_broker, join, directory, harm):
+    broker = start_broker("", sections(directory))
+    send(join(broker), "a", range(5))
+    wait_until(lambda: broker.get("/v1/sinks")["sinks"][0]["delivered"] == 5)
+    harm(next(directory.rglob("*.part")))
+    wait_until(lambda: "naru sinks rewind" in str(broker.status()["warnings"]))
+    send(join(broker), "a", [5])
+    wait_until(lambda: broker.get("/v1/sinks")["sinks"][0]["delivered"] == 6, 30)
