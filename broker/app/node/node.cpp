@@ -12,6 +12,7 @@
 #include "broker/api/ca/device_registry.hpp"
 #include "broker/api/metrics/sys_topics.hpp"
 #include "broker/app/cluster/cluster_file.hpp"
+#include "broker/app/node/restored_retained.hpp"
 #include "broker/app/store/stream_keeper.hpp"
 #include "broker/config/builtin_streams.hpp"
 #include "broker/fleet/alert/alert_set.hpp"
@@ -228,9 +229,11 @@ Result<Recovered> Node::recover_lanes() {
     return shards_[lane % shards_.size()]->core().lanes();
   };
   const cluster::move::Kept moving = membership_.moving();
+  const bool drops_retained = has_outdated_retained(store_, membership_);
   RecoveryTarget target{
       [&](LaneId lane) -> LaneState& { return home(lane).lane(lane); },
       [&](BytesView topic, std::uint64_t version, storage::MessageRef message) {
+        if (drops_retained) return store_.first_rows.erase(storage::Family::retained, topic);
         home(cluster::lane_of(topic)).load_retained(topic, version, std::move(message));
       },
       routes_,

@@ -92,9 +92,8 @@ Outcome run_restore(const Invocation& invocation, const StoreOptions& options) {
   print_held_commands(*restored);
   if (std::error_code ignored; std::filesystem::exists(options.data + "/cluster", ignored)) {
     print_error(
-        "starting this member brings back, on all nodes, the retained messages that were cleared "
-        "or erased since the backup; if other replicas are intact, start it with an empty "
-        "directory instead");
+        "unless the other nodes of a replicated cluster are running, this member brings back the "
+        "retained messages that were cleared or erased since the backup");
   }
   if (restored->unchecked != 0) {
     print_error(
