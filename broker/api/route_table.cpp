@@ -29,6 +29,7 @@
 #include "broker/api/sinks/sink_routes.hpp"
 #include "broker/api/streams/stream_bytes.hpp"
 #include "broker/api/streams/stream_routes.hpp"
+#include "broker/api/streams/stream_starts.hpp"
 #include "broker/api/time_limit.hpp"
 #include "broker/api/topics/topic_routes.hpp"
 #include "broker/session/leader/record_set.hpp"
@@ -72,6 +73,7 @@ Answer answer_fleet_peer(Call call) {
   if (request.at("op") == "tags") return answer_tags_call(call.control, request);
   if (request.at("op") == "sender") return answer_sender_call(call.control, request);
   if (request.at("op") == "bytes") return answer_bytes_call(call.control, request);
+  if (request.at("op") == "starts") return answer_starts_call(call.control, request);
   if (request.at("op") == "denial") return answer_denial_call(call.control, request);
   return answer_command_call(call.control, request);
 }

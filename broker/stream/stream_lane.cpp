@@ -96,6 +96,7 @@ void StreamLane::add_time_mark(TimeMark mark) {
 
 void StreamLane::apply(const storage::StreamTrimmed& trim) {
   first_ = std::max(first_, trim.first_offset);
+  is_trimmed_ = true;
   runs_.trim(first_);
   dates_.trim(first_);
   spans_.trim(first_);
@@ -113,8 +114,8 @@ void StreamLane::apply(const storage::StreamMarked& mark) {
     erase_if(keys_, [&](const auto& key) { return key.second.is_gone(mark.forgotten_before); });
     is_forgetting_ = false;
   }
-  if (mark.offset <= applied_) return;
-  applied_ = mark.offset;
+  if (!std::exchange(is_trimmed_, false) && mark.offset <= applied_) return;
+  applied_ = std::max(applied_, mark.offset);
   reserved_ = std::max(reserved_, end() - 1);
   for (const storage::KeySequence& each : mark.keys) {
     Sequence& sequence = keys_[each.key];

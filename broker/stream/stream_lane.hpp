@@ -127,6 +127,9 @@ class StreamLane {
   std::uint64_t forgotten_sequence_ = 0;  // No forgotten key had a higher one.
   std::uint64_t all_needed_ = 0;          // first_ when every key had a record; 0: never.
   bool is_forgetting_ = false;
+  // Set by a trim, and cleared by its mark. A replica that has deleted the records ahead of its log
+  // and then restarted learns their keys from that mark.
+  bool is_trimmed_ = false;
 };
 
 }  // namespace naru::broker

@@ -9,6 +9,7 @@
 #include "broker/api/streams/stream_bytes.hpp"
 #include "broker/api/streams/stream_routes.hpp"
 #include "broker/app/node/damage_repair.hpp"
+#include "broker/app/node/early_trim.hpp"
 #include "broker/app/pipeline/left_event_streams.hpp"
 #include "broker/app/store/scrubber.hpp"
 #include "broker/app/store/space_keeper.hpp"
@@ -100,6 +101,7 @@ void Housekeeper::run() {
   StreamKeeper stream_keeper{shards_, membership_.reader_of(store_), ask_bytes};
   StoreVerifier verifier{clock_.system(), store_, config_.store_verify_interval};
   DamageRepair repair{config_, store_, membership_};
+  EarlyTrim early_trim{shards_[0]->context(), control_, store_};
   std::uint64_t round = 0;
   Instant next = clock_.now() + round_interval;
   while (true) {
@@ -117,7 +119,9 @@ void Housekeeper::run() {
     stream_keeper.tick(undisputed(rules_.streams(), membership_), store_.clock, clock_.store_now());
     left_streams.tick(round);
     scrubber.tick();
-    space_keeper.tick(!resources_.disk().room().streams);
+    const bool is_short = !resources_.disk().room().streams;
+    if (is_short && membership_.replication) early_trim.tick();
+    space_keeper.tick(is_short);
     verifier.tick();
     repair.tick();
   }

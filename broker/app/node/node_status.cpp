@@ -76,7 +76,7 @@ std::vector<std::string> gather_own_problems(const NodeStatus& node) {
   if (node.membership.replication && !node.resources.disk().room().sessions &&
       node.membership.members().size() >= cluster::lane_replicas) {
     add(
-        {"a replica without space cannot catch up, not even with deletions; enlarge its disk, or "
+        {"a replica without space cannot catch up; delete stream records, enlarge its disk, or "
          "start it with an empty data directory while all other nodes are healthy"});
   }
   add(node.resources.memory().problems());
@@ -150,6 +150,7 @@ std::vector<std::string> NodeStatus::own_warnings() const {
     if (each.state == SinkCore::State::paused)
       warnings.push_back("sink " + each.name + " is paused; resume it with `naru sinks resume " +
                          each.name + "`");
+    if (!each.damage.empty()) warnings.push_back("sink " + each.name + ": " + each.damage);
     add_loss("sink " + each.name, each.counters.lost, "they were deleted before delivery");
   }
   for (const SourceFacts& each : sources.facts())

@@ -89,6 +89,17 @@ TEST_CASE("Keys without a record make room, and nobody has a sequence twice", "[
   CHECK(restarted.reserve("other").sequence == 4);
 }
 
+TEST_CASE("The mark of a trim restores the keys of records that were deleted early", "[stream]") {
+  StreamLane leader, replica;
+  leader.apply({1, 7}, "early", 10, 1'000);
+  for (StreamLane* const each : {&leader, &replica}) {
+    each->apply({2, 1}, "late", 10, 1'000);
+    each->apply(storage::StreamTrimmed{"s", 3});
+  }
+  replica.apply(leader.mark("s"));
+  CHECK(replica.reserve("early").sequence == 8);
+}
+
 TEST_CASE("A seek skips nothing in front of a redriven record", "[stream]") {
   StreamLane lane;
   lane.apply(record(1, "a", 1), wall);

@@ -4,7 +4,7 @@ import contextlib
 import os
 
 import pytest
-from cluster_actions import await_format, await_problem, naru
+from cluster_actions import await_format, await_problem, naru, restore
 from narud_server import DEFAULT_SECTIONS, let_pass, wait_until
 from replicated_cluster import await_balance, await_leaders, pin_leaders
 from small_disk import SmallDisk
@@ -84,3 +84,40 @@ def test_a_full_replica_follows_changes_of_the_cluster(start_cluster):
         disk.empty()
         await_balance(nodes)
         assert nodes[0].terminate() == 0
+
+
+@pytest.mark.parametrize("restarts", [False, pytest.param(True, marks=pytest.mark.long)])
+def test_a_replica_that_ran_full_recovers_when_its_stream_is_cleared(start_cluster, restarts):
+    disks = []
+    nodes = full, other, _ = start_cluster("write_buffer 2M", DEFAULT_SECTIONS,
+                                           lambda nodes: disks.append(SmallDisk(nodes[0])))
+    with contextlib.closing(disks[0]) as disk:
+        send_reports(other, range(2000), 10_000, cars=50)
+        disk.fill(100)
+        await_problem(full, "cannot catch up")
+        wait_until(lambda: min(each["lanes"] for each in other.get("/v1/nodes")["nodes"]) == 0, 60)
+        await_leaders(nodes[1:])
+        send_reports(other, range(200), 10_000, cars=10)
+        naru(other, "stream", "clear", "telemetry", "--yes")
+        if restarts:
+            wait_until(lambda: os.statvfs(disk.path).f_bavail > 1000, 60, "the freed space")
+            full.crash_and_restart()
+        await_balance(nodes)
+        send_reports(full, range(50), cars=50)
+        sequences = sorted(each["sequence"] for each in full.records("telemetry"))
+        assert sequences == [41] * 40 + [61] * 10
+        assert full.terminate() == 0
+
+
+@pytest.mark.long
+def test_a_restored_replica_brings_back_no_cleared_message(start_cluster, join, tmp_path):
+    nodes = restored, other, _ = start_cluster("", DEFAULT_SECTIONS)
+    for topic in "kept", "cleared":
+        join(restored).publish(topic, b"x", 1, retain=True)
+    naru(restored, "store", "backup", tmp_path / "backup")
+    join(other).publish("cleared", b"", 1, retain=True)
+    let_pass(70)  # The cluster remembers a clear for a minute.
+    restore(restored, tmp_path / "backup")
+    await_balance(nodes)
+    for node in nodes:
+        assert [each["topic"] for each in node.get("/v1/retained")["retained"]] == ["kept"]
