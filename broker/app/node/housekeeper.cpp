@@ -90,7 +90,7 @@ void Housekeeper::run() {
   if (NodeReplication* const replication = membership_.replication.get())
     purge_logs = [replication](auto then) { replication->purge_logs(std::move(then)); };
   // It ends after the scrubber, whose compaction it may be waiting for.
-  SpaceKeeper space_keeper{clock_.system(), *store_.kv};
+  SpaceKeeper space_keeper{clock_.system(), *store_.kv, *store_.rows};
   Scrubber scrubber{clock_.system(), store_, membership_.cluster != nullptr, std::move(purge_logs)};
   LeftEventStreams left_streams{config_, *store_.rows, shards_, rules_};
   const auto ask_bytes = [this](Bytes stream, LaneSet lanes, auto then) {

@@ -48,6 +48,7 @@ Result<void> SpaceKeeper::sweep_streams(bool is_short) {
     if (auto step = store_.compact(Family::stream, from, to, &job_.is_cancelled); !step)
       return step;
   }
+  has_swept_ = has_swept_ || !deleted.ranges.empty();
   examined_ = state;
   return {};
 }
@@ -57,7 +58,8 @@ Result<void> SpaceKeeper::empty_logs(bool is_short) {
   constexpr std::uint64_t quiet_bytes = 32 << 10, burst_bytes = 4 << 20;
   const std::uint64_t logged = store_.stats().logged_bytes, burst = logged - logged_at_flush_;
   const bool is_quiet = logged - std::exchange(logged_at_run_, logged) < quiet_bytes;
-  if (burst < burst_bytes || !(is_quiet || is_short)) return {};
+  if ((burst < burst_bytes && !has_swept_) || !(is_quiet || is_short)) return {};
+  if (has_swept_ && rows_.drain()) has_swept_ = false;  // It may need the space of this flush.
   Result<void> step = store_.flush();
   if (!step) return step;
   logged_at_flush_ = logged;

@@ -14,12 +14,14 @@
 #include "broker/app/store/background_job.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/kv/rocks_kv.hpp"
+#include "storage/tables/packing_store.hpp"
 
 namespace naru::broker {
 
 class SpaceKeeper {
  public:
-  SpaceKeeper(const Clock& clock, storage::RocksKv& store) : clock_(clock), store_(store) {}
+  SpaceKeeper(const Clock& clock, storage::RocksKv& store, storage::PackingStore& rows)
+      : clock_(clock), store_(store), rows_(rows) {}
 
   // Call once a second. `is_short` is set while the node rejects stream records for lack of space.
   void tick(bool is_short);
@@ -31,11 +33,14 @@ class SpaceKeeper {
 
   const Clock& clock_;
   storage::RocksKv& store_;
+  storage::PackingStore& rows_;
   Instant ended_at_ = clock_.now();  // Of the last run.
   Duration took_{};
   // The store's number of deletions and `is_short`, when the streams were last examined.
   std::optional<std::pair<std::uint64_t, bool>> examined_;
   std::uint64_t logged_at_run_ = 0, logged_at_flush_ = 0;
+  // Set by a sweep, whose newest records the logs can still hold. Cleared when those are emptied.
+  bool has_swept_ = false;
   std::string failure_;  // As last logged.
   BackgroundJob job_;
 };

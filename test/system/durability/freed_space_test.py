@@ -40,7 +40,7 @@ def test_a_full_disk_recovers_when_its_stream_is_cleared(small, size, percent):
     await_problem(node, "full")
     assert send_reports(node, [1]) == []
     naru(node, "stream", "clear", "telemetry", "--yes")
-    await_freed(node, 3)
+    await_freed(node, 0.5)
     wait_until(lambda: send_reports(node, [2]), 30, "an accepted report")
     assert stored_numbers(node) == [2]
 
