@@ -78,6 +78,7 @@ void BridgeCore::part(bool tell) {
     connected_[place(side)] = false;
   }
   subscribing_.clear();
+  relay_.commands().end();
   probing_ = looking_ = up_ = false;
   probe_due_ = look_due_ = Instant::never();
   waits_through_.reset();
@@ -160,6 +161,7 @@ void BridgeCore::on_time(Instant now) {
   }
   if (state_ != State::relaying) return;
   if (schedule_.idle_deadline() <= now) return go_idle(now);
+  relay_.commands().on_time(now);
   if (probe_due_ <= now) {
     probing_ = true;
     probe_due_ = now + probe_every;
@@ -183,7 +185,8 @@ void BridgeCore::on_time(Instant now) {
 Instant BridgeCore::next_deadline() const {
   Instant next = due_;
   if (state_ != State::relaying) return next;
-  next = std::min({next, probe_due_, look_due_, schedule_.idle_deadline()});
+  next = std::min(
+      {next, probe_due_, look_due_, schedule_.idle_deadline(), relay_.commands().next_deadline()});
   if (keep_alive_s_ == 0) return next;
   const Duration keep_alive = Seconds{keep_alive_s_};
   return std::min({next, said_ + keep_alive * 3 / 4,
@@ -238,12 +241,12 @@ Bytes BridgeCore::on_packet(Side side, const mqtt::Frame& frame, Instant now) {
     case PacketType::publish:
       if (side == Side::local) ping_delay_.on_publish(frame.size);
       // While our session is prepared nothing crosses; what came is sent again.
-      return state_ == State::relaying ? relay_.on_publish(side, frame) : Bytes{};
+      return state_ == State::relaying ? relay_.on_publish(side, frame, now) : Bytes{};
     case PacketType::puback:
     case PacketType::pubrec:
     case PacketType::pubrel:
     case PacketType::pubcomp:
-      return state_ == State::relaying ? relay_.on_ack(side, frame) : Bytes{};
+      return state_ == State::relaying ? relay_.on_ack(side, frame, now) : Bytes{};
     case PacketType::suback: return on_suback(side, frame, now);
     case PacketType::disconnect: return on_disconnect(side, frame);
     case PacketType::unsuback:

@@ -90,6 +90,7 @@ class BridgeCore {
   Instant next_deadline() const;
   bool next_event(BridgeEvent& out);
 
+  Relay& relay() { return relay_; }  // For its requests to this broker.
   State state() const { return state_; }
   bool is_up() const { return up_; }              // It relays, and has told so.
   bool is_prepared() const { return prepared_; }  // Nothing that is published now misses it.

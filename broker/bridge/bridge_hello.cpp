@@ -5,6 +5,7 @@
 #include "broker/bridge/bridge_core.hpp"
 #include "broker/mqtt/bridge_path.hpp"
 #include "broker/mqtt/encoder.hpp"
+#include "broker/mqtt/gateway_protocol.hpp"
 #include "broker/mqtt/topics.hpp"
 
 namespace naru::broker {
@@ -77,6 +78,7 @@ void BridgeCore::greet_remote() {
     connect.receive_maximum = settings_.receive_maximum;
     connect.maximum_packet_size = settings_.local_packet_size_max;
     mqtt::append_user_property(properties, mqtt::bridge_property, settings_.node);
+    mqtt::append_user_property(properties, mqtt::commands_property, "1");
     connect.user_properties = mqtt::UserProperties{properties};
   }
   mqtt::encode(connect, output(Side::remote));
@@ -163,7 +165,7 @@ void BridgeCore::on_local_connack(bool session_present, Instant now) {
   if (settings_.addresses > 1 && !settings_.round_robin && address_ != 0) {
     probe_due_ = now + Seconds{10};
   }
-  relay_.begin_relaying();
+  relay_.begin_relaying(now);
   looking_ = session_present && std::ranges::any_of(settings_.topics, [](const TopicRule& rule) {
                return rule.leads_from(Side::local);
              });

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+#include "broker/mqtt/age_claim.hpp"
 #include "broker/mqtt/bridge_path.hpp"
 #include "broker/mqtt/encoder.hpp"
+#include "broker/mqtt/gateway_protocol.hpp"
 #include "broker/mqtt/topics.hpp"
 
 namespace naru::broker {
@@ -45,6 +47,7 @@ void Relay::begin(Side side, Version version, const mqtt::Connack& connack) {
   it.session_present = connack.session_present;
   if (side == Side::remote) {
     remote_takes_ids_ = version == Version::v5 && connack.subscription_identifier_available;
+    commands_.on_connack(connack);
   }
   it.packet_size_max = connack.maximum_packet_size;
   if (side == Side::remote && settings_.packet_size_max != 0) {
@@ -54,6 +57,9 @@ void Relay::begin(Side side, Version version, const mqtt::Connack& connack) {
   it.window = connack.receive_maximum;
   it.node =
       side == Side::local ? settings_.node : Bytes{mqtt::bridge_node(connack.user_properties)};
+  it.is_granted = find_user_property(connack.user_properties, mqtt::id_property).has_value();
+  it.aliases_max = it.is_granted ? connack.topic_alias_maximum : std::uint16_t{0};
+  it.aliases.clear();
   it.open.clear();
   it.lowered.clear();
   it.settling.clear();
@@ -65,11 +71,15 @@ void Relay::end(Side side) {
   it.output.clear();
   it.parked.clear();
   it.parked_bytes = 0;
+  sent_.clear();
+  pace_ = {};
+  undeliverable_.clear();
 }
 
 // A broker that has forgotten its session will send new messages under old ids: what the other
 // side still holds under them is released, or it would take the new ones for the old.
-void Relay::begin_relaying() {
+void Relay::begin_relaying(Instant now) {
+  commands_.begin(now);
   for (const Side side : {Side::local, Side::remote}) {
     Leg& it = leg(side);
     if (it.session_present) continue;
@@ -92,6 +102,7 @@ bool Relay::has_room(Side from) const {
 
 bool Relay::is_window_full(Side from) const {
   const Leg& it = legs_[place(from)];
+  if (from == Side::local && commands_.is_active() && pace_.is_full()) return true;
   return it.open.size() + it.settling.size() >= legs_[place(other(from))].window;
 }
 
@@ -102,12 +113,23 @@ void Relay::acknowledge(Side side, PacketType type, mqtt::PacketId id) {
 
 // ---- publishes ---------------------------------------------------------------------------------
 
-Bytes Relay::on_publish(Side from, const mqtt::Frame& frame) {
+Bytes Relay::on_publish(Side from, const mqtt::Frame& frame, Instant now) {
+  now_ = now;
+  return forward(from, frame, {});
+}
+
+Bytes Relay::forward(Side from, const mqtt::Frame& frame, Duration waited) {
   mqtt::Publish publish;
   const Leg& it = leg(from);
   if (mqtt::decode_publish(frame, it.version, publish) != mqtt::DecodeError::none ||
       publish.topic.empty()) {
     return Bytes{name_of(from)} + " sent a malformed PUBLISH";
+  }
+  if (from == Side::remote && commands_.take(publish, now_)) {
+    if (publish.packet_id != 0)
+      mqtt::encode_ack(output(from), it.version, PacketType::puback, publish.packet_id,
+                       mqtt::not_handed_over);
+    return {};
   }
   if (publish.qos != Qos::at_most_once && is_window_full(from)) return park(from, frame);
   if (mqtt::has_passed(publish.properties, leg(other(from)).node)) {
@@ -124,9 +146,17 @@ Bytes Relay::on_publish(Side from, const mqtt::Frame& frame) {
     drop(from, publish, "no topic line matches it");
   } else if (!mqtt::valid_topic(*topic) || topic->size() > mqtt::string_size_limit) {
     drop(from, publish, "the remapped topic is not valid");
-  } else if (!carry(from, publish, *topic)) {
+  } else if (!carry(from, publish, *topic, waited)) {
     drop(from, publish,
          Bytes{"it is larger than "}.append(name_of(other(from))).append(" accepts"));
+  } else if (from == Side::local) {
+    commands_.on_sent(*topic, publish.payload);
+    if (it.open.contains(publish.packet_id) &&
+        sent_
+            .try_emplace(publish.packet_id,
+                         Parked{frame.first_byte, frame.size, Bytes{frame.body}, now_})
+            .second)
+      pace_.on_sent(frame.size);
   }
   return {};
 }
@@ -136,7 +166,7 @@ Bytes Relay::park(Side from, const mqtt::Frame& frame) {
   if (it.parked.size() == packet_ids) {
     return Bytes{name_of(from)} + " sent more publishes at a time than there are packet ids";
   }
-  it.parked.push_back({frame.first_byte, frame.size, Bytes{frame.body}});
+  it.parked.push_back({frame.first_byte, frame.size, Bytes{frame.body}, now_});
   it.parked_bytes += frame.size;
   return {};
 }
@@ -148,21 +178,23 @@ Bytes Relay::send_parked(Side from) {
     const Parked next = std::move(it.parked.front());
     it.parked.pop_front();
     it.parked_bytes -= next.size;
-    fault = on_publish(from, {next.first_byte, next.body, next.size});
+    fault = forward(from, next.frame(), now_ - next.since);
   }
   return fault;
 }
 
 // What passes on, and where it has been.
-BytesView Relay::passing_properties(Side from, const mqtt::Publish& publish) {
+BytesView Relay::passing_properties(Side from, const mqtt::Publish& publish, Duration waited) {
   scratch_.clear();
   if (leg(other(from)).version != Version::v5) return {};
   mqtt::copy_properties_without(publish.properties, mqtt::hop_properties, scratch_);
-  mqtt::append_passage(scratch_, leg(from).node);
+  mqtt::erase_user_property(scratch_, mqtt::sender_property);
+  if (waited != Duration{}) mqtt::add_age(scratch_, waited / Millis{1});
+  if (!leg(other(from)).is_granted) mqtt::append_passage(scratch_, leg(from).node);
   return scratch_;
 }
 
-bool Relay::carry(Side from, const mqtt::Publish& publish, const Bytes& topic) {
+bool Relay::carry(Side from, const mqtt::Publish& publish, const Bytes& topic, Duration waited) {
   Leg& it = leg(from);
   Leg& to = leg(other(from));
   mqtt::PublishHead head;
@@ -172,11 +204,18 @@ bool Relay::carry(Side from, const mqtt::Publish& publish, const Bytes& topic) {
   head.retain = publish.retain && may_retain && to.retain_available;
   head.packet_id = head.qos == Qos::at_most_once ? mqtt::PacketId{0} : publish.packet_id;
   head.expiry = publish.expiry;
-  const BytesView properties = passing_properties(from, publish);
+  const BytesView properties = passing_properties(from, publish, waited);
   const std::size_t size = mqtt::publish_size(to.version, head, topic, properties, publish.payload);
   const std::size_t most = to.packet_size_max == 0 ? mqtt::packet_size_limit : to.packet_size_max;
   if (size > most) return false;
-  mqtt::encode_publish(to.output, to.version, head, topic, properties, publish.payload);
+  constexpr std::size_t alias_bytes_max = 5;
+  const bool has_alias = to.aliases.contains(topic) && size + alias_bytes_max <= most;
+  // The topic of a reply is not used again.
+  if (has_alias || (to.aliases.size() < to.aliases_max && size + alias_bytes_max <= most &&
+                    !topic.ends_with("/reply")))
+    head.topic_alias = to.aliases.try_emplace(topic, to.aliases.size() + 1).first->second;
+  mqtt::encode_publish(to.output, to.version, head, has_alias ? BytesView{} : topic, properties,
+                       publish.payload);
   ++(from == Side::local ? counters_.sent : counters_.received);
   if (publish.qos == Qos::at_most_once) return true;
   if (head.qos == Qos::at_most_once) {
@@ -192,7 +231,18 @@ void Relay::drop(Side from, const mqtt::Publish& publish, BytesView why) {
   ++counters_.dropped;
   drop_ = "a message on topic " + Bytes{publish.topic} + " from " + Bytes{name_of(from)} + ": " +
           Bytes{why};
-  answer(from, publish);
+  if (from == Side::remote || publish.qos == Qos::at_most_once) return answer(from, publish);
+  drop_ += "; it is a dead letter now";
+  BridgeMessage message{Bytes{publish.topic}, {},          Bytes{publish.payload},
+                        publish.expiry,       publish.qos, publish.retain};
+  mqtt::copy_properties_without(publish.properties, mqtt::hop_properties, message.properties);
+  Bytes sender{mqtt::find_user_property(publish.properties, mqtt::sender_property).value_or("")};
+  mqtt::erase_user_property(message.properties, mqtt::sender_property);
+  undeliverable_.push_back({publish.packet_id, std::move(message), std::move(sender), Bytes{why}});
+}
+
+void Relay::on_dead_letter(mqtt::PacketId id, Qos qos) {
+  answer(Side::local, {.qos = qos, .packet_id = id});
 }
 
 // It goes no further: as if it had arrived.
@@ -207,7 +257,8 @@ void Relay::answer(Side from, const mqtt::Publish& publish) {
 
 // ---- acknowledgements --------------------------------------------------------------------------
 
-Bytes Relay::on_ack(Side from, const mqtt::Frame& frame) {
+Bytes Relay::on_ack(Side from, const mqtt::Frame& frame, Instant now) {
+  now_ = now;
   mqtt::Ack ack;
   if (mqtt::decode_ack(frame, leg(from).version, ack) != mqtt::DecodeError::none) {
     return Bytes{name_of(from)} + " sent a malformed acknowledgement";
@@ -218,8 +269,10 @@ Bytes Relay::on_ack(Side from, const mqtt::Frame& frame) {
     on_pubrel(from, id);
     return {};
   }
+  const auto sent = sent_.extract(from == Side::remote && type != PacketType::pubcomp ? id : 0);
+  if (sent) pace_.on_acknowledged(sent.mapped().size, sent.mapped().since, now);
   if (type != PacketType::pubcomp && mqtt::is_failure(ack.reason)) {
-    Bytes fault = refused(from, type, ack);
+    Bytes fault = refused(from, type, ack, sent ? &sent.mapped() : nullptr);
     if (!fault.empty()) return fault;
   } else {
     on_taken(from, type, id);
@@ -256,19 +309,29 @@ void Relay::on_pubrel(Side from, mqtt::PacketId id) {
 
 // A message that is not wanted for good is dropped and counted; one that only comes at the wrong
 // time comes again on the next connection.
-Bytes Relay::refused(Side by, PacketType type, const mqtt::Ack& ack) {
+Bytes Relay::refused(Side by, PacketType type, const mqtt::Ack& ack, const Parked* sent) {
   const Bytes reason{mqtt::name(ack.reason)};
   if (is_passing(ack.reason)) return Bytes{name_of(by)} + " is not accepting messages: " + reason;
   const Side to = other(by);
   Leg& origin = leg(to);
-  ++counters_.dropped;
-  drop_ = "a message: " + Bytes{name_of(by)} + " rejected it: " + reason;
+  const Bytes why = Bytes{name_of(by)} + " rejected it: " + reason;
   const bool lowered = origin.lowered.erase(ack.packet_id) != 0;
   origin.open.erase(ack.packet_id);
   mqtt::Publish publish;
+  if (sent != nullptr &&
+      mqtt::decode_publish(sent->frame(), origin.version, publish) == mqtt::DecodeError::none) {
+    drop(to, publish, why);
+    return {};
+  }
+  ++counters_.dropped;
+  drop_ = "a message: " + why;
   publish.packet_id = ack.packet_id;
   publish.qos = lowered || type == PacketType::pubrec ? Qos::exactly_once : Qos::at_least_once;
-  answer(to, publish);
+  if (origin.is_granted && publish.qos == Qos::at_least_once) {
+    mqtt::encode_ack(origin.output, origin.version, type, ack.packet_id, mqtt::not_handed_over);
+  } else {
+    answer(to, publish);
+  }
   return {};
 }
 

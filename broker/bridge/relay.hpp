@@ -23,12 +23,15 @@
 #pragma once
 
 #include <deque>
+#include <map>
 #include <utility>
 
 #include <boost/unordered/unordered_flat_set.hpp>
 
 #include "broker/bridge/bridge_settings.hpp"
+#include "broker/bridge/command_relay.hpp"
 #include "broker/bridge/remote_filters.hpp"
+#include "broker/bridge/send_pace.hpp"
 #include "broker/mqtt/decoder.hpp"
 
 namespace naru::broker {
@@ -46,12 +49,17 @@ class Relay {
   // A new connection on that side; what its broker says of itself.
   void begin(Side side, mqtt::Version version, const mqtt::Connack& connack);
   // Both sides are there: what one of them has forgotten is brought to its end.
-  void begin_relaying();
+  void begin_relaying(Instant now);
   void end(Side side);
 
   // Empty: fine, else why both connections must end.
-  Bytes on_publish(Side from, const mqtt::Frame& frame);
-  Bytes on_ack(Side from, const mqtt::Frame& frame);
+  Bytes on_publish(Side from, const mqtt::Frame& frame, Instant now);
+  Bytes on_ack(Side from, const mqtt::Frame& frame, Instant now);
+  // Each stays in the local queue until on_dead_letter() says that it is stored.
+  std::vector<Undeliverable> take_undeliverable() { return std::exchange(undeliverable_, {}); }
+  void on_dead_letter(mqtt::PacketId id, mqtt::Qos qos);
+  CommandRelay& commands() { return commands_; }
+  const CommandRelay& commands() const { return commands_; }
 
   // False: what comes from that side has to wait.
   bool has_room(Side from) const;
@@ -73,6 +81,9 @@ class Relay {
     std::uint8_t first_byte = 0;
     std::size_t size = 0;  // Of the whole packet.
     Bytes body;
+    Instant since;
+
+    mqtt::Frame frame() const { return {first_byte, body, size}; }
   };
 
   struct Leg {
@@ -83,6 +94,9 @@ class Relay {
     std::uint32_t packet_size_max = 0;  // 0: none.
     std::uint16_t window = 0;           // Publishes it takes at a time.
     Bytes node;                         // The id of a node of ours; empty: another broker.
+    bool is_granted = false;            // It speaks mqtt/gateway_protocol.hpp.
+    std::uint16_t aliases_max = 0;
+    std::map<Bytes, std::uint16_t> aliases;  // By topic.
     Bytes output;
     // Ids of publishes that came from here:
     Ids open;                   // Not acknowledged yet.
@@ -99,12 +113,15 @@ class Relay {
   bool is_window_full(Side from) const;  // Of the other side, by what came from this one.
   Bytes park(Side from, const mqtt::Frame& frame);
   Bytes send_parked(Side from);
-  bool carry(Side from, const mqtt::Publish& publish, const Bytes& topic);
+  // `waited` is the time for which it was parked.
+  Bytes forward(Side from, const mqtt::Frame& frame, Duration waited);
+  bool carry(Side from, const mqtt::Publish& publish, const Bytes& topic, Duration waited);
   void drop(Side from, const mqtt::Publish& publish, BytesView why);
   void answer(Side from, const mqtt::Publish& publish);
-  Bytes refused(Side by, mqtt::PacketType type, const mqtt::Ack& ack);
+  // `sent` is null unless the message came from this broker.
+  Bytes refused(Side by, mqtt::PacketType type, const mqtt::Ack& ack, const Parked* sent);
   void acknowledge(Side side, mqtt::PacketType type, mqtt::PacketId id);
-  BytesView passing_properties(Side from, const mqtt::Publish& publish);
+  BytesView passing_properties(Side from, const mqtt::Publish& publish, Duration waited);
   void on_taken(Side by, mqtt::PacketType type, mqtt::PacketId id);
   void on_pubrel(Side from, mqtt::PacketId id);
 
@@ -112,6 +129,12 @@ class Relay {
   RemoteFilters filters_;
   bool remote_takes_ids_ = false;
   Leg legs_[2];
+  CommandRelay commands_{settings_, output(Side::remote)};
+  std::map<mqtt::PacketId, Parked>
+      sent_;       // To the remote broker, until it accepts or rejects them.
+  SendPace pace_;  // Of those. It applies only where commands and replies must get ahead.
+  std::vector<Undeliverable> undeliverable_;
+  Instant now_;
   RelayCounters counters_;
   Bytes drop_;
   Bytes scratch_;  // Properties of the publish at hand.

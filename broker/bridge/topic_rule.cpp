@@ -105,6 +105,10 @@ Result<TopicRule> TopicRule::parse(BytesView text, Bytes* doubt) {
     if (end != word.end() && doubt != nullptr) {
       *doubt = fault(word, "is in the place of the QoS and counts as ").text + std::to_string(qos);
     }
+  } else if (doubt != nullptr) {
+    *doubt =
+        "a line without a QoS has QoS 0, and loses the messages of an outage; add 1 after the "
+        "direction to queue them";
   }
   rule.local_prefix = unquoted(take_next(text));
   rule.remote_prefix = unquoted(take_next(text));  // What follows it counts for nothing.

@@ -38,6 +38,7 @@ struct BridgeConfig : RareBridgeOptions {
   std::string name;
   std::vector<std::string> addresses;  // HOST[:PORT] each, several in a line.
   std::vector<std::string> topics;     // As TopicRule::parse() has them.
+  std::vector<std::string> devices;    // Patterns of client ids.
   bool round_robin = false;
   std::string remote_clientid, remote_username, remote_password;
   std::string local_clientid, local_username;

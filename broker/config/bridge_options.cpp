@@ -14,6 +14,7 @@
 #include "broker/bridge/topic_rule.hpp"
 #include "broker/config/access_options.hpp"
 #include "broker/config/config.hpp"
+#include "broker/fleet/device/device_pattern.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/text/ascii_case.hpp"
 #include "storage/base/limits.hpp"
@@ -111,6 +112,7 @@ const std::vector<OptionRow<BridgeConfig>>& bridge_options() {
     option<&B::addresses>({.key = "address", .repeats = true, .help = "HOST[:PORT] of the remote broker (default port 1883). Further addresses are tried when it is unreachable."}),
     alias<&B::addresses>({.key = "addresses", .repeats = true, .help = "Alias of address."}),
     option<&B::topics>({.key = "topic", .repeats = true, .help = "Topics to forward: PATTERN [out, in or both [QOS [LOCAL-PREFIX REMOTE-PREFIX]]]. \"\" is an empty prefix; with \"\" as the pattern, the prefixes are whole topics. A pattern with spaces goes in double quotes, and one that begins with $share/GROUP/ makes a shared subscription."}),
+    option<&B::devices>({.key = "bridge_device", .repeats = true, .help = "Local client id, in which * matches anything. While such a client is connected, a remote Naru treats it as a device behind this gateway."}),
     option<&B::round_robin>({.key = "round_robin", .type = boolean, .default_text = "false", .help = "If true, each connection attempt uses the next address. If false, the bridge returns to the first address once it is reachable."}),
     option<&B::remote_clientid>({.key = "remote_clientid", .help = "Client id on the remote broker. Defaults to HOST.NAME."}),
     alias<&B::remote_clientid>({.key = "clientid", .help = "Older mosquitto name for remote_clientid."}),
@@ -254,6 +256,10 @@ std::string fault_of_bridge_text(std::string_view key, std::string_view text) {
   }
   if (key == "bridge_tcp_keepalive" && !parse_tcp_keepalive(text)) {
     return "expected idle seconds, interval and count, such as '60 10 3'";
+  }
+  if (key == "bridge_device" &&
+      (!is_device_pattern(text) || text.find_first_of(" \t") != text.npos)) {
+    return "expected one client id or a pattern such as door-*, without spaces, '/', '+' or '#'";
   }
   if (key == "notification_topic" && !mqtt::valid_topic(text)) return "not a valid MQTT topic";
   if (key == "bridge_bind_address" && !is_ip_address(text)) {

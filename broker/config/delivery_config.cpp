@@ -25,6 +25,7 @@ std::vector<OptionRow<Config>> with_delivery_options(std::vector<OptionRow<Confi
 DeliverySettings delivery_settings(const Config& config) {
   DeliverySettings settings;
   settings.upgrades_qos = config.upgrade_outgoing_qos;
+  settings.resends_commands = config.command_resend;
   settings.queues_qos0 = config.queue_qos0_messages;
   settings.shares_by_publisher =
       config.shared_subscription_strategy == SharingStrategy::by_publisher;

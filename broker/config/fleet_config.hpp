@@ -19,6 +19,7 @@ struct FleetConfig {
   Millis device_retention{0};
   std::string command_signing_key;  // A path; empty if commands are not signed.
   bool commands = true;
+  bool command_resend = false;
   bool aws_iot = false;
   bool chirpstack = false;
   std::string device_ca;  // A directory; empty if there is no device CA.

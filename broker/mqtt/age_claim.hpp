@@ -1,23 +1,30 @@
 // broker/mqtt/age_claim.hpp
 //
-// A client or a bridge that has kept a message says so in a user property. Its value is the least
-// age of the message in milliseconds, or "unknown". Such a message is not live, whatever the value.
+// A client or a bridge that has kept a message says so in the user property naru-age. Its value is
+// the least age of the message in milliseconds, or "unknown". Such a message is not live, whatever
+// the value.
+//
+// The broker turns the claim of a permitted gateway into naru-time, in Unix milliseconds, which
+// dates a report that states no time. No client can set that property.
 //
 // Pure. `properties` is a checked block without its length.
 #pragma once
 
-#include "broker/mqtt/properties.hpp"
+#include "broker/mqtt/user_properties.hpp"
 
 namespace naru::mqtt {
 
-inline constexpr BytesView age_property = "naru-age";
+inline constexpr BytesView age_property = "naru-age", time_property = "naru-time";
+inline constexpr std::uint64_t live_age_ms = 1'000;  // A shorter wait needs no claim.
 
 inline bool claims_age(BytesView properties) {
-  if (properties.empty()) return false;
-  for (const Property& pair : UserProperties{properties}) {
-    if (pair.bytes == age_property) return true;
-  }
-  return false;
+  return find_user_property(properties, age_property).has_value();
 }
+// Returns nothing if there is no claim, or the age is unknown.
+std::optional<std::uint64_t> claimed_age(BytesView properties);
+// Adds a wait to the claim. Without a length, the age becomes unknown.
+void add_age(Bytes& properties, std::optional<std::uint64_t> wait_ms);
+// Returns naru-time, but at most `arrival`; or 0.
+std::uint64_t gateway_time(BytesView properties, std::uint64_t arrival);
 
 }  // namespace naru::mqtt

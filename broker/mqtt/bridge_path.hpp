@@ -12,13 +12,14 @@
 
 #include <cstdint>
 
-#include "broker/mqtt/properties.hpp"
+#include "broker/mqtt/user_properties.hpp"
 
 namespace naru::mqtt {
 
 // The name of a user property in CONNECT: the client is a bridge of the node in its value; and in
 // the CONNACK that such a bridge gets: the node it has reached.
 inline constexpr BytesView bridge_property = "naru-bridge";
+inline constexpr BytesView via_property = "naru-via";
 
 // The name of a user property in the CONNECT of a bridge to its own broker: this connection only
 // sets up the subscriptions, and must get nothing from the session's queue.
@@ -32,10 +33,7 @@ Bytes node_text(std::uint64_t node);
 // `node` as text; empty: a node without id, where nothing has been.
 bool has_passed(BytesView properties, BytesView node);
 void append_passage(Bytes& properties, BytesView node);
-// Returns the properties without their passages. The result can point into `scratch`.
-BytesView without_passages(BytesView properties, Bytes& scratch);
 // Which node a bridge says it comes from or has reached; empty: it says nothing.
 BytesView bridge_node(const UserProperties& properties);
-void append_user_property(Bytes& properties, BytesView name, BytesView value);
 
 }  // namespace naru::mqtt

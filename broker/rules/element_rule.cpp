@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 
+#include "broker/mqtt/age_claim.hpp"
 #include "broker/rules/expansion.hpp"
 #include "broker/rules/report_head.hpp"
 
@@ -48,14 +49,15 @@ class SampleList {
     return out + ']';
   }
 
-  std::vector<BatchSample> in_time_order(WallMillis arrival, bool is_doubtful) {
+  std::vector<BatchSample> in_time_order(const storage::MessageView& message, bool is_doubtful) {
+    const WallMillis arrival = message.stamp.received_at;
+    const auto untimed = Evidence::of_gateway_time(mqtt::gateway_time(message.properties, arrival));
     date_untimed();
     std::ranges::stable_sort(samples_, {},
                              [](const Sample& each) { return each.time.value_or(0); });
     std::vector<BatchSample> batch;
     for (const Sample& each : samples_) {
-      Evidence evidence =
-          each.time ? Evidence::of_stated_time(*each.time, arrival) : Evidence::of_arrival();
+      Evidence evidence = each.time ? Evidence::of_stated_time(*each.time, arrival) : untimed;
       if (is_doubtful) evidence.source = TimeSource::unknown;
       batch.push_back({evidence, each.json});
     }
@@ -151,8 +153,7 @@ Result<ElementRule::Made> ElementRule::apply(BytesView envelope, const Scope& ou
     made.is_incomplete = made.is_incomplete || !samples.has_order();
     if (made.is_incomplete && findings.odd_field.empty())
       findings.odd_field = "a sample has no time";
-    const std::vector<BatchSample> batch =
-        samples.in_time_order(message.stamp.received_at, made.is_incomplete);
+    const std::vector<BatchSample> batch = samples.in_time_order(message, made.is_incomplete);
     made.payload = encode_batch(batch);
     if (!is_json(made.payload)) return Error{Errc::invalid, "a sample nests too deeply"};
     made.oldest = batch.front().evidence.measured_at;

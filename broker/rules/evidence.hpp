@@ -34,6 +34,10 @@ struct Evidence {
   bool may_be_repeat = false;  // Set if the client says that it has sent the report before.
 
   static constexpr Evidence of_arrival() { return {0, TimeSource::arrival}; }
+  // For a report that states no time. A gateway knows only its least age, which proves nothing.
+  static constexpr Evidence of_gateway_time(WallMillis time) {
+    return time == 0 ? of_arrival() : Evidence{time, TimeSource::unknown};
+  }
   // A time in the future would keep newer values out of the state, so it is capped.
   static constexpr Evidence of_stated_time(double stated, WallMillis arrival) {
     if (!(stated > 0)) return {};

@@ -4,6 +4,7 @@
 #include <array>
 #include <boost/container/small_vector.hpp>
 
+#include "broker/mqtt/age_claim.hpp"
 #include "broker/rules/expansion.hpp"
 #include "broker/text/json/device_json.hpp"
 
@@ -22,6 +23,12 @@ Rule::Outcome not_taken(Rule::Omission why) {
   return {false, {}, StreamNote::none, {}, std::nullopt, why == Rule::Omission::not_object, why};
 }
 
+Evidence evidence_without_time(const MessageView& message) {
+  if (message.properties.empty()) return Evidence::of_arrival();
+  return Evidence::of_gateway_time(
+      mqtt::gateway_time(message.properties, message.stamp.received_at));
+}
+
 bool starts_like_object(BytesView payload) {
   const std::size_t first = payload.find_first_not_of(" \t\r\n\xef\xbb\xbf");  // And a BOM.
   return first != BytesView::npos && payload[first] == '{';
@@ -33,7 +40,7 @@ Rule::Outcome Rule::make_state(const MessageView& message, Scope& scope, Outcome
   const std::optional<double> millis = report.time_of(scope);
   if (scope.fault) return dead(message, StreamNote::wrong_type, *scope.fault);
   outcome.head.evidence = millis ? Evidence::of_stated_time(*millis, message.stamp.received_at)
-                                 : Evidence::of_arrival();
+                                 : evidence_without_time(message);
   return outcome;
 }
 
@@ -139,7 +146,7 @@ Rule::Outcome Rule::make(const DecodedPayload& decoded, Scope& scope) const {
     if (!outcome.payload) outcome.payload = message.payload;
     if (starts_like_object(*outcome.payload)) report.add_position(scope, *outcome.payload);
   }
-  outcome.head.evidence = Evidence::of_arrival();
+  outcome.head.evidence = evidence_without_time(message);
   if (!report.has_time()) return outcome;
   return make_state(message, scope, std::move(outcome));
 }

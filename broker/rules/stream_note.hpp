@@ -16,6 +16,8 @@ namespace naru::broker {
 inline constexpr std::string_view dead_letter_stream = "dead-letter";
 // Holds no records: what is appended to it is merged into the state of the device with that key.
 inline constexpr std::string_view state_stream = "$state";
+// Holds no records either: it leads to the queue of the bridge whose local client id is the key.
+inline constexpr std::string_view bridge_stream = "$bridge";
 
 enum class StreamNote : std::uint8_t {
   none,

@@ -9,6 +9,7 @@
 #include "broker/session/leader/lane_groups.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 #include "broker/session/peer/far_hops.hpp"
+#include "broker/shard/bridge_calls.hpp"
 #include "broker/shard/shard_fleet.hpp"
 #include "storage/base/check.hpp"
 #include "storage/base/limits.hpp"
@@ -275,6 +276,7 @@ void ShardCore::on(hop::StreamAppend& append) {
   beat().note(append);
   if (refuse_if_taken_over(lanes_, fleet(), append)) return;
   if (append.stream == state_stream) return fleet().on(append);
+  if (append.stream == bridge_stream) return requeue_for_bridge(lanes_, append, live_);
   lanes_.on(append);
 }
 
@@ -370,76 +372,82 @@ void ShardCore::on_far_hop(Hop& hop, MemberNumber sender) {
   lanes_.handover().refuse(hop);
 }
 
-void ShardCore::dispatch(Hop& hop) {
-  if (lanes_.handover().keeps(hop)) return;
-  struct To {
-    ShardCore& shard;
-    void operator()(hop::PublishTo& h) const { shard.on(h); }
-    void operator()(const hop::PublishLive& h) const { unpack_live(h.packed, shard.live_); }
-    void operator()(hop::Committed& h) const { shard.publisher_->on(h, shard.live_); }
-    void operator()(hop::Refused& h) const { shard.publisher_->on(h, shard.live_); }
-    void operator()(hop::Forward& h) const { shard.on(h); }
-    void operator()(hop::Enqueue& h) const { shard.on(h); }
-    void operator()(hop::RetainedStore& h) const { shard.lanes_.on(h); }
-    void operator()(hop::RetainedStored& h) const { shard.lanes_.on(h); }
-    void operator()(hop::RetainedFound& h) const { shard.on(h); }
-    void operator()(hop::RetainedRest& h) const { shard.front_->outbound().on(h); }
-    void operator()(hop::Attached& h) const { shard.front_->handshake().on(h); }
-    void operator()(hop::Evict& h) const { shard.front_->disconnector().on(h); }
-    void operator()(hop::Subscribed& h) const { shard.front_->subscriptions().on(h); }
-    void operator()(hop::Unsubscribed& h) const { shard.front_->subscriptions().on(h); }
-    void operator()(hop::QueueDeliver& h) const { shard.front_->outbound().on(h); }
-    void operator()(hop::QueueRelease& h) const { shard.front_->outbound().on(h); }
-    void operator()(hop::Received& h) const { shard.front_->inbound().on(h); }
-    void operator()(hop::Completed& h) const { shard.front_->inbound().on(h); }
-    void operator()(hop::CommandDeliver& h) const { shard.front_->outbound().on(h); }
-    void operator()(hop::Attach& h) const { shard.lanes_.on(h); }
-    void operator()(hop::Detach& h) const { shard.lanes_.on(h); }
-    void operator()(hop::DetachAgain& h) const { shard.lanes_.on(h); }
-    void operator()(hop::Present& h) const { shard.lanes_.on(h); }
-    void operator()(hop::Resume& h) const { shard.lanes_.on(h); }
-    void operator()(hop::ReleasePending& h) const { shard.front_->resumption().on(h); }
-    void operator()(hop::Resumed& h) const { shard.front_->resumption().on(h); }
-    void operator()(hop::Subscribe& h) const { shard.lanes_.on(h); }
-    void operator()(hop::Unsubscribe& h) const { shard.lanes_.on(h); }
-    void operator()(hop::FiltersQuery& h) const { shard.lanes_.on(h); }
-    void operator()(hop::FiltersFound& h) const { shard.front_->authorizer().on(h); }
-    void operator()(hop::QueueAck& h) const { shard.lanes_.on(h); }
-    void operator()(hop::Receive& h) const { shard.lanes_.on(h); }
-    void operator()(hop::Release& h) const { shard.lanes_.on(h, shard.live_); }
-    void operator()(hop::PublishLater& h) const { shard.lanes_.on(h); }
-    void operator()(hop::StreamAppend& h) const { shard.on(h); }
-    void operator()(hop::RetainedPut& h) const { shard.lanes_.on(h); }
-    void operator()(hop::RetainedQuery& h) const { shard.on(h); }
-    void operator()(hop::RetainedCopy& h) const { shard.lanes_.on(h); }
-    void operator()(const hop::RetainedWalk& h) const { shard.lanes_.on(h); }
-    void operator()(hop::RetainedWalked& h) const { shard.lanes_.on(h); }
-    void operator()(hop::RetainedCleared& h) const { shard.lanes_.on(h); }
-    void operator()(hop::RetainedHeard& h) const { shard.lanes_.on(h); }
-    void operator()(hop::CommandOffer& h) const { shard.lanes_.on(h); }
-    void operator()(hop::CommandAcked& h) const { shard.lanes_.on(h); }
-    void operator()(hop::CommandReply& h) const { shard.lanes_.on(h); }
-    void operator()(hop::OriginForget& h) const { shard.lanes_.on(h); }
-    void operator()(hop::OriginsForget& h) const { shard.lanes_.on(h); }
-    void operator()(hop::OriginsAsk& h) const { shard.lanes_.on(h); }
-    void operator()(const hop::RouteFence& h) const { shard.lanes_.on(h); }
-    void operator()(hop::FencePassed& h) const { shard.pass(shard.fences_.passed(h)); }
-    void operator()(hop::RoutesAdded& h) const { shard.on(h); }
-    void operator()(hop::GroupMember& h) const { shard.lanes_.on(h); }
-    void operator()(hop::GroupAnswer& h) const { shard.lanes_.on(h); }
-    void operator()(hop::GroupLend& h) const { shard.front_->outbound().on(h); }
-    void operator()(hop::GroupJoined& h) const { shard.front_->subscriptions().on(h); }
-    void operator()(hop::LentQuery& h) const { shard.on(h); }
-    void operator()(hop::LentFound& h) const { shard.lanes_.groups().on(h); }
-    void operator()(hop::GroupTaken& h) const {
-      if (h.session != 0) {
-        shard.lanes_.on(h);
-      } else {
-        shard.front_->outbound().on(h);
-      }
+struct ShardCore::To {
+  ShardCore& shard;
+  void operator()(hop::PublishTo& h) const { shard.on(h); }
+  void operator()(const hop::PublishLive& h) const { unpack_live(h.packed, shard.live_); }
+  void operator()(hop::Committed& h) const { shard.publisher_->on(h, shard.live_); }
+  void operator()(hop::Refused& h) const { shard.publisher_->on(h, shard.live_); }
+  void operator()(hop::Forward& h) const { shard.on(h); }
+  void operator()(hop::Enqueue& h) const { shard.on(h); }
+  void operator()(hop::RetainedStore& h) const { shard.lanes_.on(h); }
+  void operator()(hop::RetainedStored& h) const { shard.lanes_.on(h); }
+  void operator()(hop::RetainedFound& h) const { shard.on(h); }
+  void operator()(hop::RetainedRest& h) const { shard.front_->outbound().on(h); }
+  void operator()(hop::Attached& h) const { shard.front_->handshake().on(h); }
+  void operator()(hop::Evict& h) const { shard.front_->disconnector().on(h); }
+  void operator()(hop::Subscribed& h) const { shard.front_->subscriptions().on(h); }
+  void operator()(hop::Unsubscribed& h) const { shard.front_->subscriptions().on(h); }
+  void operator()(hop::QueueDeliver& h) const { shard.front_->outbound().on(h); }
+  void operator()(hop::QueueRelease& h) const { shard.front_->outbound().on(h); }
+  void operator()(hop::Received& h) const { shard.front_->inbound().on(h); }
+  void operator()(hop::Completed& h) const { shard.front_->inbound().on(h); }
+  void operator()(hop::CommandDeliver& h) const { shard.front_->outbound().on(h); }
+  void operator()(hop::CommandCopy& h) const { shard.front_->gateways().on(h); }
+  void operator()(hop::GatewayDropped& h) const { shard.front_->gateways().on(h); }
+  void operator()(hop::GatewayAttach& h) const { shard.lanes_.parts().gateways.on(h); }
+  void operator()(hop::GatewayDetach& h) const { shard.lanes_.parts().gateways.on(h); }
+  void operator()(hop::CommandRequest& h) const { shard.lanes_.parts().copies.on(h); }
+  void operator()(hop::UnreadableReply& h) const { shard.lanes_.commands().on(h); }
+  void operator()(hop::Attach& h) const { shard.lanes_.on(h); }
+  void operator()(hop::Detach& h) const { shard.lanes_.on(h); }
+  void operator()(hop::DetachAgain& h) const { shard.lanes_.on(h); }
+  void operator()(hop::Present& h) const { shard.lanes_.on(h); }
+  void operator()(hop::Resume& h) const { shard.lanes_.on(h); }
+  void operator()(hop::ReleasePending& h) const { shard.front_->resumption().on(h); }
+  void operator()(hop::Resumed& h) const { shard.front_->resumption().on(h); }
+  void operator()(hop::Subscribe& h) const { shard.lanes_.on(h); }
+  void operator()(hop::Unsubscribe& h) const { shard.lanes_.on(h); }
+  void operator()(hop::FiltersQuery& h) const { shard.lanes_.on(h); }
+  void operator()(hop::FiltersFound& h) const { shard.front_->authorizer().on(h); }
+  void operator()(hop::QueueAck& h) const { shard.lanes_.on(h); }
+  void operator()(hop::Receive& h) const { shard.lanes_.on(h); }
+  void operator()(hop::Release& h) const { shard.lanes_.on(h, shard.live_); }
+  void operator()(hop::PublishLater& h) const { shard.lanes_.on(h); }
+  void operator()(hop::StreamAppend& h) const { shard.on(h); }
+  void operator()(hop::RetainedPut& h) const { shard.lanes_.on(h); }
+  void operator()(hop::RetainedQuery& h) const { shard.on(h); }
+  void operator()(hop::RetainedCopy& h) const { shard.lanes_.on(h); }
+  void operator()(const hop::RetainedWalk& h) const { shard.lanes_.on(h); }
+  void operator()(hop::RetainedWalked& h) const { shard.lanes_.on(h); }
+  void operator()(hop::RetainedCleared& h) const { shard.lanes_.on(h); }
+  void operator()(hop::RetainedHeard& h) const { shard.lanes_.on(h); }
+  void operator()(hop::CommandOffer& h) const { shard.lanes_.on(h); }
+  void operator()(hop::CommandAcked& h) const { shard.lanes_.on(h); }
+  void operator()(hop::CommandReply& h) const { shard.lanes_.on(h); }
+  void operator()(hop::OriginForget& h) const { shard.lanes_.on(h); }
+  void operator()(hop::OriginsForget& h) const { shard.lanes_.on(h); }
+  void operator()(hop::OriginsAsk& h) const { shard.lanes_.on(h); }
+  void operator()(const hop::RouteFence& h) const { shard.lanes_.on(h); }
+  void operator()(hop::FencePassed& h) const { shard.pass(shard.fences_.passed(h)); }
+  void operator()(hop::RoutesAdded& h) const { shard.on(h); }
+  void operator()(hop::GroupMember& h) const { shard.lanes_.on(h); }
+  void operator()(hop::GroupAnswer& h) const { shard.lanes_.on(h); }
+  void operator()(hop::GroupLend& h) const { shard.front_->outbound().on(h); }
+  void operator()(hop::GroupJoined& h) const { shard.front_->subscriptions().on(h); }
+  void operator()(hop::LentQuery& h) const { shard.on(h); }
+  void operator()(hop::LentFound& h) const { shard.lanes_.groups().on(h); }
+  void operator()(hop::GroupTaken& h) const {
+    if (h.session != 0) {
+      shard.lanes_.on(h);
+    } else {
+      shard.front_->outbound().on(h);
     }
-  };
-  std::visit(To{*this}, hop);
+  }
+};
+
+void ShardCore::dispatch(Hop& hop) {
+  if (!lanes_.handover().keeps(hop)) std::visit(To{*this}, hop);
 }
 
 }  // namespace naru::broker

@@ -120,6 +120,8 @@ class ShardCore {
     Place asker;
   };
 
+  struct To;  // Gives each kind of hop to its part.
+
   void dispatch(Hop& hop);
   void let_in();  // What waited for closed lanes, ahead of what comes now.
   void on(hop::RetainedQuery& query);

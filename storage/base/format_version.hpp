@@ -70,6 +70,7 @@ enum class Feature : std::uint8_t {
   definition_rows,    // Each change stores all definitions again.
   stream_facts,       // Retention reads the older records of a lane that was loaded.
   zstd_packs,         // Replicas pack with LZ4, and a single node writes a row for each record.
+  gateways,
 };
 
 struct FeatureRow {
@@ -123,6 +124,7 @@ inline constexpr auto feature_table = std::to_array<FeatureRow>({
     {Feature::definition_rows, 4, "storing each definition in a row"},
     {Feature::stream_facts, 4, "storing the dates and sizes of a stream"},
     {Feature::zstd_packs, 4, "packing streams and state changes with zstd"},
+    {Feature::gateways, 4, "a gateway or a request for open commands"},
 });
 
 static_assert(

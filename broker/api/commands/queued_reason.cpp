@@ -11,6 +11,7 @@
 #include "broker/session/front/front.hpp"
 #include "broker/session/leader/lane_commands.hpp"
 #include "broker/session/leader/lane_guards.hpp"
+#include "broker/session/leader/lane_parts.hpp"
 #include "broker/session/publish/publisher.hpp"
 #include "broker/shard/shard_core.hpp"
 
@@ -51,6 +52,11 @@ QueuedReason find_queued_reason(ShardCore& core, const CommandRow& command) {
     return {
         "It is held, because the broker started with a wrong clock and it may have expired. See "
         "naru held."};
+  if (const BytesView fault = core.lanes().commands().reply_fault(command); !fault.empty())
+    return {"The device's reply could not be read: " + Bytes{fault} + "."};
+  const auto* const attachment = core.lanes().parts().gateways.serving(command.device);
+  if (attachment != nullptr && state_of(command) == CommandState::sent)
+    return {"The gateway '" + attachment->gateway + "' has not reported it as delivered."};
   if (state_of(command) != CommandState::queued) return {};
   const ShardSettings& settings = core.settings();
   const Bytes& device = command.device;
@@ -63,9 +69,9 @@ QueuedReason find_queued_reason(ShardCore& core, const CommandRow& command) {
   const auto add = [&reason](const Bytes& sentence) {
     if (!sentence.empty()) reason.text.append(reason.text.empty() ? "" : " ").append(sentence);
   };
-  if (presence == nullptr)
+  if (presence == nullptr && attachment == nullptr)
     add(filters ? "The device is offline." : why_unreachable(core, lane, device, topic));
-  if (filters) {
+  if (filters && attachment == nullptr) {
     add(may_be_job ? find_mistaken_filter(settings, *filters, device)
                    : find_command_obstacle(settings, *filters, device, {device, command.id}));
   }

@@ -13,6 +13,7 @@
 #include "broker/api/devices/tag_calls.hpp"
 #include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/session/front/front.hpp"
+#include "broker/session/leader/lane_parts.hpp"
 #include "broker/text/ascii_case.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/options.hpp"
@@ -170,7 +171,9 @@ class PageCollector {
 
   // Finds the device's position itself, so an outdated or repeated offer is harmless.
   void offer(LaneState& lane, BytesView id) {
-    if (query_.connected && *query_.connected != (core_.lanes().present(id) != nullptr)) return;
+    if (query_.connected &&
+        *query_.connected != (core_.lanes().parts().clients.find_device(id) != nullptr))
+      return;
     const std::optional<PresenceRow> row = core_.fleet().presence().describe(lane, id);
     if (!row) return;
     const std::uint64_t queued =
@@ -281,6 +284,8 @@ Json device_json(ShardCore& core, BytesView device) {
   json["node"] = number(row->node());
   json["protocol"] = text(row->protocol != 0 ? protocol_name(row->protocol) : "");
   json["identity"] = text(row->identity);
+  if (const BytesView gateway = core.fleet().presence().gateway_of(device, *row); !gateway.empty())
+    json["gateway"] = gateway;
   json["disconnect_reason"] = text(has_ended ? disconnect_reason_name(row->reason) : "");
   json["queued"] = queue_depth(core, lane, device);
   json["position"] = position_json(lane.devices(), device);

@@ -57,6 +57,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::device_schem
     node!int? The node of the connection
     protocol!Protocol?
     identity!str? Its user name
+    gateway:str The client id of the gateway through which it is attached
     disconnect_reason!DisconnectReason?
     queued!int Messages in its queue
     position:Position?
@@ -76,6 +77,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::device_schem
     node!int? The node of the connection
     protocol!Protocol
     identity!str? The user name
+    gateway:str The client id of the gateway through which it is attached
     reason:DisconnectReason
     last_seen:int For a disconnect: when the device was last known to be there)"},
   {"Coordinates", "A place in WGS 84", R"(

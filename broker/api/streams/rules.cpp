@@ -57,7 +57,7 @@ std::vector<DeadLetter> letters_of(const Page& page, const std::vector<SinkFacts
   return letters;
 }
 
-// Returns the names of the rules that are loaded and enabled.
+// Returns the names of the rules that are loaded and enabled, and those of the bridges.
 std::vector<Bytes> working_rules(ShardCore& core) {
   std::vector<Bytes> names;
   const RuleEngine& engine = core.publisher().rules();
@@ -66,6 +66,7 @@ std::vector<Bytes> working_rules(ShardCore& core) {
     if (!rule.name.empty() && rule.input.problem.empty() && !engine.is_disabled(place))
       names.push_back(rule.name);
   }
+  for (const Bytes& id : redriving_bridges(core.settings())) names.push_back(bridge_note(id));
   return names;
 }
 

@@ -20,6 +20,11 @@ class BridgeServices final : public BridgeHost {
   Instant now() const override { return clock_.now(); }
   int connect_here(const Bytes& client_id, const Bytes& user) override;
   void look_at_queue(const Bytes& client_id, std::function<void(QueuePlace)> then) override;
+  void store_dead_letter(const Bytes& client_id, Undeliverable letter,
+                         std::function<void(bool)> then) override;
+  void survey_clients(ClientQuery query, std::function<void(ClientSurvey)> then) override;
+  void hand_over(CommandHandover command, std::function<void(bool)> then,
+                 std::function<void(Bytes)> on_reply) override;
 
  private:
   const Clock& clock_;

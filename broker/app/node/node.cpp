@@ -215,7 +215,9 @@ void Node::create_shards() {
   const Config effective = reloader_.effective();
   for (std::uint16_t shard = 0; shard < config_.shards; ++shard) {
     const Rng rng{std::uint64_t{device()} << 32 | device()};
-    const ShardSettings settings = settings_of(effective, shard);
+    ShardSettings settings = settings_of(effective, shard);
+    settings.bridged_states = bridged_states(config_);
+    settings.loop_salt = loop_salt(config_);
     shards_.push_back(std::make_unique<Shard>(shard_services_, settings, routes_, gate_,
                                               *settings.rules.rules, rng));
     ShardCore& core = shards_.back()->core();

@@ -1,8 +1,10 @@
 #include "broker/app/pipeline/bridges.hpp"
 
 #include <algorithm>
+#include <fstream>
 #include <future>
 #include <random>
+#include <sstream>
 
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/post.hpp>
@@ -11,6 +13,7 @@
 #include "broker/app/store/node_store.hpp"
 #include "broker/mqtt/bridge_path.hpp"
 #include "broker/session/context/bridge_lock_id.hpp"
+#include "broker/text/digest.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
@@ -95,7 +98,9 @@ BridgeSettings settings_of(const Config& config, const BridgeConfig& one, std::u
   settings.former_remote_filters = remains.former_remote_filters;
   settings.packet_size_max = one.max_packet_size;
   settings.local_packet_size_max = config.max_packet_size;
-  settings.node = mqtt::node_text(node);
+  settings.node = mqtt::node_text(node ^ loop_salt(config));
+  settings.devices = one.devices;
+  settings.relays_commands = config.cluster.name.empty();
   return settings;
 }
 
@@ -140,11 +145,39 @@ std::vector<std::string> make_tls(const BridgeConfig& one,
 
 }  // namespace
 
+std::vector<Bytes> bridged_states(const Config& config) {
+  std::vector<Bytes> filters;
+  for (const BridgeConfig& one : config.bridges) {
+    for (const std::string& line : one.topics) {
+      const TopicRule rule = *TopicRule::parse(line);
+      if (rule.leads_from(Side::remote) && rule.filter(Side::local).starts_with("$state/"))
+        filters.push_back(rule.filter(Side::local));
+    }
+  }
+  return filters;
+}
+
+std::uint64_t loop_salt(const Config& config) {
+  Bytes logins;
+  for (const BridgeConfig& one : config.bridges) {
+    std::ostringstream certificate;
+    certificate << std::ifstream{one.certfile}.rdbuf();
+    logins +=
+        remote_id(one) + '\n' + one.remote_username + '\n' + one.psk_identity + certificate.str();
+  }
+  if (logins.empty()) return 0;
+  const Bytes digest = hmac_sha256("loop", logins);
+  return ByteReader{digest}.u64();
+}
+
 std::vector<std::string> faults_of_bridge_files(const Config& config, WallMillis now,
                                                 std::vector<Problem>& notices) {
   std::vector<std::string> faults;
   for (const BridgeConfig& one : config.bridges) {
     if (!faults_of(one).empty()) continue;  // Its lines do not fit together, and that is told.
+    if (!config.cluster.name.empty() && !one.devices.empty())
+      faults.push_back(place_text(one, "bridge_device") +
+                       "bridge_device needs a single node; a cluster cannot be a gateway");
     if (!config.cluster.name.empty() && one.remote_clientid.empty()) {
       Problem& notice = notices.emplace_back();
       notice.kind = Problem::Kind::notice;

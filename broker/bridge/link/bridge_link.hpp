@@ -55,6 +55,12 @@ class BridgeHost {
   virtual int connect_here(const Bytes& client_id, const Bytes& user) = 0;
   // Looks at the queue of that client's session; `then` is called on a thread of the host's.
   virtual void look_at_queue(const Bytes& client_id, std::function<void(QueuePlace)> then) = 0;
+  // These call back in the same way.
+  virtual void store_dead_letter(const Bytes& client_id, Undeliverable letter,
+                                 std::function<void(bool is_stored)> then) = 0;
+  virtual void survey_clients(ClientQuery query, std::function<void(ClientSurvey)> then) = 0;
+  virtual void hand_over(CommandHandover command, std::function<void(bool is_acknowledged)> then,
+                         std::function<void(Bytes payload)> on_reply) = 0;
 };
 
 class BridgeLink {
@@ -96,6 +102,10 @@ class BridgeLink {
   void try_next(std::uint64_t attempt, std::vector<Tcp::endpoint> left, const std::string& why);
   void dialed(std::uint64_t attempt);
   void fail_dial(std::uint64_t attempt, std::string_view why);
+  // Returns a callback for the host, which runs `step` and a turn on this thread.
+  template <class Step>
+  auto on_own_thread(Step step);
+  void pass_requests();
   void look();
   void probe();
   void probe_next(Tcp::resolver::results_type found,

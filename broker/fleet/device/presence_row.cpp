@@ -26,7 +26,7 @@ BytesView disconnect_reason_name(std::uint8_t reason) {
   return code == mqtt::ReasonCode::unspecified_error ? "connection_lost" : mqtt::name(code);
 }
 
-Bytes presence_event(BytesView device, const PresenceRow& row, WallMillis now) {
+Bytes presence_event(BytesView device, const PresenceRow& row, WallMillis now, BytesView gateway) {
   JsonObjectWriter event;
   event.text("device", device);
   event.text("event", row.connected ? "connected" : "disconnected");
@@ -36,6 +36,7 @@ Bytes presence_event(BytesView device, const PresenceRow& row, WallMillis now) {
   event.raw("node", row.node() == 0 ? "" : std::to_string(row.node()));
   event.text("protocol", protocol_name(row.protocol));
   event.text("identity", row.identity);
+  if (!gateway.empty()) event.text("gateway", gateway);
   if (!row.connected) {
     event.text("reason", disconnect_reason_name(row.reason));
     event.number("last_seen", row.last_seen);

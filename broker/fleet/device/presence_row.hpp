@@ -39,6 +39,6 @@ BytesView protocol_name(std::uint8_t protocol);
 BytesView disconnect_reason_name(std::uint8_t reason);
 
 // Returns the JSON event that says that the device's row has become this one.
-Bytes presence_event(BytesView device, const PresenceRow& row, WallMillis now);
+Bytes presence_event(BytesView device, const PresenceRow& row, WallMillis now, BytesView gateway);
 
 }  // namespace naru::broker

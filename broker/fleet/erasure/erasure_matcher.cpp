@@ -5,6 +5,7 @@
 
 #include "broker/fleet/erasure/lane_erasures.hpp"
 #include "broker/fleet/erasure/stated_times.hpp"
+#include "broker/mqtt/age_claim.hpp"
 #include "broker/rules/measurement_times.hpp"
 #include "broker/rules/takes_topic.hpp"
 
@@ -113,6 +114,8 @@ ErasureMatch ErasureMatcher::match_times(BytesView stream, const storage::Stream
   if (scope_.contains(message.stamp.received_at)) return ErasureMatch::covered;
   if (message.stamp.received_at < scope_.from || is_audit_record(message))
     return ErasureMatch::none;
+  const WallMillis by_gateway = mqtt::gateway_time(message.properties, message.stamp.received_at);
+  if (by_gateway != 0 && scope_.contains(by_gateway)) return ErasureMatch::covered;
   const auto carried = MeasurementTimes::from_properties(message.properties);
   if (carried.overlaps(scope_.from, scope_.to)) return ErasureMatch::covered;
   if (message.topic.starts_with("$events/"))

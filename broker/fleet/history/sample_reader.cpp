@@ -5,6 +5,7 @@
 #include <set>
 
 #include "broker/fleet/device/report.hpp"
+#include "broker/mqtt/age_claim.hpp"
 #include "broker/rules/takes_topic.hpp"
 #include "broker/rules/unix_time.hpp"
 #include "broker/text/take_until.hpp"
@@ -178,10 +179,12 @@ std::vector<TimedSample> SampleReader::read(const storage::StreamRow& row) const
     }
   }
   std::erase_if(samples, [](const TimedSample& each) { return each.values.empty(); });
+  const WallMillis by_gateway = mqtt::gateway_time(message.properties, message.stamp.received_at);
   for (TimedSample& each : samples) {
     sort_by_path(each.values);
-    if (each.at == 0 && mode_ == Mode::history)
+    if ((each.at == 0 || each.at == by_gateway) && mode_ == Mode::history)
       each.at = guess_time(each.values, message.stamp.received_at);
+    if (each.at == 0) each.at = by_gateway;
     // A will states the time of its CONNECT.
     if (each.at == 0 || message.is_will()) each.at = message.stamp.received_at;
   }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/session/leader/lane_clients.hpp"
+#include "broker/session/leader/lane_gateways.hpp"
 
 namespace naru::broker {
 namespace {
@@ -25,7 +26,7 @@ DeviceIndex::Entry DeviceIndex::Sorted::store(Key key) {
 
 std::optional<DeviceIndex::Key> DeviceIndex::find_key(LaneState& lane, Group group,
                                                       BytesView device) const {
-  if ((clients_.find(device) != nullptr) != (group == Group::connected)) return std::nullopt;
+  if ((clients_.find_device(device) != nullptr) != (group == Group::connected)) return std::nullopt;
   if (group == Group::offline) {
     const std::optional<PresenceRow> row = presence_.describe(lane, device);
     if (!row || row->last_seen == 0) return std::nullopt;
@@ -55,6 +56,9 @@ std::unique_ptr<DeviceIndex::Sorted> DeviceIndex::build(LaneState& lane, Group g
   };
   if (group == Group::connected) {
     for (const auto& client : clients_.present_in(lane.lane())) add(client->client_id);
+    for (const auto& [id, attachment] : clients_.gateways().in_lane(lane.lane())) {
+      if (clients_.find(id) == nullptr) add(id);
+    }
   } else {
     for (const auto& [id, rows] : lane.devices().devices()) add(id);
   }

@@ -83,7 +83,7 @@ void LaneDeviceStates::write(Draft& draft, UnitDraft& unit) {
   if (auto watch = std::exchange(draft.watch, std::nullopt))
     alerts_.store(draft.lane, draft.device, std::move(*watch), unit);
   const Bytes delta = draft.state.delta_json();
-  if (delta != draft.old_delta && clients_.find(draft.device) != nullptr) {
+  if (delta != draft.old_delta && clients_.find_device(draft.device) != nullptr) {
     publish_delta(draft.device, draft.state, delta);
   }
 }

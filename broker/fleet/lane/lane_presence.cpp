@@ -7,6 +7,7 @@
 #include "broker/rules/report_head.hpp"
 #include "broker/session/leader/device_event.hpp"
 #include "broker/session/leader/lane_clients.hpp"
+#include "broker/session/leader/lane_gateways.hpp"
 #include "broker/session/leader/lane_outboxes.hpp"
 #include "broker/session/leader/lane_streams.hpp"
 #include "broker/session/publish/publisher.hpp"
@@ -68,6 +69,10 @@ std::optional<PresenceRow> LanePresence::latest(const LaneState& lane, BytesView
   return row;
 }
 
+BytesView LanePresence::gateway_of(BytesView device, const PresenceRow& row) const {
+  return clients_.gateways().name_of(device, row.connection);
+}
+
 void LanePresence::mark_lost(const LaneState& lane, PresenceRow& row) const {
   const LaneNotes& notes = notes_[lane.lane()];
   const bool was_stopped = context_.settings.cluster.member == 0 && context_.settings.was_stopped;
@@ -98,7 +103,7 @@ void LanePresence::record(LaneState& lane, BytesView device, const PresenceRow& 
   const bool is_published = context_.room.sessions && publisher_.is_wanted(topic);
   if (is_streamed || is_published) {
     const storage::MessageRef message =
-        message_of(topic, presence_event(device, row, context_.wall));
+        message_of(topic, presence_event(device, row, context_.wall, gateway_of(device, row)));
     if (is_streamed) streams_.append_event(lane, stream, message, unit);
     if (is_published) publish(message, unit);
   }
@@ -120,7 +125,8 @@ void LanePresence::on_connected(const Presence& presence) {
   if (!last && !context_.room.sessions) return;
   if (last && last->connected) {
     if (last->connection == presence.connection) return;
-    if (clients_.find(presence.client_id) != nullptr) {
+    const Presence* const older = clients_.find_device(presence.client_id);
+    if (older != nullptr && older != &presence) {
       end_connection(*last, taken_over, context_.wall);
     } else {
       mark_lost(lane, *last);
@@ -195,7 +201,7 @@ bool LanePresence::awaits_connections(LaneId id) {
   const ClusterView& cluster = context_.settings.cluster;
   const LaneState& lane = context_.led(id);
   notes.is_attached = std::ranges::none_of(lane.devices().devices(), [&](const auto& device) {
-    if (clients_.find(device.first) != nullptr) return false;
+    if (clients_.find_device(device.first) != nullptr) return false;
     const std::optional<PresenceRow> row = latest(lane, device.first);
     return row && row->connected && (row->node() == cluster.member || cluster.reaches(row->node()));
   });
@@ -232,7 +238,7 @@ void LanePresence::sweep(LaneState& lane) {
   std::vector<std::pair<Bytes, PresenceRow>> lost;
   std::vector<std::pair<WallMillis, Bytes>> offline;
   lane.devices().each_row([&](DeviceRowName name, const Bytes& /*committed*/) {
-    if (name.kind != DeviceRowKind::presence || clients_.find(name.id) != nullptr) return;
+    if (name.kind != DeviceRowKind::presence || clients_.find_device(name.id) != nullptr) return;
     std::optional<PresenceRow> row = latest(lane, name.id);
     if (row && !row->connected && !has_session(lane, name.id)) {
       // Its other row says which commands ChirpStack has.
@@ -267,7 +273,7 @@ void LanePresence::sweep(LaneState& lane) {
 std::optional<PresenceRow> LanePresence::describe(LaneState& lane, BytesView device) const {
   if (!is_device(device)) return std::nullopt;
   std::optional<PresenceRow> row = latest(lane, device);
-  if (const Presence* const presence = clients_.find(device)) {
+  if (const Presence* const presence = clients_.find_device(device)) {
     // The row has the time of the CONNECT also after a change of leader.
     if (!row || !row->connected || row->connection != presence->connection) {
       row = row_of_connection(*presence);

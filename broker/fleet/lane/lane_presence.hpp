@@ -54,6 +54,8 @@ class LanePresence {
   // Returns what is true now, also of a device that has only a session or a state. Returns nothing
   // if the device is unknown.
   std::optional<PresenceRow> describe(LaneState& lane, BytesView device) const;
+  // Returns an empty string unless the row's connection is a gateway that has the device attached.
+  BytesView gateway_of(BytesView device, const PresenceRow& row) const;
 
   // Returns true while connections from before a change of leader are about to attach again, and
   // would be described as offline. That lasts a second at most.

@@ -31,6 +31,7 @@ struct DeliverySettings {
 
   bool upgrades_qos = false;
   bool queues_qos0 = false;
+  bool resends_commands = false;     // command_resend
   bool shares_by_publisher = false;  // See PublisherAffinity. A reload does not change it.
   // Cleared on a single node without any authentication. No session has an owner there, not even
   // one that was stored before sessions recorded whether their user was authenticated.

@@ -54,6 +54,8 @@ struct ShardSettings : DeliverySettings {
   bool connection_messages = false;  // Whether the log tells who comes in and goes.
   Bytes command_prefix = "vehicles";
   std::vector<Bytes> bridge_clients;  // Client ids that belong to our own bridges.
+  std::vector<Bytes> bridged_states;  // The filters under $state/ that those bridges bring in.
+  std::uint64_t loop_salt = 0;        // Distinguishes nodes that were cloned with their stores.
   Bytes response_information;         // For a client that asks; %c is its id. Empty: none.
   ClientLimits limits;
   bool low_memory = false;  // Nothing new is taken on (broker/app/store/memory_watch.hpp).
@@ -71,6 +73,7 @@ struct ShardSettings : DeliverySettings {
 
   // Returns command_prefix, or an empty string if commands are off and their topics are free.
   BytesView reserved_prefix() const { return fleet.commands ? command_prefix : BytesView{}; }
+  std::uint64_t loop_id() const { return node ^ loop_salt; }  // See mqtt/bridge_path.hpp.
   Place place() const { return place_of(cluster.member, shard); }
   // Of this node: where the lane is led if it is led here, and where its clients are connected.
   std::uint16_t shard_of_lane(LaneId lane) const {

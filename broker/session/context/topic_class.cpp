@@ -1,6 +1,8 @@
 // broker/session/context/topic_class.cpp
 #include "broker/session/context/topic_class.hpp"
 
+#include "broker/mqtt/gateway_protocol.hpp"
+#include "broker/mqtt/topics.hpp"
 #include "broker/session/topics/aws_topics.hpp"
 #include "broker/session/topics/chirpstack_topics.hpp"
 #include "broker/session/topics/device_topics.hpp"
@@ -19,17 +21,32 @@ bool is_bridge_state(BytesView topic, BytesView sender, bool is_own_bridge) {
   return is_own_bridge || (take_prefix(topic, sender) && topic == "/state");
 }
 
-TopicClass classify_dollar_topic(const FleetSettings& fleet, BytesView topic, BytesView sender,
+TopicClass owned_by(BytesView device) { return {TopicKind::forbidden, true, {}, {}, device}; }
+
+// If a bridge brings a device's delta, the remote broker keeps its state and serves its requests.
+TopicClass classify_state_topic(const ShardSettings& settings, StateTopic topic, BytesView sender,
+                                bool is_own_bridge) {
+  const bool is_bridged = std::ranges::any_of(settings.bridged_states, [&](const Bytes& filter) {
+    return mqtt::filter_matches(filter, state_topic(topic.device, "delta"));
+  });
+  if (is_bridged && is_own_bridge) return {};
+  if (!topic.is_request()) return forbidden_topic;
+  if (topic.device != sender) return owned_by(topic.device);
+  if (is_bridged) return {};
+  return {TopicKind::device_request, false, topic.device, {}, topic.device};
+}
+
+TopicClass classify_dollar_topic(const ShardSettings& settings, BytesView topic, BytesView sender,
                                  bool is_own_bridge) {
+  const FleetSettings& fleet = settings.fleet;
+  if (mqtt::parse_gateway_request(topic)) return {TopicKind::gateway_request, true};
   if (is_provisioning_topic(fleet, topic)) return {TopicKind::provisioning, is_aws_topic(topic)};
   if (topic.starts_with("$SYS/"))
     return is_bridge_state(topic, sender, is_own_bridge) ? TopicClass{} : forbidden_topic;
   if (topic.starts_with("$events/presence/")) return forbidden_topic;
   if (topic.starts_with("$events/alerts/") && fleet.streams.reserves_topics) return forbidden_topic;
-  if (const auto state = parse_state_topic(topic)) {
-    if (!state->is_request() || state->device != sender) return forbidden_topic;
-    return {TopicKind::device_request, false, state->device};
-  }
+  if (const auto state = parse_state_topic(topic))
+    return classify_state_topic(settings, *state, sender, is_own_bridge);
   if (!fleet.aws_iot || !is_aws_topic(topic)) return {};
   if (const auto request = parse_aws_request(topic))
     return {TopicKind::device_request, false, request->thing};
@@ -44,8 +61,9 @@ TopicClass classify_command_topic(BytesView rest, BytesView sender) {
   const BytesView device = take_until(rest, '/');
   if (!take_prefix(rest, "commands/")) return {};
   const BytesView command = take_until(rest, '/');
-  if (device != sender || command.empty() || rest != "reply") return forbidden_topic;
-  return {TopicKind::command_reply, true, command};
+  if (command.empty() || rest != "reply") return forbidden_topic;
+  if (device != sender) return owned_by(device);
+  return {TopicKind::command_reply, true, command, {}, device};
 }
 
 }  // namespace
@@ -53,7 +71,7 @@ TopicClass classify_command_topic(BytesView rest, BytesView sender) {
 TopicClass classify_topic(const ShardSettings& settings, BytesView topic, BytesView sender,
                           bool is_own_bridge) {
   if (topic.starts_with('$')) {
-    const TopicClass found = classify_dollar_topic(settings.fleet, topic, sender, is_own_bridge);
+    const TopicClass found = classify_dollar_topic(settings, topic, sender, is_own_bridge);
     if (found.kind != TopicKind::ordinary) return found;
   } else if (settings.fleet.chirpstack) {
     const auto event = parse_chirpstack_topic(topic);

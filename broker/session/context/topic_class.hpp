@@ -15,6 +15,7 @@ enum class TopicKind : std::uint8_t {
   ordinary,
   forbidden,  // Only the broker, or another client, publishes on it.
   provisioning,
+  gateway_request,
   // The kinds from here on are stored even without a subscriber.
   command_reply,
   device_request,  // The device's lane serves it. Subscribers and rules get it too.
@@ -27,6 +28,7 @@ struct TopicClass {
   bool is_reserved = false;  // Set if it is closed to wills, delayed publishes and the API.
   BytesView name{};          // Of the command, the device or the rule.
   BytesView rule_topic{};    // The topic that the rule sees.
+  BytesView owner{};  // The device whose reply or state request it is, also if that is forbidden.
 
   bool is_always_stored() const { return kind >= TopicKind::command_reply; }
   bool is_appended() const { return kind >= TopicKind::device_request; }

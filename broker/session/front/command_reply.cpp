@@ -11,23 +11,25 @@ std::optional<hop::CommandReply> parse_command_reply(FrontContext& context, cons
                                                      const TopicClass& meaning, BytesView topic,
                                                      BytesView payload) {
   if (meaning.kind != TopicKind::command_reply) return std::nullopt;
+  const Bytes device{meaning.owner}, id{meaning.name};
+  const auto reject = [&](const Bytes& reason) {
+    context.report_denial(c, Denial::Kind::reply, topic, reason);
+    if (context.settings.cluster.supports(Feature::gateways))
+      context.to_leader(cluster::lane_of(device))
+          .emplace_back(hop::UnreadableReply{device, id, reason});
+    return std::nullopt;
+  };
   static const std::array paths = {JsonPath{Bytes{"state"}}, JsonPath{Bytes{"result"}}};
   std::array<JsonSpan, 2> found;
   Result<Bytes> repaired;
-  if (!scan_device_json(payload, paths, found, repaired)) {
-    context.report_denial(c, Denial::Kind::reply, topic, repaired.error().text);
-    return std::nullopt;
-  }
+  if (!scan_device_json(payload, paths, found, repaired)) return reject(repaired.error().text);
   Bytes scratch;
   const bool has_state = found[0].kind == JsonSpan::Kind::text;
   const auto state = has_state ? command_state(said(found[0], scratch)) : std::nullopt;
   if (!state || !device_may_report(*state)) {
-    context.report_denial(c, Denial::Kind::reply, topic,
-                          R"(a reply needs a state, such as {"state":"succeeded"})");
-    return std::nullopt;
+    return reject(R"(a reply needs a state, such as {"state":"succeeded"})");
   }
-  return hop::CommandReply{c.client_id, Bytes{meaning.name}, *state, Bytes{found[1].raw},
-                           ReplyTo{}};
+  return hop::CommandReply{device, id, *state, Bytes{found[1].raw}, ReplyTo{}};
 }
 
 }  // namespace naru::broker

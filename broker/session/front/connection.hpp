@@ -33,6 +33,11 @@ struct Connection {
   bool is_persistent() const { return session != 0; }
   // Returns true while it waits for the next leader of its lane; see Resumption.
   bool is_suspended() const { return reading.is_blocked_by(ReadBlock::failover); }
+  GatewayState& as_gateway() {
+    if (!gateway) gateway = std::make_unique<GatewayState>();
+    return *gateway;
+  }
+  bool is_gateway_bridge() const { return gateway && gateway->is_granted; }
 
   // The fields that every message touches come first, to share cache lines.
   ConnectionId id = 0;
@@ -51,7 +56,8 @@ struct Connection {
   std::uint64_t epoch = 0;  // Orders the connections of one client id.
   Peer peer;
   Bytes client_id;
-  Bytes identity;  // The user name.
+  Bytes identity;                         // The user name.
+  std::unique_ptr<GatewayState> gateway;  // Null until as_gateway() is called.
   HandshakeState handshake;
   [[no_unique_address]] SubscriptionState subscriptions;  // Its padding holds the next member.
   LaneId lane = 0;

@@ -6,6 +6,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <memory>
 #include <set>
 #include <utility>
@@ -81,6 +83,8 @@ struct AccessState {
   bool is_claim() const {
     return device() != nullptr && device()->kind != DeviceCredential::Kind::device;
   }
+  // Returns true if the user name is authenticated. Bridges and certificates need no proof.
+  bool is_verified() const { return !has_proof || proof != 0; }
   bool has_acl() const { return acl || token_acl() != nullptr; }
   // Returns when the client's token expires; 0: never.
   WallMillis expires_at() const { return granted ? granted->end_at : 0; }
@@ -158,6 +162,18 @@ struct SubscriptionState {
   std::unique_ptr<std::set<Bytes>> removed;
   std::uint16_t pending_subscribes = 0;    // Not in effect yet.
   std::uint16_t pending_unsubscribes = 0;  // Without their UNSUBACK.
+};
+
+// Belongs to Gateways and HandedCommands. Most connections have none.
+struct GatewayState {
+  std::map<Bytes, WallMillis, std::less<>> devices;  // Attached, and since when.
+  Bytes bridge_node;           // Set for a Naru bridge that has asked for the gateway protocol.
+  bool is_granted = false;     // Set if its CONNACK has granted that.
+  WallMillis newest_time = 0;  // Of that bridge's last QoS 1 or 2 message.
+
+  // A command from one of this broker's bridges that awaits the client's PUBACK.
+  mqtt::PacketId handed_id = 0;
+  std::function<void(bool is_acknowledged)> on_handed;
 };
 
 // A SCRAM exchange in progress.

@@ -39,9 +39,7 @@ hop::Attach attach_of(const Connection& c) {
   attach.identity = c.identity;
   attach.address = c.peer.address;
   attach.protocol = static_cast<std::uint8_t>(c.version);
-  // Bridges and the users of certificates have no proof to check at a reload.
-  const bool is_unverified = !c.identity.empty() && c.access.has_proof && c.access.proof == 0;
-  if (is_unverified) attach.protocol |= storage::unverified_user;
+  if (!c.identity.empty() && !c.access.is_verified()) attach.protocol |= storage::unverified_user;
   attach.clean_start = c.handshake.clean_start;
   // The lane knows the limit, also when it is another one; a client of 3.x has heard of none.
   const bool is_told = c.version == mqtt::Version::v5;

@@ -22,13 +22,16 @@ Front::Front(const ShardSettings& settings, ShardRoutes& routes, const Gate& gat
                     [this](Connection& c) {
                       subscriptions_.release(c);
                       outbound_.release(c);
+                      gateways_.release(c);
+                      HandedCommands::release(c);
                     }),
       read_gate_(context_, disconnector_, routes, budget_),
       authorizer_(context_, gate),
       handshake_(context_, timers_, disconnector_, read_gate_, authorizer_, gate, publisher),
       subscriptions_(context_, disconnector_, authorizer_, routes, retained, budget_),
       outbound_(context_, authorizer_, retained, budget_),
-      inbound_(context_, disconnector_, read_gate_, authorizer_, outbound_, publisher),
+      inbound_(context_, disconnector_, read_gate_, authorizer_, outbound_, gateways_,
+               handed_commands_, publisher),
       missed_subscribers_(context_, routes, disconnector_) {}
 
 // ---- sockets -----------------------------------------------------------------------------------
@@ -115,6 +118,7 @@ bool Front::dispatch(Connection& c, const mqtt::Frame& frame) {
       error = mqtt::decode_ack(frame, c.version, ack);
       if (error != mqtt::DecodeError::none) break;
       if (type == PacketType::pubrel) return inbound_.on_pubrel(c, ack.packet_id);
+      if (c.gateway && type == PacketType::puback) HandedCommands::on_puback(c, ack);
       outbound_.on_ack(c, type, ack);
       break;
     }
@@ -226,6 +230,7 @@ void Front::reload(const std::set<Bytes, std::less<>>* users) {
     if (!c->is_accepted() || c->peer.own_bridge) continue;
     if (users != nullptr && !users->contains(BytesView{c->identity})) continue;
     const BytesView why_rejected = authorizer_.reload(*c);
+    gateways_.reload(*c);
     read_gate_.update_rate(*c);
     if (c->access.review_due) timers_.schedule(*c);
     if (!why_rejected.empty()) withdraw(c->id, why_rejected);
@@ -245,6 +250,7 @@ void Front::withdraw(ConnectionId id, BytesView why) {
 
 void Front::leaders_changed(const ClusterView& before) {
   LeaderChange{before, context_, disconnector_, handshake_, subscriptions_, resumption_}.apply();
+  gateways_.leaders_changed(before);
 }
 
 }  // namespace naru::broker

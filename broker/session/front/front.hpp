@@ -74,6 +74,8 @@ class Front {
   Handshake& handshake() { return handshake_; }
   Subscriptions& subscriptions() { return subscriptions_; }
   Outbound& outbound() { return outbound_; }
+  Gateways& gateways() { return gateways_; }
+  HandedCommands& handed_commands() { return handed_commands_; }
   Inbound& inbound() { return inbound_; }
   DeviceAccess& device_access() { return device_access_; }
   Resumption& resumption() { return resumption_; }
@@ -95,6 +97,8 @@ class Front {
   Handshake handshake_;
   Subscriptions subscriptions_;
   Outbound outbound_;
+  Gateways gateways_{context_, disconnector_, outbound_};
+  HandedCommands handed_commands_{context_, outbound_};
   Inbound inbound_;
   MissedSubscribers missed_subscribers_;
   DeviceAccess device_access_{context_, disconnector_, read_gate_, authorizer_};

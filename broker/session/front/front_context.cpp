@@ -1,6 +1,8 @@
 #include "broker/session/front/front_context.hpp"
 
 #include "broker/session/context/command_route.hpp"
+#include "broker/session/hop/state_request.hpp"
+#include "broker/session/topics/device_topics.hpp"
 
 namespace naru::broker {
 
@@ -16,6 +18,21 @@ void FrontContext::offer_commands(const Connection& c) {
   if (!c.is_persistent() && takes_commands(settings, c.subscriptions.filters, c.client_id)) {
     to_leader(c.lane).emplace_back(hop::CommandOffer{c.client_id, c.id});
   }
+}
+
+void FrontContext::request_unanswered(const Connection& c) {
+  if (!settings.resends_commands || !settings.cluster.supports(Feature::gateways)) return;
+  to_leader(c.lane).emplace_back(
+      hop::CommandRequest{c.id, c.client_id, hop::CommandRequest::Scope::unanswered});
+}
+
+void FrontContext::request_delta(const Connection& c) {
+  const Bytes topic = state_topic(c.client_id, "delta");
+  storage::MessageView view;
+  view.sender = c.client_id;
+  view.topic = topic;
+  to_leader(c.lane).emplace_back(
+      append_to_state(c.client_id, storage::Message::make(view), Repeat::none));
 }
 
 void FrontContext::report_denial(const Connection& c, Denial::Kind kind, BytesView topic,

@@ -48,6 +48,10 @@ struct FrontContext {
   }
   // Lets the lane send commands to a clean session that subscribes to its own.
   void offer_commands(const Connection& c);
+  // With command_resend, asks the lane for the commands that the client has not answered.
+  void request_unanswered(const Connection& c);
+  // Has the lane publish the delta of the client's state, if it has one.
+  void request_delta(const Connection& c);
   // Counts a denial and logs it, subject to the rate limit of Denials.
   void report_denial(const Connection& c, Denial::Kind kind, BytesView topic, BytesView why);
   // Counts and logs that an accepted client has lost its access, whatever was logged before.

@@ -4,6 +4,7 @@
 
 #include "broker/mqtt/bridge_path.hpp"
 #include "broker/mqtt/encoder.hpp"
+#include "broker/mqtt/gateway_protocol.hpp"
 #include "broker/session/front/answers.hpp"
 #include "broker/session/front/command_reply.hpp"
 #include "broker/session/front/connection_values.hpp"
@@ -48,14 +49,25 @@ bool Inbound::on_publish(Connection& c, const mqtt::Frame& frame) {
                                     mounted_topic_too_long);
     return true;
   }
+  classify(c, p.topic);
+  if (topic_.kind == TopicKind::gateway_request && delay_s == 0) {
+    if (read_gate_.defers_publish(c, p.topic, p.qos, true)) return false;
+    discard(c, p, gateways_.on_request(c, p));
+    return true;
+  }
   if (!has_bad_delay && !authorizer_.has_answer(c, Denial::Kind::publish, p.topic)) return false;
-  topic_ = classify_topic(context_.settings, p.topic, c.client_id, c.peer.own_bridge);
   const bool is_stored = p.retain || delay_s != 0 || topic_.is_always_stored();
   if (read_gate_.defers_publish(c, p.topic, p.qos, is_stored)) return false;
   ++context_.counters.publishes_in;
   context_.counters.payload_bytes_in += p.payload.size();
   if (permit(c, p, has_bad_delay)) accept(c, p, delay_s);
   return true;
+}
+
+void Inbound::classify(const Connection& c, BytesView topic) {
+  topic_ = classify_topic(context_.settings, topic, c.client_id, c.peer.own_bridge);
+  if (topic_.kind == TopicKind::forbidden && !topic_.owner.empty())
+    topic_ = classify_for_owner(context_.settings, c, topic, topic_);
 }
 
 bool Inbound::decode(Connection& c, const mqtt::Frame& frame, mqtt::Publish& p) {
@@ -112,7 +124,8 @@ bool Inbound::permit(Connection& c, const mqtt::Publish& p, bool has_bad_delay) 
       disconnector_.disconnect(c, ReasonCode::server_busy, "the authorization service has failed");
     }
   } else if (c.handshake.is_bridge &&
-             mqtt::has_passed(p.properties, mqtt::node_text(settings.node))) {  // A bridge loop.
+             mqtt::has_passed(p.properties,
+                              mqtt::node_text(settings.loop_id()))) {  // A bridge loop.
     ++context_.counters.repeated;
     discard(c, p, ReasonCode::success);
   } else {
@@ -123,14 +136,23 @@ bool Inbound::permit(Connection& c, const mqtt::Publish& p, bool has_bad_delay) 
 
 void Inbound::accept(Connection& c, const mqtt::Publish& p, std::uint32_t delay_s) {
   const bool is_reply = topic_.kind == TopicKind::command_reply;
+  // A lane that publishes a stored message does not know for which devices its client may act. So
+  // such a message is neither delayed nor stored until PUBREL.
+  const bool is_for_other = !topic_.owner.empty() && topic_.owner != c.client_id;
   // The reply to a command cannot be delayed: the ledger records it when it arrives.
-  if (topic_.is_reserved && (!is_reply || delay_s != 0)) {
+  if (delay_s != 0 ? topic_.is_reserved || is_for_other : topic_.is_reserved && !is_reply) {
     context_.report_denial(c, Denial::Kind::publish, p.topic, brokers_own);
     return discard(c, p, ReasonCode::not_authorized, AckText::brokers_own);
   }
-  if (is_reply && p.qos != Qos::exactly_once) {
-    note_command_reply(c, p.topic, p.payload);
+  if (is_reply && c.is_gateway_bridge() &&
+      mqtt::find_user_property(p.properties, mqtt::early_property)) {
+    if (auto reply = parse_command_reply(context_, c, topic_, p.topic, p.payload))
+      context_.to_leader(cluster::lane_of(topic_.owner)).emplace_back(std::move(*reply));
+    return discard(c, p, ReasonCode::success);
   }
+  const bool awaits_release = p.qos == Qos::exactly_once && !(is_for_other && c.is_persistent());
+  if (is_reply && !awaits_release) note_command_reply(c, p.topic, p.payload);
+  handed_commands_.on_publish(p.topic, p.payload);
   MessageView view;
   view.origin = publisher_.next_origin();
   view.stamp = {c.epoch, ++c.inbound.publishes, context_.wall};
@@ -142,12 +164,10 @@ void Inbound::accept(Connection& c, const mqtt::Publish& p, std::uint32_t delay_
   view.user = c.identity;
   view.topic = p.topic;
   view.properties = forwarded_properties(p.properties, p.properties_clean, properties_);
-  // A client that copies the properties of another message has still published a new one.
-  if (!view.properties.empty() && !c.handshake.is_bridge && !c.peer.own_bridge)
-    view.properties = mqtt::without_passages(view.properties, properties_);
+  if (!view.properties.empty() || c.gateway) gateways_.stamp(c, view);
   view.payload = p.payload;
   const StoreMillis due_at = delay_s == 0 ? 0 : context_.store_now + std::uint64_t{delay_s} * 1000;
-  if (p.qos != Qos::exactly_once) return publish(c, p.packet_id, view, due_at);
+  if (!awaits_release) return publish(c, p.packet_id, view, due_at);
   if (c.is_persistent()) return store_until_release(c, p.packet_id, view, due_at);
   keep_until_release(c, p.packet_id, view, due_at);
 }
@@ -173,11 +193,12 @@ void Inbound::publish(Connection& c, mqtt::PacketId id, const MessageView& view,
   if (!is_acknowledged) return;
   const ReasonCode reason =
       outcome.matched || !c.is_v5() ? ReasonCode::success : ReasonCode::no_matching_subscribers;
+  const PacketType type = view.qos == 1 ? PacketType::puback : PacketType::pubrec;
   if (outcome.waits) {
-    c.inbound.acks.push({id, PacketType::puback, reason, false});
+    c.inbound.acks.push({id, type, reason, false});
     read_gate_.charge_pending(c, outcome.cost.steps);
   } else {
-    acknowledge(c, id, PacketType::puback, reason);
+    acknowledge(c, id, type, reason);
   }
 }
 
@@ -293,7 +314,7 @@ bool Inbound::on_pubrel(Connection& c, mqtt::PacketId id) {
     return true;
   }
   MessageView view = found->second.message->view();
-  topic_ = classify_topic(context_.settings, view.topic, c.client_id, c.peer.own_bridge);
+  classify(c, view.topic);
   const bool is_stored = view.retain || found->second.due_at != 0 || topic_.is_always_stored();
   if (read_gate_.defers_publish(c, view.topic, Qos::exactly_once, is_stored)) return false;
   const auto [message, due_at] = std::move(found->second);

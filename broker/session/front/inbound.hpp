@@ -9,6 +9,8 @@
 #pragma once
 
 #include "broker/session/context/topic_class.hpp"
+#include "broker/session/front/gateways.hpp"
+#include "broker/session/front/handed_commands.hpp"
 #include "broker/session/front/outbound.hpp"
 #include "broker/session/front/read_gate.hpp"
 #include "broker/session/publish/publisher.hpp"
@@ -18,12 +20,15 @@ namespace naru::broker {
 class Inbound final : public LiveSink {
  public:
   Inbound(FrontContext& context, Disconnector& disconnector, ReadGate& read_gate,
-          Authorizer& authorizer, Outbound& outbound, Publisher& publisher)
+          Authorizer& authorizer, Outbound& outbound, Gateways& gateways,
+          HandedCommands& handed_commands, Publisher& publisher)
       : context_(context),
         disconnector_(disconnector),
         read_gate_(read_gate),
         authorizer_(authorizer),
         outbound_(outbound),
+        gateways_(gateways),
+        handed_commands_(handed_commands),
         publisher_(publisher) {}
 
   // These return false if the packet was deferred and must be offered again.
@@ -42,12 +47,13 @@ class Inbound final : public LiveSink {
   }
 
  private:
+  void classify(const Connection& c, BytesView topic);  // Sets topic_.
   // Resolves the topic alias. Returns false if the client was disconnected.
   bool decode(Connection& c, const mqtt::Frame& frame, mqtt::Publish& p);
   // Returns false if the publish was denied. `has_bad_delay`: its $delayed topic is malformed.
   bool permit(Connection& c, const mqtt::Publish& p, bool has_bad_delay);
   void accept(Connection& c, const mqtt::Publish& p, std::uint32_t delay_s);
-  // QoS 0 and 1. due_at is 0 unless the publish is delayed.
+  // Publishes at once. due_at is 0 unless the publish is delayed.
   void publish(Connection& c, mqtt::PacketId id, const storage::MessageView& view,
                StoreMillis due_at);
   // QoS 2: the message is kept until PUBREL, in memory or by the session's lane.
@@ -68,6 +74,8 @@ class Inbound final : public LiveSink {
   ReadGate& read_gate_;
   Authorizer& authorizer_;
   Outbound& outbound_;
+  Gateways& gateways_;
+  HandedCommands& handed_commands_;
   Publisher& publisher_;
   TopicClass topic_;     // Of the current PUBLISH or PUBREL.
   Bytes properties_;     // Of the current publish, if some had to be removed.

@@ -4,6 +4,7 @@
 
 #include "broker/mqtt/bridge_path.hpp"
 #include "broker/mqtt/encoder.hpp"
+#include "broker/mqtt/gateway_protocol.hpp"
 
 namespace naru::broker {
 
@@ -45,6 +46,12 @@ void negotiate(Connection& c, const mqtt::Connect& connect, const ShardSettings&
   terms.granted_expiry_s = c.peer.own_bridge
                                ? terms.requested_expiry_s
                                : std::min(terms.requested_expiry_s, settings.session_expiry_max_s);
+  if (terms.is_bridge && c.peer.mount_point == nullptr &&
+      mqtt::find_user_property(connect.user_properties, mqtt::commands_property)) {
+    constexpr std::size_t node_digits = 16;
+    c.as_gateway().bridge_node = mqtt::bridge_node(connect.user_properties).substr(0, node_digits);
+    c.gateway->is_granted = settings.cluster.supports(Feature::gateways);
+  }
   c.outbound.window.set_size(std::min(terms.receive_maximum, settings.max_inflight));
   if (settings.max_inflight_bytes != 0) c.outbound.window.limit_bytes(settings.max_inflight_bytes);
 }
@@ -76,7 +83,12 @@ void write_connack(Connection& c, bool session_present, const ShardSettings& set
   packet.retain_available = settings.retain_available;
   Bytes properties;
   if (terms.is_bridge) {
-    mqtt::append_user_property(properties, mqtt::bridge_property, mqtt::node_text(settings.node));
+    mqtt::append_user_property(properties, mqtt::bridge_property,
+                               mqtt::node_text(settings.loop_id()));
+    if (c.is_gateway_bridge()) {
+      mqtt::append_user_property(properties, mqtt::commands_property, settings.reserved_prefix());
+      mqtt::append_user_property(properties, mqtt::id_property, c.client_id);
+    }
     packet.user_properties = mqtt::UserProperties{properties};
   }
   const std::size_t before = c.output.size();

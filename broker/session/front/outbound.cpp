@@ -5,6 +5,7 @@
 #include "broker/mqtt/age_claim.hpp"
 #include "broker/mqtt/bridge_path.hpp"
 #include "broker/mqtt/encoder.hpp"
+#include "broker/mqtt/gateway_protocol.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/context/command_route.hpp"
 #include "broker/session/context/group_identity.hpp"
@@ -46,18 +47,21 @@ BytesView apply_alias(Connection& c, const MessageView& view, BytesView topic,
 [[gnu::noinline]] void write_to_bridge(const FrontContext& context, Connection& c,
                                        const mqtt::PublishHead& head, BytesView topic,
                                        const MessageView& view) {
-  constexpr WallMillis live_age = 1'000;
   const bool is_of_earlier_run = view.origin.node == context.settings.node &&
                                  view.origin.incarnation != context.settings.incarnation;
   const WallMillis received_at = view.stamp.received_at,
                    age = context.wall - std::min(context.wall, received_at);
-  const bool is_known = !is_of_earlier_run && received_at < context.wall + live_age &&
+  const bool is_known = !is_of_earlier_run && received_at < context.wall + mqtt::live_age_ms &&
                         view.passage != storage::Passage::resent;
   Bytes properties{view.properties};
-  if ((!is_known || age >= live_age) && !mqtt::claims_age(properties))
-    mqtt::append_user_property(properties, mqtt::age_property,
-                               is_known ? std::to_string(age) : "unknown");
+  mqtt::add_age(properties, is_known ? std::optional{age} : std::nullopt);
+  if (head.packet_id != 0)
+    mqtt::append_user_property(properties, mqtt::sender_property, view.sender);
   mqtt::encode_publish(c.output, c.version, head, topic, properties, view.payload);
+}
+
+bool is_declined(const Connection& c, const mqtt::Ack& ack) {
+  return ack.reason == mqtt::not_handed_over && c.handshake.is_bridge;
 }
 
 // Counts the bytes as a session's queue does.
@@ -198,6 +202,9 @@ void Outbound::on(hop::CommandDeliver& deliver) {
   if (!message) return;
   const MessageView& view = message->view();
   if (!fits(*c, view, context_.store_now, 1, {}) || !may_receive(*c, view.topic)) return;
+  // Such a bridge declines each command at first, and a full window would have them offered
+  // forever.
+  if (c->is_gateway_bridge() && !state.window.has_room()) return write_unqueued(*c, view, 0);
   if (!state.window.has_room()) {
     state.has_deferred_commands = true;
     return;
@@ -365,7 +372,7 @@ void Outbound::answer_group(ConnectionId by, const GroupPlace& place, AnswerKind
 
 void Outbound::on_ack(Connection& c, PacketType type, const mqtt::Ack& ack) {
   if (!c.is_persistent()) return on_clean_ack(c, type, ack);
-  hop::AckKind kind = hop::AckKind::puback;
+  hop::AckKind kind = is_declined(c, ack) ? hop::AckKind::pubrec_refused : hop::AckKind::puback;
   if (type == PacketType::pubcomp) kind = hop::AckKind::pubcomp;
   if (type == PacketType::pubrec) {
     kind = mqtt::is_failure(ack.reason) ? hop::AckKind::pubrec_refused : hop::AckKind::pubrec;
@@ -390,9 +397,11 @@ void Outbound::on_clean_ack(Connection& c, PacketType type, const mqtt::Ack& ack
   if (!is_freed) return;
   const auto command = state.commands.find(id);
   if (command != state.commands.end()) {
-    acked_commands_.emplace_back(c.id, command->second);
-    context_.to_leader(c.lane).emplace_back(
-        hop::CommandAcked{c.client_id, std::move(command->second), false});
+    if (!is_declined(c, ack)) {
+      acked_commands_.emplace_back(c.id, command->second);
+      context_.to_leader(c.lane).emplace_back(
+          hop::CommandAcked{c.client_id, std::move(command->second), false});
+    }
     state.commands.erase(command);
   }
   send_queued(c);

@@ -28,6 +28,14 @@ class Outbound {
   // Sends, queues or drops a message that no lane stores for this client. See LiveSink.
   void deliver(ConnectionId connection, const storage::MessageView& view, storage::MessageRef& kept,
                std::uint8_t options, const SubscriptionIds& ids);
+  // Returns true if the client's permissions and packet size allow the message.
+  bool can_take(const Connection& c, const storage::MessageView& view, std::uint8_t options) {
+    return may_receive(c, view.topic) && fits(c, view, context_.store_now, options, {});
+  }
+  // Writes a message that belongs to no queue, with QoS 1 if it has a packet id.
+  void write_unqueued(Connection& c, const storage::MessageView& view, mqtt::PacketId id) {
+    write(c, view, id, id == 0 ? 0 : 1, false, {});
+  }
   // Sends queued messages while the window and the output buffer have room.
   void send_queued(Connection& c);
   // Handles PUBACK, PUBREC and PUBCOMP.

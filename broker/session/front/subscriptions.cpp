@@ -11,7 +11,6 @@
 #include "broker/session/front/aws_clients.hpp"
 #include "broker/session/front/connection_values.hpp"
 #include "broker/session/front/mount_point.hpp"
-#include "broker/session/hop/state_request.hpp"
 #include "broker/session/hop/subscription_options.hpp"
 #include "broker/session/topics/device_topics.hpp"
 #include "storage/base/limits.hpp"
@@ -71,14 +70,8 @@ void request_delta(FrontContext& context, const Connection& c,
                    const std::vector<storage::FilterRow>& filters) {
   for (const storage::FilterRow& row : filters) {
     if (!row.filter.starts_with("$state/") || !has_state_topics(c.client_id)) continue;
-    const Bytes topic = state_topic(c.client_id, "delta");
-    if (!mqtt::filter_matches(row.filter, topic)) continue;
-    storage::MessageView view;
-    view.sender = c.client_id;
-    view.topic = topic;
-    context.to_leader(c.lane).emplace_back(
-        append_to_state(c.client_id, storage::Message::make(view), Repeat::none));
-    return;
+    if (mqtt::filter_matches(row.filter, state_topic(c.client_id, "delta")))
+      return context.request_delta(c);
   }
 }
 
@@ -187,6 +180,7 @@ void Subscriptions::subscribe_clean(Connection& c, hop::Subscribe request) {
   }
   if (takes_commands(settings, request.filters, c.client_id)) {
     context_.to_leader(c.lane).emplace_back(hop::CommandOffer{c.client_id, c.id});
+    context_.request_unanswered(c);
   }
 }
 
@@ -251,6 +245,7 @@ void Subscriptions::search_retained(Connection& c, hop::Subscribed subscribed) {
                 [&](const auto& row) { return was_removed(state, row.filter); });
   if (state.pending_subscribes == 0) state.removed.reset();
   request_delta(context_, c, subscribed.retained_for);
+  if (c.is_persistent()) context_.request_unanswered(c);
   hop::RetainedQuery query{c.id, c.lane, c.session, std::move(subscribed.retained_for), {}, 0};
   if (!query.filters.empty()) c.reading.block(ReadBlock::retained_search);
   if (retained_.ask(std::move(query), subscribed)) send_suback(c, subscribed);

@@ -27,6 +27,7 @@
 
 #include "broker/session/hop/hops_of_delayed.hpp"
 #include "broker/session/hop/hops_of_failover.hpp"
+#include "broker/session/hop/hops_of_gateways.hpp"
 #include "broker/session/hop/hops_of_groups.hpp"
 #include "broker/session/hop/hops_of_nodes.hpp"
 #include "broker/session/hop/hops_of_retained.hpp"
@@ -49,7 +50,8 @@ using HopKinds = std::variant<
     hop::RetainedWalked, hop::FiltersQuery, hop::FiltersFound, hop::OriginsAsk, hop::OriginsForget,
     hop::RetainedCleared, hop::RetainedHeard, hop::PublishLive, hop::LentQuery, hop::LentFound,
     hop::Enqueue, hop::RetainedStore, hop::RetainedStored, hop::Resume, hop::Resumed,
-    hop::ReleasePending, hop::DetachAgain>;
+    hop::ReleasePending, hop::DetachAgain, hop::GatewayAttach, hop::GatewayDetach,
+    hop::GatewayDropped, hop::CommandRequest, hop::CommandCopy, hop::UnreadableReply>;
 
 // One of them: a std::variant whose copying, moving and ending is compiled in hop.cpp alone. In
 // each file that holds hops the compiler took three seconds for it.

@@ -48,6 +48,19 @@ const Presence* LaneClients::find(BytesView client_id) const {
   return found == clients.present.end() ? nullptr : found->get();
 }
 
+const LaneGateways& LaneClients::gateways() const { return parts_.gateways; }
+
+const Presence* LaneClients::find_device(BytesView device) const {
+  const LaneGateways::Attachment* const attachment = parts_.gateways.serving(device);
+  return attachment != nullptr ? &attachment->presence : find(device);
+}
+
+bool LaneClients::begin_resend(BytesView client_id) {
+  PresenceSet& present = clients_.of(client_id).present;
+  const auto found = present.find(client_id);
+  return found != present.end() && !std::exchange((*found)->has_resent, true);
+}
+
 void LaneClients::note_command_subscription(BytesView client_id, ConnectionId connection) {
   Clients& clients = clients_.of(client_id);
   const auto found = clients.present.find(client_id);
@@ -152,7 +165,7 @@ void LaneClients::attach_now(hop::Attach& attach) {
   if (has_session) {
     part(lane, *client->session);
   }
-  const std::uint64_t epoch = std::uint64_t{lane.log().term()} << 40 | ++epochs_;
+  const std::uint64_t epoch = next_epoch(lane);
   make_present(attach, epoch);  // It submits records, so no draft may be open.
   UnitDraft unit{context_.units};
   SessionRow row = client != nullptr ? client->row : SessionRow{};
@@ -206,7 +219,7 @@ void LaneClients::detach_now(hop::Detach& detach) {
   Leave left{std::move(detach), epoch};
   leave(left);
   const auto parting = clients.parting.find(client_id);
-  if (parting == clients.parting.end()) return;
+  if (parting == clients.parting.end()) return parts_.gateways.announce(client_id);
   std::deque<ClientHop> next = std::move(parting->second);
   clients.parting.erase(parting);
   for (ClientHop& hop : next) go_on(hop);
@@ -359,6 +372,7 @@ bool LaneClients::end_session(BytesView client_id, std::uint64_t request) {
 
 void LaneClients::forget(LaneState& lane, const Bytes& client_id, UnitDraft& unit) {
   constexpr std::uint8_t administrative_action = 0x98;
+  parts_.gateways.drop(client_id);
   PresenceSet& present = clients_.of(client_id).present;
   if (const auto found = present.find(client_id); found != present.end()) {
     const ConnectionId connection = (*found)->connection;

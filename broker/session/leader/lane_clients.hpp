@@ -21,6 +21,7 @@
 
 namespace naru::broker {
 
+class LaneGateways;
 struct LaneParts;
 
 using ClientHop =
@@ -44,6 +45,16 @@ class LaneClients {
 
   const PresenceSet& present_in(LaneId lane) const { return clients_[lane].present; }
   const Presence* find(BytesView client_id) const;  // nullptr: it is not connected.
+  // Also finds a device that is present through a gateway.
+  const Presence* find_device(BytesView device) const;
+  const LaneGateways& gateways() const;
+  std::uint64_t next_epoch(LaneState& lane) {
+    return std::uint64_t{lane.log().term()} << 40 | ++epochs_;
+  }
+  // Returns true once for each connection.
+  bool begin_resend(BytesView client_id);
+  // Takes a place in the connected session's window, until finish_orphan().
+  void add_orphan(Session& session);
   void note_command_subscription(BytesView client_id, ConnectionId connection);
   // As whom its publishes count where a subscription says No Local: what the client is now, not
   // the session it published in.

@@ -232,6 +232,12 @@ bool LaneCommands::pass_guard(LaneState& lane, const CommandRow& row) {
   return reason.empty();
 }
 
+bool LaneCommands::may_repeat(LaneState& lane, const CommandRow& row) {
+  if (holds_.has(lane, row) || senders_.defer(lane, row)) return false;
+  const std::optional<CommandGuard> guard = LaneGuards::find(lane, row);
+  return !guard || guards_.check(lane, row.device, *guard).empty();
+}
+
 void LaneCommands::on_state(LaneState& lane, BytesView device) {
   for (const Bytes& id : guards_.take_held(device)) {
     const CommandRow* const row = lane.ledger().find(device, id);
@@ -241,6 +247,7 @@ void LaneCommands::on_state(LaneState& lane, BytesView device) {
 
 void LaneCommands::release(LaneState& lane, const CommandRow& row) {
   if (is_ending(lane, row) || defer(lane, row)) return;
+  parts_.copies.offer_to_gateway(lane, row, CommandState::sent);
   queue(lane, row);
   const Presence* const presence = parts_.clients.find(row.device);
   if (presence != nullptr && presence->takes_commands) offer(lane, row, presence->connection);
@@ -326,7 +333,8 @@ void LaneCommands::queue_all(LaneState& lane, BytesView device) {
 void LaneCommands::withdraw(LaneState& lane, Session& session, const CommandRow& row) {
   SessionQueue& queue = session.queue;
   const std::uint64_t number = row.queue_number;
-  if (number <= queue.acked_through() || number > queue.last()) return;
+  if (number > queue.last()) return;
+  if (!queue.is_open(number)) return void(session.commands.erase(number));
   if (queue.at(number).state == SessionQueue::State::waiting) {
     queue.drop(number);
     session.commands.erase(number);
@@ -349,6 +357,7 @@ void LaneCommands::follow(LaneState& lane, const CommandRow& row) {
     return;
   }
   context_.dues.set(DueKind::command, lane.lane(), name, due_at(row));
+  parts_.copies.offer_to_gateway(lane, row, CommandState::queued);
   if (session != nullptr) {
     if (state_of(row) <= CommandState::sent) {
       session->commands[row.queue_number] = row.id;
@@ -439,6 +448,8 @@ void LaneCommands::resume(LaneState& lane, const CommandRow& row) {
   const bool was_held = holds_.names_in(lane.lane()).contains({row.device, row.id});
   review(lane, row);
   if (!was_held || holds_.has(lane, row)) return;
+  if (state_of(row) == CommandState::sent)
+    parts_.copies.offer_to_gateway(lane, row, CommandState::sent);
   const Presence* const presence = parts_.clients.find(row.device);
   const bool is_unconfirmed =
       state_of(row) == CommandState::sent && latest(lane, row.device, row.id)->session == 0;
@@ -538,6 +549,7 @@ void LaneCommands::due(LaneState& lane, BytesView name) {
 
 void LaneCommands::erase(LaneState& lane, const CommandRow& row, UnitDraft& unit) {
   unit.add(lane, CommandErased{row.device, row.id});
+  reply_faults_[lane.lane()].erase(name_in(row.device, row.id));
   guards_.erase(lane, row, unit);
   results_.forget(lane, row, unit);
   senders_.erase(lane, row, unit);
@@ -616,10 +628,23 @@ void LaneCommands::on(hop::CommandReply& reply) {
     return context_.units.refuse(reply.reply);
   }
   UnitDraft unit{context_.units};
+  reply_faults_[lane.lane()].erase(name_in(reply.device, reply.id));
   append_step(lane, reply.device, reply.id, reply.state, reply.result, unit);
   unit.reply(reply.reply);
   if (unit.empty()) return unit.join(pending_step(reply.device, reply.id));
   unit.submit(true);
+}
+
+void LaneCommands::on(const hop::UnreadableReply& reply) {
+  const LaneId lane = cluster::lane_of(reply.device);
+  if (context_.led(lane).ledger().find(reply.device, reply.id) != nullptr)
+    reply_faults_[lane][name_in(reply.device, reply.id)] = reply.reason;
+}
+
+BytesView LaneCommands::reply_fault(const CommandRow& row) const {
+  const auto& faults = reply_faults_.of(row.device);
+  const auto found = faults.find(name_in(row.device, row.id));
+  return found == faults.end() ? BytesView{} : found->second;
 }
 
 bool LaneCommands::cancel(BytesView device, BytesView id, std::uint64_t request) {

@@ -52,6 +52,10 @@ class LaneCommands {
   void on(const hop::CommandOffer& offer);
   void on(const hop::CommandAcked& acked);
   void on(hop::CommandReply& reply);
+  void on(const hop::UnreadableReply& reply);
+  // Returns why the last reply could not be read, or an empty string. Only this leader knows it.
+  BytesView reply_fault(const storage::CommandRow& row) const;
+  storage::MessageRef message_of(const storage::CommandRow& row);
   // The queue has sent it, or its device has it.
   void step(LaneState& lane, BytesView device, BytesView id, storage::CommandState state,
             bool urgent);
@@ -72,6 +76,8 @@ class LaneCommands {
   // Call at the moment of delivery. Returns false if its guard fails. The command is then rejected,
   // or held if the guard waits.
   bool pass_guard(LaneState& lane, const storage::CommandRow& row);
+  // The same for a command that its device has. It may have run, so its state does not change.
+  bool may_repeat(LaneState& lane, const storage::CommandRow& row);
   // Ends an open command without the step `delivered`, in a unit of its own.
   void stop(LaneState& lane, const storage::CommandRow& row, storage::CommandState state,
             BytesView reason, const CommandGuard* failed_guard = nullptr);
@@ -116,7 +122,6 @@ class LaneCommands {
   // Gives the row a place in its device's session and returns its message, if that has subscribed.
   storage::MessageRef reserve_in_session(LaneState& lane, storage::CommandRow& row);
   void queue(LaneState& lane, const storage::CommandRow& row);
-  storage::MessageRef message_of(const storage::CommandRow& row);
   void offer(LaneState& lane, const storage::CommandRow& row, ConnectionId connection);
   void retry_one(const FailedCommand& failed);
   // Returns the session whose queue has the command, or null.
@@ -133,6 +138,7 @@ class LaneCommands {
   CommandSenders senders_;
   // With a record on its way, as they will be: by device, zero, id.
   LaneLocal<std::map<Bytes, LatestCommand, std::less<>>> latest_{context_.leading};
+  LaneLocal<std::map<Bytes, Bytes>> reply_faults_{context_.leading};  // By the same name.
   std::vector<FailedCommand> failed_;
 };
 

@@ -6,10 +6,12 @@
 // Sans-IO. Lives on one shard. Owned by LaneShard, which gives every hop to the part it is for.
 #pragma once
 
+#include "broker/session/leader/command_copies.hpp"
 #include "broker/session/leader/device_rows.hpp"
 #include "broker/session/leader/lane_clients.hpp"
 #include "broker/session/leader/lane_commands.hpp"
 #include "broker/session/leader/lane_filters.hpp"
+#include "broker/session/leader/lane_gateways.hpp"
 #include "broker/session/leader/lane_groups.hpp"
 #include "broker/session/leader/lane_origins.hpp"
 #include "broker/session/leader/lane_outboxes.hpp"
@@ -33,7 +35,9 @@ struct LaneParts {
         commands(context, *this, publisher),
         clients(context, *this, publisher),
         spool(context, publisher),
-        rows(context) {
+        rows(context),
+        gateways(context, *this),
+        copies(context, *this) {
     publisher.use_lanes(spool, context.units.failures());
   }
 
@@ -48,6 +52,8 @@ struct LaneParts {
   LaneClients clients;
   Spool spool;
   DeviceRows rows;
+  LaneGateways gateways;
+  CommandCopies copies;
   TakeoverFence takeovers;
 };
 

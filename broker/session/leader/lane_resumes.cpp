@@ -69,6 +69,11 @@ void LaneClients::on(hop::DetachAgain& again) {
   if (client->row.epoch == left.epoch) leave(left);
 }
 
+void LaneClients::add_orphan(Session& session) {
+  ++(*clients_.of(session.client_id).present.find(session.client_id))->orphans;
+  session.queue.add_orphan();
+}
+
 bool LaneClients::finish_orphan(Session& session) {
   Clients& clients = clients_.of(session.client_id);
   const auto presence = clients.present.find(session.client_id);

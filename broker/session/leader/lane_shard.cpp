@@ -266,6 +266,7 @@ void LaneShard::leaders_changed(const ClusterView& before, LiveSink& live) {
 
 void LaneShard::lose(MemberNumber node) {
   handover_.lose(node);
+  parts_->gateways.lose(node);
   parts_->clients.lose(node);
   parts_->filters.lose();
   parts_->groups.lose(node);

@@ -27,9 +27,10 @@ struct Presence {
   bool clean_start = true;
   WallMillis connected_at = 0;
   Bytes address, identity;
-  // Deliveries of an earlier leader that the client has not finished and the queue has dropped.
+  // Unfinished deliveries that are not in the queue: of an earlier leader, or from a bridge.
   std::uint16_t orphans = 0;
   bool takes_commands = false;  // Set when a clean session has subscribed to its commands.
+  bool has_resent = false;      // Set when the connection has got its unanswered commands.
 };
 
 using PresenceSet = KeyedSet<std::unique_ptr<Presence>, &Presence::client_id>;

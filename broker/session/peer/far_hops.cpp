@@ -35,6 +35,10 @@ struct IsLedHere {
   bool operator()(const hop::CommandOffer& h) const { return leads_client(h.device); }
   bool operator()(const hop::CommandAcked& h) const { return leads_client(h.device); }
   bool operator()(const hop::CommandReply& h) const { return leads_client(h.device); }
+  bool operator()(const hop::CommandRequest& h) const { return leads_client(h.device); }
+  bool operator()(const hop::UnreadableReply& h) const { return leads_client(h.device); }
+  bool operator()(const hop::GatewayAttach& h) const { return leads_client(h.device); }
+  bool operator()(const hop::GatewayDetach& h) const { return leads_client(h.device); }
   bool operator()(const hop::Subscribe& h) const {
     const auto granted = std::ranges::count_if(
         h.codes, [](char code) { return static_cast<std::uint8_t>(code) < 0x80; });

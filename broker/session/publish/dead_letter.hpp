@@ -6,6 +6,7 @@
 #pragma once
 
 #include "broker/rules/stream_note.hpp"
+#include "broker/session/context/shard_settings.hpp"
 #include "storage/tables/message.hpp"
 
 namespace naru::broker {
@@ -17,6 +18,15 @@ struct DeadLetter {
   storage::MessageRef message;
   bool is_sink_removed = false;  // Set if the sink that rejected it no longer reads that stream.
 };
+
+// Begins the note of a message that a bridge could not send.
+inline Bytes bridge_note(BytesView local_client_id) { return "bridge " + Bytes{local_client_id}; }
+// Returns the local client ids of the bridges that take their dead letters back.
+inline std::vector<Bytes> redriving_bridges(const ShardSettings& settings) {
+  return settings.cluster.supports(Feature::gateways) ? settings.bridge_clients
+                                                      : std::vector<Bytes>{};
+}
+
 struct Redriven {
   std::uint64_t taken = 0;     // By their rules, on their way to streams.
   std::uint64_t dead = 0;      // Dead letters again.

@@ -229,6 +229,11 @@ std::optional<hop::StreamAppend> RuleEngine::redrive(const DeadLetter& letter) {
   const auto sink = parse_sink_note(from);
   if (sink && !letter.is_sink_removed && settings_.stream_keys.contains(sink->stream))
     return back_to_stream(letter, *sink);
+  for (const Bytes& id : redriving_bridges(settings_)) {
+    if (!letter.note_text.starts_with(bridge_note(id) + ": ")) continue;
+    return hop::StreamAppend{cluster::lane_of(id), Bytes{bridge_stream}, id,           0,
+                             bridge_note(id),      letter.message,       Repeat::none, {}};
+  }
   const auto rule = std::ranges::find(rules_, from, &Rule::name);
   const auto place = static_cast<std::size_t>(rule - rules_.begin());
   // Without a rule that takes it, it stays what it is.

@@ -94,6 +94,11 @@ struct Stage {
     mqtt::encode_ack(bytes, version_of(side), type, id, reason);
     give(side, bytes);
   }
+  void store_dead_letters() {
+    CHECK(said(Side::local).empty());
+    for (const Undeliverable& each : core.relay().take_undeliverable())
+      core.relay().on_dead_letter(each.packet_id, each.message.qos);
+  }
   int local_filters() const {
     int count = 0;
     for (const TopicRule& rule : core.settings().topics) count += rule.leads_from(Side::local);

@@ -142,6 +142,7 @@ TEST_CASE("What cannot cross is answered, counted and told once", "[bridge]") {
   stage.publish(Side::local, "a", Qos::at_least_once, 1);
   stage.publish(Side::local, "a", Qos::exactly_once, 2);
   stage.publish(Side::remote, "b", Qos::at_least_once, 1);  // No topic line takes it.
+  stage.store_dead_letters();
   CHECK(stage.said(Side::local) == Types{PacketType::puback, PacketType::pubrec});
   CHECK(stage.said(Side::remote) == Types{PacketType::puback});
   stage.ack(Side::local, PacketType::pubrel, 2);
@@ -158,6 +159,7 @@ TEST_CASE("A refusal for good drops the message, one for now ends the connection
   stage.join();
   stage.publish(Side::local, "a", Qos::at_least_once, 1);
   stage.ack(Side::remote, PacketType::puback, 1, ReasonCode::not_authorized);
+  stage.store_dead_letters();
   CHECK(stage.said(Side::local) == Types{PacketType::puback});
   CHECK(stage.core.counters().dropped == 1);
   stage.publish(Side::remote, "a", Qos::at_least_once, 1);

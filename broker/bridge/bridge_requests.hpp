@@ -1,0 +1,47 @@
+// broker/bridge/bridge_requests.hpp
+//
+// What a bridge asks of its own broker besides MQTT. Values. Any thread.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "broker/mqtt/types.hpp"
+#include "storage/base/bytes.hpp"
+
+namespace naru::broker {
+
+// With its topic on this broker.
+struct BridgeMessage {
+  Bytes topic, properties, payload;
+  std::optional<std::uint32_t> expiry{};
+  mqtt::Qos qos = mqtt::Qos::at_least_once;
+  bool retain = false;
+};
+
+// A message of the bridge's queue that must become a dead letter before it is acknowledged.
+struct Undeliverable {
+  mqtt::PacketId packet_id = 0;
+  BridgeMessage message;
+  Bytes sender, reason;
+};
+
+struct ClientQuery {
+  std::vector<Bytes> patterns;      // Of the client ids to list.
+  std::map<Bytes, Bytes> commands;  // By device, the topic of its next command.
+};
+
+struct ClientSurvey {
+  // By client id: its connection, and whether it subscribes to its delta.
+  std::map<Bytes, std::pair<std::uint64_t, bool>> clients;
+  std::set<Bytes> ready;  // The devices whose next command a client would take now.
+};
+
+struct CommandHandover {
+  Bytes device, id;
+  BridgeMessage message;
+};
+
+}  // namespace naru::broker

@@ -1,0 +1,53 @@
+// broker/mqtt/gateway_protocol.hpp
+//
+// The topics and user properties between a gateway and Naru. deploy/guide/gateways.md has the part
+// for any client.
+//
+// Pure. Any thread.
+#pragma once
+
+#include <optional>
+
+#include "broker/mqtt/types.hpp"
+#include "broker/text/take_prefix.hpp"
+#include "broker/text/take_until.hpp"
+
+namespace naru::mqtt {
+
+// In a bridge's CONNECT, it asks for this protocol. The CONNACK grants it, with command_prefix as
+// the value and the client id in naru-id. The broker then adds the bridge's naru-via itself.
+inline constexpr BytesView commands_property = "naru-commands", id_property = "naru-id";
+// A request for one command has it, and its answer repeats the value.
+inline constexpr BytesView request_property = "naru-request";
+// Marks the copy of a reply that goes ahead of a backlog. Only the ledger gets it.
+inline constexpr BytesView early_property = "naru-early";
+// From a broker to its own bridge, for dead letters: the client that has published the message.
+inline constexpr BytesView sender_property = "naru-sender";
+// The PUBACK by which a bridge says that no program has got the message.
+inline constexpr ReasonCode not_handed_over = ReasonCode::implementation_specific_error;
+
+inline Bytes gateway_topic(BytesView device, BytesView operation) {
+  return Bytes{"$gateway/"}.append(device).append("/").append(operation);
+}
+inline Bytes open_commands_topic(BytesView device) { return "$commands/" + Bytes{device} + "/get"; }
+
+struct GatewayRequest {
+  enum class Kind : std::uint8_t { attach, detach, delivered, get };
+  Kind kind = Kind::attach;
+  BytesView device;
+};
+
+inline std::optional<GatewayRequest> parse_gateway_request(BytesView topic) {
+  using enum GatewayRequest::Kind;
+  const bool is_get = broker::take_prefix(topic, "$commands/");
+  if (!is_get && !broker::take_prefix(topic, "$gateway/")) return std::nullopt;
+  const BytesView device = broker::take_until(topic, '/');
+  if (device.empty() || is_get != (topic == "get")) return std::nullopt;
+  if (is_get) return {{get, device}};
+  if (topic == "attach") return {{attach, device}};
+  if (topic == "detach") return {{detach, device}};
+  if (topic == "delivered") return {{delivered, device}};
+  return std::nullopt;
+}
+
+}  // namespace naru::mqtt

@@ -1,0 +1,207 @@
+// broker/session/front/gateways.cpp
+#include "broker/session/front/gateways.hpp"
+
+#include "broker/mqtt/age_claim.hpp"
+#include "broker/mqtt/bridge_path.hpp"
+#include "broker/mqtt/gateway_protocol.hpp"
+#include "broker/session/context/command_topic.hpp"
+#include "broker/session/front/connection_values.hpp"
+#include "storage/base/limits.hpp"
+
+namespace naru::broker {
+
+using mqtt::ReasonCode;
+
+namespace {
+
+bool is_gateway_of(const Connection& c, BytesView device) {
+  if (!c.access.acl || c.access.is_claim()) return false;
+  const Bytes topic = mqtt::gateway_topic(device, "attach");
+  const auto allows = [&](const Acl* acl) {
+    return acl == nullptr || acl->check(subject_of(c), Access::write, topic).allowed;
+  };
+  return allows(c.access.acl.get()) && allows(c.access.token_acl());
+}
+
+bool speaks_for(const Connection& c, BytesView device) {
+  return device == c.client_id || (c.gateway && c.gateway->devices.contains(device));
+}
+
+bool is_one_level(BytesView name) {
+  return name.size() <= limits::client_id_bytes && mqtt::valid_topic(name) &&
+         name.find('/') == BytesView::npos;
+}
+
+}  // namespace
+
+// It goes by the permission and not the attachment, which a reply in a backlog can outlive.
+TopicClass classify_for_owner(const ShardSettings& settings, const Connection& c, BytesView topic,
+                              const TopicClass& forbidden) {
+  const TopicClass own = classify_topic(settings, topic, forbidden.owner);
+  const bool is_users_reply = own.kind == TopicKind::command_reply && c.identity == own.owner &&
+                              c.access.is_verified() && !c.peer.own_bridge;
+  return is_users_reply || is_gateway_of(c, forbidden.owner) ? own : forbidden;
+}
+
+ReasonCode Gateways::on_request(Connection& c, const mqtt::Publish& publish) {
+  using Kind = mqtt::GatewayRequest::Kind;
+  using enum hop::CommandRequest::Scope;
+  const auto request = mqtt::parse_gateway_request(publish.topic).value_or(mqtt::GatewayRequest{});
+  const Bytes device{request.device};
+  const auto deny = [&](ReasonCode reason, BytesView why) {
+    context_.report_denial(c, Denial::Kind::publish, publish.topic, why);
+    return reason;
+  };
+  const bool is_own = device == c.client_id && !c.access.is_claim();
+  if (!is_own && !is_gateway_of(c, device))
+    return deny(ReasonCode::not_authorized,
+                "no ACL lets this client write " + mqtt::gateway_topic(device, "attach"));
+  if (const auto usable =
+          require_feature(context_.settings.cluster.format_version, Feature::gateways);
+      !usable)
+    return deny(ReasonCode::implementation_specific_error, usable.error().text);
+  if (!is_one_level(device))
+    return deny(ReasonCode::topic_name_invalid, "the device's id is too long");
+  if (request.kind == Kind::attach) return attach(c, device);
+  if (request.kind == Kind::detach) {
+    detach(c, device, ReasonCode::normal_disconnection);
+    return ReasonCode::success;
+  }
+  const auto tag = mqtt::find_user_property(publish.properties, mqtt::request_property);
+  if (request.kind == Kind::get && !tag) {
+    if (!speaks_for(c, device))
+      return deny(ReasonCode::not_authorized, "the device is not attached");
+    to_lane_of(device).emplace_back(hop::CommandRequest{c.id, device, open});
+  } else if (!is_one_level(publish.payload)) {
+    return deny(ReasonCode::payload_format_invalid, "the payload must be the id of a command");
+  } else if (request.kind == Kind::get) {
+    to_lane_of(device).emplace_back(
+        hop::CommandRequest{c.id, device, pending, Bytes{publish.payload}, Bytes{*tag}});
+  } else {
+    to_lane_of(device).emplace_back(hop::CommandAcked{device, Bytes{publish.payload}, false});
+  }
+  return ReasonCode::success;
+}
+
+// A gateway that is a device itself is present already, and needs only what an attachment brings.
+ReasonCode Gateways::attach(Connection& c, const Bytes& device) {
+  auto& devices = c.as_gateway().devices;
+  if (device == c.client_id) {
+    to_lane_of(device).emplace_back(
+        hop::CommandRequest{c.id, device, hop::CommandRequest::Scope::pending});
+    context_.request_delta(c);
+  } else if (devices.size() < devices_max || devices.contains(device)) {
+    announce(c, device, devices[device] = context_.wall);
+  } else {
+    context_.report_denial(
+        c, Denial::Kind::publish, mqtt::gateway_topic(device, "attach"),
+        "the gateway has 10,000 devices; detach some, or use another connection");
+    return ReasonCode::quota_exceeded;
+  }
+  return ReasonCode::success;
+}
+
+void Gateways::announce(const Connection& c, const Bytes& device, WallMillis since) {
+  to_lane_of(device).emplace_back(hop::GatewayAttach{c.id, device, c.client_id, c.identity,
+                                                     c.peer.address,
+                                                     static_cast<std::uint8_t>(c.version), since});
+}
+
+void Gateways::detach(Connection& c, const Bytes& device, ReasonCode reason) {
+  if (c.gateway && c.gateway->devices.erase(device) != 0)
+    to_lane_of(device).emplace_back(
+        hop::GatewayDetach{c.id, device, static_cast<std::uint8_t>(reason)});
+}
+
+void Gateways::report_detached(Connection& c, BytesView device) {
+  const Bytes topic = mqtt::gateway_topic(device, "detached");
+  storage::MessageView view;
+  view.topic = topic;
+  if (fits(c, view, context_.store_now, 0, {})) outbound_.write_unqueued(c, view, 0);
+}
+
+void Gateways::on(const hop::GatewayDropped& dropped) {
+  Connection* const c = context_.find_live(dropped.connection);
+  if (c == nullptr || !c->gateway) return;
+  const auto found = c->gateway->devices.find(dropped.device);
+  if (found == c->gateway->devices.end() || found->second != dropped.since) return;
+  detach(*c, dropped.device, ReasonCode::session_taken_over);
+  report_detached(*c, dropped.device);
+}
+
+void Gateways::on(const hop::CommandCopy& copy) {
+  Connection* const c = context_.find_live(copy.connection);
+  if (c == nullptr || !speaks_for(*c, copy.device) ||
+      copy.message.message->expired(context_.store_now))
+    return;
+  storage::MessageView view = copy.message.message->view();
+  if (copy.device == c->client_id && !c->is_persistent() &&
+      !any_brings_command(c->subscriptions.filters, view.topic))
+    return;
+  Bytes properties{view.properties};
+  if (!copy.tag.empty()) mqtt::append_user_property(properties, mqtt::request_property, copy.tag);
+  view.properties = properties;
+  // A dropped copy would never come again, unlike all of them after a reconnect.
+  if (c->output.size() > context_.settings.max_output + context_.settings.max_waiting)
+    return disconnector_.disconnect(*c, ReasonCode::quota_exceeded,
+                                    "the client does not read its commands");
+  if (outbound_.can_take(*c, view, 0)) outbound_.write_unqueued(*c, view, 0);
+}
+
+void Gateways::reload(Connection& c) {
+  if (!c.gateway) return;
+  for (const auto& [device, since] : std::map{c.gateway->devices}) {
+    if (is_gateway_of(c, device)) continue;
+    detach(c, device, ReasonCode::administrative_action);
+    report_detached(c, device);
+  }
+}
+
+void Gateways::release(Connection& c) {
+  if (!c.gateway) return;
+  for (const auto& [device, since] : std::map{c.gateway->devices})
+    detach(c, device, ReasonCode::unspecified_error);
+}
+
+void Gateways::leaders_changed(const ClusterView& before) {
+  const ClusterView& now = context_.settings.cluster;
+  if (!now.supports(Feature::gateways)) return;
+  const auto has_new_leader = [&](BytesView device) {
+    const LaneId lane = cluster::lane_of(device);
+    return !now.leaders.empty() && now.leaders[lane] != nowhere &&
+           (before.leaders.empty() || before.leaders[lane] != now.leaders[lane]);
+  };
+  for (const auto& c : context_.connections) {
+    if (!c->gateway || !c->is_accepted()) continue;
+    if (!c->gateway->bridge_node.empty() && !c->gateway->is_granted)
+      disconnector_.disconnect(*c, ReasonCode::server_busy,
+                               "the format version has risen; reconnect");
+    for (const auto& [device, since] : c->gateway->devices) {
+      if (has_new_leader(device)) announce(*c, device, since);
+    }
+  }
+}
+
+void Gateways::stamp(Connection& c, storage::MessageView& view) {
+  if (!c.is_gateway_bridge() && view.properties.find("naru-") == BytesView::npos) return;
+  properties_ = view.properties;
+  mqtt::erase_user_property(properties_, mqtt::time_property);
+  // A client that copies the properties of another message has still published a new one.
+  if (!c.handshake.is_bridge && !c.peer.own_bridge)
+    mqtt::erase_user_property(properties_, mqtt::via_property);
+  const std::uint64_t age = mqtt::claimed_age(properties_).value_or(0);
+  const bool is_dated = age != 0 && age < context_.wall && is_gateway_of(c, c.client_id);
+  WallMillis time = is_dated ? context_.wall - age : context_.wall;
+  if (c.is_gateway_bridge()) {
+    mqtt::append_passage(properties_, c.gateway->bridge_node);
+    // Its queue is in order, and the varying delay of the link must not reverse two reports. Only
+    // a retained or redriven message can be much older than the one before it.
+    constexpr WallMillis delay_max = 60'000;
+    WallMillis& newest = c.gateway->newest_time;
+    if (view.qos != 0 && time + delay_max > newest) newest = time = std::max(time, newest);
+  }
+  if (is_dated) mqtt::append_user_property(properties_, mqtt::time_property, std::to_string(time));
+  view.properties = properties_;
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,56 @@
+// broker/session/front/gateways.hpp
+//
+// Gateways lets a connection act for other devices. It serves the requests of
+// mqtt/gateway_protocol.hpp, and writes the copies of commands that their lanes send.
+//
+// A client is the gateway of a device if an ACL lets it write $gateway/DEVICE/attach. Neither a
+// missing ACL nor the filter `#` grants that.
+//
+// No IO. Used on one shard's thread and owned by Front. Bounded by devices_max for each connection.
+#pragma once
+
+#include "broker/session/context/topic_class.hpp"
+#include "broker/session/front/disconnector.hpp"
+#include "broker/session/front/outbound.hpp"
+
+namespace naru::broker {
+
+// Returns the meaning that a topic with another owner has for this client.
+TopicClass classify_for_owner(const ShardSettings& settings, const Connection& c, BytesView topic,
+                              const TopicClass& forbidden);
+
+class Gateways {
+ public:
+  static constexpr std::size_t devices_max = 10'000;
+
+  Gateways(FrontContext& context, Disconnector& disconnector, Outbound& outbound)
+      : context_(context), disconnector_(disconnector), outbound_(outbound) {}
+
+  // Serves a publish of TopicKind::gateway_request, and returns the code of its acknowledgement.
+  mqtt::ReasonCode on_request(Connection& c, const mqtt::Publish& publish);
+  // Sets the properties of an incoming message that only the broker may set. They are valid until
+  // the next call.
+  void stamp(Connection& c, storage::MessageView& view);
+  void on(const hop::CommandCopy& copy);
+  void on(const hop::GatewayDropped& dropped);
+  // Detaches the devices that the ACL no longer allows.
+  void reload(Connection& c);
+  void leaders_changed(const ClusterView& before);
+  void release(Connection& c);
+
+ private:
+  mqtt::ReasonCode attach(Connection& c, const Bytes& device);
+  void announce(const Connection& c, const Bytes& device, WallMillis since);
+  void detach(Connection& c, const Bytes& device, mqtt::ReasonCode reason);
+  void report_detached(Connection& c, BytesView device);
+  HopBatches::Batch& to_lane_of(BytesView device) {
+    return context_.to_leader(cluster::lane_of(device));
+  }
+
+  FrontContext& context_;
+  Disconnector& disconnector_;
+  Outbound& outbound_;
+  Bytes properties_;
+};
+
+}  // namespace naru::broker

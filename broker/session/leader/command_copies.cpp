@@ -1,0 +1,79 @@
+// broker/session/leader/command_copies.cpp
+#include "broker/session/leader/command_copies.hpp"
+
+#include "broker/session/context/command_topic.hpp"
+#include "broker/session/leader/lane_parts.hpp"
+
+namespace naru::broker {
+
+// A device needs its subscription, because that is what acl_http_url has allowed.
+bool CommandCopies::may_ask(LaneState& lane, const hop::CommandRequest& request) const {
+  const Presence* const presence = parts_.clients.find_device(request.device);
+  if (presence == nullptr || presence->connection != request.connection) return false;
+  if (presence->takes_commands || parts_.gateways.serving(request.device) != nullptr) return true;
+  const Client* const client = lane.find_client(request.device);
+  return client != nullptr && client->session &&
+         any_brings_command(client->session->filters,
+                            command_topic(context_.settings.command_prefix, request.device, "x"));
+}
+
+bool CommandCopies::is_wanted(const hop::CommandRequest& request, const CommandRow& latest) const {
+  using enum hop::CommandRequest::Scope;
+  const CommandState state = state_of(latest);
+  switch (request.scope) {
+    case open: return true;
+    case pending:
+      return state <=
+             (context_.settings.resends_commands ? CommandState::delivered : CommandState::sent);
+    case unanswered:
+      return state == CommandState::delivered &&
+             latest.steps.back().at <= parts_.clients.find_device(request.device)->connected_at;
+  }
+  return false;
+}
+
+void CommandCopies::on(const hop::CommandRequest& request) {
+  LaneState& lane = context_.led(cluster::lane_of(request.device));
+  const bool is_allowed = may_ask(lane, request);
+  const auto serve = [&](const CommandRow* row) {
+    return is_allowed && row != nullptr &&
+           is_wanted(request, *parts_.commands.latest(lane, row->device, row->id)) &&
+           send(lane, *row, request.connection, request.tag);
+  };
+  if (request.id.empty()) {
+    const bool is_once = request.scope == hop::CommandRequest::Scope::unanswered;
+    if (!is_allowed || (is_once && !parts_.clients.begin_resend(request.device))) return;
+    for (const CommandRow* row : lane.ledger().open_of(request.device)) serve(row);
+  } else if (!serve(lane.ledger().find(request.device, request.id))) {
+    const Bytes topic = command_topic(context_.settings.command_prefix, request.device, request.id);
+    storage::MessageView empty;
+    empty.topic = topic;
+    context_.to_front(request.connection,
+                      hop::CommandCopy{request.connection, request.device, request.tag,
+                                       storage::Message::make(empty)});
+  }
+}
+
+void CommandCopies::offer_to_gateway(LaneState& lane, const CommandRow& row, CommandState last) {
+  const LaneGateways::Attachment* const attachment = parts_.gateways.serving(row.device);
+  if (attachment != nullptr && state_of(*parts_.commands.latest(lane, row.device, row.id)) <= last)
+    send(lane, row, attachment->presence.connection, {});
+}
+
+bool CommandCopies::send(LaneState& lane, const CommandRow& row, ConnectionId connection,
+                         BytesView tag) {
+  LaneCommands& commands = parts_.commands;
+  const CommandRow& latest = *commands.latest(lane, row.device, row.id);
+  if (has_ended(state_of(latest)) || latest.expires_at <= context_.store_now ||
+      context_.ask(&CommandDelivery::claims, row))
+    return false;
+  const bool may_send = state_of(latest) <= CommandState::sent ? commands.pass_guard(lane, row)
+                                                               : commands.may_repeat(lane, row);
+  if (!may_send) return false;
+  context_.to_front(connection, hop::CommandCopy{connection, row.device, Bytes{tag},
+                                                 commands.message_of(latest)});
+  commands.step(lane, row.device, row.id, CommandState::sent, false);
+  return true;
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,128 @@
+// broker/shard/bridge_calls.cpp
+#include "broker/shard/bridge_calls.hpp"
+
+#include "broker/fleet/device/device_pattern.hpp"
+#include "broker/session/context/command_topic.hpp"
+#include "broker/session/front/front.hpp"
+#include "broker/session/leader/lane_parts.hpp"
+#include "broker/session/topics/device_topics.hpp"
+
+namespace naru::broker {
+
+namespace {
+
+Session* session_of_connection(ShardCore& core, const Connection& c) {
+  return c.is_persistent() ? core.lanes().lane(c.lane).find_session(c.session) : nullptr;
+}
+
+// Returns the QoS, at most 1, or nothing if the client has not subscribed.
+std::optional<std::uint8_t> subscribed_qos(ShardCore& core, const Connection& c, BytesView topic) {
+  const Session* const session = session_of_connection(core, c);
+  std::optional<std::uint8_t> qos;
+  for (const FilterView& row : session != nullptr ? session->filters : c.subscriptions.filters) {
+    if (brings_command(row, topic)) return 1;
+    if (mqtt::filter_matches(row.filter, topic)) qos = 0;
+  }
+  return qos;
+}
+
+bool has_room_in_window(ShardCore& core, const Connection& c) {
+  if (!c.is_persistent()) return c.outbound.window.has_room();
+  const Session* const session = session_of_connection(core, c);
+  const Presence* const presence = core.lanes().present(c.client_id);
+  return session != nullptr && session->connection == c.id && presence != nullptr &&
+         session->queue.in_flight() < presence->window;
+}
+
+// Returns the connections that can take the command now, each with its QoS.
+std::vector<std::pair<const Connection*, std::uint8_t>> find_takers(
+    ShardCore& core, BytesView device, const storage::MessageView& command) {
+  const bool is_reserved = is_command(core.settings().reserved_prefix(), false, command.topic);
+  std::vector<std::pair<const Connection*, std::uint8_t>> takers;
+  for (const auto& c : core.front().connections()) {
+    if (!c->is_live() || c->peer.own_bridge || c->is_gateway_bridge() ||
+        (is_reserved && c->client_id != device))
+      continue;
+    const std::optional<std::uint8_t> qos = subscribed_qos(core, *c, command.topic);
+    if (!qos || (is_reserved && *qos == 0) || !core.front().outbound().can_take(*c, command, *qos))
+      continue;
+    if (HandedCommands::is_busy(*c) || !has_room_in_window(core, *c)) return {};
+    takers.emplace_back(c.get(), *qos);
+  }
+  return takers;
+}
+
+storage::MessageView view_of_bridged(ShardCore& core, const BridgeMessage& message) {
+  const LaneContext& context = core.lanes().context();
+  storage::MessageView view;
+  view.origin = core.publisher().next_origin();
+  view.stamp.received_at = context.wall;
+  if (message.expiry) view.expires_at = context.store_now + StoreMillis{*message.expiry} * 1000;
+  view.qos = static_cast<std::uint8_t>(message.qos);
+  view.retain = message.retain;
+  view.topic = message.topic;
+  view.properties = message.properties;
+  view.payload = message.payload;
+  return view;
+}
+
+}  // namespace
+
+void survey_clients(ShardCore& core, const ClientQuery& query, ClientSurvey& survey) {
+  for (const auto& c : core.front().connections()) {
+    const auto matches = [&](const Bytes& pattern) {
+      return matches_device(pattern, c->client_id);
+    };
+    if (!c->is_live() || c->peer.own_bridge || c->handshake.client_id_assigned ||
+        std::ranges::none_of(query.patterns, matches) || !has_state_topics(c->client_id))
+      continue;
+    survey.clients[c->client_id] = {
+        c->id, subscribed_qos(core, *c, state_topic(c->client_id, "delta")).has_value()};
+  }
+  for (const auto& [device, topic] : query.commands) {
+    storage::MessageView command;
+    command.topic = topic;
+    if (!find_takers(core, device, command).empty()) survey.ready.insert(device);
+  }
+}
+
+void hand_over(ShardCore& core, const CommandHandover& command,
+               const std::function<void(bool)>& done) {
+  storage::MessageView view = view_of_bridged(core, command.message);
+  for (const auto& [c, qos] : find_takers(core, command.device, view)) {
+    view.qos = qos;
+    if (qos != 0 && c->is_persistent())
+      core.lanes().parts().clients.add_orphan(*session_of_connection(core, *c));
+    core.front().handed_commands().write(c->id, view, done);
+  }
+}
+
+void store_bridge_letter(ShardCore& core, BytesView client_id, const Undeliverable& letter,
+                         std::uint64_t request) {
+  storage::MessageView view = view_of_bridged(core, letter.message);
+  view.sender = letter.sender;
+  const hop::StreamAppend append{cluster::lane_of(letter.sender),
+                                 Bytes{dead_letter_stream},
+                                 letter.sender,
+                                 static_cast<std::uint8_t>(StreamNote::refused),
+                                 bridge_note(client_id) + ": " + letter.reason,
+                                 storage::Message::make(view),
+                                 Repeat::none,
+                                 {}};
+  core.publisher().append({append}, {Waiter::Kind::request, request, 0});
+}
+
+void requeue_for_bridge(LaneShard& lanes, hop::StreamAppend& append, LiveSink& live) {
+  const Client* const bridge = lanes.lane(append.lane).find_client(append.key);
+  if (bridge == nullptr || !bridge->session)
+    return lanes.streams().to_dead_letters(
+        std::move(append), StreamNote::refused,
+        "the bridge has no persistent session; set local_cleansession false");
+  const storage::MessageView& view = append.message.message->view();
+  const auto options = static_cast<std::uint8_t>(view.qos | (view.retain ? retain_flag : 0));
+  const Delivery delivery{Route::Kind::session, append.lane, bridge->session->number, options, {}};
+  hop::PublishTo publish{append.message, {delivery}, append.repeat, append.reply};
+  lanes.on(publish, live);
+}
+
+}  // namespace naru::broker
