@@ -10,8 +10,8 @@ import time
 
 from chirpstack import COMMANDS, event, integration, json_format
 from fleet_site import PATIENCE_SECONDS
-from narud_server import let_pass, wait_until
-from raw_mqtt import V5, Closed, Kind, Missing, connect_packet, frame, keep
+from narud_server import Server, let_pass, wait_until
+from raw_mqtt import V5, Client, Closed, Kind, Missing, connect_packet, frame, keep
 
 PASSWORD = "secret"
 UNAVAILABLE = (0x03, 0x88, 0x89)  # CONNACK codes of MQTT 3.1.1 and 5 that ask for a new attempt.
@@ -91,6 +91,62 @@ class Link:
             yield self.client.take(PATIENCE_SECONDS)
 
 
+class PiLink(Link):
+    """The client is on a Pi, whose bridge has the client's id. Each connection has a new Pi."""
+
+    pi = None
+
+    def connect(self):
+        self.node, name = self.site.any_node(), self.client_id
+        bridge = f"""
+            connection centre
+            address 127.0.0.1:{self.node.port}
+            clientid {name}
+            username {name}
+            password {PASSWORD}
+            start_type once
+            notifications false
+            topic {self.filter} in 1
+            topic vehicles/{name}/# out 1
+        """
+        self.pi = Server("", bridge)
+        self.site.pis.append(self.pi)
+        self.pi.start()
+        self.await_bridge(lambda: "bridge_up" in self.pi.log())
+        for device in self.devices:
+            device.connect()
+        self.client = Client(self.pi.port, self.version)
+        self.client.connect(name, keep_alive=0)
+        self.client.subscribe(self.filter, 1)
+
+    def await_bridge(self, condition):
+        wait_until(lambda: "bridge_down" in self.pi.log() or condition(), PATIENCE_SECONDS)
+        if "bridge_down" in self.pi.log():
+            raise Closed("the bridge is down")
+
+    def drop(self):
+        super().drop()
+        if self.pi:
+            self.pi.kill9()
+        self.pi = None
+
+    def publish(self, topic, payload):
+        super().publish(topic, payload)
+        self.await_bridge(lambda: self.pi.session(f"local.{self.client_id}")["queued"] == 0)
+        assert not self.pi.records("dead-letter")
+
+    def take_messages(self, is_complete):
+        def has_message():
+            self.client.ping()
+            return self.client.set_aside
+
+        while True:
+            self.await_bridge(lambda: has_message() or is_complete())
+            if not self.client.set_aside:
+                return
+            yield self.client.take()
+
+
 def next_millisecond():
     """Returns a time in Unix milliseconds that is later than all that the broker has seen."""
     let_pass(0.005)
@@ -98,9 +154,9 @@ def next_millisecond():
 
 
 class Car:
-    def __init__(self, site, name, version):
+    def __init__(self, site, name, version, link=Link):
         self.prefix = f"vehicles/{name}"
-        self.link = Link(site, name, f"{self.prefix}/commands/+", version)
+        self.link = link(site, name, f"{self.prefix}/commands/+", version)
         self.received = set()
 
     def report(self, values, serial, age_s=0, ticks_per_second=1000):

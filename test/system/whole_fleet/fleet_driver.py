@@ -3,7 +3,7 @@
 import base64
 import itertools
 
-from fleet_clients import PASSWORD, Car, Meter, NetworkServer, Thing, Worker
+from fleet_clients import PASSWORD, Car, Link, Meter, NetworkServer, PiLink, Thing, Worker
 from fleet_model import STOPPED, Command, Device, Model
 from fleet_site import PATIENCE_SECONDS
 from narud_server import wait_until
@@ -89,7 +89,8 @@ class Fleet:
         if kind == "meter":
             client = Meter(self.network_server, name)
         elif kind == "car" and len(self.model.of_kind("car")) % 2:
-            client = Car(self.site, name, V311)
+            has_pi = len(self.model.of_kind("car")) == 3
+            client = Car(self.site, name, V311, PiLink if has_pi else Link)
             self.define("users", name, password=PASSWORD)
         else:
             client = Car(self.site, name, V5) if kind == "car" else Thing(self.site, name)

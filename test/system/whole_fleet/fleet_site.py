@@ -107,6 +107,7 @@ class Site:
             (directory / name).touch(0o600)
         openssl("genpkey", "-algorithm", "ed25519", "-out", directory / "commands.key")
         self.hook = Webhook()
+        self.pis = []
         (directory / "report.proto").write_text(REPORT_SCHEMA)
         self.report_type = message_types(directory / "report.proto")["Report"]
         lines = SETTINGS.format(shards=SHARDS, directory=directory, hook_port=self.hook.port)
@@ -173,5 +174,5 @@ class Site:
 
     def close(self):
         with contextlib.ExitStack() as stack:
-            for each in (self.ca, self.hook, *self.nodes):
+            for each in (self.ca, self.hook, *self.nodes, *self.pis):
                 stack.callback(each.close)

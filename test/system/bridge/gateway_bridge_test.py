@@ -1,0 +1,164 @@
+"""Commands, state and rejections between a centre and the Pi of pi-in-a-car.md."""
+
+import contextlib
+import json
+import re
+import shutil
+import time
+
+import pytest
+from cluster_actions import naru
+from command_devices import await_command, reply, report, send_command, take_commands
+from mobile_link import MobileLink
+from narud_server import DEFAULT_SECTIONS, ROOT, STATE_RULE, Server, let_pass, wait_until
+from raw_mqtt import V5, Kind, keep
+from stored_reports import send_reports, stored_numbers
+
+PAGE = (ROOT / "deploy/guide/pi-in-a-car.md").read_text()
+ACL = re.search(r"```acl\n(.*?)```", PAGE, re.DOTALL)[1]
+LINES = re.search(r"remote_clientid.*?(?=```)", PAGE, re.DOTALL)[0]
+STOPPED = {"condition": "speed = 0", "max_age_s": 600}
+DEVICES = pytest.mark.parametrize("device", ["car1", "car1-door"])
+
+
+@pytest.fixture
+def centre(start_broker, tmp_path):
+    (tmp_path / "acl").write_text(ACL)
+    return start_broker(f"acl_file {tmp_path}/acl", DEFAULT_SECTIONS + STATE_RULE)
+
+
+@pytest.fixture
+def link(centre):
+    with contextlib.closing(MobileLink(centre.port)) as made:
+        yield made
+
+
+@pytest.fixture
+def start_pi(start_broker, servers):
+    """A Pi is never a cluster. start_broker() closes it."""
+
+    def start(port, lines=LINES, settings=""):
+        section = f"connection centre\naddress 127.0.0.1:{port}\nrestart_timeout 1\n{lines}"
+        servers.append(pi := Server(settings, section))
+        pi.start()
+        wait_until(lambda: pi.status()["bridges"][0]["connected"], 30, "the bridge")
+        return pi
+
+    return start
+
+
+@pytest.fixture
+def pi(start_pi, link):
+    return start_pi(link.port)
+
+
+@DEVICES
+@pytest.mark.parametrize("session", [{}, keep(V5, receive_maximum=1)], ids=["clean", "persistent"])
+def test_delivered_means_that_the_program_has_it(centre, pi, join, device, session):
+    names = [f"c{number:02}" for number in range(25)]
+    for name in names:
+        send_command(centre, device, name)
+    program = take_commands(join(pi, V5, device, **session))
+    first = program.await_kind(Kind.PUBLISH)
+    assert first.qos == 1
+    await_command(centre, device, names[0], "sent")
+    centre.api("DELETE", f"/v1/devices/{device}/commands/{names[1]}")
+    program.acknowledge(first)
+    await_command(centre, device, names[0], "delivered")
+    assert [json.loads(program.take().payload)["id"] for _ in names[2:]] == names[2:]
+    reply(program, first, "succeeded")
+    await_command(centre, device, names[0], "succeeded")
+
+
+@DEVICES
+@pytest.mark.parametrize("fault", ["stall", "reboot"])
+def test_a_withdrawn_command_is_not_handed_over(centre, link, pi, join, device, fault):
+    report(centre, device, speed=0)
+    program = take_commands(join(pi, V5, device, **keep(V5)))
+    wait_until(lambda: centre.get(f"/v1/devices/{device}")["connected"])
+    if fault == "stall":
+        link.downlink.clear()
+    send_command(centre, device, "guarded", guard=STOPPED)
+    send_command(centre, device, "superseded", group="doors")
+    await_command(centre, device, "superseded", "sent")
+    if fault == "reboot":
+        program.await_kind(Kind.PUBLISH)
+        pi.kill9()
+    report(centre, device, speed=50)
+    send_command(centre, device, "last", group="doors")
+    link.downlink.set()
+    if fault == "reboot":
+        program = join(pi.start(), V5, device, **keep(V5))
+    assert program.take().topic.endswith("/last")
+    await_command(centre, device, "guarded", "rejected")
+
+
+def test_without_commands_any_subscriber_gets_them(centre, start_pi, join):
+    pi = start_pi(centre.port, settings="commands false")
+    send_command(centre, "car1", "c")
+    program = join(pi)
+    program.subscribe("vehicles/car1/commands/+", 0)
+    reply(program, program.take(), "succeeded")
+    await_command(centre, "car1", "c", "succeeded")
+
+
+@DEVICES
+def test_the_centre_keeps_the_state(centre, pi, join, device):
+    centre.api("PATCH", f"/v1/devices/{device}/state", {"desired": {"heat": 21}})
+    program = join(pi, V5, device)
+    program.subscribe(f"$state/{device}/delta", 1)
+    assert json.loads(program.take().payload)["delta"] == {"heat": 21}
+    program.publish(f"$state/{device}/update", b'{"reported": {"heat": 21}}', 1)
+    wait_until(lambda: centre.get(f"/v1/devices/{device}/state")["delta"] == {})
+    assert pi.get(f"/v1/devices/{device}/state")["reported"] == {}
+
+
+def test_a_command_and_its_reply_overtake_a_backlog(centre, link, pi, join):
+    link.rate = 10_000
+    program = take_commands(join(pi, V5, "car1"))
+    send_reports(pi, range(2000), 1000, topic="vehicles/car1/telemetry")
+    send_command(centre, "car1", "c")
+    reply(program, program.take(30), "succeeded")
+    await_command(centre, "car1", "c", "succeeded")
+    assert len(stored_numbers(centre)) < 1000
+    link.rate = None
+    wait_until(lambda: centre.counter("publishes_in") > 2000, 60)
+    wait_until(lambda: stored_numbers(centre) == list(range(2000)), 60)
+
+
+def test_a_backlog_is_dated_by_its_age(centre, link, pi):
+    link.uplink.clear()
+    send_reports(pi, range(30), 1000, topic="vehicles/car1/telemetry")
+    let_pass(2)
+    resumed_at = time.time() * 1000
+    centre.api("DELETE", "/v1/clients/car1/connection")
+    wait_until(lambda: "bridge_down" in pi.log())
+    link.uplink.set()
+    wait_until(lambda: len(stored_numbers(centre)) == 30, 30)
+    points = centre.get("/v1/devices/car1/history?signals=n")["signals"]["n"]
+    assert points[0][0] < resumed_at
+    assert centre.get("/v1/devices/car1/state")["reported"]["n"] == 29
+
+
+@pytest.mark.parametrize("qos", [1, 2])
+def test_a_rejected_report_can_be_redriven(centre, start_pi, join, tmp_path, qos):
+    pi = start_pi(centre.port, LINES.replace("telemetry out 1", "telemetry out 2"))
+    join(pi, V5, "sensor").publish("vehicles/van/telemetry", b'{"n": 7}', qos)
+    [letter] = wait_until(lambda: pi.records("dead-letter"))
+    assert letter["key"] == "sensor" and "vehicles/van/telemetry" in pi.log()
+    (tmp_path / "acl").write_text(f"{ACL}pattern write vehicles/van/#\n")
+    naru(centre, "config", "reload")
+    naru(pi.restart(), "stream", "redrive")
+    wait_until(lambda: set(stored_numbers(centre)) == {7}, 30)
+
+
+def test_copies_of_one_card_are_no_loop(own_broker, start_pi, join):
+    first, copy = (start_pi(own_broker.port, f"clientid {n}\ntopic news both 1") for n in "ab")
+    first.terminate()
+    copy.terminate()
+    shutil.rmtree(copy.data)
+    shutil.copytree(first.data, copy.data)
+    reader = join(copy.start())
+    reader.subscribe("news", 1)
+    join(first.start()).publish("news", b"hello", 1)
+    assert reader.take().payload == b"hello"

@@ -1,0 +1,173 @@
+"""Clients that act for another device, or ask for their commands again."""
+
+import json
+import time
+
+import pytest
+from cluster_actions import naru, names_on
+from command_devices import await_command, reply, report, send_command, take_commands
+from narud_server import DEFAULT_SECTIONS, STATE_RULE, wait_until
+from raw_mqtt import V5, V311, keep, let_quiet
+from replicated_cluster import await_leaders
+
+SECTIONS = DEFAULT_SECTIONS + STATE_RULE + "\nstream presence\n"
+OPEN = "pattern readwrite #\npattern readwrite $state/#\n"
+STOPPED = {"condition": "speed = 0", "max_age_s": 600}
+NOT_AUTHORIZED = 0x87
+
+
+@pytest.fixture
+def acl(tmp_path):
+    (tmp_path / "acl").write_text(f"{OPEN}user hub\ntopic write $gateway/+/#\n")
+    return tmp_path / "acl"
+
+
+@pytest.fixture
+def centre(start_broker, acl):
+    return start_broker(f"acl_file {acl}\nshards 3", SECTIONS)
+
+
+def attach(hub, device="lock"):
+    assert hub.publish(f"$gateway/{device}/attach", b"", 1).code == 0
+    return hub
+
+
+def await_gateway(node, gateway, device="lock"):
+    def is_shown():
+        shown = node.api("GET", f"/v1/devices/{device}")[1]
+        return (shown.get("connected"), shown.get("gateway")) == (bool(gateway), gateway)
+
+    wait_until(is_shown, 30, f"the gateway {gateway}")
+
+
+def next_id(client):
+    return json.loads(client.take().payload)["id"]
+
+
+@pytest.mark.parametrize("version", [V311, V5])
+@pytest.mark.parametrize("qos", [1, 2])
+def test_a_gateway_gets_and_answers_commands(centre, join, version, qos):
+    send_command(centre, "lock", "early")
+    hub = attach(join(centre, version, "hub1", username="hub", **keep(version)))
+    send_command(centre, "lock", "late")
+    assert [next_id(hub), next_id(hub)] == ["early", "late"]
+    assert "hub1" in await_command(centre, "lock", "late", "sent")["queued_reason"]
+    hub.publish("$gateway/lock/delivered", b"early", 1)
+    await_command(centre, "lock", "early", "delivered")
+    assert next_id(attach(hub)) == "late"
+    hub.publish("vehicles/lock/commands/late/reply", b'{"state": "succeeded"}', qos)
+    assert centre.get("/v1/devices/lock/commands/late")["state"] == "succeeded"
+    assert [each["id"] for each in centre.get("/v1/devices?connected=true")["devices"]] == [
+        "hub1",
+        "lock",
+    ]
+
+
+def test_only_an_explicit_permission_makes_a_gateway(centre, own_broker, join, acl):
+    topics = ["$gateway/lock/attach", "$gateway/lock/delivered", "$commands/lock/get"]
+    topics += ["vehicles/lock/commands/c/reply", "$state/lock/update"]
+    for client in join(centre, username="lock"), join(own_broker, username="hub"):
+        assert {client.publish(topic, b"c", 1).code for topic in topics} == {NOT_AUTHORIZED}
+    hub = attach(join(centre, V5, "hub1", username="hub"))
+    acl.write_text(OPEN)
+    naru(centre, "config", "reload")
+    assert hub.take().topic == "$gateway/lock/detached"
+    await_gateway(centre, None)
+
+
+def test_a_device_moves_and_its_presence_follows(centre, join):
+    first = attach(join(centre, V5, "hub1", username="hub"))
+    await_gateway(centre, "hub1")
+    second = attach(join(centre, V5, "hub2", username="hub"))
+    assert first.take().topic == "$gateway/lock/detached"
+    itself = join(centre, V5, "lock")
+    send_command(centre, "lock", "c")
+    assert not let_quiet(first) and not let_quiet(second)
+    itself.disconnect()
+    assert next_id(second) == "c"
+    second.close()
+
+    def events():
+        records = [each for each in centre.records("presence") if each["key"] == "lock"]
+        return [json.loads(each["payload"]).get("gateway") for each in records]
+
+    wait_until(lambda: events() == ["hub1"] * 2 + ["hub2"] * 2 + [None] * 2 + ["hub2"] * 2)
+
+
+def test_state_guards_and_erasure_apply_to_the_device(centre, join):
+    hub = join(centre, V5, "hub1", username="hub")
+    hub.subscribe("$state/lock/delta", 1)
+    attach(hub).publish("$state/lock/update", b'{"reported": {"speed": 9}}', 1)
+    send_command(centre, "lock", "now", guard=STOPPED)
+    await_command(centre, "lock", "now", "rejected")
+    send_command(centre, "lock", "waits", guard={**STOPPED, "wait": True})
+    centre.api("PATCH", "/v1/devices/lock/state", {"desired": {"open": True}})
+    assert json.loads(hub.take().payload)["delta"] == {"open": True}
+    hub.publish("vehicles/lock/telemetry", b'{"speed": 0}', 1)
+    assert next_id(hub) == "waits"
+    naru(centre, "devices", "erase", "lock", "--all", "--yes")
+    assert hub.take().topic == "$gateway/lock/detached"
+    assert centre.api("GET", "/v1/devices/lock")[0] == 404
+
+
+@pytest.mark.parametrize(("user", "hours"), [("hub", 1), ("other", 0)])
+def test_only_a_gateway_dates_history_back(centre, join, user, hours):
+    claims = [("user_property", each) for each in (("naru-age", "3600000"), ("naru-time", "5"))]
+    join(centre, username=user).publish("vehicles/car/telemetry", b'{"speed": 0}', 1, False, claims)
+    [[at, _]] = centre.get("/v1/devices/car/history?signals=speed")["signals"]["speed"]
+    assert round((time.time() - at / 1000) / 3600) == hours
+    assert str(at) in str(centre.get("/v1/devices/car/state")["metadata"])
+    take_commands(join(centre, V5, "car"))
+    send_command(centre, "car", "c", guard={**STOPPED, "max_age_s": 7200})
+    await_command(centre, "car", "c", "rejected")
+
+
+@pytest.mark.heavy
+def test_an_attachment_outlives_its_leader_but_not_its_node(start_cluster, join, acl):
+    front, leader, other = nodes = start_cluster(f"acl_file {acl}", SECTIONS)
+    [device] = names_on(leader, "lock")
+    hub = attach(join(front, V5, "hub1", username="hub", keep_alive=0), device)
+    await_gateway(other, "hub1", device)
+    leader.kill9()
+    await_leaders([front, other])
+    send_command(other, device, "c")
+    assert next_id(hub) == "c"
+    leader.start()
+    await_leaders(nodes)
+    await_gateway(leader, "hub1", device)
+    front.kill9()
+    await_gateway(other, None, device)
+
+
+@pytest.mark.parametrize("session", [{}, keep(V5)], ids=["clean", "persistent"])
+@pytest.mark.parametrize("asks", [True, False], ids=["request", "option"])
+def test_a_device_gets_its_open_commands_again(start_broker, join, session, asks):
+    node = start_broker("" if asks else "command_resend true", SECTIONS)
+    report(node, "car", speed=0)
+    car = take_commands(join(node, V5, "car", **session))
+    for name, more in {"guarded": {"guard": STOPPED}, "cancelled": {}, "open": {}}.items():
+        send_command(node, "car", name, **more)
+        car.take()
+        await_command(node, "car", name, "delivered")
+    node.api("DELETE", "/v1/devices/car/commands/cancelled")
+    report(node, "car", speed=50)
+    car = take_commands(join(node, V5, "car", **session))
+    if asks:
+        assert not let_quiet(car)
+        car.publish("$commands/car/get", b"", 1)
+    assert next_id(car) == "open"
+    assert not let_quiet(car)
+    assert node.get("/v1/devices/car/commands/guarded")["state"] == "delivered"
+
+
+def test_the_devices_user_replies_under_another_client_id(start_broker, join, tmp_path):
+    (tmp_path / "passwords").touch(0o600)
+    node = start_broker(f"password_file {tmp_path}/passwords")
+    wait_until(lambda: node.api("PUT", "/v1/users/car", {"password": "secret"})[0] < 300)
+    car = take_commands(join(node, V5, "car"))
+    send_command(node, "car", "c")
+    script, message = join(node, username="car", password="secret"), car.take()
+    reply(script, message, "ok")
+    wait_until(lambda: "a reply needs a state" in naru(node, "cmd", "show", "car", "c"))
+    reply(script, message, "succeeded")
+    assert "queued_reason" not in await_command(node, "car", "c", "succeeded")

@@ -1,0 +1,43 @@
+"""A TCP proxy that can be slow or stall, and counts its bytes."""
+
+import contextlib
+import socket
+import threading
+
+from fault_proxy import beside, end
+from narud_server import let_pass
+
+
+class MobileLink:
+    def __init__(self, target_port, bytes_per_second=None):
+        self.rate = bytes_per_second
+        self.bytes = 0
+        self.uplink, self.downlink = threading.Event(), threading.Event()  # Clear one to stall it.
+        self.uplink.set()
+        self.downlink.set()
+        self.sockets = [socket.create_server(("127.0.0.1", 0))]
+        self.port = self.sockets[0].getsockname()[1]
+        beside(self._accept, target_port)
+
+    def _accept(self, target_port):
+        while True:
+            near = self.sockets[0].accept()[0]
+            far = socket.create_connection(("127.0.0.1", target_port))
+            self.sockets += [near, far]
+            beside(self._carry, near, far, self.uplink)
+            beside(self._carry, far, near, self.downlink)
+
+    def _carry(self, source, target, flows):
+        with contextlib.suppress(OSError):
+            while data := source.recv(1400):
+                flows.wait()
+                self.bytes += len(data)
+                if self.rate:
+                    let_pass(len(data) / self.rate)
+                target.sendall(data)
+        end(source, target)
+
+    def close(self):
+        self.uplink.set()
+        self.downlink.set()
+        end(*self.sockets)
