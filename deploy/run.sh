@@ -109,6 +109,7 @@ as_root() {
 }
 
 source "$root/deploy/packages.sh"
+source "$root/deploy/build_jobs.sh"
 
 install_packages() {
   local missing
@@ -127,16 +128,6 @@ install_packages() {
 }
 
 # --------------------------------------------------------------------- build
-
-# A compiler of these sources may take 1.3 GB: no more at once than fit into memory.
-build_jobs() {
-  local cores memory_kb fit
-  cores=$(nproc)
-  memory_kb=$(awk '/^MemAvailable:/ {print $2}' /proc/meminfo)
-  fit=$((memory_kb / 1300000))
-  [ "$fit" -ge 1 ] || fit=1
-  echo $((fit < cores ? fit : cores))
-}
 
 # The first build takes this many minutes of one core of a 2.6 GHz Xeon.
 build_cpu_minutes=13

@@ -9,6 +9,7 @@
 # It uses the release build and makes it where it is missing. Needs dpkg-dev and file.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+source "$root/deploy/build_jobs.sh"
 build=$root/build/release
 lint=0 out=$build/packages
 while [ $# -gt 0 ]; do
@@ -24,7 +25,8 @@ case $out in /*) ;; *) out=$PWD/$out ;; esac
 
 cd "$root"
 [ -f "$build/build.ninja" ] || cmake --preset release
-cmake --build --preset release --target narud naru naru_drill naru_package_files
+cmake --build --preset release --parallel "$(build_jobs)" \
+  --target narud naru naru_drill naru_package_files
 mkdir -p "$out"
 umask 022
 cpack --config "$build/CPackConfig.cmake" -G DEB -B "$out" > "$out/cpack.log" 2>&1 || {

@@ -1,26 +1,30 @@
 #!/usr/bin/env bash
-# deploy/pi/build.sh: builds Naru for a Raspberry Pi on a larger machine with Debian 12.
+# deploy/pi/build.sh: builds Naru for a Raspberry Pi on a larger machine with Debian.
 #
-#   deploy/pi/build.sh [--no-install] [--jobs N] [arm64 | armhf] [TARGET...]
+#   deploy/pi/build.sh [--debian 12 | 13] [--no-install] [--jobs N] [arm64 | armhf] [TARGET...]
 #
 #   arm64         64-bit systems, the Pi 3 and later (the default)
 #   armhf         32-bit systems, ARMv7: the Pi 2 and later
 #   TARGET...     what to build (by default narud, naru and the package; tests: naru_unit)
+#   --debian N    the release of the Pi's system (by default that of this machine)
 #   --no-install  the cross compiler and qemu-user are there already
-#   --jobs N      how many compilers at a time (by default one a processor)
+#   --jobs N      how many compilers at a time (by default as many as cores and memory allow)
 #   --help        this text
 #
 # The libraries are Debian's own for that architecture: they are downloaded and unpacked below
 # build/pi, nothing of them is installed. Programs: build/pi/ARCH/bin, package:
-# build/pi/ARCH/packages. What is there already is used again. Root, or sudo, is needed only to
-# install the compiler.
+# build/pi/ARCH/packages; with --debian N, both are in build/pi/debianN/ARCH. Root, or sudo, is
+# needed to install the compiler, and for another release than this machine's.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-mirror=${NARU_PI_MIRROR:-http://deb.debian.org}
-install=1 arch=arm64 jobs=$(nproc) targets=()
+source "$root/deploy/build_jobs.sh"
+source "$root/deploy/packages.sh"
+source "$root/deploy/pi/release.sh"
+install=1 arch=arm64 jobs=$(build_jobs) targets=() release='' arguments=("$@")
 while [ $# -gt 0 ]; do
   case $1 in
     arm64 | armhf) arch=$1 ;;
+    --debian) release=${2:?--debian needs 12 or 13}; shift ;;
     --no-install) install=0 ;;
     --jobs) jobs=${2:?--jobs needs a number}; shift ;;
     --help | -h) sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//p}' "${BASH_SOURCE[0]}"; exit 0 ;;
@@ -33,22 +37,21 @@ case $arch in
   arm64) triplet=aarch64-linux-gnu ;;
   armhf) triplet=arm-linux-gnueabihf ;;
 esac
-build=$root/build/pi/$arch
-sysroot=$root/build/pi/$arch-sysroot
-apt=$root/build/pi/$arch-apt
+enter_release "${release:-$own_release}" "$root" "$root/deploy/pi/build.sh" "${arguments[@]}"
+suite=$(suite_of "$own_release")
+build=$root/build/pi/${release:+debian$release/}$arch
+sysroot=$build-sysroot
+apt=$build-apt
 step=0
 next_step() {
   step=$((step + 1))
   printf '[%d/4] %s: %s\n' "$step" "$arch" "$*"
 }
 
-as_root() { if [ "$(id -u)" -eq 0 ]; then "$@"; else sudo "$@"; fi; }
-
 install_tools() {
   local package missing=()
   for package in "g++-$triplet" qemu-user cmake ninja-build pkg-config; do
-    dpkg-query -W -f='${Status}' "$package" 2> /dev/null | grep -q 'ok installed' ||
-      missing+=("$package")
+    is_installed "$package" || missing+=("$package")
   done
   [ "${#missing[@]}" -eq 0 ] && return
   echo "      installing ${missing[*]}"
@@ -57,12 +60,12 @@ install_tools() {
     "${missing[@]}" > /dev/null
 }
 
-# The libraries of deploy/packages.txt and what the tests want of them. The last alternative of a
-# line is that of Debian 12.
+# The libraries of deploy/packages.txt and what the tests want of them.
 wanted_packages() {
-  sed -e 's/#.*//' -e 's/.*|//' -e 's/[[:space:]]//g' "$root/deploy/packages.txt" |
-    grep -- '-dev$'
-  printf '%s\n' catch2 libbenchmark-dev libpaho-mqtt-dev libstdc++-12-dev
+  local lines
+  mapfile -t lines < <(sed -e 's/#.*//' -e 's/[[:space:]]//g' -e '/-dev$/!d' "$root/deploy/packages.txt")
+  choose_packages "${lines[@]}" 'libcatch2-dev|catch2' libbenchmark-dev libpaho-mqtt-dev \
+    "libstdc++-$("$triplet-g++" -dumpversion)-dev"
 }
 
 # apt with lists of its own, for that architecture, as if nothing were installed.
@@ -89,9 +92,9 @@ make_sysroot() {
   touch "$apt/status"
   local key=/usr/share/keyrings/debian-archive-keyring.gpg
   cat > "$apt/sources.list" << END
-deb [signed-by=$key] $mirror/debian bookworm main
-deb [signed-by=$key] $mirror/debian bookworm-updates main
-deb [signed-by=$key] $mirror/debian-security bookworm-security main
+deb [signed-by=$key] $mirror/debian $suite main
+deb [signed-by=$key] $mirror/debian $suite-updates main
+deb [signed-by=$key] $mirror/debian-security $suite-security main
 END
   echo "      downloading"
   # Without the list of updates the libraries are those of the release, which does as well.
@@ -105,6 +108,7 @@ END
     dpkg-deb -c "$deb" | awk -v name="$(dpkg-deb -f "$deb" Package)" \
       '{sub(/.*\//, "", $6); print $6, name}' >> "$sysroot/files.txt"
   done
+  [ -e "$sysroot/lib" ] || ln -s usr/lib "$sysroot/lib"  # Debian 13 has a merged /usr.
   make_links_relative
   wanted_packages > "$done_for"
 }
@@ -120,7 +124,8 @@ configure() {
 depends() {
   "$triplet-objdump" -p "$build/bin/narud" "$build/bin/naru" | awk '/NEEDED/ {print $2}' |
     sort -u | while read -r name; do awk -v name="$name" '$1 == name {print $2}' "$sysroot/files.txt"
-  done | sort -u | sed -e 's/^libc6$/& (>= 2.36)/' -e 's/^libstdc++6$/& (>= 12)/' |
+  done | sort -u | sed -e "s/^libc6$/& (>= $(getconf GNU_LIBC_VERSION | cut -d ' ' -f 2))/" \
+    -e "s/^libstdc++6$/& (>= $("$triplet-g++" -dumpversion))/" |
     sed -e ':all;N;$!ball;s/\n/, /g'
 }
 

@@ -1,19 +1,21 @@
 #!/usr/bin/env bash
 # deploy/pi/test.sh: tests of what deploy/pi/build.sh has built, under qemu-user.
 #
-#   deploy/pi/test.sh [--no-install] [--no-units] [arm64 | armhf]
+#   deploy/pi/test.sh [--debian 12 | 13] [--no-install] [--no-units] [arm64 | armhf]
 #
 # Builds what is missing, then: all unit tests, but for those that an emulated process cannot
 # pass (the list below, with the reasons), and one round of a message that a broker keeps over its
 # death: mosquitto_pub, narud, kill -9, narud, mosquitto_sub. Ends with the numbers of what passed
-# and failed. Needs mosquitto-clients.
+# and failed. That round runs the package. Needs mosquitto-clients, mmdebstrap and qemu-user.
 set -uo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-arch=arm64 options=() with_units=1
+source "$root/deploy/pi/release.sh"
+arch=arm64 options=() with_units=1 release=''
 while [ $# -gt 0 ]; do
   case $1 in
     arm64 | armhf) arch=$1 ;;
     --no-install) options+=("$1") ;;
+    --debian) release=${2:?--debian needs 12 or 13} options+=("$1" "$2"); shift ;;
     --no-units) with_units=0 ;;
     --help | -h) sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//p}' "${BASH_SOURCE[0]}"; exit 0 ;;
     *) echo "test.sh: there is no option $1; see --help" >&2; exit 2 ;;
@@ -24,16 +26,23 @@ case $arch in
   arm64) emulator=qemu-aarch64 ;;
   armhf) emulator=qemu-arm ;;
 esac
-build=$root/build/pi/$arch
-run=("$emulator" -L "$root/build/pi/$arch-sysroot")
+build=$root/build/pi/${release:+debian$release/}$arch
+system=$build-system
+run=("$emulator" -L "$system")
 
 # TEST CASE | why not here
 NOT_HERE=(
 )
 
-targets=(narud naru)
-[ "$with_units" -eq 0 ] || targets+=(naru_unit)
-"$root/deploy/pi/build.sh" "${options[@]}" "$arch" "${targets[@]}" || exit 1
+"$root/deploy/pi/build.sh" "${options[@]}" "$arch" || exit 1
+[ "$with_units" -eq 0 ] || "$root/deploy/pi/build.sh" "${options[@]}" "$arch" naru_unit || exit 1
+# An empty system of that release gets the package and only what the package depends on.
+as_root rm -rf --one-file-system "$system"
+as_root mmdebstrap --quiet --variant=extract --architectures="$arch" \
+  --hook-dir=/usr/share/mmdebstrap/hooks/file-mirror-automount \
+  --include="$(ls -t "$build"/packages/naru_*.deb | head -n 1)" \
+  "$(suite_of "${release:-$own_release}")" "$system" "$mirror/debian" || exit 1
+[ -e "$system/lib" ] || as_root ln -s usr/lib "$system/lib"
 
 passed=0 failed=0
 # In memory: Debian's libraries for 32 bits cannot read directories under qemu on file systems whose
@@ -54,7 +63,8 @@ units() {
     without+=("~${row%% |*}")
     printf 'not here: %s\n' "$row"
   done
-  (cd "$root" && "${run[@]}" "$build/bin/naru_unit" "${without[@]}") | tee "$work/unit"
+  (cd "$root" && "$emulator" -L "$build-sysroot" "$build/bin/naru_unit" "${without[@]}") |
+    tee "$work/unit"
   last=$(grep -E '^(test cases:|All tests passed)' "$work/unit" | tail -n 1)
   case $last in
     All*) passed=$(number_before 'test case' "$last") ;;
@@ -75,7 +85,7 @@ wait_for() {  # wait_for SECONDS COMMAND...
 
 start_broker() {
   rm -f "$work/ports"
-  "${run[@]}" "$build/bin/narud" -c "$work/naru.conf" > "$work/log" 2>&1 &
+  "${run[@]}" "$(find "$system/usr" -name narud -type f -executable)" -c "$work/naru.conf" > "$work/log" 2>&1 &
   broker=$!
   wait_for 120 test -s "$work/ports" || return 1
   port=$(head -n 1 "$work/ports" | cut -f 2)
@@ -99,7 +109,8 @@ END
   wait "$broker" 2> /dev/null
   start_broker || return 1
   [ "$(timeout 60 "${keeper[@]}" -p "$port" -C 1)" = "held by $arch" ] || return 1
-  "${run[@]}" "$build/bin/naru" --socket "$work/data/naru.sock" status > "$work/status" || return 1
+  "${run[@]}" "$system/usr/bin/naru" --socket "$work/data/naru.sock" status > "$work/status" ||
+    return 1
   kill "$broker"
   wait "$broker"
 }

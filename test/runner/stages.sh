@@ -360,8 +360,12 @@ stage_soak() {
 
 # ---- other systems
 
-stage_pi_arm64() { run_counting nice -n 10 deploy/pi/test.sh arm64; }
-stage_pi_armhf() { run_counting nice -n 10 deploy/pi/test.sh armhf; }
+test_pi() {
+  run_counting nice -n 10 deploy/pi/test.sh --debian 12 "$1" &&
+    run_counting nice -n 10 deploy/pi/test.sh --debian 13 --no-units "$1"
+}
+stage_pi_arm64() { test_pi arm64; }
+stage_pi_armhf() { test_pi armhf; }
 stage_pi() { stage_pi_arm64 && stage_pi_armhf; }
 
 in_debian13() { as_root test/runner/debian13.sh "$@"; }
