@@ -108,7 +108,10 @@ def test_readme_commands_work(own_broker, tmp_path):
 def test_command_walkthrough_works(own_broker, tmp_path):
     link_socket(own_broker, tmp_path)
     script = "".join(blocks(GUIDE / "commands.md", "sh"))
-    shell(re.sub(r"mosquitto_[ps]ub", rf"\g<0> -p {own_broker.port}", script), tmp_path)
+    script = script.replace("-W 2", "-W 2 || [ $? = 27 ]")  # The status after that timeout.
+    script = "naru cmd send car1 a --id first\nnaru cmd send car1 b --id second\n" + script
+    output = shell(re.sub(r"mosquitto_[ps]ub", rf"\g<0> -p {own_broker.port}", script), tmp_path)
+    assert re.findall(r"commands/(\w+) \{", output) == ["first", "second", "c1"]
     assert own_broker.get("/v1/devices/car1/commands/c1")["state"] == "succeeded"
 
 
