@@ -45,10 +45,10 @@ Result<void> SpaceKeeper::sweep_streams(bool is_short) {
   const std::uint64_t wanted = is_short ? 0 : std::min(2 * cost, streams.bytes / 4);
   if (deleted.bytes < static_cast<double>(std::max(gain_min, wanted))) deleted.ranges.clear();
   for (const auto& [from, to] : deleted.ranges) {
+    has_swept_ = true;
     if (auto step = store_.compact(Family::stream, from, to, &job_.is_cancelled); !step)
       return step;
   }
-  has_swept_ = has_swept_ || !deleted.ranges.empty();
   examined_ = state;
   return {};
 }
@@ -59,11 +59,12 @@ Result<void> SpaceKeeper::empty_logs(bool is_short) {
   const std::uint64_t logged = store_.stats().logged_bytes, burst = logged - logged_at_flush_;
   const bool is_quiet = logged - std::exchange(logged_at_run_, logged) < quiet_bytes;
   if ((burst < burst_bytes && !has_swept_) || !(is_quiet || is_short)) return {};
-  if (has_swept_ && rows_.drain()) has_swept_ = false;  // It may need the space of this flush.
+  const bool is_drained = has_swept_ && rows_.drain();  // It may need the space of this flush.
   Result<void> step = store_.flush();
   if (!step) return step;
   logged_at_flush_ = logged;
   step = store_.compact(Family::log, {}, {}, &job_.is_cancelled);
+  if (step && is_drained) has_swept_ = false;
   const auto families = store_.family_stats();
   for (const Family family :
        {Family::session, Family::cursor, Family::inbound, Family::retained, Family::ledger}) {

@@ -3,7 +3,7 @@
 import contextlib
 
 import pytest
-from cluster_actions import await_problem, lane_of, naru
+from cluster_actions import lane_of, naru
 from narud_server import DEFAULT_SECTIONS, Server, wait_until
 from raw_mqtt import V311, Kind
 from small_disk import DISK_MIB, SmallDisk
@@ -36,9 +36,12 @@ def test_a_full_disk_recovers_when_its_stream_is_cleared(small, size, percent):
     node, disk = small
     send_reports(node, range(28 * MIB // size), size, cars=50)
     node.restart()
-    disk.fill(percent)
-    await_problem(node, "full")
-    assert send_reports(node, [1]) == []
+
+    def is_full():  # A compaction that follows the start can free some space again.
+        disk.fill(percent)
+        return "full" in str(node.status()["problems"]) and send_reports(node, [1]) == []
+
+    wait_until(is_full, 60, "a full disk")
     naru(node, "stream", "clear", "telemetry", "--yes")
     await_freed(node, 0.5)
     wait_until(lambda: send_reports(node, [2]), 30, "an accepted report")

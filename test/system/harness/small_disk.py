@@ -20,7 +20,7 @@ class SmallDisk:
         total = disk.f_blocks * disk.f_frsize
         free = disk.f_bavail * disk.f_frsize
         wanted = free - total * (100 - percent) // 100
-        with open(self.ballast_file, "wb") as file:
+        with open(self.ballast_file, "ab") as file:
             while wanted > 0:
                 try:
                     file.write(bytes(min(wanted, 65536)))
