@@ -6,8 +6,16 @@ import warnings
 from typing import Any
 
 from paho.mqtt import client as paho
+from paho.mqtt.properties import Properties
 
 CONNECT_SECONDS = 5
+
+
+def make_properties(packet_type: int, **values: object) -> Properties:
+    properties = Properties(packet_type)  # type: ignore[no-untyped-call]
+    for name, value in values.items():
+        setattr(properties, name, value)
+    return properties
 
 
 class Client(paho.Client):

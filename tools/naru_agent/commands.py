@@ -5,6 +5,7 @@ import json
 import logging
 import os
 import re
+from collections.abc import Callable
 from pathlib import Path
 
 from . import clock
@@ -40,14 +41,14 @@ class Commands:
         self._keys = [read_key(each) for each in settings.command_keys]
         store.end_run(make_reply("failed", {"error": "it was interrupted, and may have acted"}))
 
-    def handle(self, command_id: str, message: bytes, deadline_ms: int | None) -> None:
-        """`deadline_ms` is the uptime at which the message expires, if the broker has named one."""
+    def handle(self, command_id: str, message: bytes, confirm: Callable[[], int | None]) -> None:
+        """`confirm` is Confirmer.confirm() for this message."""
         try:
             command = self._read(command_id, message)
             if reply := self._store.reply_of(command.run):
                 self._store.queue_reply(command_id, reply)
                 return
-            self._check_expiry(command, deadline_ms)
+            self._check_expiry(command, confirm())
             self._run(command, self._find_program(command.name))
         except RejectedError as reason:
             log.warning("command %r is rejected: %s", command_id, reason)

@@ -6,6 +6,7 @@ waits at the broker, where it can still expire, be cancelled or fail its guard.
 
 import collections
 import concurrent.futures
+import functools
 import itertools
 import logging
 import random
@@ -14,11 +15,11 @@ from typing import Any
 
 from paho.mqtt.client import MQTTMessage
 from paho.mqtt.packettypes import PacketTypes
-from paho.mqtt.properties import Properties
 
 from . import clock
-from .client import Client
+from .client import Client, make_properties
 from .commands import Commands
+from .confirmation import Confirmer, is_answer
 from .readings import age_ms, dated_payload
 from .settings import Settings, split_address
 from .store import Message, Store
@@ -30,13 +31,6 @@ LIVE_MS = 1000  # An older reading states its age, so that no guard takes it for
 FIRST_FAILURE_CODE = 0x80
 TOO_LARGE_CODE = 0x83  # Implementation specific error: beyond the broker's message_size_limit.
 log = logging.getLogger(__name__)
-
-
-def make_properties(packet_type: int, **values: object) -> Properties:
-    properties = Properties(packet_type)  # type: ignore[no-untyped-call]
-    for name, value in values.items():
-        setattr(properties, name, value)
-    return properties
 
 
 class Sender:
@@ -88,6 +82,7 @@ class Connection:
     def __init__(self, settings: Settings, store: Store, commands: Commands) -> None:
         self._settings, self._commands = settings, commands
         self._client = client = Client(settings.device)
+        self._confirmer = Confirmer(client, settings.device)
         self._senders = [Sender(settings, store, client, kind) for kind in (False, True)]
         self._unacknowledged: collections.deque[tuple[int, concurrent.futures.Future[None]]]
         self._unacknowledged = collections.deque()
@@ -119,7 +114,7 @@ class Connection:
     def _advance(self) -> None:
         while self._unacknowledged and self._unacknowledged[0][1].done():
             packet_id, handling = self._unacknowledged.popleft()
-            handling.result()  # An error of the store ends the agent.
+            handling.result()  # An error of the store ends the agent; any OSError, the connection.
             self._client.acknowledge(packet_id)
         for sender in self._senders:
             sender.advance()
@@ -137,13 +132,14 @@ class Connection:
     def _on_message(self, _client: Any, _user: Any, message: MQTTMessage) -> None:
         parent, _, command_id = message.topic.rpartition("/")
         if message.qos != 1:
+            if is_answer(message):
+                self._confirmer.answers.put(message)
             return
         if parent != self._settings.topic("commands"):  # Of an earlier program's subscription.
             self._client.acknowledge(message.mid)
             return
-        seconds = getattr(message.properties, "MessageExpiryInterval", None)
-        deadline = None if seconds is None else clock.uptime_ms() + 1000 * seconds
-        handling = self._runner.submit(self._commands.handle, command_id, message.payload, deadline)
+        confirm = functools.partial(self._confirmer.confirm, message, clock.uptime_ms())
+        handling = self._runner.submit(self._commands.handle, command_id, message.payload, confirm)
         self._unacknowledged.append((message.mid, handling))
 
 

@@ -5,6 +5,7 @@ import os
 import select
 import signal
 import subprocess
+import threading
 import time
 from pathlib import Path
 
@@ -47,4 +48,12 @@ def collect_output(process: subprocess.Popen[bytes], deadline: float) -> bytes:
         if not piece:
             with contextlib.suppress(subprocess.TimeoutExpired):
                 process.wait(deadline - time.monotonic())
+    threading.Thread(target=discard, args=[os.dup(process.stdout.fileno())], daemon=True).start()
     return output
+
+
+def discard(pipe: int) -> None:
+    """A child in the background would die of SIGPIPE, perhaps with its relay still on."""
+    while os.read(pipe, 65536):
+        time.sleep(0.01)
+    os.close(pipe)

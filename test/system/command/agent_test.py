@@ -12,6 +12,7 @@ import subprocess
 import pytest
 from certificates import Authority, openssl
 from cluster_actions import naru
+from mobile_link import MobileLink
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, let_pass, wait_until
 from raw_mqtt import V5, Kind
 from stepped_clock import SteppedClock
@@ -23,6 +24,7 @@ PROGRAMS = {
     "note": 'read -r line; echo "$line" >> runs; sleep 0.02; echo "$line"',
     "hang": "echo hang >> runs; exec sleep 5",
     "flood": "yes | head -c 1000000; exit 3",
+    "pulse": "(sleep 0.5; echo off; echo off >> runs) &",
     "wait": "until [ -e go ]; do sleep 0.05; done",
 }
 
@@ -109,6 +111,24 @@ def test_a_command_behind_a_running_one_can_be_cancelled(own_broker, agent):
     last = send(own_broker, "note", 2)
     (agent.directory / "go").touch()
     assert (outcome(own_broker, last)[0], agent.runs()) == ("succeeded", ["2"])
+
+
+def test_a_command_that_expires_in_a_stalled_link_does_not_run(own_broker, agent):
+    with contextlib.closing(MobileLink(own_broker.port)) as link:
+        agent.start(link.port)
+        outcome(own_broker, send(own_broker, "note", 1))
+        link.downlink.clear()
+        late = send(own_broker, "note", 2, expires_s=2)
+        wait_until(lambda: own_broker.get(late)["state"] == "expired", 30)
+        link.downlink.set()
+        outcome(own_broker, send(own_broker, "note", 3))
+    assert agent.runs() == ["1", "3"]
+
+
+def test_a_child_in_the_background_can_write(own_broker, agent):
+    agent.start(own_broker.port)
+    outcome(own_broker, send(own_broker, "pulse"))
+    wait_until(lambda: agent.runs() == ["off"])
 
 
 def test_an_interrupted_run_is_reported_and_not_repeated(own_broker, agent):
