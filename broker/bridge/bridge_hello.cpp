@@ -51,6 +51,7 @@ void BridgeCore::on_open(Side side, Instant now) {
   due_ = now + Seconds{30};
   heard_ = said_ = now;
   ping_delay_ = {};
+  relay_.on_connect_sent(now);
   greet_remote();
 }
 
@@ -165,7 +166,11 @@ void BridgeCore::on_local_connack(bool session_present, Instant now) {
   if (settings_.addresses > 1 && !settings_.round_robin && address_ != 0) {
     probe_due_ = now + Seconds{10};
   }
-  relay_.begin_relaying(now);
+  const auto is_old = [this](const TopicRule& rule) {
+    return !rule.leads_from(Side::local) ||
+           std::ranges::count(settings_.kept_filters, rule.filter(Side::local)) != 0;
+  };
+  relay_.begin_relaying(now, sent_new_ || std::ranges::all_of(settings_.topics, is_old));
   looking_ = session_present && std::ranges::any_of(settings_.topics, [](const TopicRule& rule) {
                return rule.leads_from(Side::local);
              });

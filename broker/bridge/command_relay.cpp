@@ -113,7 +113,6 @@ void CommandRelay::on_answer(const Bytes& device, BytesView tag, const mqtt::Pub
   if (!is_prompt(found->second, now) || expiry <= waited) return;
   BridgeMessage message{command.local_topic, {}, Bytes{answer.payload}, expiry - waited};
   mqtt::copy_properties_without(answer.properties, mqtt::hop_properties, message.properties);
-  mqtt::erase_user_property(message.properties, mqtt::request_property);
   handed_.insert(device);
   handovers_.push_back({device, command.id, std::move(message)});
 }

@@ -4,6 +4,7 @@
 
 #include "broker/mqtt/age_claim.hpp"
 #include "broker/mqtt/bridge_path.hpp"
+#include "broker/mqtt/bridge_receipt.hpp"
 #include "broker/mqtt/encoder.hpp"
 #include "broker/mqtt/gateway_protocol.hpp"
 #include "broker/mqtt/topics.hpp"
@@ -78,7 +79,9 @@ void Relay::end(Side side) {
 
 // A broker that has forgotten its session will send new messages under old ids: what the other
 // side still holds under them is released, or it would take the new ones for the old.
-void Relay::begin_relaying(Instant now) {
+void Relay::begin_relaying(Instant now, bool has_old_filters) {
+  repeats_retained_ =
+      has_old_filters && session_present(Side::local) && session_present(Side::remote);
   commands_.begin(now);
   for (const Side side : {Side::local, Side::remote}) {
     Leg& it = leg(side);
@@ -115,10 +118,6 @@ void Relay::acknowledge(Side side, PacketType type, mqtt::PacketId id) {
 
 Bytes Relay::on_publish(Side from, const mqtt::Frame& frame, Instant now) {
   now_ = now;
-  return forward(from, frame, {});
-}
-
-Bytes Relay::forward(Side from, const mqtt::Frame& frame, Duration waited) {
   mqtt::Publish publish;
   const Leg& it = leg(from);
   if (mqtt::decode_publish(frame, it.version, publish) != mqtt::DecodeError::none ||
@@ -146,7 +145,7 @@ Bytes Relay::forward(Side from, const mqtt::Frame& frame, Duration waited) {
     drop(from, publish, "no topic line matches it");
   } else if (!mqtt::valid_topic(*topic) || topic->size() > mqtt::string_size_limit) {
     drop(from, publish, "the remapped topic is not valid");
-  } else if (!carry(from, publish, *topic, waited)) {
+  } else if (!carry(from, publish, *topic)) {
     drop(from, publish,
          Bytes{"it is larger than "}.append(name_of(other(from))).append(" accepts"));
   } else if (from == Side::local) {
@@ -178,23 +177,41 @@ Bytes Relay::send_parked(Side from) {
     const Parked next = std::move(it.parked.front());
     it.parked.pop_front();
     it.parked_bytes -= next.size;
-    fault = forward(from, next.frame(), now_ - next.since);
+    fault = on_publish(from, next.frame(), now_);
   }
   return fault;
 }
 
+void Relay::add_timing(const mqtt::Publish& publish, bool is_granted, Bytes& properties) const {
+  const auto receipt = mqtt::BridgeReceipt::find(publish.properties);
+  mqtt::erase_user_property(properties, mqtt::BridgeReceipt::property);
+  if (is_granted) mqtt::erase_user_property(properties, mqtt::queued_property);
+  if (receipt.received_at == 0) return;
+  const std::uint64_t age = settings_.age_of(receipt.received_at, receipt.is_of_earlier_run);
+  // These are not live, however young they seem.
+  if ((receipt.is_of_earlier_run || receipt.is_resent) && !mqtt::claims_age(properties))
+    mqtt::append_user_property(properties, mqtt::age_property, "0");
+  if (is_granted && !receipt.is_retained_copy) {
+    const std::int64_t queued_at =
+        (now_ - connected_at_) / Millis{1} - static_cast<std::int64_t>(age);
+    return mqtt::append_user_property(properties, mqtt::queued_property, std::to_string(queued_at));
+  }
+  mqtt::add_age(properties, age);
+  if (is_granted && repeats_retained_ && publish.qos != Qos::at_most_once)
+    mqtt::append_user_property(properties, mqtt::repeat_property, "1");
+}
+
 // What passes on, and where it has been.
-BytesView Relay::passing_properties(Side from, const mqtt::Publish& publish, Duration waited) {
+BytesView Relay::passing_properties(Side from, const mqtt::Publish& publish) {
   scratch_.clear();
   if (leg(other(from)).version != Version::v5) return {};
   mqtt::copy_properties_without(publish.properties, mqtt::hop_properties, scratch_);
-  mqtt::erase_user_property(scratch_, mqtt::sender_property);
-  if (waited != Duration{}) mqtt::add_age(scratch_, waited / Millis{1});
+  if (from == Side::local) add_timing(publish, leg(Side::remote).is_granted, scratch_);
   if (!leg(other(from)).is_granted) mqtt::append_passage(scratch_, leg(from).node);
   return scratch_;
 }
 
-bool Relay::carry(Side from, const mqtt::Publish& publish, const Bytes& topic, Duration waited) {
+bool Relay::carry(Side from, const mqtt::Publish& publish, const Bytes& topic) {
   Leg& it = leg(from);
   Leg& to = leg(other(from));
   mqtt::PublishHead head;
@@ -204,7 +221,7 @@ bool Relay::carry(Side from, const mqtt::Publish& publish, const Bytes& topic, D
   head.retain = publish.retain && may_retain && to.retain_available;
   head.packet_id = head.qos == Qos::at_most_once ? mqtt::PacketId{0} : publish.packet_id;
   head.expiry = publish.expiry;
-  const BytesView properties = passing_properties(from, publish, waited);
+  const BytesView properties = passing_properties(from, publish);
   const std::size_t size = mqtt::publish_size(to.version, head, topic, properties, publish.payload);
   const std::size_t most = to.packet_size_max == 0 ? mqtt::packet_size_limit : to.packet_size_max;
   if (size > most) return false;
@@ -236,8 +253,8 @@ void Relay::drop(Side from, const mqtt::Publish& publish, BytesView why) {
   BridgeMessage message{Bytes{publish.topic}, {},          Bytes{publish.payload},
                         publish.expiry,       publish.qos, publish.retain};
   mqtt::copy_properties_without(publish.properties, mqtt::hop_properties, message.properties);
-  Bytes sender{mqtt::find_user_property(publish.properties, mqtt::sender_property).value_or("")};
-  mqtt::erase_user_property(message.properties, mqtt::sender_property);
+  Bytes sender{mqtt::BridgeReceipt::find(publish.properties).sender};
+  add_timing(publish, false, message.properties);
   undeliverable_.push_back({publish.packet_id, std::move(message), std::move(sender), Bytes{why}});
 }
 

@@ -49,7 +49,9 @@ class Relay {
   // A new connection on that side; what its broker says of itself.
   void begin(Side side, mqtt::Version version, const mqtt::Connack& connack);
   // Both sides are there: what one of them has forgotten is brought to its end.
-  void begin_relaying(Instant now);
+  // `has_old_filters` is set if an earlier connection has had all local filters.
+  void begin_relaying(Instant now, bool has_old_filters);
+  void on_connect_sent(Instant now) { connected_at_ = now; }  // To the remote broker.
   void end(Side side);
 
   // Empty: fine, else why both connections must end.
@@ -113,15 +115,15 @@ class Relay {
   bool is_window_full(Side from) const;  // Of the other side, by what came from this one.
   Bytes park(Side from, const mqtt::Frame& frame);
   Bytes send_parked(Side from);
-  // `waited` is the time for which it was parked.
-  Bytes forward(Side from, const mqtt::Frame& frame, Duration waited);
-  bool carry(Side from, const mqtt::Publish& publish, const Bytes& topic, Duration waited);
+  // Replaces the receipt of a local message with what the remote broker must know of its age.
+  void add_timing(const mqtt::Publish& publish, bool is_granted, Bytes& properties) const;
+  bool carry(Side from, const mqtt::Publish& publish, const Bytes& topic);
   void drop(Side from, const mqtt::Publish& publish, BytesView why);
   void answer(Side from, const mqtt::Publish& publish);
   // `sent` is null unless the message came from this broker.
   Bytes refused(Side by, mqtt::PacketType type, const mqtt::Ack& ack, const Parked* sent);
   void acknowledge(Side side, mqtt::PacketType type, mqtt::PacketId id);
-  BytesView passing_properties(Side from, const mqtt::Publish& publish, Duration waited);
+  BytesView passing_properties(Side from, const mqtt::Publish& publish);
   void on_taken(Side by, mqtt::PacketType type, mqtt::PacketId id);
   void on_pubrel(Side from, mqtt::PacketId id);
 
@@ -134,7 +136,8 @@ class Relay {
       sent_;       // To the remote broker, until it accepts or rejects them.
   SendPace pace_;  // Of those. It applies only where commands and replies must get ahead.
   std::vector<Undeliverable> undeliverable_;
-  Instant now_;
+  Instant now_, connected_at_;
+  bool repeats_retained_ = false;  // Set if each retained message has passed through the queue.
   RelayCounters counters_;
   Bytes drop_;
   Bytes scratch_;  // Properties of the publish at hand.

@@ -9,12 +9,14 @@ namespace naru::mqtt {
 namespace {
 
 std::optional<std::uint64_t> find_millis(BytesView properties, BytesView name) {
-  constexpr std::size_t digits_max = 15;
+  constexpr double millis_max = 1e15;
   const std::optional<BytesView> text = find_user_property(properties, name);
-  if (!text || text->size() > digits_max) return std::nullopt;
-  std::uint64_t millis = 0;
+  if (!text) return std::nullopt;
+  double millis = 0;
   const auto [end, error] = std::from_chars(text->begin(), text->end(), millis);
-  return error == std::errc{} && end == text->end() ? std::optional{millis} : std::nullopt;
+  const bool is_valid =
+      error == std::errc{} && end == text->end() && millis >= 0 && millis < millis_max;
+  return is_valid ? std::optional{static_cast<std::uint64_t>(millis)} : std::nullopt;
 }
 
 }  // namespace
@@ -23,13 +25,13 @@ std::optional<std::uint64_t> claimed_age(BytesView properties) {
   return find_millis(properties, age_property);
 }
 
-void add_age(Bytes& properties, std::optional<std::uint64_t> wait_ms) {
+void add_age(Bytes& properties, std::uint64_t wait_ms) {
   const bool has_claim = claims_age(properties);
-  if (!has_claim && wait_ms && *wait_ms < live_age_ms) return;
+  if (!has_claim && wait_ms < live_age_ms) return;
   const std::optional<std::uint64_t> before = has_claim ? claimed_age(properties) : 0;
   erase_user_property(properties, age_property);
   append_user_property(properties, age_property,
-                       before && wait_ms ? std::to_string(*before + *wait_ms) : "unknown");
+                       before ? std::to_string(*before + wait_ms) : "unknown");
 }
 
 std::uint64_t gateway_time(BytesView properties, std::uint64_t arrival) {

@@ -22,8 +22,8 @@ inline bool claims_age(BytesView properties) {
 }
 // Returns nothing if there is no claim, or the age is unknown.
 std::optional<std::uint64_t> claimed_age(BytesView properties);
-// Adds a wait to the claim. Without a length, the age becomes unknown.
-void add_age(Bytes& properties, std::optional<std::uint64_t> wait_ms);
+// Adds a wait to the claim. An unknown age stays unknown.
+void add_age(Bytes& properties, std::uint64_t wait_ms);
 // Returns naru-time, but at most `arrival`; or 0.
 std::uint64_t gateway_time(BytesView properties, std::uint64_t arrival);
 

@@ -21,8 +21,11 @@ inline constexpr BytesView commands_property = "naru-commands", id_property = "n
 inline constexpr BytesView request_property = "naru-request";
 // Marks the copy of a reply that goes ahead of a backlog. Only the ledger gets it.
 inline constexpr BytesView early_property = "naru-early";
-// From a broker to its own bridge, for dead letters: the client that has published the message.
-inline constexpr BytesView sender_property = "naru-sender";
+// When a message entered the bridge's queue, in milliseconds since the bridge's CONNECT, which can
+// be negative. Unlike an age, it stays true in a stalled link. Each message has it, so it is short.
+inline constexpr BytesView queued_property = "$t";
+// Marks a retained message that a bridge has sent before. Rules do not get it again.
+inline constexpr BytesView repeat_property = "naru-repeat";
 // The PUBACK by which a bridge says that no program has got the message.
 inline constexpr ReasonCode not_handed_over = ReasonCode::implementation_specific_error;
 

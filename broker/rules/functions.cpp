@@ -91,7 +91,9 @@ Value as_number(Scope& scope, Arguments a) {
   if (a[0].kind != Kind::text) return {};
   JsonSpan whole;
   const JsonPath path;
-  const bool good = scan_json(a[0].text, {&path, 1}, {&whole, 1});
+  BytesView text = a[0].text;
+  if (text.ends_with('\0')) text.remove_suffix(1);  // collectd sends the end of its C string.
+  const bool good = scan_json(text, {&path, 1}, {&whole, 1});
   return good && whole.kind == JsonSpan::Kind::number ? value_of(whole, scope.texts) : Value{};
 }
 

@@ -2,6 +2,7 @@
 #include "broker/shard/bridge_calls.hpp"
 
 #include "broker/fleet/device/device_pattern.hpp"
+#include "broker/mqtt/age_claim.hpp"
 #include "broker/session/context/command_topic.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/session/leader/lane_parts.hpp"
@@ -112,17 +113,24 @@ void store_bridge_letter(ShardCore& core, BytesView client_id, const Undeliverab
   core.publisher().append({append}, {Waiter::Kind::request, request, 0});
 }
 
-void requeue_for_bridge(LaneShard& lanes, hop::StreamAppend& append, LiveSink& live) {
+void requeue_for_bridge(ShardCore& core, hop::StreamAppend& append) {
+  LaneShard& lanes = core.lanes();
   const Client* const bridge = lanes.lane(append.lane).find_client(append.key);
   if (bridge == nullptr || !bridge->session)
     return lanes.streams().to_dead_letters(
         std::move(append), StreamNote::refused,
         "the bridge has no persistent session; set local_cleansession false");
-  const storage::MessageView& view = append.message.message->view();
+  // Its place in the queue is new, so only its claim of age keeps it behind newer reports.
+  storage::MessageView view = append.message.message->view();
+  const WallMillis now = lanes.context().wall;
+  Bytes properties{view.properties};
+  mqtt::add_age(properties, now - std::min(now, std::exchange(view.stamp.received_at, now)));
+  view.properties = properties;
+  view.origin = core.publisher().next_origin();
   const auto options = static_cast<std::uint8_t>(view.qos | (view.retain ? retain_flag : 0));
   const Delivery delivery{Route::Kind::session, append.lane, bridge->session->number, options, {}};
-  hop::PublishTo publish{append.message, {delivery}, append.repeat, append.reply};
-  lanes.on(publish, live);
+  hop::PublishTo publish{storage::Message::make(view), {delivery}, append.repeat, append.reply};
+  lanes.on(publish, core.live());
 }
 
 }  // namespace naru::broker

@@ -23,6 +23,6 @@ void hand_over(ShardCore& core, const CommandHandover& command,
 void store_bridge_letter(ShardCore& core, BytesView client_id, const Undeliverable& letter,
                          std::uint64_t request);
 // Serves an append to bridge_stream.
-void requeue_for_bridge(LaneShard& lanes, hop::StreamAppend& append, LiveSink& live);
+void requeue_for_bridge(ShardCore& core, hop::StreamAppend& append);
 
 }  // namespace naru::broker

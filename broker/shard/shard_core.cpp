@@ -276,7 +276,7 @@ void ShardCore::on(hop::StreamAppend& append) {
   beat().note(append);
   if (refuse_if_taken_over(lanes_, fleet(), append)) return;
   if (append.stream == state_stream) return fleet().on(append);
-  if (append.stream == bridge_stream) return requeue_for_bridge(lanes_, append, live_);
+  if (append.stream == bridge_stream) return requeue_for_bridge(*this, append);
   lanes_.on(append);
 }
 

@@ -374,7 +374,7 @@ void Node::serve_cluster(const Recovered& recovered) {
 }
 
 Result<void> Node::start_pipeline() {
-  auto step = bridges_.start(config_, store_, membership_.cluster != nullptr);
+  auto step = bridges_.start(config_, store_, clock_, membership_.cluster != nullptr);
   SinkNode node{store_.node.node, membership_.replication != nullptr};
   node.erasure_serial = [this] { return store_.erasures.index.serial(); };
   if (membership_.cluster) {

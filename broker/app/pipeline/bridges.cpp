@@ -10,6 +10,7 @@
 #include <boost/asio/post.hpp>
 
 #include "broker/app/access/listeners.hpp"
+#include "broker/app/pipeline/receipt_clock.hpp"
 #include "broker/app/store/node_store.hpp"
 #include "broker/mqtt/bridge_path.hpp"
 #include "broker/session/context/bridge_lock_id.hpp"
@@ -196,7 +197,8 @@ std::vector<std::string> faults_of_bridge_files(const Config& config, WallMillis
   return faults;
 }
 
-Result<void> Bridges::start(const Config& config, const NodeStore& store, bool is_in_cluster) {
+Result<void> Bridges::start(const Config& config, const NodeStore& store, const NodeClock& clock,
+                            bool is_in_cluster) {
   if (config.bridges.empty() || config.cluster.witness) return {};
   std::random_device device;
   for (std::size_t i = 0; i < config.bridges.size(); ++i) {
@@ -208,6 +210,7 @@ Result<void> Bridges::start(const Config& config, const NodeStore& store, bool i
     if (!faults.empty()) return Error{Errc::invalid, faults.front()};
     const Rng rng{std::uint64_t{device()} << 32 | device()};
     BridgeSettings settings = settings_of(config, one, store.node.node, store.bridge_remains[i]);
+    settings.age_of = ReceiptClock{clock, store};
     // Another node may make the session, and has then sent the retained messages of its filters.
     if (is_in_cluster && settings.kept_filters.empty())
       settings.kept_filters = local_filters(settings);

@@ -17,6 +17,7 @@
 
 namespace naru::broker {
 
+class NodeClock;
 struct NodeStore;
 
 // What is wrong with the certificates of bridges, one line each; into `notices` what of them does
@@ -37,7 +38,8 @@ class Bridges {
   Bridges& operator=(const Bridges&) = delete;
 
   // When it returns the session of every bridge is there: nothing published later misses it.
-  Result<void> start(const Config& config, const NodeStore& store, bool is_in_cluster);
+  Result<void> start(const Config& config, const NodeStore& store, const NodeClock& clock,
+                     bool is_in_cluster);
   void stop();
   std::vector<BridgeFacts> facts() const;
   // For `naru status`: what of the certificates in use does not hold now.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/fleet/lane/state_merge.hpp"
+#include "broker/mqtt/age_claim.hpp"
 #include "broker/rules/evidence.hpp"
 #include "broker/session/hop/state_request.hpp"
 #include "broker/session/leader/lane_clients.hpp"
@@ -256,11 +257,13 @@ void LaneDeviceStates::on_update(const hop::StreamAppend& append) {
       stamp.publish <= last.publish) {
     unit.follow_earlier(draft.lane);  // The first attempt was merged, and may not be committed yet.
   } else {
-    if (append.repeat == Repeat::none) {
+    const WallMillis dated =
+        mqtt::gateway_time(append.message.message->view().properties, stamp.received_at);
+    if (append.repeat == Repeat::none && dated == 0) {
       draft.state.merge(*update, context_.wall, StateSection::Order::always_wins);
       observe_request(draft, *update);
     } else {  // It may have waited while newer values came.
-      const auto [at, order] = place_message(draft.state, append, 0);
+      const auto [at, order] = place_message(draft.state, append, dated);
       if (runs_.merge(draft.lane, draft.device, draft.state, *update, at, order) &&
           !update->reported.empty())
         observe(draft, describe_sample(append, at, update->evidence));

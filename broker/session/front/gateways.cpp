@@ -1,5 +1,6 @@
 // broker/session/front/gateways.cpp
 #include "broker/session/front/gateways.hpp"
+#include <charconv>
 
 #include "broker/mqtt/age_claim.hpp"
 #include "broker/mqtt/bridge_path.hpp"
@@ -14,13 +15,49 @@ using mqtt::ReasonCode;
 
 namespace {
 
-bool is_gateway_of(const Connection& c, BytesView device) {
+constexpr WallMillis rounding_ms = 20;
+constexpr std::size_t refused_max = 256;
+
+bool acls_grant(const Connection& c, Access access, BytesView topic) {
   if (!c.access.acl || c.access.is_claim()) return false;
-  const Bytes topic = mqtt::gateway_topic(device, "attach");
   const auto allows = [&](const Acl* acl) {
-    return acl == nullptr || acl->check(subject_of(c), Access::write, topic).allowed;
+    return acl == nullptr || acl->check(subject_of(c), access, topic).allowed;
   };
   return allows(c.access.acl.get()) && allows(c.access.token_acl());
+}
+
+bool is_gateway_of(const Connection& c, BytesView device) {
+  return acls_grant(c, Access::write, mqtt::gateway_topic(device, "attach"));
+}
+
+// Returns why the client cannot attach another device, or an empty string.
+Bytes attach_fault(const ShardSettings& settings, const Connection& c, BytesView device) {
+  if (!is_gateway_of(c, device))
+    return "no ACL lets this client write " + mqtt::gateway_topic(device, "attach");
+  const Bytes commands = command_topic(settings.command_prefix, device, "");
+  if (!settings.fleet.commands || acls_grant(c, Access::read, commands + 'x')) return {};
+  return "no ACL lets this client read " + commands + '+';
+}
+
+// Turns the time at which a bridge has queued a message into a claim of age. Its queue is in order,
+// so no such message is dated before the previous one, whatever the bridge's wall clock has done.
+void add_bridge_wait(GatewayState& bridge, bool is_ordered, Instant now, Bytes& properties) {
+  constexpr std::size_t digits_max = 13;
+  const BytesView text = mqtt::find_user_property(properties, mqtt::queued_property).value_or("");
+  Millis::rep queued_at = 0;
+  if (text.size() > digits_max ||
+      std::from_chars(text.begin(), text.end(), queued_at).ec != std::errc{})
+    return;
+  mqtt::erase_user_property(properties, mqtt::queued_property);
+  Duration wait = bridge.clock.wait_of(Millis{queued_at}, now);
+  if (wait >= Millis{mqtt::live_age_ms} && !mqtt::claims_age(properties))
+    mqtt::append_user_property(properties, mqtt::age_property, "0");
+  if (!mqtt::claims_age(properties)) wait = {};  // It is live, and so dated at its arrival.
+  if (is_ordered) {
+    if (bridge.newest_time) wait = std::min(wait, now - *bridge.newest_time);
+    bridge.newest_time = now + -wait;
+  }
+  mqtt::add_age(properties, static_cast<std::uint64_t>(wait / Millis{1}));
 }
 
 bool speaks_for(const Connection& c, BytesView device) {
@@ -53,20 +90,27 @@ ReasonCode Gateways::on_request(Connection& c, const mqtt::Publish& publish) {
     return reason;
   };
   const bool is_own = device == c.client_id && !c.access.is_claim();
-  if (!is_own && !is_gateway_of(c, device))
-    return deny(ReasonCode::not_authorized,
-                "no ACL lets this client write " + mqtt::gateway_topic(device, "attach"));
+  if (!is_one_level(device)) return deny(ReasonCode::topic_name_invalid, "the id is too long");
+  if (const Bytes fault = is_own ? Bytes{} : attach_fault(context_.settings, c, device);
+      !fault.empty()) {
+    if (c.is_gateway_bridge()) {
+      std::set<Bytes>& refused = c.gateway->refused;
+      if (request.kind == Kind::attach && refused.size() < refused_max) refused.insert(device);
+      if (request.kind == Kind::detach) refused.erase(device);
+    }
+    return deny(ReasonCode::not_authorized, fault);
+  }
   if (const auto usable =
           require_feature(context_.settings.cluster.format_version, Feature::gateways);
       !usable)
     return deny(ReasonCode::implementation_specific_error, usable.error().text);
-  if (!is_one_level(device))
-    return deny(ReasonCode::topic_name_invalid, "the device's id is too long");
   if (request.kind == Kind::attach) return attach(c, device);
   if (request.kind == Kind::detach) {
     detach(c, device, ReasonCode::normal_disconnection);
     return ReasonCode::success;
   }
+  if (!context_.settings.fleet.commands)
+    return deny(ReasonCode::implementation_specific_error, "this broker has `commands false`");
   const auto tag = mqtt::find_user_property(publish.properties, mqtt::request_property);
   if (request.kind == Kind::get && !tag) {
     if (!speaks_for(c, device))
@@ -151,10 +195,15 @@ void Gateways::on(const hop::CommandCopy& copy) {
 void Gateways::reload(Connection& c) {
   if (!c.gateway) return;
   for (const auto& [device, since] : std::map{c.gateway->devices}) {
-    if (is_gateway_of(c, device)) continue;
+    if (attach_fault(context_.settings, c, device).empty()) continue;
     detach(c, device, ReasonCode::administrative_action);
     report_detached(c, device);
+    if (c.is_gateway_bridge()) c.gateway->refused.insert(device);
   }
+  std::erase_if(c.gateway->refused, [&](const Bytes& device) {
+    return attach_fault(context_.settings, c, device).empty() &&
+           attach(c, device) == ReasonCode::success;
+  });
 }
 
 void Gateways::release(Connection& c) {
@@ -189,18 +238,22 @@ void Gateways::stamp(Connection& c, storage::MessageView& view) {
   // A client that copies the properties of another message has still published a new one.
   if (!c.handshake.is_bridge && !c.peer.own_bridge)
     mqtt::erase_user_property(properties_, mqtt::via_property);
-  const std::uint64_t age = mqtt::claimed_age(properties_).value_or(0);
-  const bool is_dated = age != 0 && age < context_.wall && is_gateway_of(c, c.client_id);
-  WallMillis time = is_dated ? context_.wall - age : context_.wall;
   if (c.is_gateway_bridge()) {
     mqtt::append_passage(properties_, c.gateway->bridge_node);
-    // Its queue is in order, and the varying delay of the link must not reverse two reports. Only
-    // a retained or redriven message can be much older than the one before it.
-    constexpr WallMillis delay_max = 60'000;
-    WallMillis& newest = c.gateway->newest_time;
-    if (view.qos != 0 && time + delay_max > newest) newest = time = std::max(time, newest);
+    add_bridge_wait(*c.gateway, view.qos != 0, context_.now, properties_);
+  } else {
+    mqtt::erase_user_property(properties_, mqtt::repeat_property);
   }
-  if (is_dated) mqtt::append_user_property(properties_, mqtt::time_property, std::to_string(time));
+  const std::optional<std::uint64_t> age = mqtt::claimed_age(properties_);
+  if (age && *age < context_.wall && is_gateway_of(c, c.client_id)) {
+    // Rounding must not reverse two reports of one millisecond.
+    WallMillis& last = c.as_gateway().last_date;
+    const WallMillis date = context_.wall - *age;
+    if (date > last || date + rounding_ms < last) last = date;
+    mqtt::append_user_property(properties_, mqtt::time_property, std::to_string(last));
+  } else if (c.gateway) {
+    c.gateway->last_date = context_.wall;
+  }
   view.properties = properties_;
 }
 

@@ -33,7 +33,7 @@ class Gateways {
   void stamp(Connection& c, storage::MessageView& view);
   void on(const hop::CommandCopy& copy);
   void on(const hop::GatewayDropped& dropped);
-  // Detaches the devices that the ACL no longer allows.
+  // Detaches the devices that the ACL no longer allows, and attaches a bridge's newly allowed ones.
   void reload(Connection& c);
   void leaders_changed(const ClusterView& before);
   void release(Connection& c);

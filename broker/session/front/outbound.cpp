@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "broker/mqtt/age_claim.hpp"
-#include "broker/mqtt/bridge_path.hpp"
+#include "broker/mqtt/bridge_receipt.hpp"
 #include "broker/mqtt/encoder.hpp"
 #include "broker/mqtt/gateway_protocol.hpp"
+#include "broker/mqtt/routing/origin_node.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/context/command_route.hpp"
 #include "broker/session/context/group_identity.hpp"
@@ -42,21 +42,16 @@ BytesView apply_alias(Connection& c, const MessageView& view, BytesView topic,
   return topic;
 }
 
-// The remote broker must not take a message that has waited here, or was resent, for a live one.
-// After a restart, the clock may not have counted the downtime.
-[[gnu::noinline]] void write_to_bridge(const FrontContext& context, Connection& c,
+[[gnu::noinline]] void write_to_bridge(const ShardSettings& settings, Connection& c,
                                        const mqtt::PublishHead& head, BytesView topic,
-                                       const MessageView& view) {
-  const bool is_of_earlier_run = view.origin.node == context.settings.node &&
-                                 view.origin.incarnation != context.settings.incarnation;
-  const WallMillis received_at = view.stamp.received_at,
-                   age = context.wall - std::min(context.wall, received_at);
-  const bool is_known = !is_of_earlier_run && received_at < context.wall + mqtt::live_age_ms &&
-                        view.passage != storage::Passage::resent;
+                                       const MessageView& view, std::uint8_t options) {
+  const bool is_of_earlier_run =
+      is_from_node(view.origin, settings.node) && view.origin.incarnation != settings.incarnation;
+  const mqtt::BridgeReceipt receipt{view.stamp.received_at, is_of_earlier_run,
+                                    view.passage == storage::Passage::resent,
+                                    (options & copy_flag) != 0, view.sender};
   Bytes properties{view.properties};
-  mqtt::add_age(properties, is_known ? std::optional{age} : std::nullopt);
-  if (head.packet_id != 0)
-    mqtt::append_user_property(properties, mqtt::sender_property, view.sender);
+  receipt.append_to(properties);
   mqtt::encode_publish(c.output, c.version, head, topic, properties, view.payload);
 }
 
@@ -79,7 +74,7 @@ void Outbound::write(Connection& c, const MessageView& view, mqtt::PacketId id,
   BytesView topic = client_topic(c.peer, view.topic);
   if (c.aliases.may_send()) topic = apply_alias(c, view, topic, head);
   if (c.peer.own_bridge) {
-    write_to_bridge(context_, c, head, topic, view);
+    write_to_bridge(context_.settings, c, head, topic, view, options);
   } else {
     mqtt::encode_publish(c.output, c.version, head, topic, view.properties, view.payload);
   }
@@ -171,7 +166,7 @@ void Outbound::on(hop::RetainedFound& found) {
     const std::uint8_t qos = context_.settings.delivery_qos(view.qos, found.options[i] & qos_bits);
     ids.clear();
     if (found.subscription_ids[i] != 0) ids.push_back(found.subscription_ids[i]);
-    deliver(c->id, view, message, static_cast<std::uint8_t>(qos | retain_flag), ids);
+    deliver(c->id, view, message, static_cast<std::uint8_t>(qos | retain_flag | copy_flag), ids);
   }
   on(found.rest);
 }

@@ -362,8 +362,10 @@ void LaneCommands::follow(LaneState& lane, const CommandRow& row) {
     if (state_of(row) <= CommandState::sent) {
       session->commands[row.queue_number] = row.id;
       parts_.queues.touch(lane, *session);
-    } else if (session->queue.is_open(row.queue_number) && LaneGuards::find(lane, row)) {
-      withdraw(lane, *session, row);  // The device has it, and a repeat would pass no guard.
+    } else if (session->queue.is_open(row.queue_number) &&
+               (LaneGuards::find(lane, row) || !session->queue.sent_before(row.queue_number))) {
+      withdraw(lane, *session,
+               row);  // The device has it another way, or a repeat would pass no guard.
     }
     return;
   }

@@ -4,8 +4,10 @@
 #include <tuple>
 #include <utility>
 
+#include "broker/mqtt/gateway_protocol.hpp"
 #include "broker/mqtt/routing/origin_node.hpp"
 #include "broker/mqtt/types.hpp"
+#include "broker/mqtt/user_properties.hpp"
 #include "broker/session/context/device_names.hpp"
 #include "broker/session/hop/live_batch.hpp"
 #include "broker/session/hop/subscription_options.hpp"
@@ -261,6 +263,9 @@ Publisher::Outcome Publisher::publish(const MessageView& view, const TopicClass&
                                       const Waiter& waiter, LiveSink& live) {
   match(view.topic);
   if (topic.skips_subscribers()) matches_.routes.clear();
+  if (view.retain && mqtt::find_user_property(view.properties, mqtt::repeat_property))
+    std::erase_if(matches_.routes,
+                  [](const Route& each) { return each.kind == Route::Kind::rule; });
   if (topic.is_appended()) appended_ = &topic;
   const bool matched = !matches_.routes.empty() || command_reply_ || topic.is_appended();
   if (!matched) ++counters_.no_match;

@@ -33,7 +33,6 @@ TEST_CASE("Only a prompt answer to the latest request is handed over", "[bridge]
   const std::vector<CommandHandover> handed = receive("2");
   REQUIRE(handed.size() == 1);
   CHECK(handed[0].message.expiry == 58u);
-  CHECK(handed[0].message.properties.empty());
 
   relay.end();
   output.clear();

@@ -94,3 +94,10 @@ def test_an_address_that_does_not_answer_is_passed_over(start_broker, servers, t
     address = "127.0.0.1", port
     with socket.create_server(address, backlog=0), socket.create_connection(address):
         await_bridge(pi.start())
+
+
+def test_a_number_can_end_with_the_zero_byte_of_collectd(start_broker, join):
+    rule = "rule r\nfrom load\npayload raw\nselect number(payload) as n\nto $state"
+    node = start_broker("", rule)
+    join(node, V5, "pi").publish("load", b"0.5\0", 1)
+    assert node.get("/v1/devices/pi/state")["reported"] == {"n": 0.5}

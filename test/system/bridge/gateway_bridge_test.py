@@ -12,6 +12,7 @@ from command_devices import await_command, reply, report, send_command, take_com
 from mobile_link import MobileLink
 from narud_server import DEFAULT_SECTIONS, ROOT, STATE_RULE, Server, let_pass, wait_until
 from raw_mqtt import V5, Kind, keep
+from stepped_clock import SteppedClock
 from stored_reports import send_reports, stored_numbers
 
 PAGE = (ROOT / "deploy/guide/pi-in-a-car.md").read_text()
@@ -126,18 +127,74 @@ def test_a_command_and_its_reply_overtake_a_backlog(centre, link, pi, join):
     wait_until(lambda: stored_numbers(centre) == list(range(2000)), 60)
 
 
-def test_a_backlog_is_dated_by_its_age(centre, link, pi):
+def drive(pi, join, speed, topic="vehicles/car1/telemetry", retain=False):
+    values = {"reported": {"speed": speed}} if "$" in topic else {"speed": speed}
+    join(pi, V5, "car1").publish(topic, json.dumps(values), 1, retain)
+
+
+def await_speeds(centre, count):
+    """Returns the history and the state, once the stream has this many records."""
+    wait_until(lambda: len(centre.records("telemetry")) >= count, 30, "the reports")
+    points = centre.get("/v1/devices/car1/history?signals=speed")["signals"]["speed"]
+    return points, centre.get("/v1/devices/car1/state")["reported"]["speed"]
+
+
+def test_reports_keep_their_times_in_a_stalled_link(centre, link, pi, join):
     link.uplink.clear()
-    send_reports(pi, range(30), 1000, topic="vehicles/car1/telemetry")
-    let_pass(2)
-    resumed_at = time.time() * 1000
-    centre.api("DELETE", "/v1/clients/car1/connection")
-    wait_until(lambda: "bridge_down" in pi.log())
+    drive(pi, join, 5, "$state/car1/update")
+    for speed in 50, 0:
+        drive(pi, join, speed)
+        let_pass(2)
     link.uplink.set()
-    wait_until(lambda: len(stored_numbers(centre)) == 30, 30)
-    points = centre.get("/v1/devices/car1/history?signals=n")["signals"]["n"]
-    assert points[0][0] < resumed_at
-    assert centre.get("/v1/devices/car1/state")["reported"]["n"] == 29
+    [(first, _), (second, _)], speed = await_speeds(centre, 2)
+    assert (second - first > 1000, speed) == (True, 0)
+    send_command(centre, "car1", "c", guard=STOPPED)
+    await_command(centre, "car1", "c", "rejected")
+
+
+@pytest.mark.unsanitized
+@pytest.mark.parametrize("step", [-1800, 28_800])
+@pytest.mark.parametrize("reboots", [False, True])
+def test_the_pis_wall_clock_does_not_reorder_reports(centre, link, pi, join, step, reboots):
+    drive(pi, join, 1)
+    await_speeds(centre, 1)
+    wait_until(lambda: pi.session("local.car1")["queued"] == 0)
+    link.uplink.clear()
+    clock = SteppedClock(pi)
+    drive(pi.restart(), join, 2)
+    if reboots:
+        pi.kill9()
+    clock.set(step)
+    drive(pi.start() if reboots else pi, join, 3)
+    let_pass(2)
+    link.uplink.set()
+    points, speed = await_speeds(centre, 3)
+    assert (points[0][1], points[-1][1], speed) == (1, 3, 3)
+    assert all(abs(time.time() - at / 1000) < 900 for at, _ in points)
+
+
+def test_a_retained_report_is_one_report(centre, pi, join):
+    reader = join(centre, username="car1")
+    reader.subscribe("vehicles/car1/telemetry", 1)
+    drive(pi, join, 1, retain=True)
+    reader.take()
+    wait_until(lambda: pi.session("local.car1")["queued"] == 0)
+    pi.restart()
+    reader.take()
+    drive(pi, join, 2)
+    assert [value for _, value in await_speeds(centre, 2)[0]] == [1, 2]
+
+
+def test_a_device_is_attached_once_the_acl_allows_it(centre, pi, join, tmp_path):
+    program = take_commands(join(pi, V5, "car1-cam"))
+    wait_until(lambda: "$gateway/car1-cam/attach" in centre.log())
+    send_command(centre, "car1-cam", "c")
+    for line in "write $gateway/car1-cam/#", "read vehicles/car1-cam/#":
+        assert centre.get("/v1/devices/car1-cam/commands/c")["state"] == "queued"
+        with (tmp_path / "acl").open("a") as acl:
+            acl.write(f"pattern {line}\n")
+        naru(centre, "config", "reload")
+    assert program.take().topic.endswith("/c")
 
 
 @pytest.mark.parametrize("qos", [1, 2])
@@ -148,8 +205,11 @@ def test_a_rejected_report_can_be_redriven(centre, start_pi, join, tmp_path, qos
     assert letter["key"] == "sensor" and "vehicles/van/telemetry" in pi.log()
     (tmp_path / "acl").write_text(f"{ACL}pattern write vehicles/van/#\n")
     naru(centre, "config", "reload")
-    naru(pi.restart(), "stream", "redrive")
-    wait_until(lambda: set(stored_numbers(centre)) == {7}, 30)
+    let_pass(2)
+    join(pi.restart()).publish("vehicles/van/telemetry", b'{"n": 8}', 1)
+    naru(pi, "stream", "redrive")
+    wait_until(lambda: set(stored_numbers(centre)) == {7, 8}, 30)
+    assert centre.get("/v1/devices/van/state")["reported"] == {"n": 8}
 
 
 def test_copies_of_one_card_are_no_loop(own_broker, start_pi, join):

@@ -94,6 +94,15 @@ def test_a_device_moves_and_its_presence_follows(centre, join):
     wait_until(lambda: events() == ["hub1"] * 2 + ["hub2"] * 2 + [None] * 2 + ["hub2"] * 2)
 
 
+def test_an_old_session_does_not_repeat_what_a_gateway_has_delivered(centre, join):
+    take_commands(join(centre, V5, "lock", **keep(V5))).disconnect()
+    hub = attach(join(centre, username="hub"))
+    send_command(centre, "lock", "c")
+    hub.publish("$gateway/lock/delivered", next_id(hub), 1)
+    await_command(centre, "lock", "c", "delivered")
+    assert not let_quiet(join(centre, V5, "lock", **keep(V5)))
+
+
 def test_state_guards_and_erasure_apply_to_the_device(centre, join):
     hub = join(centre, V5, "hub1", username="hub")
     hub.subscribe("$state/lock/delta", 1)
@@ -112,7 +121,7 @@ def test_state_guards_and_erasure_apply_to_the_device(centre, join):
 
 @pytest.mark.parametrize(("user", "hours"), [("hub", 1), ("other", 0)])
 def test_only_a_gateway_dates_history_back(centre, join, user, hours):
-    claims = [("user_property", each) for each in (("naru-age", "3600000"), ("naru-time", "5"))]
+    claims = [("user_property", each) for each in (("naru-age", "3.6e6"), ("naru-time", "5"))]
     join(centre, username=user).publish("vehicles/car/telemetry", b'{"speed": 0}', 1, False, claims)
     [[at, _]] = centre.get("/v1/devices/car/history?signals=speed")["signals"]["speed"]
     assert round((time.time() - at / 1000) / 3600) == hours
