@@ -9,7 +9,6 @@
 #include "tools/naru/cli/confirmation.hpp"
 #include "tools/naru/cli/output.hpp"
 #include "tools/naru/cli/pages.hpp"
-#include "tools/naru/cli/time_argument.hpp"
 #include "tools/naru/manage/record_loss.hpp"
 
 namespace naru::tools {
@@ -35,8 +34,7 @@ std::string subscriptions_cell(const Json& client, std::string_view path) {
 // Returns the time at `path`, or for an offline client the time of its disconnection.
 std::string since_cell(const Json& client, std::string_view path) {
   const Json connected = find_member(client, "connected");
-  const Json since = find_member(client, connected == Json(true) ? path : "disconnected_at");
-  return since.is_number() ? format_time(since.get<WallMillis>()) : "-";
+  return time_cell(client, connected == Json(true) ? path : "disconnected_at");
 }
 
 std::string client_path(const std::string& client_id) {

@@ -61,11 +61,6 @@ std::string text_of(const Json& value, std::string_view path) {
   return member.is_string() ? member.get<std::string>() : std::string{};
 }
 
-std::string time_cell(const Json& value, std::string_view path) {
-  const Json at = find_member(value, path);
-  return at.is_number() ? format_time(at.get<WallMillis>()) : "-";
-}
-
 // Prints the states from number `shown` on; returns how many there are now.
 std::size_t print_states(const Json& command, std::size_t shown, bool json) {
   const Json states = find_member(command, "states");
@@ -192,19 +187,13 @@ Outcome run_list(const Invocation& invocation, const CommandOptions& options) {
 }
 
 // Shows or, with DELETE, cancels a command.
-Outcome run_one(const Invocation& invocation, const CommandOptions& options, const char* method) {
-  auto broker = ControlClient::open(invocation.api);
-  if (!broker) return broker.error();
-  const auto command = broker->call(
+Outcome run_one(ControlClient& broker, bool json, const CommandOptions& options,
+                const char* method) {
+  const auto command = broker.call(
       {.method = method, .path = commands_path(options.device) + "/" + percent_encode(options.id)});
   if (!command) {
     const std::string remedy = "`naru cmd list " + printable(options.device) + "` lists them";
     return with_remedy(command.error(), remedy.c_str());
-  }
-  const Shape shape = output_shape(invocation.json);
-  if (shape == Shape::json) {
-    print_json(*command);
-    return ExitCode::done;
   }
   Table table{{"", ""}};
   for (const char* path : {"id", "device", "name", "payload", "group", "state"}) {
@@ -218,18 +207,18 @@ Outcome run_one(const Invocation& invocation, const CommandOptions& options, con
     table.add({time_cell(state, "at"), text_of(state, "state")});
   }
   table.add({"result", member_cell(*command, "result")});
-  print(table.text(shape));
+  print_answer(*command, json, table.text(output_shape(json)));
   return ExitCode::done;
 }
 
 Outcome run_cancel(const Invocation& invocation, const CommandOptions& options) {
-  if (!options.id.empty()) return run_one(invocation, options, "DELETE");
-  if (options.by.sender.empty()) {
+  if (options.id.empty() && options.by.sender.empty()) {
     return Error{Errc::invalid, options.device.empty() ? "device is required, or else --sender"
                                                        : "id is required"};
   }
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
+  if (!options.id.empty()) return run_one(*broker, invocation.json, options, "DELETE");
   const auto answer = cancel_by_sender(*broker, options.by);
   if (!answer) return answer.error();
   print_answer(*answer, invocation.json, cancelled_text(*answer));
@@ -306,7 +295,9 @@ void add_show(CLI::App& parent, Invocation& invocation) {
   add_required(*show, "device", options->device, "The device's client id");
   add_required(*show, "id", options->id, "The command's id");
   show->callback([&invocation, options] {
-    invocation.run = [&invocation, options] { return run_one(invocation, *options, "GET"); };
+    set_api_run(invocation, [options](ControlClient& broker, bool json) {
+      return run_one(broker, json, *options, "GET");
+    });
   });
 }
 

@@ -95,7 +95,7 @@ Json value_of(const std::string& text) {
   return error == std::errc{} && rest == text.data() + text.size() ? Json(number) : Json(text);
 }
 
-void print_result(const std::string& text, Shape shape) {
+void print_result(const std::string& text, bool json) {
   Json all = Json::object();
   Table table{{"", ""}};
   std::istringstream lines{text};
@@ -110,11 +110,7 @@ void print_result(const std::string& text, Shape shape) {
       all[name] = name == "events" ? Json(value) : value_of(value);
     }
   }
-  if (shape == Shape::json) {
-    print_json(all);
-  } else {
-    print(table.text(shape));
-  }
+  print_answer(all, json, table.text(output_shape(json)));
 }
 
 Outcome run_sim(const Invocation& invocation, const Drill& drill) {
@@ -131,7 +127,7 @@ Outcome run_sim(const Invocation& invocation, const Drill& drill) {
   if (drill.is_replicated) words.emplace_back("--replicated");
   const auto said = run_program(words);
   if (!said) return said.error();
-  print_result(said->text, output_shape(invocation.json));
+  print_result(said->text, invocation.json);
   if (said->passed) return ExitCode::done;
   return Error{Errc::refused, "the drill failed; to reproduce it: naru drill sim --seed " + seed +
                                   " --nodes " + nodes + " --minutes " + minutes +

@@ -11,7 +11,7 @@
 #include "broker/auth/password_file.hpp"
 #include "broker/text/saved_text.hpp"
 #include "tools/naru/admin/password_lines.hpp"
-#include "tools/naru/cli/argument_checks.hpp"
+#include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/file_argument.hpp"
 #include "tools/naru/cli/output.hpp"
@@ -95,11 +95,9 @@ void add_passwd_command(CLI::App& app, Invocation& invocation) {
   passwd->footer(
       "Example: naru passwd /etc/naru/passwd car-0001\n"
       "The password is asked for, or read from standard input in a pipe.");
-  passwd
-      ->add_option("file", options->file, "Password file in mosquitto's format; created if missing")
-      ->required()
-      ->check(refuse_empty);
-  passwd->add_option("user", options->user, "User name")->required()->check(refuse_empty);
+  add_required(*passwd, "file", options->file,
+               "Password file in mosquitto's format; created if missing");
+  add_required(*passwd, "user", options->user, "User name");
   passwd->add_flag(
       "--scram", options->scram,
       "Write an entry for both SCRAM-SHA-256 and plain passwords; mosquitto cannot read it");

@@ -14,19 +14,12 @@ namespace {
 Outcome run_status(ControlClient& broker, bool json) {
   const auto status = broker.get("/v1/status");
   if (!status) return status.error();
-  switch (output_shape(json)) {
-    case Shape::json: print_json(*status); break;
-    case Shape::aligned: {
-      // The status is still useful without the members.
-      const auto nodes = broker.get("/v1/nodes");
-      print(status_text(*status, nodes ? *nodes : Json()));
-      break;
-    }
-    case Shape::tabs: {
-      Table table{{"", ""}};
-      add_leaves(table, *status, "");
-      print(table.text(Shape::tabs));
-    }
+  if (output_shape(json) == Shape::aligned) {
+    // The status is still useful without the members.
+    const auto nodes = broker.get("/v1/nodes");
+    print(status_text(*status, nodes ? *nodes : Json()));
+  } else {
+    print_leaves(*status, json);
   }
   return ExitCode::done;
 }

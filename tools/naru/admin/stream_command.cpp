@@ -133,12 +133,10 @@ std::string reason_cell(const Json& record, const char* gap) {
 
 std::string record_line(const Json& record, Shape shape) {
   if (shape == Shape::json) return json_text(record) + "\n";
-  const Json received = find_member(record, "received_at");
   const Json text = find_member(record, "payload");
   const char* gap = shape == Shape::aligned ? "  " : "\t";
-  return (received.is_number() ? format_time(received.get<WallMillis>()) : "-") + gap +
-         member_cell(record, "key") + gap + member_cell(record, "sequence") + gap +
-         member_cell(record, "topic") + gap +
+  return time_cell(record, "received_at") + gap + member_cell(record, "key") + gap +
+         member_cell(record, "sequence") + gap + member_cell(record, "topic") + gap +
          (text.is_null() ? "base64:" + member_cell(record, "payload_base64") : cell(text)) +
          reason_cell(record, gap) + "\n";
 }

@@ -8,6 +8,7 @@
 
 #include "tools/naru/bench/bench_run.hpp"
 #include "tools/naru/bench/process_usage.hpp"
+#include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/time_argument.hpp"
@@ -164,14 +165,7 @@ Outcome run_bench(const Invocation& invocation, const BenchOptions& options, con
   if (bench.interrupted()) print_error(bench.end_words());
   Json all = plan_numbers(*plan, scenario);
   all.update(*result);
-  const Shape shape = output_shape(invocation.json);
-  if (shape == Shape::json) {
-    print_json(all);
-  } else {
-    Table table{{"", ""}};
-    add_leaves(table, all, "");
-    print(table.text(shape));
-  }
+  print_leaves(all, invocation.json);
   return bench.flawless() ? ExitCode::done : ExitCode::not_done;
 }
 
@@ -282,14 +276,12 @@ void add_own_options(CLI::App& bench, BenchOptions& options) {
 }  // namespace
 
 void add_bench_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* bench =
-      app.add_subcommand("bench", "Measure the broker, and check loss, duplicates and order");
-  bench->require_subcommand(1);
-  bench->fallthrough();
-  leave_h_to_host(*bench);
-  bench->footer("Example: naru bench fan-in --publishers 1000 --pid \"$(pidof narud)\"");
+  CLI::App& bench =
+      add_command_group(app, "bench", "Measure the broker, and check loss, duplicates and order",
+                        "bench fan-in --publishers 1000 --pid \"$(pidof narud)\"");
+  leave_h_to_host(bench);
   for (const ScenarioRow& row : scenario_rows) {
-    CLI::App* scenario = bench->add_subcommand(row.name, row.help);
+    CLI::App* scenario = bench.add_subcommand(row.name, row.help);
     leave_h_to_host(*scenario);
     const auto options = std::make_shared<BenchOptions>();
     options->plan.scenario = row.scenario;

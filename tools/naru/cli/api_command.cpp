@@ -50,9 +50,7 @@ void print_object(const Json& value, bool json) {
     const bool is_time = name.ends_with("_at") || name == "last_seen";
     if (is_time && member.is_number_unsigned()) member = format_time(member.get<WallMillis>());
   }
-  Table table{{"", ""}};
-  add_leaves(table, readable, "");
-  print(table.text(output_shape(false)));
+  print_leaves(readable, false);
 }
 
 void warn_of_unreached_nodes(const Json& answer) {

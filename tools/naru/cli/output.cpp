@@ -133,4 +133,11 @@ void add_leaves(Table& table, const Json& value, const std::string& path) {
   }
 }
 
+void print_leaves(const Json& value, bool json) {
+  if (json) return void(print_json(value));
+  Table table{{"", ""}};
+  add_leaves(table, value, "");
+  print(table.text(output_shape(false)));
+}
+
 }  // namespace naru::tools

@@ -67,5 +67,7 @@ std::string member_cell(const Json& value, std::string_view path);
 
 // All leaves of a value as rows "a.b.0", "text", for tab-separated output.
 void add_leaves(Table& table, const Json& value, const std::string& path);
+// Prints the value as JSON, or a row for each of its leaves.
+void print_leaves(const Json& value, bool json);
 
 }  // namespace naru::tools

@@ -41,6 +41,11 @@ Result<Json> collect_pages(ControlClient& broker, const PagedRequest& request) {
   return list;
 }
 
+std::string time_cell(const Json& element, std::string_view path) {
+  const Json at = find_member(element, path);
+  return at.is_number() ? format_time(at.get<WallMillis>()) : "-";
+}
+
 void print_list(const Json& list, const std::vector<Column>& columns, bool json) {
   const Shape shape = output_shape(json);
   if (shape == Shape::json) {

@@ -33,6 +33,8 @@ struct Column {
   // Returns the cell. If null, a boolean is shown as yes or no, and a time in ISO 8601.
   std::string (*format)(const Json& element, std::string_view path) = nullptr;
 };
+// Returns the member as a time in ISO 8601, or "-" if it is not a number.
+std::string time_cell(const Json& element, std::string_view path);
 void print_list(const Json& list, const std::vector<Column>& columns, bool json);
 // Collects the pages and prints them as one list. Prints no list if a request fails.
 Outcome print_pages(ControlClient& broker, const PagedRequest& request,

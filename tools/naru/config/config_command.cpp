@@ -6,6 +6,7 @@
 #include <CLI/CLI.hpp>
 
 #include "broker/app/node/config_check.hpp"
+#include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/control_client.hpp"
@@ -20,15 +21,13 @@ using broker::Problem;
 constexpr long file_is_wrong = 422;  // The status of it.
 constexpr const char* usual_file = "/etc/naru/naru.conf";
 
-Outcome run_reload(const Invocation& invocation) {
-  auto broker = ControlClient::open(invocation.api);
-  if (!broker) return broker.error();
+Outcome run_reload(ControlClient& broker, bool json) {
   const auto answer =
-      broker->call({.method = "POST", .path = "/v1/config/reload", .also_good = file_is_wrong});
+      broker.call({.method = "POST", .path = "/v1/config/reload", .also_good = file_is_wrong});
   if (!answer) return answer.error();
   const Json refusal = find_member(*answer, "error");
   const ExitCode code = refusal.is_null() ? ExitCode::done : ExitCode::not_done;
-  if (output_shape(invocation.json) == Shape::json) {
+  if (json) {
     print_json(*answer);
     return code;
   }
@@ -56,7 +55,7 @@ Outcome run_check(const Invocation& invocation, const std::string& file) {
   } else if (shape == Shape::tabs) {
     Table table{{"KIND", "FILE", "LINE", "WHAT"}};
     for (const Problem& each : problems) {
-      table.add({kind_of(each), each.file, each.line == 0 ? "-" : std::to_string(each.line),
+      table.add({name_of(each.kind), each.file, each.line == 0 ? "-" : std::to_string(each.line),
                  printable(each.text)});
     }
     print(table.text(shape));
@@ -136,11 +135,8 @@ Outcome run_dump(const Invocation& invocation, const std::string& file) {
 }
 
 Outcome run_reference(const Invocation& invocation) {
-  if (invocation.json) {
-    print_json({{"markdown", broker::reference_page()}});
-  } else {
-    print(broker::reference_page());
-  }
+  const std::string page = broker::reference_page();
+  print_answer(Json{{"markdown", page}}, invocation.json, page);
   return ExitCode::done;
 }
 
@@ -161,33 +157,31 @@ CLI::App* add_on_file(CLI::App& config, Invocation& invocation, const char* name
 }  // namespace
 
 void add_config_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* config = app.add_subcommand("config", "Check, print and reload configurations");
-  config->require_subcommand(1);
-  config->fallthrough();
-  config->footer("Example: naru config check /etc/naru/naru.conf && naru config reload");
-  add_on_file(*config, invocation, "check", "Report all errors in a configuration file", run_check)
+  CLI::App& config = add_command_group(app, "config", "Check, print and reload configurations",
+                                       "config check /etc/naru/naru.conf && naru config reload");
+  add_on_file(config, invocation, "check", "Report all errors in a configuration file", run_check)
       ->footer(
           "Example: naru config check /etc/naru/naru.conf\n\n"
           "Also reads the password, ACL and certificate files that the configuration names. To "
           "check write permissions, run `narud --check` as the broker's user. In a pipe, prints "
           "one problem per line: kind, file, line, message. Exits with status 0 if the file is "
           "valid, even with notices, and 2 if not.");
-  add_on_file(*config, invocation, "dump", "Print the effective value of every option", run_dump)
+  add_on_file(config, invocation, "dump", "Print the effective value of every option", run_dump)
       ->footer(
           "Example: naru config dump naru.conf | grep max_\n\n"
           "Prints section, key, value (- if not set) and origin: FILE:LINE, the profile, or "
           "default. Secrets are not shown.");
   CLI::App* reference =
-      config->add_subcommand("reference", "Print the configuration reference as Markdown");
+      config.add_subcommand("reference", "Print the configuration reference as Markdown");
   reference->footer("Example: naru config reference | less");
   reference->callback(
       [&invocation] { invocation.run = [&] { return run_reference(invocation); }; });
-  CLI::App* reload = config->add_subcommand(
-      "reload", "Reload the configuration and the files it names, as SIGHUP does");
-  reload->footer(
-      "Example: naru config reload\n\n"
-      "If any file is invalid, nothing changes, all errors are printed, and the exit status is 1.");
-  reload->callback([&invocation] { invocation.run = [&] { return run_reload(invocation); }; });
+  add_api_command(
+      config, invocation,
+      {"reload", "Reload the configuration and the files it names, as SIGHUP does",
+       "config reload\n\n"
+       "If any file is invalid, nothing changes, all errors are printed, and the exit status is 1.",
+       run_reload});
 }
 
 }  // namespace naru::tools

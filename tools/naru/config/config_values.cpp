@@ -70,12 +70,8 @@ Json config_values(const broker::Config& config) {
     sink["kind"] = broker::kind_of(one).name;
     values["sinks"].push_back(std::move(sink));
   }
-  for (const auto& one : config.sources) {
-    values["sources"].push_back(named(one.name, one, broker::source_options()));
-  }
-  for (const auto& one : config.bridges) {
-    values["connections"].push_back(named(one.name, one, broker::bridge_options()));
-  }
+  values["sources"] = named_list(config.sources, broker::source_options());
+  values["connections"] = named_list(config.bridges, broker::bridge_options());
   const broker::ClusterConfig& cluster = config.cluster;
   if (!cluster.name.empty()) {
     values["cluster"] = named(cluster.name, cluster, broker::cluster_options());
@@ -83,12 +79,10 @@ Json config_values(const broker::Config& config) {
   return values;
 }
 
-const char* kind_of(const broker::Problem& problem) { return broker::name_of(problem.kind); }
-
 Json judgement(const std::string& file, bool good, const std::vector<broker::Problem>& problems) {
   Json list = Json::array();
   for (const broker::Problem& each : problems) {
-    list.push_back({{"kind", kind_of(each)},
+    list.push_back({{"kind", name_of(each.kind)},
                     {"file", each.file},
                     {"line", each.line == 0 ? Json{} : Json(each.line)},
                     {"text", each.text}});

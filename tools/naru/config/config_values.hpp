@@ -18,8 +18,6 @@ namespace naru::tools {
 // secret is "(hidden)". from_profile: global options whose value is the profile's.
 Json config_values(const broker::Config& config);
 
-// "error" or "notice".
-const char* kind_of(const broker::Problem& problem);
 // {"file", "good", "problems": [{"kind", "file", "line", "text"}]}
 Json judgement(const std::string& file, bool good, const std::vector<broker::Problem>& problems);
 // Of a file that is wrong: as JSON to stdout, else each as an error.

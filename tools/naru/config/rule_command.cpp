@@ -10,6 +10,7 @@
 #include "broker/config/config_file.hpp"
 #include "broker/text/pasted_bytes.hpp"
 #include "storage/base/clock.hpp"
+#include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/control_client.hpp"
@@ -159,13 +160,11 @@ std::string rule_warnings(const Json& rule) {
   return text.empty() ? "-" : text;
 }
 
-Outcome list_rules(const Invocation& invocation) {
-  auto broker = ControlClient::open(invocation.api);
-  if (!broker) return broker.error();
-  const auto answer = broker->get("/v1/rules");
+Outcome list_rules(ControlClient& broker, bool json) {
+  const auto answer = broker.get("/v1/rules");
   if (!answer) return answer.error();
   const Json rules = find_member(*answer, "rules");
-  const Shape shape = output_shape(invocation.json);
+  const Shape shape = output_shape(json);
   if (shape == Shape::json) {
     print_json(rules);
     return ExitCode::done;
@@ -190,21 +189,12 @@ Outcome list_rules(const Invocation& invocation) {
   return ExitCode::done;
 }
 
-Outcome run_stat(const Invocation& invocation, const std::string& name) {
-  auto broker = ControlClient::open(invocation.api);
-  if (!broker) return broker.error();
-  const auto answer = broker->get("/v1/rules");
+Outcome run_stat(ControlClient& broker, bool json, const std::string& name) {
+  const auto answer = broker.get("/v1/rules");
   if (!answer) return answer.error();
   for (const Json& rule : find_member(*answer, "rules")) {
     if (member_cell(rule, "name") != name) continue;
-    const Shape shape = output_shape(invocation.json);
-    if (shape == Shape::json) {
-      print_json(rule);
-      return ExitCode::done;
-    }
-    Table table{{"", ""}};
-    add_leaves(table, rule, "");
-    print(table.text(shape));
+    print_leaves(rule, json);
     return ExitCode::done;
   }
   return with_remedy(Error{Errc::not_found, "there is no rule '" + name + "'"}, which_rules);
@@ -216,10 +206,8 @@ constexpr const char* disabled_help =
     "and node when the command returns, and survives restarts. An unreachable node applies it when "
     "it returns.";
 
-Outcome run_change(const Invocation& invocation, const std::string& name, bool enabled) {
-  auto broker = ControlClient::open(invocation.api);
-  if (!broker) return broker.error();
-  const auto told = broker->call(
+Outcome run_change(ControlClient& broker, const std::string& name, bool enabled) {
+  const auto told = broker.call(
       {.method = "POST",
        .path = "/v1/rules/" + percent_encode(name) + (enabled ? "/enable" : "/disable")});
   if (!told) return with_remedy(told.error(), which_rules);
@@ -231,45 +219,34 @@ Outcome run_change(const Invocation& invocation, const std::string& name, bool e
   return ExitCode::done;
 }
 
-void add_change(CLI::App& rule, Invocation& invocation, bool enabled) {
-  CLI::App* command = rule.add_subcommand(
-      enabled ? "enable" : "disable",
-      enabled ? "Enable a disabled rule" : "Disable a rule until it is enabled again");
+void add_change(CLI::App& rule, Invocation& invocation, bool enabled, const char* help) {
+  const char* const change = enabled ? "enable" : "disable";
   const auto name = std::make_shared<std::string>();
-  command->add_option("rule", *name, "Rule name")
-      ->type_name("NAME")
-      ->required()
-      ->check(refuse_empty);
-  command->footer(std::string{"Example: naru rule "} + (enabled ? "enable" : "disable") +
-                  " report\n\n" + disabled_help);
-  command->callback([&invocation, name, enabled] {
-    invocation.run = [&invocation, name, enabled] {
-      return run_change(invocation, *name, enabled);
-    };
-  });
+  const std::string example = std::string{"rule "} + change + " report\n\n" + disabled_help;
+  const auto run = [name, enabled](ControlClient& broker, bool /*json*/) {
+    return run_change(broker, *name, enabled);
+  };
+  CLI::App& command = add_api_command(rule, invocation, {change, help, example.c_str(), run});
+  add_required(command, "rule", *name, "Rule name")->type_name("NAME");
 }
 
 }  // namespace
 
 void add_rule_command(CLI::App& app, Invocation& invocation) {
-  CLI::App* rule = app.add_subcommand("rule", "List, define, test, enable or disable rules");
-  rule->require_subcommand(1);
-  rule->fallthrough();
-  rule->footer("Example: naru rule test -t vehicles/car-0001/telemetry -m '{\"speed\":42}'");
-  CLI::App* list =
-      rule->add_subcommand("list", "List the active rules with their message counts since startup");
-  list->footer("Example: naru rule list");
-  list->callback([&invocation] { invocation.run = [&] { return list_rules(invocation); }; });
-  CLI::App* stat = rule->add_subcommand("stat", "Show all counters of one rule");
+  CLI::App& rule =
+      add_command_group(app, "rule", "List, define, test, enable or disable rules",
+                        "rule test -t vehicles/car-0001/telemetry -m '{\"speed\":42}'");
+  add_api_command(rule, invocation,
+                  {"list", "List the active rules with their message counts since startup",
+                   "rule list", list_rules});
   const auto name = std::make_shared<std::string>();
-  stat->add_option("rule", *name, "Rule name")->type_name("NAME")->required()->check(refuse_empty);
-  stat->footer("Example: naru rule stat report");
-  stat->callback([&invocation, name] {
-    invocation.run = [&invocation, name] { return run_stat(invocation, *name); };
-  });
-  add_change(*rule, invocation, true);
-  add_change(*rule, invocation, false);
-  CLI::App* test = rule->add_subcommand("test", "Test the rules on a message, without a broker");
+  CLI::App& stat = add_api_command(
+      rule, invocation,
+      {"stat", "Show all counters of one rule", "rule stat report", with_options(run_stat, name)});
+  add_required(stat, "rule", *name, "Rule name")->type_name("NAME");
+  add_change(rule, invocation, true, "Enable a disabled rule");
+  add_change(rule, invocation, false, "Disable a rule until it is enabled again");
+  CLI::App* test = rule.add_subcommand("test", "Test the rules on a message, without a broker");
   const auto options = std::make_shared<RuleOptions>();
   test->footer(
       "Example: naru rule test --config naru.conf -t report/7 -m '{\"device_no\":\"A7\"}'\n\n"

@@ -217,14 +217,8 @@ class Fleet final : public ClientOwner {
     all["ack_us_p50"] = counters_.latency.percentile(0.50).count();
     all["ack_us_p99"] = counters_.latency.percentile(0.99).count();
     if (!counters_.last_trouble.empty()) all["last_trouble"] = counters_.last_trouble;
-    if (shape_ == Shape::json) {
-      all["summary"] = true;
-      print_json(all);
-      return;
-    }
-    Table table{{"", ""}};
-    add_leaves(table, all, "");
-    print(table.text(shape_));
+    if (shape_ == Shape::json) all["summary"] = true;
+    print_leaves(all, shape_ == Shape::json);
   }
 
   ClientLoop& loop_;

@@ -4,6 +4,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/output.hpp"
@@ -68,17 +69,10 @@ Outcome run_import(const Invocation& invocation, const ImportOptions& options) {
               {"sent_again", counts->sent_again},
               {"unreleased", counts->unreleased},
               {"retained", counts->retained}};
-  const Shape shape = output_shape(invocation.json);
-  if (shape == Shape::json) {
-    answer["left"] = left_json(*counts);
-    print_json(answer);
-    return ExitCode::done;
-  }
-  Table table{{"", ""}};
-  add_leaves(table, answer, "");
-  print(table.text(shape));
+  if (invocation.json) answer["left"] = left_json(*counts);
+  print_leaves(answer, invocation.json);
   const Table left = left_table(*counts);
-  if (!left.empty()) print(left.text(shape));
+  if (!invocation.json && !left.empty()) print(left.text(output_shape(false)));
   return ExitCode::done;
 }
 
@@ -105,9 +99,7 @@ void add_import_command(CLI::App& app, Invocation& invocation) {
   const auto options = std::make_shared<ImportOptions>();
   CLI::App* command =
       app.add_subcommand("import", "Import sessions, queues and retained messages from mosquitto");
-  command->add_option("file", options->file, "The mosquitto.db of a stopped mosquitto")
-      ->required()
-      ->check(refuse_empty);
+  add_required(*command, "file", options->file, "The mosquitto.db of a stopped mosquitto");
   command
       ->add_option("--data", options->data, "Data directory to create; must be empty or not exist")
       ->type_name("PATH")
