@@ -12,6 +12,7 @@
 #include "storage/base/options.hpp"
 #include "tools/naru/admin/drill_command.hpp"
 #include "tools/naru/admin/lane_commands.hpp"
+#include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/output.hpp"
@@ -167,25 +168,17 @@ int run(int argc, char** argv) {
   app.set_version_flag("--version", std::string{"naru "} + naru::build_name());
   app.footer(closing_words);
   CLI::Option* const socket =
-      app.add_option("--socket", invocation.api.socket,
-                     "The broker's control socket (default: $NARU_SOCKET, ./var/naru.sock, "
-                     "/run/naru/naru.sock, /var/lib/naru/naru.sock)")
-          ->type_name("PATH")
-          ->check(refuse_empty);
-  app.add_option("--url", invocation.api.url,
-                 "The broker's http_api listener, such as https://broker:8443 (default: $NARU_URL)")
-      ->type_name("URL")
-      ->check(refuse_empty)
+      add_nonempty(app, "--socket", "PATH", invocation.api.socket,
+                   "The broker's control socket (default: $NARU_SOCKET, ./var/naru.sock, "
+                   "/run/naru/naru.sock, /var/lib/naru/naru.sock)");
+  add_nonempty(app, "--url", "URL", invocation.api.url,
+               "The broker's http_api listener, such as https://broker:8443 (default: $NARU_URL)")
       ->excludes(socket);
-  app.add_option("--token", invocation.api.token,
-                 "API token or JWT for --url (default: $NARU_TOKEN, which other users cannot see)")
-      ->type_name("TOKEN")
-      ->check(refuse_empty);
-  app.add_option(
-         "--api-cafile", invocation.api.cafile,
-         "PEM file of the CAs to trust for --url (default: $NARU_API_CAFILE, or the system's)")
-      ->type_name("PATH")
-      ->check(refuse_empty);
+  add_nonempty(app, "--token", "TOKEN", invocation.api.token,
+               "API token or JWT for --url (default: $NARU_TOKEN, which other users cannot see)");
+  add_nonempty(
+      app, "--api-cafile", "PATH", invocation.api.cafile,
+      "PEM file of the CAs to trust for --url (default: $NARU_API_CAFILE, or the system's)");
   app.add_flag("--json", invocation.json, "Print JSON: one value, or one per line");
   app.require_subcommand(1);
   app.fallthrough();

@@ -153,10 +153,8 @@ void add_clients_command(CLI::App& app, Invocation& invocation) {
   clients->fallthrough();
   clients->require_subcommand(0, 1);
   clients->footer("Example: naru clients show car-0001");
-  const CLI::Option* const id =
-      clients->add_option("client_id", options->client_id, "Same as show CLIENT_ID")
-          ->check(refuse_empty)
-          ->type_name("CLIENT_ID");
+  const CLI::Option* const id = add_nonempty(*clients, "client_id", "CLIENT_ID", options->client_id,
+                                             "Same as show CLIENT_ID");
   add_limit(*clients, options, "List at most this many clients (default: all)");
   clients->callback([&invocation, options, clients, id] {
     if (!clients->get_subcommands().empty()) {
@@ -218,9 +216,8 @@ void add_subscriptions_command(CLI::App& app, Invocation& invocation) {
       ->check(fault_of_filter);
   command.add_option("--topic", options->topic, "List only filters that match this topic")
       ->check(fault_of_topic);
-  command.add_option("--client", options->client_id, "List only this client's subscriptions")
-      ->type_name("CLIENT_ID")
-      ->check(refuse_empty);
+  add_nonempty(command, "--client", "CLIENT_ID", options->client_id,
+               "List only this client's subscriptions");
   add_limit(command, options,
             "List about this many, without splitting a client's subscriptions (default: all)");
 }

@@ -238,20 +238,15 @@ void add_send(CLI::App& parent, Invocation& invocation) {
   send->add_option("--id", options->id,
                    "Use this idempotency key: sending it twice creates one command")
       ->type_name("KEY");
-  send->add_option("--group", options->group,
-                   "Supersede the device's pending commands in this group")
-      ->type_name("NAME")
-      ->check(refuse_empty);
+  add_nonempty(*send, "--group", "NAME", options->group,
+               "Supersede the device's pending commands in this group");
   send->add_flag("--wait", options->wait,
                  "Print each state change; exit 0 if the command succeeded, 1 if not");
   send->add_option("--timeout", options->timeout,
                    "Wait at most this long (default: slightly longer than --expires)");
-  CLI::Option* const guard =
-      send->add_option(
-              "--guard", options->guard,
-              "Reject the command unless the device's reported state satisfies this at delivery")
-          ->type_name("CONDITION")
-          ->check(refuse_empty);
+  CLI::Option* const guard = add_nonempty(
+      *send, "--guard", "CONDITION", options->guard,
+      "Reject the command unless the device's reported state satisfies this at delivery");
   CLI::Option* const age =
       send->add_option("--guard-age", options->guard_age_s,
                        "Also reject it if the values that the guard reads are older than this")

@@ -303,13 +303,9 @@ void add_tail_command(CLI::App& stream, Invocation& invocation) {
   tail->add_flag("--follow,-f", options->follow, "Keep waiting for new records");
   tail->add_flag("--no-retry", options->no_retry,
                  "Exit with status 3 if the broker becomes unreachable, instead of waiting");
-  tail->add_option("--consumer", options->consumer,
-                   "Save the position under this name after records are written out")
-      ->check(refuse_empty)
-      ->type_name("NAME");
-  tail->add_option("--to", options->to, "End at this time of receipt")
-      ->type_name("TIME")
-      ->check(refuse_empty)
+  add_nonempty(*tail, "--consumer", "NAME", options->consumer,
+               "Save the position under this name after records are written out");
+  add_nonempty(*tail, "--to", "TIME", options->to, "End at this time of receipt")
       ->excludes("--follow");
   // A consumer's position would pass the records of all other keys.
   tail->add_option("--key", options->key, "Print only the records with this key")
@@ -336,9 +332,8 @@ void add_stream_command(CLI::App& app, Invocation& invocation) {
                       {"consumers", "List a stream's consumers and their lag",
                        "stream consumers telemetry", with_options(run_consumers, options)});
   add_required(consumers, "name", options->name, "The stream");
-  consumers.add_option("--forget", options->forgotten, "Delete this consumer's position")
-      ->type_name("CONSUMER")
-      ->check(refuse_empty);
+  add_nonempty(consumers, "--forget", "CONSUMER", options->forgotten,
+               "Delete this consumer's position");
   options->forgetting.add_flag(consumers);
 
   CLI::App& clear =

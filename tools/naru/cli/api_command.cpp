@@ -39,6 +39,11 @@ CLI::Option* add_required(CLI::App& command, const char* name, std::string& valu
   return command.add_option(name, value, help)->required()->check(refuse_empty);
 }
 
+CLI::Option* add_nonempty(CLI::App& command, const char* name, const char* type, std::string& value,
+                          const std::string& help) {
+  return command.add_option(name, value, help)->type_name(type)->check(refuse_empty);
+}
+
 void print_answer(const Json& answer, bool json, std::string_view text) {
   json ? print_json(answer) : print(text);
 }

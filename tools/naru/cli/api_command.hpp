@@ -1,6 +1,6 @@
 // tools/naru/cli/api_command.hpp
 //
-// What the subcommands share that only call the API.
+// Adds subcommands and their arguments, and runs those that only call the API.
 //
 // Edge. Lives on the one thread of naru.
 #pragma once
@@ -40,6 +40,10 @@ CLI::App& add_api_command(CLI::App& parent, Invocation& invocation, ApiCommand c
 
 // Adds an argument that must be given and must not be empty.
 CLI::Option* add_required(CLI::App& command, const char* name, std::string& value,
+                          const std::string& help);
+
+// Adds an argument that may be omitted, but must not be empty. The help shows `type` as its value.
+CLI::Option* add_nonempty(CLI::App& command, const char* name, const char* type, std::string& value,
                           const std::string& help);
 
 // Returns a `run` that gets the options as they are after parsing.

@@ -4,6 +4,7 @@
 #include <unistd.h>
 #include <CLI/CLI.hpp>
 
+#include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/seconds_option.hpp"
 
@@ -21,17 +22,10 @@ void add_server_options(CLI::App& command, ConnectionOptions& options) {
       ->check(CLI::Range(1, 65'535))
       ->capture_default_str();
   command.add_flag("--tls", options.tls, "Use TLS; implied by the next four options");
-  command
-      .add_option("--cafile", options.tls_files.cafile,
-                  "Trust the CA certificates in this PEM file")
-      ->type_name("FILE")
-      ->check(refuse_empty);
-  command.add_option("--cert", options.tls_files.certfile, "Client certificate, in PEM")
-      ->type_name("FILE")
-      ->check(refuse_empty);
-  command.add_option("--key", options.tls_files.keyfile, "Client private key, in PEM")
-      ->type_name("FILE")
-      ->check(refuse_empty);
+  add_nonempty(command, "--cafile", "FILE", options.tls_files.cafile,
+               "Trust the CA certificates in this PEM file");
+  add_nonempty(command, "--cert", "FILE", options.tls_files.certfile, "Client certificate, in PEM");
+  add_nonempty(command, "--key", "FILE", options.tls_files.keyfile, "Client private key, in PEM");
   command.add_flag("--insecure", options.tls_files.insecure,
                    "Skip verification of the broker's certificate; for tests only");
 }

@@ -5,6 +5,7 @@
 #include <unistd.h>
 #include <CLI/CLI.hpp>
 
+#include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/file_argument.hpp"
@@ -236,9 +237,7 @@ void add_pub_command(CLI::App& app, Invocation& invocation) {
   pub->footer("Example: naru pub -t vehicles/car-0001/telemetry -m '{\"speed\":42}'");
   pub->add_option("-t,--topic", options->topic, "The topic")->required()->check(fault_of_topic);
   CLI::Option* text = pub->add_option("-m,--message", options->text, "The payload");
-  pub->add_option("-f,--file", options->file, "Read the payload from this file")
-      ->type_name("FILE")
-      ->check(refuse_empty);
+  add_nonempty(*pub, "-f,--file", "FILE", options->file, "Read the payload from this file");
   pub->add_flag("-l,--lines", options->lines, "Publish each line of standard input as a message");
   pub->add_option("-q,--qos", options->qos, "Quality of service: 0, 1 or 2")
       ->check(CLI::Range(0, 2))

@@ -7,7 +7,6 @@
 
 #include "broker/app/node/config_check.hpp"
 #include "tools/naru/cli/api_command.hpp"
-#include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/control_client.hpp"
 #include "tools/naru/cli/output.hpp"
@@ -144,10 +143,7 @@ CLI::App* add_on_file(CLI::App& config, Invocation& invocation, const char* name
                       Outcome (*run)(const Invocation&, const std::string&)) {
   CLI::App* command = config.add_subcommand(name, help);
   const auto file = std::make_shared<std::string>(usual_file);
-  command->add_option("file", *file, "Configuration file")
-      ->type_name("FILE")
-      ->check(refuse_empty)
-      ->capture_default_str();
+  add_nonempty(*command, "file", "FILE", *file, "Configuration file")->capture_default_str();
   command->callback([&invocation, file, run] {
     invocation.run = [&invocation, file, run] { return run(invocation, *file); };
   });

@@ -256,21 +256,15 @@ void add_rule_command(CLI::App& app, Invocation& invocation) {
       "payload from standard "
       "input. Exits with status 0 if a rule accepts the message, 1 if none does or it is a dead "
       "letter, and 2 if the configuration is invalid.");
-  test->add_option("rule", options->rule, "Test only this rule")
-      ->type_name("NAME")
-      ->check(refuse_empty);
-  test->add_option("-c,--config", options->config, "Configuration file with the rules")
-      ->type_name("FILE")
-      ->check(refuse_empty)
+  add_nonempty(*test, "rule", "NAME", options->rule, "Test only this rule");
+  add_nonempty(*test, "-c,--config", "FILE", options->config, "Configuration file with the rules")
       ->capture_default_str();
   test->add_option("-t,--topic", options->topic, "The message's topic")
       ->required()
       ->check(fault_of_topic);
   CLI::Option* text =
       test->add_option("-m,--message,--payload", options->text, "The message's payload");
-  test->add_option("-f,--file", options->file, "Read the payload from this file")
-      ->type_name("FILE")
-      ->check(refuse_empty)
+  add_nonempty(*test, "-f,--file", "FILE", options->file, "Read the payload from this file")
       ->excludes(text);
   CLI::Option* base64 =
       test->add_flag("--base64", options->is_base64, "Decode the payload from base64");

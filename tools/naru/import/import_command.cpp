@@ -5,7 +5,6 @@
 #include <CLI/CLI.hpp>
 
 #include "tools/naru/cli/api_command.hpp"
-#include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/output.hpp"
 #include "tools/naru/import/mosquitto_import.hpp"
@@ -100,10 +99,8 @@ void add_import_command(CLI::App& app, Invocation& invocation) {
   CLI::App* command =
       app.add_subcommand("import", "Import sessions, queues and retained messages from mosquitto");
   add_required(*command, "file", options->file, "The mosquitto.db of a stopped mosquitto");
-  command
-      ->add_option("--data", options->data, "Data directory to create; must be empty or not exist")
-      ->type_name("PATH")
-      ->check(refuse_empty)
+  add_nonempty(*command, "--data", "PATH", options->data,
+               "Data directory to create; must be empty or not exist")
       ->capture_default_str();
   command->footer(footer());
   command->callback([&invocation, options] {

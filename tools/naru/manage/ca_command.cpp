@@ -10,6 +10,7 @@
 #include "broker/text/digest.hpp"
 #include "broker/text/hex.hpp"
 #include "storage/kv/synced_file.hpp"
+#include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/file_argument.hpp"
 #include "tools/naru/cli/pages.hpp"
@@ -184,13 +185,10 @@ void add_granting_commands(CLI::App& ca, Invocation& invocation,
       {"issue", "Issue a certificate, and write NAME.crt and NAME.key",
        "ca issue car1 --template car", with_options(issue_certificate, options)},
       *options);
-  issue.add_option("--csr", options->file, "Certify the key of this request, and write no key")
-      ->type_name("FILE")
-      ->check(refuse_empty);
-  issue
-      .add_option("--out", options->directory, "Directory of the files (default: the current one)")
-      ->type_name("DIRECTORY")
-      ->check(refuse_empty);
+  add_nonempty(issue, "--csr", "FILE", options->file,
+               "Certify the key of this request, and write no key");
+  add_nonempty(issue, "--out", "DIRECTORY", options->directory,
+               "Directory of the files (default: the current one)");
   CLI::App& import = add_identity_command(
       ca, invocation,
       {"import", "Register a certificate of another CA, such as that of AWS IoT",
@@ -203,10 +201,8 @@ void add_granting_commands(CLI::App& ca, Invocation& invocation,
        "ca token car1 --template car", with_options(create_enrollment_token, options)},
       *options);
   for (CLI::App* const each : {&issue, &import, &token}) {
-    each->add_option("--template", options->template_name,
-                     "Template with its permissions (default: its current one, or else acl_file)")
-        ->type_name("NAME")
-        ->check(refuse_empty);
+    add_nonempty(*each, "--template", "NAME", options->template_name,
+                 "Template with its permissions (default: its current one, or else acl_file)");
     if (each != &token) {
       each->add_flag("--claim", options->is_claim, "Permit only the provisioning of new devices");
     }

@@ -3,6 +3,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/pages.hpp"
 #include "tools/naru/cli/seconds_option.hpp"
 
@@ -74,18 +75,14 @@ void add_ca_template_command(CLI::App& ca, Invocation& invocation) {
       ->type_name("PATTERN")
       ->allow_extra_args(false)
       ->required();
-  set.add_option(
-         "--device-name", options->device_name,
-         "Name of a device that a claim provisions; ${X} is its parameter X (default: ${name})")
-      ->type_name("PATTERN")
-      ->check(refuse_empty);
+  add_nonempty(
+      set, "--device-name", "PATTERN", options->device_name,
+      "Name of a device that a claim provisions; ${X} is its parameter X (default: ${name})");
   set.add_option("--lifetime", options->lifetime_s, "Lifetime of its certificates (default: 3650d)")
       ->type_name("DURATION")
       ->transform(seconds_between(1, most_seconds));
-  set.add_option("--configuration", options->configuration,
-                 "An object of strings that a device gets with its certificate")
-      ->type_name("JSON")
-      ->check(refuse_empty);
+  add_nonempty(set, "--configuration", "JSON", options->configuration,
+               "An object of strings that a device gets with its certificate");
   add_api_command(group, invocation,
                   {"list", "List templates", "ca template list --json", list_templates});
   add_name(add_api_command(group, invocation,

@@ -11,6 +11,7 @@
 #include "broker/text/device_ids.hpp"
 #include "storage/base/options.hpp"
 #include "tools/naru/cli/absence.hpp"
+#include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/file_argument.hpp"
@@ -191,10 +192,8 @@ void add_campaign_options(CLI::App& send, CampaignOptions& options) {
   send.add_flag("--match", options.is_pattern,
                 "Start a campaign: DEVICE is a pattern, in which * is any text")
       ->excludes(list);
-  send.add_option("--where", options.where,
-                  "Like --match, but only for devices whose reported state satisfies this")
-      ->type_name("CONDITION")
-      ->check(refuse_empty)
+  add_nonempty(send, "--where", "CONDITION", options.where,
+               "Like --match, but only for devices whose reported state satisfies this")
       ->excludes(list);
   send.add_option("--tag", options.tags,
                   "Like --match, but only for devices with this tag; can be repeated")
@@ -202,10 +201,8 @@ void add_campaign_options(CLI::App& send, CampaignOptions& options) {
       ->allow_extra_args(false)
       ->check(refuse_empty)
       ->excludes(list);
-  send.add_option("--start", options.start,
-                  "Start the campaign at this time, or after a delay such as +10m")
-      ->type_name("TIME")
-      ->check(refuse_empty);
+  add_nonempty(send, "--start", "TIME", options.start,
+               "Start the campaign at this time, or after a delay such as +10m");
   send.add_option("--rate", options.rate, "Send to at most this many devices a second")
       ->check(CLI::Range(1, 1'000'000));
   CLI::Option* const abort = send.add_option("--abort-percent", options.abort_percent,

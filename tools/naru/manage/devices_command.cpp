@@ -113,14 +113,10 @@ void add_devices_command(CLI::App& app, Invocation& invocation) {
       ->type_name("KEY=VALUE")
       ->allow_extra_args(false)
       ->check(refuse_empty);
-  list.add_option("--where", options->where,
-                  "List only devices whose reported state satisfies this")
-      ->type_name("CONDITION")
-      ->check(refuse_empty);
-  list.add_option("--signals", options->signals,
-                  "Show these reported values, such as speed,battery")
-      ->type_name("NAMES")
-      ->check(refuse_empty);
+  add_nonempty(list, "--where", "CONDITION", options->where,
+               "List only devices whose reported state satisfies this");
+  add_nonempty(list, "--signals", "NAMES", options->signals,
+               "Show these reported values, such as speed,battery");
   list.add_flag("--show-tags", options->shows_tags, "Show the tags of each device");
   list.add_option("--sort", options->sort,
                   "Sort by id, or by last_seen or queued with the highest first")
@@ -138,13 +134,9 @@ void add_devices_command(CLI::App& app, Invocation& invocation) {
        R"(devices state car-0001 --desired '{"locked":true}')", with_options(run_state, options)});
   add_device(state);
   CLI::Option* const deletes = state.add_flag("--delete", options->deletes, "Delete the state");
-  state.add_option("--desired", options->desired, "Merge this into the desired state")
-      ->type_name("JSON")
-      ->check(refuse_empty)
+  add_nonempty(state, "--desired", "JSON", options->desired, "Merge this into the desired state")
       ->excludes(deletes);
-  state.add_option("--reported", options->reported, "Merge this into the reported state")
-      ->type_name("JSON")
-      ->check(refuse_empty)
+  add_nonempty(state, "--reported", "JSON", options->reported, "Merge this into the reported state")
       ->excludes(deletes);
   state
       .add_option("--if-version", options->version, "Change the state only if it has this version")

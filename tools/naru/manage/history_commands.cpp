@@ -110,14 +110,9 @@ void add_history_commands(CLI::App& app, Invocation& invocation) {
   const auto add = [&](ApiCommand definition) {
     CLI::App& command = add_api_command(devices, invocation, std::move(definition));
     add_required(command, "device", options->device, "The device's client id");
-    command
-        .add_option("--from", options->from,
-                    "Start at this time of measurement (2026-08-01T12:00Z, or -2h)")
-        ->type_name("TIME")
-        ->check(refuse_empty);
-    command.add_option("--to", options->to, "End at this time")
-        ->type_name("TIME")
-        ->check(refuse_empty);
+    add_nonempty(command, "--from", "TIME", options->from,
+                 "Start at this time of measurement (2026-08-01T12:00Z, or -2h)");
+    add_nonempty(command, "--to", "TIME", options->to, "End at this time");
     return &command;
   };
   CLI::App* const history = add({"history", "Print a device's signals over time",

@@ -3,7 +3,7 @@
 
 #include <CLI/CLI.hpp>
 
-#include "tools/naru/cli/argument_checks.hpp"
+#include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/pages.hpp"
 
 namespace naru::tools {
@@ -18,16 +18,10 @@ std::string sender_path(const SenderOptions& options) {
 
 CLI::Option* add_sender_options(CLI::App& command, SenderOptions& options) {
   CLI::Option* const sender =
-      command
-          .add_option("--sender", options.sender,
-                      "Select this sender's commands to all devices, such as token:backend")
-          ->type_name("SENDER")
-          ->check(refuse_empty);
-  command
-      .add_option("--token-id", options.token_id,
-                  "Select only this token, and no other that has had its name")
-      ->type_name("ID")
-      ->check(refuse_empty)
+      add_nonempty(command, "--sender", "SENDER", options.sender,
+                   "Select this sender's commands to all devices, such as token:backend");
+  add_nonempty(command, "--token-id", "ID", options.token_id,
+               "Select only this token, and no other that has had its name")
       ->needs(sender);
   return sender;
 }

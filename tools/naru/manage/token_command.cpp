@@ -6,7 +6,6 @@
 #include "broker/text/take_until.hpp"
 #include "storage/base/options.hpp"
 #include "tools/naru/cli/api_command.hpp"
-#include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/confirmation.hpp"
 #include "tools/naru/cli/pages.hpp"
@@ -126,27 +125,15 @@ void add_token_command(CLI::App& app, Invocation& invocation) {
   create.add_option("--role", options->role, "viewer, commander, operator or admin")
       ->type_name("ROLE")
       ->required();
-  create
-      .add_option("--devices", options->devices,
-                  "Permit only calls about one device whose id matches; * is any text")
-      ->type_name("PATTERN")
-      ->check(refuse_empty);
-  create
-      .add_option("--commands", options->commands,
-                  "Permit only reading and these commands, such as lock,unlock")
-      ->type_name("NAMES")
-      ->check(refuse_empty);
-  create
-      .add_option("--groups", options->groups, "Permit these groups for the commands of --commands")
-      ->type_name("NAMES")
-      ->check(refuse_empty);
-  CLI::Option* const from =
-      create.add_option("--from", options->from, "Permit only a device's data from this time on")
-          ->type_name("TIME")
-          ->check(refuse_empty);
-  create.add_option("--to", options->to, "Permit only a device's data up to this time")
-      ->type_name("TIME")
-      ->check(refuse_empty)
+  add_nonempty(create, "--devices", "PATTERN", options->devices,
+               "Permit only calls about one device whose id matches; * is any text");
+  add_nonempty(create, "--commands", "NAMES", options->commands,
+               "Permit only reading and these commands, such as lock,unlock");
+  add_nonempty(create, "--groups", "NAMES", options->groups,
+               "Permit these groups for the commands of --commands");
+  CLI::Option* const from = add_nonempty(create, "--from", "TIME", options->from,
+                                         "Permit only a device's data from this time on");
+  add_nonempty(create, "--to", "TIME", options->to, "Permit only a device's data up to this time")
       ->needs(from);
   create.add_option("--expires", options->expires_s, "Lifetime, such as 90d (default: unlimited)")
       ->type_name("DURATION")
