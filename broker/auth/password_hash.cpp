@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -12,6 +11,7 @@
 #include <openssl/rand.h>
 
 #include "broker/text/digest.hpp"
+#include "broker/text/parse_number.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/base/check.hpp"
 
@@ -67,10 +67,8 @@ std::vector<std::string_view> split(std::string_view text, char between) {
 Error fault(std::string text) { return {Errc::invalid, std::move(text)}; }
 
 bool read_iterations(std::string_view text, std::uint32_t& iterations) {
-  const char* const end = text.data() + text.size();
-  const auto [stop, failure] = std::from_chars(text.data(), end, iterations);
-  return failure == std::errc{} && stop == end && iterations > 0 &&
-         iterations <= PasswordHash::iterations_most;
+  iterations = parse_number<std::uint32_t>(text).value_or(0);
+  return iterations > 0 && iterations <= PasswordHash::iterations_most;
 }
 
 struct Form {

@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <utility>
 
@@ -17,6 +16,7 @@
 #include "broker/fleet/device/device_pattern.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/text/ascii_case.hpp"
+#include "broker/text/parse_number.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {
@@ -44,13 +44,6 @@ std::string_view take_trimmed_word(std::string_view& text) {
   const std::string_view word = text.substr(0, text.find_first_of(" \t"));
   text.remove_prefix(word.size());
   return word;
-}
-
-template <class Number>
-bool parse_number(std::string_view word, Number& out) {
-  const char* const end = word.data() + word.size();
-  const auto [stop, failure] = std::from_chars(word.data(), end, out);
-  return failure == std::errc{} && stop == end;
 }
 
 bool is_ip_address(std::string_view text) {
@@ -85,12 +78,13 @@ std::optional<std::vector<HostPort>> parse_hosts(std::string_view text) {
 
 std::optional<RestartTimes> parse_restart(std::string_view text) {
   constexpr std::int64_t day = 24 * 3600;
-  std::int64_t base = 0, most = 0, stable = 0;
-  if (!parse_number(take_trimmed_word(text), base)) return std::nullopt;
-  most = base = std::clamp<std::int64_t>(base, 1, day);
+  const auto first = parse_number<std::int64_t>(take_trimmed_word(text));
+  if (!first) return std::nullopt;
+  const std::int64_t base = std::clamp<std::int64_t>(*first, 1, day);
+  std::int64_t most = base, stable = 0;
   for (std::int64_t* const number : {&most, &stable}) {
     const std::string_view word = take_trimmed_word(text);
-    if (!word.empty() && !parse_number(word, *number)) return std::nullopt;
+    if (!word.empty()) *number = parse_number<std::int64_t>(word).value_or(-1);
   }
   if (most < base || stable < 0) return std::nullopt;
   return RestartTimes{Seconds{base}, Seconds{std::min(most, day)}, Seconds{std::min(stable, day)}};
@@ -99,7 +93,8 @@ std::optional<RestartTimes> parse_restart(std::string_view text) {
 std::optional<std::array<int, 3>> parse_tcp_keepalive(std::string_view text) {
   std::array<int, 3> numbers{};
   for (int& number : numbers) {
-    if (!parse_number(take_trimmed_word(text), number) || number < 1) return std::nullopt;
+    number = parse_number<int>(take_trimmed_word(text)).value_or(0);
+    if (number < 1) return std::nullopt;
   }
   return numbers;
 }

@@ -5,13 +5,13 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <utility>
 
 #include "broker/config/access_options.hpp"
 #include "broker/config/alert_streams.hpp"
 #include "broker/config/api_config.hpp"
 #include "broker/config/builtin_streams.hpp"
+#include "broker/text/parse_number.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {
@@ -193,11 +193,7 @@ bool is_config_name(std::string_view text) {
 }
 
 std::optional<std::uint16_t> parse_port(std::string_view word) {
-  std::uint16_t port = 0;
-  const char* const end = word.data() + word.size();
-  const auto [stop, failure] = std::from_chars(word.data(), end, port);
-  if (failure != std::errc{} || stop != end) return std::nullopt;
-  return port;
+  return parse_number<std::uint16_t>(word);
 }
 
 std::string fault_of_text(std::string_view key, std::string_view text) {

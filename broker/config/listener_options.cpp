@@ -1,11 +1,10 @@
 // The table of a listener's options, and what only several of them show to be wrong.
 
-#include <charconv>
-
 #include "broker/config/access_options.hpp"
 #include "broker/config/api_config.hpp"
 #include "broker/config/config.hpp"
 #include "broker/mqtt/topics.hpp"
+#include "broker/text/parse_number.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {
@@ -224,11 +223,8 @@ std::string fault_of_listener_text(std::string_view key, std::string_view text) 
 }
 
 std::optional<unsigned> parse_mode(std::string_view text) {
-  unsigned mode = 0;
-  const char* const end = text.data() + text.size();
-  const auto [stop, failure] = std::from_chars(text.data(), end, mode, 8);
-  if (failure != std::errc{} || stop != end || mode > 0777) return std::nullopt;
-  return mode;
+  const auto mode = parse_number<unsigned>(text, 8);
+  return mode && *mode <= 0777 ? mode : std::nullopt;
 }
 
 }  // namespace naru::broker

@@ -3,8 +3,9 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <cstdint>
+
+#include "broker/text/parse_number.hpp"
 
 namespace naru::broker {
 namespace {
@@ -43,12 +44,11 @@ std::string normalize_value(const OptionSpec& spec, std::string_view value) {
   if (spec.type != OptionType::integer && spec.type != OptionType::bytes) return word;
   const bool is_hex = word.starts_with("0x") || word.starts_with("0X");
   const std::string digits = word.substr(is_hex ? 2 : word.starts_with('+') ? 1 : 0);
-  const char* const end = digits.data() + digits.size();
-  std::int64_t number = 0;
-  const auto read = std::from_chars(digits.data(), end, number, is_hex ? 16 : 10);
-  if (read.ec != std::errc{} || read.ptr != end) return word;
+  const auto number = parse_number<std::int64_t>(digits, is_hex ? 16 : 10);
+  if (!number) return word;
   const auto* const floor = std::ranges::find(floors, spec.key, &Floor::key);
-  return std::to_string(floor != floors.end() && number < floor->below ? floor->counts_as : number);
+  return std::to_string(floor != floors.end() && *number < floor->below ? floor->counts_as
+                                                                        : *number);
 }
 
 bool may_be_replaced(std::string_view key) {

@@ -1,9 +1,8 @@
 // broker/rules/measurement_times.cpp
 #include "broker/rules/measurement_times.hpp"
 
-#include <charconv>
-
 #include "broker/mqtt/properties.hpp"
+#include "broker/text/parse_number.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/byte_writer.hpp"
 
@@ -12,13 +11,6 @@ namespace {
 
 // Its value is a list such as "1767258000000,1767258060000-1767258120000".
 constexpr BytesView measured_property = "naru-measured-at";
-
-std::optional<WallMillis> parse_span_end(BytesView text) {
-  WallMillis time = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), time);
-  if (error != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-  return time;
-}
 
 }  // namespace
 
@@ -57,8 +49,8 @@ MeasurementTimes MeasurementTimes::from_properties(BytesView properties) {
     if (property.bytes != measured_property) continue;
     for (BytesView list = property.value; !list.empty();) {
       BytesView span = take_until(list, ',');
-      const auto from = parse_span_end(take_until(span, '-'));
-      const auto to = span.empty() ? from : parse_span_end(span);
+      const auto from = parse_number<WallMillis>(take_until(span, '-'));
+      const auto to = span.empty() ? from : parse_number<WallMillis>(span);
       if (!from || !to || *to < *from) return {};
       times.add({*from, *to});
     }

@@ -1,7 +1,7 @@
 // broker/api/alerts/alert_definitions.cpp
 //
 // Lists the alerts, trips and zones that are in force on this node, from the file and the API.
-#include <charconv>
+#include <cmath>
 
 #include <nlohmann/json.hpp>
 
@@ -9,6 +9,7 @@
 #include "broker/api/call/ask.hpp"
 #include "broker/config/alert_catalog.hpp"
 #include "broker/rules/zone/zone.hpp"
+#include "broker/text/parse_number.hpp"
 #include "broker/text/take_until.hpp"
 
 namespace naru::broker {
@@ -59,10 +60,9 @@ std::optional<GeoBox> parse_bounding_box(BytesView bounds) {
   GeoBox box;
   if (bounds.empty()) return box;
   for (double* const edge : {&box.west, &box.south, &box.east, &box.north}) {
-    const Bytes number{trim(take_until(bounds, ','))};
-    const char* const end = number.data() + number.size();
-    const auto read = std::from_chars(number.data(), end, *edge);
-    if (read.ec != std::errc{} || read.ptr != end || !std::isfinite(*edge)) return std::nullopt;
+    const auto number = parse_number<double>(trim(take_until(bounds, ',')));
+    if (!number || !std::isfinite(*number)) return std::nullopt;
+    *edge = *number;
   }
   if (!bounds.empty() || box.south < -90 || box.south > box.north || box.north > 90)
     return std::nullopt;

@@ -1,10 +1,9 @@
 // broker/fleet/aws_iot/aws_message.cpp
 #include "broker/fleet/aws_iot/aws_message.hpp"
 
-#include <charconv>
-
 #include "broker/text/json/device_json.hpp"
 #include "broker/text/json/number_text.hpp"
+#include "broker/text/parse_number.hpp"
 
 namespace naru::broker {
 
@@ -40,14 +39,9 @@ Bytes AwsMessage::text(const Bytes& name) const {
 bool AwsMessage::read_number(const Bytes& name, std::optional<std::uint64_t>& number) const {
   const JsonSpan found = member(name);
   if (found.kind == JsonSpan::Kind::missing) return true;
-  if (found.kind == JsonSpan::Kind::number) {
-    number = parse_whole_number(found.raw);
-    return number.has_value();
-  }
-  const Bytes digits = text(name);
-  const char* const end = digits.data() + digits.size();
-  const auto read = std::from_chars(digits.data(), end, number.emplace());
-  return read.ec == std::errc{} && read.ptr == end;
+  const bool is_number = found.kind == JsonSpan::Kind::number;
+  number = is_number ? parse_whole_number(found.raw) : parse_number(text(name));
+  return number.has_value();
 }
 
 bool AwsMessage::has_valid_token() const {

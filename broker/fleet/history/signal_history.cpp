@@ -2,8 +2,9 @@
 #include "broker/fleet/history/signal_history.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
+
+#include "broker/text/parse_number.hpp"
 
 namespace naru::broker {
 namespace {
@@ -11,9 +12,7 @@ namespace {
 // Some devices send numbers as strings. Returns NaN for any other value.
 double magnitude_of(BytesView value) {
   if (value.starts_with('"')) value = value.substr(1, value.size() - 2);
-  double number = 0;
-  const auto read = std::from_chars(value.data(), value.data() + value.size(), number);
-  return read.ec == std::errc{} && read.ptr == value.data() + value.size() ? number : std::nan("");
+  return parse_number<double>(value).value_or(std::nan(""));
 }
 
 struct PeakFinder {

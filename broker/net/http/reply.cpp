@@ -1,7 +1,5 @@
 #include "broker/net/http/reply.hpp"
 
-#include <charconv>
-
 #include <boost/asio/as_tuple.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/this_coro.hpp>
@@ -41,13 +39,6 @@ HttpResponse refuse(unsigned status, BytesView text) {
 }
 
 HttpResponse refuse(const Error& error) { return refuse(status_of(error.code), error.text); }
-
-std::optional<std::uint64_t> parse_number(BytesView text) {
-  std::uint64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-  return value;
-}
 
 HttpResponse not_committed() {
   return refuse(503,

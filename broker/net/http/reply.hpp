@@ -12,6 +12,7 @@
 
 #include "broker/net/http/http_message.hpp"
 #include "broker/net/http/json_text.hpp"
+#include "broker/text/parse_number.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/base/result.hpp"
 
@@ -33,8 +34,6 @@ Result<std::uint64_t> number_parameter(const Query& query, BytesView name, Numbe
 Bytes text_parameter(const Query& query, BytesView name);
 // true or false; false where the parameter is missing.
 Result<bool> flag_parameter(const Query& query, BytesView name);
-// Nothing unless the text is digits alone and fits.
-std::optional<std::uint64_t> parse_number(BytesView text);
 
 // How long a request may go on waiting.
 class Patience {

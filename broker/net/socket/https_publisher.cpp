@@ -1,13 +1,13 @@
 // broker/net/socket/https_publisher.cpp
 #include "broker/net/socket/https_publisher.hpp"
 
-#include <charconv>
 #include <optional>
 #include <utility>
 
 #include "broker/mqtt/encoder.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/net/socket/request_parser.hpp"
+#include "broker/text/parse_number.hpp"
 #include "broker/text/percent.hpp"
 #include "broker/text/take_prefix.hpp"
 #include "broker/text/take_until.hpp"
@@ -96,11 +96,9 @@ void HttpsPublisher::take_request(Bytes& packets) {
       return fail(400, "qos must be 0 or 1");
     }
     if (BytesView value = parameter; take_prefix(value, "messageExpiry=")) {
-      std::uint32_t seconds = 0;
-      const auto [end, failure] = std::from_chars(value.begin(), value.end(), seconds);
-      if (failure != std::errc{} || end != value.end())
-        return fail(400, "messageExpiry must be a whole number of seconds");
-      if (seconds != 0) head.expiry = seconds;
+      const auto seconds = parse_number<std::uint32_t>(value);
+      if (!seconds) return fail(400, "messageExpiry must be a whole number of seconds");
+      if (*seconds != 0) head.expiry = seconds;
     }
   }
   if (packet_id_ == 0) packets += https_connect;

@@ -4,10 +4,10 @@
 #include <algorithm>
 #include <array>
 #include <bit>
-#include <charconv>
 #include <utility>
 
 #include "broker/sink/encoding/thrift_writer.hpp"
+#include "broker/text/parse_number.hpp"
 #include "broker/text/take_until.hpp"
 
 namespace naru::broker {
@@ -28,12 +28,6 @@ void append_little_endian(Bytes& out, Number number) {
 void append_bit(Bytes& bits, std::int64_t index, bool bit) {
   if (index % 8 == 0) bits.push_back('\0');
   if (bit) bits.back() = static_cast<char>(bits.back() | 1 << index % 8);
-}
-
-template <class Number>
-bool parse_whole_cell(BytesView cell, Number& number) {
-  const auto [end, error] = std::from_chars(cell.begin(), cell.end(), number);
-  return error == std::errc{} && end == cell.end();
 }
 
 bool is_int64_column(ColumnType type) {
@@ -102,15 +96,15 @@ void ParquetWriter::add_row(BytesView row, Bytes& out) {
 
 bool ParquetWriter::add_value(Page& page, ColumnType type, BytesView cell) {
   if (is_int64_column(type)) {
-    std::int64_t number = 0;
-    if (!parse_whole_cell(cell, number)) return false;
-    page.least = page.count == 0 ? number : std::min(page.least, number);
-    page.greatest = page.count == 0 ? number : std::max(page.greatest, number);
-    append_little_endian(page.values, number);
+    const auto number = parse_number<std::int64_t>(cell);
+    if (!number) return false;
+    page.least = page.count == 0 ? *number : std::min(page.least, *number);
+    page.greatest = page.count == 0 ? *number : std::max(page.greatest, *number);
+    append_little_endian(page.values, *number);
   } else if (type == ColumnType::real) {
-    double number = 0;
-    if (!parse_whole_cell(cell, number)) return false;
-    append_little_endian(page.values, number);
+    const auto number = parse_number<double>(cell);
+    if (!number) return false;
+    append_little_endian(page.values, *number);
   } else if (type == ColumnType::boolean) {
     append_bit(page.values, page.count, cell == "true");
   } else {

@@ -3,7 +3,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <charconv>
 #include <filesystem>
 #include <memory>
 #include <optional>
@@ -12,6 +11,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "broker/text/parse_number.hpp"
 #include "tools/naru/admin/drill_command.hpp"
 #include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/output.hpp"
@@ -90,9 +90,8 @@ Result<Said> run_program(const std::vector<std::string>& words) {
 }
 
 Json value_of(const std::string& text) {
-  std::uint64_t number = 0;
-  const auto [rest, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc{} && rest == text.data() + text.size() ? Json(number) : Json(text);
+  const auto number = broker::parse_number(text);
+  return number ? Json(*number) : Json(text);
 }
 
 void print_result(const std::string& text, bool json) {

@@ -8,6 +8,7 @@
 #include <map>
 
 #include "broker/text/csv_table.hpp"
+#include "broker/text/parse_number.hpp"
 #include "broker/text/saved_text.hpp"
 #include "storage/base/check.hpp"
 
@@ -19,10 +20,8 @@ constexpr double missing = std::numeric_limits<double>::quiet_NaN();
 
 double to_number(std::string_view text) {
   if (text.starts_with('+')) text.remove_prefix(1);
-  double value = missing;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  const bool whole = error == std::errc{} && end == text.data() + text.size();
-  return whole && std::isfinite(value) ? value : missing;
+  const double value = broker::parse_number<double>(text).value_or(missing);
+  return std::isfinite(value) ? value : missing;
 }
 
 // Which cells of a line are signals, which one names the vehicle.
