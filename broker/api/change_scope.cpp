@@ -143,9 +143,8 @@ std::optional<HttpResponse> check_body_scope(const RouteRow& row, BytesView body
   const BytesView schema = row.operation.request;
   if (body.empty() || (!schema.empty() && !is_known_parameter(lenient_bodies, schema)))
     return std::nullopt;
-  const JsonPath root;
-  JsonSpan whole;
-  if (!scan_json(body, {&root, 1}, {&whole, 1}) || whole.kind != JsonSpan::Kind::object) {
+  const JsonSpan whole = whole_json(body);
+  if (whole.kind != JsonSpan::Kind::object) {
     return schema.empty() ? check_form_scope(row, body) : std::nullopt;
   }
   Bytes accepted = body_field_names(schema), scratch;

@@ -121,9 +121,8 @@ bool read_acl(const Json* claim, std::shared_ptr<const Acl>& acl) {
 // Returns the digits of each claim that is an integer, because the parser rounds long ones.
 std::map<Bytes, BytesView> integer_claims(BytesView claims) {
   std::map<Bytes, BytesView> digits;
-  const JsonPath root;
-  JsonSpan whole;
-  if (!scan_json(claims, {&root, 1}, {&whole, 1})) return digits;
+  const JsonSpan whole = whole_json(claims);
+  if (whole.kind == JsonSpan::Kind::missing) return digits;
   Bytes scratch;
   JsonWalk::Entry each;
   for (JsonWalk walk{whole.raw}; walk.next(each);) {

@@ -276,11 +276,8 @@ Expression::Node ExpressionParser::value() {
 }
 
 Value ExpressionParser::number() {
-  JsonSpan whole;
-  const JsonPath path;
   Texts none;
-  const bool good = scan_json(token_.raw, {&path, 1}, {&whole, 1});
-  const Value read = good ? value_of(whole, none) : Value{};
+  const Value read = value_of(whole_json(token_.raw), none);
   if (!read.is_number()) fail(Bytes{token_.raw} + " is not a valid number");
   return read;
 }

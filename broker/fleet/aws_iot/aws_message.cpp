@@ -10,18 +10,10 @@ namespace naru::broker {
 AwsMessage::AwsMessage(BytesView payload) {
   const bool is_empty = payload.find_first_not_of('\0') == BytesView::npos;
   Result<Bytes> json = is_empty ? Bytes{"{}"} : repair_device_json(payload);
-  const JsonPath whole;
-  JsonSpan found;
-  if (json && scan_json(*json, {&whole, 1}, {&found, 1}) && found.kind == JsonSpan::Kind::object) {
-    json_ = std::move(*json);
-  }
+  if (json && whole_json(*json).kind == JsonSpan::Kind::object) json_ = std::move(*json);
 }
 
-JsonSpan AwsMessage::find(const Bytes& name) const {
-  const JsonPath path{name};
-  JsonSpan found;
-  return scan_json(json_, {&path, 1}, {&found, 1}) ? found : JsonSpan{};
-}
+JsonSpan AwsMessage::find(const Bytes& name) const { return json_value_at(json_, {name}); }
 
 JsonSpan AwsMessage::member(const Bytes& name) const {
   const JsonSpan found = find(name);

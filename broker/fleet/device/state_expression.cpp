@@ -33,11 +33,6 @@ const char* check_device_calls(const Expression::Node& node) {
   return margin.op == Op::minus || (margin.op == Op::constant && !fits) ? margin_fault : nullptr;
 }
 
-JsonSpan scan_for(BytesView json, const JsonPath& path) {
-  JsonSpan found;
-  return scan_json(json, {&path, 1}, {&found, 1}) ? found : JsonSpan{};
-}
-
 }  // namespace
 
 Result<Expression> parse_state_expression(BytesView text, FieldList& fields) {
@@ -72,13 +67,13 @@ JsonSpan read_state_field(const StateLeaves& leaves, const JsonPath& path, Texts
     if (first->path.size() != names.size()) continue;
     if (first->value.empty()) return {};
     if (step + 1 == path.end()) return {kind_of_json(first->value[0]), first->value};
-    return scan_for(first->value, JsonPath(step + 1, path.end()));
+    return json_value_at(first->value, JsonPath(step + 1, path.end()));
   }
   const auto last = std::find_if(
       first, leaves.end(), [&](const StateLeaf& each) { return !each.path.starts_with(names); });
   Bytes& object = texts.make();
   object = values_json(StateLeaves(first, last));
-  return scan_for(object, path);
+  return json_value_at(object, path);
 }
 
 DeviceScope::DeviceScope(BytesView device, const ConditionContext& context,

@@ -31,12 +31,9 @@ Result<AwsCredentials> with_expiry(AwsCredentials credentials, BytesView expirat
 }  // namespace
 
 Bytes json_string_member(BytesView object, const Bytes& name) {
-  const JsonPath path{name};
-  JsonSpan found;
+  const JsonSpan found = json_value_at(object, {name});
   Bytes scratch;
-  const bool is_string =
-      scan_json(object, {&path, 1}, {&found, 1}) && found.kind == JsonSpan::Kind::text;
-  return is_string ? Bytes{said(found, scratch)} : Bytes{};
+  return found.kind == JsonSpan::Kind::text ? Bytes{said(found, scratch)} : Bytes{};
 }
 
 Result<AwsCredentials> checked_credentials(AwsCredentials credentials) {

@@ -236,9 +236,8 @@ Result<std::vector<ZoneShape>> read_geojson(BytesView saved) {
   if (text->starts_with('<') || text->starts_with("PK"))
     return Error{Errc::invalid,
                  "this is XML or a ZIP archive, such as KML or KMZ; convert it to GeoJSON"};
-  const JsonPath whole;
-  JsonSpan root;
-  if (!scan_json(*text, {&whole, 1}, {&root, 1}))
+  const JsonSpan root = whole_json(*text);
+  if (root.kind == JsonSpan::Kind::missing)
     return Error{Errc::invalid,
                  "the GeoJSON is not valid JSON: " + describe_json_fault(*text).value_or("")};
   return GeoJsonReader{}.read(root);

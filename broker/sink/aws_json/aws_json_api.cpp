@@ -34,10 +34,9 @@ BatchAttempt judge_aws_failure(const HttpReply& reply) {
 }
 
 std::vector<BytesView> json_array_member(BytesView object, const Bytes& name) {
-  const JsonPath path{name};
-  JsonSpan found;
+  const JsonSpan found = json_value_at(object, {name});
+  if (found.kind != JsonSpan::Kind::array) return {};
   std::vector<BytesView> elements;
-  if (!scan_json(object, {&path, 1}, {&found, 1}) || found.kind != JsonSpan::Kind::array) return {};
   JsonWalk::Entry entry;
   for (JsonWalk walk{found.raw}; walk.next(entry);) elements.push_back(entry.value.raw);
   return elements;

@@ -13,8 +13,7 @@ namespace {
 
 // Settings have their numbers in strings.
 std::size_t read_count_at(BytesView json, const JsonPath& path, std::size_t otherwise = 0) {
-  JsonSpan found;
-  scan_json(json, {&path, 1}, {&found, 1});
+  JsonSpan found = json_value_at(json, path);
   if (found.kind == JsonSpan::Kind::text) found.raw.remove_prefix(1);
   std::uint32_t count = 0;
   const auto parsed = std::from_chars(found.raw.begin(), found.raw.end(), count);

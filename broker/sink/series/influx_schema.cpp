@@ -57,11 +57,6 @@ TypeConflict parse_type_conflict(BytesView message) {
           text_after(message, "already exists as type ", ", ")};
 }
 
-JsonSpan json_value_at(BytesView json, const JsonPath& path) {
-  JsonSpan found;
-  return scan_json(json, {&path, 1}, {&found, 1}) ? found : JsonSpan{};
-}
-
 JsonWalk walk_array_at(BytesView json, const JsonPath& path) {
   const JsonSpan found = json_value_at(json, path);
   return JsonWalk{found.kind == JsonSpan::Kind::array ? found.raw : "[]"};

@@ -83,10 +83,8 @@ InfluxUrls make_influx_urls(ServiceSetup& setup) {
 
 // Returns the member in which InfluxDB 3 describes one rejected line, or an array of them.
 JsonSpan find_rejected_lines(const HttpReply& reply) {
-  static const JsonPath path{"data"};
-  JsonSpan found;
   const bool is_rejected = reply.status == 400 || reply.status == 422;  // 422: a limit is reached.
-  return is_rejected && scan_json(reply.body, {&path, 1}, {&found, 1}) ? found : JsonSpan{};
+  return is_rejected ? json_value_at(reply.body, {"data"}) : JsonSpan{};
 }
 
 class InfluxDb final : public SinkService {
@@ -178,9 +176,8 @@ class InfluxDb final : public SinkService {
       for (JsonWalk walk{named.raw}; walk.next(entry);) has_any |= settle_lines(entry.value, lines);
       return has_any;
     }
-    static const JsonPath path{"line_number"};
-    JsonSpan found;
-    if (named.kind == JsonSpan::Kind::object) scan_json(named.raw, {&path, 1}, {&found, 1});
+    if (named.kind != JsonSpan::Kind::object) return false;
+    const JsonSpan found = json_value_at(named.raw, {"line_number"});
     if (found.kind != JsonSpan::Kind::number) return false;
     const std::uint64_t number = parse_whole_number(found.raw).value_or(0);
     if (number == 0 || number > lines.size()) return false;

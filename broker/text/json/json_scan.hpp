@@ -38,12 +38,13 @@ using JsonPath = std::vector<JsonStep>;
 // paths[i]; where a name repeats, the last counts. REQUIRES: as many found as paths.
 bool scan_json(BytesView text, std::span<const JsonPath> paths, std::span<JsonSpan> found);
 inline bool is_json(BytesView text) { return scan_json(text, {}, {}); }
-// Returns the value that the text consists of, or a missing one if the text is not JSON.
-inline JsonSpan whole_json(BytesView text) {
-  const JsonPath whole;
+// Returns the value at the path, or a missing one if there is none or the text is not JSON.
+inline JsonSpan json_value_at(BytesView text, const JsonPath& path) {
   JsonSpan found;
-  return scan_json(text, {&whole, 1}, {&found, 1}) ? found : JsonSpan{};
+  return scan_json(text, {&path, 1}, {&found, 1}) ? found : JsonSpan{};
 }
+// Returns the value that the text consists of, or a missing one if the text is not JSON.
+inline JsonSpan whole_json(BytesView text) { return json_value_at(text, {}); }
 // Returns the offset at which the text stops being JSON, or nothing if all of it is JSON.
 std::optional<std::size_t> find_json_fault(BytesView text);
 
