@@ -11,6 +11,7 @@
 #include "broker/config/alert_streams.hpp"
 #include "broker/config/api_config.hpp"
 #include "broker/config/builtin_streams.hpp"
+#include "broker/text/ascii_case.hpp"
 #include "broker/text/parse_number.hpp"
 #include "storage/base/limits.hpp"
 
@@ -186,10 +187,7 @@ const std::vector<OptionRow<Config>>& global_options() {
 // clang-format on
 
 bool is_config_name(std::string_view text) {
-  return !text.empty() && text.size() <= 64 && std::all_of(text.begin(), text.end(), [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' ||
-           c == '-' || c == '.';
-  });
+  return !text.empty() && text.size() <= 64 && is_alphanumeric_or(text, "_-.");
 }
 
 std::optional<std::uint16_t> parse_port(std::string_view word) {

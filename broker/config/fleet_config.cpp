@@ -1,11 +1,9 @@
 // broker/config/fleet_config.cpp
 #include "broker/config/fleet_config.hpp"
 
-#include <algorithm>
-#include <cctype>
-
 #include "broker/config/access_options.hpp"
 #include "broker/config/config.hpp"
+#include "broker/text/ascii_case.hpp"
 
 namespace naru::broker {
 
@@ -32,11 +30,6 @@ std::vector<OptionRow<Config>> with_fleet_options(std::vector<OptionRow<Config>>
 
 // The origin becomes part of a header, so the accepted characters are few.
 std::string fault_of_tile_url(std::string_view url) {
-  const auto has_only = [](std::string_view text, std::string_view marks) {
-    return std::ranges::all_of(text, [marks](char each) {
-      return std::isalnum(static_cast<unsigned char>(each)) != 0 || marks.find(each) != marks.npos;
-    });
-  };
   const bool is_http = url.starts_with("http://") || url.starts_with("https://");
   std::string_view rest = is_http ? url.substr(url.find("//") + 2) : std::string_view{};
   if (rest.starts_with("{s}.")) rest.remove_prefix(4);
@@ -48,8 +41,8 @@ std::string fault_of_tile_url(std::string_view url) {
     has_coordinates = has_coordinates && at != std::string::npos;
     if (at != std::string::npos) path.erase(at, name.size());
   }
-  const bool is_valid =
-      has_coordinates && !host.empty() && has_only(host, ".-:") && has_only(path, "/.-_~?&=%@+,:");
+  const bool is_valid = has_coordinates && !host.empty() && is_alphanumeric_or(host, ".-:") &&
+                        is_alphanumeric_or(path, "/.-_~?&=%@+,:");
   return is_valid ? "" : "it must look like https://tiles.example/{z}/{x}/{y}.png";
 }
 

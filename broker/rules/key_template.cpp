@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/rules/expression_parser.hpp"
+#include "broker/text/ascii_case.hpp"
 #include "broker/text/json/device_json.hpp"
 
 namespace naru::broker {
@@ -12,11 +13,8 @@ namespace {
 constexpr BytesView hint = "write ${field}, ${topic[1]}, ${client_id} or another expression";
 
 bool is_dashed_name(BytesView text) {
-  const auto belongs = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' || c == '-' || c == '.';
-  };
   return text.find('-') != BytesView::npos && text.front() != '-' &&
-         std::ranges::all_of(text, [&](char c) { return belongs(c) || (c >= '0' && c <= '9'); });
+         is_alphanumeric_or(text, "_-.");
 }
 
 Bytes quoted_path(BytesView text) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/rules/expansion.hpp"
+#include "broker/text/ascii_case.hpp"
 
 namespace naru::broker {
 
@@ -20,12 +21,8 @@ constexpr std::size_t topic_size_max = 249;
 
 // Others can never be there, and waiting for one would hold up everybody's records.
 bool is_kafka_topic(BytesView name) {
-  const auto belongs = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
-           c == '_' || c == '-';
-  };
   return !name.empty() && name.size() <= topic_size_max && name != "." && name != ".." &&
-         std::ranges::all_of(name, belongs);
+         is_alphanumeric_or(name, "._-");
 }
 
 std::optional<SinkHeader> SinkHeader::parse(std::string_view line, TextFault& fault) {

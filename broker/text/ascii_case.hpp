@@ -1,7 +1,9 @@
 // broker/text/ascii_case.hpp
 //
-// Lower case for A to Z only, whatever the locale. No IO. Any thread.
+// ASCII letters and digits, whatever the locale. No IO. Any thread.
 #pragma once
+
+#include <algorithm>
 
 #include "storage/base/bytes.hpp"
 
@@ -15,6 +17,14 @@ inline Bytes ascii_lower(BytesView text) {
   Bytes lower{text};
   for (char& each : lower) each = lower_letter(each);
   return lower;
+}
+
+// Returns true if each byte is an ASCII letter, a digit or one of `marks`.
+inline bool is_alphanumeric_or(BytesView text, BytesView marks) {
+  return std::ranges::all_of(text, [marks](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+           marks.find(c) != BytesView::npos;
+  });
 }
 
 }  // namespace naru::broker

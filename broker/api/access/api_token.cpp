@@ -7,6 +7,7 @@
 
 #include "broker/api/call/query_times.hpp"
 #include "broker/net/http/json_fields.hpp"
+#include "broker/text/ascii_case.hpp"
 #include "broker/text/digest.hpp"
 #include "broker/text/hex.hpp"
 #include "storage/base/base64.hpp"
@@ -19,15 +20,8 @@ constexpr std::size_t aws_secret_bytes = 30;  // 40 characters, as in AWS.
 constexpr std::uint64_t token_lifetime_max_s = 3'660ULL * 24 * 3600;
 
 bool is_token_name(BytesView name) {
-  const auto is_alphanumeric = [](char each) {
-    return (each >= 'a' && each <= 'z') || (each >= 'A' && each <= 'Z') ||
-           (each >= '0' && each <= '9');
-  };
-  const auto is_allowed = [&](char each) {
-    return is_alphanumeric(each) || BytesView{"._-@"}.find(each) != BytesView::npos;
-  };
-  return !name.empty() && name.size() <= token_name_bytes && is_alphanumeric(name.front()) &&
-         std::ranges::all_of(name, is_allowed);
+  return !name.empty() && name.size() <= token_name_bytes &&
+         is_alphanumeric_or(name.substr(0, 1), "") && is_alphanumeric_or(name, "._-@");
 }
 
 std::vector<Bytes> read_name_list(JsonFields& fields, const char* field) {

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/net/http/json_fields.hpp"
+#include "broker/text/ascii_case.hpp"
 
 namespace naru::broker {
 namespace {
@@ -26,10 +27,8 @@ Json certificate_record(const RegisteredCertificate& certificate) {
 
 Result<void> check_ca_name(BytesView name) {
   constexpr std::size_t bytes_max = 128;
-  constexpr BytesView allowed =
-      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_:.@-";
   if (!name.empty() && name.size() <= bytes_max && !name.starts_with('.') &&
-      name.find_first_not_of(allowed) == BytesView::npos) {
+      is_alphanumeric_or(name, "_:.@-")) {
     return {};
   }
   return Error{Errc::invalid,

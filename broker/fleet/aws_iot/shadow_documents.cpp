@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "broker/text/ascii_case.hpp"
 #include "broker/text/utf8.hpp"
 
 namespace naru::broker {
@@ -10,11 +11,7 @@ namespace {
 
 bool is_shadow_name(BytesView name) {
   constexpr std::size_t name_bytes_max = 64;
-  const auto is_allowed = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= ':') || c == '_' ||
-           c == '-' || c == '$';
-  };
-  return name.size() <= name_bytes_max && std::ranges::all_of(name, is_allowed);
+  return name.size() <= name_bytes_max && is_alphanumeric_or(name, ":_-$");
 }
 
 // `at` replaces the time of each leaf unless it is 0.
