@@ -17,6 +17,7 @@
 #include "broker/mqtt/topics.hpp"
 #include "broker/text/ascii_case.hpp"
 #include "broker/text/parse_number.hpp"
+#include "broker/text/take_until.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {
@@ -41,9 +42,7 @@ OptionRow<BridgeConfig> rare_of_bridge(OptionSpec spec) {
 std::string_view take_trimmed_word(std::string_view& text) {
   text = trim(text);
   if (text.starts_with('#')) text = {};
-  const std::string_view word = text.substr(0, text.find_first_of(" \t"));
-  text.remove_prefix(word.size());
-  return word;
+  return take_word(text);
 }
 
 bool is_ip_address(std::string_view text) {

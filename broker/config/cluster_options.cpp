@@ -8,6 +8,7 @@
 
 #include "broker/config/cluster_config.hpp"
 #include "broker/text/ascii_case.hpp"
+#include "broker/text/take_until.hpp"
 #include "cluster/lanes/directory.hpp"
 
 namespace naru::broker {
@@ -55,15 +56,6 @@ std::optional<HostPort> parse_other(std::string_view word) {
   return one && !one->host.empty() && one->port != 0 ? one : std::nullopt;
 }
 
-template <class Visit>
-void each_word(std::string_view text, Visit&& visit) {
-  for (text = trim(text); !text.empty(); text = trim(text)) {
-    const std::string_view word = text.substr(0, text.find_first_of(" \t"));
-    visit(word);
-    text.remove_prefix(word.size());
-  }
-}
-
 OptionRow<ClusterConfig> own_address(OptionSpec spec) {
   return {spec,
           [](ClusterConfig& target, const OptionValue& value) {
@@ -90,9 +82,10 @@ template <auto list>
 OptionRow<ClusterConfig> addresses(OptionSpec spec) {
   return {spec,
           [](ClusterConfig& target, const OptionValue& value) {
-            each_word(std::get<std::string>(value), [&](std::string_view word) {
-              if (auto one = parse_other(word)) (target.*list).push_back(std::move(*one));
-            });
+            for (std::string_view rest = trim(std::get<std::string>(value)); !rest.empty();) {
+              if (auto one = parse_other(take_word(rest)))
+                (target.*list).push_back(std::move(*one));
+            }
           },
           [](const ClusterConfig& target) {
             std::vector<OptionValue> values;
@@ -188,9 +181,9 @@ std::string fault_of_cluster_text(std::string_view key, std::string_view text) {
   if (key == "cluster_address" && !parse_node(text)) wrong = text;
   if (key == "cluster_advertise" && !parse_other(text)) wrong = text;
   if (key == "cluster_seeds" || key == "cluster_members") {
-    each_word(text, [&](std::string_view word) {
-      if (wrong.empty() && !parse_other(word)) wrong = word;
-    });
+    for (text = trim(text); wrong.empty() && !text.empty();) {
+      if (const std::string_view word = take_word(text); !parse_other(word)) wrong = word;
+    }
   }
   if (wrong.empty()) return {};
   return "'" + wrong +

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <iterator>
 #include <utility>
 
 #include "broker/config/access_options.hpp"
@@ -13,6 +14,7 @@
 #include "broker/config/builtin_streams.hpp"
 #include "broker/text/ascii_case.hpp"
 #include "broker/text/parse_number.hpp"
+#include "broker/text/take_until.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {
@@ -26,7 +28,7 @@ constexpr std::int64_t gib = 1LL << 30;
 
 // clang-format off
 struct ForeignKeys {
-  std::string_view keys;  // Separated by spaces; one that ends in * stands for all that begin so.
+  std::string_view keys;  // Separated by spaces.
   ForeignKey what;
 };
 constexpr bool protective = true, harmless = false;
@@ -83,20 +85,6 @@ std::string fault_of_log_dest(std::string_view dest) {
   if (std::find(plain.begin(), plain.end(), word) != plain.end()) return {};
   if (dest.starts_with("file ") && !trim(dest.substr(5)).empty()) return {};
   return "expected stderr, 'file PATH' or none";
-}
-
-bool stands_for(std::string_view pattern, std::string_view key) {
-  if (!pattern.ends_with('*')) return pattern == key;
-  return key.starts_with(pattern.substr(0, pattern.size() - 1));
-}
-
-template <class Visit>
-void each_word(std::string_view words, Visit&& visit) {
-  while (!words.empty()) {
-    const auto end = std::min(words.find(' '), words.size());
-    visit(words.substr(0, end));
-    words.remove_prefix(std::min(end + 1, words.size()));
-  }
 }
 
 template <class Rows>
@@ -222,6 +210,9 @@ std::vector<ConfigFault> complete(Config& config) {
   const auto add = [&](std::string at, std::string text) {
     faults.push_back({std::move(at), std::move(text)});
   };
+  const auto add_all = [&](std::vector<ConfigFault> more) {
+    std::ranges::move(more, std::back_inserter(faults));
+  };
   set_profile_values(config);
   for (const auto& row : global_options()) {
     if (!row.spec.repeats || row.spec.default_text.empty() || !row.get(config).empty()) continue;
@@ -253,26 +244,20 @@ std::vector<ConfigFault> complete(Config& config) {
     faults.push_back(
         {"psk_hint", "psk_hint needs a psk_file", *find_place(one.places, "psk_hint")});
   }
-  for (ConfigFault& fault : faults_of_access(config)) faults.push_back(std::move(fault));
-  for (ConfigFault& fault : faults_between(config.bridges)) faults.push_back(std::move(fault));
+  add_all(faults_of_access(config));
+  add_all(faults_between(config.bridges));
   for (std::string& fault : faults_of_sink_secrets(config))
     add("api_sink_secret", std::move(fault));
   if (!config.rules.empty() || !config.sources.empty()) add_dead_letters(config.streams);
   add_builtin_streams(config);
   if (config.rules.size() > limits::rules) add("", "there are too many rules");
   if (config.streams.size() > limits::streams) add("", "there are too many streams");
-  for (ConfigFault& fault : faults_between(config.rules, config.streams)) {
-    faults.push_back(std::move(fault));
-  }
-  for (ConfigFault& fault : faults_of_alerting(config)) faults.push_back(std::move(fault));
+  add_all(faults_between(config.rules, config.streams));
+  add_all(faults_of_alerting(config));
   Config readable = config;  // The API's definitions have a say in the final names.
   add_alert_streams(readable);
-  for (ConfigFault& fault : faults_between(config.sinks, readable.streams)) {
-    faults.push_back(std::move(fault));
-  }
-  for (ConfigFault& fault : faults_between(config.sinks, config.rules)) {
-    faults.push_back(std::move(fault));
-  }
+  add_all(faults_between(config.sinks, readable.streams));
+  add_all(faults_between(config.sinks, config.rules));
   return faults;
 }
 
@@ -346,9 +331,9 @@ std::string reference_page() {
 
 std::optional<ForeignKey> find_foreign_key(std::string_view key) {
   for (const auto& row : foreign_keys) {
-    bool found = false;
-    each_word(row.keys, [&](std::string_view pattern) { found |= stands_for(pattern, key); });
-    if (found) return row.what;
+    for (std::string_view keys = row.keys; !keys.empty();) {
+      if (take_word(keys) == key) return row.what;
+    }
   }
   return std::nullopt;
 }
@@ -406,9 +391,7 @@ std::vector<std::string_view> known_keys() {
   for (const auto& row : trip_options()) keys.push_back(row.spec.key);
   for (const auto& row : zone_options()) keys.push_back(row.spec.key);
   for (const auto& row : foreign_keys) {
-    each_word(row.keys, [&](std::string_view key) {
-      if (!key.ends_with('*')) keys.push_back(key);
-    });
+    for (std::string_view rest = row.keys; !rest.empty();) keys.push_back(take_word(rest));
   }
   return keys;
 }

@@ -12,8 +12,7 @@ std::vector<ConfigLine> lines_of(const SourceFile& file) {
   std::vector<ConfigLine> lines;
   std::string_view rest = file.text;
   for (unsigned number = 1; !rest.empty(); ++number) {
-    std::string_view text = rest.substr(0, rest.find('\n'));
-    rest.remove_prefix(std::min(text.size() + 1, rest.size()));
+    std::string_view text = take_until(rest, '\n');
     if (trim(text).starts_with('#') || trim(text).empty()) continue;
     const char* const begin = text.data();
     const std::string_view key = take_word(text);

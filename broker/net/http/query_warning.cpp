@@ -6,6 +6,7 @@
 
 #include "broker/net/http/target.hpp"
 #include "broker/text/percent.hpp"
+#include "broker/text/take_until.hpp"
 
 namespace naru::broker {
 
@@ -34,9 +35,7 @@ BytesView doubt_about(BytesView name, const Bytes& value) {
 
 bool is_known_parameter(BytesView known, BytesView name) {
   while (!known.empty()) {
-    const BytesView word = known.substr(0, known.find(' '));
-    if (word == name) return true;
-    known.remove_prefix(std::min(word.size() + 1, known.size()));
+    if (take_until(known, ' ') == name) return true;
   }
   return false;
 }
