@@ -218,9 +218,7 @@ bool print_file_problems(const Config& config, bool written_too) {
   std::vector<Problem> written = problems_of_written_files(config);
   std::ranges::move(problems_of_listeners(config), std::back_inserter(written));
   print_problems(written);
-  return found.faults.empty() && std::ranges::none_of(written, [](const Problem& each) {
-           return each.kind == Problem::Kind::error;
-         });
+  return found.faults.empty() && !has_errors(written);
 }
 
 }  // namespace

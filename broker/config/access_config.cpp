@@ -7,6 +7,7 @@ namespace naru::broker {
 const SourceLine* find_place(const KeyPlaces& places, std::string_view key) {
   auto found = places.by_key.find(key);
   if (found == places.by_key.end()) found = places.by_key.find("listener");
+  if (found == places.by_key.end()) found = places.by_key.find("connection");
   return found == places.by_key.end() ? nullptr : &found->second;
 }
 

@@ -24,8 +24,8 @@ struct SourceLine {
   unsigned column = 0;  // Where a key's value begins, from 1; 0: nobody asks.
 };
 
-// Where the keys of a section stand, for errors that show only when they are used; "listener" is
-// the line that opens it.
+// Where the keys of a section stand, for errors that show only when they are used; "listener" or
+// "connection" is the line that opens it.
 struct KeyPlaces {
   std::map<std::string, SourceLine, std::less<>> by_key;
 

@@ -31,17 +31,16 @@ struct Problem {
 const char* name_of(Problem::Kind kind);
 // "/etc/naru.conf:12: error: ..."
 std::string to_string(const Problem& problem);
+// Returns a notice at the key's find_place(), or without a file if that is unknown.
+Problem notice_at(const KeyPlaces& places, std::string_view key, std::string text);
+bool has_errors(const std::vector<Problem>& problems);
 
 struct ConfigOutcome {
   Config config;  // Usable only where ok().
   std::vector<Problem> problems;
 
   // No error; there may be notices.
-  bool ok() const {
-    return std::none_of(problems.begin(), problems.end(), [](const Problem& problem) {
-      return problem.kind == Problem::Kind::error;
-    });
-  }
+  bool ok() const { return !has_errors(problems); }
 };
 
 struct SourceFile {

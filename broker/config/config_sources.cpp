@@ -82,6 +82,16 @@ std::string to_string(const Problem& problem) {
   return text + ": " + name_of(problem.kind) + ": " + problem.text;
 }
 
+Problem notice_at(const KeyPlaces& places, std::string_view key, std::string text) {
+  const SourceLine* const place = find_place(places, key);
+  const SourceLine at = place != nullptr ? *place : SourceLine{};
+  return {Problem::Kind::notice, at.file, at.line, std::move(text)};
+}
+
+bool has_errors(const std::vector<Problem>& problems) {
+  return std::ranges::count(problems, Problem::Kind::error, &Problem::kind) != 0;
+}
+
 Result<SourceFile> read_source(const std::string& path) {
   std::error_code failure;
   const auto size = std::filesystem::file_size(path, failure);

@@ -259,13 +259,7 @@ std::vector<Problem> tls_notices(const Config& config, const TlsContexts& made, 
 void add_tls_notices(std::vector<Problem>& notices, const TlsContext& context,
                      const KeyPlaces& places, WallMillis now) {
   for (TlsConcern& each : concerns_of(context.terms(), now)) {
-    Problem& notice = notices.emplace_back();
-    notice.kind = Problem::Kind::notice;
-    notice.text = std::move(each.text);
-    const SourceLine* const place = find_place(places, each.key);
-    if (place == nullptr) continue;
-    notice.file = place->file;
-    notice.line = place->line;
+    notices.push_back(notice_at(places, each.key, std::move(each.text)));
   }
 }
 

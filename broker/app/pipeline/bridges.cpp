@@ -113,14 +113,6 @@ std::vector<Bytes> local_filters(const BridgeSettings& settings) {
   return filters;
 }
 
-std::string place_text(const BridgeConfig& one, const std::string& key) {
-  const auto& places = one.places.by_key;
-  auto found = places.find(key);
-  if (found == places.end()) found = places.find("connection");
-  if (found == places.end()) return {};
-  return found->second.file + ":" + std::to_string(found->second.line) + ": error: ";
-}
-
 // Stays null where the bridge has no TLS. What is wrong comes back, with its place.
 std::vector<std::string> make_tls(const BridgeConfig& one,
                                   std::shared_ptr<const TlsContext>& made) {
@@ -140,7 +132,7 @@ std::vector<std::string> make_tls(const BridgeConfig& one,
   std::vector<TlsFault> faults;
   made = TlsContext::make_client(settings, faults);
   std::vector<std::string> texts;
-  for (const TlsFault& each : faults) texts.push_back(place_text(one, each.key) + each.text);
+  for (const TlsFault& each : faults) texts.push_back(place_text(one.places, each.key) + each.text);
   return texts;
 }
 
@@ -177,18 +169,14 @@ std::vector<std::string> faults_of_bridge_files(const Config& config, WallMillis
   for (const BridgeConfig& one : config.bridges) {
     if (!faults_of(one).empty()) continue;  // Its lines do not fit together, and that is told.
     if (!config.cluster.name.empty() && !one.devices.empty())
-      faults.push_back(place_text(one, "bridge_device") +
+      faults.push_back(place_text(one.places, "bridge_device") +
                        "bridge_device needs a single node; a cluster cannot be a gateway");
     if (!config.cluster.name.empty() && one.remote_clientid.empty()) {
-      Problem& notice = notices.emplace_back();
-      notice.kind = Problem::Kind::notice;
-      notice.text = "connection " + one.name +
-                    ": its client id contains the host name, so each node of the cluster runs a "
-                    "bridge of its own; for one bridge, set the same remote_clientid on all nodes";
-      if (const SourceLine* const place = find_place(one.places, "connection")) {
-        notice.file = place->file;
-        notice.line = place->line;
-      }
+      notices.push_back(notice_at(
+          one.places, "connection",
+          "connection " + one.name +
+              ": its client id contains the host name, so each node of the cluster runs a "
+              "bridge of its own; for one bridge, set the same remote_clientid on all nodes"));
     }
     std::shared_ptr<const TlsContext> context;
     for (std::string& each : make_tls(one, context)) faults.push_back(std::move(each));

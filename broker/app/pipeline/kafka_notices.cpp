@@ -9,13 +9,8 @@ std::vector<Problem> notices_of_kafka(const Config& config) {
   const std::string defect = describe_scram_defect();
   const auto check = [&](const std::string& kind, const auto& section) {
     if (defect.empty() || !uses_scram(section)) return;
-    Problem& notice = notices.emplace_back();
-    notice.kind = Problem::Kind::notice;
-    notice.text = kind + " " + section.name + ": " + defect;
-    if (const SourceLine* const place = find_place(section.places, "sasl_mechanism")) {
-      notice.file = place->file;
-      notice.line = place->line;
-    }
+    notices.push_back(
+        notice_at(section.places, "sasl_mechanism", kind + " " + section.name + ": " + defect));
   };
   for (const SinkConfig& sink : config.sinks) check("sink", sink);
   for (const SourceConfig& source : config.sources) check("source", source);

@@ -60,22 +60,15 @@ std::vector<Problem> notices_of_sinks(const Config& config) {
                                      ? check_partition_names(sink.service)
                                      : check_partition_names(sink);
     if (checked) continue;
-    Problem& notice = notices.emplace_back();
-    notice.kind = Problem::Kind::notice;
-    notice.text = "sink " + sink.name + ": " + checked.error().text;
+    notices.push_back(
+        {Problem::Kind::notice, {}, 0, "sink " + sink.name + ": " + checked.error().text});
   }
   for (const SinkConfig& one : config.sinks) {
     std::string fault = one.kind == SinkKind::file && !one.directory.empty()
                             ? fault_of_directory(one.directory)
                             : std::string{};
     if (fault.empty()) continue;
-    Problem& notice = notices.emplace_back();
-    notice.kind = Problem::Kind::notice;
-    notice.text = "sink " + one.name + ": " + fault;
-    if (const SourceLine* const place = find_place(one.places, "directory")) {
-      notice.file = place->file;
-      notice.line = place->line;
-    }
+    notices.push_back(notice_at(one.places, "directory", "sink " + one.name + ": " + fault));
   }
   return notices;
 }

@@ -1,6 +1,5 @@
 // tools/naru/config/config_command.cpp: `naru config`, a configuration before and while it is in
 // force.
-#include <algorithm>
 #include <memory>
 
 #include <CLI/CLI.hpp>
@@ -40,14 +39,9 @@ Outcome run_reload(ControlClient& broker, bool json) {
   return ExitCode::done;
 }
 
-bool has_errors(const std::vector<Problem>& problems) {
-  return std::any_of(problems.begin(), problems.end(),
-                     [](const Problem& each) { return each.kind == Problem::Kind::error; });
-}
-
 Outcome run_check(const Invocation& invocation, const std::string& file) {
   const std::vector<Problem> problems = broker::check_config(file);
-  const bool good = !has_errors(problems);
+  const bool good = !broker::has_errors(problems);
   const Shape shape = output_shape(invocation.json);
   if (shape == Shape::json) {
     print_json(judgement(file, good, problems));
