@@ -68,10 +68,13 @@ Bytes PeerCertificate::value(CertificateField field) const {
 }
 
 Bytes PeerCertificate::subject() const {
+  return x509_ ? x509_name_text(X509_get_subject_name(x509_.get())) : Bytes{};
+}
+
+Bytes x509_name_text(const X509_NAME* name) {
   BIO* const memory = BIO_new(BIO_s_mem());
   Bytes text;
-  if (x509_ && memory != nullptr &&
-      X509_NAME_print_ex(memory, X509_get_subject_name(x509_.get()), 0, XN_FLAG_RFC2253) > 0) {
+  if (memory != nullptr && X509_NAME_print_ex(memory, name, 0, XN_FLAG_RFC2253) > 0) {
     char* data = nullptr;
     const long size = BIO_get_mem_data(memory, &data);
     text.assign(data, static_cast<std::size_t>(size));

@@ -14,7 +14,8 @@
 
 #include "storage/base/bytes.hpp"
 
-struct x509_st;  // OpenSSL's X509.
+struct x509_st;       // OpenSSL's X509.
+struct X509_name_st;  // OpenSSL's X509_NAME.
 
 namespace naru::broker {
 
@@ -39,6 +40,9 @@ inline constexpr auto certificate_fields = std::to_array<CertificateFieldRow>({
     {"san.dns", CertificateField::dns_name},
     {"san.uri", CertificateField::uri},
 });
+
+// Returns the name in the notation of RFC 2253. Control characters are escaped.
+Bytes x509_name_text(const X509_name_st* name);
 
 class PeerCertificate {
  public:

@@ -10,6 +10,7 @@
 #include "broker/auth/pem_text.hpp"
 #include "broker/auth/text_file.hpp"
 #include "broker/text/digest.hpp"
+#include "broker/text/hex.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/base/check.hpp"
 #include "storage/base/limits.hpp"
@@ -44,11 +45,7 @@ Result<CommandKey> CommandKey::adopt(evp_pkey_st* key) {
                  "expected an Ed25519 key in PEM without a passphrase: `openssl genpkey -algorithm "
                  "ed25519` makes a private key, and `openssl pkey -pubout` its public key"};
   }
-  constexpr BytesView digits = "0123456789abcdef";
-  for (const char each : sha256(raw).substr(0, key_id_bytes)) {
-    const auto byte = static_cast<unsigned char>(each);
-    made.id_.append({digits[byte >> 4], digits[byte & 15]});
-  }
+  made.id_ = encode_hex(sha256(raw).substr(0, key_id_bytes));
   return made;
 }
 

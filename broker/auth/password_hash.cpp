@@ -6,9 +6,7 @@
 #include <optional>
 #include <vector>
 
-#include <openssl/crypto.h>
 #include <openssl/evp.h>
-#include <openssl/rand.h>
 
 #include "broker/text/digest.hpp"
 #include "broker/text/parse_number.hpp"
@@ -149,14 +147,9 @@ bool is_password(const PasswordHash& hash, BytesView password) {
   const Bytes given = hash.kind == PasswordHash::Kind::sha512
                           ? sha512(password, hash.salt)
                           : pbkdf2(password, hash.salt, hash.iterations);
-  return given.size() == hash.hash.size() &&
-         CRYPTO_memcmp(given.data(), hash.hash.data(), given.size()) == 0;
+  return is_same(given, hash.hash);
 }
 
-Bytes make_salt() {
-  Bytes salt(PasswordHash::salt_bytes_usual, '\0');
-  NARU_CHECK(RAND_bytes(raw(salt), static_cast<int>(salt.size())) == 1);
-  return salt;
-}
+Bytes make_salt() { return random_bytes(PasswordHash::salt_bytes_usual); }
 
 }  // namespace naru::broker

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <random>
 
 #include <nlohmann/json.hpp>
 
@@ -10,6 +9,8 @@
 #include "broker/mqtt/topics.hpp"
 #include "broker/net/http/json_fields.hpp"
 #include "broker/session/command/ledger.hpp"
+#include "broker/text/digest.hpp"
+#include "broker/text/hex.hpp"
 #include "broker/text/json/exact_json.hpp"
 #include "storage/base/limits.hpp"
 
@@ -52,16 +53,7 @@ Result<CommandGuard> parse_guard(const Json& guard) {
 
 }  // namespace
 
-Bytes new_command_id() {
-  std::random_device random;
-  Bytes id;
-  for (int i = 0; i < 4; ++i) {
-    char part[9];
-    std::snprintf(part, sizeof part, "%08x", random());
-    id += part;
-  }
-  return id;
-}
+Bytes new_command_id() { return encode_hex(random_bytes(16)); }
 
 NewCommand new_command(const CommandRequest& request, const CommandSender& sender, WallMillis wall,
                        StoreMillis now) {

@@ -3,13 +3,14 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <cstdio>
 #include <ctime>
 
 #include <openssl/x509.h>
 #include <openssl/x509v3.h>
 
+#include "broker/auth/certificate_fields.hpp"
 #include "broker/net/tls/tls_context.hpp"
+#include "broker/text/format_utc.hpp"
 
 namespace naru::broker {
 
@@ -54,40 +55,16 @@ WallMillis millis_of(const ASN1_TIME* time, WallMillis otherwise) {
   return at.count() < 0 ? 0 : static_cast<WallMillis>(at.count());
 }
 
-std::string time_text(WallMillis at) {
-  const std::chrono::sys_time<Millis> point{Millis{static_cast<std::int64_t>(at)}};
-  const auto day = std::chrono::floor<std::chrono::days>(point);
-  const std::chrono::year_month_day date{day};
-  const std::chrono::hh_mm_ss clock{point - day};
-  char text[48];
-  std::snprintf(text, sizeof text, "%04d-%02u-%02uT%02d:%02d:%02dZ", static_cast<int>(date.year()),
-                static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()),
-                static_cast<int>(clock.hours().count()), static_cast<int>(clock.minutes().count()),
-                static_cast<int>(clock.seconds().count()));
-  return text;
-}
-
-// Control characters are escaped.
-std::string name_text(const X509_NAME* name) {
-  BIO* const memory = BIO_new(BIO_s_mem());
-  std::string text;
-  if (memory != nullptr && X509_NAME_print_ex(memory, name, 0, XN_FLAG_RFC2253) > 0) {
-    char* data = nullptr;
-    const long size = BIO_get_mem_data(memory, &data);
-    text.assign(data, static_cast<std::size_t>(size));
-  }
-  BIO_free(memory);
-  return text;
-}
+std::string time_text(WallMillis at) { return format_utc("%Y-%m-%dT%H:%M:%SZ", at); }
 
 TlsTerm term_of(Kind kind, const std::string& file, const X509* certificate) {
-  return {kind, file, name_text(X509_get_subject_name(certificate)),
+  return {kind, file, x509_name_text(X509_get_subject_name(certificate)),
           millis_of(X509_get0_notBefore(certificate), 0),
           millis_of(X509_get0_notAfter(certificate), TlsTerm::no_end)};
 }
 
 TlsTerm term_of(const std::string& file, const X509_CRL* list) {
-  return {Kind::list, file, name_text(X509_CRL_get_issuer(list)),
+  return {Kind::list, file, x509_name_text(X509_CRL_get_issuer(list)),
           millis_of(X509_CRL_get0_lastUpdate(list), 0),
           millis_of(X509_CRL_get0_nextUpdate(list), TlsTerm::no_end)};
 }
@@ -179,7 +156,7 @@ WallMillis verified_until(const STACK_OF(X509) * chain, const TlsTerms& terms, W
     until = std::min(until, millis_of(X509_get0_notAfter(sk_X509_value(chain, i)), 0));
   }
   if (std::ranges::find(terms, Kind::list, &TlsTerm::kind) == terms.end()) return until;
-  const std::string issuer = name_text(X509_get_issuer_name(sk_X509_value(chain, 0)));
+  const std::string issuer = x509_name_text(X509_get_issuer_name(sk_X509_value(chain, 0)));
   WallMillis list_until = 0;  // Stays 0 if the issuer's CRL came from capath.
   for (const TlsTerm& term : terms) {
     if (term.kind != Kind::list || term.name != issuer || term.from > now) continue;
