@@ -49,15 +49,6 @@ void Membership::set_health(const Health& health) {
   rumours_.add({RumourKind::member, own_.node});
 }
 
-void Membership::set_links_down(std::vector<NodeId> nodes) {
-  std::ranges::sort(nodes);
-  if (nodes.size() > links_down_most) nodes.resize(links_down_most);
-  if (nodes == own_links_.down) return;
-  own_links_.down = std::move(nodes);
-  ++own_links_.number;
-  rumours_.add({RumourKind::links, own_.node});
-}
-
 void Membership::suspect_link(const NodeId& node, Instant at) {
   const Instant now = advance(at);
   const Member* const member = table_.find(node);

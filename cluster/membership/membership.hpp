@@ -66,7 +66,6 @@ class Membership {
 
   // `number` is given here. Not to serve is told; it is no reason to be called dead.
   void set_health(const Health& health);
-  void set_links_down(std::vector<NodeId> nodes);
   // Its link was reset: is it still there? Asks directly and through others at once.
   void suspect_link(const NodeId& node, Instant now);
   void leave(Instant now);
