@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "broker/mqtt/command_address.hpp"
 #include "broker/mqtt/encoder.hpp"
 #include "broker/mqtt/filters.hpp"
 #include "broker/mqtt/gateway_protocol.hpp"
@@ -31,7 +32,7 @@ void CommandRelay::begin(Instant now) {
     const Bytes filter = rule.filter(Side::remote);
     return rule.leads_from(Side::remote) &&
            (filter.starts_with("$state/") ||
-            (!prefix_.empty() && mqtt::filters_overlap(filter, prefix_ + "/+/commands/+")));
+            (!prefix_.empty() && mqtt::filters_overlap(filter, command_topic(prefix_, "+", "+"))));
   };
   is_active_ =
       settings_.relays_commands && !own_id_.empty() &&
@@ -65,16 +66,16 @@ bool CommandRelay::take(const mqtt::Publish& publish, Instant now) {
     if (rest == "detached") devices_.erase(device);
     return rest == "detached";
   }
-  if (prefix_.empty() || !take_prefix(rest, prefix_) || !take_prefix(rest, "/")) return false;
-  const Bytes device{take_until(rest, '/')};
-  if (!take_prefix(rest, "commands/") || rest.find('/') != BytesView::npos) return false;
+  const auto address = parse_command_topic(prefix_, publish.topic);
+  if (!address || !address->is_command()) return false;
+  const Bytes device{address->device};
   std::optional<Bytes> topic = map_topic(settings_.topics, Side::remote, publish.topic);
   if (!topic || !mqtt::valid_topic(*topic)) return false;
   if (const auto tag = mqtt::find_user_property(publish.properties, mqtt::request_property)) {
     on_answer(device, *tag, publish, now);
   } else {
     const Instant expires_at = now + Seconds{publish.expiry.value_or(0)} + Seconds{1};
-    note(device, {Bytes{rest}, std::move(*topic), expires_at, publish.payload.size()}, now);
+    note(device, {Bytes{address->id}, std::move(*topic), expires_at, publish.payload.size()}, now);
   }
   return true;
 }
@@ -174,7 +175,7 @@ void CommandRelay::on_survey(ClientSurvey survey, Instant now) {
 // ---- reports -----------------------------------------------------------------------------------
 
 void CommandRelay::on_reply(const Bytes& device, const Bytes& id, Bytes payload, Instant now) {
-  Bytes topic = prefix_ + '/' + device + "/commands/" + id + "/reply";
+  Bytes topic = command_topic(prefix_, device, id) + "/reply";
   const bool leads_out = std::ranges::any_of(settings_.topics, [&](const TopicRule& rule) {
     return rule.leads_from(Side::local) && mqtt::filter_matches(rule.filter(Side::remote), topic);
   });

@@ -59,8 +59,7 @@ void Relay::begin(Side side, Version version, const mqtt::Connack& connack) {
   it.node =
       side == Side::local ? settings_.node : Bytes{mqtt::bridge_node(connack.user_properties)};
   it.is_granted = find_user_property(connack.user_properties, mqtt::id_property).has_value();
-  it.aliases_max = it.is_granted ? connack.topic_alias_maximum : std::uint16_t{0};
-  it.aliases.clear();
+  it.aliases = it.is_granted ? TopicAliases{0, connack.topic_alias_maximum} : TopicAliases{};
   it.open.clear();
   it.lowered.clear();
   it.settling.clear();
@@ -150,14 +149,16 @@ Bytes Relay::on_publish(Side from, const mqtt::Frame& frame, Instant now) {
          Bytes{"it is larger than "}.append(name_of(other(from))).append(" accepts"));
   } else if (from == Side::local) {
     commands_.on_sent(*topic, publish.payload);
-    if (it.open.contains(publish.packet_id) &&
-        sent_
-            .try_emplace(publish.packet_id,
-                         Parked{frame.first_byte, frame.size, Bytes{frame.body}, now_})
-            .second)
-      pace_.on_sent(frame.size);
+    if (it.open.contains(publish.packet_id)) keep_until_answered(publish.packet_id, frame);
   }
   return {};
+}
+
+// A rejected publish becomes a dead letter. MQTT 3 cannot reject one.
+void Relay::keep_until_answered(mqtt::PacketId id, const mqtt::Frame& frame) {
+  if (version(Side::remote) != Version::v5 || sent_.contains(id)) return;
+  sent_[id] = {frame.first_byte, frame.size, Bytes{frame.body}, now_};
+  pace_.on_sent(frame.size);
 }
 
 Bytes Relay::park(Side from, const mqtt::Frame& frame) {
@@ -189,8 +190,7 @@ void Relay::add_timing(const mqtt::Publish& publish, bool is_granted, Bytes& pro
   if (receipt.received_at == 0) return;
   const std::uint64_t age = settings_.age_of(receipt.received_at, receipt.is_of_earlier_run);
   // These are not live, however young they seem.
-  if ((receipt.is_of_earlier_run || receipt.is_resent) && !mqtt::claims_age(properties))
-    mqtt::append_user_property(properties, mqtt::age_property, "0");
+  if (receipt.is_of_earlier_run || receipt.is_resent) mqtt::mark_not_live(properties);
   if (is_granted && !receipt.is_retained_copy) {
     const std::int64_t queued_at =
         (now_ - connected_at_) / Millis{1} - static_cast<std::int64_t>(age);
@@ -226,13 +226,14 @@ bool Relay::carry(Side from, const mqtt::Publish& publish, const Bytes& topic) {
   const std::size_t most = to.packet_size_max == 0 ? mqtt::packet_size_limit : to.packet_size_max;
   if (size > most) return false;
   constexpr std::size_t alias_bytes_max = 5;
-  const bool has_alias = to.aliases.contains(topic) && size + alias_bytes_max <= most;
   // The topic of a reply is not used again.
-  if (has_alias || (to.aliases.size() < to.aliases_max && size + alias_bytes_max <= most &&
-                    !topic.ends_with("/reply")))
-    head.topic_alias = to.aliases.try_emplace(topic, to.aliases.size() + 1).first->second;
-  mqtt::encode_publish(to.output, to.version, head, has_alias ? BytesView{} : topic, properties,
+  const bool takes_alias = size + alias_bytes_max <= most && !topic.ends_with("/reply");
+  const TopicAliases::Choice choice =
+      takes_alias ? to.aliases.choose(topic) : TopicAliases::Choice{};
+  head.topic_alias = choice.alias;
+  mqtt::encode_publish(to.output, to.version, head, choice.known ? BytesView{} : topic, properties,
                        publish.payload);
+  to.aliases.sent(topic, choice);
   ++(from == Side::local ? counters_.sent : counters_.received);
   if (publish.qos == Qos::at_most_once) return true;
   if (head.qos == Qos::at_most_once) {

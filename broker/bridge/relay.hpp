@@ -33,6 +33,7 @@
 #include "broker/bridge/remote_filters.hpp"
 #include "broker/bridge/send_pace.hpp"
 #include "broker/mqtt/decoder.hpp"
+#include "broker/mqtt/topic_aliases.hpp"
 
 namespace naru::broker {
 
@@ -97,8 +98,7 @@ class Relay {
     std::uint16_t window = 0;           // Publishes it takes at a time.
     Bytes node;                         // The id of a node of ours; empty: another broker.
     bool is_granted = false;            // It speaks mqtt/gateway_protocol.hpp.
-    std::uint16_t aliases_max = 0;
-    std::map<Bytes, std::uint16_t> aliases;  // By topic.
+    TopicAliases aliases;
     Bytes output;
     // Ids of publishes that came from here:
     Ids open;                   // Not acknowledged yet.
@@ -117,6 +117,7 @@ class Relay {
   Bytes send_parked(Side from);
   // Replaces the receipt of a local message with what the remote broker must know of its age.
   void add_timing(const mqtt::Publish& publish, bool is_granted, Bytes& properties) const;
+  void keep_until_answered(mqtt::PacketId id, const mqtt::Frame& frame);
   bool carry(Side from, const mqtt::Publish& publish, const Bytes& topic);
   void drop(Side from, const mqtt::Publish& publish, BytesView why);
   void answer(Side from, const mqtt::Publish& publish);
@@ -132,8 +133,8 @@ class Relay {
   bool remote_takes_ids_ = false;
   Leg legs_[2];
   CommandRelay commands_{settings_, output(Side::remote)};
-  std::map<mqtt::PacketId, Parked>
-      sent_;       // To the remote broker, until it accepts or rejects them.
+  // The publishes that an MQTT 5 broker has neither accepted nor rejected yet.
+  std::map<mqtt::PacketId, Parked> sent_;
   SendPace pace_;  // Of those. It applies only where commands and replies must get ahead.
   std::vector<Undeliverable> undeliverable_;
   Instant now_, connected_at_;

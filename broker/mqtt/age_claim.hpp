@@ -20,6 +20,10 @@ inline constexpr std::uint64_t live_age_ms = 1'000;  // A shorter wait needs no 
 inline bool claims_age(BytesView properties) {
   return find_user_property(properties, age_property).has_value();
 }
+// Adds a claim of 0 ms, unless the message has a claim.
+inline void mark_not_live(Bytes& properties) {
+  if (!claims_age(properties)) append_user_property(properties, age_property, "0");
+}
 // Returns nothing if there is no claim, or the age is unknown.
 std::optional<std::uint64_t> claimed_age(BytesView properties);
 // Adds a wait to the claim. An unknown age stays unknown.

@@ -19,6 +19,8 @@ namespace naru::mqtt {
 inline constexpr BytesView commands_property = "naru-commands", id_property = "naru-id";
 // A request for one command has it, and its answer repeats the value.
 inline constexpr BytesView request_property = "naru-request";
+// The state of the command, in the empty answer to such a request.
+inline constexpr BytesView state_property = "naru-state";
 // Marks the copy of a reply that goes ahead of a backlog. Only the ledger gets it.
 inline constexpr BytesView early_property = "naru-early";
 // When a message entered the bridge's queue, in milliseconds since the bridge's CONNECT, which can

@@ -35,20 +35,34 @@ bool has_room_in_window(ShardCore& core, const Connection& c) {
          session->queue.in_flight() < presence->window;
 }
 
+// Only the device's own client can get a command on a reserved topic.
+std::vector<const Connection*> find_candidates(ShardCore& core, BytesView device,
+                                               bool is_reserved) {
+  std::vector<const Connection*> candidates;
+  const ConnectionTable& connections = core.front().connections();
+  if (!is_reserved) {
+    for (const auto& c : connections) candidates.push_back(c.get());
+  } else if (core.lanes().leads(cluster::lane_of(device))) {
+    const Presence* const presence = core.lanes().present(device);
+    const Connection* const own =
+        presence != nullptr ? connections.find(presence->connection) : nullptr;
+    if (own != nullptr) candidates.push_back(own);
+  }
+  return candidates;
+}
+
 // Returns the connections that can take the command now, each with its QoS.
 std::vector<std::pair<const Connection*, std::uint8_t>> find_takers(
     ShardCore& core, BytesView device, const storage::MessageView& command) {
   const bool is_reserved = is_command(core.settings().reserved_prefix(), false, command.topic);
   std::vector<std::pair<const Connection*, std::uint8_t>> takers;
-  for (const auto& c : core.front().connections()) {
-    if (!c->is_live() || c->peer.own_bridge || c->is_gateway_bridge() ||
-        (is_reserved && c->client_id != device))
-      continue;
+  for (const Connection* const c : find_candidates(core, device, is_reserved)) {
+    if (!c->is_live() || c->peer.own_bridge || c->is_gateway_bridge()) continue;
     const std::optional<std::uint8_t> qos = subscribed_qos(core, *c, command.topic);
     if (!qos || (is_reserved && *qos == 0) || !core.front().outbound().can_take(*c, command, *qos))
       continue;
     if (HandedCommands::is_busy(*c) || !has_room_in_window(core, *c)) return {};
-    takers.emplace_back(c.get(), *qos);
+    takers.emplace_back(c, *qos);
   }
   return takers;
 }

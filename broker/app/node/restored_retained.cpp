@@ -34,7 +34,7 @@ bool has_outdated_retained(const NodeStore& store, const ClusterMembership& memb
   const LastRun& last = store.last_run;
   const bool is_restored =
       last.rollback == Rollback::anything && last.torn_tails.empty() && !last.has_lost_writes;
-  if (!is_restored || !membership.replication ||
+  if (!is_restored || !membership.replication || !membership.directory ||
       !store.look->scan(storage::Family::retained, {}, {})->valid())
     return false;
   std::vector<MemberNumber> peers;

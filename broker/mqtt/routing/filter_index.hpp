@@ -14,26 +14,14 @@
 #include <memory>
 #include <string>
 
-#include <boost/unordered/unordered_flat_map.hpp>
-
 #include "broker/mqtt/routing/filter_shapes.hpp"
 #include "broker/mqtt/routing/filter_table.hpp"
 #include "broker/mqtt/routing/partitioned_set.hpp"
 #include "broker/mqtt/routing/route_set.hpp"
 #include "broker/mqtt/routing/route_table.hpp"
+#include "broker/text/text_map.hpp"
 
 namespace naru::broker {
-
-struct TextHash {
-  using is_transparent = void;
-  std::size_t operator()(BytesView text) const { return std::hash<BytesView>{}(text); }
-};
-struct TextEqual {
-  using is_transparent = void;
-  bool operator()(BytesView a, BytesView b) const { return a == b; }
-};
-template <class Value>
-using TextMap = boost::unordered_flat_map<Bytes, Value, TextHash, TextEqual>;
 
 class FilterIndex final : public RouteTable {
  public:

@@ -47,14 +47,8 @@ std::optional<CommandAddress> parse_command_address(const ShardSettings& setting
     if (head.size() == topic.size()) return std::nullopt;
     return CommandAddress{*thing, head.substr(head.rfind('/') + 1)};
   }
-  if (!topic.starts_with(settings.command_prefix + "/")) return std::nullopt;
-  topic.remove_prefix(settings.command_prefix.size() + 1);
-  const BytesView device = topic.substr(0, topic.find('/'));
-  topic.remove_prefix(device.size());
-  if (!topic.starts_with(commands_level)) return std::nullopt;
-  topic.remove_prefix(commands_level.size());
-  if (topic.find('/') != BytesView::npos) return std::nullopt;
-  return CommandAddress{device, topic};
+  const auto address = parse_command_topic(settings.command_prefix, topic);
+  return address && address->is_command() ? address : std::nullopt;
 }
 
 Bytes find_mistaken_filter(const ShardSettings& settings,

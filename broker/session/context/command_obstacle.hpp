@@ -5,14 +5,12 @@
 
 #include <span>
 
+#include "broker/mqtt/command_address.hpp"
 #include "broker/session/context/shard_settings.hpp"
 #include "storage/tables/session_records.hpp"
 
 namespace naru::broker {
 
-struct CommandAddress {
-  BytesView device, id;
-};
 // Returns nothing unless the broker sends commands on this topic.
 std::optional<CommandAddress> parse_command_address(const ShardSettings& settings, BytesView topic);
 

@@ -7,15 +7,11 @@
 
 #include <algorithm>
 
+#include "broker/mqtt/command_address.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/context/filter_list.hpp"
 
 namespace naru::broker {
-
-// prefix: command_prefix; id: of the command, or '+' for the filter of all of them.
-inline Bytes command_topic(BytesView prefix, BytesView device, BytesView id) {
-  return Bytes{prefix} + '/' + Bytes{device} + "/commands/" + Bytes{id};
-}
 
 // Or its reply, which nobody delivers from a queue of its device.
 inline bool is_command(BytesView prefix, bool aws_iot, BytesView topic) {

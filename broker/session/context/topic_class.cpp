@@ -1,13 +1,13 @@
 // broker/session/context/topic_class.cpp
 #include "broker/session/context/topic_class.hpp"
 
+#include "broker/mqtt/command_address.hpp"
 #include "broker/mqtt/gateway_protocol.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/topics/aws_topics.hpp"
 #include "broker/session/topics/chirpstack_topics.hpp"
 #include "broker/session/topics/device_topics.hpp"
 #include "broker/text/take_prefix.hpp"
-#include "broker/text/take_until.hpp"
 
 namespace naru::broker {
 
@@ -55,17 +55,6 @@ TopicClass classify_dollar_topic(const ShardSettings& settings, BytesView topic,
   return forbidden_topic;
 }
 
-// `rest` follows the command prefix.
-TopicClass classify_command_topic(BytesView rest, BytesView sender) {
-  if (!take_prefix(rest, "/")) return {};
-  const BytesView device = take_until(rest, '/');
-  if (!take_prefix(rest, "commands/")) return {};
-  const BytesView command = take_until(rest, '/');
-  if (command.empty() || rest != "reply") return forbidden_topic;
-  if (device != sender) return owned_by(device);
-  return {TopicKind::command_reply, true, command, {}, device};
-}
-
 }  // namespace
 
 TopicClass classify_topic(const ShardSettings& settings, BytesView topic, BytesView sender,
@@ -77,9 +66,11 @@ TopicClass classify_topic(const ShardSettings& settings, BytesView topic, BytesV
     const auto event = parse_chirpstack_topic(topic);
     if (event && event->device != sender) return {TopicKind::device_event, false, event->device};
   }
-  const BytesView prefix = settings.reserved_prefix();
-  if (prefix.empty() || !take_prefix(topic, prefix)) return {};
-  return classify_command_topic(topic, sender);
+  const auto address = parse_command_topic(settings.reserved_prefix(), topic);
+  if (!address) return {};
+  if (!address->is_reply()) return forbidden_topic;
+  if (address->device != sender) return owned_by(address->device);
+  return {TopicKind::command_reply, true, address->id, {}, address->device};
 }
 
 }  // namespace naru::broker

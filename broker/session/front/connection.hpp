@@ -11,9 +11,9 @@
 // the queue are bounded by the settings, the acknowledgements by the Receive Maximum.
 #pragma once
 
+#include "broker/mqtt/topic_aliases.hpp"
 #include "broker/session/context/shard_output.hpp"
 #include "broker/session/front/connection_state.hpp"
-#include "broker/session/front/topic_aliases.hpp"
 #include "broker/session/hop/hop.hpp"
 
 namespace naru::broker {

@@ -19,8 +19,8 @@
 #include "broker/session/context/filter_list.hpp"
 #include "broker/session/context/pressure.hpp"
 #include "broker/session/front/ack_ring.hpp"
-#include "broker/session/front/bridge_clock.hpp"
 #include "broker/session/front/grants.hpp"
+#include "broker/session/front/message_dates.hpp"
 #include "broker/session/front/send_window.hpp"
 #include "broker/session/front/throttle.hpp"
 #include "broker/session/front/unanswered_requests.hpp"
@@ -168,12 +168,10 @@ struct SubscriptionState {
 // Belongs to Gateways and HandedCommands. Most connections have none.
 struct GatewayState {
   std::map<Bytes, WallMillis, std::less<>> devices;  // Attached, and since when.
-  std::set<Bytes> refused;   // Those of a bridge that the ACL does not allow yet.
-  Bytes bridge_node;         // Set for a Naru bridge that has asked for the gateway protocol.
-  bool is_granted = false;   // Set if its CONNACK has granted that.
-  WallMillis last_date = 0;  // Of its last message.
-  BridgeClock clock;
-  std::optional<Instant> newest_time;  // Of that bridge's last QoS 1 or 2 message.
+  std::set<Bytes> refused;  // Those of a bridge that the ACL does not allow yet.
+  Bytes bridge_node;        // Set for a Naru bridge that has asked for the gateway protocol.
+  bool is_granted = false;  // Set if its CONNACK has granted that.
+  MessageDates dates;
 
   // A command from one of this broker's bridges that awaits the client's PUBACK.
   mqtt::PacketId handed_id = 0;

@@ -249,8 +249,8 @@ void Front::withdraw(ConnectionId id, BytesView why) {
 }
 
 void Front::leaders_changed(const ClusterView& before) {
-  LeaderChange{before, context_, disconnector_, handshake_, subscriptions_, resumption_}.apply();
-  gateways_.leaders_changed(before);
+  LeaderChange{before, context_, disconnector_, handshake_, subscriptions_, resumption_, gateways_}
+      .apply();
 }
 
 }  // namespace naru::broker

@@ -1,6 +1,5 @@
 // broker/session/front/gateways.cpp
 #include "broker/session/front/gateways.hpp"
-#include <charconv>
 
 #include "broker/mqtt/age_claim.hpp"
 #include "broker/mqtt/bridge_path.hpp"
@@ -15,7 +14,6 @@ using mqtt::ReasonCode;
 
 namespace {
 
-constexpr WallMillis rounding_ms = 20;
 constexpr std::size_t refused_max = 256;
 
 bool acls_grant(const Connection& c, Access access, BytesView topic) {
@@ -39,25 +37,9 @@ Bytes attach_fault(const ShardSettings& settings, const Connection& c, BytesView
   return "no ACL lets this client read " + commands + '+';
 }
 
-// Turns the time at which a bridge has queued a message into a claim of age. Its queue is in order,
-// so no such message is dated before the previous one, whatever the bridge's wall clock has done.
-void add_bridge_wait(GatewayState& bridge, bool is_ordered, Instant now, Bytes& properties) {
-  constexpr std::size_t digits_max = 13;
-  const BytesView text = mqtt::find_user_property(properties, mqtt::queued_property).value_or("");
-  Millis::rep queued_at = 0;
-  if (text.size() > digits_max ||
-      std::from_chars(text.begin(), text.end(), queued_at).ec != std::errc{})
-    return;
-  mqtt::erase_user_property(properties, mqtt::queued_property);
-  Duration wait = bridge.clock.wait_of(Millis{queued_at}, now);
-  if (wait >= Millis{mqtt::live_age_ms} && !mqtt::claims_age(properties))
-    mqtt::append_user_property(properties, mqtt::age_property, "0");
-  if (!mqtt::claims_age(properties)) wait = {};  // It is live, and so dated at its arrival.
-  if (is_ordered) {
-    if (bridge.newest_time) wait = std::min(wait, now - *bridge.newest_time);
-    bridge.newest_time = now + -wait;
-  }
-  mqtt::add_age(properties, static_cast<std::uint64_t>(wait / Millis{1}));
+// Any client can call itself a bridge, so under an ACL it must be a permitted gateway.
+bool may_skip_rules(const Connection& c) {
+  return c.is_gateway_bridge() && (!c.access.acl || is_gateway_of(c, c.client_id));
 }
 
 bool speaks_for(const Connection& c, BytesView device) {
@@ -119,8 +101,8 @@ ReasonCode Gateways::on_request(Connection& c, const mqtt::Publish& publish) {
   } else if (!is_one_level(publish.payload)) {
     return deny(ReasonCode::payload_format_invalid, "the payload must be the id of a command");
   } else if (request.kind == Kind::get) {
-    to_lane_of(device).emplace_back(
-        hop::CommandRequest{c.id, device, pending, Bytes{publish.payload}, Bytes{*tag}});
+    to_lane_of(device).emplace_back(hop::CommandRequest{
+        c.id, device, pending, Bytes{publish.payload}, Bytes{tag.value_or("")}});
   } else {
     to_lane_of(device).emplace_back(hop::CommandAcked{device, Bytes{publish.payload}, false});
   }
@@ -212,23 +194,10 @@ void Gateways::release(Connection& c) {
     detach(c, device, ReasonCode::unspecified_error);
 }
 
-void Gateways::leaders_changed(const ClusterView& before) {
-  const ClusterView& now = context_.settings.cluster;
-  if (!now.supports(Feature::gateways)) return;
-  const auto has_new_leader = [&](BytesView device) {
-    const LaneId lane = cluster::lane_of(device);
-    return !now.leaders.empty() && now.leaders[lane] != nowhere &&
-           (before.leaders.empty() || before.leaders[lane] != now.leaders[lane]);
-  };
-  for (const auto& c : context_.connections) {
-    if (!c->gateway || !c->is_accepted()) continue;
-    if (!c->gateway->bridge_node.empty() && !c->gateway->is_granted)
-      disconnector_.disconnect(*c, ReasonCode::server_busy,
-                               "the format version has risen; reconnect");
-    for (const auto& [device, since] : c->gateway->devices) {
-      if (has_new_leader(device)) announce(*c, device, since);
-    }
-  }
+void Gateways::follow_format(Connection& c) {
+  const bool was_refused = c.gateway && !c.gateway->bridge_node.empty() && !c.gateway->is_granted;
+  if (was_refused && context_.settings.cluster.supports(Feature::gateways))
+    disconnector_.disconnect(c, ReasonCode::server_busy, "the format version has risen; reconnect");
 }
 
 void Gateways::stamp(Connection& c, storage::MessageView& view) {
@@ -240,19 +209,18 @@ void Gateways::stamp(Connection& c, storage::MessageView& view) {
     mqtt::erase_user_property(properties_, mqtt::via_property);
   if (c.is_gateway_bridge()) {
     mqtt::append_passage(properties_, c.gateway->bridge_node);
-    add_bridge_wait(*c.gateway, view.qos != 0, context_.now, properties_);
-  } else {
+    c.gateway->dates.add_wait(properties_, view.qos != 0, context_.now);
+  }
+  if (mqtt::find_user_property(properties_, mqtt::repeat_property) && !may_skip_rules(c)) {
     mqtt::erase_user_property(properties_, mqtt::repeat_property);
+    mqtt::mark_not_live(properties_);
   }
   const std::optional<std::uint64_t> age = mqtt::claimed_age(properties_);
   if (age && *age < context_.wall && is_gateway_of(c, c.client_id)) {
-    // Rounding must not reverse two reports of one millisecond.
-    WallMillis& last = c.as_gateway().last_date;
-    const WallMillis date = context_.wall - *age;
-    if (date > last || date + rounding_ms < last) last = date;
-    mqtt::append_user_property(properties_, mqtt::time_property, std::to_string(last));
+    const WallMillis date = c.as_gateway().dates.next_date(context_.wall, *age);
+    mqtt::append_user_property(properties_, mqtt::time_property, std::to_string(date));
   } else if (c.gateway) {
-    c.gateway->last_date = context_.wall;
+    c.gateway->dates.note_live(context_.wall);
   }
   view.properties = properties_;
 }

@@ -35,12 +35,14 @@ class Gateways {
   void on(const hop::GatewayDropped& dropped);
   // Detaches the devices that the ACL no longer allows, and attaches a bridge's newly allowed ones.
   void reload(Connection& c);
-  void leaders_changed(const ClusterView& before);
+  // Disconnects a bridge that was refused the gateway protocol, once the format version allows it.
+  void follow_format(Connection& c);
+  // Reports an attachment to the leader of the device's lane.
+  void announce(const Connection& c, const Bytes& device, WallMillis since);
   void release(Connection& c);
 
  private:
   mqtt::ReasonCode attach(Connection& c, const Bytes& device);
-  void announce(const Connection& c, const Bytes& device, WallMillis since);
   void detach(Connection& c, const Bytes& device, mqtt::ReasonCode reason);
   void report_detached(Connection& c, BytesView device);
   HopBatches::Batch& to_lane_of(BytesView device) {

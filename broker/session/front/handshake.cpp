@@ -284,7 +284,7 @@ void Handshake::attach(Connection& c, const mqtt::Connect& connect) {
   }
   c.lane = cluster::lane_of(c.client_id);
   negotiate(c, connect, settings);
-  if (c.gateway) c.gateway->clock = BridgeClock{context_.now};
+  if (c.gateway) c.gateway->dates = MessageDates{context_.now};
   // Persistent sessions are accepted even now: their queues take memory until they are delivered.
   if (settings.low_memory && c.handshake.granted_expiry_s == 0 && !c.peer.own_bridge) {
     constexpr auto kind = Denial::Kind::memory;

@@ -26,6 +26,7 @@ void LeaderChange::apply() {
         (settings.cluster.can_publish() && c.subscriptions.pending_subscribes == 0)) {
       c.reading.unblock(ReadBlock::packet_order);
     }
+    if (c.is_accepted()) gateways_.follow_format(c);
     if (!c.is_accepted()) continue;
     if (has_lost_leader(c.lane)) on_leader_lost(c);
     // Accepted without a leader; its Attached is still in this shard's queue.
@@ -82,7 +83,7 @@ void LeaderChange::finish_lost_joins(Connection& c) {
   for (const mqtt::PacketId id : lost) subscriptions_.on(hop::GroupJoined{c.id, id});
 }
 
-// Reports the connection to the new leaders of its lane and of its groups.
+// Reports the connection to the new leaders of its lane, its groups and its attached devices.
 void LeaderChange::announce(Connection& c) {
   if (has_new_leader(c.lane) && c.is_suspended()) {
     resumption_.request(c);
@@ -95,6 +96,10 @@ void LeaderChange::announce(Connection& c) {
     if (mqtt::is_shared(row.filter) && has_new_leader(lane_of_group(row.filter))) {
       subscriptions_.announce_member(c, MemberState::connected, row.row());
     }
+  }
+  if (!c.gateway) return;
+  for (const auto& [device, since] : c.gateway->devices) {
+    if (has_new_leader(cluster::lane_of(device))) gateways_.announce(c, device, since);
   }
 }
 

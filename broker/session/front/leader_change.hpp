@@ -9,6 +9,7 @@
 
 #include <vector>
 
+#include "broker/session/front/gateways.hpp"
 #include "broker/session/front/handshake.hpp"
 #include "broker/session/front/resumption.hpp"
 #include "broker/session/front/subscriptions.hpp"
@@ -19,13 +20,15 @@ class LeaderChange {
  public:
   // The context's settings already have the new view.
   LeaderChange(const ClusterView& before, FrontContext& context, Disconnector& disconnector,
-               Handshake& handshake, Subscriptions& subscriptions, Resumption& resumption)
+               Handshake& handshake, Subscriptions& subscriptions, Resumption& resumption,
+               Gateways& gateways)
       : before_(before),
         context_(context),
         disconnector_(disconnector),
         handshake_(handshake),
         subscriptions_(subscriptions),
-        resumption_(resumption) {}
+        resumption_(resumption),
+        gateways_(gateways) {}
 
   void apply();
 
@@ -43,6 +46,7 @@ class LeaderChange {
   Handshake& handshake_;
   Subscriptions& subscriptions_;
   Resumption& resumption_;
+  Gateways& gateways_;
   // Attached last, when the table knows every client id that is connected without a leader.
   std::vector<Connection*> to_attach_;
 };

@@ -1,6 +1,8 @@
 // broker/session/leader/command_copies.cpp
 #include "broker/session/leader/command_copies.hpp"
 
+#include "broker/mqtt/gateway_protocol.hpp"
+#include "broker/mqtt/user_properties.hpp"
 #include "broker/session/context/command_topic.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 
@@ -45,19 +47,22 @@ void CommandCopies::on(const hop::CommandRequest& request) {
     if (!is_allowed || (is_once && !parts_.clients.begin_resend(request.device))) return;
     for (const CommandRow* row : lane.ledger().open_of(request.device)) serve(row);
   } else if (!serve(lane.ledger().find(request.device, request.id))) {
-    const Bytes topic = command_topic(context_.settings.command_prefix, request.device, request.id);
-    storage::MessageView empty;
-    empty.topic = topic;
-    context_.to_front(request.connection,
-                      hop::CommandCopy{request.connection, request.device, request.tag,
-                                       storage::Message::make(empty)});
+    decline(request,
+            is_allowed ? parts_.commands.latest(lane, request.device, request.id) : nullptr);
   }
 }
 
-void CommandCopies::offer_to_gateway(LaneState& lane, const CommandRow& row, CommandState last) {
-  const LaneGateways::Attachment* const attachment = parts_.gateways.serving(row.device);
-  if (attachment != nullptr && state_of(*parts_.commands.latest(lane, row.device, row.id)) <= last)
-    send(lane, row, attachment->presence.connection, {});
+void CommandCopies::decline(const hop::CommandRequest& request, const CommandRow* latest) {
+  const Bytes topic = command_topic(context_.settings.command_prefix, request.device, request.id);
+  Bytes properties;
+  if (latest != nullptr)
+    mqtt::append_user_property(properties, mqtt::state_property, name(state_of(*latest)));
+  storage::MessageView empty;
+  empty.topic = topic;
+  empty.properties = properties;
+  context_.to_front(request.connection,
+                    hop::CommandCopy{request.connection, request.device, request.tag,
+                                     storage::Message::make(empty)});
 }
 
 bool CommandCopies::send(LaneState& lane, const CommandRow& row, ConnectionId connection,

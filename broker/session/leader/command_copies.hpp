@@ -17,14 +17,14 @@ class CommandCopies {
   CommandCopies(LaneContext& context, LaneParts& parts) : context_(context), parts_(parts) {}
 
   void on(const hop::CommandRequest& request);
-  // Sends the command if a gateway serves its device, and it has not got beyond the state `last`.
-  void offer_to_gateway(LaneState& lane, const CommandRow& row, CommandState last);
+  // Returns false if the command must not reach its device now.
+  bool send(LaneState& lane, const CommandRow& row, ConnectionId connection, BytesView tag);
 
  private:
   bool may_ask(LaneState& lane, const hop::CommandRequest& request) const;
   bool is_wanted(const hop::CommandRequest& request, const CommandRow& latest) const;
-  // Returns false if the command must not reach its device now.
-  bool send(LaneState& lane, const CommandRow& row, ConnectionId connection, BytesView tag);
+  // Sends the empty answer to a request for one command. `latest` is null if it is unknown.
+  void decline(const hop::CommandRequest& request, const CommandRow* latest);
 
   LaneContext& context_;
   LaneParts& parts_;

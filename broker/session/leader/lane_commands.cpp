@@ -247,10 +247,8 @@ void LaneCommands::on_state(LaneState& lane, BytesView device) {
 
 void LaneCommands::release(LaneState& lane, const CommandRow& row) {
   if (is_ending(lane, row) || defer(lane, row)) return;
-  parts_.copies.offer_to_gateway(lane, row, CommandState::sent);
   queue(lane, row);
-  const Presence* const presence = parts_.clients.find(row.device);
-  if (presence != nullptr && presence->takes_commands) offer(lane, row, presence->connection);
+  offer_to_device(lane, row, CommandState::sent);
   context_.notify(&DeviceEvents::on_command_released, lane, row.device);
 }
 
@@ -357,28 +355,21 @@ void LaneCommands::follow(LaneState& lane, const CommandRow& row) {
     return;
   }
   context_.dues.set(DueKind::command, lane.lane(), name, due_at(row));
-  parts_.copies.offer_to_gateway(lane, row, CommandState::queued);
-  if (session != nullptr) {
-    if (state_of(row) <= CommandState::sent) {
-      session->commands[row.queue_number] = row.id;
-      parts_.queues.touch(lane, *session);
-    } else if (session->queue.is_open(row.queue_number) &&
-               (LaneGuards::find(lane, row) || !session->queue.sent_before(row.queue_number))) {
-      withdraw(lane, *session,
-               row);  // The device has it another way, or a repeat would pass no guard.
+  if (session == nullptr) {
+    queue(lane, row);
+    if (state_of(row) == CommandState::queued && context_.ask(&CommandDelivery::offer, lane, row)) {
+      context_.dues.set(DueKind::command, lane.lane(), name,
+                        std::min(due_at(row), context_.store_now + retry_after));
     }
-    return;
+  } else if (state_of(row) <= CommandState::sent) {
+    session->commands[row.queue_number] = row.id;
+    parts_.queues.touch(lane, *session);
+  } else if (session->queue.is_open(row.queue_number) &&
+             (LaneGuards::find(lane, row) || !session->queue.sent_before(row.queue_number))) {
+    // The device has it another way, or a repeat would pass no guard.
+    withdraw(lane, *session, row);
   }
-  queue(lane, row);
-  if (state_of(row) != CommandState::queued) return;
-  if (context_.ask(&CommandDelivery::offer, lane, row)) {
-    context_.dues.set(DueKind::command, lane.lane(), name,
-                      std::min(due_at(row), context_.store_now + retry_after));
-  }
-  const Presence* const presence = parts_.clients.find(row.device);
-  // An offer checks the guard, which must wait until the device can get the command.
-  if (presence == nullptr || (!presence->takes_commands && LaneGuards::find(lane, row))) return;
-  offer(lane, row, presence->connection);
+  offer_to_device(lane, row, CommandState::queued);
 }
 
 void LaneCommands::follow_open(LaneState& lane, BytesView device) {
@@ -450,13 +441,7 @@ void LaneCommands::resume(LaneState& lane, const CommandRow& row) {
   const bool was_held = holds_.names_in(lane.lane()).contains({row.device, row.id});
   review(lane, row);
   if (!was_held || holds_.has(lane, row)) return;
-  if (state_of(row) == CommandState::sent)
-    parts_.copies.offer_to_gateway(lane, row, CommandState::sent);
-  const Presence* const presence = parts_.clients.find(row.device);
-  const bool is_unconfirmed =
-      state_of(row) == CommandState::sent && latest(lane, row.device, row.id)->session == 0;
-  if (is_unconfirmed && presence != nullptr && presence->takes_commands)
-    offer(lane, row, presence->connection);
+  if (state_of(row) == CommandState::sent) offer_to_device(lane, row, CommandState::sent);
   context_.notify(&DeviceEvents::on_command_released, lane, row.device);
 }
 
@@ -484,6 +469,19 @@ std::size_t LaneCommands::decide_held(bool releases) {
 
 void LaneCommands::on_hold_erased(LaneState& lane, BytesView name) {
   if (const CommandRow* const row = find_by_name(lane, name)) resume(lane, *row);
+}
+
+void LaneCommands::offer_to_device(LaneState& lane, const CommandRow& row, CommandState last) {
+  if (state_of(row) > last) return;
+  if (const LaneGateways::Attachment* const attachment = parts_.gateways.serving(row.device)) {
+    if (state_of(*latest(lane, row.device, row.id)) <= last)
+      parts_.copies.send(lane, row, attachment->presence.connection, {});
+    return;
+  }
+  const Presence* const presence = parts_.clients.find(row.device);
+  // An offer checks the guard, which must wait until the device can get the command.
+  if (presence != nullptr && (presence->takes_commands || !LaneGuards::find(lane, row)))
+    offer(lane, row, presence->connection);
 }
 
 // To a connected client whose session is clean: its front sends it where it is subscribed.

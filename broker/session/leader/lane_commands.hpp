@@ -122,6 +122,8 @@ class LaneCommands {
   // Gives the row a place in its device's session and returns its message, if that has subscribed.
   storage::MessageRef reserve_in_session(LaneState& lane, storage::CommandRow& row);
   void queue(LaneState& lane, const storage::CommandRow& row);
+  // Sends the command to its device's gateway or clean session, unless its state is after `last`.
+  void offer_to_device(LaneState& lane, const storage::CommandRow& row, storage::CommandState last);
   void offer(LaneState& lane, const storage::CommandRow& row, ConnectionId connection);
   void retry_one(const FailedCommand& failed);
   // Returns the session whose queue has the command, or null.

@@ -44,7 +44,7 @@ has_readings() {
 openssl rand -hex 32 > cluster.key
 openssl req -x509 -newkey ed25519 -nodes -subj /CN=localhost -keyout tls.key -out ca.crt 2> tls.log
 echo secret | naru passwd passwords car1 > /dev/null
-page_block acl > acl
+page_block acl > cars.acl
 for node in 1 2 3; do
   cat > "$node.conf" << END
 persistence_location $work/$node
@@ -53,7 +53,7 @@ certfile $work/ca.crt
 keyfile $work/tls.key
 clientid_from username
 password_file $work/passwords
-acl_file $work/acl
+acl_file $work/cars.acl
 cluster centre
 cluster_address 127.0.0.1:${ports[node + 3]}
 cluster_members $(printf '127.0.0.1:%s ' "${ports[@]:4}")

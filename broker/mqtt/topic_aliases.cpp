@@ -1,4 +1,4 @@
-#include "broker/session/front/topic_aliases.hpp"
+#include "broker/mqtt/topic_aliases.hpp"
 
 namespace naru::broker {
 

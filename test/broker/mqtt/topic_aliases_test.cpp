@@ -1,11 +1,11 @@
-// test/broker/session/front/topic_aliases_test.cpp
+// test/broker/mqtt/topic_aliases_test.cpp
 //
 // Goal: an alias means the topic it was set to, within the maximum and on its own connection.
 // Method: dialogues, and a table of what is refused.
 
 #include <catch2/catch.hpp>
 
-#include "broker/session/front/topic_aliases.hpp"
+#include "broker/mqtt/topic_aliases.hpp"
 
 namespace naru::broker::topic_aliases_test {
 namespace {

@@ -1,4 +1,4 @@
-// broker/session/front/topic_aliases.hpp
+// broker/mqtt/topic_aliases.hpp
 //
 // TopicAliases are the short numbers for topics on one connection of MQTT 5, in both directions.
 //
@@ -12,8 +12,8 @@
 #include <memory>
 #include <vector>
 
-#include "broker/mqtt/routing/filter_index.hpp"
 #include "broker/mqtt/types.hpp"
+#include "broker/text/text_map.hpp"
 #include "storage/base/bytes.hpp"
 
 namespace naru::broker {

@@ -1,0 +1,48 @@
+// broker/session/front/message_dates.cpp
+#include "broker/session/front/message_dates.hpp"
+
+#include <algorithm>
+#include <charconv>
+
+#include "broker/mqtt/age_claim.hpp"
+#include "broker/mqtt/gateway_protocol.hpp"
+
+namespace naru::broker {
+
+Millis MessageDates::wait_of(Millis queued_at, Instant now) {
+  constexpr int drift_divisor = 2'000;  // Two clocks differ by at most 500 ppm.
+  const Instant zero = zero_ + (now - checked_at_) / drift_divisor;
+  const Duration wait = now - (zero + queued_at);
+  if (wait >= Duration{}) return std::chrono::duration_cast<Millis>(wait);
+  zero_ = zero + wait;
+  checked_at_ = now;
+  return {};
+}
+
+void MessageDates::add_wait(Bytes& properties, bool is_queued, Instant now) {
+  constexpr std::size_t digits_max = 13;
+  const BytesView text = mqtt::find_user_property(properties, mqtt::queued_property).value_or("");
+  Millis::rep queued_at = 0;
+  if (text.size() > digits_max ||
+      std::from_chars(text.begin(), text.end(), queued_at).ec != std::errc{})
+    return;
+  mqtt::erase_user_property(properties, mqtt::queued_property);
+  Duration wait = wait_of(Millis{queued_at}, now);
+  if (wait >= Millis{mqtt::live_age_ms}) mqtt::mark_not_live(properties);
+  if (!mqtt::claims_age(properties)) wait = {};  // It is live, and so dated at its arrival.
+  if (is_queued) {  // No step of the bridge's wall clock puts it before its predecessor.
+    if (last_queued_at_) wait = std::min(wait, now - *last_queued_at_);
+    last_queued_at_ = now + -wait;
+  }
+  mqtt::add_age(properties, static_cast<std::uint64_t>(wait / Millis{1}));
+}
+
+// Rounding must not reverse two reports of one millisecond.
+WallMillis MessageDates::next_date(WallMillis arrival, std::uint64_t age_ms) {
+  constexpr WallMillis rounding_ms = 20;
+  const WallMillis date = arrival - age_ms;
+  if (date > last_date_ || date + rounding_ms < last_date_) last_date_ = date;
+  return last_date_;
+}
+
+}  // namespace naru::broker
