@@ -2,6 +2,7 @@
 
 import argparse
 import asyncio
+import os
 
 import rattler
 
@@ -18,3 +19,5 @@ if __name__ == "__main__":
     parser.add_argument("packages", nargs="+", metavar="NAME[=VERSION]")
     arguments = parser.parse_args()
     asyncio.run(install(arguments.directory, arguments.packages))
+    # One of rattler's threads can still be inside Python, and would abort a normal exit.
+    os._exit(0)
