@@ -2,12 +2,12 @@
 #include "broker/fleet/device/geo_position.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 #include <tuple>
 
 #include "broker/rules/report_head.hpp"
 #include "broker/text/ascii_case.hpp"
+#include "broker/text/parse_number.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -67,12 +67,8 @@ BytesView bare_degrees(BytesView text) {
 }
 
 std::optional<double> degrees_of(BytesView text, double limit) {
-  text = bare_degrees(text);
-  double value = 0;
-  const auto read = std::from_chars(text.data(), text.data() + text.size(), value);
-  const bool is_valid =
-      read.ec == std::errc{} && read.ptr == text.data() + text.size() && std::abs(value) <= limit;
-  return is_valid ? std::optional{value} : std::nullopt;
+  const auto value = parse_number<double>(bare_degrees(text));
+  return value && std::abs(*value) <= limit ? value : std::nullopt;
 }
 
 // If the coordinates come one by one, a single 0 is half of "no fix".

@@ -3,9 +3,9 @@
 #include <arpa/inet.h>
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 
+#include "broker/text/parse_number.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/crc32c.hpp"
 #include "storage/base/limits.hpp"
@@ -25,13 +25,6 @@ constexpr std::size_t head_bytes_2 = 16;
 bool may_begin(BytesView bytes, BytesView signature) {
   const std::size_t n = std::min(bytes.size(), signature.size());
   return bytes.substr(0, n) == signature.substr(0, n);
-}
-
-std::optional<std::uint16_t> port_of(BytesView word) {
-  std::uint16_t port = 0;
-  const auto [stop, failure] = std::from_chars(word.data(), word.data() + word.size(), port);
-  if (failure != std::errc{} || stop != word.data() + word.size()) return std::nullopt;
-  return port;
 }
 
 // As our own logs write an address; empty where the text is none.
@@ -58,8 +51,9 @@ ProxyVerdict decode_line(BytesView bytes, ProxyHeader& out) {
   const int family = kind == "TCP4" ? AF_INET : AF_INET6;
   const Bytes source = canonical(family, broker::take_until(line, ' '));
   const Bytes destination = canonical(family, broker::take_until(line, ' '));
-  const auto port = port_of(broker::take_until(line, ' '));
-  if (source.empty() || destination.empty() || !port || !port_of(line)) return malformed;
+  const auto port = broker::parse_number<std::uint16_t>(broker::take_until(line, ' '));
+  if (source.empty() || destination.empty() || !port || !broker::parse_number<std::uint16_t>(line))
+    return malformed;
   out.address = source + ':' + std::to_string(*port);
   return complete;
 }

@@ -35,23 +35,12 @@ struct StoreOptions {
 };
 using Options = std::shared_ptr<StoreOptions>;
 
-void show(const Json& answer, bool json) {
-  const Shape shape = output_shape(json);
-  if (shape == Shape::json) {
-    print_json(answer);
-    return;
-  }
-  Table table{{"", ""}};
-  add_leaves(table, answer, "");
-  print(table.text(shape));
-}
-
 Outcome run_stat(const Invocation& invocation, const StoreOptions&) {
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const auto store = broker->get("/v1/store");
   if (!store) return store.error();
-  show(*store, invocation.json);
+  print_leaves(*store, invocation.json);
   return ExitCode::done;
 }
 
@@ -68,7 +57,7 @@ Outcome run_backup(const Invocation& invocation, const StoreOptions& options) {
                     .body = body.dump(),
                     .limit = backup_time});
   if (!taken) return taken.error();
-  show(*taken, invocation.json);
+  print_leaves(*taken, invocation.json);
   return ExitCode::done;
 }
 
@@ -82,13 +71,13 @@ Outcome run_restore(const Invocation& invocation, const StoreOptions& options) {
   const auto restored =
       broker::restore_backup(options.directory, options.data, options.holds_commands);
   if (!restored) return restored.error();
-  show(Json{{"data", options.data},
-            {"node", restored->node},
-            {"version", restored->version},
-            {"taken_at", format_time(restored->taken_at)},
-            {"files", restored->files},
-            {"bytes", restored->bytes}},
-       invocation.json);
+  print_leaves(Json{{"data", options.data},
+                    {"node", restored->node},
+                    {"version", restored->version},
+                    {"taken_at", format_time(restored->taken_at)},
+                    {"files", restored->files},
+                    {"bytes", restored->bytes}},
+               invocation.json);
   print_held_commands(*restored);
   if (std::error_code ignored; std::filesystem::exists(options.data + "/cluster", ignored)) {
     print_error(
@@ -107,11 +96,11 @@ Outcome run_restore(const Invocation& invocation, const StoreOptions& options) {
 Outcome run_cluster_restore(const Invocation& invocation, const StoreOptions& options) {
   const auto restored = broker::restore_cluster(options.directory, options.data);
   if (!restored) return restored.error();
-  show(Json{{"data", options.data},
-            {"version", restored->version},
-            {"taken_at", format_time(restored->taken_at)},
-            {"held_commands", restored->held_commands}},
-       invocation.json);
+  print_leaves(Json{{"data", options.data},
+                    {"version", restored->version},
+                    {"taken_at", format_time(restored->taken_at)},
+                    {"held_commands", restored->held_commands}},
+               invocation.json);
   print_error(
       "start this node first, and then the others with empty data directories; restore on no other "
       "node");
@@ -134,16 +123,16 @@ Outcome run_check(const Invocation& invocation, const StoreOptions& options) {
   if (const auto loaded = unpacked.load(); !loaded) return loaded.error();
   const auto found = check_rows(unpacked);
   if (!found) return found.error();
-  show(Json{{"rows", found->rows},
-            {"sessions", found->sessions},
-            {"queued", found->queued},
-            {"retained", found->retained},
-            {"journal_entries", found->journal_entries},
-            {"stream_records", found->stream_records},
-            {"missing", found->missing},
-            {"unreadable", found->unreadable},
-            {"damaged", readable.damages().size()}},
-       invocation.json);
+  print_leaves(Json{{"rows", found->rows},
+                    {"sessions", found->sessions},
+                    {"queued", found->queued},
+                    {"retained", found->retained},
+                    {"journal_entries", found->journal_entries},
+                    {"stream_records", found->stream_records},
+                    {"missing", found->missing},
+                    {"unreadable", found->unreadable},
+                    {"damaged", readable.damages().size()}},
+               invocation.json);
   tell_damages(readable);
   const bool good = found->unreadable + found->missing == 0 && readable.damages().empty();
   return good ? ExitCode::done : ExitCode::not_done;
@@ -158,8 +147,9 @@ Outcome run_repair(const Invocation& invocation, const StoreOptions& options) {
     print_error("unreadable: " + first + (first == last ? "" : ", up to " + last));
   }
   const bool is_intact = repair->gaps.empty();
-  show(Json{{"damaged", repair->gaps.size()}, {"repaired", options.is_confirmed && !is_intact}},
-       invocation.json);
+  print_leaves(
+      Json{{"damaged", repair->gaps.size()}, {"repaired", options.is_confirmed && !is_intact}},
+      invocation.json);
   if (!repair->old_store.empty())
     print_error("the damaged store is now " + repair->old_store +
                 "; keep it until you have checked the data");
