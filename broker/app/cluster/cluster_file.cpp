@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <filesystem>
 #include <fstream>
 #include <iterator>
 
@@ -25,7 +26,7 @@ Result<ClusterRow> read_cluster_row(const std::string& directory) {
   if (!file.is_open()) return Error{Errc::io, "cannot read " + path + ": " + std::strerror(errno)};
   const Bytes bytes{std::istreambuf_iterator<char>{file}, {}};
   if (!decode_fields(bytes, row)) {
-    return Error{Errc::corrupt,
+    return Error{Errc::invalid,  // Errc::corrupt would set the intact store aside.
                  path +
                      " is damaged, so this node cannot identify its cluster. Restore a backup, or "
                      "move the data directory aside to join as a new node"};
@@ -33,6 +34,11 @@ Result<ClusterRow> read_cluster_row(const std::string& directory) {
   if (row.format < 1 || row.format > 2)
     return Error{Errc::newer, path + " was written by a later release"};
   return row;
+}
+
+bool has_cluster_file(const std::string& directory) {
+  std::error_code unknown;  // Reading the file reports it.
+  return std::filesystem::exists(path_in(directory), unknown) || unknown;
 }
 
 bool has_replicas_elsewhere(const std::string& directory) {

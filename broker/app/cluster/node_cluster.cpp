@@ -101,7 +101,7 @@ Error unreadable(const std::string& path, const cluster::founding::Kept& kept) {
                              std::to_string(format_version_max) + "; upgrade this node"};
   }
   if (!kept.joined || kept.joined->feature_level <= cluster::feature_level_max) {
-    return {Errc::corrupt, path +
+    return {Errc::invalid, path +
                                " is damaged; restore a backup, or, in a replicated cluster, move "
                                "the data directory aside to join as a new node"};
   }

@@ -81,6 +81,7 @@ awaitable<HttpResponse> BackupSource::answer(Json request) {
     answering.emplace(
         read(request.at("file").get<std::string>(), request.at("offset").get<std::uint64_t>()));
   if (answering) co_return co_await std::move(*answering);
+  if (step == "verify") node_.store.damage.request_search();
   if (step == "resume" && control_.store_now() >= paused_until_)
     co_return refuse(503, "the checkpoints took more than 30 s");
   auto ending = step == "end" ? end() : set_pause(0);

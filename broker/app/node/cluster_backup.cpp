@@ -192,6 +192,9 @@ awaitable<Result<void>> ClusterBackup::write(std::string directory) {
         run_([path = *partial_ / part.folder()] { return backup_files::verify_copy(path); });
     const Result<void> verified = co_await std::move(verifying);
     if (verified || verified.error().code == Errc::newer) continue;  // Its own build reads it.
+    auto reporting = send(part.node, "verify", Json::object());
+    const Result<Bytes> reported = co_await std::move(reporting);
+    static_cast<void>(reported);  // The member's own pass finds the damage later.
     const Bytes text =
         "no backup was made; node " + std::to_string(part.node) + ": " + verified.error().text;
     co_return blame(part.node, {Errc::io, text});

@@ -4,7 +4,9 @@
 #include <array>
 #include <csignal>
 
+#include "broker/app/cluster/cluster_file.hpp"
 #include "broker/config/shared_settings.hpp"
+#include "cluster/lanes/replica_plan.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
@@ -42,6 +44,13 @@ bool has_lane_rows(const storage::KvStore& store) {
 Result<void> ClusterMembership::join(const Config& config, const NodeStore& store, NodeClock& clock,
                                      SharedRoutes& routes) {
   if (config.cluster.name.empty()) return {};
+  // It could found a second cluster, with a replica's data that may be behind.
+  if (store.node.has_raft_logs() && !has_cluster_file(config.persistence_location)) {
+    return Error{Errc::invalid,
+                 "this store is a replica, but the file 'cluster' beside it is missing. Put that "
+                 "file back, or move the data directory aside while all other nodes are healthy, "
+                 "so that they refill this one"};
+  }
   routes.begin_telling();
   settings = std::make_unique<SettingsWatch>();
   cluster = std::make_unique<NodeCluster>(
@@ -99,6 +108,10 @@ std::vector<MemberFacts> ClusterMembership::members() const {
   std::vector<MemberFacts> members = cluster->members();
   settings->add_to(members);
   return members;
+}
+
+bool ClusterMembership::has_other_replicas() const {
+  return replication && members().size() >= cluster::lane_replicas;
 }
 
 void ClusterMembership::use_settings(const Config& config) const {

@@ -35,6 +35,8 @@ struct ClusterMembership {
     return cluster && !replication ? cluster->moving() : cluster::move::Kept{};
   }
   std::vector<MemberFacts> members() const;
+  // Returns true if the other members can refill this one.
+  bool has_other_replicas() const;
   std::optional<ReplicationStatus> status() const {
     return replication ? replication->replication() : std::nullopt;
   }

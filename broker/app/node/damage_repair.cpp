@@ -37,7 +37,7 @@ std::string damage_problem(const Config& config, const NodeStore& store,
   if (problem.empty() ||
       (!is_total && std::ranges::none_of(store.damage.confirmed(), is_damaged_pack)))
     return problem;
-  if (!membership.replication || membership.members().size() < cluster::lane_replicas)
+  if (!membership.has_other_replicas())
     return problem +
            "; restore a backup, or stop narud and run `naru store repair` to go on without that "
            "data";

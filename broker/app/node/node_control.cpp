@@ -197,6 +197,7 @@ awaitable<Result<BackupTold>> NodeControl::backup(std::string directory) {
     if (taken) {
       *result = BackupTold{taken->directory, taken->taken_at, taken->files, taken->bytes};
     } else {
+      if (taken.error().code == Errc::corrupt) node_.store.damage.request_search();
       *result = taken.error();
     }
   });

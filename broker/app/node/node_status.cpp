@@ -8,7 +8,6 @@
 #include "broker/api/call/replication_facts.hpp"
 #include "broker/app/node/damage_repair.hpp"
 #include "broker/app/node/reloader.hpp"
-#include "cluster/lanes/replica_plan.hpp"
 #include "storage/tables/journal.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -73,14 +72,13 @@ std::vector<std::string> gather_own_problems(const NodeStatus& node) {
          "store_not_scrubbed in the log"});
   }
   add(node.resources.disk().problems());
-  if (node.membership.replication && !node.resources.disk().room().sessions &&
-      node.membership.members().size() >= cluster::lane_replicas) {
+  if (!node.resources.disk().room().sessions && node.membership.has_other_replicas()) {
     add(
         {"a replica without space cannot catch up; delete stream records, enlarge its disk, or "
          "start it with an empty data directory while all other nodes are healthy"});
   }
   add(node.resources.memory().problems());
-  add(problems_of(node.store.set_aside, node.membership.replication != nullptr));
+  if (!node.membership.has_other_replicas()) add(describe_set_aside(node.store, false));
   add(tls_problems(node.config, node.listeners, node.clock.wall()));
   add(node.bridges.tls_problems(node.clock.wall()));
   for (const SinkFacts& each : node.sinks.facts()) add({problem_of(each)});
@@ -141,6 +139,7 @@ std::vector<std::string> NodeStatus::own_problems() const { return gather_own_pr
 
 std::vector<std::string> NodeStatus::own_warnings() const {
   std::vector<std::string> warnings;
+  if (membership.has_other_replicas()) warnings = describe_set_aside(store, true);
   const auto add_loss = [&](const std::string& subject, std::uint64_t lost, const char* cause) {
     if (lost != 0)
       warnings.push_back(subject + " has lost " + std::to_string(lost) +

@@ -62,7 +62,7 @@ Result<void> fill(storage::RocksKv& store, const std::string& data, const fs::pa
   const auto copied = store.checkpoint(partial / store_folder);
   if (!copied) return copied;
   if (const auto verified = verify_copy(partial / store_folder); !verified)
-    return Error{Errc::io,
+    return Error{Errc::corrupt,
                  "no backup was made, because it could not be restored: " + verified.error().text};
   auto files = list_files(partial / store_folder);
   if (!files) return files.error();

@@ -64,11 +64,10 @@ std::vector<std::string> find_set_aside(const std::string& data_directory) {
   return found;
 }
 
-std::string corrupt_store_problem(const std::string& aside, bool has_replicas) {
+std::string corrupt_store_text(const std::string& aside, bool has_replicas) {
   if (has_replicas) {
     return "the store was corrupt and was moved to " + aside +
-           "; the other nodes refill this one. Check the disk, and move that directory elsewhere "
-           "to clear this problem";
+           "; the other nodes refill this one. Check the disk, and then delete that directory";
   }
   return "the store was corrupt and was moved to " + aside +
          "; this node started empty: " + what_is_lost +
@@ -84,7 +83,7 @@ Result<void> set_aside(const std::string& directory, const std::string& why, con
     return Error{Errc::io, "cannot move the corrupt store to " + aside + ": " + error.message()};
   }
   log(Severity::error, "store_set_aside", {{"directory", aside}, {"reason", why}});
-  std::fprintf(stderr, "narud: %s (%s)\n", corrupt_store_problem(aside, has_replicas).c_str(),
+  std::fprintf(stderr, "narud: %s (%s)\n", corrupt_store_text(aside, has_replicas).c_str(),
                why.c_str());
   return {};
 }
@@ -282,13 +281,13 @@ Result<void> read_node(const Config& config, const Clock& clock, bool has_replic
 
 }  // namespace
 
-std::vector<std::string> problems_of(const std::vector<std::string>& set_aside, bool has_replicas) {
-  std::vector<std::string> problems;
-  for (const std::string& each : set_aside) {
+std::vector<std::string> describe_set_aside(const NodeStore& store, bool has_replicas) {
+  std::vector<std::string> sentences;
+  for (const std::string& each : store.set_aside) {
     std::error_code ignored;
-    if (fs::exists(each, ignored)) problems.push_back(corrupt_store_problem(each, has_replicas));
+    if (fs::exists(each, ignored)) sentences.push_back(corrupt_store_text(each, has_replicas));
   }
-  return problems;
+  return sentences;
 }
 
 bool is_clock_synchronised() {
@@ -410,12 +409,23 @@ Result<void> answer_corruption(const Config& config, const Clock& clock, const E
     const auto marked = mark_rolled_back(config.persistence_location);
     return marked ? set_aside(store_directory(config), found.text, clock, false) : marked;
   }
-  return Error{Errc::corrupt, found.text +
-                                  "; nothing was changed. Move the directory away and restore a "
-                                  "backup with 'naru store restore', or keep what is readable with "
-                                  "'naru store repair', or set 'store_on_corrupt "
-                                  "start_empty' to set this store aside and start without it: " +
-                                  what_is_lost + " would be lost to this node"};
+  if (has_replicas) {
+    return Error{Errc::corrupt, found.text +
+                                    "; nothing was changed. Remove 'store_on_corrupt refuse', so "
+                                    "that the other nodes refill this one"};
+  }
+  storage::RocksOptions options;
+  options.directory = store_directory(config);
+  options.has_unsynced_log = has_unsynced_writes(config.persistence_location);
+  const bool can_repair = storage::RocksLook::open(options).has_value();
+  return Error{
+      Errc::corrupt,
+      found.text +
+          "; nothing was changed. Move the directory away and restore a backup with 'naru store "
+          "restore', " +
+          (can_repair ? "or keep what is readable with 'naru store repair', " : "") +
+          "or set 'store_on_corrupt start_empty' to set this store aside and start without it: " +
+          what_is_lost + " would be lost to this node"};
 }
 
 }  // namespace naru::broker

@@ -49,7 +49,7 @@ struct LastRun {
 
 struct NodeStore {
   storage::Horizon horizon;
-  StoreDamage damage;
+  mutable StoreDamage damage;  // Readers report to it.
   struct {
     ErasureIndex index;
     std::unique_ptr<ErasingStore> kv;  // The store, for the committer and the readers of streams.
@@ -101,7 +101,7 @@ Result<void> answer_corruption(const Config& config, const Clock& clock, const E
 Result<void> mark_damaged(const Config& config, const std::string& reason);
 
 // A sentence for each store that is still where it was set aside: moving it away acknowledges it.
-std::vector<std::string> problems_of(const std::vector<std::string>& set_aside, bool has_replicas);
+std::vector<std::string> describe_set_aside(const NodeStore& store, bool has_replicas);
 
 // True where the kernel's clock is synchronised.
 bool is_clock_synchronised();

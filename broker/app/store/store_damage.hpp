@@ -7,6 +7,7 @@
 // other family, and one for compactions.
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <mutex>
 #include <string>
@@ -20,6 +21,10 @@ namespace naru::broker {
 class StoreDamage {
  public:
   void report(const storage::ReadError& error);
+  // For damage that was found in a copy of the files, which names no place in this store.
+  void request_search() { wants_search_ = true; }
+  // Returns true once after such a request.
+  bool take_search_request() { return wants_search_.exchange(false); }
   bool empty() const;
   // Reads each place again. A compaction's error ends when it has not recurred for two minutes.
   void check(const storage::KvStore& store);
@@ -41,6 +46,7 @@ class StoreDamage {
   mutable std::mutex mutex_;
   std::map<Name, Place> places_;
   std::uint64_t count_ = 0;
+  std::atomic<bool> wants_search_{false};
 };
 
 }  // namespace naru::broker

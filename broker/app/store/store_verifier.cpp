@@ -17,10 +17,14 @@ StoreVerifier::StoreVerifier(const Clock& clock, NodeStore& store, Millis interv
 
 void StoreVerifier::tick() {
   if (job_.is_running()) return;
-  const bool must_search =
+  const bool has_unplaced_error =
       std::ranges::any_of(store_.damage.confirmed(), [](const auto& each) { return !each.family; });
-  const bool is_due = interval_.count() != 0 && unread_.empty() && clock_.now() >= next_pass_;
-  if ((!std::exchange(has_searched_, must_search) && must_search) || is_due) begin_pass();
+  const bool is_new_error = !std::exchange(has_searched_, has_unplaced_error) && has_unplaced_error;
+  if (store_.damage.take_search_request() || is_new_error) {
+    begin_pass({});
+  } else if (interval_.count() != 0 && unread_.empty() && clock_.now() >= next_pass_) {
+    begin_pass(interval_);
+  }
   if (unread_.empty() && store_.damage.empty()) return;
   job_.start([this] {
     read_step();
@@ -28,13 +32,13 @@ void StoreVerifier::tick() {
   });
 }
 
-void StoreVerifier::begin_pass() {
+void StoreVerifier::begin_pass(Millis duration) {
   constexpr std::uint64_t step_bytes_min = 1 << 20, step_bytes_max = 32 << 20;
   next_pass_ = clock_.now() + interval_;
   std::uint64_t bytes = 0;
   for (const auto& family : store_.kv->family_stats()) bytes += family.bytes;
   // Twice the even rate, because rows are larger than their compressed files.
-  const auto steps = static_cast<std::uint64_t>(has_searched_ ? 1 : 1 + interval_ / Seconds{2});
+  const auto steps = static_cast<std::uint64_t>(1 + duration / Seconds{2});
   step_bytes_ = std::clamp(bytes / steps, step_bytes_min, step_bytes_max);
   unread_.clear();
   const std::size_t first = std::random_device{}();

@@ -18,7 +18,8 @@ namespace naru::broker {
 
 class StoreVerifier {
  public:
-  // A pass begins once in each `interval`. With 0, only an error of a compaction begins one.
+  // A pass begins once in each `interval`. A fast one begins when a compaction or a backup has
+  // met damage, also with an interval of 0.
   StoreVerifier(const Clock& clock, NodeStore& store, Millis interval);
 
   // Call once a second.
@@ -29,7 +30,7 @@ class StoreVerifier {
     storage::Family family;
     Bytes from, to;
   };
-  void begin_pass();
+  void begin_pass(Millis duration);
   void read_step();
 
   const Clock& clock_;

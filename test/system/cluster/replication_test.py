@@ -373,9 +373,10 @@ def test_a_damaged_store_is_set_aside_and_refilled(nodes, join):
     damage(damaged)
     damaged.start()
     [aside] = damaged.data.glob("store.corrupt-*")
-    assert any("refill" in problem for problem in damaged.status()["problems"])
-    shutil.rmtree(aside)
     await_balance(nodes)
+    assert any(aside.name in warning for warning in damaged.status()["warnings"])
+    shutil.rmtree(aside)
+    assert damaged.status()["warnings"] == []
     wipe(lost)
     await_leaders([damaged, other])
     assert take(wake(join, damaged, car), 10) == list(range(10))

@@ -1,7 +1,5 @@
 """A flipped bit is found, named, and repaired from the peers or by an explicit step."""
 
-import shutil
-
 import pytest
 from cluster_actions import await_problem, lane_of, names_on, naru, run_naru
 from narud_server import DEFAULT_SECTIONS, wait_until
@@ -68,6 +66,43 @@ def test_a_repair_keeps_the_records_of_intact_tables(start_broker, size, family)
     assert set(stored_numbers(node.start())) >= set(range(1000))
 
 
+def test_damage_that_a_backup_meets_reaches_the_status(start_broker, tmp_path):
+    node = start_broker("store_verify_interval 0")
+    fill(node)
+    flip_bit(node, "blob")
+    assert node.start().status()["problems"] == []
+    assert run_naru(node, "store", "backup", tmp_path / "copy").returncode == 1
+    await_problem(node, f"stream telemetry, lane {lane_of('car0')}")
+
+
+def refusal_of(node):
+    node.launch().expected_to_run = False
+    assert node.process.wait(30) == 1
+    return node.log().splitlines()[-1]
+
+
+def test_no_repair_is_advised_for_a_store_that_does_not_open(own_broker):
+    own_broker.terminate()
+    (own_broker.data / "store/CURRENT").write_text("garbage\n")
+    advice = refusal_of(own_broker)
+    assert "naru store restore" in advice and "naru store repair" not in advice
+
+
+def test_a_bad_cluster_file_costs_no_store(start_cluster):
+    nodes = node, _, _ = start_cluster("store_on_corrupt start_empty", DEFAULT_SECTIONS)
+    node.terminate()
+    file = node.data / "cluster"
+    intact = file.read_bytes()
+    file.write_bytes(intact[:20])
+    assert "cluster is damaged" in refusal_of(node)
+    file.unlink()
+    assert "the file 'cluster' beside it is missing" in refusal_of(node)
+    file.write_bytes(intact)
+    node.start()
+    await_balance(nodes)
+    assert not list(node.data.glob("store.corrupt-*"))
+
+
 def test_no_reader_sees_the_damage_of_a_leader(start_cluster):
     nodes = reader, damaged, _ = start_cluster("store_verify_interval 0", DEFAULT_SECTIONS)
     fill(reader, names_on(damaged, "car")[0])
@@ -95,10 +130,7 @@ def test_damaged_tables_cost_one_store_at_a_time(start_cluster, count):
         wait_until(lambda node=node: "intact=true" in node.log(10**7).partition("intact=false")[2],
                    120, "the repair")
     # The second node may have had just the one lane refilled, when the first asked for it.
-    old_stores = [each for node in nodes for each in node.data.glob("store.corrupt-*")]
-    assert old_stores
-    for each in old_stores:
-        shutil.rmtree(each)
+    assert [each for node in nodes for each in node.data.glob("store.corrupt-*")]
     await_balance(nodes)
     assert stored_numbers(nodes[0]) == REPORTS
 

@@ -20,11 +20,10 @@ class SmallDisk:
         total = disk.f_blocks * disk.f_frsize
         free = disk.f_bavail * disk.f_frsize
         wanted = free - total * (100 - percent) // 100
-        with open(self.ballast_file, "ab") as file:
+        with open(self.ballast_file, "ab", buffering=0) as file:
             while wanted > 0:
                 try:
                     file.write(bytes(min(wanted, 65536)))
-                    file.flush()
                 except OSError:
                     break
                 wanted -= 65536
