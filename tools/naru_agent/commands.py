@@ -9,12 +9,14 @@ from collections.abc import Callable
 from pathlib import Path
 
 from . import clock
+from .confirmation import NotPendingError
 from .programs import run_program
 from .settings import Settings
 from .signatures import is_signed_by, read_key
 from .store import RunName, Store
 
 PROGRAM_NAME = re.compile(r"\w[\w.-]{0,127}", re.ASCII)
+IN_PROGRESS = ("delivered", "accepted", "running")
 log = logging.getLogger(__name__)
 
 
@@ -53,6 +55,11 @@ class Commands:
         except RejectedError as reason:
             log.warning("command %r is rejected: %s", command_id, reason)
             self._store.queue_reply(command_id, make_reply("rejected", {"error": str(reason)}))
+        except NotPendingError as state:
+            log.warning("command %r does not run, because it is %s", command_id, state)
+            if str(state) in IN_PROGRESS:
+                error = "it may have acted, but the agent has no record of it"
+                self._store.queue_reply(command_id, make_reply("failed", {"error": error}))
 
     def _read(self, command_id: str, message: bytes) -> Command:
         if self._keys and not any(is_signed_by(key, message) for key in self._keys):

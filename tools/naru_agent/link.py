@@ -27,6 +27,7 @@ from .store import Message, Store
 KEEP_ALIVE_SECONDS = 30
 RETRY_SECONDS = 5
 WINDOW = 10
+WINDOW_BYTES = 8192
 LIVE_MS = 1000  # An older reading states its age, so that no guard takes it for the present.
 FIRST_FAILURE_CODE = 0x80
 TOO_LARGE_CODE = 0x83  # Implementation specific error: beyond the broker's message_size_limit.
@@ -42,13 +43,23 @@ class Sender:
         self._in_flight: dict[int, Message] = {}  # By packet id.
         self._paused_until = 0.0
 
-    def advance(self) -> None:
-        if not self._in_flight.keys() <= self._client.reason_codes.keys():
+    def settle(self) -> bool:
+        """Deletes what the broker has acknowledged. Returns True if nothing is in flight."""
+        codes = self._client.reason_codes
+        answered = {key: self._in_flight.pop(key) for key in list(self._in_flight) if key in codes}
+        if done := [each for key, each in answered.items() if self._is_done(key)]:
+            self._store.remove(done)
+        return not self._in_flight
+
+    def send_next(self) -> None:
+        """Call it when nothing is in flight. A command may have to wait for these messages."""
+        if time.monotonic() < self._paused_until:
             return
-        self._store.remove([each for key, each in self._in_flight.items() if self._is_done(key)])
-        count = WINDOW if time.monotonic() >= self._paused_until else 0
-        messages = self._store.oldest(self._of_readings, count)
-        self._in_flight = {self._publish(each): each for each in messages}
+        room = WINDOW_BYTES
+        for message in self._store.oldest(self._of_readings, WINDOW):
+            self._in_flight[self._publish(message)] = message
+            if (room := room - len(message.payload)) <= 0:
+                break
 
     def _is_done(self, packet_id: int) -> bool:
         code = self._client.reason_codes.pop(packet_id)
@@ -105,6 +116,7 @@ class Connection:
                 if self._client.is_connected():
                     self._advance()
         finally:
+            self._confirmer.is_closed = True
             for _, handling in self._unacknowledged:
                 handling.cancel()  # The broker sends it again, if it still stands behind it.
             if stream := self._client.socket():
@@ -116,8 +128,12 @@ class Connection:
             packet_id, handling = self._unacknowledged.popleft()
             handling.result()  # An error of the store ends the agent; any OSError, the connection.
             self._client.acknowledge(packet_id)
-        for sender in self._senders:
-            sender.advance()
+        idle = [sender for sender in self._senders if sender.settle()]
+        if not self._confirmer.is_waiting:
+            for sender in idle:
+                sender.send_next()
+        elif idle == self._senders:
+            self._confirmer.send_request()
 
     def _on_connect(self, _client: Any, _user: Any, _flags: Any, reason: Any, *_: Any) -> None:
         if reason.value >= FIRST_FAILURE_CODE:

@@ -14,6 +14,7 @@ import sys
 import threading
 from collections.abc import Iterable
 from pathlib import Path
+from typing import Any
 
 from . import clock
 from .settings import Settings
@@ -56,6 +57,7 @@ def take_line(store: Store, line: bytes) -> str:
 
 def serve_readings(settings: Settings, store: Store) -> None:
     """Listens in the background. Only the agent's user and group can connect."""
+    places = threading.Semaphore(CLIENTS_MAX)
 
     class Client(socketserver.StreamRequestHandler):
         def handle(self) -> None:
@@ -70,7 +72,13 @@ def serve_readings(settings: Settings, store: Store) -> None:
         daemon_threads = True
 
         def verify_request(self, request: object, client_address: object) -> bool:
-            return threading.active_count() < CLIENTS_MAX
+            return places.acquire(blocking=False)
+
+        def finish_request(self, request: Any, client_address: Any) -> None:
+            try:
+                super().finish_request(request, client_address)
+            finally:
+                places.release()
 
     Path(settings.socket).unlink(missing_ok=True)
     umask = os.umask(0o117)

@@ -93,14 +93,28 @@ def outcome(broker, path):
 
 
 def test_status_and_output_become_the_reply(own_broker, agent):
-    agent.start(own_broker.port, command_seconds=2)
+    agent.start(own_broker.port)
     done = outcome(own_broker, send(own_broker, "note", "$(id)"))
     assert done == ("succeeded", {"exit": 0, "output": '"$(id)"\n'})
     state, result = outcome(own_broker, send(own_broker, "flood"))
     assert (state, result) == ("failed", {"exit": 3, "output": "y\n" * 1024, "truncated": True})
-    assert "killed after 2 s" in outcome(own_broker, send(own_broker, "hang"))[1]["error"]
     for name in "unknown", "/bin/true", "../commands/note":
         assert outcome(own_broker, send(own_broker, name))[0] == "rejected"
+    agent.start(own_broker.port, command_seconds=2)
+    assert "killed after 2 s" in outcome(own_broker, send(own_broker, "hang"))[1]["error"]
+
+
+def test_a_command_gets_past_a_backlog_on_a_slow_link(own_broker, agent):
+    agent.start(1)
+    lines = [json.dumps({"n": n, "text": "x" * 8000}) for n in range(10)]
+    assert agent.send("\n".join(lines)).returncode == 0
+    with contextlib.closing(MobileLink(own_broker.port)) as link:
+        link.rate = 10_000
+        path = send(own_broker, "note")
+        agent.start(link.port)
+        assert outcome(own_broker, path)[0] == "succeeded"
+        link.rate = None
+        wait_until(lambda: set(stored_numbers(own_broker)) == set(range(10)), 30)
 
 
 def test_a_command_behind_a_running_one_can_be_cancelled(own_broker, agent):
@@ -137,6 +151,16 @@ def test_an_interrupted_run_is_reported_and_not_repeated(own_broker, agent):
     wait_until(agent.runs, 30)
     agent.start(own_broker.port)
     assert "interrupted" in outcome(own_broker, path)[1]["error"]
+    outcome(own_broker, send(own_broker, "note", 1))
+    assert agent.runs() == ["hang", "1"]
+
+
+def test_a_lost_store_repeats_no_run_and_blocks_no_command(own_broker, agent):
+    agent.start(own_broker.port)
+    path = send(own_broker, "hang")
+    wait_until(lambda: agent.runs() and own_broker.get(path)["state"] == "running", 30)
+    agent.start(own_broker.port, store="empty")
+    assert "no record" in outcome(own_broker, path)[1]["error"]
     outcome(own_broker, send(own_broker, "note", 1))
     assert agent.runs() == ["hang", "1"]
 
