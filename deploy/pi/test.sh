@@ -6,10 +6,12 @@
 # Builds what is missing, then: all unit tests, but for those that an emulated process cannot
 # pass (the list below, with the reasons), and one round of a message that a broker keeps over its
 # death: mosquitto_pub, narud, kill -9, narud, mosquitto_sub. Ends with the numbers of what passed
-# and failed. That round runs the package. Needs mosquitto-clients, mmdebstrap and qemu-user.
+# and failed. That round runs the package, which apt installs in a new chroot of its release.
+# Needs root or sudo, mosquitto-clients and mmdebstrap.
 set -uo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 source "$root/deploy/pi/release.sh"
+source "$root/deploy/pi/install_package.sh"
 arch=arm64 options=() with_units=1 release=''
 while [ $# -gt 0 ]; do
   case $1 in
@@ -36,13 +38,8 @@ NOT_HERE=(
 
 "$root/deploy/pi/build.sh" "${options[@]}" "$arch" || exit 1
 [ "$with_units" -eq 0 ] || "$root/deploy/pi/build.sh" "${options[@]}" "$arch" naru_unit || exit 1
-# An empty system of that release gets the package and only what the package depends on.
-as_root rm -rf --one-file-system "$system"
-as_root mmdebstrap --quiet --variant=extract --architectures="$arch" \
-  --hook-dir=/usr/share/mmdebstrap/hooks/file-mirror-automount \
-  --include="$(ls -t "$build"/packages/naru_*.deb | head -n 1)" \
-  "$(suite_of "${release:-$own_release}")" "$system" "$mirror/debian" || exit 1
-[ -e "$system/lib" ] || as_root ln -s usr/lib "$system/lib"
+install_package "${release:-$own_release}" "$arch" "${emulator#qemu-}" \
+  "$(ls -t "$build"/packages/naru_*.deb | head -n 1)" "$system" || exit 1
 
 passed=0 failed=0
 # In memory: Debian's libraries for 32 bits cannot read directories under qemu on file systems whose
