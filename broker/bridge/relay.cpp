@@ -81,6 +81,7 @@ void Relay::end(Side side) {
 void Relay::begin_relaying(Instant now, bool has_old_filters) {
   repeats_retained_ =
       has_old_filters && session_present(Side::local) && session_present(Side::remote);
+  last_publish_before_ = last_publish_at_;
   commands_.begin(now);
   for (const Side side : {Side::local, Side::remote}) {
     Leg& it = leg(side);
@@ -116,7 +117,7 @@ void Relay::acknowledge(Side side, PacketType type, mqtt::PacketId id) {
 // ---- publishes ---------------------------------------------------------------------------------
 
 Bytes Relay::on_publish(Side from, const mqtt::Frame& frame, Instant now) {
-  now_ = now;
+  last_publish_at_ = now_ = now;
   mqtt::Publish publish;
   const Leg& it = leg(from);
   if (mqtt::decode_publish(frame, it.version, publish) != mqtt::DecodeError::none ||
@@ -189,15 +190,20 @@ void Relay::add_timing(const mqtt::Publish& publish, bool is_granted, Bytes& pro
   if (is_granted) mqtt::erase_user_property(properties, mqtt::queued_property);
   if (receipt.received_at == 0) return;
   const std::uint64_t age = settings_.age_of(receipt.received_at, receipt.is_of_earlier_run);
-  // These are not live, however young they seem.
-  if (receipt.is_of_earlier_run || receipt.is_resent) mqtt::mark_not_live(properties);
+  if (age >= mqtt::live_age_ms || receipt.is_of_earlier_run || receipt.is_indirect)
+    mqtt::mark_not_live(properties);
   if (is_granted && !receipt.is_retained_copy) {
     const std::int64_t queued_at =
         (now_ - connected_at_) / Millis{1} - static_cast<std::int64_t>(age);
     return mqtt::append_user_property(properties, mqtt::queued_property, std::to_string(queued_at));
   }
   mqtt::add_age(properties, age);
-  if (is_granted && repeats_retained_ && publish.qos != Qos::at_most_once)
+  // QoS 0 is not queued, so the copy is the only way for what was published during the outage.
+  constexpr Millis rounding{2};
+  const bool was_sent =
+      publish.qos != Qos::at_most_once || receipt.is_of_earlier_run ||
+      (last_publish_before_ && Millis{age} + rounding >= now_ - *last_publish_before_);
+  if (is_granted && repeats_retained_ && was_sent)
     mqtt::append_user_property(properties, mqtt::repeat_property, "1");
 }
 

@@ -17,12 +17,13 @@ struct BridgeReceipt {
 
   std::uint64_t received_at = 0;  // By the wall clock of that moment; 0 if there is no receipt.
   bool is_of_earlier_run = false;
-  bool is_resent = false;
+  bool is_indirect = false;       // It is resent, delayed or a will, so older than its receipt.
   bool is_retained_copy = false;  // A new subscription has brought it, and not its publisher.
   BytesView sender{};
 
   void append_to(Bytes& properties) const {
-    Bytes text{is_of_earlier_run ? 'e' : '-', is_resent ? 'r' : '-', is_retained_copy ? 'c' : '-'};
+    Bytes text{is_of_earlier_run ? 'e' : '-', is_indirect ? 'i' : '-',
+               is_retained_copy ? 'c' : '-'};
     append_user_property(properties, property,
                          text.append(std::to_string(received_at)).append(" ").append(sender));
   }
@@ -31,7 +32,7 @@ struct BridgeReceipt {
     const BytesView text = find_user_property(properties, property).value_or("");
     const std::size_t space = text.find(' ', 3);
     if (space == BytesView::npos) return {};
-    BridgeReceipt receipt{0, text[0] == 'e', text[1] == 'r', text[2] == 'c',
+    BridgeReceipt receipt{0, text[0] == 'e', text[1] == 'i', text[2] == 'c',
                           text.substr(space + 1)};
     std::from_chars(text.begin() + 3, text.end(), receipt.received_at);
     return receipt;

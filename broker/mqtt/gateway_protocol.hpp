@@ -8,6 +8,7 @@
 
 #include <optional>
 
+#include "broker/mqtt/age_claim.hpp"
 #include "broker/mqtt/types.hpp"
 #include "broker/text/take_prefix.hpp"
 #include "broker/text/take_until.hpp"
@@ -30,6 +31,14 @@ inline constexpr BytesView queued_property = "$t";
 inline constexpr BytesView repeat_property = "naru-repeat";
 // The PUBACK by which a bridge says that no program has got the message.
 inline constexpr ReasonCode not_handed_over = ReasonCode::implementation_specific_error;
+
+// Removes what only a permitted gateway may claim. A repeat still counts against guards.
+inline void erase_gateway_claims(Bytes& properties) {
+  erase_user_property(properties, time_property);
+  if (!find_user_property(properties, repeat_property)) return;
+  erase_user_property(properties, repeat_property);
+  mark_not_live(properties);
+}
 
 inline Bytes gateway_topic(BytesView device, BytesView operation) {
   return Bytes{"$gateway/"}.append(device).append("/").append(operation);

@@ -22,7 +22,8 @@ std::optional<std::uint8_t> subscribed_qos(ShardCore& core, const Connection& c,
   std::optional<std::uint8_t> qos;
   for (const FilterView& row : session != nullptr ? session->filters : c.subscriptions.filters) {
     if (brings_command(row, topic)) return 1;
-    if (mqtt::filter_matches(row.filter, topic)) qos = 0;
+    // A logger on `#` acknowledges nothing, and must not use the command up.
+    if (row.filter != "#" && mqtt::filter_matches(row.filter, topic)) qos = 0;
   }
   return qos;
 }

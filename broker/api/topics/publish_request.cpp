@@ -3,6 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/mqtt/gateway_protocol.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/net/http/json_fields.hpp"
 #include "broker/text/utf8.hpp"
@@ -52,6 +53,7 @@ Bytes encode_properties(JsonFields& fields, BytesView payload) {
       add(text, mqtt::valid_utf8(text), usage);
     }
   }
+  mqtt::erase_gateway_claims(encoded);
   return encoded;
 }
 

@@ -13,6 +13,7 @@
 #include "broker/app/pipeline/receipt_clock.hpp"
 #include "broker/app/store/node_store.hpp"
 #include "broker/mqtt/bridge_path.hpp"
+#include "broker/mqtt/filters.hpp"
 #include "broker/session/context/bridge_lock_id.hpp"
 #include "broker/text/digest.hpp"
 #include "storage/base/log.hpp"
@@ -141,11 +142,17 @@ std::vector<std::string> make_tls(const BridgeConfig& one,
 std::vector<Bytes> bridged_states(const Config& config) {
   std::vector<Bytes> filters;
   for (const BridgeConfig& one : config.bridges) {
+    std::vector<Bytes> incoming;
+    bool sends_updates = false;
     for (const std::string& line : one.topics) {
       const TopicRule rule = *TopicRule::parse(line);
-      if (rule.leads_from(Side::remote) && rule.filter(Side::local).starts_with("$state/"))
-        filters.push_back(rule.filter(Side::local));
+      const Bytes filter = rule.filter(Side::local);
+      if (!filter.starts_with("$state/")) continue;
+      if (rule.leads_from(Side::remote)) incoming.push_back(filter);
+      sends_updates |=
+          rule.leads_from(Side::local) && mqtt::filters_overlap(filter, "$state/+/update");
     }
+    if (sends_updates) filters.insert(filters.end(), incoming.begin(), incoming.end());
   }
   return filters;
 }

@@ -25,7 +25,7 @@ struct NodeStore;
 std::vector<std::string> faults_of_bridge_files(const Config& config, WallMillis now,
                                                 std::vector<Problem>& notices);
 
-// Returns the local filters under $state/ that the bridges bring in.
+// Returns the local filters under $state/ of the bridges that also send updates of the state.
 std::vector<Bytes> bridged_states(const Config& config);
 // Pis with copies of one SD card share their node id, but not how their bridges log in.
 std::uint64_t loop_salt(const Config& config);

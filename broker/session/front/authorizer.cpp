@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/mqtt/command_address.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/context/topic_class.hpp"
 #include "broker/session/front/aws_clients.hpp"
@@ -176,19 +177,24 @@ bool Authorizer::check_answer(const Connection& c, Action action, BytesView topi
   return false;
 }
 
+bool Authorizer::has_failed(const Connection& c, Access access, BytesView topic) {
+  const KnownRight* const known = find_right(c, access, topic);
+  return known != nullptr && !known->fault.empty();
+}
+
 bool Authorizer::on_answer(Connection& c, const RightAnswer& answer) {
   const Instant now = context_.now;
-  const bool has_failed = !answer.fault.empty();
-  if (has_failed) ++context_.counters.failed_access_calls;
+  const bool is_failure = !answer.fault.empty();
+  if (is_failure) ++context_.counters.failed_access_calls;
   auto& answers = c.access.grants().known;
   std::erase_if(answers, [&](const KnownRight& each) {
     return (now >= each.until && !each.fresh) ||
            (each.access == answer.access && each.topic == answer.topic);
   });
-  const Millis keep = has_failed ? Millis{0} : answer.keep;  // The service may recover any moment.
+  const Millis keep = is_failure ? Millis{0} : answer.keep;  // The service may recover any moment.
   answers.push_back({answer.topic, answer.access, answer.allowed, true, answer.fault, now + keep});
   // An explicit denial revokes an existing subscription; a failure of the service does not.
-  const bool revokes = answer.access == Access::read && !answer.allowed && !has_failed;
+  const bool revokes = answer.access == Access::read && !answer.allowed && !is_failure;
   if (revokes && c.access.in_review) {
     context_.report_denial(c, Action::subscribe, answer.topic, filter_revoked);
   }
@@ -218,6 +224,11 @@ void Authorizer::on(const hop::FiltersFound& found) {
   Connection* const c = context_.find_live(found.connection);
   if (c == nullptr) return;
   for (const Bytes& filter : found.filters) has_answer(*c, Action::subscribe, filter);
+  if (c->gateway && context_.settings.fleet.commands) {
+    for (const auto& [device, since] : c->gateway->devices)
+      has_answer(*c, Action::subscribe,
+                 command_topic(context_.settings.command_prefix, device, "+"));
+  }
   c->access.in_review = c->access.open_questions != 0;
 }
 

@@ -49,11 +49,13 @@ class Authorizer {
   bool service_allows(const Connection& c, Action action, BytesView topic) {
     return !c.access.asks_service || check_answer(c, action, topic);
   }
+  // Returns true if the service has not decided about the topic, because its call has failed.
+  static bool has_failed(const Connection& c, Access access, BytesView topic);
 
   // Records an answer of the service. Returns true if it revokes a subscription to answer.topic.
   // REQUIRES: the connection has an open question.
   bool on_answer(Connection& c, const RightAnswer& answer);
-  // Asks the service again about the session's existing subscriptions.
+  // Asks the service again about the session's existing subscriptions and attached devices.
   void review(Connection& c);
   void on(const hop::FiltersFound& found);
 

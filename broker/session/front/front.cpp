@@ -219,7 +219,10 @@ bool Front::resume_paused(Pressure pressure) {
 void Front::on_right(ConnectionId id, const RightAnswer& answer) {
   Connection* const c = context_.connections.find(id);
   if (c == nullptr || c->access.open_questions == 0) return;
-  if (authorizer_.on_answer(*c, answer)) subscriptions_.revoke(*c, answer.topic);
+  if (authorizer_.on_answer(*c, answer)) {
+    subscriptions_.revoke(*c, answer.topic);
+    gateways_.revoke(*c, answer.topic);
+  }
   if (c->access.open_questions != 0) return;
   if (c->state == Connection::State::judging) return handshake_.on_will_answered(*c);
   read_gate_.resume(*c);

@@ -97,7 +97,7 @@ class Front {
   Handshake handshake_;
   Subscriptions subscriptions_;
   Outbound outbound_;
-  Gateways gateways_{context_, disconnector_, outbound_};
+  Gateways gateways_{context_, authorizer_, disconnector_, outbound_};
   HandedCommands handed_commands_{context_, outbound_};
   Inbound inbound_;
   MissedSubscribers missed_subscribers_;

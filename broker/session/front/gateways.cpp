@@ -16,25 +16,30 @@ namespace {
 
 constexpr std::size_t refused_max = 256;
 
-bool acls_grant(const Connection& c, Access access, BytesView topic) {
-  if (!c.access.acl || c.access.is_claim()) return false;
+bool acls_allow(const Connection& c, Access access, BytesView topic) {
   const auto allows = [&](const Acl* acl) {
     return acl == nullptr || acl->check(subject_of(c), access, topic).allowed;
   };
-  return allows(c.access.acl.get()) && allows(c.access.token_acl());
+  return !c.access.is_claim() && allows(c.access.acl.get()) && allows(c.access.token_acl());
 }
 
 bool is_gateway_of(const Connection& c, BytesView device) {
-  return acls_grant(c, Access::write, mqtt::gateway_topic(device, "attach"));
+  return c.access.acl && acls_allow(c, Access::write, mqtt::gateway_topic(device, "attach"));
 }
 
-// Returns why the client cannot attach another device, or an empty string.
-Bytes attach_fault(const ShardSettings& settings, const Connection& c, BytesView device) {
-  if (!is_gateway_of(c, device))
+// Returns why the client cannot act for the device, or an empty string.
+Bytes permission_fault(const ShardSettings& settings, const Connection& c, BytesView device) {
+  if (device != c.client_id && !is_gateway_of(c, device))
     return "no ACL lets this client write " + mqtt::gateway_topic(device, "attach");
   const Bytes commands = command_topic(settings.command_prefix, device, "");
-  if (!settings.fleet.commands || acls_grant(c, Access::read, commands + 'x')) return {};
+  if (!settings.fleet.commands || acls_allow(c, Access::read, commands + 'x')) return {};
   return "no ACL lets this client read " + commands + '+';
+}
+
+// A device gets its own commands only through a subscription, which was authorized.
+bool needs_permission(const Connection& c, const mqtt::GatewayRequest& request) {
+  return request.device != c.client_id || c.access.is_claim() ||
+         request.kind == mqtt::GatewayRequest::Kind::delivered;
 }
 
 // Any client can call itself a bridge, so under an ACL it must be a permitted gateway.
@@ -62,6 +67,19 @@ TopicClass classify_for_owner(const ShardSettings& settings, const Connection& c
   return is_users_reply || is_gateway_of(c, forbidden.owner) ? own : forbidden;
 }
 
+Bytes Gateways::filter_to_ask(const Connection& c, const mqtt::GatewayRequest& request) const {
+  const bool is_needed = context_.settings.fleet.commands && needs_permission(c, request) &&
+                         request.kind != mqtt::GatewayRequest::Kind::detach &&
+                         is_one_level(request.device);
+  return is_needed ? command_topic(context_.settings.command_prefix, request.device, "+") : Bytes{};
+}
+
+bool Gateways::has_answer(Connection& c, BytesView topic) {
+  const Bytes filter =
+      filter_to_ask(c, mqtt::parse_gateway_request(topic).value_or(mqtt::GatewayRequest{}));
+  return filter.empty() || authorizer_.has_answer(c, Denial::Kind::subscribe, filter);
+}
+
 ReasonCode Gateways::on_request(Connection& c, const mqtt::Publish& publish) {
   using Kind = mqtt::GatewayRequest::Kind;
   using enum hop::CommandRequest::Scope;
@@ -71,9 +89,9 @@ ReasonCode Gateways::on_request(Connection& c, const mqtt::Publish& publish) {
     context_.report_denial(c, Denial::Kind::publish, publish.topic, why);
     return reason;
   };
-  const bool is_own = device == c.client_id && !c.access.is_claim();
   if (!is_one_level(device)) return deny(ReasonCode::topic_name_invalid, "the id is too long");
-  if (const Bytes fault = is_own ? Bytes{} : attach_fault(context_.settings, c, device);
+  if (const Bytes fault =
+          needs_permission(c, request) ? permission_fault(context_.settings, c, device) : Bytes{};
       !fault.empty()) {
     if (c.is_gateway_bridge()) {
       std::set<Bytes>& refused = c.gateway->refused;
@@ -82,6 +100,10 @@ ReasonCode Gateways::on_request(Connection& c, const mqtt::Publish& publish) {
     }
     return deny(ReasonCode::not_authorized, fault);
   }
+  if (const Bytes filter = filter_to_ask(c, request);
+      !filter.empty() && !authorizer_.service_allows(c, Denial::Kind::subscribe, filter))
+    return authorizer_.has_failed(c, Access::read, filter) ? ReasonCode::server_busy
+                                                           : ReasonCode::not_authorized;
   if (const auto usable =
           require_feature(context_.settings.cluster.format_version, Feature::gateways);
       !usable)
@@ -177,15 +199,23 @@ void Gateways::on(const hop::CommandCopy& copy) {
 void Gateways::reload(Connection& c) {
   if (!c.gateway) return;
   for (const auto& [device, since] : std::map{c.gateway->devices}) {
-    if (attach_fault(context_.settings, c, device).empty()) continue;
+    if (permission_fault(context_.settings, c, device).empty()) continue;
     detach(c, device, ReasonCode::administrative_action);
     report_detached(c, device);
     if (c.is_gateway_bridge()) c.gateway->refused.insert(device);
   }
   std::erase_if(c.gateway->refused, [&](const Bytes& device) {
-    return attach_fault(context_.settings, c, device).empty() &&
+    return permission_fault(context_.settings, c, device).empty() &&
            attach(c, device) == ReasonCode::success;
   });
+}
+
+void Gateways::revoke(Connection& c, BytesView filter) {
+  const auto address = parse_command_topic(context_.settings.reserved_prefix(), filter);
+  if (!address || address->id != "+" || !c.gateway || !c.gateway->devices.contains(address->device))
+    return;
+  detach(c, Bytes{address->device}, ReasonCode::administrative_action);
+  report_detached(c, address->device);
 }
 
 void Gateways::release(Connection& c) {
@@ -203,17 +233,17 @@ void Gateways::follow_format(Connection& c) {
 void Gateways::stamp(Connection& c, storage::MessageView& view) {
   if (!c.is_gateway_bridge() && view.properties.find("naru-") == BytesView::npos) return;
   properties_ = view.properties;
-  mqtt::erase_user_property(properties_, mqtt::time_property);
+  if (may_skip_rules(c)) {
+    mqtt::erase_user_property(properties_, mqtt::time_property);
+  } else {
+    mqtt::erase_gateway_claims(properties_);
+  }
   // A client that copies the properties of another message has still published a new one.
   if (!c.handshake.is_bridge && !c.peer.own_bridge)
     mqtt::erase_user_property(properties_, mqtt::via_property);
   if (c.is_gateway_bridge()) {
     mqtt::append_passage(properties_, c.gateway->bridge_node);
     c.gateway->dates.add_wait(properties_, view.qos != 0, context_.now);
-  }
-  if (mqtt::find_user_property(properties_, mqtt::repeat_property) && !may_skip_rules(c)) {
-    mqtt::erase_user_property(properties_, mqtt::repeat_property);
-    mqtt::mark_not_live(properties_);
   }
   const std::optional<std::uint64_t> age = mqtt::claimed_age(properties_);
   if (age && *age < context_.wall && is_gateway_of(c, c.client_id)) {

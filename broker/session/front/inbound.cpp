@@ -23,6 +23,7 @@ using storage::MessageView;
 
 namespace {
 
+constexpr BytesView service_has_failed = "the authorization service has failed";
 constexpr BytesView alias_unset = "empty topic with an unknown topic alias";
 constexpr BytesView alias_beyond = "the topic alias exceeds max_topic_alias";
 
@@ -51,8 +52,13 @@ bool Inbound::on_publish(Connection& c, const mqtt::Frame& frame) {
   }
   classify(c, p.topic);
   if (topic_.kind == TopicKind::gateway_request && delay_s == 0) {
-    if (read_gate_.defers_publish(c, p.topic, p.qos, true)) return false;
-    discard(c, p, gateways_.on_request(c, p));
+    if (!gateways_.has_answer(c, p.topic) || read_gate_.defers_publish(c, p.topic, p.qos, true))
+      return false;
+    if (const ReasonCode code = gateways_.on_request(c, p); code == ReasonCode::server_busy) {
+      disconnector_.disconnect(c, code, service_has_failed);
+    } else {
+      discard(c, p, code);
+    }
     return true;
   }
   if (!has_bad_delay && !authorizer_.has_answer(c, Denial::Kind::publish, p.topic)) return false;
@@ -117,11 +123,10 @@ bool Inbound::permit(Connection& c, const mqtt::Publish& p, bool has_bad_delay) 
     discard(c, p, ReasonCode::not_authorized);
   } else if (!authorizer_.service_allows(c, action, p.topic)) {
     // A failure of the service is temporary. The client resends what has no acknowledgement.
-    const KnownRight* const answer = find_right(c, Access::write, p.topic);
-    if (answer == nullptr || answer->fault.empty() || p.qos == Qos::at_most_once) {
+    if (!Authorizer::has_failed(c, Access::write, p.topic) || p.qos == Qos::at_most_once) {
       discard(c, p, ReasonCode::not_authorized);
     } else {
-      disconnector_.disconnect(c, ReasonCode::server_busy, "the authorization service has failed");
+      disconnector_.disconnect(c, ReasonCode::server_busy, service_has_failed);
     }
   } else if (c.handshake.is_bridge &&
              mqtt::has_passed(p.properties,

@@ -47,8 +47,11 @@ BytesView apply_alias(Connection& c, const MessageView& view, BytesView topic,
                                        const MessageView& view, std::uint8_t options) {
   const bool is_of_earlier_run =
       is_from_node(view.origin, settings.node) && view.origin.incarnation != settings.incarnation;
-  const mqtt::BridgeReceipt receipt{view.stamp.received_at, is_of_earlier_run,
-                                    view.passage == storage::Passage::resent,
+  // In a cluster, the passage of every message from another node is unknown.
+  const bool is_direct =
+      view.passage == storage::Passage::live || (view.passage == storage::Passage::unknown &&
+                                                 settings.cluster.member != 0 && !view.is_will());
+  const mqtt::BridgeReceipt receipt{view.stamp.received_at, is_of_earlier_run, !is_direct,
                                     (options & copy_flag) != 0, view.sender};
   Bytes properties{view.properties};
   receipt.append_to(properties);

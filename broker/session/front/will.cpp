@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "broker/mqtt/gateway_protocol.hpp"
 #include "broker/session/context/topic_class.hpp"
 #include "broker/session/front/connection_values.hpp"
 #include "broker/session/front/delayed_topic.hpp"
@@ -36,8 +37,8 @@ NotOffered check_will(FrontContext& context, Authorizer& authorizer, const Conne
   }
   if (authorizer.acls_allow(c, publish, topic)) {
     if (authorizer.service_allows(c, publish, topic)) return {};
-    const KnownRight* const answer = find_right(c, Access::write, topic);
-    if (answer != nullptr && !answer->fault.empty()) return {ReasonCode::server_unavailable, {}};
+    if (Authorizer::has_failed(c, Access::write, topic))
+      return {ReasonCode::server_unavailable, {}};
   }
   // The will of a bridge is only its notification, which no one has asked for.
   if (c.is_v5() && !c.handshake.is_bridge) return not_authorized;
@@ -47,7 +48,9 @@ NotOffered check_will(FrontContext& context, Authorizer& authorizer, const Conne
 
 storage::WillRow encode_will(const Connection& c, const mqtt::Will& will,
                              const storage::Origin& origin, WallMillis now) {
-  Bytes properties;
+  Bytes scratch;
+  Bytes properties{forwarded_properties(will.properties, will.properties_clean, scratch)};
+  mqtt::erase_gateway_claims(properties);
   storage::MessageView view;
   view.origin = origin;
   view.stamp.received_at = now;
@@ -55,7 +58,7 @@ storage::WillRow encode_will(const Connection& c, const mqtt::Will& will,
   view.retain = will.retain;
   view.sender = c.client_id;
   view.topic = will.topic;
-  view.properties = forwarded_properties(will.properties, will.properties_clean, properties);
+  view.properties = properties;
   view.payload = will.payload;
   if (will.expiry) view.expires_at = storage::WillRow::expires;
   Bytes encoded;

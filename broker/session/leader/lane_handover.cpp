@@ -122,7 +122,9 @@ void LaneHandover::lose(MemberNumber node) {
     const auto* const attach = std::get_if<hop::Attach>(&hop);
     const auto* const present = std::get_if<hop::Present>(&hop);
     const auto* const resume = std::get_if<hop::Resume>(&hop);
-    const ConnectionId connection = attach    ? attach->connection
+    const auto* const gateway = std::get_if<hop::GatewayAttach>(&hop);
+    const ConnectionId connection = gateway   ? gateway->connection
+                                    : attach  ? attach->connection
                                     : present ? present->as.connection
                                     : resume  ? resume->as.connection
                                               : 0;

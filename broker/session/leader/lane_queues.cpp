@@ -206,7 +206,7 @@ void LaneQueues::on(hop::RetainedFound& found) {
     const std::uint8_t asked =
         context_.settings.delivery_qos(message->view().qos, found.options[i] & qos_bits);
     const std::uint8_t qos = context_.room.sessions ? asked : 0;  // As for who subscribes now.
-    delivery.options = static_cast<std::uint8_t>(qos | retain_flag);
+    delivery.options = static_cast<std::uint8_t>(qos | retain_flag | copy_flag);
     if (qos == 0) {  // Not for a connection that came after.
       if (session->connection == found.connection) {
         deliver_now(*session, found.messages[i], delivery);
@@ -216,7 +216,6 @@ void LaneQueues::on(hop::RetainedFound& found) {
       }
       continue;
     }
-    delivery.options |= copy_flag;
     std::vector<Reference> references;
     if (!enqueue_one(home, delivery, message->view(), references)) continue;
     if (last) last->submit(true);

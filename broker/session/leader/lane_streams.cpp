@@ -118,8 +118,11 @@ void LaneStreams::on(hop::StreamAppend& append) {
     return context_.units.accept(append.reply);
   }
   if (append.repeat != Repeat::none && has_arrived(lane, append)) return;
-  if (!context_.room.streams) ++context_.counters.refused_disk_full;
-  if (!context_.room.streams || (context_.units.is_behind_failed(append.reply))) {
+  // A bridge's dead letter replaces an entry of its queue, which cannot drain until it is stored.
+  const bool frees_queue = append.stream == dead_letter_stream && is_bridge_note(append.note_text);
+  const bool has_room = frees_queue ? context_.room.ledger : context_.room.streams;
+  if (!has_room) ++context_.counters.refused_disk_full;
+  if (!has_room || (context_.units.is_behind_failed(append.reply))) {
     return context_.units.refuse(append.reply);
   }
   UnitDraft unit{context_.units};

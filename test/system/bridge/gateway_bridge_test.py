@@ -7,11 +7,12 @@ import shutil
 import time
 
 import pytest
-from cluster_actions import naru
+from cluster_actions import await_problem, naru
 from command_devices import await_command, reply, report, send_command, take_commands
 from mobile_link import MobileLink
 from narud_server import DEFAULT_SECTIONS, ROOT, STATE_RULE, Server, let_pass, wait_until
-from raw_mqtt import V5, Kind, keep
+from raw_mqtt import V5, Kind, Will, keep, let_quiet
+from small_disk import SmallDisk
 from stepped_clock import SteppedClock
 from stored_reports import send_reports, stored_numbers
 
@@ -96,7 +97,11 @@ def test_a_withdrawn_command_is_not_handed_over(centre, link, pi, join, device, 
 
 def test_without_commands_any_subscriber_gets_them(centre, start_pi, join):
     pi = start_pi(centre.port, settings="commands false")
+    logger = join(pi)
+    logger.subscribe("#", 0)
     send_command(centre, "car1", "c")
+    await_command(centre, "car1", "c", "sent")
+    assert not let_quiet(logger)
     program = join(pi)
     program.subscribe("vehicles/car1/commands/+", 0)
     reply(program, program.take(), "succeeded")
@@ -114,6 +119,12 @@ def test_the_centre_keeps_the_state(centre, pi, join, device):
     assert pi.get(f"/v1/devices/{device}/state")["reported"] == {}
 
 
+def test_a_pi_that_only_receives_deltas_keeps_its_state(centre, start_pi, join):
+    pi = start_pi(centre.port, LINES.replace("$state/+/# both", "$state/car1/delta in"))
+    drive(pi, join, 5, "$state/car1/update")
+    assert pi.get("/v1/devices/car1/state")["reported"] == {"speed": 5}
+
+
 def test_a_command_and_its_reply_overtake_a_backlog(centre, link, pi, join):
     link.rate = 10_000
     program = take_commands(join(pi, V5, "car1"))
@@ -127,9 +138,9 @@ def test_a_command_and_its_reply_overtake_a_backlog(centre, link, pi, join):
     wait_until(lambda: stored_numbers(centre) == list(range(2000)), 60)
 
 
-def drive(pi, join, speed, topic="vehicles/car1/telemetry", retain=False):
+def drive(pi, join, speed, topic="vehicles/car1/telemetry"):
     values = {"reported": {"speed": speed}} if "$" in topic else {"speed": speed}
-    join(pi, V5, "car1").publish(topic, json.dumps(values), 1, retain)
+    join(pi, V5, "car1").publish(topic, json.dumps(values), 1)
 
 
 def await_speeds(centre, count):
@@ -173,10 +184,32 @@ def test_the_pis_wall_clock_does_not_reorder_reports(centre, link, pi, join, ste
     assert all(abs(time.time() - at / 1000) < 900 for at, _ in points)
 
 
-def test_a_retained_report_is_one_report(centre, pi, join):
+@pytest.mark.parametrize("kind", ["live", "will", "delayed"])
+def test_only_a_live_report_satisfies_a_guard(centre, pi, join, kind):
+    topic, stopped = "vehicles/car1/telemetry", b'{"speed": 0}'
+    take_commands(join(pi, V5, "car1"))
+
+    def is_passed():
+        count = len(centre.records("telemetry"))
+        if kind == "will":
+            join(pi, will=Will(topic, stopped, 1)).close()
+        else:
+            join(pi).publish(f"$delayed/1/{topic}" if kind == "delayed" else topic, stopped, 1)
+        await_speeds(centre, count + 1)
+        path = f"/v1/devices/car1/commands/c{count}"
+        send_command(centre, "car1", f"c{count}", guard=STOPPED)
+        wait_until(lambda: centre.get(path)["state"] != "queued")
+        return centre.get(path)["state"] != "rejected"
+
+    # On a busy machine, a live report can wait for more than a second.
+    assert wait_until(is_passed, 60) if kind == "live" else not is_passed()
+
+
+@pytest.mark.parametrize("qos", [0, 1])
+def test_a_retained_report_is_one_report(centre, pi, join, qos):
     reader = join(centre, username="car1")
     reader.subscribe("vehicles/car1/telemetry", 1)
-    drive(pi, join, 1, retain=True)
+    join(pi).publish("vehicles/car1/telemetry", b'{"speed": 1}', qos, True)
     reader.take()
     wait_until(lambda: pi.session("local.car1")["queued"] == 0)
     pi.restart()
@@ -210,6 +243,21 @@ def test_a_rejected_report_can_be_redriven(centre, start_pi, join, tmp_path, qos
     naru(pi, "stream", "redrive")
     wait_until(lambda: set(stored_numbers(centre)) == {7, 8}, 30)
     assert centre.get("/v1/devices/van/state")["reported"] == {"n": 8}
+
+
+def test_a_rejected_report_does_not_block_a_pi_that_is_short_of_space(centre, link, servers, join):
+    section = f"connection centre\naddress 127.0.0.1:{link.port}\nrestart_timeout 1\n{LINES}"
+    servers.append(pi := Server("write_buffer 2M", section))
+    with contextlib.closing(SmallDisk(pi)) as disk:
+        link.uplink.clear()
+        pi.start()
+        send_reports(pi, range(100), topic="vehicles/van/telemetry")
+        send_reports(pi, [100], topic="vehicles/car1/telemetry")
+        disk.fill(83)
+        await_problem(pi, "disk")
+        link.uplink.set()
+        wait_until(lambda: stored_numbers(centre) == [100], 60)
+        wait_until(lambda: set(stored_numbers(pi, "dead-letter")) == set(range(100)), 30)
 
 
 def test_copies_of_one_card_are_no_loop(own_broker, start_pi, join):

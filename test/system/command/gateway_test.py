@@ -1,19 +1,22 @@
 """Clients that act for another device, or ask for their commands again."""
 
+import contextlib
 import json
 import time
 
 import pytest
+from access_service import AccessService
 from cluster_actions import naru, names_on
 from command_devices import await_command, reply, report, send_command, take_commands
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, wait_until
-from raw_mqtt import V5, V311, keep, let_quiet
+from raw_mqtt import V5, V311, Kind, Will, keep, let_quiet
 from replicated_cluster import await_leaders
 
 SECTIONS = DEFAULT_SECTIONS + STATE_RULE + "\nstream presence\n"
 OPEN = "pattern readwrite #\npattern readwrite $state/#\n"
 STOPPED = {"condition": "speed = 0", "max_age_s": 600}
 NOT_AUTHORIZED = 0x87
+SERVER_BUSY = 0x89
 
 
 @pytest.fixture
@@ -75,6 +78,40 @@ def test_only_an_explicit_permission_makes_a_gateway(centre, own_broker, join, a
     await_gateway(centre, None)
 
 
+def test_delivered_needs_the_permission_to_read_commands(centre, join, acl):
+    acl.write_text("pattern readwrite vehicles/%u/#\n")
+    naru(centre, "config", "reload")
+    send_command(centre, "lock", "c")
+    other = join(centre, V5, "lock", username="other")
+    assert other.publish("$gateway/lock/delivered", b"c", 1).code == NOT_AUTHORIZED
+    assert centre.get("/v1/devices/lock/commands/c")["state"] == "queued"
+
+
+def test_the_acl_service_must_allow_a_gateways_commands(start_broker, join, acl):
+    with contextlib.closing(AccessService()) as service:
+        node = start_broker(f"acl_file {acl}\nacl_http_url {service.url}/acl", SECTIONS)
+        service.allow = lambda question: question["topic"] == "vehicles/lock/commands/+"
+        hub = attach(join(node, V5, "hub1", username="hub"))
+        assert hub.publish("$gateway/van/attach", b"", 1).code == NOT_AUTHORIZED
+        service.allow = lambda question: False
+        naru(node, "config", "reload")
+        assert hub.take().topic == "$gateway/lock/detached"
+        service.allow = lambda question: 500
+        hub.publish_unanswered("$gateway/bus/attach", b"")
+        assert hub.expect(Kind.DISCONNECT).code == SERVER_BUSY
+
+
+def test_neither_a_will_nor_the_api_dates_history_back(centre, join):
+    topic, claim = "vehicles/car/telemetry", ("naru-time", "5")
+    body = {"topic": topic, "payload": {"speed": 1}, "qos": 1, "user_properties": [dict([claim])]}
+    assert centre.api("POST", "/v1/publish", body)[0] == 200
+    join(centre, will=Will(topic, b'{"speed": 2}', 1, False, [("user_property", claim)])).close()
+    wait_until(lambda: len(centre.records("telemetry")) == 2)
+    assert "naru-time" not in str(centre.records("telemetry"))
+    points = centre.get("/v1/devices/car/history?signals=speed")["signals"]["speed"]
+    assert points and all(time.time() - at / 1000 < 900 for at, _ in points)
+
+
 def test_a_device_moves_and_its_presence_follows(centre, join):
     first = attach(join(centre, V5, "hub1", username="hub"))
     await_gateway(centre, "hub1")
@@ -128,6 +165,24 @@ def test_only_a_gateway_dates_history_back(centre, join, user, hours):
     assert str(at) in str(centre.get("/v1/devices/car/state")["metadata"])
     take_commands(join(centre, V5, "car"))
     send_command(centre, "car", "c", guard={**STOPPED, "max_age_s": 7200})
+    await_command(centre, "car", "c", "rejected")
+
+
+@pytest.mark.parametrize(("user", "speeds"), [("hub", [2]), ("other", [1, 2])])
+def test_only_a_gateway_keeps_a_repeat_from_the_rules(centre, join, user, speeds):
+    hello = [("user_property", each) for each in (("naru-bridge", "0" * 16), ("naru-commands", ""))]
+    bridge = join(centre, V5, "pi", username=user, properties=hello)
+    repeat = [("user_property", ("naru-repeat", "1"))]
+    bridge.publish("vehicles/car/telemetry", b'{"speed": 1}', 1, True, repeat)
+    bridge.publish("vehicles/car/telemetry", b'{"speed": 2}', 1)
+    assert [json.loads(each["payload"])["speed"] for each in centre.records("telemetry")] == speeds
+
+
+def test_a_claimed_repeat_satisfies_no_guard(centre, join):
+    car = take_commands(join(centre, V5, "car"))
+    repeat = [("user_property", ("naru-repeat", "1"))]
+    car.publish("vehicles/car/telemetry", b'{"speed": 0}', 1, False, repeat)
+    send_command(centre, "car", "c", guard=STOPPED)
     await_command(centre, "car", "c", "rejected")
 
 
