@@ -37,6 +37,7 @@ void CommandRelay::begin(Instant now) {
   is_active_ =
       settings_.relays_commands && !own_id_.empty() &&
       (!settings_.devices.empty() || std::ranges::any_of(settings_.topics, is_for_devices));
+  backlog_ = BacklogWatch{now};
   if (!is_active_) return;
   for (Report& each : reports_) each.is_sent = false;
   on_time(now);
@@ -109,6 +110,10 @@ void CommandRelay::on_answer(const Bytes& device, BytesView tag, const mqtt::Pub
   found->second.request.clear();
   const Command command = found->second.commands.front();
   if (answer.payload.empty()) return forget(device, command.id, now);
+  if (mqtt::find_user_property(answer.properties, mqtt::guarded_property)) {
+    found->second.commands.front().is_guarded = true;
+    if (found->second.was_behind || backlog_.is_behind(now)) return;
+  }
   const auto waited = static_cast<std::uint32_t>((now - found->second.requested_at) / Seconds{1});
   const std::uint32_t expiry = answer.expiry.value_or(0);
   if (!is_prompt(found->second, now) || expiry <= waited) return;
@@ -165,6 +170,8 @@ void CommandRelay::on_survey(ClientSurvey survey, Instant now) {
   for (auto& [name, device] : devices_) {
     const bool is_requested = !device.request.empty() && is_prompt(device, now);
     if (is_requested || handed_.contains(name) || !survey.ready.contains(name)) continue;
+    device.was_behind = backlog_.is_behind(now);
+    if (device.was_behind && device.commands.front().is_guarded) continue;
     device.request = std::to_string(++requests_);
     device.requested_at = now;
     send(mqtt::open_commands_topic(name), device.commands.front().id, mqtt::request_property,

@@ -6,6 +6,7 @@
 // A command that arrives unasked is only a notice, since it may have spent minutes in a stalled
 // link. When a local client is ready, the relay requests the command, which makes the remote broker
 // check it anew. Only a prompt answer is handed over. That needs no wall clock and no disk.
+// A command with a guard also waits until the remote broker has the backlog of reports.
 //
 //   waiting --a client is ready--> requested --prompt answer--> handed --PUBACK--> reported
 //
@@ -14,6 +15,7 @@
 
 #include <deque>
 
+#include "broker/bridge/backlog_watch.hpp"
 #include "broker/bridge/bridge_requests.hpp"
 #include "broker/bridge/bridge_settings.hpp"
 #include "broker/mqtt/decoder.hpp"
@@ -30,6 +32,7 @@ class CommandRelay {
   void begin(Instant now);  // Both connections are up.
   void end();
   bool is_active() const { return is_active_; }
+  BacklogWatch& backlog() { return backlog_; }
 
   // Returns true if this message of the remote broker is for the relay.
   bool take(const mqtt::Publish& publish, Instant now);
@@ -50,11 +53,13 @@ class CommandRelay {
     Bytes id, local_topic;
     Instant expires_at;
     std::size_t bytes = 0;
+    bool is_guarded = false;  // Set by an answer. It is then requested only without a backlog.
   };
   struct Device {
     std::deque<Command> commands;  // Never empty. The request is for the first.
     Bytes request;                 // Its tag; empty if there is none.
     Instant requested_at;
+    bool was_behind = false;  // Whether there was a backlog at that time.
   };
   // A delivery or a reply. It has QoS 0, so each new connection repeats the recent ones.
   struct Report {
@@ -75,6 +80,7 @@ class CommandRelay {
   Bytes& output_;
   Bytes prefix_, own_id_;   // As the remote broker has granted them; own_id_ is empty otherwise.
   bool is_active_ = false;  // Set while it relays for a bridge that has devices or commands.
+  BacklogWatch backlog_;
   std::map<Bytes, Device> devices_;
   std::set<Bytes> handed_;  // The devices whose client has not acknowledged its command yet.
   decltype(ClientSurvey::clients) attached_;

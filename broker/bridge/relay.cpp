@@ -158,8 +158,9 @@ Bytes Relay::on_publish(Side from, const mqtt::Frame& frame, Instant now) {
 // A rejected publish becomes a dead letter. MQTT 3 cannot reject one.
 void Relay::keep_until_answered(mqtt::PacketId id, const mqtt::Frame& frame) {
   if (version(Side::remote) != Version::v5 || sent_.contains(id)) return;
-  sent_[id] = {frame.first_byte, frame.size, Bytes{frame.body}, now_};
+  sent_[id] = {frame.first_byte, frame.size, Bytes{frame.body}, now_, mqtt::claims_age(scratch_)};
   pace_.on_sent(frame.size);
+  if (sent_[id].is_aged) commands_.backlog().on_sent();
 }
 
 Bytes Relay::park(Side from, const mqtt::Frame& frame) {
@@ -169,7 +170,13 @@ Bytes Relay::park(Side from, const mqtt::Frame& frame) {
   }
   it.parked.push_back({frame.first_byte, frame.size, Bytes{frame.body}, now_});
   it.parked_bytes += frame.size;
+  note_parked();
   return {};
+}
+
+void Relay::note_parked() {
+  const std::deque<Parked>& parked = leg(Side::local).parked;
+  commands_.backlog().set_waiting_since(parked.empty() ? Instant::never() : parked.front().since);
 }
 
 Bytes Relay::send_parked(Side from) {
@@ -181,6 +188,7 @@ Bytes Relay::send_parked(Side from) {
     it.parked_bytes -= next.size;
     fault = on_publish(from, next.frame(), now_);
   }
+  note_parked();
   return fault;
 }
 
@@ -295,6 +303,7 @@ Bytes Relay::on_ack(Side from, const mqtt::Frame& frame, Instant now) {
   }
   const auto sent = sent_.extract(from == Side::remote && type != PacketType::pubcomp ? id : 0);
   if (sent) pace_.on_acknowledged(sent.mapped().size, sent.mapped().since, now);
+  if (sent && sent.mapped().is_aged) commands_.backlog().on_answered(now);
   if (type != PacketType::pubcomp && mqtt::is_failure(ack.reason)) {
     Bytes fault = refused(from, type, ack, sent ? &sent.mapped() : nullptr);
     if (!fault.empty()) return fault;

@@ -85,6 +85,7 @@ class Relay {
     std::size_t size = 0;  // Of the whole packet.
     Bytes body;
     Instant since;
+    bool is_aged = false;  // Set if it was sent with a claim of age.
 
     mqtt::Frame frame() const { return {first_byte, body, size}; }
   };
@@ -115,6 +116,7 @@ class Relay {
   bool is_window_full(Side from) const;  // Of the other side, by what came from this one.
   Bytes park(Side from, const mqtt::Frame& frame);
   Bytes send_parked(Side from);
+  void note_parked();
   // Replaces the receipt of a local message with what the remote broker must know of its age.
   void add_timing(const mqtt::Publish& publish, bool is_granted, Bytes& properties) const;
   void keep_until_answered(mqtt::PacketId id, const mqtt::Frame& frame);
@@ -143,7 +145,7 @@ class Relay {
   bool repeats_retained_ = false;  // Set if each retained message has passed through the queue.
   RelayCounters counters_;
   Bytes drop_;
-  Bytes scratch_;  // Properties of the publish at hand.
+  Bytes scratch_;  // Properties of the publish that was carried last.
 };
 
 }  // namespace naru::broker

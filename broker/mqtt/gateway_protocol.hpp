@@ -22,6 +22,8 @@ inline constexpr BytesView commands_property = "naru-commands", id_property = "n
 inline constexpr BytesView request_property = "naru-request";
 // The state of the command, in the empty answer to such a request.
 inline constexpr BytesView state_property = "naru-state";
+// Marks the copy of a command whose guard has held on the reports that have arrived so far.
+inline constexpr BytesView guarded_property = "naru-guarded";
 // Marks the copy of a reply that goes ahead of a backlog. Only the ledger gets it.
 inline constexpr BytesView early_property = "naru-early";
 // When a message entered the bridge's queue, in milliseconds since the bridge's CONNECT, which can

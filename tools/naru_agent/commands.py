@@ -106,6 +106,6 @@ class Commands:
             result = run_program(program, payload, self._settings.command_seconds)
         except OSError as error:
             result = {"error": str(error)}
-        state = "succeeded" if result.get("exit") == 0 else "failed"
+        state = "succeeded" if result.get("exit") == 0 and "error" not in result else "failed"
         log.info("command %r (%s) has %s", command.run[1], command.name, state)
         self._store.end_run(make_reply(state, result))

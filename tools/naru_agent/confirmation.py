@@ -5,6 +5,8 @@ A command can spend minutes in a stalled link, and its Message Expiry Interval d
 
 import contextlib
 import queue
+import time
+from collections.abc import Callable
 
 from paho.mqtt.client import MQTTMessage
 from paho.mqtt.packettypes import PacketTypes
@@ -38,8 +40,9 @@ def deadline_of(message: MQTTMessage, since_ms: int) -> int | None:
 class Confirmer:
     """Belongs to one connection. confirm() runs on another thread, and never uses the socket."""
 
-    def __init__(self, client: Client, device: str) -> None:
+    def __init__(self, client: Client, device: str, has_backlog: Callable[[int], bool]) -> None:
         self._client, self._topic = client, f"$commands/{device}/get"
+        self._has_backlog = has_backlog
         self._unsent: queue.SimpleQueue[str] = queue.SimpleQueue()  # Ids of commands.
         self._sent: queue.SimpleQueue[tuple[int, int]] = queue.SimpleQueue()  # Packet id, uptime.
         self.answers: queue.SimpleQueue[MQTTMessage] = queue.SimpleQueue()
@@ -60,34 +63,50 @@ class Confirmer:
         Raises NotPendingError if it must never run, and ConnectionError if it must not run now. It
         then stays unacknowledged, and the next connection brings it again if it is still valid.
         """
-        command_id = command.topic.rpartition("/")[2]
-        if is_answer(command):
-            if clock.uptime_ms() - received_ms > PROMPT_MS:
-                raise ConnectionError(f"command {command_id!r} has waited, and must come again")
-            return deadline_of(command, received_ms)
+        while True:
+            if not is_answer(command):
+                answer, since_ms = self._request(command) or (command, received_ms)
+            elif clock.uptime_ms() - received_ms <= PROMPT_MS:
+                answer, since_ms = command, received_ms
+            else:
+                raise ConnectionError(f"the command on {command.topic} has waited")
+            deadline_ms = deadline_of(answer, since_ms)
+            if not user_property(answer, "naru-guarded") or not self._has_backlog(since_ms):
+                return deadline_ms
+            # The guard has not seen the last readings, and must be checked again after them.
+            while not self.is_closed and self._has_backlog(clock.uptime_ms()):
+                if deadline_ms is not None and clock.uptime_ms() >= deadline_ms:
+                    return deadline_ms
+                time.sleep(0.1)
+            if is_answer(command):  # Only the gateway can ask for that.
+                raise ConnectionError(f"the command on {command.topic} must come again")
+
+    def _request(self, command: MQTTMessage) -> tuple[MQTTMessage, int] | None:
+        """Returns the answer and the uptime at the request, or None if the broker has no such
+        requests."""
         self.is_waiting = True
-        self._unsent.put(command_id)
+        self._unsent.put(command.topic.rpartition("/")[2])
         try:
             while not self.is_closed:
                 with contextlib.suppress(queue.Empty):
-                    return self._await_answer(command, received_ms, *self._sent.get(timeout=0.02))
+                    return self._await_answer(command, *self._sent.get(timeout=0.02))
             raise ConnectionError("the connection has ended")
         finally:
             self.is_waiting = False
 
     def _await_answer(
-        self, command: MQTTMessage, received_ms: int, request: int, asked_ms: int
-    ) -> int | None:
+        self, command: MQTTMessage, request: int, asked_ms: int
+    ) -> tuple[MQTTMessage, int] | None:
         code, answer = None, None
         while clock.uptime_ms() - asked_ms < PROMPT_MS + len(command.payload) // 2:
             code = self._client.reason_codes.pop(request, code)
-            if code:  # This broker does not serve such requests.
-                return deadline_of(command, received_ms)
+            if code:
+                return None
             if code == 0 and answer:
                 if answer.topic != command.topic:
                     break
                 if answer.payload:
-                    return deadline_of(answer, asked_ms)
+                    return answer, asked_ms
                 if (state := user_property(answer, "naru-state")) in UNDELIVERED:
                     break
                 raise NotPendingError(state)

@@ -20,7 +20,7 @@ from . import clock
 from .client import Client, make_properties
 from .commands import Commands
 from .confirmation import Confirmer, is_answer
-from .readings import age_ms, dated_payload
+from .readings import claimed_age_ms, dated_payload, has_backlog
 from .settings import Settings, split_address
 from .store import Message, Store
 
@@ -28,7 +28,6 @@ KEEP_ALIVE_SECONDS = 30
 RETRY_SECONDS = 5
 WINDOW = 10
 WINDOW_BYTES = 8192
-LIVE_MS = 1000  # An older reading states its age, so that no guard takes it for the present.
 FIRST_FAILURE_CODE = 0x80
 TOO_LARGE_CODE = 0x83  # Implementation specific error: beyond the broker's message_size_limit.
 log = logging.getLogger(__name__)
@@ -76,10 +75,9 @@ class Sender:
         if message.command_id is not None:
             topic = self._settings.topic("commands", message.command_id, "reply")
             return self._client.publish(topic, message.payload, 1).mid
-        age, properties = age_ms(message), None
-        if age is None or not 0 <= age < LIVE_MS:
-            claim = "naru-age", "unknown" if age is None else str(age)
-            properties = make_properties(PacketTypes.PUBLISH, UserProperty=claim)
+        properties = None
+        if (age := claimed_age_ms(message)) is not None:
+            properties = make_properties(PacketTypes.PUBLISH, UserProperty=("naru-age", str(age)))
         topic = self._settings.topic("telemetry")
         return self._client.publish(topic, dated_payload(message), 1, properties=properties).mid
 
@@ -93,7 +91,7 @@ class Connection:
     def __init__(self, settings: Settings, store: Store, commands: Commands) -> None:
         self._settings, self._commands = settings, commands
         self._client = client = Client(settings.device)
-        self._confirmer = Confirmer(client, settings.device)
+        self._confirmer = Confirmer(client, settings.device, functools.partial(has_backlog, store))
         self._senders = [Sender(settings, store, client, kind) for kind in (False, True)]
         self._unacknowledged: collections.deque[tuple[int, concurrent.futures.Future[None]]]
         self._unacknowledged = collections.deque()

@@ -10,6 +10,7 @@ import time
 from pathlib import Path
 
 OUTPUT_BYTES = 2048
+GRACE_SECONDS = 2
 
 
 def run_program(path: Path, payload: bytes, seconds: int) -> dict[str, object]:
@@ -30,9 +31,16 @@ def run_program(path: Path, payload: bytes, seconds: int) -> dict[str, object]:
         if len(output) > OUTPUT_BYTES:
             result["truncated"] = True
         if process.poll() is None:
-            os.killpg(process.pid, signal.SIGKILL)
+            stop_group(process)
             result["error"] = f"it was killed after {seconds} s"
         return {"exit": process.wait(), **result}
+
+
+def stop_group(process: subprocess.Popen[bytes]) -> None:
+    """The program gets time to switch its relay off. Its group keeps its id until it is reaped."""
+    os.killpg(process.pid, signal.SIGTERM)
+    time.sleep(GRACE_SECONDS)
+    os.killpg(process.pid, signal.SIGKILL)
 
 
 def collect_output(process: subprocess.Popen[bytes], deadline: float) -> bytes:

@@ -22,6 +22,7 @@ from .store import Message, Store
 
 LINE_BYTES = 65536
 CLIENTS_MAX = 32
+LIVE_MS = 1000  # An older reading states its age, so that no guard takes it for the present.
 TIME_FIELD = "measured_at"
 
 
@@ -31,6 +32,20 @@ def age_ms(reading: Message) -> int | None:
         return clock.uptime_ms() - reading.uptime_ms
     now = clock.trusted_time_ms()
     return now - reading.time_ms if now and reading.time_ms else None
+
+
+def claimed_age_ms(reading: Message) -> int | None:
+    """Returns None for a live reading. One of an earlier boot is at least as old as this boot."""
+    age = age_ms(reading)
+    if age is None or age < 0:
+        return clock.uptime_ms()
+    return age if age >= LIVE_MS else None
+
+
+def has_backlog(store: Store, at_ms: int) -> bool:
+    """Returns True if a reading is left that was no longer live at that uptime."""
+    oldest = store.oldest(True, 1)
+    return any(one.boot_id != clock.BOOT_ID or at_ms - one.uptime_ms >= LIVE_MS for one in oldest)
 
 
 def dated_payload(reading: Message) -> str:

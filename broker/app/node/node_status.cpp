@@ -154,6 +154,12 @@ std::vector<std::string> NodeStatus::own_warnings() const {
   }
   for (const SourceFacts& each : sources.facts())
     add_loss("source " + each.name, each.counters.lost, "Kafka deleted them before they were read");
+  for (const BridgeFacts& each : bridges.facts()) {
+    if (each.counters.dropped != 0)
+      warnings.push_back("bridge " + each.name + " could not pass on " +
+                         std::to_string(each.counters.dropped) +
+                         " messages since the node started; see the log and the dead letters");
+  }
   if (const std::uint64_t errors = store.damage.count()) {
     warnings.push_back(
         "read errors of the store since the node started: " + std::to_string(errors) +

@@ -38,7 +38,7 @@ std::vector<Greeting> greetings_of(const BridgeConfig& one) {
   switch (one.protocol) {
     case BridgeProtocol::any:
       greetings.push_back({Version::v5, false});
-      add_3(Version::v3_1_1);
+      if (one.devices.empty()) add_3(Version::v3_1_1);  // A gateway needs MQTT 5.
       break;
     case BridgeProtocol::v5: greetings.push_back({Version::v5, false}); break;
     case BridgeProtocol::v3_1_1: add_3(Version::v3_1_1); break;
@@ -195,6 +195,7 @@ std::vector<std::string> faults_of_bridge_files(const Config& config, WallMillis
 Result<void> Bridges::start(const Config& config, const NodeStore& store, const NodeClock& clock,
                             bool is_in_cluster) {
   if (config.bridges.empty() || config.cluster.witness) return {};
+  const StoreMillis downtime = certain_downtime(config, store);
   std::random_device device;
   for (std::size_t i = 0; i < config.bridges.size(); ++i) {
     const BridgeConfig& one = config.bridges[i];
@@ -205,7 +206,7 @@ Result<void> Bridges::start(const Config& config, const NodeStore& store, const 
     if (!faults.empty()) return Error{Errc::invalid, faults.front()};
     const Rng rng{std::uint64_t{device()} << 32 | device()};
     BridgeSettings settings = settings_of(config, one, store.node.node, store.bridge_remains[i]);
-    settings.age_of = ReceiptClock{clock, store};
+    settings.age_of = ReceiptClock{clock, store, downtime};
     // Another node may make the session, and has then sent the retained messages of its filters.
     if (is_in_cluster && settings.kept_filters.empty())
       settings.kept_filters = local_filters(settings);

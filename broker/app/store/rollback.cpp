@@ -23,9 +23,9 @@ std::string first_line_of(const std::string& path) {
   return line;
 }
 
-std::string boot_id() { return first_line_of("/proc/sys/kernel/random/boot_id"); }
-
 }  // namespace
+
+std::string boot_id() { return first_line_of("/proc/sys/kernel/random/boot_id"); }
 
 Rollback find_rollback(const std::string& data_directory) {
   std::error_code ignored;

@@ -27,6 +27,9 @@ enum class Rollback : std::uint8_t {
   anything,
 };
 
+// Returns the kernel's id of this boot, or an empty string.
+std::string boot_id();
+
 Rollback find_rollback(const std::string& data_directory);
 // Returns true if the file unsynced names an earlier boot.
 bool has_unsynced_writes(const std::string& data_directory);

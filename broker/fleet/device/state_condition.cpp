@@ -57,7 +57,8 @@ struct Freshness {
   // Returns the fault, to follow the value's name, or an empty string.
   Bytes check(WallMillis at, bool is_unfit) const {
     if (is_unfit) {
-      return " is not known: a later report was not merged, its report was resent, or the device's "
+      return " is not known: a later report was not merged, its report has waited or was resent, "
+             "or the device's "
              "clock is wrong";
     }
     if (at > now + clock_tolerance) return " is not known: its time is ahead of this node's clock";

@@ -75,8 +75,14 @@ bool CommandCopies::send(LaneState& lane, const CommandRow& row, ConnectionId co
   const bool may_send = state_of(latest) <= CommandState::sent ? commands.pass_guard(lane, row)
                                                                : commands.may_repeat(lane, row);
   if (!may_send) return false;
+  const storage::MessageRef message = commands.message_of(latest);
+  storage::MessageView view = message->view();
+  Bytes properties{view.properties};
+  if (LaneGuards::find(lane, row))
+    mqtt::append_user_property(properties, mqtt::guarded_property, "1");
+  view.properties = properties;
   context_.to_front(connection, hop::CommandCopy{connection, row.device, Bytes{tag},
-                                                 commands.message_of(latest)});
+                                                 storage::Message::make(view)});
   commands.step(lane, row.device, row.id, CommandState::sent, false);
   return true;
 }

@@ -138,6 +138,24 @@ def test_a_command_and_its_reply_overtake_a_backlog(centre, link, pi, join):
     wait_until(lambda: stored_numbers(centre) == list(range(2000)), 60)
 
 
+@pytest.mark.parametrize(("speed", "state"), [(80, "rejected"), (None, "delivered")])
+def test_a_guard_sees_the_whole_backlog(centre, link, pi, join, speed, state):
+    report(centre, "car1", speed=0)
+    program = take_commands(join(pi, V5, "car1"))
+    link.uplink.clear()
+    send_reports(pi, range(60), 1000, topic="vehicles/car1/telemetry")
+    if speed:
+        join(pi).publish("vehicles/car1/telemetry", json.dumps({"speed": speed}), 1)
+    let_pass(2)
+    send_command(centre, "car1", "c", guard=STOPPED)
+    link.rate = 20_000
+    link.uplink.set()
+    if not speed:
+        program.take(60)
+        assert len(centre.records("telemetry")) >= 60
+    await_command(centre, "car1", "c", state)
+
+
 def drive(pi, join, speed, topic="vehicles/car1/telemetry"):
     values = {"reported": {"speed": speed}} if "$" in topic else {"speed": speed}
     join(pi, V5, "car1").publish(topic, json.dumps(values), 1)
@@ -182,6 +200,26 @@ def test_the_pis_wall_clock_does_not_reorder_reports(centre, link, pi, join, ste
     points, speed = await_speeds(centre, 3)
     assert (points[0][1], points[-1][1], speed) == (1, 3, 3)
     assert all(abs(time.time() - at / 1000) < 900 for at, _ in points)
+
+
+@pytest.mark.unsanitized
+@pytest.mark.parametrize("reboots", [False, True])
+def test_a_queued_report_stays_before_one_of_the_downtime(centre, link, pi, join, reboots):
+    SteppedClock(pi)  # It is not synchronized.
+    link.uplink.clear()
+    drive(pi.restart(), join, 1)
+    pi.kill9()
+    let_pass(2)
+    measured_at = time.monotonic()
+    let_pass(2)
+    if reboots:
+        (pi.data / "boot").write_text("earlier 0\n")
+    sensor = join(pi.start())
+    age = [("user_property", ("naru-age", str(int((time.monotonic() - measured_at) * 1000))))]
+    sensor.publish("vehicles/car1/telemetry", b'{"speed": 2}', 1, False, age)
+    link.uplink.set()
+    points, speed = await_speeds(centre, 2)
+    assert (points[-1][1], speed) == (2, 2)
 
 
 @pytest.mark.parametrize("kind", ["live", "will", "delayed"])
@@ -236,6 +274,7 @@ def test_a_rejected_report_can_be_redriven(centre, start_pi, join, tmp_path, qos
     join(pi, V5, "sensor").publish("vehicles/van/telemetry", b'{"n": 7}', qos)
     [letter] = wait_until(lambda: pi.records("dead-letter"))
     assert letter["key"] == "sensor" and "vehicles/van/telemetry" in pi.log()
+    assert "bridge centre could not pass on" in str(pi.status()["warnings"])
     (tmp_path / "acl").write_text(f"{ACL}pattern write vehicles/van/#\n")
     naru(centre, "config", "reload")
     let_pass(2)

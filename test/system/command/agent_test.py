@@ -12,6 +12,7 @@ import subprocess
 import pytest
 from certificates import Authority, openssl
 from cluster_actions import naru
+from command_devices import report
 from mobile_link import MobileLink
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, let_pass, wait_until
 from raw_mqtt import V5, Kind
@@ -23,6 +24,7 @@ FINAL = ("succeeded", "failed", "rejected")
 PROGRAMS = {
     "note": 'read -r line; echo "$line" >> runs; sleep 0.02; echo "$line"',
     "hang": "echo hang >> runs; exec sleep 5",
+    "tidy": "trap 'echo off >> runs; exit 0' TERM; sleep 30",
     "flood": "yes | head -c 1000000; exit 3",
     "pulse": "(sleep 0.5; echo off; echo off >> runs) &",
     "wait": "until [ -e go ]; do sleep 0.05; done",
@@ -101,7 +103,8 @@ def test_status_and_output_become_the_reply(own_broker, agent):
     for name in "unknown", "/bin/true", "../commands/note":
         assert outcome(own_broker, send(own_broker, name))[0] == "rejected"
     agent.start(own_broker.port, command_seconds=2)
-    assert "killed after 2 s" in outcome(own_broker, send(own_broker, "hang"))[1]["error"]
+    state, result = outcome(own_broker, send(own_broker, "tidy"))
+    assert (state, result["error"], agent.runs()) == ("failed", "it was killed after 2 s", ["off"])
 
 
 def test_a_command_gets_past_a_backlog_on_a_slow_link(own_broker, agent):
@@ -227,6 +230,17 @@ def test_a_backlog_satisfies_no_guard(start_broker, agent):
     wait_until(lambda: broker.api("GET", "/v1/devices/car/state")[0] == 200, 30)
     guard = {"condition": "speed = 0", "max_age_s": 600}
     assert outcome(broker, send(broker, "note", guard=guard))[0] == "rejected"
+
+
+def test_a_guard_sees_the_whole_backlog(start_broker, agent):
+    broker = start_broker("", DEFAULT_SECTIONS + STATE_RULE)
+    report(broker, "car", speed=0)
+    agent.start(1)
+    agent.send("".join(f'{{"n": {n}}}\n' for n in range(60)) + '{"speed": 80}')
+    let_pass(1)
+    path = send(broker, "note", guard={"condition": "speed = 0", "max_age_s": 600})
+    agent.start(broker.port)
+    assert (outcome(broker, path)[0], agent.runs()) == ("rejected", [])
 
 
 def test_the_next_broker_is_tried_with_a_certificate(start_broker, own_broker, agent):
