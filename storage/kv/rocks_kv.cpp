@@ -6,6 +6,7 @@
 #include <rocksdb/perf_level.h>
 #include <rocksdb/utilities/checkpoint.h>
 
+#include <tuple>
 #include <utility>
 
 #include "storage/base/byte_reader.hpp"
@@ -143,7 +144,7 @@ RocksKv::Parts::~Parts() {
 }
 
 RocksKv::RocksKv(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
-RocksKv::~RocksKv() = default;
+RocksKv::~RocksKv() { std::ignore = replace_lost_log(); }  // The next start reports a failure.
 
 Result<std::optional<Bytes>> RocksKv::get(Family family, BytesView key, Reach reach) const {
   stop_counting();
@@ -298,6 +299,15 @@ Result<void> RocksKv::flush() {
   if (parts_->file_system->free_bytes() < parts_->write_buffers->memory_usage())
     return Error{Errc::no_space, "store: the disk is too full for a flush; free some disk space"};
   return to_result(parts_->db->Flush({}, parts_->families), "flush");
+}
+
+Result<bool> RocksKv::replace_lost_log() {
+  if (!parts_->file_system->has_lost_log()) return false;
+  // Only a flush that has something to write begins a new log. No row has this key.
+  Result<void> step = to_result(parts_->db->Delete({}, parts_->family(Family::meta), ""), "commit");
+  if (step) step = flush();
+  if (!step) return step.error();
+  return true;
 }
 
 Result<void> RocksKv::drop_files(Family family, BytesView from, BytesView to) {

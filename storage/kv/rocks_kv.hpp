@@ -101,6 +101,9 @@ class RocksKv final : public KvStore {
 
   Result<void> sync_wal();  // Makes every commit so far survive power loss.
   Result<void> flush();     // Moves the write buffers into files.
+  // Returns true if another program has deleted a log. Its commits are then flushed, and later ones
+  // go to a new log. The destructor calls it too.
+  Result<bool> replace_lost_log();
   // Rewrites the tables of a range; what the filter drops and deletions cover is gone after it.
   // It copies no blob, and deletes the blob files that only such rows used.
   Result<void> compact(Family family, BytesView from, BytesView to,

@@ -157,10 +157,11 @@ bool has_rows(const std::string& directory) {
 bool has(const std::string& text, const char* part) { return text.find(part) != std::string::npos; }
 
 // Rows whose list is gone are damage. The lock was ours, so nobody was replacing it.
-bool lost_its_manifest(const rocksdb::Status& status, const std::string& directory) {
+bool has_lost_file(const rocksdb::Status& status, const std::string& directory) {
   const std::string text = status.ToString();
-  return status.IsIOError() && has(text, "/MANIFEST-") && has(text, "No such file") &&
-         has_rows(directory);
+  return status.IsIOError() && has(text, "No such file") &&
+         (has(text, ".blob") || has(text, ".sst") ||
+          (has(text, "/MANIFEST-") && has_rows(directory)));
 }
 
 }  // namespace
@@ -250,7 +251,7 @@ Error to_open_error(const rocksdb::Status& status, const std::string& directory)
                              "build for Debian 13 (" +
                              text + ")"};
   }
-  if (status.IsCorruption() || lost_its_manifest(status, directory)) {
+  if (status.IsCorruption() || has_lost_file(status, directory)) {
     return {Errc::corrupt, store + "damaged (" + text + ")"};
   }
   if (status.IsIOError() && has(text, "Permission denied")) {

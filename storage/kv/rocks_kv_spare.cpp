@@ -114,6 +114,13 @@ std::uint64_t SpareFileSystem::log_bytes_alive() const {
   return bytes;
 }
 
+bool SpareFileSystem::has_lost_log() const {
+  const std::lock_guard lock{mutex_};
+  return std::ranges::any_of(logs_, [this](const auto& log) {
+    return target()->FileExists(log.first, {}, nullptr).IsNotFound();
+  });
+}
+
 void SpareFileSystem::count_log_append(LogSize& size, std::uint64_t bytes) {
   size += bytes;
   log_bytes_appended_ += bytes;
@@ -145,12 +152,11 @@ IOStatus SpareFileSystem::NewWritableFile(const std::string& name,
 
 IOStatus SpareFileSystem::DeleteFile(const std::string& name, const IOOptions& options,
                                      IODebugContext* debug) {
-  const IOStatus done = target()->DeleteFile(name, options, debug);
-  if (done.ok() && is_log(name)) {
+  if (is_log(name)) {  // First, so that it never counts as lost.
     const std::lock_guard lock{mutex_};
     logs_.erase(name);
   }
-  return done;
+  return target()->DeleteFile(name, options, debug);
 }
 
 }  // namespace naru::storage

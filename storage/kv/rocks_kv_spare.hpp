@@ -44,6 +44,8 @@ class SpareFileSystem final : public rocksdb::FileSystemWrapper {
   // Ever appended to log files by this process; tells whether a failed write left anything.
   std::uint64_t log_bytes_appended() const { return log_bytes_appended_; }
   std::uint64_t log_bytes_alive() const;
+  // Returns true if another program has deleted a log that RocksDB still needs.
+  bool has_lost_log() const;
 
   rocksdb::IOStatus NewWritableFile(const std::string& name, const rocksdb::FileOptions& options,
                                     std::unique_ptr<rocksdb::FSWritableFile>* result,

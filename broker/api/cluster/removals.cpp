@@ -55,7 +55,8 @@ HttpResponse refuse_removal(const ReplicationStatus& status, std::uint16_t numbe
                                            "still be running across a network partition. ";
   text += std::to_string(needing) + " lanes have no working majority without node " + name +
           ", so start it if you can. If it is permanently lost, run `naru nodes --forget " + name +
-          " --force`; messages that only lost nodes had stored are then lost";
+          " --force`; messages that only lost nodes had stored are then lost, and their erasures "
+          "are undone";
   if (without_copy != 0)
     text += ", and so are all sessions, streams and commands of " + std::to_string(without_copy) +
             " lanes that no reachable node has";

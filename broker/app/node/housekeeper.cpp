@@ -137,6 +137,7 @@ void Housekeeper::do_round(std::uint64_t round) {
     post_to_all(shards_, [rules = rules_.snapshot()](ShardCore& core) { core.use_rules(rules); });
   }
   resources_.check_disk();
+  store_.log_guard.check(*store_.kv);
   key_sets_.tick();
   if (!config_.cluster.name.empty() && round % rule_sync_rounds == 1) {
     boost::asio::co_spawn(shards_[0]->context(), follow_rules(&control_), boost::asio::detached);

@@ -275,9 +275,10 @@ Result<Recovered> Node::recover_lanes() {
   if (moving.taken) store_.horizon.hold(moving.taken->lanes);
   store_.horizon.begin();
   BackupSource::clean_up(config_.persistence_location);
-  if (recovered->unreadable != 0 || recovered->gaps != 0) {
-    store_.problems.push_back(std::to_string(recovered->unreadable) + " rows could not be read, " +
-                              std::to_string(recovered->gaps) + " queued messages are missing");
+  store_.missing_messages = recovered->gaps;
+  if (recovered->unreadable != 0) {
+    store_.problems.push_back(std::to_string(recovered->unreadable) +
+                              " rows could not be read; stop narud and run `naru store check`");
   }
   log(Severity::notice, "recovered",
       {{"sessions", recovered->sessions},

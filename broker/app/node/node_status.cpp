@@ -63,7 +63,7 @@ std::vector<std::string> gather_own_problems(const NodeStatus& node) {
     }
   };
   add({stall_problem(node), clock_problem(node.clock), hold_problem(node)});
-  add({damage_problem(node.config, node.store, node.membership)});
+  add({damage_problem(node.config, node.store, node.membership), node.store.log_guard.problem()});
   add(definition_problems(node));
   add(node.rule_watch.problems());
   if (node.store.erasures.is_scrub_overdue) {
@@ -138,8 +138,13 @@ std::string node_id_text(std::uint64_t node) {
 std::vector<std::string> NodeStatus::own_problems() const { return gather_own_problems(*this); }
 
 std::vector<std::string> NodeStatus::own_warnings() const {
-  std::vector<std::string> warnings;
-  if (membership.has_other_replicas()) warnings = describe_set_aside(store, true);
+  std::vector<std::string> warnings = describe_repaired(config);
+  if (membership.has_other_replicas())
+    std::ranges::move(describe_set_aside(store, true), std::back_inserter(warnings));
+  if (const std::string text = store.log_guard.warning(); !text.empty()) warnings.push_back(text);
+  if (store.missing_messages != 0)
+    warnings.push_back(std::to_string(store.missing_messages) +
+                       " queued messages are missing from the store");
   const auto add_loss = [&](const std::string& subject, std::uint64_t lost, const char* cause) {
     if (lost != 0)
       warnings.push_back(subject + " has lost " + std::to_string(lost) +

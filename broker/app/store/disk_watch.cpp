@@ -13,7 +13,9 @@ namespace {
 std::optional<DiskSpace> space_of(const std::string& directory) {
   struct statvfs disk{};
   if (::statvfs(directory.c_str(), &disk) != 0) return {};
-  return DiskSpace{disk.f_blocks - disk.f_bfree, disk.f_bavail};
+  constexpr fsfilcnt_t inodes_min = 32;  // For a flush of each family, and new logs.
+  return DiskSpace{disk.f_blocks - disk.f_bfree, disk.f_bavail,
+                   disk.f_files != 0 && disk.f_favail < inodes_min};
 }
 
 }  // namespace
@@ -37,6 +39,7 @@ DiskRoom DiskWatch::room_of(int percent) const {
 int DiskWatch::percent_now() const {
   const std::optional<DiskSpace> space = measure_();
   if (!space) return percent_;
+  if (space->lacks_inodes) return 100;
   const std::uint64_t all = space->used + space->free;
   return all == 0 ? 0 : static_cast<int>((space->used * 100 + all - 1) / all);
 }
@@ -68,8 +71,11 @@ std::vector<std::string> DiskWatch::problems() const {
   if (!now.sessions) refused += ", messages for sessions";
   if (!now.ledger) refused += ", commands";
   if (refused.empty()) return {};
-  return {"the disk of " + directory_ + " is " + std::to_string(percent) +
-          " % full; rejected until space is freed: " + refused};
+  const bool lacks_inodes = measure_().value_or(DiskSpace{}).lacks_inodes;
+  return {
+      "the disk of " + directory_ +
+      (lacks_inodes ? " has too few free inodes" : " is " + std::to_string(percent) + " % full") +
+      "; rejected until space is freed: " + refused};
 }
 
 }  // namespace naru::broker

@@ -23,7 +23,8 @@ namespace naru::broker {
 // What a file system has for us: what root keeps for itself is in neither.
 struct DiskSpace {
   std::uint64_t used = 0;
-  std::uint64_t free = 0;  // In the same unit.
+  std::uint64_t free = 0;     // In the same unit.
+  bool lacks_inodes = false;  // The disk then counts as full.
 };
 
 class DiskWatch {

@@ -53,8 +53,8 @@ std::uint64_t random_node_id() {
   return id;
 }
 
-std::vector<std::string> find_set_aside(const std::string& data_directory) {
-  const std::string prefix = std::string{store_name} + corrupt_mark;
+std::vector<std::string> find_set_aside(const std::string& data_directory, const char* mark) {
+  const std::string prefix = std::string{store_name} + mark;
   std::vector<std::string> found;
   std::error_code ignored;
   for (fs::directory_iterator at{data_directory, ignored}, end; at != end; at.increment(ignored)) {
@@ -290,6 +290,15 @@ std::vector<std::string> describe_set_aside(const NodeStore& store, bool has_rep
   return sentences;
 }
 
+std::vector<std::string> describe_repaired(const Config& config) {
+  std::vector<std::string> sentences = find_set_aside(config.persistence_location, repaired_mark);
+  for (std::string& each : sentences)
+    each +=
+        " holds the store from before a repair, which no erasure reaches; delete it once you have "
+        "checked the data";
+  return sentences;
+}
+
 bool is_clock_synchronised() {
   timex state{};
   const int told = ::adjtimex(&state);  // Negative: a sandbox forbids asking.
@@ -355,7 +364,7 @@ Result<void> look_at_store(const Config& config, const Clock& clock, bool has_re
     log(Severity::error, "store_lost_writes", {{"text", text}});
     if (!has_replicas) store.problems.push_back(text + ". A restart clears this problem");
   }
-  store.set_aside = find_set_aside(config.persistence_location);
+  store.set_aside = find_set_aside(config.persistence_location, corrupt_mark);
   if (auto loaded = store.erasures.index.load(*store.look); !loaded) return loaded;
   return read_node(config, clock, has_replicas, store);
 }

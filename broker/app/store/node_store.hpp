@@ -15,6 +15,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/app/store/log_guard.hpp"
 #include "broker/app/store/rollback.hpp"
 #include "broker/app/store/store_damage.hpp"
 #include "broker/config/config.hpp"
@@ -26,6 +27,8 @@
 #include "storage/tables/packing_store.hpp"
 
 namespace naru::broker {
+
+inline constexpr const char* repaired_mark = ".before-repair-";  // In the name of an old store.
 
 // What an earlier configuration of a bridge has left in sessions.
 struct BridgeRemains {
@@ -50,6 +53,7 @@ struct LastRun {
 struct NodeStore {
   storage::Horizon horizon;
   mutable StoreDamage damage;  // Readers report to it.
+  LogGuard log_guard;
   struct {
     ErasureIndex index;
     std::unique_ptr<ErasingStore> kv;  // The store, for the committer and the readers of streams.
@@ -60,6 +64,7 @@ struct NodeStore {
   std::unique_ptr<storage::RocksKv> kv;
   std::unique_ptr<storage::PackingStore> rows;  // Of `kv`, which can lack the newest records.
   storage::Batch first_rows;                    // What take_store() writes.
+  std::uint64_t missing_messages = 0;           // Of queues, as the start has found.
   storage::NodeRow node;
   LastRun last_run;
   Bytes secret;                // One for all nodes of a cluster.
@@ -102,6 +107,8 @@ Result<void> mark_damaged(const Config& config, const std::string& reason);
 
 // A sentence for each store that is still where it was set aside: moving it away acknowledges it.
 std::vector<std::string> describe_set_aside(const NodeStore& store, bool has_replicas);
+// The same for the old stores that `naru store repair` has kept.
+std::vector<std::string> describe_repaired(const Config& config);
 
 // True where the kernel's clock is synchronised.
 bool is_clock_synchronised();

@@ -90,10 +90,10 @@ def test_delivered_needs_the_permission_to_read_commands(centre, join, acl):
 def test_the_acl_service_must_allow_a_gateways_commands(start_broker, join, acl):
     with contextlib.closing(AccessService()) as service:
         node = start_broker(f"acl_file {acl}\nacl_http_url {service.url}/acl", SECTIONS)
-        service.allow = lambda question: question["topic"] == "vehicles/lock/commands/+"
+        service.allow = lambda question: 200 if "/lock/" in question["topic"] else 403
         hub = attach(join(node, V5, "hub1", username="hub"))
         assert hub.publish("$gateway/van/attach", b"", 1).code == NOT_AUTHORIZED
-        service.allow = lambda question: False
+        service.allow = lambda question: 403
         naru(node, "config", "reload")
         assert hub.take().topic == "$gateway/lock/detached"
         service.allow = lambda question: 500

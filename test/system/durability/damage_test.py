@@ -1,9 +1,14 @@
 """A flipped bit is found, named, and repaired from the peers or by an explicit step."""
 
+import contextlib
+import os
+import subprocess
+
 import pytest
 from cluster_actions import await_problem, lane_of, names_on, naru, run_naru
-from narud_server import DEFAULT_SECTIONS, wait_until
+from narud_server import DEFAULT_SECTIONS, STATE_RULE, Server, wait_until
 from replicated_cluster import await_balance
+from small_disk import SmallDisk
 from stored_reports import is_of_streams, send_reports, stored_numbers
 
 REPORTS = list(range(4300))  # A start reads only the records after the first mark.
@@ -73,6 +78,61 @@ def test_damage_that_a_backup_meets_reaches_the_status(start_broker, tmp_path):
     assert node.start().status()["problems"] == []
     assert run_naru(node, "store", "backup", tmp_path / "copy").returncode == 1
     await_problem(node, f"stream telemetry, lane {lane_of('car0')}")
+
+
+def test_a_repair_leaves_no_change_without_its_state(start_broker):
+    node = start_broker("", DEFAULT_SECTIONS + STATE_RULE)
+    send_reports(node, range(2000), cars=500)
+    node.restart().terminate()
+    path = max(node.data.glob("store/*.sst"), key=lambda each: each.stat().st_size)
+    data = bytearray(path.read_bytes())
+    data[len(data) // 10] ^= 1
+    path.write_bytes(data)
+    naru(node, "store", "repair", "--data", node.data, "--yes")
+    naru(node, "store", "check", "--data", node.data)
+    status = node.start().status()
+    assert status["problems"] == [] and "before-repair" in str(status["warnings"])
+    assert len(node.get("/v1/devices?where=n>=1500&limit=1000")["devices"]) > 250
+
+
+def test_a_backup_is_not_repaired(own_broker, tmp_path):
+    naru(own_broker, "store", "backup", tmp_path / "copy")
+    refusal = run_naru(own_broker, "store", "repair", "--data", tmp_path / "copy", "--yes")
+    assert refusal.returncode == 1 and "is a backup" in refusal.stderr
+
+
+def test_a_missing_blob_file_is_corruption(start_broker):
+    node = start_broker("store_on_corrupt start_empty")
+    send_reports(node, range(100), 4200)
+    node.restart().terminate()
+    for each in node.data.glob("store/*.blob"):
+        each.unlink()
+    await_problem(node.start(), "the store was corrupt")
+
+
+@pytest.mark.parametrize("crashes", [False, True])
+def test_a_running_node_replaces_its_deleted_log(own_broker, crashes):
+    send_reports(own_broker, range(100))
+    for each in own_broker.data.glob("store/*.log"):
+        each.unlink()
+    if crashes:
+        wait_until(lambda: "*.log" in str(own_broker.status()["warnings"]), 30)
+    send_reports(own_broker, range(100, 200))
+    own_broker.crash_and_restart() if crashes else own_broker.restart()
+    assert stored_numbers(own_broker) == list(range(200))
+
+
+def test_a_disk_without_inodes_is_full(servers):
+    servers.append(node := Server("write_buffer 2M"))
+    with contextlib.closing(SmallDisk(node)):
+        node.start()
+        disk = os.statvfs(node.data)
+        limit = f"remount,nr_inodes={disk.f_files - disk.f_ffree + 10}"
+        subprocess.run(["mount", "-o", limit, node.data], check=True)
+        await_problem(node, "too few free inodes")
+        assert send_reports(node, [1]) == []
+        subprocess.run(["mount", "-o", "remount,nr_inodes=10000", node.data], check=True)
+        wait_until(lambda: send_reports(node, [2]), 30)
 
 
 def refusal_of(node):

@@ -55,11 +55,8 @@ Result<void> count_rows(const storage::KvStore& store, StoreFindings& found) {
 
 }  // namespace
 
-Result<StoreFindings> check_rows(const storage::KvStore& store) {
-  StoreFindings found;
-  const auto counted = count_rows(store, found);
-  if (!counted) return counted.error();
-  std::map<broker::LaneId, broker::LaneState> lanes;
+Result<broker::Recovered> load_lanes(const storage::KvStore& store,
+                                     std::map<broker::LaneId, broker::LaneState>& lanes) {
   broker::FilterIndex routes;
   storage::Horizon horizon;
   const broker::RecoveryTarget target{[&lanes](broker::LaneId lane) -> broker::LaneState& {
@@ -67,7 +64,15 @@ Result<StoreFindings> check_rows(const storage::KvStore& store) {
                                       },
                                       [](BytesView, std::uint64_t, storage::MessageRef) {}, routes,
                                       horizon};
-  const auto read = broker::recover(store, target);
+  return broker::recover(store, target);
+}
+
+Result<StoreFindings> check_rows(const storage::KvStore& store) {
+  StoreFindings found;
+  const auto counted = count_rows(store, found);
+  if (!counted) return counted.error();
+  std::map<broker::LaneId, broker::LaneState> lanes;
+  const auto read = load_lanes(store, lanes);
   if (!read) return read.error();
   found.sessions = read->sessions;
   found.queued = read->queued;

@@ -8,9 +8,11 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 
+#include "broker/session/state/recovery.hpp"
 #include "storage/base/result.hpp"
 #include "storage/kv/kv_store.hpp"
 #include "storage/kv/rocks_look.hpp"
@@ -27,6 +29,9 @@ struct StoreFindings {
 
 // Errc::invalid: there is no store. busy: a broker has it. corrupt, newer: as at its start.
 Result<std::unique_ptr<storage::RocksLook>> open_store_at_rest(const std::string& data);
+// Reads the lanes as a start does.
+Result<broker::Recovered> load_lanes(const storage::KvStore& store,
+                                     std::map<broker::LaneId, broker::LaneState>& lanes);
 Result<StoreFindings> check_rows(const storage::KvStore& store);
 
 }  // namespace naru::tools

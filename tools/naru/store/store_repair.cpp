@@ -10,12 +10,14 @@
 #include <filesystem>
 
 #include "broker/app/store/backup_files.hpp"
+#include "broker/app/store/node_store.hpp"
 #include "broker/app/store/rollback.hpp"
 #include "broker/replication/log/log_rows.hpp"
 #include "cluster/lanes/replica_plan.hpp"
 #include "storage/kv/rocks_kv.hpp"
 #include "storage/tables/meta.hpp"
 #include "storage/tables/packing_store.hpp"
+#include "storage/tables/schema.hpp"
 #include "storage/tables/stream_packs.hpp"
 #include "tools/naru/store/store_check.hpp"
 
@@ -45,13 +47,40 @@ bool can_delete(const ReadableRows::Gap& gap) {
          storage::ReadError::kind_of(gap.damage.text) == ErrorKind::damaged_blob;
 }
 
-Result<void> delete_gaps(const std::string& directory, const std::vector<ReadableRows::Gap>& gaps) {
+// The old store is kept as hard links, since a short blob file still has most of its records. That
+// fails if a file is missing or the disk is full, which must not prevent the repair.
+Result<void> delete_gaps(const std::string& directory, StoreRepair& repair) {
   const auto store = open_for_repair(directory);
   if (!store) return store.error();
+  if (!(*store)->checkpoint(repair.old_store)) repair.old_store.clear();
   storage::Batch batch;
-  for (const ReadableRows::Gap& gap : gaps)
+  for (const ReadableRows::Gap& gap : repair.gaps)
     batch.erase_range(gap.damage.family, gap.from, gap.to.empty() ? "\xff" : gap.to);
   return (*store)->commit(batch, storage::Durability::synced);
+}
+
+// A logged change whose state was deleted stays unreadable, and could edit a later state of its
+// device. So the states are stored as far as they are known, and the changes are erased.
+Result<void> store_states(const std::string& directory) {
+  const auto store = open_for_repair(directory);
+  if (!store) return store.error();
+  storage::PackingStore rows{**store};
+  Result<void> step = rows.load();
+  if (step) step = rows.drain();
+  if (!step) return step;
+  std::map<broker::LaneId, broker::LaneState> lanes;
+  if (const auto read = load_lanes(rows, lanes); !read) return read.error();
+  storage::CommitUnit unit;
+  for (const auto& [id, lane] : lanes) {
+    storage::StatesCompacted states;
+    states.through = lane.devices().change_log().last;
+    if (states.through == 0) continue;
+    for (const auto& [device, each] : lane.devices().devices()) {
+      if (!each.state.empty()) states.states.push_back({device, each.state});
+    }
+    storage::write_record({{.lane = id}, std::move(states)}, unit);
+  }
+  return rows.commit(unit.rows, storage::Durability::synced);
 }
 
 // An older version of any other row could bring back a cancelled command or a revoked credential.
@@ -116,6 +145,11 @@ Result<StoreRepair> repair_store(const std::string& data, bool is_confirmed) {
   if (struct stat owner{};
       is_confirmed && ::stat(directory.c_str(), &owner) == 0 && owner.st_uid != ::geteuid())
     return Error{Errc::refused, "run the repair as the user that owns " + directory};
+  if (std::error_code ignored;
+      is_confirmed && std::filesystem::exists(data + "/backup.json", ignored))
+    return Error{Errc::refused, data +
+                                    " is a backup; copy it to an empty data directory, delete "
+                                    "backup.json there, and repair that copy"};
   auto store = open_store_at_rest(data);
   if (!store) return store.error();
   const ReadableRows readable{**store};
@@ -137,13 +171,17 @@ Result<StoreRepair> repair_store(const std::string& data, bool is_confirmed) {
   if (!is_confirmed) return repair;
   // The newest records may be among the lost ones, and their offsets must not be used again.
   Result<void> step = broker::mark_rolled_back(data);
-  if (step && std::ranges::all_of(repair.gaps, can_delete) && !broker::has_unsynced_writes(data)) {
+  if (!step) return step.error();
+  repair.old_store =
+      directory + broker::repaired_mark + std::to_string(SystemClock{}.wall() / 1'000);
+  if (std::ranges::all_of(repair.gaps, can_delete) && !broker::has_unsynced_writes(data)) {
     store->reset();
-    step = delete_gaps(directory, repair.gaps);
-  } else if (step) {
-    repair.old_store = directory + ".before-repair-" + std::to_string(SystemClock{}.wall() / 1'000);
+    step = delete_gaps(directory, repair);
+  } else {
     step = replace_store(**store, directory, repair.old_store);
+    store->reset();
   }
+  if (step) step = store_states(directory);
   if (!step) return step.error();
   return repair;
 }

@@ -14,7 +14,7 @@ namespace naru::tools {
 
 struct StoreRepair {
   std::vector<ReadableRows::Gap> gaps;
-  std::string old_store{};  // Set if the readable rows were copied into a new store.
+  std::string old_store{};  // Where the damaged store is kept, unless it is empty.
 };
 
 // Unless `is_confirmed` is set, it only finds the gaps.
