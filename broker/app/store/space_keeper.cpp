@@ -11,6 +11,19 @@ namespace naru::broker {
 
 using storage::Family;
 
+namespace {
+
+// Counts the erased rows too, and reads little more than `bytes`.
+bool logs_exceed(const storage::RocksKv& store, std::uint64_t bytes) {
+  std::uint64_t found = 0;
+  for (const auto rows = store.scan_with_erased(Family::log, {}, {});
+       rows->valid() && found <= bytes; rows->next())
+    found += rows->key().size() + rows->value().size();
+  return found > bytes;
+}
+
+}  // namespace
+
 void SpaceKeeper::tick(bool is_short) {
   if (job_.is_running()) return;
   const Duration pause = is_short ? took_ + Seconds{1} : 5 * took_ + Seconds{10};
@@ -44,8 +57,12 @@ Result<void> SpaceKeeper::sweep_streams(bool is_short) {
   if (cost == streams.table_bytes) deleted.ranges = {{Bytes{}, Bytes{}}};
   const std::uint64_t wanted = is_short ? 0 : std::min(2 * cost, streams.bytes / 4);
   if (deleted.bytes < static_cast<double>(std::max(gain_min, wanted))) deleted.ranges.clear();
+  // RocksDB's own compactions may have freed the streams already, but they never empty the logs.
+  const bool is_nearly_empty = state.first != 0 && streams.bytes < range_cost;
+  if (!deleted.ranges.empty() ||
+      (is_nearly_empty && logs_exceed(store_, std::max(gain_min, streams.bytes))))
+    logs_hold_deleted_ = true;
   for (const auto& [from, to] : deleted.ranges) {
-    has_swept_ = true;
     if (auto step = store_.compact(Family::stream, from, to, &job_.is_cancelled); !step)
       return step;
   }
@@ -58,13 +75,14 @@ Result<void> SpaceKeeper::empty_logs(bool is_short) {
   constexpr std::uint64_t quiet_bytes = 32 << 10, burst_bytes = 4 << 20;
   const std::uint64_t logged = store_.stats().logged_bytes, burst = logged - logged_at_flush_;
   const bool is_quiet = logged - std::exchange(logged_at_run_, logged) < quiet_bytes;
-  if ((burst < burst_bytes && !has_swept_) || !(is_quiet || is_short)) return {};
-  const bool is_drained = has_swept_ && rows_.drain();  // It may need the space of this flush.
+  if ((burst < burst_bytes && !logs_hold_deleted_) || !(is_quiet || is_short)) return {};
+  const bool is_drained =
+      logs_hold_deleted_ && rows_.drain();  // It may need the space of this flush.
   Result<void> step = store_.flush();
   if (!step) return step;
   logged_at_flush_ = logged;
   step = store_.compact(Family::log, {}, {}, &job_.is_cancelled);
-  if (step && is_drained) has_swept_ = false;
+  if (step && is_drained) logs_hold_deleted_ = false;
   const auto families = store_.family_stats();
   for (const Family family :
        {Family::session, Family::cursor, Family::inbound, Family::retained, Family::ledger}) {

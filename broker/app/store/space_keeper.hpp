@@ -39,8 +39,8 @@ class SpaceKeeper {
   // The store's number of deletions and `is_short`, when the streams were last examined.
   std::optional<std::pair<std::uint64_t, bool>> examined_;
   std::uint64_t logged_at_run_ = 0, logged_at_flush_ = 0;
-  // Set by a sweep, whose newest records the logs can still hold. Cleared when those are emptied.
-  bool has_swept_ = false;
+  // Set after a deletion that is worth emptying the logs for. Cleared when they are emptied.
+  bool logs_hold_deleted_ = false;
   std::string failure_;  // As last logged.
   BackgroundJob job_;
 };
