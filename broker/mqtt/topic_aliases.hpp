@@ -45,9 +45,9 @@ class TopicAliases {
   };
   Known& known();
 
+  std::unique_ptr<Known> known_;
   std::uint16_t ours_ = 0;
   std::uint16_t theirs_ = 0;
-  std::unique_ptr<Known> known_;
 };
 
 }  // namespace naru::broker

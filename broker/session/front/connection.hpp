@@ -41,15 +41,15 @@ struct Connection {
 
   // The fields that every message touches come first, to share cache lines.
   ConnectionId id = 0;
+  SessionNumber session = 0;  // 0: a clean session.
+  Bytes output;               // For the socket; sent once per event loop iteration.
+  ReadState reading;
+  [[no_unique_address]] AccessState access;  // Its padding holds the next three members.
   State state = State::awaiting_connect;
   mqtt::Version version = mqtt::Version::v3_1_1;
-  bool dirty = false;                 // Listed in ShardOutput::dirty.
-  std::uint32_t packet_size_max = 0;  // The client's Maximum Packet Size; 0: none.
-  SessionNumber session = 0;          // 0: a clean session.
-  Bytes output;                       // For the socket; sent once per event loop iteration.
-  ReadState reading;
-  AccessState access;
-  TopicAliases aliases;
+  bool dirty = false;                          // Listed in ShardOutput::dirty.
+  [[no_unique_address]] TopicAliases aliases;  // Its padding holds the next member.
+  std::uint32_t packet_size_max = 0;           // The client's Maximum Packet Size; 0: none.
   OutboundState outbound;
   InboundState inbound;
 

@@ -104,7 +104,8 @@ def test_status_and_output_become_the_reply(own_broker, agent):
         assert outcome(own_broker, send(own_broker, name))[0] == "rejected"
     agent.start(own_broker.port, command_seconds=2)
     state, result = outcome(own_broker, send(own_broker, "tidy"))
-    assert (state, result["error"], agent.runs()[-1]) == ("failed", "it was killed after 2 s", "off")
+    assert (state, result["error"]) == ("failed", "it was killed after 2 s")
+    assert agent.runs()[-1] == "off"
 
 
 def test_a_command_gets_past_a_backlog_on_a_slow_link(own_broker, agent):
