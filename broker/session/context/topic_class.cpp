@@ -66,7 +66,9 @@ TopicClass classify_topic(const ShardSettings& settings, BytesView topic, BytesV
     const auto event = parse_chirpstack_topic(topic);
     if (event && event->device != sender) return {TopicKind::device_event, false, event->device};
   }
-  const auto address = parse_command_topic(settings.reserved_prefix(), topic);
+  const BytesView prefix = settings.reserved_prefix();
+  if (!topic.starts_with(prefix)) return {};  // Saves most publishes the call.
+  const auto address = parse_command_topic(prefix, topic);
   if (!address) return {};
   if (!address->is_reply()) return forbidden_topic;
   if (address->device != sender) return owned_by(address->device);

@@ -70,7 +70,7 @@ bool Inbound::on_publish(Connection& c, const mqtt::Frame& frame) {
   return true;
 }
 
-void Inbound::classify(const Connection& c, BytesView topic) {
+[[gnu::always_inline]] inline void Inbound::classify(const Connection& c, BytesView topic) {
   topic_ = classify_topic(context_.settings, topic, c.client_id, c.peer.own_bridge);
   if (topic_.kind == TopicKind::forbidden && !topic_.owner.empty())
     topic_ = classify_for_owner(context_.settings, c, topic, topic_);
