@@ -302,6 +302,14 @@ class TreeTest(unittest.TestCase):
         self.assertEqual(text, "notes.txt:1: does not belong on the top level\n"
                                "storage/base/a.cpp:1: blanks at the end of the line\n")
 
+    def test_two_classes_cannot_have_one_name(self):
+        named = "namespace naru {\nstruct Query {};\nclass Later;\n}  // namespace naru\n"
+        local = "namespace naru {\nnamespace {\nstruct Query {};\n}  // namespace\n"
+        files = {"storage/base/a.cpp": named, "storage/base/b.cpp": local,
+                 "storage/base/c.cpp": named, "tools/layers.txt": "[edges]\nstorage/base:\n"}
+        self.assertEqual(self.run_tidy(files), (
+            1, "storage/base/c.cpp:2: naru::Query is also defined in storage/base/a.cpp\n"))
+
     def test_printed_edges_and_sizes_make_a_tree_pass(self):
         folders = [f"storage/folder_number_{i}" for i in range(8)]
         files = {f"{folder}/a.cpp": "" for folder in folders}

@@ -30,17 +30,17 @@ struct Look {
   std::vector<Bytes> ids;
 };
 
-bool fits(const ClientQuery& query, const FilterList& filters) {
+bool fits(const ClientSearch& query, const FilterList& filters) {
   return !query.wants || std::ranges::any_of(filters, [&](const FilterView& row) {
     return query.wants(row.filter);
   });
 }
 
-bool is_in_page(const ClientQuery& query, const Look& look, BytesView id) {
+bool is_in_page(const ClientSearch& query, const Look& look, BytesView id) {
   return id > query.after && (look.below.empty() || id < look.below);
 }
 
-void look_at_lanes(ShardCore& core, const ClientQuery& query, Look& look) {
+void look_at_lanes(ShardCore& core, const ClientSearch& query, Look& look) {
   std::size_t entries = 0;
   for (; look.lane < cluster::lane_count && entries < entries_a_step; ++look.lane) {
     const auto id = static_cast<LaneId>(look.lane);
@@ -58,7 +58,7 @@ void look_at_lanes(ShardCore& core, const ClientQuery& query, Look& look) {
 }
 
 // Who is connected with a clean session is in the registry alone.
-void look_at_present(ShardCore& core, const ClientQuery& query, Look& look) {
+void look_at_present(ShardCore& core, const ClientSearch& query, Look& look) {
   const Front& front = core.front();
   const auto visit = [&](const Presence& present) {
     if (!is_in_page(query, look, present.client_id)) return;
@@ -81,7 +81,7 @@ void look_at_present(ShardCore& core, const ClientQuery& query, Look& look) {
 }
 
 // What guests want the home of their lane does not know.
-void look_at_guests(ShardCore& core, const ClientQuery& query, Look& look) {
+void look_at_guests(ShardCore& core, const ClientSearch& query, Look& look) {
   const auto& all = core.front().connections().by_id();
   auto at = look.guest ? all.find(*look.guest) : all.begin();
   // An entry keeps its place only until the set grows.
@@ -105,7 +105,7 @@ void look_at_guests(ShardCore& core, const ClientQuery& query, Look& look) {
   look.done = true;
 }
 
-Look look_once(ShardCore& core, const ClientQuery& query, Look look) {
+Look look_once(ShardCore& core, const ClientSearch& query, Look look) {
   look.ids.clear();
   look.restarted = false;
   if (look.lane < cluster::lane_count) {
@@ -126,7 +126,7 @@ Look look_once(ShardCore& core, const ClientQuery& query, Look look) {
 
 // The ids of one shard's clients are added to `ids`, which keeps the first query.limit.
 awaitable<void> gather(Control* control, std::uint16_t shard,
-                       std::shared_ptr<const ClientQuery> query,
+                       std::shared_ptr<const ClientSearch> query,
                        std::shared_ptr<std::set<Bytes>> ids) {
   Look look;
   int restarts = 0;
@@ -180,9 +180,9 @@ std::vector<ClientFacts> describe_clients(ShardCore& core, const std::set<Bytes>
 
 }  // namespace
 
-awaitable<FoundClients> find_clients(Control* control, ClientQuery query) {
+awaitable<FoundClients> find_clients(Control* control, ClientSearch query) {
   const std::size_t limit = query.limit++;  // One more tells whether there is a next page.
-  const auto shared = std::make_shared<const ClientQuery>(std::move(query));
+  const auto shared = std::make_shared<const ClientSearch>(std::move(query));
   const auto ids = std::make_shared<std::set<Bytes>>();
   for (std::uint16_t shard = 0; shard < control->shards(); ++shard) {
     auto gathering = gather(control, shard, shared, ids);

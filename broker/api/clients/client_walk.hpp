@@ -18,7 +18,7 @@
 
 namespace naru::broker {
 
-struct ClientQuery {
+struct ClientSearch {
   Bytes after;  // Ids above this one.
   std::size_t limit = 100;
   std::optional<bool> connected;  // If set, only connected or only offline clients.
@@ -31,6 +31,6 @@ struct FoundClients {
   bool more = false;
 };
 
-awaitable<FoundClients> find_clients(Control* control, ClientQuery query);
+awaitable<FoundClients> find_clients(Control* control, ClientSearch query);
 
 }  // namespace naru::broker

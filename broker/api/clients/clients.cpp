@@ -125,7 +125,7 @@ Answer list_clients(Call call) {
   if (!limit) co_return refuse(limit.error());
   const auto connected = flag_parameter(call.request.query, "connected");
   if (!connected) co_return refuse(connected.error());
-  ClientQuery query;
+  ClientSearch query;
   query.after = text_parameter(call.request.query, "after");
   query.limit = static_cast<std::size_t>(*limit);
   if (!text_parameter(call.request.query, "connected").empty()) query.connected = *connected;
@@ -232,7 +232,7 @@ Answer list_subscriptions(Call call) {
   const Bytes client_id = text_parameter(call.request.query, "client");
   FoundClients found;
   if (client_id.empty()) {
-    ClientQuery query;
+    ClientSearch query;
     query.after = text_parameter(call.request.query, "after");
     query.limit = static_cast<std::size_t>(*limit);
     query.wants = *wants;

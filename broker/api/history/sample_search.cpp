@@ -4,7 +4,7 @@
 #include <set>
 
 #include "broker/api/call/ask.hpp"
-#include "broker/fleet/history/backlog_watch.hpp"
+#include "broker/fleet/history/sample_backlog_watch.hpp"
 #include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
@@ -39,7 +39,7 @@ Result<SampleSources> find_sample_sources(ShardCore& core, const SampleSearch& s
 
 DeviceRecordVisitor sample_visitor(const SampleSearch& search, const RuleSnapshot& rules,
                                    BytesView stream) {
-  return [search, watch = std::make_shared<BacklogWatch>(search.times.to),
+  return [search, watch = std::make_shared<SampleBacklogWatch>(search.times.to),
           reader = std::make_shared<SampleReader>(rules, stream, SampleReader::Mode::history)](
              const storage::StreamRow& row, const storage::MessageView& message) {
     if (message.stamp.received_at < search.times.from) return true;

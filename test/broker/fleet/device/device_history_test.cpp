@@ -3,7 +3,7 @@
 // Thinning keeps peaks and corners, and a search for late uploads ends only when it may.
 #include <catch2/catch.hpp>
 
-#include "broker/fleet/history/backlog_watch.hpp"
+#include "broker/fleet/history/sample_backlog_watch.hpp"
 #include "broker/fleet/history/signal_history.hpp"
 #include "broker/fleet/history/track.hpp"
 
@@ -71,7 +71,7 @@ TEST_CASE("Coordinates that come one by one make no stairs", "[history]") {
 
 TEST_CASE("A device has caught up after 15 minutes online without a backlog", "[history]") {
   constexpr WallMillis hour = 3'600'000;
-  BacklogWatch watch{hour};
+  SampleBacklogWatch watch{hour};
   const auto drive = [&](WallMillis start, WallMillis minutes) {
     for (WallMillis at = start; at <= start + minutes * 60'000; at += 1'000) watch.note(at, at, at);
     return watch.has_caught_up();

@@ -1,8 +1,8 @@
-// broker/fleet/history/backlog_watch.hpp
+// broker/fleet/history/sample_backlog_watch.hpp
 //
 // A stream is in the order of receipt, so a late upload can be anywhere after the range that it
-// belongs to. BacklogWatch decides when a search may stop: once the device has been online for a
-// while and has sent only newer samples, in order. Time offline does not count.
+// belongs to. SampleBacklogWatch decides when a search may stop: once the device has been online
+// for a while and has sent only newer samples, in order. Time offline does not count.
 //
 // No IO. A value.
 #pragma once
@@ -13,9 +13,9 @@
 
 namespace naru::broker {
 
-class BacklogWatch {
+class SampleBacklogWatch {
  public:
-  explicit BacklogWatch(WallMillis range_end) : range_end_(range_end) {}
+  explicit SampleBacklogWatch(WallMillis range_end) : range_end_(range_end) {}
 
   // Call for each of the device's records, with the times of its first and last sample.
   void note(WallMillis received_at, WallMillis oldest, WallMillis newest) {
