@@ -258,7 +258,7 @@ Result<void> RocksKv::Parts::write(Durability durability) {
   auto status = db->Write(how, &batch);
   // A flush that found the disk full stops all writes; by now there is room again.
   if (is_full(status) && nothing_logged() && db->Resume().ok()) status = db->Write(how, &batch);
-  if (status.ok() && how.sync) sync_mark->set(sequence);
+  if (status.ok() && how.sync) sync_mark->set(file_system->log_end(sequence));
   if (status.ok()) return {};
 
   Error error = to_error(status, "commit");
@@ -288,9 +288,9 @@ void RocksKv::Parts::add(const Batch::Change& change) {
 }
 
 Result<void> RocksKv::sync_wal() {
-  const std::uint64_t sequence = parts_->db->GetLatestSequenceNumber();
+  const SyncPoint end = parts_->file_system->log_end(parts_->db->GetLatestSequenceNumber());
   const rocksdb::Status status = parts_->db->FlushWAL(true);
-  if (status.ok()) parts_->sync_mark->set(sequence);
+  if (status.ok()) parts_->sync_mark->set(end);
   return to_result(status, "sync");
 }
 

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <utility>
 
 namespace naru::storage {
@@ -112,6 +113,16 @@ std::uint64_t SpareFileSystem::log_bytes_alive() const {
   std::uint64_t bytes = 0;
   for (const auto& [name, size] : logs_) bytes += *size;
   return bytes;
+}
+
+SyncPoint SpareFileSystem::log_end(std::uint64_t sequence) const {
+  const std::lock_guard lock{mutex_};
+  SyncPoint end{sequence};
+  for (const auto& [name, size] : logs_) {
+    const std::uint64_t number = std::strtoull(&name[name.rfind('/') + 1], nullptr, 10);
+    if (number > end.log_number) end = {sequence, number, *size};
+  }
+  return end;
 }
 
 bool SpareFileSystem::has_lost_log() const {

@@ -19,6 +19,8 @@
 #include <string>
 #include <vector>
 
+#include "storage/kv/sync_mark.hpp"
+
 namespace naru::storage {
 
 class SpareFileSystem final : public rocksdb::FileSystemWrapper {
@@ -44,6 +46,8 @@ class SpareFileSystem final : public rocksdb::FileSystemWrapper {
   // Ever appended to log files by this process; tells whether a failed write left anything.
   std::uint64_t log_bytes_appended() const { return log_bytes_appended_; }
   std::uint64_t log_bytes_alive() const;
+  // Returns the present end of the newest log, with this sequence number.
+  SyncPoint log_end(std::uint64_t sequence) const;
   // Returns true if another program has deleted a log that RocksDB still needs.
   bool has_lost_log() const;
 

@@ -133,7 +133,7 @@ RocksLook::~RocksLook() = default;
 const std::vector<TornTail>& RocksLook::torn_tails() const { return parts_->torn_tails; }
 
 bool RocksLook::has_lost_writes() const {
-  return parts_->db->GetLatestSequenceNumber() < SyncMark::read(parts_->directory);
+  return SyncMark::is_ahead(parts_->directory, parts_->db->GetLatestSequenceNumber());
 }
 
 void RocksLook::each_hidden(Family family, BytesView from, BytesView to, BytesView error,

@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <unistd.h>
+#include <filesystem>
 #include <fstream>
 #include <tuple>
 
@@ -12,7 +13,7 @@
 namespace naru::storage {
 namespace {
 
-// It holds the number and its complement.
+// It holds the three numbers and the complement of their sum.
 constexpr const char* sync_mark_file = "/synced";
 
 }  // namespace
@@ -25,22 +26,30 @@ SyncMark::~SyncMark() {
   if (file_ >= 0) ::close(file_);
 }
 
-void SyncMark::set(std::uint64_t sequence) {
+void SyncMark::set(const SyncPoint& point) {
   const Instant now = SystemClock{}.now();
   if (file_ < 0 || now < next_.load()) return;
   next_ = now + interval_;
   Bytes bytes;
-  ByteWriter{bytes}.u64(sequence);
-  ByteWriter{bytes}.u64(~sequence);
+  const auto [sequence, number, size] = point;
+  for (const std::uint64_t each : {sequence, number, size, ~(sequence + number + size)})
+    ByteWriter{bytes}.u64(each);
   std::ignore = ::pwrite(file_, bytes.data(), bytes.size(), 0);
 }
 
-std::uint64_t SyncMark::read(const std::string& directory) {
-  Bytes bytes(2 * sizeof(std::uint64_t), '\0');
-  if (!std::ifstream{directory + sync_mark_file}.read(bytes.data(), std::ssize(bytes))) return 0;
+bool SyncMark::is_ahead(const std::string& directory, std::uint64_t sequence) {
+  constexpr std::size_t name_digits = 6;
+  Bytes bytes(4 * sizeof(std::uint64_t), '\0');
+  if (!std::ifstream{directory + sync_mark_file}.read(bytes.data(), std::ssize(bytes)))
+    return false;
   ByteReader in{bytes};
-  const std::uint64_t sequence = in.u64();
-  return in.u64() == ~sequence ? sequence : 0;
+  const SyncPoint mark{in.u64(), in.u64(), in.u64()};
+  if (in.u64() != ~(mark.sequence + mark.log_number + mark.log_bytes)) return false;
+  std::string name = std::to_string(mark.log_number);
+  if (name.size() < name_digits) name.insert(0, name_digits - name.size(), '0');
+  std::error_code is_gone;  // As it is once its writes are flushed.
+  const std::uintmax_t size = std::filesystem::file_size(directory + "/" + name + ".log", is_gone);
+  return sequence < mark.sequence || (!is_gone && size < mark.log_bytes);
 }
 
 }  // namespace naru::storage
