@@ -22,8 +22,10 @@ class LogGuard {
     const bool was_failing = is_failing_.exchange(!replaced);
     if (replaced && !*replaced) return;
     has_lost_log_ = true;
-    if (replaced || !was_failing)
-      log(Severity::error, "store_log_deleted", {{"replaced", replaced.has_value()}});
+    if (replaced) return log(Severity::error, "store_log_deleted", {{"replaced", true}});
+    if (was_failing) return;
+    log(Severity::error, "store_log_deleted",
+        {{"replaced", false}, {"error", replaced.error().text}});
   }
 
   // Each returns a sentence for the status, or an empty string.
