@@ -117,7 +117,7 @@ void Relay::acknowledge(Side side, PacketType type, mqtt::PacketId id) {
 // ---- publishes ---------------------------------------------------------------------------------
 
 Bytes Relay::on_publish(Side from, const mqtt::Frame& frame, Instant now) {
-  last_publish_at_ = now_ = now;
+  now_ = now;
   mqtt::Publish publish;
   const Leg& it = leg(from);
   if (mqtt::decode_publish(frame, it.version, publish) != mqtt::DecodeError::none ||
@@ -149,6 +149,7 @@ Bytes Relay::on_publish(Side from, const mqtt::Frame& frame, Instant now) {
     drop(from, publish,
          Bytes{"it is larger than "}.append(name_of(other(from))).append(" accepts"));
   } else if (from == Side::local) {
+    last_publish_at_ = now;
     commands_.on_sent(*topic, publish.payload);
     if (it.open.contains(publish.packet_id)) keep_until_answered(publish.packet_id, frame);
   }

@@ -140,7 +140,7 @@ class Relay {
   SendPace pace_;  // Of those. It applies only where commands and replies must get ahead.
   std::vector<Undeliverable> undeliverable_;
   Instant now_, connected_at_;
-  // When the last publish passed on this connection, and on the one before.
+  // When the last local publish was sent on this connection, and on the one before.
   std::optional<Instant> last_publish_at_, last_publish_before_;
   bool repeats_retained_ = false;  // Set if each retained message has passed through the queue.
   RelayCounters counters_;
