@@ -4,13 +4,15 @@
 The retention is so short that it deletes after the first periods. Prints a line for each period,
 per node. The space of the logs and of the other tables does not grow with the retention, and has
 its own column. On one node it then times a start, a read of one car and a backup, each without the
-store's files in the page cache. `files` has tiny write buffers, which make many files quickly.
+store's files in the page cache. `files` has tiny write buffers, and first fills another stream
+until the store has as many files as two days of 18,000 cars make.
 """
 
 import argparse
 import contextlib
 import os
 import pathlib
+import random
 import statistics
 import sys
 import time
@@ -21,9 +23,19 @@ from fleet_load import ask, connect_cars, raise_file_limit
 from main_job import RULES, count_stored, start_three
 from narud_server import Server
 from node_usage import memory_mib, written_bytes
+from raw_mqtt import Client
 from stored_reports import is_of_streams, store_bytes
 
 FIELDS = 12
+FILES = 17_000
+FILLER = """
+stream filler
+
+rule filler
+from filler/+
+to filler
+key ${topic[1]}
+"""
 SETUPS = {  # Settings, cars, messages a second, retention.
     "three": ("", 18_000, 18_000, "retention_bytes 500M"),
     "one": ("", 18_000, 18_000, "retention_bytes 500M"),
@@ -37,13 +49,23 @@ SETUPS = {  # Settings, cars, messages a second, retention.
 def start(setup):
     settings, _, _, retention = SETUPS[setup]
     settings += "\nshards 1"
-    sections = RULES.replace("retention 48h", retention)
+    sections = RULES.replace("retention 48h", retention) + FILLER
     if setup == "three":
         with start_three(settings, sections) as nodes:
             yield nodes
     else:
         with contextlib.closing(Server(settings, sections)) as node:
             yield [node.start()]
+
+
+def make_files(node):
+    """A few such messages fill a write buffer, and each flush leaves a blob file."""
+    choices = random.Random(1)
+    with contextlib.closing(Client(node.port)) as client:
+        client.connect("filler", keep_alive=0)
+        while len(os.listdir(node.data / "store")) < FILES:
+            for number in range(500):
+                client.publish(f"filler/{number}", choices.randbytes(60_000), 1)
 
 
 def stream_bytes(node):
@@ -115,6 +137,8 @@ def main():
     print("| Rate | Written / payload | Retained MB | Streams / that | Other MB | Files | MiB |")
     print("|---" * 7 + "|")
     with start(options.setup) as nodes:
+        if options.setup == "files":
+            make_files(nodes[0])
         with connect_cars(nodes, cars) as load:
             ask(load, cars, 0, FIELDS)
             for _ in range(options.periods):

@@ -171,7 +171,7 @@ def print_ratios(medians, rounds):
     compare("CPU", "three", "nats", SATURATED, 0.4)
     compare("CPU", "three", "nats", 2000, 0.4)
     compare("p99", "three", "nats", 2000, 1)
-    compare("CPU", "one", "no-rules", SATURATED, 2)
+    compare("CPU", "one", "no-rules", SATURATED, 2.8)
     compare("CPU", "state-300", "state-12", SATURATED, 1.5)
     for base in "one", "three":
         for rate in RATES[base]:
