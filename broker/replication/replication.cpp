@@ -21,7 +21,7 @@ Replication::Replication(std::unique_ptr<ReplicaRecovery> recovery, const storag
       replicas_(host(), settings(), outbox_, parts_->logs, machines(), rng),
       sender_(host(), settings(), replicas_, outbox_),
       receiver_(host(), replicas_, outbox_, parts_->context.lent_payloads),
-      leadership_(host(), settings(), replicas_, parts_->lanes),
+      leadership_(host(), settings(), replicas_, parts_->lanes, directory_),
       reports_(host(), settings(), replicas_, outbox_, leadership_, peers_),
       restarts_(host(), settings(), replicas_, receiver_, reports_),
       steering_(host(), settings(), replicas_, leadership_, peers_, reports_),

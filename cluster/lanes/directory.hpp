@@ -116,6 +116,9 @@ struct GroupPlan {
   // Its first voters, which create the group from their own rows. Never changes.
   std::vector<MemberNumber> founders;
   LaneRestart restart{};  // Directory::fields() stores it.
+  // When an operator last gave up entries that its log may have had, in Unix milliseconds; or 0.
+  // Its streams continue above the offsets that were in use then. Directory::fields() stores it.
+  std::uint64_t lost_at = 0;
 
   bool operator==(const GroupPlan&) const = default;
 
@@ -159,6 +162,8 @@ struct Directory {
     if (!supports(Feature::node_names)) return;
     for (DirectoryMember& each : members) a(each.name);
     for (GroupPlan& each : groups) a(each.restart);
+    if (!supports(Feature::loss_times)) return;
+    for (GroupPlan& each : groups) a(each.lost_at);
   }
   // Write and read the format version and the feature level.
   void versions(Encoder& out) const;

@@ -26,7 +26,10 @@ void plan_replicas(Directory& directory);
 
 // Removes a member although the cluster log has no majority, and raises the directory's number
 // above any that this log may still hold. Acknowledged messages that only it had are lost.
-void abandon_member(Directory& directory, MemberNumber member);
+// `now` is in Unix milliseconds.
+void abandon_member(Directory& directory, MemberNumber member, std::uint64_t now);
+// Sets GroupPlan::lost_at, if the format version can store it.
+void note_loss(Directory& directory, GroupId group, std::uint64_t now);
 
 // Returns true if the member may be given the leadership of lanes.
 bool may_lead(const Directory& directory, MemberNumber member);

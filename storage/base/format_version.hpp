@@ -71,6 +71,7 @@ enum class Feature : std::uint8_t {
   stream_facts,       // Retention reads the older records of a lane that was loaded.
   zstd_packs,         // Replicas pack with LZ4, and a single node writes a row for each record.
   gateways,
+  loss_times,  // A replicated lane can use its offsets again after a forced removal.
 };
 
 struct FeatureRow {
@@ -125,6 +126,7 @@ inline constexpr auto feature_table = std::to_array<FeatureRow>({
     {Feature::stream_facts, 4, "storing the dates and sizes of a stream"},
     {Feature::zstd_packs, 4, "packing streams and state changes with zstd"},
     {Feature::gateways, 4, "a gateway or a request for open commands"},
+    {Feature::loss_times, 4, "storing when a lane has lost entries"},
 });
 
 static_assert(

@@ -299,7 +299,7 @@ void NodeCluster::give_up(MemberNumber number, bool is_forced) {
     cluster::Directory next = *founding_->directory();
     if (replication_ != nullptr) {
       if (!is_forced) return replication_->core().controller().remove(number);
-      cluster::abandon_member(next, number);
+      cluster::abandon_member(next, number, clock_.wall());
       founding_->adopt(next);
       return carry_out();
     }

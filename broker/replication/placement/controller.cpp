@@ -201,9 +201,11 @@ void Controller::on(MemberNumber, const peer::RestartLanes& restart) {
     for (const peer::RestartLanes::Lane& each : restart.lanes) {
       cluster::LaneRestart& current = next.groups[each.lane].restart;
       const bool is_pending = cluster::is_member(next, current.member);
-      if (leadership_.known(each.lane).leader == 0 && !is_pending &&
-          each.restart.term > current.term)
-        current = each.restart;
+      if (leadership_.known(each.lane).leader != 0 || is_pending ||
+          each.restart.term <= current.term)
+        continue;
+      current = each.restart;
+      cluster::note_loss(next, each.lane, host_.wall());
     }
     return false;
   });

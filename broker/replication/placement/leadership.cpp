@@ -9,11 +9,13 @@
 namespace naru::broker {
 
 Leadership::Leadership(ReplicationHost& host, const ReplicationSettings& settings,
-                       ReplicaSet& replicas, std::deque<LaneReplica>& lanes)
+                       ReplicaSet& replicas, std::deque<LaneReplica>& lanes,
+ const cluster::Directory& directory)
     : host_(host),
       settings_(settings),
       replicas_(replicas),
       lanes_(lanes),
+      directory_(directory),
       own_(cluster::group_count),
       known_(cluster::group_count),
       peers_{{settings.self(), {}}},
@@ -47,8 +49,11 @@ void Leadership::update(const std::vector<GroupId>& touched) {
     if (own.term != 0 && own.term != term) resign(id);
     if (own.term != 0 || term == 0 || !is_quiet_since(own.resigned_at)) continue;
     own.term = term;
-    if (id != cluster::cluster_log)
-      host_.prepare_lane(std::make_shared<LoadedLane>(lanes_[id].lead(term)));
+    if (id != cluster::cluster_log) {
+      const auto loaded = std::make_shared<LoadedLane>(lanes_[id].lead(term));
+      loaded->lost_at = directory_.groups[id].lost_at;
+      host_.prepare_lane(loaded);
+    }
     prepared.emplace_back(id, term);
   }
   announce();

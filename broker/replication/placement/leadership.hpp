@@ -37,7 +37,7 @@ class Leadership {
 
   // `lanes` is empty on a witness, which serves none.
   Leadership(ReplicationHost& host, const ReplicationSettings& settings, ReplicaSet& replicas,
-             std::deque<LaneReplica>& lanes);
+             std::deque<LaneReplica>& lanes, const cluster::Directory& directory);
 
   void meet(MemberNumber peer);  // The data link is open, and the peer has greeted.
   void lose(MemberNumber peer);
@@ -83,6 +83,7 @@ class Leadership {
   const ReplicationSettings& settings_;
   ReplicaSet& replicas_;
   std::deque<LaneReplica>& lanes_;
+  const cluster::Directory& directory_;
   std::vector<Own> own_;                // By GroupId.
   std::vector<Known> known_;            // By GroupId.
   std::map<MemberNumber, Peer> peers_;  // This node is among them.

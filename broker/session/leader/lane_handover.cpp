@@ -236,6 +236,9 @@ void LaneHandover::adopt(LoadedLane loaded, LiveSink& live) {
   for (const Arrived& each : loaded.arrived) {
     each.stream.empty() ? parts_.queues.load(each) : parts_.streams.load(each);
   }
+  // The gaps are the term's first records. If they are not committed, the next leader adds them.
+  if (loaded.lost_at != 0 && context_.led(id).offset_floor() < offset_after_loss(loaded.lost_at, 0))
+    skip_lost_offsets(context_.led(id), loaded.lost_at);
   begin(context_.led(id), live, !is_replicated);
 }
 
@@ -256,9 +259,10 @@ void LaneHandover::begin(LaneState& lane, LiveSink& live, bool sent) {
   context_.notify(&DeviceEvents::on_lane_begun, lane);
 }
 
-void LaneHandover::skip_lost_offsets(LaneState& lane) {
+void LaneHandover::skip_lost_offsets(LaneState& lane, WallMillis lost_at) {
   UnitDraft unit{context_.units};
-  for (ConsumerPut& gaps : lane.skip_lost_offsets(context_.wall)) unit.add(lane, std::move(gaps));
+  for (ConsumerPut& gaps : lane.skip_lost_offsets(std::max(context_.wall, lost_at)))
+    unit.add(lane, std::move(gaps));
   unit.submit(true);
 }
 

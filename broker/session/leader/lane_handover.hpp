@@ -34,6 +34,7 @@ struct LoadedLane {
   std::vector<std::pair<Bytes, Route>> routes;
   std::vector<Arrived> arrived;
   std::uint32_t term = 0;  // The Raft term in which it is led; 0 if the lane is not replicated.
+  WallMillis lost_at = 0;  // See GroupPlan.
 };
 
 class LaneHandover {
@@ -81,7 +82,7 @@ class LaneHandover {
   bool waits_for_view(Hop& hop);
   bool is_quiet(LaneState& lane);
   void adopt(LoadedLane lane, LiveSink& live);
-  void skip_lost_offsets(LaneState& lane);
+  void skip_lost_offsets(LaneState& lane, WallMillis lost_at = 0);
   void forget(LaneId id);
   void release_journal(const LaneState& lane);
 

@@ -6,7 +6,7 @@ import signal
 
 import pytest
 
-from cluster_actions import groups_on, lane_of, names_on, naru, number_of, restore
+from cluster_actions import await_format, groups_on, lane_of, names_on, naru, number_of, restore
 from narud_cluster import Cluster, UnreplicatedCluster, free_ports
 from narud_server import DEFAULT_SECTIONS, let_pass, wait_until
 from raw_mqtt import (
@@ -528,6 +528,33 @@ def test_the_last_node_goes_on_only_by_force(nodes, join):
         wait_until(lambda n=restarts: survivor.log(10**7).count(" started") == n, 30, "a restart")
     await_leaders([survivor.wait_for_ports()])
     assert take(wake(join, survivor, car), 5) == list(range(5))
+
+
+def test_a_cursor_skips_nothing_after_a_forced_removal(nodes, join):
+    survivor, *lost = await_format(nodes)
+    topic, numbers = TELEMETRY.format("car"), [number_of(node) for node in lost]
+    publish(join(survivor, V5), topic, range(3))
+    survivor.terminate()
+    await_leaders(lost)
+    publish(join(lost[0], V5), topic, range(3, 10))  # Only the lost nodes get these.
+    page = lost[0].get("/v1/streams/telemetry/records?from=earliest")
+    assert len(page["records"]) == 10
+    for node in lost:
+        wipe(node)
+    survivor.launch()
+    wait_until(lambda: replication_of(survivor), 30, "the start")
+    for restarts, number in enumerate(numbers, 3):
+        assert "by force" in naru(survivor, "nodes", "--forget", number, "--force")
+        wait_until(lambda n=restarts: survivor.log(10**7).count(" started") == n, 30, "a restart")
+    await_leaders([survivor.wait_for_ports()])
+    publish(join(survivor, V5), topic, range(10, 12))
+    assert len(survivor.records("telemetry", f"from={page['cursor']}")) == 2
+
+    survivor.crash_and_restart()
+    await_leaders([survivor])
+    publish(join(survivor, V5), topic, [12])
+    *_, before, after = survivor.records("telemetry")
+    assert after["offset"] == before["offset"] + 1  # One loss makes one gap.
 
 
 @pytest.mark.long
