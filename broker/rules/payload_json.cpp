@@ -7,6 +7,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/rules/binary_numbers.hpp"
 #include "broker/rules/value.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/base/byte_writer.hpp"
@@ -18,28 +19,23 @@ namespace {
 constexpr std::array<BytesView, 5> payload_kind_names = {"JSON", "CBOR", "MessagePack", "text",
                                                          "Protobuf"};
 
-// The digits of the CBOR integers that reach the decoder as floating point numbers. The key is the
-// index among all floating point numbers of the payload.
-using LongIntegers = std::map<std::size_t, Bytes>;
-
-// Returns -1 - value.
-Bytes negative_digits(std::uint64_t value) {
-  return value + 1 == 0 ? "-18446744073709551616" : "-" + std::to_string(value + 1);
-}
+// The digits of the numbers that the decoder would change, and that reach it as floating point
+// numbers. The key is the index among all floating point numbers of the payload.
+using ExactNumbers = std::map<std::size_t, Bytes>;
 
 // Writes the text while the decoder reads: no document, and no deeper than a scan would go.
 class JsonWriter : public nlohmann::json_sax<nlohmann::json> {
  public:
-  JsonWriter(Bytes& out, LongIntegers long_integers)
-      : out_(out), long_integers_(std::move(long_integers)) {}
+  JsonWriter(Bytes& out, ExactNumbers exact_numbers)
+      : out_(out), exact_numbers_(std::move(exact_numbers)) {}
 
   bool null() override { return put("null"); }
   bool boolean(bool value) override { return put(value ? "true" : "false"); }
   bool number_integer(number_integer_t value) override { return put(std::to_string(value)); }
   bool number_unsigned(number_unsigned_t value) override { return put(std::to_string(value)); }
   bool number_float(number_float_t value, const string_t&) override {
-    const auto integer = long_integers_.find(floats_++);
-    if (integer != long_integers_.end()) return put(integer->second);
+    const auto integer = exact_numbers_.find(floats_++);
+    if (integer != exact_numbers_.end()) return put(integer->second);
     separate();
     append_json(out_, Value::of(double{value}));
     return true;
@@ -91,7 +87,7 @@ class JsonWriter : public nlohmann::json_sax<nlohmann::json> {
   }
 
   Bytes& out_;
-  LongIntegers long_integers_;
+  ExactNumbers exact_numbers_;
   std::size_t floats_ = 0;  // Floating point numbers read so far.
   bool is_first_ = true;
   std::size_t depth_ = 0;
@@ -132,12 +128,6 @@ class ItemNesting {
   std::vector<Container> open_;
 };
 
-std::uint64_t big_endian_value(BytesView bytes) {
-  std::uint64_t value = 0;
-  for (const char each : bytes) value = value << 8 | static_cast<std::uint8_t>(each);
-  return value;
-}
-
 // Both formats put the length of a short string into its first byte.
 void append_short_string(Bytes& out, unsigned empty_string, BytesView text) {
   out.append(1, static_cast<char>(empty_string + text.size())).append(text);
@@ -169,10 +159,12 @@ MsgpackHead msgpack_head(std::uint8_t head) {
   return {integer, 0, head};
 }
 
-// Returns the payload with strings for its integer keys, or nothing if it is truncated or too deep.
-std::optional<Bytes> plain_msgpack(BytesView packed) {
+// Returns the payload with strings for its integer keys and its timestamps, or nothing if it is
+// truncated or too deep.
+std::optional<Bytes> plain_msgpack(BytesView packed, ExactNumbers& exact_numbers) {
   using Item = MsgpackHead::Kind;
   constexpr unsigned empty_string = 0xa0;
+  std::size_t floats = 0;
   Bytes plain;
   plain.reserve(packed.size());
   ItemNesting nesting;
@@ -187,26 +179,32 @@ std::optional<Bytes> plain_msgpack(BytesView packed) {
     const bool is_key = nesting.start_item();
     if ((kind == Item::array || kind == Item::map) && !nesting.open(kind == Item::map, value))
       return std::nullopt;
-    if (is_key && kind == Item::natural) {
+    const BytesView item = packed.substr(0, static_cast<std::size_t>(size));
+    const Bytes time = kind == Item::extension ? msgpack_time_text(item.substr(1 + width)) : "";
+    if (kind == Item::other && width == 4) exact_numbers[floats] = float32_text(item.substr(1));
+    if (kind == Item::other && width != 0) ++floats;
+    if (!time.empty()) {
+      append_short_string(plain, empty_string, time);
+    } else if (is_key && kind == Item::natural) {
       append_short_string(plain, empty_string, std::to_string(value));
     } else if (is_key && kind == Item::integer) {
       const unsigned unused_bits = width == 0 ? 56 : 64 - 8 * width;
       const std::int64_t number = static_cast<std::int64_t>(value << unused_bits) >> unused_bits;
       append_short_string(plain, empty_string, std::to_string(number));
     } else {
-      plain += packed.substr(0, static_cast<std::size_t>(size));
+      plain += item;
     }
     packed.remove_prefix(static_cast<std::size_t>(size));
   }
   return plain;
 }
 
-// The same without what the decoder refuses and JSON has no word for: tags are left out, and
-// undefined is null; an integer below -2^63 goes to `long_integers`, since the decoder would
-// make another integer of it. Nothing: a string that comes in chunks is itself a chunk of one (RFC
+// The same without what the decoder refuses and JSON has no word for: other tags are left
+// out, and undefined is null; what read_exact_cbor_number() reads goes to `exact_numbers`.
+// Nothing: a string that comes in chunks is itself a chunk of one (RFC
 // 8949, 3.2.3 forbids it), for each of which the decoder would call itself, and a payload has room
 // for a million of them.
-std::optional<Bytes> plain_cbor(BytesView cbor, LongIntegers& long_integers) {
+std::optional<Bytes> plain_cbor(BytesView cbor, ExactNumbers& exact_numbers) {
   constexpr unsigned negative = 1, bytes = 2, text = 3, array = 4, map = 5, tag = 6, in_chunks = 31;
   constexpr std::uint8_t null = 0xf6, undefined = 0xf7, half = 0xf9, floating = 0xfb, end = 0xff;
   Bytes plain;
@@ -241,11 +239,13 @@ std::optional<Bytes> plain_cbor(BytesView cbor, LongIntegers& long_integers) {
                           kind == negative ? negative_digits(value) : std::to_string(value));
     } else if (head == undefined) {
       plain.push_back(static_cast<char>(null));
-    } else if (kind == negative && value >> 63 != 0) {
+    } else if (auto number = is_open ? std::nullopt : read_exact_cbor_number(cbor)) {
+      if (kind == tag) nesting.start_item();
       ByteWriter writer{plain};
       writer.u8(floating);
       writer.u64(0);
-      long_integers[floats++] = negative_digits(value);
+      exact_numbers[floats++] = std::move(number->text);
+      size = number->bytes;
     } else if (kind != tag) {
       plain += cbor.substr(0, size);
       if (head >= half && head <= floating) ++floats;
@@ -265,13 +265,14 @@ std::optional<Bytes> json_of(PayloadKind kind, BytesView payload) {
     append_json_text(text, payload);
     return is_json(text) ? std::optional{std::move(text)} : std::nullopt;  // Else it is no UTF-8.
   }
-  LongIntegers long_integers;
-  const std::optional<Bytes> plain =
-      kind == PayloadKind::cbor ? plain_cbor(payload, long_integers) : plain_msgpack(payload);
+  ExactNumbers exact_numbers;
+  const std::optional<Bytes> plain = kind == PayloadKind::cbor
+                                         ? plain_cbor(payload, exact_numbers)
+                                         : plain_msgpack(payload, exact_numbers);
   if (!plain) return std::nullopt;
   payload = *plain;
   using Format = nlohmann::json::input_format_t;
-  JsonWriter writer{text, std::move(long_integers)};
+  JsonWriter writer{text, std::move(exact_numbers)};
   const Format format = kind == PayloadKind::cbor ? Format::cbor : Format::msgpack;
   if (!nlohmann::json::sax_parse(payload.begin(), payload.end(), &writer, format)) {
     return std::nullopt;

@@ -172,10 +172,22 @@ bool has_zlib_header(BytesView payload) {
   return (method & 0x8f) == Z_DEFLATED && (method << 8 | flags) % 31 == 0;
 }
 
+// zstd and LZ4 have the same skippable frames, so only the frame after one names the format.
+BytesView after_skippable_frame(BytesView payload) {
+  constexpr std::size_t head_bytes = 8;
+  if (payload.size() < head_bytes || (little_endian(payload.substr(0, 4)) &
+                                      ZSTD_MAGIC_SKIPPABLE_MASK) != ZSTD_MAGIC_SKIPPABLE_START)
+    return payload;
+  const std::size_t skipped = little_endian(payload.substr(4, 4));
+  return payload.substr(head_bytes).substr(std::min(skipped, payload.size() - head_bytes));
+}
+
 std::optional<Codec> choose_codec(PayloadCompression compression, BytesView payload) {
   using enum PayloadCompression;
+  const BytesView frames = after_skippable_frame(payload);
   const auto is = [&](PayloadCompression format, BytesView magic) {
-    return compression == format || (compression == automatic && payload.starts_with(magic));
+    const BytesView start = format == zstd || format == lz4 ? frames : payload;
+    return compression == format || (compression == automatic && start.starts_with(magic));
   };
   if (is(gzip, gzip_magic)) return Codec{"gzip", read_gzip};
   if (is(zstd, zstd_magic)) return Codec{"zstd", read_zstd};
